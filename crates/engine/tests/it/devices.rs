@@ -8,7 +8,7 @@ use parking_lot::{Condvar, Mutex};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, channel};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use vicinal_engine::{DeviceOptions, Engine, EngineOptions, RowFilter, Search, SearchAnswer};
 use vicinal_filter::Expression;
 use vicinal_index::{
@@ -36,6 +36,19 @@ struct Held {
     is_held: Mutex<bool>,
     changed: Condvar,
     is_broken: AtomicBool,
+    /// When the engine's clock stops.
+    last_moment: Mutex<Option<Instant>>,
+}
+
+impl Clock for Held {
+    fn now(&self) -> Instant {
+        let now = SystemClock.now();
+        self.last_moment.lock().map_or(now, |last| last.min(now))
+    }
+
+    fn unix_micros(&self) -> u64 {
+        SystemClock.unix_micros()
+    }
 }
 
 impl Held {
@@ -49,6 +62,7 @@ impl Held {
             is_held: Mutex::new(false),
             changed: Condvar::new(),
             is_broken: AtomicBool::new(false),
+            last_moment: Mutex::default(),
         })
     }
 
@@ -141,6 +155,7 @@ fn engine(device: &Arc<Held>, devices: DeviceOptions) -> Engine {
     let accelerator: Arc<dyn Accelerator> = device.clone();
     let options = EngineOptions {
         machine,
+        clock: device.clone(),
         accelerator: Some(accelerator),
         devices,
         searches_waiting_max: Duration::from_secs(3_600),
@@ -263,12 +278,22 @@ fn nobody_waits_for_a_device_that_hangs() {
     device.hold(true);
     let answer = start(&engine, search(3, 4), Cancel::never());
     assert_eq!(hits(&soon(&answer).expect("the CPU's answer")), expected);
+    device.hold(false);
+}
 
+#[test]
+fn a_cancelled_search_does_not_wait_for_its_device() {
+    let device = Held::new(Faults::default());
+    let engine = resident(&device);
+    device.hold(true);
+    // The device is never late by this clock, so the CPU cannot answer before the cancellation.
+    *device.last_moment.lock() = Some(SystemClock.now() + Duration::from_millis(20));
     let cancel = Cancel::never();
     let answer = start(&engine, search(3, 4), cancel.clone());
     cancel.cancel();
     let error = soon(&answer).expect_err("nobody wants it");
     assert_eq!(error.kind(), ErrorKind::Cancelled);
+    *device.last_moment.lock() = None;
     device.hold(false);
 }
 
