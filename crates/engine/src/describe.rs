@@ -2,6 +2,7 @@
 
 use crate::catalogue::LiveCollection;
 use crate::columns;
+use crate::declare::available;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use crate::memory::holding;
@@ -110,7 +111,16 @@ fn describe_segment(
         }),
         SegmentView::Sealed(sealed) => {
             let indexes = live.info.spec.schema.vectors();
-            let indexes = indexes.map(|(column, kind)| describe_index(shard, sealed, column, kind));
+            let indexes = indexes.map(|(column, kind)| {
+                let mut index = describe_index(shard, sealed, column, kind);
+                let declared = live.info.spec.index(&column.name);
+                if available(declared) != declared {
+                    let engine = declared.engine;
+                    index.reason +=
+                        &format!("; engine {engine} is not in this build, so the index is native");
+                }
+                index
+            });
             let scalars = live.info.spec.schema.scalars();
             let scalars = scalars.filter_map(|(column, scalar, _)| {
                 describe_scalar_index(shard, sealed, column, scalar)

@@ -16,6 +16,7 @@ use crate::opening::{
 use crate::options::EngineOptions;
 use crate::profile::Profiler;
 use crate::quotas::QuotaBook;
+use crate::release;
 use crate::scratches::Scratches;
 use crate::search::WaitingScans;
 use crate::ticker::Ticker;
@@ -60,6 +61,14 @@ impl Engine {
     /// `Unavailable` if the directory is in use or cannot be written, `Corrupt`
     /// if the log or the catalogue is damaged.
     pub fn open(options: EngineOptions) -> Result<Self> {
+        let (disk, directory) = (Arc::clone(&options.disk), options.directory.clone());
+        let engine =
+            Self::start(options).map_err(|error| release::explain(error, &*disk, &directory))?;
+        release::note(&*disk, &directory);
+        Ok(engine)
+    }
+
+    fn start(options: EngineOptions) -> Result<Self> {
         let EngineOptions { disk, directory, clock, .. } = options.clone();
         let (lock, identity) = take_directory(&options)?;
         let pools = Arc::new(start_pools(&options)?);

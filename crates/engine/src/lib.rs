@@ -71,6 +71,7 @@ mod options;
 mod profile;
 mod quotas;
 mod reading;
+mod release;
 mod request;
 mod rows;
 mod scratches;

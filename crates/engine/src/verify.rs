@@ -8,6 +8,7 @@ pub use give_up::give_up_damaged;
 use crate::catalogue::{CatalogueCommand, State};
 use crate::command::{decode_text, format};
 use crate::opening::GROUPS_DIRECTORY;
+use crate::release;
 use crate::shard::ShardFiles;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -22,6 +23,8 @@ use vicinal_types::{CollectionId, Error, GroupId, Result};
 pub struct Verification {
     /// Every file that was looked at.
     pub files: Vec<VerifiedFile>,
+    /// A later release that has written here. Files with problems may just be too new then.
+    pub later_release: Option<String>,
 }
 
 /// A file of a data directory.
@@ -101,6 +104,7 @@ pub fn verify(disk: &Arc<dyn Disk>, directory: &Path) -> Result<Verification> {
     check_directory(&**disk, directory)?;
     let _lock = disk.lock(directory)?;
     let mut look = Look { disk: Arc::clone(disk), files: Vec::new() };
+    let later_release = release::later(&**disk, directory);
     let identity = Identity::read(&**disk, directory).err().map(|error| error.to_string());
     look.file(directory.join(IDENTITY_FILE), FileRole::Identity, identity);
     look.machine(directory)?;
@@ -108,7 +112,7 @@ pub fn verify(disk: &Arc<dyn Disk>, directory: &Path) -> Result<Verification> {
     let own = groups.join(GroupId::CATALOGUE.to_string());
     // The first start ended before it had made more.
     if !look.exists(&log)? && !look.has_manifest(&own)? {
-        return Ok(Verification { files: look.files });
+        return Ok(Verification { files: look.files, later_release });
     }
     let log = look.log(&log)?;
     if let Some(state) = look.catalogue(&own, log.as_ref())? {
@@ -136,7 +140,7 @@ pub fn verify(disk: &Arc<dyn Disk>, directory: &Path) -> Result<Verification> {
         look.strays(&groups, is_group)?;
         look.strays(&staging, |name| awaited.contains(&name))?;
     }
-    Ok(Verification { files: look.files })
+    Ok(Verification { files: look.files, later_release })
 }
 
 fn check_directory(disk: &dyn Disk, directory: &Path) -> Result<()> {

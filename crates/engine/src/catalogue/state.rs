@@ -107,6 +107,9 @@ pub(crate) struct State {
     pub(super) applied_micros: u64,
     next_collection: u32,
     next_group: u64,
+    /// No database had this number or a higher one. Version 0.1.0 does not keep it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    next_database: Option<u32>,
     databases: BTreeMap<String, DatabaseId>,
     collections: BTreeMap<CollectionId, SharedEntry>,
     /// Database, alias, collection name.
@@ -204,6 +207,7 @@ impl Default for State {
             applied_micros: 0,
             next_collection: 1,
             next_group: 1,
+            next_database: None,
             databases: BTreeMap::from([(database_name("").to_owned(), DatabaseId(0))]),
             collections: BTreeMap::new(),
             aliases: BTreeMap::new(),
@@ -325,8 +329,12 @@ impl State {
         self.next_collection += 1;
         let group = GroupId(self.next_group);
         self.next_group += 1;
-        let next_database = DatabaseId(u32::try_from(self.databases.len()).unwrap_or(u32::MAX));
-        self.databases.entry(database.clone()).or_insert(next_database);
+        if !self.databases.contains_key(&database) {
+            let unused = self.databases.values().map(|id| id.0 + 1).chain(self.next_database);
+            let number = unused.max().unwrap_or(0);
+            self.databases.insert(database.clone(), DatabaseId(number));
+            self.next_database = Some(number + 1);
+        }
         let entry = Entry {
             database,
             spec: spec.into(),
@@ -538,5 +546,15 @@ mod tests {
             assert!(error.contains(expected), "{error}");
         }
         assert_eq!(state.encode(), before, "a refused change changes nothing");
+    }
+
+    #[test]
+    fn the_number_of_a_database_is_never_given_again() {
+        let mut state = State::default();
+        state.create("first".into(), spec()).expect("a collection");
+        state.databases.remove("first");
+        let mut state = State::decode(&state.encode(), Path::new("dir")).expect("its own");
+        state.create("second".into(), spec()).expect("a collection");
+        assert_eq!(state.database("second"), DatabaseId(2));
     }
 }

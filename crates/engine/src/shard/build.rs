@@ -18,10 +18,10 @@ use vicinal_storage::SectionWriter;
 use vicinal_types::{Among, Cancel, ColumnId, Error, IndexParams, Result, SegmentId, VectorType};
 
 /// Neighbours that calibration asks for first of all.
-pub(crate) const CALIBRATION_K: u32 = 10;
+const CALIBRATION_K: u32 = 10;
 /// Rows that calibration takes as queries: enough for a standard error of half a
 /// percent at recall 0.95, a second or two of one core's time.
-pub(crate) const CALIBRATION_SAMPLES: u32 = 256;
+const CALIBRATION_SAMPLES: u32 = 256;
 
 /// What is measured of an index: a few neighbours among all rows, many, and a few where
 /// filters leave some of the rows. Half as many queries do for these: between two shares

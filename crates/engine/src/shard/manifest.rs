@@ -3,7 +3,6 @@
 //! Everything written up to `applied` is in the files that it names; the log
 //! holds the rest. A file that it does not name is a leftover.
 
-use super::build::{CALIBRATION_K, CALIBRATION_SAMPLES};
 use super::id_range::IdRange;
 use crate::document::{self, Later};
 use crate::segment::ColumnChoice;
@@ -78,6 +77,9 @@ pub(super) struct TombstonesEntry {
     pub(super) count: u64,
 }
 
+/// Neighbours and queries of the first curve in version 0.1.0, which did not write them down.
+const FIRST_SAMPLE: (u32, u32) = (10, 256);
+
 /// An index over a column of a segment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct IndexEntry {
@@ -85,6 +87,9 @@ pub(super) struct IndexEntry {
     pub(super) file: u64,
     /// Effort and recall@10 in millionths, among all rows.
     calibration: Vec<(u32, u32)>,
+    /// The neighbours and the queries of that curve; [`FIRST_SAMPLE`] where it does not say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    sample: Option<(u32, u32)>,
     /// What these searches visited, in tenths.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     visits: Vec<u64>,
@@ -274,11 +279,12 @@ impl SegmentEntry {
 impl IndexEntry {
     /// An index with what was measured of it, first of all recall@10 among all rows.
     pub(super) fn new(column: ColumnId, file: u64, curves: &[RecallCurve]) -> Self {
+        let sample = curves.first().map(|first| (first.k, first.queries));
         let mut curves = curves.iter().map(CurveEntry::new);
         let (calibration, visits) =
             curves.next().map_or_else(Default::default, |first| (first.points, first.visits));
         let (curves, learned, later) = (curves.collect(), None, Later::new());
-        Self { column, file, calibration, visits, curves, learned, later }
+        Self { column, file, calibration, sample, visits, curves, learned, later }
     }
 
     /// What users' queries taught.
@@ -309,10 +315,11 @@ impl IndexEntry {
         if self.calibration.is_empty() {
             return Vec::new();
         }
+        let (k, queries) = self.sample.unwrap_or(FIRST_SAMPLE);
         let first = RecallCurve {
-            k: CALIBRATION_K,
+            k,
             among: Among::All,
-            queries: CALIBRATION_SAMPLES,
+            queries,
             live: 0,
             points: recalls(&self.calibration),
             visits: visits(&self.visits),
@@ -474,5 +481,15 @@ mod tests {
         let newer = GOLDEN.replace("\"version\":1", "\"version\":9");
         let error = Body::decode(newer.as_bytes(), Path::new("dir")).expect_err("a newer version");
         assert!(error.to_string().contains("version 9, this program reads version 1"), "{error}");
+    }
+
+    #[test]
+    fn the_first_curve_keeps_what_it_was_measured_with() {
+        let (points, visits) = (vec![(10, 0.5)], Vec::new());
+        let curves =
+            [RecallCurve { k: 7, among: Among::All, queries: 40, live: 0, points, visits }];
+        let stored =
+            serde_json::to_string(&IndexEntry::new(ColumnId(1), 2, &curves)).expect("JSON");
+        assert_eq!(serde_json::from_str::<IndexEntry>(&stored).expect("its own").curves(), curves);
     }
 }

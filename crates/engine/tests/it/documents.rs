@@ -6,8 +6,8 @@ use crate::fixture::{
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use vicinal_engine::{Engine, Write};
-use vicinal_storage::{Disk as _, ManifestStore, SimDisk};
+use vicinal_engine::{Engine, Write, verify};
+use vicinal_storage::{Disk, ManifestStore, SimDisk, read_file, replace_file};
 use vicinal_types::{
     CollectionSpec, Column, ColumnId, ErrorKind, IndexKind, IndexSpec, Metric, ScalarType, Schema,
     Ttl,
@@ -160,6 +160,8 @@ fn what_a_build_with_another_engine_declared_gets_the_native_index() {
     flush(&engine);
     let described = engine.describe("", NAME).expect("there");
     assert!(described.fully_indexed, "{described:?}");
+    let reason = &described.segments[0].indexes[0].reason;
+    assert!(reason.contains("engine faiss is not in this build"), "{reason}");
     let declared = described.collection.spec.clone();
     assert_eq!(declared.indexes["v"].engine, vicinal_types::IndexEngine::Faiss);
     let mode = vicinal_engine::ApplyMode::default();
@@ -169,4 +171,23 @@ fn what_a_build_with_another_engine_declared_gets_the_native_index() {
     let refused = engine.create_collection("", other, None).expect_err("there is no such engine");
     assert_eq!(refused.kind(), ErrorKind::Invalid);
     engine.close();
+}
+
+#[test]
+fn a_directory_names_the_latest_release_that_wrote_to_it() {
+    let (disk, engine) = engine_with_segment();
+    engine.close();
+    drop(engine);
+    let (path, own) = (Path::new("data/VERSION"), concat!(env!("CARGO_PKG_VERSION"), "\n"));
+    for (before, after) in [("0.1.0\n", own), ("no version", own), ("0.100.0\n", "0.100.0\n")] {
+        replace_file(&disk, path, before.as_bytes()).expect("a disk that works");
+        open(&disk).expect("all files can be read").close();
+        assert_eq!(read_file(&disk, path).expect("it is there"), after.as_bytes());
+    }
+    replace(&disk, 0, &json!({ "version": 2 }));
+    let error = open(&disk).map(|_| ()).expect_err("a later version");
+    assert!(error.to_string().starts_with("version 0.100.0 has written to data"), "{error}");
+    let disk: Arc<dyn Disk> = Arc::new(disk);
+    let found = verify(&disk, Path::new("data")).expect("a directory");
+    assert_eq!((found.is_sound(), found.later_release.as_deref()), (false, Some("0.100.0")));
 }

@@ -58,6 +58,18 @@ pub enum LogError {
         /// The version of this program.
         supported: u32,
     },
+    /// A file with records that only a later version reads.
+    #[error(
+        "log file {} needs features {mask:#x}, which this program lacks: \
+         start the program that wrote it",
+        path.display()
+    )]
+    UnknownFeatures {
+        /// The log file.
+        path: PathBuf,
+        /// A bit for each feature.
+        mask: u32,
+    },
     /// An earlier write or sync failed: nobody knows what is on disk.
     #[error(
         "the log stopped after a failure ({reason}): restart the server to read what is on disk"
@@ -134,7 +146,9 @@ impl LogError {
             Self::Io { source, .. } | Self::Full { source, .. } => kind_of(source),
             Self::Poisoned { .. } => ErrorKind::Unavailable,
             Self::Damaged { .. } => ErrorKind::Corrupt,
-            Self::UnknownVersion { .. } | Self::FileBytes { .. } => ErrorKind::Invalid,
+            Self::UnknownVersion { .. } | Self::UnknownFeatures { .. } | Self::FileBytes { .. } => {
+                ErrorKind::Invalid
+            }
             Self::TooLarge { .. } => ErrorKind::Exhausted,
             Self::NotContiguous { .. } | Self::Purged { .. } | Self::OutOfRange { .. } => {
                 ErrorKind::Internal

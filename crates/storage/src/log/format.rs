@@ -11,7 +11,11 @@
 //! |      8 |     4 | crc32c of (file number, offset 0), then bytes 12 to 32 |
 //! |     12 |     4 | format version                                         |
 //! |     16 |     8 | file number, as in the file's name                     |
-//! |     24 |     8 | reserved, zero                                         |
+//! |     24 |     4 | features that a reader must have, a bit each           |
+//! |     28 |     4 | features that a reader may ignore                      |
+//!
+//! There are no features yet. A new kind of record is one that readers must have. Its writer
+//! begins a new file with that bit, so an unknown kind in any other file is damage.
 //!
 //! Record:
 //!
@@ -52,9 +56,10 @@ const FILE_MAGIC: Range<usize> = 0..8;
 const FILE_CRC: Range<usize> = FILE_MAGIC.end..FILE_MAGIC.end + 4;
 const FILE_VERSION: Range<usize> = FILE_CRC.end..FILE_CRC.end + 4;
 const FILE_NUMBER: Range<usize> = FILE_VERSION.end..FILE_VERSION.end + 8;
-const FILE_RESERVED: Range<usize> = FILE_NUMBER.end..FILE_NUMBER.end + 8;
+const FILE_INCOMPATIBLE: Range<usize> = FILE_NUMBER.end..FILE_NUMBER.end + 4;
+const FILE_COMPATIBLE: Range<usize> = FILE_INCOMPATIBLE.end..FILE_INCOMPATIBLE.end + 4;
 /// Bytes of the file header.
-pub(super) const FILE_HEADER_BYTES: usize = FILE_RESERVED.end;
+pub(super) const FILE_HEADER_BYTES: usize = FILE_COMPATIBLE.end;
 const _: () = assert!(FILE_HEADER_BYTES == 32, "the table above says so");
 
 const CRC: Range<usize> = 0..4;
@@ -307,6 +312,7 @@ pub(super) fn decode_state(record: &Record<'_>) -> State {
 pub(super) enum SeenHeader {
     Good,
     UnknownVersion { found: u32 },
+    UnknownFeatures { mask: u32 },
     Bad,
 }
 
@@ -336,10 +342,13 @@ pub(super) fn decode_file_header(bytes: &[u8], file: u32) -> SeenHeader {
         return SeenHeader::UnknownVersion { found };
     }
     let number = get_u64(header, FILE_NUMBER);
-    if number != u64::from(file) || get_u64(header, FILE_RESERVED) != 0 {
+    if number != u64::from(file) {
         return SeenHeader::Bad;
     }
-    SeenHeader::Good
+    match get_u32(header, FILE_INCOMPATIBLE) {
+        0 => SeenHeader::Good,
+        mask => SeenHeader::UnknownFeatures { mask },
+    }
 }
 
 const FILE_NAME_END: &str = ".log";
@@ -353,4 +362,31 @@ pub(super) fn file_name(file: u32) -> String {
 pub(super) fn parse_file_name(name: &str) -> Option<u32> {
     let number = name.strip_suffix(FILE_NAME_END)?.parse().ok()?;
     (file_name(number) == name).then_some(number)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Disk as _, Log, LogError, LogOptions, SimDisk, read_file, replace_file};
+    use std::path::Path;
+    use std::sync::Arc;
+
+    #[test]
+    fn a_file_with_later_features_is_read_or_refused_and_never_cut() {
+        let open = |features: Range<usize>| {
+            let mut header = encode_file_header(1);
+            put_u32(&mut header, features, 4);
+            let crc = checksum(1, 0, &header[FILE_CRC.end..]);
+            put_u32(&mut header, FILE_CRC, crc);
+            let (disk, dir) = (SimDisk::new(1), Path::new("log"));
+            let path = dir.join(file_name(1));
+            disk.create_dir_all(dir).expect("a directory");
+            replace_file(&disk, &path, &header).expect("a file");
+            let opened = Log::open(Arc::new(disk.clone()), dir, LogOptions::default());
+            assert!(read_file(&disk, &path).expect("the file").starts_with(&header));
+            opened.map(|(_, report)| report.torn.is_some())
+        };
+        assert!(matches!(open(FILE_COMPATIBLE), Ok(false)));
+        assert!(matches!(open(FILE_INCOMPATIBLE), Err(LogError::UnknownFeatures { mask: 4, .. })));
+    }
 }

@@ -250,6 +250,9 @@ impl Replay {
     fn scan(&mut self, bytes: &[u8], number: u32, path: &Path) -> Result<Scan, LogError> {
         match format::decode_file_header(bytes, number) {
             SeenHeader::Good => {}
+            SeenHeader::UnknownFeatures { mask } => {
+                return Err(LogError::UnknownFeatures { path: path.to_owned(), mask });
+            }
             SeenHeader::UnknownVersion { found } => {
                 return Err(LogError::UnknownVersion {
                     path: path.to_owned(),

@@ -166,6 +166,9 @@ impl Salvage {
         let mut at = match format::decode_file_header(&bytes, number) {
             SeenHeader::Good => format::FILE_HEADER_BYTES,
             SeenHeader::Bad => 0,
+            SeenHeader::UnknownFeatures { mask } => {
+                return Err(LogError::UnknownFeatures { path, mask });
+            }
             SeenHeader::UnknownVersion { found } => {
                 let supported = format::VERSION;
                 return Err(LogError::UnknownVersion { path, found, supported });

@@ -56,6 +56,13 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     if found.is_sound() {
         return Ok(());
     }
+    if let Some(later) = &found.later_release {
+        return Err(Failure::new(format!(
+            "version {later} has written to {}, and version {} cannot read {damaged} of its files: verify it with version {later}",
+            args.data_dir.display(),
+            env!("CARGO_PKG_VERSION")
+        )));
+    }
     Err(Failure::new(format!(
         "{damaged} of {} files in {} are damaged: keep a copy of the directory, then restore what they hold from a snapshot",
         found.files.len(),
@@ -70,10 +77,11 @@ fn table(directory: &Path, found: &Verification) -> Result<(), Failure> {
         ("size", Align::Right),
         ("result", Align::Left),
     ];
+    let verdict = if found.later_release.is_some() { "NOT READ" } else { "DAMAGED" };
     let mut grid = Grid::new(&columns);
     for file in &found.files {
         let result = match (&file.problem, &file.note) {
-            (Some(problem), _) => format!("DAMAGED: {problem}"),
+            (Some(problem), _) => format!("{verdict}: {problem}"),
             (None, Some(note)) => format!("good; {note}"),
             (None, None) => "good".to_owned(),
         };
