@@ -3,7 +3,7 @@
 use crate::cost::RARITY_POWER;
 use crate::curves::{Near, among_all};
 use crate::filtered::{codes_from, looks_at_codes};
-use crate::recall::{Grounds, Missed, Recall, Sample};
+use crate::recall::{BELIEF_QUERIES, Grounds, Missed, Recall, Sample};
 use crate::steps::WALK_EXPONENT;
 use vicinal_types::limits::EFFORT_MAX;
 use vicinal_types::{Among, Effort, FaissParams, IndexParams, RecallCurve};
@@ -17,9 +17,11 @@ pub struct Calibration<'a> {
     pub samples: usize,
     /// Effort and mean recall, by ascending effort.
     pub points: &'a [(u32, f32)],
-    /// Queries of users that were asked again: with any, the recall is that of queries as far
-    /// as one can know it, else that of rows.
+    /// Queries that the index was not built around: with any, the recall is that of queries as
+    /// far as one can know it, else that of rows.
     pub live: usize,
+    /// How many of these were rows, asked for just before they were inserted. Users asked the rest.
+    pub new_rows: usize,
     /// What a query visited with each of the first efforts (see [`RecallCurve::visits`]).
     pub visits: &'a [f32],
 }
@@ -88,7 +90,8 @@ pub(crate) fn index_effort(
 ) -> Result<EffortChoice, &'static str> {
     let (unit, measured) = (indexed.unit(), indexed.measured(k));
     let usual = unit.usual_points();
-    let usual = Calibration { k: USUAL_K, samples: 0, points: &usual, live: 0, visits: &[] };
+    let usual =
+        Calibration { k: USUAL_K, samples: 0, points: &usual, live: 0, new_rows: 0, visits: &[] };
     let is_masked = passing < indexed.rows && unit != EffortUnit::Nothing;
     let share = passing.max(1) as f64 / indexed.rows as f64;
     let filtered = indexed.filtered.filter(|_| is_masked);
@@ -265,17 +268,27 @@ impl<'a> Calibration<'a> {
             samples: curve.queries as usize,
             points: &curve.points,
             live: curve.live as usize,
+            new_rows: 0,
             visits: &curve.visits,
         }
     }
 
-    /// What its recalls rest on.
+    /// The same of a graph that grows, which was built around none of the queries.
+    pub fn of_growing(curve: &'a RecallCurve) -> Self {
+        let new_rows = curve.queries.saturating_sub(curve.live) as usize;
+        Self { live: curve.queries as usize, new_rows, ..Self::of(curve) }
+    }
+
+    /// What its recalls mostly rest on.
     pub(crate) fn grounds(&self) -> Grounds {
         let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
-        match (self.samples, self.live) {
-            (0, _) => Grounds::Assumed,
-            (samples, 0) => Grounds::Rows(count(samples)),
-            (_, live) => Grounds::Queries(count(live)),
+        let users = self.live.saturating_sub(self.new_rows);
+        if self.samples == 0 {
+            Grounds::Assumed
+        } else if users >= self.new_rows && users as f32 >= BELIEF_QUERIES {
+            Grounds::Queries(count(users))
+        } else {
+            Grounds::Rows(count(self.samples))
         }
     }
 

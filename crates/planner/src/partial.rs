@@ -45,7 +45,14 @@ mod tests {
             rows: 100_000,
             params: IndexParams::Graph(GraphParams { m: 16, ef_construction: 128, seed: 0 }),
             has_codes: true,
-            calibration: Some(Calibration { k: 10, samples: 1_000, points, live: 0, visits: &[] }),
+            calibration: Some(Calibration {
+                k: 10,
+                samples: 1_000,
+                points,
+                live: 0,
+                new_rows: 0,
+                visits: &[],
+            }),
             curves: &[],
             filtered: None,
         };

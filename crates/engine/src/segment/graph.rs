@@ -19,6 +19,7 @@ const OF_RECORDS: Calibration<'_> = Calibration {
     samples: 0,
     points: &[(16, 0.85), (32, 0.92), (64, 0.955), (128, 0.975), (256, 0.99), (512, 0.995)],
     live: 0,
+    new_rows: 0,
     visits: &[],
 };
 
@@ -114,7 +115,7 @@ impl GrowingGraph {
     /// The recall to expect of it, where more is known than of any graph.
     pub(crate) fn calibration<'a>(&self, asked: &'a AskedCurve) -> Option<Calibration<'a>> {
         match (asked.as_deref(), &self.graph) {
-            (Some(asked), _) => Some(Calibration::of(asked)),
+            (Some(asked), _) => Some(Calibration::of_growing(asked)),
             (None, Kind::Records(_)) => Some(OF_RECORDS),
             (None, Kind::Hnsw(_)) => None,
         }
@@ -135,6 +136,7 @@ impl GrowingGraph {
         if !Recalls::wants(next) {
             return Ok(());
         }
+        self.recalls.count_row();
         self.ask(view, vector(view, self.column, next), scratch, cancel)
     }
 

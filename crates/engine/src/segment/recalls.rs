@@ -26,6 +26,8 @@ pub(crate) struct Recalls {
 #[derive(Debug, Default)]
 struct Tally {
     queries: f32,
+    /// How many of these were rows.
+    rows: f32,
     /// The sum of what each missed of its neighbours, 0 to 1, by effort.
     missed: [f32; EFFORTS.len()],
 }
@@ -64,6 +66,11 @@ impl Recalls {
         self.tally.lock().queries
     }
 
+    /// Notes that the next query is a row, not a user's.
+    pub(super) fn count_row(&self) {
+        self.tally.lock().rows += 1.0;
+    }
+
     /// Takes in what a query finds whose neighbours are `truth`, as `search` says by effort.
     pub(crate) fn ask<E>(
         &self,
@@ -94,6 +101,7 @@ impl Tally {
     fn add(&mut self, missed: &[f32; EFFORTS.len()]) {
         if self.queries >= QUERIES_MAX {
             self.queries /= 2.0;
+            self.rows /= 2.0;
             self.missed.iter_mut().for_each(|missed| *missed /= 2.0);
         }
         self.queries += 1.0;
@@ -103,13 +111,12 @@ impl Tally {
     fn curve(&self) -> RecallCurve {
         let points = EFFORTS.iter().zip(self.missed);
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "some hundred")]
-        let queries = self.queries as u32;
+        let (queries, live) = (self.queries as u32, (self.queries - self.rows) as u32);
         RecallCurve {
             k: Recalls::K,
             among: Among::All,
             queries,
-            // None of them is a row that the graph was built around.
-            live: queries,
+            live,
             points: points.map(|(&effort, missed)| (effort, 1.0 - missed / self.queries)).collect(),
             visits: Vec::new(),
         }

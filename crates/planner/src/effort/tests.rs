@@ -12,6 +12,7 @@ const CURVE: Calibration<'_> = Calibration {
     samples: 1_000,
     points: &[(16, 0.80), (32, 0.90), (64, 0.96), (128, 0.99), (256, 0.998)],
     live: 0,
+    new_rows: 0,
     visits: &[],
 };
 
@@ -139,7 +140,6 @@ fn the_more_queries_were_asked_again_the_narrower_is_the_bound() {
         let curve = Calibration { live, ..CURVE };
         let recall = plan(Effort::Candidates(64), 10, &graph(10_000_000, Some(curve))).recall;
         assert!((recall.expected - 0.96).abs() < 1e-6, "it is of queries: {recall:?}");
-        assert_eq!(recall.grounds, Grounds::Queries(u32::try_from(live).expect("few")));
         recall.expected - recall.at_least
     };
     let widths = [1, 64, 1_000].map(width);
@@ -236,6 +236,7 @@ fn lists_go_by_what_was_measured_among_so_many() {
         samples: 100_000_000,
         live: 100_000_000,
         points: &points,
+        new_rows: 0,
         visits: &[],
     };
     let indexed = Indexed { params, curves: &curves, ..graph(100_000, Some(all)) };
@@ -324,6 +325,7 @@ fn a_known_filter_goes_by_its_own_queries() {
         samples: 100_000_000,
         live: 100_000_000,
         points: &points,
+        new_rows: 0,
         visits: &[],
     };
     let curves = Indexed { curves: &of_all, has_codes: true, ..graph(100_000, Some(CURVE)) };
@@ -355,4 +357,18 @@ fn many_neighbours_go_by_what_was_measured_for_many() {
     let effort = |k| index_effort(Effort::MinRecall(0.95), k, &indexed, 10_000_000);
     assert!(effort(99).is_ok_and(|(effort, ..)| effort > 500));
     assert_eq!([100, 200].map(|k| effort(k).map(|(effort, ..)| effort)), [Ok(100), Ok(200)]);
+}
+
+#[test]
+fn a_recall_rests_on_queries_of_users_only_when_these_outweigh_the_rows() {
+    let check = |live, new_rows, expected| {
+        let curve = Calibration { live, new_rows, ..CURVE };
+        let recall = plan(Effort::Candidates(64), 10, &graph(10_000_000, Some(curve))).recall;
+        assert_eq!(recall.grounds, expected);
+    };
+    check(1, 0, Grounds::Rows(1_000));
+    check(64, 0, Grounds::Queries(64));
+    check(1_000, 1_000, Grounds::Rows(1_000));
+    check(1_000, 900, Grounds::Rows(1_000));
+    check(1_000, 100, Grounds::Queries(900));
 }

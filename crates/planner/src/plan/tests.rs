@@ -23,7 +23,8 @@ fn row() -> RowCost {
 
 fn planned(params: IndexParams, effort: Effort, passing: u64) -> Candidates {
     let points = &[(32, 0.90), (64, 0.97), (128, 0.99)];
-    let calibration = Some(Calibration { k: 10, samples: 1_000, points, live: 0, visits: &[] });
+    let calibration =
+        Some(Calibration { k: 10, samples: 1_000, points, live: 0, new_rows: 0, visits: &[] });
     let index = Some(Indexed {
         rows: ROWS,
         params,
