@@ -84,10 +84,10 @@ impl Profiler {
             outcome => outcome.map_err(unmeasured)?,
         };
         tracing::info!("measured the machine in {} ms: {}", measured.took_millis, measured.machine);
-        if known.is_some_and(|known| known.spread <= measured.spread) {
+        if known.is_some_and(|known| !measured.is_quieter_than(&known)) {
             return Ok(());
         }
-        self.profile.store(Arc::new(measured.profile));
+        self.profile.store(Arc::new(measured.figures()));
         store(&**disk, directory, &measured).map_err(|error| unstored(directory, error))
     }
 }
@@ -105,7 +105,7 @@ impl Engine {
         let EngineOptions { disk, directory, .. } = self.options();
         let known = match read(&**disk, directory)? {
             Loaded::Measured(measured) => {
-                let profile = Arc::new(measured.profile);
+                let profile = Arc::new(measured.figures());
                 self.maintenance().set_machine(Arc::clone(&profile));
                 self.profiler().profile.store(profile);
                 if !measured.is_disturbed() {

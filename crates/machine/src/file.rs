@@ -16,6 +16,9 @@ pub const MACHINE_FILE: &str = "MACHINE";
 /// How far repetitions may be from the fastest, in the middle, of a machine at rest.
 const RESTING_SPREAD: f64 = 0.25;
 
+/// A thread that takes longer to wake up has waited for a core. At rest it takes some 15 µs.
+const RESTING_HAND_OFF_NANOS: f64 = 300_000.0;
+
 /// What was measured, when, and on which machine.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -27,7 +30,8 @@ pub struct Measured {
     /// How long it took.
     pub took_millis: u64,
     /// How much longer than the fastest repetition the middle one took, as a part of it:
-    /// of half of all measurements less.
+    /// of half of all measurements less. At least the time spent waiting for a core, as a part
+    /// of the time spent computing.
     pub spread: f64,
     /// What is worth knowing of single figures.
     pub notes: Vec<String>,
@@ -38,7 +42,22 @@ pub struct Measured {
 impl Measured {
     /// Whether something else ran meanwhile, so that it is worth measuring again.
     pub fn is_disturbed(&self) -> bool {
-        self.spread > RESTING_SPREAD
+        self.spread > RESTING_SPREAD || self.profile.hand_off_nanos > RESTING_HAND_OFF_NANOS
+    }
+
+    /// Whether the machine was quieter than in another measurement.
+    pub fn is_quieter_than(&self, other: &Self) -> bool {
+        (self.is_disturbed(), self.spread) < (other.is_disturbed(), other.spread)
+    }
+
+    /// The figures to plan with. A hand-off that waited for a core says nothing about the
+    /// machine, so a typical one stands in.
+    pub fn figures(&self) -> MachineProfile {
+        let mut figures = self.profile;
+        if figures.hand_off_nanos > RESTING_HAND_OFF_NANOS {
+            figures.hand_off_nanos = MachineProfile::TYPICAL.hand_off_nanos;
+        }
+        figures
     }
 }
 

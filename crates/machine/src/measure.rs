@@ -11,6 +11,7 @@ mod memory;
 mod sample;
 
 use crate::{Machine, Measured};
+use rustix::time::{ClockId, clock_gettime};
 use sample::{Watch, middle};
 use std::path::Path;
 use std::sync::Arc;
@@ -62,7 +63,10 @@ pub fn measure(setup: &Setup<'_>, cancel: &Cancel) -> Result<Measured, MeasureEr
     let watch = Watch { clock: &*setup.clock, cancel };
     let started = setup.clock.now();
     let (mut spreads, mut notes) = (Vec::new(), Vec::new());
+    let computed_before = computed_nanos();
     let kernels = kernels::measure(&watch, &mut spreads)?;
+    // A repetition is far shorter than a time slice, so most of them miss that the core is shared.
+    let waited = watch.nanos_since(started) / (computed_nanos() - computed_before).max(1.0) - 1.0;
     let memory = memory::measure(&watch, memory_len(&machine), setup.pools, &mut spreads)?;
     let disk = disk::measure(&watch, setup.disk, setup.directory, &mut notes)?;
     let hand_off_nanos = hand_off::measure(&watch, &setup.clock, setup.pools)?;
@@ -84,7 +88,7 @@ pub fn measure(setup: &Setup<'_>, cancel: &Cancel) -> Result<Measured, MeasureEr
         machine,
         unix_micros: setup.clock.unix_micros(),
         took_millis: u64::try_from(took.as_millis()).unwrap_or(u64::MAX),
-        spread: middle(&mut spreads),
+        spread: middle(&mut spreads).max(waited),
         notes,
         profile,
     })
@@ -95,6 +99,12 @@ pub fn working_bytes(machine: &Machine) -> u64 {
     const MIB: u64 = 1024 * 1024;
     let wanted = machine.last_cache_bytes.saturating_mul(4).clamp(64 * MIB, 256 * MIB);
     wanted.min((vicinal_exec::memory_limit() / 8).max(MIB))
+}
+
+/// The time that this thread has had a core.
+fn computed_nanos() -> f64 {
+    let time = clock_gettime(ClockId::ThreadCPUTime);
+    time.tv_sec as f64 * 1e9 + time.tv_nsec as f64
 }
 
 fn memory_len(machine: &Machine) -> usize {

@@ -24,7 +24,7 @@ fn measured(engine: &Engine) -> MachineProfile {
 }
 
 fn kept(disk: &SimDisk) -> MachineProfile {
-    machine_figures(disk, Path::new(DIRECTORY)).expect("figures").profile
+    machine_figures(disk, Path::new(DIRECTORY)).expect("figures").figures()
 }
 
 #[test]
@@ -66,9 +66,9 @@ fn measuring_by_hand_replaces_the_figures_and_needs_the_directory_alone() {
     engine.close();
     drop(engine);
     let measured = by_hand().expect("figures");
-    assert_eq!(kept(&disk), measured.profile);
+    assert_eq!(kept(&disk), measured.figures());
     let again = by_hand().expect("figures");
-    assert!(again != measured && kept(&disk) == again.profile);
+    assert!(again != measured && kept(&disk) == again.figures());
     let elsewhere = machine_figures(&disk, Path::new("elsewhere")).expect_err("no directory");
     assert_eq!(elsewhere.kind(), ErrorKind::Invalid);
 }

@@ -122,3 +122,13 @@ fn a_wide_spread_is_a_disturbance() {
     let at = |spread| Measured { spread, ..measured() }.is_disturbed();
     assert_eq!([0.0, 0.2, 0.3].map(at), [false, false, true]);
 }
+
+#[test]
+fn a_hand_off_of_milliseconds_is_of_a_busy_machine_and_not_planned_with() {
+    let (resting, mut busy) = (measured(), Measured { spread: 0.003, ..measured() });
+    busy.profile.hand_off_nanos = 2.9e6;
+    assert!(busy.is_disturbed() && !resting.is_disturbed());
+    assert!(resting.is_quieter_than(&busy) && !busy.is_quieter_than(&resting));
+    assert_eq!(busy.figures().hand_off_nanos, MachineProfile::TYPICAL.hand_off_nanos);
+    assert_eq!(resting.figures(), resting.profile);
+}

@@ -149,3 +149,21 @@ fn a_clock_that_stands_still_gives_no_figures() {
     assert!(matches!(outcome, Err(MeasureError::Clock { .. })), "{outcome:?}");
     assert_eq!(disk.list(Path::new("")).expect("a directory"), [""; 0]);
 }
+
+#[test]
+fn a_thread_that_has_its_core_half_of_the_time_is_on_a_busy_machine() {
+    struct Twice(std::time::Instant);
+    impl Clock for Twice {
+        fn now(&self) -> std::time::Instant {
+            self.0 + 2 * (SystemClock.now() - self.0)
+        }
+
+        fn unix_micros(&self) -> u64 {
+            SystemClock.unix_micros()
+        }
+    }
+    let (disk, pools, clock) = (SimDisk::new(1), pools(), Arc::new(Twice(SystemClock.now())));
+    let setup = Setup { disk: &disk, directory: Path::new(""), clock, pools: &pools };
+    let measured = measure(&setup, &Cancel::never()).expect("figures");
+    assert!(measured.is_disturbed() && measured.spread > 0.9, "{measured:?}");
+}

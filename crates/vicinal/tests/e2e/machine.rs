@@ -1,5 +1,6 @@
 //! The figures of the machine: measured at the first start, kept, shown, measured anew.
 
+use crate::kinds::compare_slowly;
 use crate::process::{Setup, until, vicinal, write_file};
 use serde_json::Value;
 use std::path::Path;
@@ -46,7 +47,9 @@ fn the_machine_is_measured_at_the_first_start_and_after_damage() {
     assert!(refused.contains("in use by process"), "{refused}");
     server.stop();
 
-    // What is good is not measured again.
+    // Figures of a machine at rest are not measured again. Beside other tests it is busy.
+    compare_slowly(setup.data(), 1.0);
+    let figures = new_figures(setup.data(), None);
     setup.start().stop();
     assert_eq!(json(&ask("machine", setup.data(), &["--json"])), figures);
 
