@@ -11,6 +11,7 @@ mod kill;
 mod kinds;
 mod machine;
 mod reads;
+mod released;
 mod serve;
 mod shell;
 mod snapshots;
