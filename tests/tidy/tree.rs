@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Folders at the top that hold no source.
+/// Names at the top that hold no source. In a worktree `.git` is a file.
 const SKIPPED: [&str; 4] = [".git", "target", "data", "out"];
 
 /// Larger files are data: no text of ours comes near.
@@ -36,10 +36,11 @@ impl Tree {
         while let Some(folder) = folders.pop() {
             for entry in fs::read_dir(&folder).expect("folders of the tree can be listed") {
                 let path = entry.expect("entries of the tree can be read").path();
+                if is_skipped(&root, &path) {
+                    continue;
+                }
                 if path.is_dir() {
-                    if !is_skipped(&root, &path) {
-                        folders.push(path);
-                    }
+                    folders.push(path);
                 } else if let Some(text) = read_text(&path) {
                     files.insert(relative(&root, &path), text);
                 }
@@ -65,7 +66,8 @@ fn is_skipped(root: &Path, folder: &Path) -> bool {
     SKIPPED.contains(&name.as_str()) || folder.join("CACHEDIR.TAG").exists()
 }
 
-fn read_text(path: &Path) -> Option<String> {
+/// The text of a file; none if it is missing, binary or too large.
+pub(crate) fn read_text(path: &Path) -> Option<String> {
     let metadata = path.metadata().ok()?; // an editor's dangling link
     if metadata.len() > TEXT_BYTES_MAX {
         return None;
