@@ -1,4 +1,4 @@
-//! That documents are true where a program can tell: paths, the API's hash, the
+//! That documents are true where a program can tell: paths, links, the API's hash, the
 //! reasons of dependencies.
 
 use std::collections::BTreeSet;
@@ -10,9 +10,6 @@ use crate::offence::Offence;
 /// What begins a path of this tree when a document names it.
 const TOP_FOLDERS: [&str; 8] =
     [".ci/", "benches/", "configs/", "crates/", "deploy/", "docs/", "proto/", "tests/"];
-
-/// The words in front of the hash in the changelog.
-const HASH_LABEL: &str = "proto hash `";
 
 /// Paths in a document that lead nowhere: links, names below the top folders, and
 /// documents of the top folder.
@@ -31,9 +28,12 @@ pub(crate) fn missing_paths(path: &str, text: &str, exists: &dyn Fn(&str) -> boo
     found
 }
 
+fn links(line: &str) -> impl Iterator<Item = &str> {
+    line.split("](").skip(1).filter_map(|rest| rest.split(')').next())
+}
+
 fn link_targets(line: &str) -> impl Iterator<Item = &str> {
-    let targets = line.split("](").skip(1).filter_map(|rest| rest.split(')').next());
-    targets.filter_map(|target| target.split('#').next())
+    links(line).filter_map(|link| link.split('#').next())
 }
 
 fn is_local_link(target: &str) -> bool {
@@ -42,7 +42,7 @@ fn is_local_link(target: &str) -> bool {
 
 /// Words that look like paths of this tree, patterns left out.
 fn named_paths(line: &str) -> impl Iterator<Item = &str> {
-    let is_edge = |c: char| c.is_whitespace() || "()[]`\"'|,;:=".contains(c);
+    let is_edge = |c: char| c.is_whitespace() || "()[]`\"'|,;:=#".contains(c);
     let words = line.split(is_edge).map(|word| word.trim_end_matches(['.', '!', '?']));
     let named = words.filter(|word| !word.contains(['*', '<', '{', '…', '$']));
     named.filter(|word| TOP_FOLDERS.iter().any(|top| word.starts_with(top)) || is_document(word))
@@ -51,6 +51,45 @@ fn named_paths(line: &str) -> impl Iterator<Item = &str> {
 fn is_document(word: &str) -> bool {
     let stem = word.strip_suffix(".md").unwrap_or_default();
     !stem.is_empty() && stem.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_')
+}
+
+/// Links to headings that the linked document does not have.
+pub(crate) fn missing_headings(
+    path: &str,
+    text: &str,
+    read: &dyn Fn(&str) -> Option<String>,
+) -> Vec<Offence> {
+    let folder = path.rsplit_once('/').map_or(".", |(folder, _)| folder);
+    let mut found = Vec::new();
+    for (at, line) in text.lines().enumerate() {
+        let local = links(line).filter(|link| is_local_link(link));
+        for (file, wanted) in local.filter_map(|link| link.split_once('#')) {
+            let linked = if file.is_empty() {
+                text.to_owned()
+            } else {
+                read(&format!("{folder}/{file}")).unwrap_or_default()
+            };
+            if !linked.lines().filter_map(anchor).any(|anchor| anchor == wanted) {
+                let what = format!("`{file}#{wanted}` is no heading: mend the link");
+                found.push(Offence::new(path, at + 1, what));
+            }
+        }
+    }
+    found
+}
+
+/// The name by which links reach a line, if it is a heading.
+fn anchor(line: &str) -> Option<String> {
+    let title = line.strip_prefix('#')?.trim_start_matches('#').trim().to_lowercase();
+    Some(title.replace(' ', "-").replace(|c: char| !c.is_alphanumeric() && !"-_".contains(c), ""))
+}
+
+/// A page of the manual that no table of contents links to.
+pub(crate) fn unlisted_page(path: &str, contents: &[&str]) -> Vec<Offence> {
+    if contents.iter().flat_map(|text| link_targets(text)).any(|target| target == path) {
+        return Vec::new();
+    }
+    vec![Offence::new(path, 1, "list this page in README.md or ARCHITECTURE.md")]
 }
 
 /// A short hash of the API's definition, over paths and texts in order of path.
@@ -65,31 +104,16 @@ pub(crate) fn proto_hash<'a>(files: impl Iterator<Item = (&'a str, &'a str)>) ->
     format!("{:016x}", hasher.digest())
 }
 
-/// The span of the recorded hash: the first in the changelog is the latest section's.
-fn hash_span(changelog: &str) -> Option<std::ops::Range<usize>> {
-    let start = changelog.find(HASH_LABEL)? + HASH_LABEL.len();
-    let length = changelog[start..].find('`')?;
-    Some(start..start + length)
-}
-
-/// A changelog that does not know the API as it is.
-pub(crate) fn stale_hash(path: &str, changelog: &str, hash: &str) -> Vec<Offence> {
-    let recorded = hash_span(changelog).map_or("", |span| &changelog[span]);
-    if recorded == hash {
+/// A recorded hash that is not the API's.
+pub(crate) fn stale_hash(path: &str, recorded: &str, hash: &str) -> Vec<Offence> {
+    if recorded.trim() == hash {
         return Vec::new();
     }
-    let line = changelog.split(HASH_LABEL).next().map_or(1, |before| before.lines().count().max(1));
     let what = format!(
-        "proto/ changed (hash {hash}, here `{recorded}`): say in Unreleased what changed, then \
-         UPDATE=1 cargo test -p vicinal-tests --release --test tidy changelog"
+        "proto/ changed (hash {hash}): say in CHANGELOG.md what changed, then \
+         UPDATE=1 cargo test -p vicinal-tests --release --test tidy hash"
     );
-    vec![Offence::new(path, line, what)]
-}
-
-/// The changelog with the hash in its place.
-pub(crate) fn with_hash(changelog: &str, hash: &str) -> String {
-    let span = hash_span(changelog).expect("the changelog has a `proto hash` in backticks");
-    format!("{}{hash}{}", &changelog[..span.start], &changelog[span.end..])
+    vec![Offence::new(path, 1, what)]
 }
 
 /// Rust examples of a document that are not, line for line, examples of a crate's
@@ -211,11 +235,25 @@ mod tests {
         let old = proto_hash([("proto/a.proto", "message A {}")].into_iter());
         let new = proto_hash([("proto/a.proto", "message B {}")].into_iter());
         assert_ne!(old, new);
-        let changelog = format!("# Changelog\n\n## Unreleased\n- API, proto hash `{old}`.\n");
-        assert!(stale_hash("CHANGELOG.md", &changelog, &old).is_empty());
-        assert_eq!(lines(&stale_hash("CHANGELOG.md", &changelog, &new)), [4]);
-        assert!(stale_hash("CHANGELOG.md", &with_hash(&changelog, &new), &new).is_empty());
-        assert_eq!(lines(&stale_hash("CHANGELOG.md", "# Changelog\n", &new)), [1]);
+        let recorded = format!("{old}\n");
+        assert!(stale_hash("api.hash", &recorded, &old).is_empty());
+        assert_eq!(lines(&stale_hash("api.hash", &recorded, &new)), [1]);
+    }
+
+    #[test]
+    fn link_to_a_missing_heading_is_found() {
+        let read = |path: &str| (path == "docs/b.md").then(|| "## A row's id".to_owned());
+        let good = "# Top\n[a](#top) [b](b.md#a-rows-id) [c](https://example.org/#c)";
+        assert!(missing_headings("docs/a.md", good, &read).is_empty());
+        let bad = "[a](#top)\n[b](b.md#gone)";
+        assert_eq!(lines(&missing_headings("docs/a.md", bad, &read)), [1, 2]);
+    }
+
+    #[test]
+    fn unlisted_page_is_found() {
+        let contents = ["| [A](docs/a.md) |"];
+        assert!(unlisted_page("docs/a.md", &contents).is_empty());
+        assert_eq!(lines(&unlisted_page("docs/b.md", &contents)), [1]);
     }
 
     #[test]

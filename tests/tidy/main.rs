@@ -119,22 +119,44 @@ fn paths_in_documents_exist() {
 }
 
 #[test]
-fn examples_of_the_readme_are_compiled() {
-    let tree = Tree::read();
-    let client = tree.text("crates/client/src/lib.rs");
-    assert_none(documents::foreign_examples("README.md", tree.text("README.md"), client));
+fn linked_headings_exist() {
+    let root = tree::root();
+    let read = |path: &str| tree::read_text(&root.join(path));
+    check_files(
+        |path| path.ends_with(".md"),
+        |path, text| documents::missing_headings(path, text, &read),
+    );
 }
 
-/// `UPDATE=1` writes the new hash; what changed is then to be said in words there.
 #[test]
-fn changelog_knows_the_api() {
+fn every_page_of_the_manual_is_listed() {
     let tree = Tree::read();
+    let contents = [tree.text("README.md"), tree.text("ARCHITECTURE.md")];
+    check_files(
+        |path| path.starts_with("docs/") && path.ends_with(".md"),
+        |path, _| documents::unlisted_page(path, &contents),
+    );
+}
+
+#[test]
+fn rust_examples_of_documents_are_compiled() {
+    let tree = Tree::read();
+    let client = tree.text("crates/client/src/lib.rs");
+    check_files(
+        |path| path.ends_with(".md"),
+        |path, text| documents::foreign_examples(path, text, client),
+    );
+}
+
+/// `UPDATE=1` writes the new hash; CHANGELOG.md then says in words what changed.
+#[test]
+fn hash_of_the_api_is_recorded() {
+    let (tree, path) = (Tree::read(), "tests/tidy/api.hash");
     let hash = documents::proto_hash(tree.files().filter(|(path, _)| path.ends_with(".proto")));
-    let changelog = tree.text("CHANGELOG.md");
     if std::env::var_os("UPDATE").is_some() {
-        tree::write("CHANGELOG.md", &documents::with_hash(changelog, &hash));
+        tree::write(path, &format!("{hash}\n"));
     } else {
-        assert_none(documents::stale_hash("CHANGELOG.md", changelog, &hash));
+        assert_none(documents::stale_hash(path, tree.text(path), &hash));
     }
 }
 
