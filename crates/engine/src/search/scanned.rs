@@ -13,7 +13,7 @@ const PART_CODED: usize = 8;
 impl Asked {
     /// Whether codes say which rows of a part are read.
     pub(super) fn goes_by_codes(&self, part: &VectorPart) -> bool {
-        self.may_use_codes() && part.codes.load().is_some()
+        self.may_use_codes() && part.has_useful_codes()
     }
 
     fn may_use_codes(&self) -> bool {
@@ -35,7 +35,7 @@ impl Asked {
         let Stretch { part, first_row, rows } = stretch;
         let codes = part.codes.load();
         let is_most = rows.len() * PART_CODED >= part.vectors.len() as usize;
-        let Some(codes) = codes.as_ref().filter(|_| is_most && self.may_use_codes()) else {
+        let Some(codes) = codes.as_ref().filter(|_| is_most && self.goes_by_codes(part)) else {
             let (vectors, place) = (part.some(rows.clone()), (allowed, first_row + rows.start));
             return scan_by(Some(order), &vectors, query, place, top, work, &self.cancel);
         };

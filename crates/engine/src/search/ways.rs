@@ -133,11 +133,11 @@ impl Asked {
         match segment {
             SegmentView::Sealed(sealed) => {
                 let part = sealed.sealed.rows.vectors(self.column);
-                part.is_some_and(|part| part.codes.load().is_some())
+                part.is_some_and(|part| part.has_useful_codes())
             }
             SegmentView::Memory(memory) => {
                 let mut parts = memory.stretches(self.column, 0..memory.row_count);
-                parts.any(|some| some.part.codes.load().is_some())
+                parts.any(|some| some.part.has_useful_codes())
             }
         }
     }

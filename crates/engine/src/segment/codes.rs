@@ -42,6 +42,11 @@ impl Codes {
 }
 
 impl VectorPart {
+    /// Whether it has codes that make a scan quicker.
+    pub(crate) fn has_useful_codes(&self) -> bool {
+        self.codes.load().as_ref().is_some_and(|codes| codes.pays(&self.vectors))
+    }
+
     /// Codes the vectors.
     ///
     /// # Errors

@@ -64,6 +64,12 @@ const BLOCKS: usize = 64;
 /// With fewer allowed rows than this part of all, these are compared one by one.
 const SPARSE: usize = 24;
 
+/// Rows that are searched for to see how many rows the codes leave.
+const TRIED_ROWS: u32 = 4;
+
+/// Reading this part of a file's pages one by one takes as long as reading all in their order.
+const SCATTERED_PART_MAX: f32 = 0.25;
+
 /// An index that looks at every row's code.
 #[derive(Clone, Debug)]
 pub struct FlatCoded {
@@ -72,6 +78,8 @@ pub struct FlatCoded {
     center: Words,
     coded: Coded,
     deviations: f32,
+    /// The part of the rows that a search compares, where that was measured; else 0.
+    compared: f32,
 }
 
 /// Memory of a search, used again by the next.
@@ -87,7 +95,24 @@ impl FlatCoded {
     /// [`IndexError`] for binary vectors, or when `cancel` says to stop.
     pub fn alone(codes: FlatCodes, vectors: &Vectors, cancel: &Cancel) -> Result<Self, IndexError> {
         let coded = Self::build(codes, vectors, None, &Progress::default(), cancel)?;
-        Ok(Self { deviations: DEVIATIONS_ALONE, ..coded })
+        let coded = Self { deviations: DEVIATIONS_ALONE, ..coded };
+        let (search, mut scratch) = (Search::new(10, 10), Scratch::default());
+        let (mut compared, mut all) = (0, 0);
+        for row in floats::sample(vectors, TRIED_ROWS) {
+            compared += coded
+                .search(vectors, vectors.row(row), &search, &mut scratch, cancel)?
+                .work
+                .distances;
+            all += u64::from(vectors.len());
+        }
+        Ok(Self { compared: compared as f32 / all.max(1) as f32, ..coded })
+    }
+
+    /// Whether codes made by [`alone`](Self::alone) are quicker than comparing with all rows. They
+    /// are not if the rows that they leave must come from all over the disk.
+    pub fn pays(&self, vectors: &Vectors) -> bool {
+        let pages = self.compared * (1.0 + 4_096.0 / vectors.vector_type().row_bytes() as f32);
+        !vectors.on_disk().is_any() || pages < SCATTERED_PART_MAX
     }
 
     /// Codes rows on a pool, or by this thread.
@@ -111,7 +136,7 @@ impl FlatCoded {
         }
         let center = Words::from_floats(&center);
         let (rows, coded) = (vectors.len(), Coded { codec, blocks });
-        Ok(Self { codes, rows, center, coded, deviations: DEVIATIONS })
+        Ok(Self { codes, rows, center, coded, deviations: DEVIATIONS, compared: 0.0 })
     }
 
     /// Finds the nearest rows among those allowed; what is farther than `within` may be left
@@ -253,7 +278,7 @@ impl FlatCoded {
         let blocks = Blocks::new(blocks, layout).expect("as many words as the blocks take");
         check_rows(&blocks, std::iter::once(rows), rows, section::FLAT_BLOCKS)?;
         let coded = Coded { codec, blocks };
-        Ok(Self { codes, rows, center, coded, deviations: DEVIATIONS })
+        Ok(Self { codes, rows, center, coded, deviations: DEVIATIONS, compared: 0.0 })
     }
 }
 
