@@ -138,10 +138,11 @@ impl<'a> Near<'a> {
                 let part = f64::from((target - low) / (promised - low));
                 let more = effort.saturating_sub(low_effort);
                 let between = low_effort + (rounded_up(more as f64 * part) as usize).min(more);
-                // Where codes are looked at from some effort on, what lies between is no line.
-                let is_line =
-                    self.coded.is_none() || self.promised_at(between) >= target - ROUNDING;
-                return Some(if is_line { between } else { effort });
+                // Efforts for more neighbours are rounded down to those that were measured. And
+                // where codes are looked at from some effort on, what lies between is no line.
+                let rounded = (between + self.k.div_ceil(longest.k.max(1))).min(effort);
+                let holds = |effort: &usize| self.promised_at(*effort) >= target - ROUNDING;
+                return Some([between, rounded].into_iter().find(holds).unwrap_or(effort));
             }
             before = Some((effort, promised));
         }

@@ -372,3 +372,14 @@ fn a_recall_rests_on_queries_of_users_only_when_these_outweigh_the_rows() {
     check(1_000, 900, Grounds::Rows(1_000));
     check(1_000, 100, Grounds::Queries(900));
 }
+
+#[test]
+fn the_bound_clears_the_target_for_any_number_of_neighbours() {
+    for k in [11, 20, 32, 75] {
+        for target in [0.80, 0.90, 0.95] {
+            let effort = effort_of(Effort::MinRecall(target), k, Some(CURVE));
+            let bound = recall_of(effort, k).at_least;
+            assert!((target - 1e-4..target + 0.02).contains(&bound), "{k} at {target}: {bound}");
+        }
+    }
+}
