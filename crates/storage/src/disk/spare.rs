@@ -8,11 +8,15 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
+/// Room that is given at once, beside what a write needs: for blocks of the file system's own.
+const PIECE_BYTES: u64 = 64 * 1024;
+
 /// Another disk, and a file on it that is there for the room it takes.
 ///
 /// Whatever makes room has to write first: a delete the log, a merge its new segment. Where a
-/// call fails because the disk is full, the file goes, and the call is made once more. That
-/// holds whoever filled the disk. [`Disk::keep_room`] makes the file anew.
+/// call fails because the disk is full, the file is shortened, and the call is made again. It gives
+/// no more than is needed, since the program that filled the disk may take the rest.
+/// [`Disk::keep_room`] makes the file anew.
 #[derive(Clone, Debug)]
 pub struct SpareDisk {
     shared: Arc<Shared>,
@@ -35,20 +39,26 @@ impl SpareDisk {
         Self { shared: Arc::new(Shared { disk, path, bytes, turn, is_there }) }
     }
 
-    /// Gives the room to others; whether there was any.
-    fn give(&self) -> bool {
+    /// Gives room for so many bytes to others; whether there was any.
+    fn give(&self, bytes: u64) -> bool {
         let Shared { disk, path, turn, is_there, .. } = &*self.shared;
         let _turn = turn.lock().unwrap_or_else(PoisonError::into_inner);
         is_there.store(false, Ordering::Release);
-        // Who was here first may have found it gone: there may be room all the same.
-        let was_there = disk.exists(path).unwrap_or(false);
-        was_there && disk.remove(path).is_ok()
+        let Ok(mut file) = disk.open(path) else { return false };
+        let left = file.bytes_len().map_or(0, |kept| kept.saturating_sub(bytes + PIECE_BYTES));
+        // File systems that copy on write may refuse even to shorten a file.
+        left > 0 && file.truncate(left).is_ok() || {
+            drop(file);
+            disk.remove(path).is_ok()
+        }
     }
 
     fn call<T>(&self, mut call: impl FnMut(&dyn Disk) -> io::Result<T>) -> io::Result<T> {
-        match call(&*self.shared.disk) {
-            Err(error) if is_full(&error) && self.give() => call(&*self.shared.disk),
-            outcome => outcome,
+        loop {
+            match call(&*self.shared.disk) {
+                Err(error) if is_full(&error) && self.give(0) => {}
+                outcome => return outcome,
+            }
         }
     }
 
@@ -142,11 +152,11 @@ impl Disk for SpareDisk {
     }
 
     fn lock(&self, dir: &Path) -> Result<DirLock, LockError> {
-        match self.shared.disk.lock(dir) {
-            Err(LockError::Io { source, .. }) if is_full(&source) && self.give() => {
-                self.shared.disk.lock(dir)
+        loop {
+            match self.shared.disk.lock(dir) {
+                Err(LockError::Io { source, .. }) if is_full(&source) && self.give(0) => {}
+                outcome => return outcome,
             }
-            outcome => outcome,
         }
     }
 }
@@ -162,13 +172,12 @@ struct SpareFile {
 
 impl DiskFile for SpareFile {
     fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
-        match self.file.append(bytes) {
-            Err(error) if is_full(&error) && self.disk.give() => {
-                // A part of it may be there.
-                self.file.truncate(self.end)?;
-                self.file.append(bytes)?;
+        while let Err(error) = self.file.append(bytes) {
+            if !is_full(&error) || !self.disk.give(to_u64(bytes.len())) {
+                return Err(error);
             }
-            outcome => outcome?,
+            // A part of it may be there.
+            self.file.truncate(self.end)?;
         }
         self.end += to_u64(bytes.len());
         Ok(())
@@ -233,5 +242,18 @@ mod tests {
         assert!(disk.exists(&dir.join("SPARE")).expect("an answer"));
         let expected = [&b"before"[..], &[7; 6_000]].concat();
         assert_eq!(read_file(&disk, &dir.join("log")).expect("a file")[..6_006], expected);
+    }
+
+    #[test]
+    fn a_program_that_goes_on_filling_the_disk_gets_little_of_the_room() {
+        let sim = SimDisk::new(1);
+        let disk = SpareDisk::new(Arc::new(sim.clone()), "SPARE".into(), 1 << 20);
+        disk.keep_room().expect("room");
+        let mut log = disk.create_new(Path::new("log")).expect("a file");
+        for _ in 0..10 {
+            sim.set_capacity(Some(sim.used_bytes()));
+            log.append(&[7; 6_000]).expect("a piece of the room that was kept");
+        }
+        assert_eq!(read_file(&disk, Path::new("log")).expect("a file"), [7; 60_000]);
     }
 }
