@@ -140,7 +140,8 @@ impl<'a> Near<'a> {
                 let between = low_effort + (rounded_up(more as f64 * part) as usize).min(more);
                 // Efforts for more neighbours are rounded down to those that were measured. And
                 // where codes are looked at from some effort on, what lies between is no line.
-                let rounded = (between + self.k.div_ceil(longest.k.max(1))).min(effort);
+                let measured = self.unit.unscaled(between, self.k, longest.k);
+                let rounded = self.unit.scaled(measured + 1, self.k, longest.k).min(effort);
                 let holds = |effort: &usize| self.promised_at(*effort) >= target - ROUNDING;
                 return Some([between, rounded].into_iter().find(holds).unwrap_or(effort));
             }

@@ -41,7 +41,7 @@ fn codes_lead_to_the_nearest_of_the_rows_allowed() {
 #[test]
 fn codes_that_leave_many_rows_do_not_pay_where_these_are_on_disk() {
     let pays = |clusters| {
-        let vectors = store(l2(128), &clustered(10_000, 128, clusters, 3));
+        let vectors = store(l2(512), &clustered(10_000, 512, clusters, 3));
         let codes = FlatCoded::alone(FlatCodes::Rabitq, &vectors, &Cancel::never()).expect("codes");
         let in_memory = codes.pays(&vectors);
         vectors.on_disk().set_part(0.5);

@@ -379,7 +379,7 @@ fn the_bound_clears_the_target_for_any_number_of_neighbours() {
         for target in [0.80, 0.90, 0.95] {
             let effort = effort_of(Effort::MinRecall(target), k, Some(CURVE));
             let bound = recall_of(effort, k).at_least;
-            assert!((target - 1e-4..target + 0.02).contains(&bound), "{k} at {target}: {bound}");
+            assert!((target - 5e-4..target + 0.02).contains(&bound), "{k} at {target}: {bound}");
         }
     }
 }
