@@ -106,6 +106,7 @@ pub struct Kernels {
     pub(crate) table_sum: unsafe fn(&[f32], &[u8]) -> f32,
     pub(crate) table_sum_rows: unsafe fn(&[f32], &[u8], &mut [f32]),
     pub(crate) fastscan: unsafe fn(&[u8], &[u8], &mut [u32; 32]),
+    pub(crate) fastscan_ahead: Option<ScanAhead>,
     pub(crate) least_keys: LeastKeys,
     pub(crate) subset_sums: unsafe fn(&[f32], &mut [f32]),
     pub(crate) rotate_fht: unsafe fn(&mut [f32]),
@@ -261,6 +262,9 @@ macro_rules! typed {
         )*
     };
 }
+
+/// Takes codes, tables, memory to ask for on the way, and a place for the sums.
+type ScanAhead = unsafe fn(&[u8], &[u8], &[u8], &mut [u32; 32]);
 
 impl Kernels {
     /// The instruction set that the table is written for.

@@ -34,6 +34,7 @@ pub(crate) static KERNELS: Kernels = Kernels {
     table_sum: codes::table_sum,
     table_sum_rows: codes::table_sum_rows,
     fastscan: fastscan::fastscan,
+    fastscan_ahead: None,
     least_keys: fastscan::least_keys,
     subset_sums: fastscan::subset_sums,
     rotate_fht: transform::rotate_fht,

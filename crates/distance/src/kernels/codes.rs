@@ -1,6 +1,7 @@
 //! Kernels over quantised codes.
 
 use super::Kernels;
+use crate::prefetch_far;
 
 /// What [`Kernels::least_keys`] makes keys with.
 #[derive(Clone, Copy, Debug)]
@@ -39,6 +40,22 @@ impl Kernels {
         assert!(codes.len().is_multiple_of(64), "groups come in fours");
         // SAFETY: the instruction set is present, by the invariant of `Kernels`.
         unsafe { (self.fastscan)(codes, tables, sums) }
+    }
+
+    /// [`Self::fastscan`], which asks for `ahead` meanwhile, as [`prefetch_far`] does.
+    ///
+    /// # Panics
+    /// As [`Self::fastscan`].
+    #[inline]
+    pub fn fastscan_ahead(&self, codes: &[u8], tables: &[u8], ahead: &[u8], sums: &mut [u32; 32]) {
+        let Some(scan) = self.fastscan_ahead.filter(|_| !ahead.is_empty()) else {
+            prefetch_far(ahead);
+            return self.fastscan(codes, tables, sums);
+        };
+        assert_eq!(codes.len(), tables.len(), "each group has 16 bytes of codes and of tables");
+        assert!(codes.len().is_multiple_of(64), "groups come in fours");
+        // SAFETY: the instruction set is present, by the invariant of `Kernels`.
+        unsafe { scan(codes, tables, ahead, sums) }
     }
 
     /// Turns the sums of 32 lanes into the least keys that their rows may have:

@@ -45,6 +45,7 @@ pub(super) const TABLE: Kernels = Kernels {
     table_sum: scalar::codes::table_sum,
     table_sum_rows: scalar::codes::table_sum_rows,
     fastscan: fastscan::fastscan,
+    fastscan_ahead: Some(fastscan::fastscan_ahead),
     least_keys: fastscan::least_keys,
     subset_sums: fastscan::subset_sums,
     rotate_fht: transform::rotate_fht,

@@ -49,6 +49,7 @@ const TABLE: Kernels = Kernels {
     table_sum: scalar::codes::table_sum,
     table_sum_rows: scalar::codes::table_sum_rows,
     fastscan: fastscan::fastscan,
+    fastscan_ahead: None,
     least_keys: fastscan::least_keys,
     subset_sums: fastscan::subset_sums,
     rotate_fht: transform::rotate_fht,

@@ -140,6 +140,11 @@ fn check_fastscan(codes: &[u8], tables: &[u8]) {
         let mut found = [u32::MAX; 32];
         kernels.fastscan(codes, tables, &mut found);
         assert_eq!(found, expected, "{kernels:?}");
+        for ahead in [0, 1, 9_000] {
+            let mut found = [u32::MAX; 32];
+            kernels.fastscan_ahead(codes, tables, &[0; 9_000][..ahead], &mut found);
+            assert_eq!(found, expected, "{kernels:?}, {ahead} bytes ahead");
+        }
     }
 }
 

@@ -9,6 +9,8 @@
 //! sees at most 256 groups of at most 255, which fits; then it is widened.
 
 use crate::kernels::Facts;
+use crate::prefetch_far;
+use crate::tiles::LINE_BYTES;
 use std::arch::x86_64::*;
 
 /// Groups summed in 16 bits.
@@ -17,11 +19,30 @@ const _: () = assert!(STRETCH_GROUPS * 255 <= u16::MAX as usize, "sums fit 16 bi
 
 #[target_feature(enable = "avx2,fma,f16c,popcnt")]
 pub(crate) fn fastscan(codes: &[u8], tables: &[u8], sums: &mut [u32; 32]) {
+    scan(codes, tables, sums, || ());
+}
+
+/// Asks for a line at most with every step. A core can wait for some twenty lines, so many requests
+/// at once would stall it or be dropped.
+#[target_feature(enable = "avx2,fma,f16c,popcnt")]
+pub(crate) fn fastscan_ahead(codes: &[u8], tables: &[u8], ahead: &[u8], sums: &mut [u32; 32]) {
+    let steps = (codes.len() / 32).max(1);
+    let (step, mut at) = (ahead.len().div_ceil(steps).min(LINE_BYTES), ahead.as_ptr());
+    scan(codes, tables, sums, || {
+        _mm_prefetch::<_MM_HINT_T1>(at.cast());
+        at = at.wrapping_add(step);
+    });
+    prefetch_far(ahead.get(steps * step..).unwrap_or_default());
+}
+
+#[inline]
+#[target_feature(enable = "avx2,fma,f16c,popcnt")]
+fn scan(codes: &[u8], tables: &[u8], sums: &mut [u32; 32], mut each_step: impl FnMut()) {
     let (codes, tables) = (codes.as_chunks::<32>().0, tables.as_chunks::<32>().0);
     let stretches = codes.chunks(STRETCH_GROUPS / 2).zip(tables.chunks(STRETCH_GROUPS / 2));
     let mut totals = [_mm256_setzero_si256(); 4];
     for (codes, tables) in stretches {
-        let [low, high] = stretch(codes, tables);
+        let [low, high] = stretch(codes, tables, &mut each_step);
         for (total, part) in totals.iter_mut().zip([
             _mm256_castsi256_si128(low),
             _mm256_extracti128_si256::<1>(low),
@@ -41,11 +62,12 @@ pub(crate) fn fastscan(codes: &[u8], tables: &[u8], sums: &mut [u32; 32]) {
 /// [`STRETCH_GROUPS`] groups.
 #[inline]
 #[target_feature(enable = "avx2,fma,f16c,popcnt")]
-fn stretch(codes: &[[u8; 32]], tables: &[[u8; 32]]) -> [__m256i; 2] {
+fn stretch(codes: &[[u8; 32]], tables: &[[u8; 32]], each_step: &mut impl FnMut()) -> [__m256i; 2] {
     let nibble = _mm256_set1_epi8(15);
     let mut mixed = [_mm256_setzero_si256(); 2];
     let mut odd = [_mm256_setzero_si256(); 2];
     for (codes, table) in codes.iter().zip(tables) {
+        each_step();
         // SAFETY: both arrays hold 32 bytes; this load needs no alignment.
         let (codes, table) = unsafe {
             (_mm256_loadu_si256(codes.as_ptr().cast()), _mm256_loadu_si256(table.as_ptr().cast()))

@@ -1,31 +1,30 @@
 //! Sorted numbers and the smallest of many with AVX2.
 //!
-//! As with AVX-512, four at a time. Comparisons are signed here: flipping the
-//! highest bit of both sides makes them agree with unsigned ones.
+//! Numbers move up four at a time while the lowest of the four is above the new one. The last
+//! four places are written by minimum and maximum, without a branch. A masked store would do the
+//! same, but takes AMD's CPUs before Zen 4 many times as long.
 
 use std::arch::x86_64::*;
 
 #[target_feature(enable = "avx2,fma,f16c,popcnt")]
 pub(crate) fn insert_sorted(numbers: &mut [u64], number: u64) -> usize {
-    let flip = _mm256_set1_epi64x(i64::MIN);
-    let new = _mm256_xor_si256(_mm256_set1_epi64x(number.cast_signed()), flip);
     let mut end = numbers.len() - 1;
-    while end >= 4 {
-        let start = end - 4;
-        // SAFETY: four numbers lie before `end`, which is below the length.
-        let above = unsafe {
-            let block = _mm256_loadu_si256(numbers.as_ptr().add(start).cast());
-            let above = _mm256_cmpgt_epi64(_mm256_xor_si256(block, flip), new);
-            // Ascending: the places behind those above are up to `end`.
-            _mm256_maskstore_epi64(numbers.as_mut_ptr().add(start + 1).cast(), above, block);
-            _mm256_movemask_pd(_mm256_castsi256_pd(above))
-        };
-        if above != 0xf {
-            let at = end - above.count_ones() as usize;
-            numbers[at] = number;
-            return at;
+    while let Some(five) = numbers[..=end].last_chunk_mut::<5>() {
+        let [a, b, c, d, _] = *five;
+        if a <= number {
+            five[1..].copy_from_slice(&[
+                b.min(number),
+                c.min(number).max(b),
+                d.min(number).max(c),
+                number.max(d),
+            ]);
+            return end
+                - usize::from(b > number)
+                - usize::from(c > number)
+                - usize::from(d > number);
         }
-        end = start;
+        five.copy_within(..4, 1);
+        end -= 4;
     }
     crate::scalar::order::insert_sorted(&mut numbers[..=end], number)
 }
