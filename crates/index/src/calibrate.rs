@@ -2,6 +2,7 @@
 
 mod masks;
 
+use crate::graph::TWINS_MAX;
 use crate::hnsw::mix;
 use crate::quantise::floats;
 use crate::scan::{BLOCK_ROWS, meet};
@@ -48,12 +49,14 @@ struct Query<'a> {
     /// As vectors are stored.
     stored: Cow<'a, [u8]>,
     /// The row that it is and its vertex, if searches leave it out.
-    own: Option<Own>,
+    own: Option<Own<'a>>,
 }
 
 #[derive(Clone, Copy)]
-struct Own {
+struct Own<'a> {
     row: u32,
+    /// Other rows of its vertex, which are left out with it.
+    copies: &'a [u32],
     /// Of a graph of records; of others a vertex is its row.
     vertex: u32,
 }
@@ -89,7 +92,9 @@ pub fn calibrate(
     }
     pool.install(|| {
         let queries = queries(index, vectors, &rows, cancel)?;
-        let masks = masks(vectors, &wishes, &rows, seed, cancel)?;
+        let copies = queries.iter().filter_map(|query| query.own).flat_map(|own| own.copies);
+        let left_out: Vec<u32> = rows.iter().chain(copies).copied().collect();
+        let masks = masks(vectors, &wishes, &left_out, seed, cancel)?;
         let wanted = wishes.iter().zip(&masks).map(|(wish, mask)| Wanted {
             k: wish.k,
             queries: wish.queries.min(queries.len()),
@@ -283,14 +288,16 @@ fn search_without(
 
 /// The queries made of some rows.
 fn queries<'a>(
-    index: &Index,
+    index: &'a Index,
     vectors: &'a Vectors,
     rows: &[u32],
     cancel: &Cancel,
 ) -> Result<Vec<Query<'a>>, Stopped> {
+    let copies =
+        |row| if let Index::Graph(graph) = index { graph.duplicates().of(row) } else { &[] };
     let own = |row, vertex| Query {
         stored: Cow::Borrowed(vectors.row(row)),
-        own: Some(Own { row, vertex }),
+        own: Some(Own { row, copies: copies(row), vertex }),
     };
     match index {
         Index::Graph(graph) => {
@@ -341,7 +348,7 @@ pub fn mirrored(vectors: &Vectors, row: u32, other: u32) -> Vec<u8> {
 }
 
 /// At most `sample` different rows, ascending; of a graph, whose copies share a
-/// vertex, only those that share it with no other.
+/// vertex, only those that share it with no other, or in a graph of records with a few.
 fn rows(index: &Index, rows: u32, sample: usize, seed: u64) -> Vec<u32> {
     let mut queries: Vec<u32> = if sample >= rows as usize {
         (0..rows).collect()
@@ -353,12 +360,16 @@ fn rows(index: &Index, rows: u32, sample: usize, seed: u64) -> Vec<u32> {
         )]
         numbers.map(|number| (number % u64::from(rows)) as u32).take(sample).collect()
     };
+    if let Index::Graph(graph) = index {
+        let firsts = graph.duplicates().vertices_of_all(rows);
+        queries.iter_mut().for_each(|row| *row = firsts[*row as usize]);
+    }
     queries.sort_unstable();
     queries.dedup();
     if let Index::Hnsw(hnsw) = index {
         queries.retain(|&row| !hnsw.is_duplicated(row));
     } else if let Index::Graph(graph) = index {
-        queries.retain(|&row| !graph.is_duplicated(row));
+        queries.retain(|&row| graph.duplicates().of(row).len() <= TWINS_MAX);
     } else if let Index::Paged(graph) = index {
         queries.retain(|&row| !graph.is_duplicated(row));
     }
@@ -386,9 +397,12 @@ fn truth(
 ) -> Result<Vec<Vec<Vec<Neighbor>>>, Stopped> {
     let stored: Vec<u8> = queries.iter().flat_map(|query| &*query.stored).copied().collect();
     let blocks = (vectors.len() as usize).div_ceil(BLOCK_ROWS);
-    // One more: the query's own row is there, too.
+    // Some more: the query's own rows are there, too.
     let nothing = || -> Vec<Vec<TopK>> {
-        wanted.iter().map(|wanted| vec![TopK::new(wanted.k + 1); wanted.queries]).collect()
+        wanted
+            .iter()
+            .map(|wanted| vec![TopK::new(wanted.k + 1 + TWINS_MAX); wanted.queries])
+            .collect()
     };
     let scan = |mut tops: Vec<Vec<TopK>>, block: usize| {
         cancel.check()?;
@@ -415,7 +429,9 @@ fn truth(
         .try_reduce(nothing, merge)?;
     let others = |(query, top): (&Query<'_>, TopK), k: usize| {
         let mut nearest = top.into_sorted();
-        nearest.retain(|near| query.own.is_none_or(|own| own.row != near.row));
+        nearest.retain(|near| {
+            query.own.is_none_or(|own| own.row != near.row && !own.copies.contains(&near.row))
+        });
         nearest.truncate(k);
         nearest
     };

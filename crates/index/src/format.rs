@@ -70,11 +70,11 @@ pub(crate) enum Form {
     Paged,
 }
 
-/// The number that the header begins with, and the version.
+/// The number that the header begins with, and the latest version.
 const FORMS: [(Form, u32, u16); 8] = [
     (Form::Flat, 1, 1),
     (Form::Hnsw, 2, 1),
-    (Form::Graph, 3, 1),
+    (Form::Graph, 3, 2),
     (Form::Ivf, 4, 1),
     (Form::FlatCoded, 5, 1),
     (Form::HnswRs, 6, 1),
@@ -107,7 +107,7 @@ impl Form {
     /// [`IndexError::Version`] if this program does not know it.
     pub(crate) fn check(self, section: u32, found: u16) -> Result<(), IndexError> {
         let (_, supported) = self.entry();
-        if found == supported {
+        if (1..=supported).contains(&found) {
             return Ok(());
         }
         Err(IndexError::Version { section, found, supported })

@@ -8,7 +8,7 @@
 //! exact keys, and an estimate only decides where to go.
 //!
 //! There is one layer; landmarks, vertices spread over all others, take the place
-//! of those above. Rows whose vectors are equal byte for byte share one vertex.
+//! of those above. Rows whose vectors are equal, or nearly so, share one vertex.
 
 mod build;
 mod candidates;
@@ -18,18 +18,23 @@ mod encode;
 mod format;
 mod former;
 mod growing;
+mod islands;
 mod landmarks;
 mod links;
 mod mask;
+mod origin;
 mod partition;
 mod places;
 mod pool;
+mod probes;
 mod prune;
 mod query;
 mod records;
 mod repair;
 mod reverse;
 mod stored;
+mod twins;
+mod visits;
 mod walk;
 
 use crate::flat::exact;
@@ -37,7 +42,6 @@ use crate::hnsw::{BitCodes, Duplicates, rerank};
 use crate::hot::Hot;
 use crate::neighbors::Ranked;
 use crate::on_disk::OnDisk;
-use crate::quantise::rotation::Rotation;
 use crate::quantise::words::Words;
 use crate::rivals::Rivals;
 use crate::scratch::Pools;
@@ -48,19 +52,18 @@ use bytes::Bytes;
 use coded::Way;
 use landmarks::Landmarks;
 use mask::Passing;
+use origin::Origin;
 use records::Layout;
 use vicinal_distance::{Comparer, kernels, prefetch_far};
-use vicinal_types::{Cancel, ElementType, GraphParams, Metric, Stopped, VectorType};
+use vicinal_types::{Cancel, ElementType, GraphParams, Stopped, VectorType};
 use walk::{Contiguous, Reach, Walk};
 
 pub(crate) use build::NEAR_ROWS;
 pub use former::Former;
 pub use growing::GrowingRecords;
 pub use mask::KnownRows;
+pub(crate) use twins::TWINS_MAX;
 pub(crate) use walk::GraphScratch;
-
-/// One more row for so many is compared again where records hold rounded vectors.
-const RERANKED_PART: usize = 4;
 
 /// Rows compared one after another that cost as much as a vertex expanded.
 const ROWS_PER_VERTEX: u64 = 8;
@@ -75,9 +78,7 @@ pub struct Graph {
     stored: VectorType,
     comparer: Comparer,
     layout: Layout,
-    rotation: Rotation,
-    /// The rows' mean, the origin of estimates.
-    mean: Words,
+    origin: Origin,
     landmarks: Landmarks,
     /// One record a vertex; the first vertex is the root, from which all others
     /// can be reached.
@@ -120,11 +121,12 @@ impl Graph {
     }
 
     pub(crate) fn open(
+        version: u16,
         header: &[u8],
         read: &mut dyn FnMut(u32) -> Result<Bytes, IndexError>,
         vectors: &Vectors,
     ) -> Result<Self, IndexError> {
-        format::decode(header, read, vectors)
+        format::decode(version, header, read, vectors)
     }
 
     pub(crate) fn params(&self) -> GraphParams {
@@ -134,9 +136,9 @@ impl Graph {
     pub(crate) fn bytes(&self) -> usize {
         self.records.len()
             + self.order.bytes().len()
-            + self.mean.bytes().len()
+            + self.origin.mean.bytes().len()
             + self.landmarks.bytes().len()
-            + self.rotation.bytes()
+            + self.origin.rotation.bytes()
             + self.duplicates.bytes()
             + self.codes.held_bytes()
     }
@@ -167,9 +169,9 @@ impl Graph {
         self.layout.ahead = lines;
     }
 
-    /// Whether a row shares its vertex with another.
-    pub(crate) fn is_duplicated(&self, row: u32) -> bool {
-        self.duplicates.is_duplicate(row) || !self.duplicates.of(row).is_empty()
+    /// Which rows share a vertex.
+    pub(crate) fn duplicates(&self) -> &Duplicates {
+        &self.duplicates
     }
 
     pub(crate) fn search(
@@ -183,8 +185,8 @@ impl Graph {
         self.search_as(vectors, (query, None), search, scratch, cancel)
     }
 
-    /// Searches for a query as if a vertex were not there, if one is named; it must have
-    /// no duplicates, and the mask must not have it.
+    /// Searches for a query as if a vertex were not there, if one is named; the mask must
+    /// have none of its rows.
     fn search_as(
         &self,
         vectors: &Vectors,
@@ -286,8 +288,7 @@ impl Graph {
         vertices
     }
 
-    /// Searches for a query as if a vertex were not there; it must have no
-    /// duplicates, and a mask must not have it.
+    /// Searches for a query as if a vertex were not there; a mask must have none of its rows.
     pub(crate) fn search_without(
         &self,
         vectors: &Vectors,
@@ -319,16 +320,18 @@ impl Graph {
     ) -> Result<(), Stopped> {
         let (kernels, kind) = (kernels(), vectors.vector_type());
         let vertices = self.order.get().len();
+        // Graphs of version 1 have rougher estimates, and the recalls stored with them must hold.
+        let more = if self.layout.has_pulls { 0 } else { reach.effort / 3 };
+        let reach = Reach { effort: reach.effort.saturating_add(more), ..reach };
         scratch.begin(vertices, &reach);
         if let Some(rivals) = &mut rivals {
             scratch.compete(rivals, self.rows);
         }
-        scratch.query.prepare(kind, query, self.mean.floats(), &self.rotation);
+        scratch.query.prepare(kind, query, &self.origin);
         scratch.stored.resize(self.stored.row_bytes(), 0);
         stored::convert(kind, query, self.stored, &mut scratch.stored);
-        let base = self.mean_key(scratch);
         let passes = |vertex| reach.passes.is_none_or(|passes| passes(vertex));
-        for (key, vertex) in self.landmarks.nearest(kernels, &scratch.query, base, passes) {
+        for (key, vertex) in self.landmarks.nearest(kernels, &scratch.query, passes) {
             if key < f32::INFINITY && (vertex as usize) < vertices {
                 scratch.offer(kernels, key, vertex);
             }
@@ -350,16 +353,6 @@ impl Graph {
         ended
     }
 
-    /// The key of the query and the rows' mean.
-    fn mean_key(&self, scratch: &GraphScratch) -> f32 {
-        match self.stored.metric() {
-            Metric::L2 => scratch.query.squared,
-            Metric::InnerProduct | Metric::Cosine | Metric::Hamming | Metric::Jaccard => {
-                -scratch.query.mean_dot
-            }
-        }
-    }
-
     /// The nearest `k` allowed rows of the vertices found.
     fn nearest(
         &self,
@@ -377,7 +370,11 @@ impl Graph {
             found.retain(|found| self.any_passes(found.id(), search.allowed));
         }
         let is_exact = self.stored == vectors.vector_type();
-        let keep = if is_exact { search.k } else { search.k + search.k.div_ceil(RERANKED_PART) };
+        let keep = if is_exact && self.duplicates.is_empty() {
+            search.k
+        } else {
+            stored::reranked(search.k)
+        };
         if found.len() > keep {
             found.select_nth_unstable(keep);
             found.truncate(keep);
@@ -393,12 +390,22 @@ impl Graph {
             neighbors.extend(found.iter().take(search.k).map(|found| found.neighbor()));
             return neighbors;
         }
-        let passes = |row| search.allowed.is_none_or(|allowed| allowed.contains(row));
+        let passes = |row: &u32| search.allowed.is_none_or(|allowed| allowed.contains(*row));
         pools.top.reset(search.k);
+        // Twins of the next few vertices may be nearer than the last row of the answer.
+        let mut spare = keep - search.k;
         for found in found.iter() {
-            let copies = self.duplicates.of(found.id()).iter().copied();
-            for row in std::iter::once(found.id()).chain(copies).filter(|&row| passes(row)) {
-                pools.top.push(found.key(), row);
+            if found.key() > pools.top.threshold() {
+                let Some(left) = spare.checked_sub(1) else { break };
+                spare = left;
+            }
+            let may_differ = self.duplicates.of(found.id()).len() <= TWINS_MAX;
+            for row in self.duplicates.with_copies(found.id()).filter(passes) {
+                let is_compared = may_differ && row != found.id();
+                work.distances += u64::from(is_compared);
+                pools
+                    .top
+                    .push(if is_compared { vectors.key(query, row) } else { found.key() }, row);
             }
         }
         pools.take_top()

@@ -372,7 +372,7 @@ impl Index {
         Ok(match form {
             Form::Flat => Self::Flat(Flat::open(&header, vectors)?),
             Form::FlatCoded => Self::FlatCoded(Box::new(FlatCoded::open(&header, read, vectors)?)),
-            Form::Graph => Self::Graph(Box::new(Graph::open(&header, read, vectors)?)),
+            Form::Graph => Self::Graph(Box::new(Graph::open(version, &header, read, vectors)?)),
             Form::Ivf => Self::Ivf(Box::new(Ivf::open(&header, read, vectors)?)),
             Form::Hnsw => Self::Hnsw(Box::new(Hnsw::open(&header, read, vectors)?)),
             Form::Paged => Self::Paged(Box::new(Paged::open(&header, read, vectors)?)),

@@ -91,12 +91,6 @@ impl Rivals {
     #[inline]
     pub(crate) fn add(&mut self, kernels: &Kernels, found: Ranked) {
         self.rows += 1;
-        self.add_again(kernels, found);
-    }
-
-    /// Adds another estimate of what was found, as walks count these.
-    #[inline]
-    pub(crate) fn add_again(&mut self, kernels: &Kernels, found: Ranked) {
         insert(kernels, &mut self.near, found, self.effort);
         insert(kernels, &mut self.own, found, self.own_max);
     }

@@ -11,7 +11,7 @@ fn the_truth_leaves_the_query_itself_out() {
         Vectors::new(vector, Bytes::from_static(&[10, 20, 13, 40, 11])).expect("whole rows");
     let own = |row| Query {
         stored: Cow::Borrowed(vectors.row(row)),
-        own: Some(Own { row, vertex: row }),
+        own: Some(Own { copies: &[], row, vertex: row }),
     };
     let bounds = |queries: &[Query<'_>], k| -> Vec<_> {
         let wanted = Wanted { k, queries: queries.len(), mask: None };

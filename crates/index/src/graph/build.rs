@@ -3,8 +3,8 @@
 //! 1. Leaves of near rows, every row in several; within a leaf all rows are
 //!    compared with each other, and the nearest of all leaves are candidates, unless
 //!    a device has found the nearest rows already.
-//! 2. Of its candidates each row links to those that no other link stands in the
-//!    way of, then to the nearest others; links of the other direction are added.
+//! 2. Of its candidates each row links to those that lie in different
+//!    directions, then to the nearest others; links of the other direction are added.
 //! 3. The graph so far is made into records and searched for every row; what the
 //!    search came by and the links are candidates again (the refinement of NSG
 //!    and SymphonyQG).
@@ -15,27 +15,26 @@
 //! not depend on the number of threads.
 
 use super::candidates::Candidates;
+use super::compact::Compact;
 use super::encode::Encoder;
 use super::former::Heritage;
 use super::landmarks::Landmarks;
 use super::links::Links;
+use super::origin::{Origin, rotated_dim};
 use super::places::{NO_PLACE, Places};
-use super::records::{LANES, Layout, Rotated, mean};
+use super::probes::Probes;
+use super::records::{LANES, Layout};
 use super::walk::{GraphScratch, Reach};
-use super::{Graph, format, repair, stored};
-use crate::hnsw::{BitCodes, Duplicates};
+use super::{Graph, format, repair, stored, twins};
+use crate::hnsw::BitCodes;
 use crate::hot::Hot;
 use crate::neighbors::Ranked;
-use crate::quantise::rotation::{DIM_MULTIPLE, Rotation};
 use crate::quantise::words::Words;
 use crate::{IndexError, Known, NearRows, OnDisk, Progress, Vectors, Work};
 use bytes::Bytes;
 use std::cell::RefCell;
 use vicinal_distance::{Comparer, kernels};
-use vicinal_types::{Cancel, GraphParams, Stopped, VectorType};
-
-/// Dimensions of codes at least: short vectors get more than one bit a dimension.
-const ROTATED_DIM_MIN: usize = 128;
+use vicinal_types::{Cancel, GraphParams, Stopped};
 
 /// Nearest rows of every row that a build looks at, where they are known.
 pub(crate) const NEAR_ROWS: usize = 64;
@@ -44,7 +43,7 @@ pub(crate) const NEAR_ROWS: usize = 64;
 pub(super) const CANDIDATES: (usize, usize) = (16, NEAR_ROWS);
 
 /// Candidates that links are chosen from, for each place.
-const CANDIDATES_PER_LINK: usize = 4;
+pub(super) const CANDIDATES_PER_LINK: usize = 4;
 
 /// About so many vertices are expanded for each of the nearest that a search of
 /// the draft keeps: `ef_construction` of them are looked at in all.
@@ -57,7 +56,10 @@ pub(super) fn build(
     progress: &Progress,
     cancel: &Cancel,
 ) -> Result<Graph, IndexError> {
-    let duplicates = Duplicates::find(vectors);
+    let probes = Probes::new(vectors, cancel)?;
+    let compact = Compact::new(vectors, &probes);
+    let duplicates = twins::find(vectors, (&compact, &probes), params.seed, cancel)?;
+    let rows = (vectors, compact);
     let (formers, near) = match known {
         Known::Formers(formers) => (Some(formers), None),
         Known::Near(near) => (None, Some(near)),
@@ -65,11 +67,10 @@ pub(super) fn build(
     };
     let (place, heritage) = match formers {
         Some(formers) => {
-            let (place, heritage) =
-                Heritage::new(vectors, formers, &duplicates, params.seed, cancel)?;
+            let (place, heritage) = Heritage::new(rows, formers, &duplicates, params.seed, cancel)?;
             (place, Some(heritage))
         }
-        None => (Places::new(vectors, &duplicates, params.seed, cancel)?, None),
+        None => (Places::new(rows, &duplicates, params.seed, cancel)?, None),
     };
     let steps = Steps { params, vectors, place: &place, progress, cancel };
     steps.report(5);
@@ -80,10 +81,9 @@ pub(super) fn build(
     let is_draft = heritage.is_none();
     drop((near, heritage));
     let rotated_dim = rotated_dim(vectors.vector_type());
-    let rotation = Rotation::new(rotated_dim, params.seed);
-    let rotated = Rotated::new(vectors, &place.rows, mean(vectors), &rotation);
-    let encoder = Encoder::new(vectors.vector_type(), &rotated, &rotation);
-    let kind = stored::choose(vectors);
+    let origin = Origin::new(vectors, params.seed);
+    let encoder = Encoder::new(vectors, &place.rows, &origin);
+    let kind = stored::choose(vectors, &probes);
     let layout = Layout::new(kind.row_bytes(), rotated_dim, degree(params));
     let places: Vec<u32> = (0..).take(place.rows.len()).collect();
     let draft = Graph {
@@ -92,9 +92,8 @@ pub(super) fn build(
         element: format::element(kind, vectors.vector_type()),
         stored: kind,
         comparer: Comparer::new(kind, kernels()),
-        landmarks: Landmarks::choose(&encoder, &places, rotated_dim, params.seed),
-        rotation,
-        mean: Words::from_floats(&rotated.mean),
+        landmarks: Landmarks::choose(&encoder, &links, &places, params.seed),
+        origin,
         records: Bytes::new(),
         on_disk: OnDisk::default(),
         order: Words::filled(0, |_| {}),
@@ -107,18 +106,13 @@ pub(super) fn build(
         links = steps.refined(&draft, &links)?;
     }
     let order = repair::connect(&mut links, &place.compact);
-    let landmarks = Landmarks::choose(&encoder, &order, rotated_dim, params.seed);
+    let landmarks = Landmarks::choose(&encoder, &links, &order, params.seed);
     steps.with_records(Graph { landmarks, ..draft }, &encoder, &links, &order)
 }
 
 /// Links of a vertex: blocks are full.
 pub(super) fn degree(params: GraphParams) -> usize {
     (2 * params.m as usize).next_multiple_of(LANES)
-}
-
-/// Dimensions of the codes.
-pub(super) fn rotated_dim(kind: VectorType) -> usize {
-    kind.dim().next_multiple_of(DIM_MULTIPLE).max(ROTATED_DIM_MIN)
 }
 
 struct Steps<'a> {
@@ -144,7 +138,7 @@ impl Steps<'_> {
                 let candidates = Candidates::find(compact, leaves, CANDIDATES, cancel)?;
                 self.report(30);
                 let near = |place: u32, out: &mut Vec<Ranked>| {
-                    candidates.of(place, out);
+                    candidates.of(compact, (0, place), out);
                     Ok(())
                 };
                 Links::choose(compact, degree, near, cancel)?
@@ -227,9 +221,7 @@ impl Steps<'_> {
                 Ok(())
             })?;
             out.extend_from_slice(links.of(place));
-            out.sort_unstable();
-            out.dedup();
-            out.truncate(links.degree * CANDIDATES_PER_LINK);
+            compact.shortlist(out, links.degree * CANDIDATES_PER_LINK);
             Ok(())
         };
         let refined = Links::choose(compact, links.degree, near, cancel)?;
@@ -244,7 +236,7 @@ impl Steps<'_> {
     fn with_records(
         &self,
         graph: Graph,
-        encoder: &Encoder<'_>,
+        encoder: &Encoder,
         links: &Links,
         order: &[u32],
     ) -> Result<Graph, IndexError> {

@@ -12,7 +12,7 @@ const ROWS_PER_LOCK: usize = 64;
 /// Rows of a leaf compared with all others at once.
 const BLOCK_ROWS: usize = 64;
 
-/// For every row the nearest found so far, `width` places each.
+/// For every row the nearest found so far by their weighed keys, `width` places each.
 pub(super) struct Candidates {
     width: usize,
     /// Sorted lists of several rows; free places are at their ends.
@@ -42,13 +42,18 @@ impl Candidates {
         Ok(this)
     }
 
-    /// The candidates of a row, nearest first.
-    pub(super) fn of(&self, row: u32, out: &mut Vec<Ranked>) {
-        let part = self.parts[row as usize / ROWS_PER_LOCK].lock();
-        let list = &part[row as usize % ROWS_PER_LOCK * self.width..][..self.width];
+    /// The candidates of a place with their plain keys, nearest first. The leaves were of the places
+    /// from `first` on.
+    pub(super) fn of(&self, compact: &Compact, (first, place): (u32, u32), out: &mut Vec<Ranked>) {
+        let row = (place - first) as usize;
+        let part = self.parts[row / ROWS_PER_LOCK].lock();
+        let list = &part[row % ROWS_PER_LOCK * self.width..][..self.width];
         let count = list.partition_point(|candidate| *candidate < Ranked::FARTHEST);
+        let others = list[..count].iter().map(|candidate| first + candidate.id());
+        others.clone().for_each(|other| compact.prefetch(other));
         out.clear();
-        out.extend_from_slice(&list[..count]);
+        out.extend(others.map(|other| Ranked::new(compact.key(place, other), other)));
+        out.sort_unstable();
     }
 
     /// Merges `near`, sorted, into a row's list.
@@ -87,12 +92,14 @@ impl Leaf {
     ) {
         let Self { codes, keys, near } = self;
         compact.gather(rows.iter().copied(), codes);
+        let weights = compact.weights_of(rows);
         for (block, codes_of_block) in
-            rows.chunks(BLOCK_ROWS).zip(codes.chunks(BLOCK_ROWS * compact.dim()))
+            rows.chunks(BLOCK_ROWS).zip(codes.chunks(BLOCK_ROWS * compact.row_bytes()))
         {
             keys.resize(block.len() * rows.len(), 0.0);
             compact.keys_many(codes_of_block, codes, keys);
-            for (&row, keys) in block.iter().zip(keys.chunks_exact(rows.len())) {
+            for (&row, keys) in block.iter().zip(keys.chunks_exact_mut(rows.len())) {
+                keys.iter_mut().zip(&weights).for_each(|(key, weight)| *key *= weight);
                 nearest(row, rows, keys, count, near);
                 offer(row, near);
             }

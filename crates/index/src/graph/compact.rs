@@ -1,77 +1,124 @@
 //! One byte for every element, for building: a quarter of the memory traffic
 //! of floats and integer arithmetic, exact enough to choose links by.
 //!
-//! All dimensions share one scale (and for L2, which does not care, one shift),
-//! so that keys of codes order like keys of vectors but for the rounding. Vectors
-//! of one length are compared by L2 whatever their metric: the order is the same.
+//! All dimensions share one scale, so that keys of codes order like keys of vectors but for the
+//! rounding. Vectors of one length are compared by L2 whatever their metric: the order is the
+//! same. For L2 the mean of each dimension is subtracted, or a part that all rows have in common
+//! would use up the range. Rows that bytes do not tell apart are taken as they are.
 
+use super::origin::mean;
+use super::probes::{Probes, WANTED};
+use super::stored::{with_element, with_metric};
 use crate::Vectors;
+use crate::neighbors::Ranked;
 use crate::quantise::floats;
 use rayon::prelude::*;
 use vicinal_distance::{Comparer, kernels, prefetch};
-use vicinal_types::{ElementType, Metric, VectorType};
+use vicinal_types::{ElementType, Metric};
 
 /// Rows that the range of values is taken from.
 const SAMPLE_ROWS: u32 = 4_096;
 
-/// The part of all values at either end that may lie outside of the range:
+/// The part of all values that may lie outside of the range:
 /// a few outliers should not make the codes of all others coarse.
-const OUTLIERS: f64 = 1e-4;
+const OUTLIERS: f64 = 1e-5;
 
-/// Vectors whose squared lengths differ by this part at most count as of one.
-const LENGTHS_DIFFER: f32 = 0.02;
+/// The part of the true neighbours that must be among twice as many nearest by bytes.
+const FOUND_MIN: f32 = 0.95;
 
 /// Rows asked for before they are read.
 const ROWS_AHEAD: usize = 8;
 
-/// Rows coded by a thread at once.
-const BLOCK_ROWS: usize = 1_024;
-
-/// Signed bytes, `dim` a row.
+/// A code for every row.
 pub(super) struct Compact {
     comparer: Comparer,
-    dim: usize,
+    row_bytes: usize,
     codes: Vec<u8>,
+    /// Rows near the mean are hubs: they are near to all others, and would be everybody's
+    /// candidates. While candidates are collected, keys to a row are multiplied by its weight, which
+    /// falls with its distance from the mean. Among rows that are close together it changes nothing.
+    weights: Vec<f32>,
 }
 
 impl Compact {
     /// Codes all rows, on the pool it is called in. Vectors must not be binary.
-    pub(super) fn new(vectors: &Vectors) -> Self {
-        let kind = vectors.vector_type();
-        let dim = kind.dim();
-        let metric = metric(vectors);
-        #[expect(clippy::cast_possible_truncation, reason = "a dimension is at most DIM_MAX")]
-        let compact = VectorType::new(dim as u32, ElementType::I8, metric);
-        let comparer = Comparer::new(compact.expect("bytes of any dimension exist"), kernels());
-        let (shift, scale) = range(vectors, metric);
-        let mut codes = vec![0; vectors.len() as usize * dim];
-        codes.par_chunks_mut(BLOCK_ROWS * dim).enumerate().for_each(|(block, codes)| {
-            let mut values = vec![0.0; dim];
-            for (at, codes) in codes.chunks_exact_mut(dim).enumerate() {
-                #[expect(clippy::cast_possible_truncation, reason = "rows fit 32 bits")]
-                let row = (block * BLOCK_ROWS + at) as u32;
-                floats::decode(kind.element(), vectors.row(row), &mut values);
-                for (code, value) in codes.iter_mut().zip(&values) {
-                    *code = code_of((value - shift) * scale);
+    pub(super) fn new(vectors: &Vectors, probes: &Probes) -> Self {
+        let is_l2 = floats::orders_by_distance(vectors);
+        let metric = if is_l2 { Metric::L2 } else { Metric::InnerProduct };
+        let kind = with_metric(vectors.vector_type(), metric);
+        let (shifts, scale) = range(vectors, metric);
+        let mut codes = vec![0; vectors.len() as usize * kind.dim()];
+        codes.par_chunks_exact_mut(kind.dim()).zip(0..vectors.len()).for_each_init(
+            || vec![0.0; kind.dim()],
+            |values, (codes, row)| {
+                floats::decode(kind.element(), vectors.row(row), values);
+                for ((code, value), shift) in codes.iter_mut().zip(values).zip(&shifts) {
+                    *code = code_of((*value - shift) * scale);
                 }
-            }
-        });
-        Self { comparer, dim, codes }
+            },
+        );
+        let comparer = Comparer::new(with_element(kind, ElementType::I8), kernels());
+        let weights =
+            if is_l2 { weights(&comparer, &codes) } else { vec![1.0; vectors.len() as usize] };
+        let bytes = Self { comparer, row_bytes: kind.dim(), codes, weights };
+        if probes.found_by(2 * WANTED, |a, b| bytes.key(a, b)) >= FOUND_MIN {
+            return bytes;
+        }
+        // Lengths that look equal may still decide the order, where directions hardly differ.
+        let by_distance = Comparer::new(kind, kernels());
+        let found =
+            probes.found_by(2 * WANTED, |a, b| by_distance.key(vectors.row(a), vectors.row(b)));
+        let keeps_order = found >= FOUND_MIN || vectors.vector_type().metric() == Metric::Cosine;
+        let comparer = if keeps_order { by_distance } else { *vectors.comparer() };
+        let mut weights = bytes.weights;
+        if !keeps_order {
+            weights.fill(1.0);
+        }
+        Self { comparer, row_bytes: kind.row_bytes(), codes: vectors.bytes().to_vec(), weights }
+    }
+
+    /// The key of two rows.
+    pub(super) fn key(&self, a: u32, b: u32) -> f32 {
+        self.comparer.key(self.row(a), self.row(b))
+    }
+
+    /// The weights of some rows.
+    pub(super) fn weights_of(&self, rows: &[u32]) -> Vec<f32> {
+        rows.iter().map(|&row| self.weights[row as usize]).collect()
+    }
+
+    /// Sorts candidates and keeps each once. Of too many the nearest by their weights stay.
+    pub(super) fn shortlist(&self, candidates: &mut Vec<Ranked>, count: usize) {
+        candidates.sort_unstable();
+        candidates.dedup();
+        if candidates.len() > count {
+            let weighed =
+                |of: &Ranked| Ranked::new(of.key() * self.weights[of.id() as usize], of.id());
+            candidates.select_nth_unstable_by_key(count, weighed);
+            candidates.truncate(count);
+            candidates.sort_unstable();
+        }
+    }
+
+    /// How much of a key between nearly equal rows may be due to rounding.
+    pub(super) fn rounding(&self) -> f32 {
+        let kind = self.comparer.vector_type();
+        if kind.element() == ElementType::I8 { kind.dim() as f32 / 6.0 } else { 0.0 }
     }
 
     /// The codes of some rows, on the pool it is called in.
     pub(super) fn gathered(&self, rows: &[u32]) -> Self {
-        let (comparer, dim) = (self.comparer, self.dim);
-        let mut codes = vec![0; rows.len() * dim];
-        codes.par_chunks_exact_mut(dim).zip(rows).for_each(|(code, &row)| {
+        let (comparer, row_bytes) = (self.comparer, self.row_bytes);
+        let mut codes = vec![0; rows.len() * row_bytes];
+        codes.par_chunks_exact_mut(row_bytes).zip(rows).for_each(|(code, &row)| {
             code.copy_from_slice(self.row(row));
         });
-        Self { comparer, dim, codes }
+        Self { comparer, row_bytes, codes, weights: self.weights_of(rows) }
     }
 
     /// How many rows there are.
     pub(super) fn rows(&self) -> usize {
-        self.codes.len() / self.dim
+        self.codes.len() / self.row_bytes
     }
 
     /// Whether keys are squared distances.
@@ -79,12 +126,12 @@ impl Compact {
         self.comparer.vector_type().metric() == Metric::L2
     }
 
-    pub(super) fn dim(&self) -> usize {
-        self.dim
+    pub(super) fn row_bytes(&self) -> usize {
+        self.row_bytes
     }
 
     pub(super) fn row(&self, row: u32) -> &[u8] {
-        &self.codes[row as usize * self.dim..][..self.dim]
+        &self.codes[row as usize * self.row_bytes..][..self.row_bytes]
     }
 
     pub(super) fn comparer(&self) -> &Comparer {
@@ -115,46 +162,37 @@ impl Compact {
     }
 }
 
-/// L2, but for inner products of vectors whose lengths differ.
-fn metric(vectors: &Vectors) -> Metric {
-    let kind = vectors.vector_type();
-    if kind.metric() != Metric::InnerProduct {
-        return Metric::L2;
-    }
-    let mut values = vec![0.0; kind.dim()];
-    let squares: Vec<f32> = floats::sample(vectors, SAMPLE_ROWS)
-        .map(|row| {
-            floats::decode(kind.element(), vectors.row(row), &mut values);
-            values.iter().map(|value| value * value).sum()
-        })
-        .collect();
-    let (least, most) = kernels().min_max(&squares);
-    if most - least <= LENGTHS_DIFFER * most { Metric::L2 } else { Metric::InnerProduct }
+/// One over the distance of each code from the mean. No row counts as nearer to it than some
+/// fifth of what is usual.
+fn weights(comparer: &Comparer, codes: &[u8]) -> Vec<f32> {
+    let mean = vec![0; comparer.vector_type().row_bytes()];
+    let mut squares = vec![0.0; codes.len() / mean.len()];
+    comparer.keys(&mean, codes, &mut squares);
+    let usual = (squares.iter().sum::<f32>() / squares.len() as f32).max(1.0);
+    squares.into_iter().map(|square| (square / usual + 0.05).sqrt().recip()).collect()
 }
 
 /// Rounds to the nearest signed byte; what is not a number becomes 0.
 #[expect(clippy::cast_possible_truncation, reason = "clamped before; a cast of NaN gives 0")]
 fn code_of(value: f32) -> u8 {
-    (value.clamp(-127.0, 127.0).round_ties_even() as i8).cast_unsigned()
+    ((value.clamp(-127.0, 127.0) + 0.5_f32.copysign(value)) as i8).cast_unsigned()
 }
 
-/// What is subtracted from values, and what they are then multiplied with.
-fn range(vectors: &Vectors, metric: Metric) -> (f32, f32) {
+/// What is subtracted from the values of each dimension, and what all are then multiplied with.
+fn range(vectors: &Vectors, metric: Metric) -> (Vec<f32>, f32) {
     let kind = vectors.vector_type();
-    let mut values = vec![0.0; kind.dim()];
-    let mut all = Vec::new();
+    let shifts = if metric == Metric::L2 { mean(vectors) } else { vec![0.0; kind.dim()] };
+    let (mut values, mut all) = (vec![0.0; kind.dim()], Vec::new());
     for row in floats::sample(vectors, SAMPLE_ROWS) {
         floats::decode(kind.element(), vectors.row(row), &mut values);
-        all.extend(values.iter().filter(|value| value.is_finite()));
+        let sizes = values.iter().zip(&shifts).map(|(value, shift)| (value - shift).abs());
+        all.extend(sizes.filter(|size| size.is_finite()));
     }
     if all.is_empty() {
-        return (0.0, 1.0);
+        return (shifts, 1.0);
     }
-    all.sort_unstable_by(f32::total_cmp);
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a small part")]
     let outside = (all.len() as f64 * OUTLIERS) as usize;
-    let (low, high) = (all[outside], all[all.len() - 1 - outside]);
-    let shift = if metric == Metric::L2 { low / 2.0 + high / 2.0 } else { 0.0 };
-    let reach = (high - shift).abs().max((shift - low).abs());
-    (shift, if reach > 0.0 { 127.0 / reach } else { 1.0 })
+    let reach = *all.select_nth_unstable_by(outside, |a, b| b.total_cmp(a)).1;
+    (shifts, if reach > 0.0 { 127.0 / reach } else { 1.0 })
 }

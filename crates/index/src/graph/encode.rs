@@ -1,62 +1,56 @@
 //! Making the records of a finished graph.
 
 use super::links::Links;
-use super::records::{Lane, Layout, Rotated};
-use crate::quantise::rotation::Rotation;
+use super::origin::Origin;
+use super::records::{Lane, LaneScratch, Layout, Point};
+use crate::Vectors;
+use crate::neighbors::Ranked;
 use rayon::prelude::*;
 use vicinal_distance::prefetch;
-use vicinal_types::{Metric, VectorType};
+use vicinal_types::Metric;
 
-/// Rows asked for before they are read.
-const ROWS_AHEAD: usize = 4;
+/// The centre of a vertex is the mean of so many nearest neighbours and, so many times, itself.
+const CENTRE_NEIGHBORS: usize = 16;
+const CENTRE_OWN_WEIGHT: f32 = 4.0;
 
-/// What records are made from.
-pub(super) struct Encoder<'a> {
+/// What records are made from: the row at every place, less the mean and rotated.
+pub(super) struct Encoder {
     metric: Metric,
-    rotated: &'a Rotated,
-    /// For inner products: of the mean and every row. Empty for L2.
+    pub(super) dim: usize,
+    rotated: Vec<f32>,
     mean_dots: Vec<f32>,
 }
 
-impl<'a> Encoder<'a> {
-    pub(super) fn new(kind: VectorType, rotated: &'a Rotated, rotation: &Rotation) -> Self {
-        let metric = kind.metric();
-        let mut mean_dots = Vec::new();
-        if metric != Metric::L2 {
-            let mut mean = rotated.mean.clone();
-            mean.resize(rotation.rotated_dim(), 0.0);
-            rotation.rotate(&mut mean);
-            let dot = |row: u32| rotated.row(row).iter().zip(&mean).map(|(a, b)| a * b).sum();
-            mean_dots = (0..rotated.rows()).into_par_iter().map(dot).collect();
-        }
-        Self { metric, rotated, mean_dots }
+impl Encoder {
+    /// Rotates these rows, on the pool it is called in.
+    pub(super) fn new(vectors: &Vectors, rows: &[u32], origin: &Origin) -> Self {
+        let (kind, dim) = (vectors.vector_type(), origin.rotation.rotated_dim());
+        let mut rotated = vec![0.0; rows.len() * dim];
+        let places = rotated.par_chunks_exact_mut(dim).zip(rows);
+        let mean_dots =
+            places.map(|(out, &row)| origin.rotate(kind, vectors.row(row), out)).collect();
+        Self { metric: kind.metric(), dim, rotated, mean_dots }
     }
 
-    fn mean_dot(&self, row: u32) -> f32 {
-        self.mean_dots.get(row as usize).copied().unwrap_or(0.0)
+    fn point(&self, place: u32) -> Point<'_> {
+        let rotated = &self.rotated[place as usize * self.dim..][..self.dim];
+        Point { rotated, mean_dot: self.mean_dots[place as usize] }
     }
 
-    /// Writes codes, terms and vertices of the ways from `from`, whose inner
-    /// product with the mean comes with it, to `rows`.
+    /// Writes the ways from a point to some places, each of which comes with its vertex.
     pub(super) fn block(
         &self,
         layout: &Layout,
-        (from, from_mean_dot): (&[f32], f32),
-        (rows, vertices): (&[u32], &[u32]),
+        (from, centre): (Point<'_>, &[f32]),
+        ends: impl ExactSizeIterator<Item = (u32, u32)>,
         record: &mut [u8],
     ) {
         record[layout.codes.start..].fill(0);
-        let mut signs = Vec::new();
-        for lane in rows.len()..layout.degree {
-            layout.put_nothing(lane, record);
-        }
-        for (at, (&row, &vertex)) in rows.iter().zip(vertices).enumerate().take(layout.degree) {
-            if let Some(&later) = rows.get(at + ROWS_AHEAD) {
-                prefetch(self.rotated.row(later));
-            }
-            let mean_dot = self.mean_dot(row) - from_mean_dot;
-            let lane = Lane { at, vertex, ends: (from, self.rotated.row(row)), mean_dot };
-            layout.put(self.metric, &lane, &mut signs, record);
+        let mut scratch = LaneScratch::default();
+        (ends.len()..layout.degree).for_each(|lane| layout.put_nothing(lane, record));
+        for (at, (place, vertex)) in ends.enumerate() {
+            let lane = Lane { at, vertex, from, to: self.point(place), centre };
+            layout.put(self.metric, &lane, &mut scratch, record);
         }
     }
 
@@ -71,16 +65,37 @@ impl<'a> Encoder<'a> {
         out: &mut [u8],
     ) {
         out.par_chunks_exact_mut(layout.bytes).zip(order).for_each_init(
-            <(Vec<u32>, Vec<u32>)>::default,
-            |(rows, vertices), (record, &row)| {
-                own(row, &mut record[layout.vector.clone()]);
-                rows.clear();
-                rows.extend(links.of(row).iter().map(|link| link.id()));
-                vertices.clear();
-                vertices.extend(rows.iter().map(|&row| numbers[row as usize]));
-                let from = (self.rotated.row(row), self.mean_dot(row));
-                self.block(layout, from, (rows, vertices), record);
+            <(Vec<Ranked>, Vec<f32>)>::default,
+            |(near, centre), (record, &place)| {
+                links.of(place).clone_into(near);
+                near.sort_unstable();
+                near.iter().for_each(|link| prefetch(self.point(link.id()).rotated));
+                own(place, &mut record[layout.vector.clone()]);
+                let from = self.point(place);
+                centre_of(
+                    from.rotated,
+                    near.iter().map(|link| self.point(link.id()).rotated),
+                    centre,
+                );
+                let ends = near.iter().map(|link| (link.id(), numbers[link.id() as usize]));
+                self.block(layout, (from, centre), ends, record);
             },
         );
     }
+}
+
+/// Writes the centre of a vertex and the first of its neighbours.
+pub(super) fn centre_of<'a>(
+    own: &[f32],
+    near: impl Iterator<Item = &'a [f32]>,
+    centre: &mut Vec<f32>,
+) {
+    centre.clear();
+    centre.resize(own.len(), 0.0);
+    let mut count = CENTRE_OWN_WEIGHT;
+    for other in near.take(CENTRE_NEIGHBORS) {
+        centre.iter_mut().zip(other).zip(own).for_each(|((sum, other), own)| *sum += other - own);
+        count += 1.0;
+    }
+    centre.iter_mut().zip(own).for_each(|(sum, own)| *sum = own + *sum / count);
 }

@@ -25,13 +25,16 @@
 //! [`section::HNSW_DUPLICATES`]: as in HNSW.
 //!
 //! [`section::HNSW_CODES`], [`section::HNSW_CENTRE`]: 1-bit codes of all rows, as in HNSW.
+//!
+//! Version 2 has the layout of version 1. Its factors carry pulls, and the copies of a vertex may
+//! be twins instead of equal rows.
 
 use super::landmarks::Landmarks;
+use super::origin::{Origin, rotated_dim};
 use super::records::Layout;
 use super::{Graph, build, check, stored};
 use crate::format::{Form, section};
 use crate::hnsw::{BitCodes, Duplicates, Read, damaged, duplicates, words as hnsw_words};
-use crate::quantise::rotation::Rotation;
 use crate::quantise::words::Words;
 use crate::{IndexError, OnDisk, Section, Vectors};
 use bytes::Bytes;
@@ -54,13 +57,17 @@ pub(super) fn encode(graph: &Graph) -> Vec<Section> {
         (section::HEADER, Bytes::from(header(graph))),
         (section::GRAPH_RECORDS, graph.records.clone()),
         (section::GRAPH_ORDER, graph.order.bytes().clone()),
-        (section::GRAPH_MEAN, graph.mean.bytes().clone()),
+        (section::GRAPH_MEAN, graph.origin.mean.bytes().clone()),
         (section::GRAPH_LANDMARKS, graph.landmarks.bytes().clone()),
         (section::HNSW_DUPLICATES, graph.duplicates.words().bytes().clone()),
         (section::HNSW_CODES, graph.codes.words().bytes().clone()),
         (section::HNSW_CENTRE, graph.codes.centre().bytes().clone()),
     ];
-    Form::Graph.sections(parts)
+    let mut sections = Form::Graph.sections(parts);
+    if !graph.layout.has_pulls {
+        sections.iter_mut().for_each(|(_, version, _)| *version = 1);
+    }
+    sections
 }
 
 fn header(graph: &Graph) -> Vec<u8> {
@@ -91,6 +98,7 @@ pub(super) fn element(stored: VectorType, kind: VectorType) -> u32 {
 }
 
 pub(super) fn decode(
+    version: u16,
     header: &[u8],
     read: &mut Read<'_>,
     vectors: &Vectors,
@@ -118,7 +126,7 @@ pub(super) fn decode(
         (element, kind) => Err(format!("element type {element} is not for {kind} vectors")),
     };
     let stored = stored.map_err(|reason| damaged(section::HEADER, reason))?;
-    let rotated_dim = build::rotated_dim(kind);
+    let rotated_dim = rotated_dim(kind);
     let layout = Layout::new(stored.row_bytes(), rotated_dim, build::degree(params));
     let duplicates = duplicates(read, rows)?;
     let order = words(read, section::GRAPH_ORDER, vertices as usize)?;
@@ -139,9 +147,8 @@ pub(super) fn decode(
         element,
         stored,
         comparer: Comparer::new(stored, kernels()),
-        layout,
-        rotation: Rotation::new(rotated_dim, seed),
-        mean,
+        layout: Layout { has_pulls: version >= 2, ..layout },
+        origin: Origin::at(mean, vectors, seed),
         landmarks,
         records: records.bytes().clone(),
         on_disk: OnDisk::default(),

@@ -14,7 +14,7 @@
 //!
 //! So nothing is searched for twice: a merge costs walks for the rows of its smaller segments.
 
-use super::build::{CANDIDATES, EXPANDED_PER_NEAREST};
+use super::build::{CANDIDATES, CANDIDATES_PER_LINK, EXPANDED_PER_NEAREST, degree};
 use super::candidates::Candidates;
 use super::compact::Compact;
 use super::places::{NO_PLACE, Places};
@@ -26,9 +26,6 @@ use crate::neighbors::Ranked;
 use crate::{Index, Vectors, Work};
 use std::cell::RefCell;
 use vicinal_types::{Cancel, GraphParams, Stopped};
-
-/// Candidates that links are chosen from, for each place: most are links already.
-const CANDIDATES_PER_LINK: usize = 2;
 
 /// A build from nothing costs as much as searching for every row so many times.
 const WALKS_PER_ROW: usize = 2;
@@ -65,7 +62,7 @@ impl<'a> Former<'a> {
     pub(crate) fn pay(formers: &[Self], params: GraphParams, rows: u32) -> bool {
         let is_as_good = |former: &Self| {
             let of = former.params();
-            of.m == params.m && of.ef_construction >= params.ef_construction
+            degree(of) == degree(params) && of.ef_construction >= params.ef_construction
         };
         let mut known: Vec<usize> = formers.iter().map(Self::known).collect();
         known.sort_unstable_by(|a, b| b.cmp(a));
@@ -182,7 +179,7 @@ struct Of<'a> {
 impl<'a> Heritage<'a> {
     /// Gives every row but copies a place.
     pub(super) fn new(
-        vectors: &Vectors,
+        (vectors, compact): (&Vectors, Compact),
         mut formers: Vec<Former<'a>>,
         duplicates: &Duplicates,
         seed: u64,
@@ -212,7 +209,6 @@ impl<'a> Heritage<'a> {
         let strays: Vec<u32> = (0..vectors.len())
             .filter(|&row| !duplicates.is_duplicate(row) && place_of[row as usize] == NO_PLACE)
             .collect();
-        let compact = Compact::new(vectors);
         let first = number(rows.len());
         let mut leaves = partition::leaves(&compact, strays, seed, cancel)?;
         for row in leaves.iter_mut().flatten() {
@@ -243,9 +239,7 @@ impl<'a> Heritage<'a> {
         out.clear();
         let home = self.homes.get(place as usize).copied();
         if home.is_none() {
-            let first = number(self.homes.len());
-            self.strays.of(place - first, out);
-            out.iter_mut().for_each(|near| *near = Ranked::new(near.key(), near.id() + first));
+            self.strays.of(&places.compact, (number(self.homes.len()), place), out);
         }
         SCRATCH.with_borrow_mut(|(scratch, near)| {
             near.clear();
@@ -281,9 +275,7 @@ impl<'a> Heritage<'a> {
             out.extend(near.iter().map(|&other| Ranked::new(key(other), other)));
             Ok(())
         })?;
-        out.sort_unstable();
-        out.dedup();
-        out.truncate(degree * CANDIDATES_PER_LINK);
+        places.compact.shortlist(out, degree * CANDIDATES_PER_LINK);
         Ok(())
     }
 }

@@ -19,7 +19,7 @@ mod slots;
 
 use super::records::{LANES, Layout};
 use super::walk::{GraphScratch, Reach, Walk};
-use super::{RERANKED_PART, check, landmarks, stored};
+use super::{check, landmarks, stored};
 use crate::hnsw::zeroed;
 use crate::neighbors::Ranked;
 use crate::range::widen;
@@ -259,16 +259,15 @@ impl GrowingRecords {
         if let Some(rivals) = &mut rivals {
             scratch.compete(rivals, vertices);
         }
-        scratch.query.prepare(frame.kind, query, &frame.mean, &frame.rotation);
+        scratch.query.prepare(frame.kind, query, &frame.origin);
         scratch.stored.resize(frame.stored.row_bytes(), 0);
         stored::convert(frame.kind, query, frame.stored, &mut scratch.stored);
         let blocks = (self.capacity()..).take(LANDMARK_BLOCKS);
         let blocks = blocks
             .map_while(|place| reading.get(place))
             .map(|block| frame.landmarks.block(block, 0));
-        let base = frame.mean_key(&scratch.query);
         let passes = |vertex| reach.passes.is_none_or(|passes| passes(vertex));
-        let near = landmarks::nearest(blocks, kernels, &scratch.query, base, passes);
+        let near = landmarks::nearest(blocks, kernels, &scratch.query, passes);
         // Everything can be reached from the root: where it is far, others take its place.
         for (key, vertex) in near.into_iter().chain([(f32::MAX, 0)]) {
             if key < f32::INFINITY && vertex < vertices {
@@ -302,7 +301,7 @@ impl GrowingRecords {
         let (Task { row, query, search, .. }, found) = (task, &mut scratch.found);
         found.retain(|found| self.any_passes(found.id(), task));
         let is_exact = self.frame.stored == self.frame.kind;
-        let keep = if is_exact { search.k } else { search.k + search.k.div_ceil(RERANKED_PART) };
+        let keep = if is_exact { search.k } else { stored::reranked(search.k) };
         if found.len() > keep {
             found.select_nth_unstable(keep);
             found.truncate(keep);

@@ -2,13 +2,15 @@
 //! query instead of walking there from far away.
 
 use super::encode::Encoder;
+use super::islands;
+use super::links::Links;
 use super::query::Query;
-use super::records::{Block, LANES, Layout};
+use super::records::{Block, LANES, Layout, Outlook, Point};
 use crate::hnsw::mix;
 use bytes::Bytes;
-use vicinal_distance::{Estimate, Kernels};
+use vicinal_distance::Kernels;
 
-/// Landmarks at most: to estimate so many keys costs about what it costs to
+/// Random landmarks at most: to estimate so many keys costs about what it costs to
 /// expand four vertices.
 pub(super) const COUNT_MAX: usize = 512;
 
@@ -32,14 +34,9 @@ impl Landmarks {
         Layout::new(0, rotated_dim, LANES)
     }
 
-    /// Chooses vertices at random; `order` names their rows. The root, vertex 0,
-    /// is always among them.
-    pub(super) fn choose(
-        encoder: &Encoder<'_>,
-        order: &[u32],
-        rotated_dim: usize,
-        seed: u64,
-    ) -> Self {
+    /// Chooses vertices at random, and one of every island; `order` names their places. The root,
+    /// vertex 0, is always among them.
+    pub(super) fn choose(encoder: &Encoder, links: &Links, order: &[u32], seed: u64) -> Self {
         let count = (order.len() / VERTICES_PER_LANDMARK).min(COUNT_MAX - 1);
         let mut vertices: Vec<u32> = (0..count as u64)
             .map(|at| {
@@ -50,15 +47,16 @@ impl Landmarks {
             })
             .chain((!order.is_empty()).then_some(0))
             .collect();
+        vertices.extend(islands::without(&vertices, links, order));
         vertices.sort_unstable();
         vertices.dedup();
-        let layout = Self::layout(rotated_dim);
+        let layout = Self::layout(encoder.dim);
         let mut bytes = vec![0; vertices.len().div_ceil(LANES) * layout.bytes];
-        let origin = vec![0.0; rotated_dim];
-        let rows: Vec<u32> = vertices.iter().map(|&vertex| order[vertex as usize]).collect();
-        let blocks = rows.chunks(LANES).zip(vertices.chunks(LANES));
-        for ((rows, vertices), block) in blocks.zip(bytes.chunks_exact_mut(layout.bytes)) {
-            encoder.block(&layout, (&origin, 0.0), (rows, vertices), block);
+        let origin = vec![0.0; encoder.dim];
+        let from = Point { rotated: &origin, mean_dot: 0.0 };
+        for (vertices, block) in vertices.chunks(LANES).zip(bytes.chunks_exact_mut(layout.bytes)) {
+            let ends = vertices.iter().map(|&vertex| (order[vertex as usize], vertex));
+            encoder.block(&layout, (from, &origin), ends, block);
         }
         Self { layout, bytes: Bytes::from(bytes) }
     }
@@ -73,17 +71,16 @@ impl Landmarks {
         &self.bytes
     }
 
-    /// The nearest landmarks by estimates that `base` is added to; infinity and
+    /// The nearest landmarks by their estimates; infinity and
     /// vertex 0 where there are fewer.
     pub(super) fn nearest(
         &self,
         kernels: &Kernels,
         query: &Query,
-        base: f32,
         counts: impl Fn(u32) -> bool,
     ) -> [(f32, u32); SEEDS] {
         let blocks = self.bytes.chunks_exact(self.layout.bytes);
-        nearest(blocks.map(|record| self.layout.block(record, 0)), kernels, query, base, counts)
+        nearest(blocks.map(|record| self.layout.block(record, 0)), kernels, query, counts)
     }
 }
 
@@ -92,16 +89,13 @@ pub(super) fn nearest<'a>(
     blocks: impl Iterator<Item = Block<'a>>,
     kernels: &Kernels,
     query: &Query,
-    base: f32,
     counts: impl Fn(u32) -> bool,
 ) -> [(f32, u32); SEEDS] {
     let mut best = [(f32::INFINITY, 0); SEEDS];
     for block in blocks {
-        let (mut sums, mut keys) = ([0; LANES], [0.0; LANES]);
-        kernels.fastscan(block.codes, &query.tables, &mut sums);
-        let bound = best[SEEDS - 1].0;
-        let estimate = Estimate { base, scale: query.scale, shift: query.shift, bound };
-        let mut near = kernels.estimates(&sums, block.adds, block.factors, estimate, &mut keys);
+        let mut keys = [0.0; LANES];
+        let outlook = Outlook { bound: best[SEEDS - 1].0, ..Outlook::at(query.mean_key) };
+        let mut near = block.estimate(kernels, query, outlook, &mut keys);
         while near != 0 {
             let lane = near.trailing_zeros() as usize;
             near &= near - 1;

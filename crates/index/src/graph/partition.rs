@@ -57,10 +57,11 @@ fn cut(compact: &Compact, group: &Group) -> Vec<Group> {
     let fanout = fanout.min(leaders.len() / 2).max(1);
     let mut codes = Vec::new();
     compact.gather(leaders.iter().copied(), &mut codes);
+    let weights = compact.weights_of(&leaders);
     let nearest: Vec<u32> = group
         .rows
         .par_chunks(BLOCK_ROWS)
-        .flat_map_iter(|rows| nearest_leaders(compact, &codes, leaders.len(), rows, fanout))
+        .flat_map_iter(|rows| nearest_leaders(compact, &codes, &weights, rows, fanout))
         .collect();
     let mut groups: Vec<Vec<u32>> = vec![Vec::new(); leaders.len()];
     for (row, nearest) in group.rows.iter().zip(nearest.chunks_exact(fanout)) {
@@ -87,19 +88,20 @@ fn leaders(group: &Group, count: usize) -> Vec<u32> {
 fn nearest_leaders(
     compact: &Compact,
     leaders: &[u8],
-    count: usize,
+    weights: &[f32],
     rows: &[u32],
     fanout: usize,
 ) -> Vec<u32> {
     let mut codes = Vec::new();
     compact.gather(rows.iter().copied(), &mut codes);
+    let count = weights.len();
     let mut keys = vec![0.0; rows.len() * count];
     compact.keys_many(&codes, leaders, &mut keys);
     let mut chosen = Vec::with_capacity(rows.len() * fanout);
     let mut ranked: Vec<(f32, u32)> = Vec::new();
     for keys in keys.chunks_exact(count) {
         ranked.clear();
-        ranked.extend(keys.iter().copied().zip(0..));
+        ranked.extend(keys.iter().zip(weights).map(|(key, weight)| key * weight).zip(0..));
         ranked.select_nth_unstable_by(fanout - 1, |a, b| a.0.total_cmp(&b.0).then(a.1.cmp(&b.1)));
         chosen.extend(ranked[..fanout].iter().map(|ranked| ranked.1));
     }

@@ -27,13 +27,12 @@ pub(super) struct Places {
 impl Places {
     /// Cuts all rows but copies into leaves, on the pool it is called in.
     pub(super) fn new(
-        vectors: &Vectors,
+        (vectors, compact): (&Vectors, Compact),
         duplicates: &Duplicates,
         seed: u64,
         cancel: &Cancel,
     ) -> Result<Self, Stopped> {
         let members = (0..vectors.len()).filter(|&row| !duplicates.is_duplicate(row)).collect();
-        let compact = Compact::new(vectors);
         let mut leaves = partition::leaves(&compact, members, seed, cancel)?;
         let mut seen = Bitmap::new(vectors.len() as usize);
         let mut rows = Vec::with_capacity(vectors.len() as usize);

@@ -1,23 +1,36 @@
-//! The candidates of a walk: the `effort` nearest seen so far.
+//! The candidates of a walk, and when it ends.
 //!
-//! Those not yet expanded (open) stand with their estimates, those expanded
-//! (closed) with their exact keys: the walk ends when no estimate is below the
-//! `effort` nearest exact keys. Where estimates are rough, for queries far from all
-//! rows, it goes on for longer by itself. Both lists are sorted, so that the next
-//! candidate is the first of one, and making room for a new one moves only part
-//! of all.
+//! Open candidates stand with their estimates, closed (expanded) ones with their exact keys. Both
+//! lists are sorted, and together they keep the nearest few. A walk ends when none of these is
+//! open, or when it has run out of patience.
+//!
+//! Patience is counted in vertices expanded. Those expanded before the answer last changed
+//! count half, and all count the more the farther the next candidate is beyond the answer. So a
+//! query that found its neighbours at once leaves its time to one that is still finding some.
 //!
 //! Where only some vertices may be results, the way goes from one of them to the next. Links
 //! between these are rare if they are, so others lead on as well: they stand in a list of
 //! their own, and are gone by only where they are among the very nearest, and not many. So a
 //! walk need not see all that lies between the query and the results.
 
+use super::query::Query;
 use crate::neighbors::Ranked;
 use crate::rivals::{Own, Rivals};
 use vicinal_distance::Kernels;
 
 /// So many taken at the front of the list are worth closing up.
 const CLOSE_UP: usize = 256;
+
+/// Patience for each unit of effort. With this much an effort finds about what it found in version
+/// 0.1.0, or more: programs name efforts in their requests.
+const PATIENCE: f32 = 2.5;
+
+/// Recall is measured for ten neighbours. A search for fewer goes the same way, so that it holds.
+const WANTED_MIN: usize = 10;
+
+/// A far candidate makes expanded vertices count so many times at most: more effort must still
+/// lead out of a tight cluster.
+const HASTE_MAX: f32 = 3.0;
 
 /// Others to go by that are kept.
 const OTHERS_MAX: usize = 32;
@@ -32,10 +45,13 @@ const OTHERS_PER_CANDIDATE: usize = 4;
 #[derive(Debug, Default)]
 pub(super) struct Pool {
     effort: usize,
+    /// How many candidates are kept.
+    width: usize,
+    patience: f32,
     /// From `first` on those not expanded by their estimates, nearest first.
     open: Vec<Ranked>,
     first: usize,
-    /// Those expanded by their exact keys, nearest first; and second estimates.
+    /// Those expanded by their exact keys, nearest first.
     closed: Vec<Ranked>,
     /// Those to go by that may be no results, nearest first, and how many were.
     others: Vec<Ranked>,
@@ -43,14 +59,21 @@ pub(super) struct Pool {
     /// Results wanted at least, and how many exact keys came in.
     wanted: usize,
     results: usize,
+    /// How many had come in when the last of them changed the answer.
+    changed_at: usize,
     /// What was found in other segments, if that counts.
     rivals: Option<Rivals>,
 }
 
 impl Pool {
-    /// Forgets all candidates; from now on keeps `effort`, `wanted` of them results.
+    /// Forgets all candidates.
     pub(super) fn begin(&mut self, effort: usize, wanted: usize) {
+        let wanted = if wanted == 0 { 0 } else { wanted.max(WANTED_MIN.min(effort)) };
         (self.effort, self.wanted, self.results) = (effort, wanted, 0);
+        self.patience = PATIENCE * effort as f32 - wanted as f32;
+        // Builds want no answer, so only the width ends their walks.
+        self.width = if wanted == 0 { effort } else { effort.saturating_mul(2) - wanted / 2 };
+        self.changed_at = 0;
         self.open.clear();
         self.closed.clear();
         self.first = 0;
@@ -82,18 +105,18 @@ impl Pool {
 
     #[inline]
     fn own_bound(&self) -> f32 {
-        if self.len() < self.effort { f32::INFINITY } else { self.worst().key() }
+        if self.len() < self.width { f32::INFINITY } else { self.worst().key() }
     }
 
-    /// Makes a vertex a candidate, unless `effort` nearer ones are there.
+    /// Makes a vertex a candidate, unless enough nearer ones are there; says whether it did.
     #[inline]
-    pub(super) fn offer(&mut self, kernels: &Kernels, key: f32, vertex: u32) {
+    pub(super) fn offer(&mut self, kernels: &Kernels, key: f32, vertex: u32) -> bool {
         let ranked = Ranked::new(key, vertex);
         let mut has_place = false;
-        if self.len() >= self.effort {
+        if self.len() >= self.width {
             let worst = self.worst();
             if worst <= ranked {
-                return;
+                return false;
             }
             has_place = self.open.len() > self.first && self.open.last() == Some(&worst);
             if !has_place {
@@ -105,21 +128,23 @@ impl Pool {
             self.open.push(Ranked::FARTHEST);
         }
         kernels.insert_sorted(Ranked::numbers(&mut self.open[self.first..]), ranked.number());
+        true
     }
 
     /// Makes a vertex that may be no result one to go by, if it is near enough.
     #[inline]
-    pub(super) fn offer_other(&mut self, kernels: &Kernels, key: f32, vertex: u32) {
+    pub(super) fn offer_other(&mut self, kernels: &Kernels, key: f32, vertex: u32) -> bool {
         let other = Ranked::new(key, vertex);
         if !self.is_near(other) {
-            return;
+            return false;
         }
         if self.others.len() < OTHERS_MAX {
             self.others.push(Ranked::FARTHEST);
         } else if self.others[OTHERS_MAX - 1] <= other {
-            return;
+            return false;
         }
         kernels.insert_sorted(Ranked::numbers(&mut self.others), other.number());
+        true
     }
 
     /// The nearest to go by, if it is nearer than the candidate and not one too many.
@@ -146,7 +171,7 @@ impl Pool {
 
     /// The nearest open candidate, from now on no longer one.
     #[inline]
-    pub(super) fn take(&mut self) -> Option<Ranked> {
+    pub(super) fn take(&mut self, query: &Query) -> Option<Ranked> {
         if let Some(other) = self.take_other(self.next()) {
             return Some(other);
         }
@@ -154,8 +179,25 @@ impl Pool {
         if self.rivals.as_ref().and_then(Rivals::end).is_some_and(|end| end < next) {
             return None;
         }
+        if self.is_out_of_patience(next, query) {
+            return None;
+        }
         self.first += 1;
         Some(next)
+    }
+
+    /// The farthest of the results wanted, once there are so many.
+    #[inline]
+    pub(super) fn last_of_answer(&self) -> Option<Ranked> {
+        self.closed.get(self.wanted.checked_sub(1)?).copied()
+    }
+
+    #[inline]
+    fn is_out_of_patience(&self, next: Ranked, query: &Query) -> bool {
+        let Some(last) = self.last_of_answer().filter(|last| *last < next) else { return false };
+        let beyond = query.squared_distance(next.key()) / query.squared_distance(last.key());
+        let haste = if beyond > 1.0 { beyond.powi(3).min(HASTE_MAX) } else { 1.0 };
+        (self.results - self.changed_at / 2) as f32 * haste > self.patience
     }
 
     /// The candidate that [`take`](Self::take) would give.
@@ -177,25 +219,10 @@ impl Pool {
         if let Some(rivals) = &mut self.rivals {
             rivals.add(kernels, ranked);
         }
-        self.keep_closed(kernels, ranked);
-    }
-
-    /// Keeps a second estimate of a vertex expanded before: many ways lead to what
-    /// is near, and the walk ends the sooner for it. Not before there are results.
-    #[inline]
-    pub(super) fn close_again(&mut self, kernels: &Kernels, ranked: Ranked) {
-        if self.results >= self.wanted {
-            self.keep_closed(kernels, ranked);
-            if let Some(rivals) = &mut self.rivals {
-                rivals.add_again(kernels, ranked);
-            }
-        }
-    }
-
-    #[inline]
-    fn keep_closed(&mut self, kernels: &Kernels, ranked: Ranked) {
         self.closed.push(Ranked::FARTHEST);
-        kernels.insert_sorted(Ranked::numbers(&mut self.closed), ranked.number());
+        if kernels.insert_sorted(Ranked::numbers(&mut self.closed), ranked.number()) < self.wanted {
+            self.changed_at = self.results;
+        }
     }
 
     #[inline]

@@ -1,85 +1,138 @@
 //! Choosing which candidates a vertex links to.
+//!
+//! Seen from the vertex, links should point in different directions. Candidates come nearest first.
+//! One is taken if no link so far is within 60 degrees of it. Free places go to those with none
+//! within 53 degrees, and then to the nearest of the rest: a record has these places anyway.
+//!
+//! HNSW's rule drops a candidate if a link is nearer to it than the vertex is. A hub is nearer to
+//! nearly all candidates, so that rule leaves a vertex little more than its link to the hub. It is
+//! used only for inner products of rows whose lengths differ, where keys give no angles.
 
 use super::compact::Compact;
 use crate::neighbors::Ranked;
 use vicinal_distance::Comparer;
+use vicinal_types::Metric;
 
-/// Squared distances to those kept count for so much more. Measured on embeddings
-/// with queries of another kind, 1.1 finds more than 1 and than 1.2 at equal work.
-pub(super) const SLACK: f32 = 1.1;
+/// The cosines of these two angles.
+pub(super) const APART: f32 = 0.5;
+const FAIRLY_APART: f32 = 0.6;
+
+/// Links that a candidate is compared with at once.
+const LINKS_AT_ONCE: usize = 8;
 
 /// Memory of a choosing thread.
 #[derive(Debug, Default)]
 pub(super) struct PruneScratch {
-    /// Codes of the candidates, nearest first.
-    codes: Vec<u8>,
-    /// Codes of the candidates kept.
-    kept_codes: Vec<u8>,
-    keys: Vec<f32>,
     kept: Vec<Ranked>,
-    dropped: Vec<Ranked>,
+    /// Their codes, one behind the other.
+    codes: Vec<u8>,
+    /// One over twice the length of each, with which a cosine takes no root and no division.
+    shares: Vec<f32>,
+    /// The others, each with whether it is fairly apart from the first links.
+    dropped: Vec<(Ranked, bool)>,
+}
+
+/// How much a link stands in the way of a candidate that is no nearer: the cosine between them.
+/// Takes their keys from the vertex and the key between them.
+#[inline]
+pub(super) fn overlap(comparer: &Comparer, [link, candidate]: [f32; 2], between: f32) -> f32 {
+    if comparer.vector_type().metric() != Metric::L2 {
+        return f32::from(between < candidate);
+    }
+    if link > 0.0 {
+        (link + candidate - between) / (2.0 * link.sqrt() * candidate.sqrt())
+    } else {
+        // A link of no length has no direction, and one of them is enough.
+        f32::from(candidate <= 0.0)
+    }
 }
 
 impl PruneScratch {
     /// Chooses at most `degree` of `candidates`, which are sorted and different.
-    ///
-    /// A candidate is kept unless one that is kept already is nearer to it than the
-    /// vertex by more than [`SLACK`] (the rule of HNSW and NSG, made looser as in
-    /// Vamana): each direction gets its nearest. Free places then go to the nearest of those
-    /// dropped: a record has them anyway, and they cost nothing.
     pub(super) fn choose(
         &mut self,
         compact: &Compact,
         candidates: &[Ranked],
         degree: usize,
     ) -> &[Ranked] {
-        compact.gather(candidates.iter().map(|candidate| candidate.id()), &mut self.codes);
-        let slack = if compact.is_l2() { SLACK } else { 1.0 };
-        self.choose_by_codes(compact.comparer(), slack, candidates, degree).0
+        candidates.iter().for_each(|candidate| compact.prefetch(candidate.id()));
+        self.choose_by(compact.comparer(), |id| compact.row(id), candidates, degree).0
     }
 
-    /// Forgets the candidates gathered before.
-    pub(super) fn begin(&mut self) {
-        self.codes.clear();
-    }
-
-    /// Takes what the next candidate is compared by.
-    pub(super) fn gather(&mut self, code: &[u8]) {
-        self.codes.extend_from_slice(code);
-    }
-
-    /// [`choose`](Self::choose) among candidates that were gathered, and how many of those
-    /// chosen, the first, have no other in their way.
-    pub(super) fn choose_by_codes(
+    /// The same by any codes. Also says how many of the links, the first, are well apart.
+    pub(super) fn choose_by<'a>(
         &mut self,
         comparer: &Comparer,
-        slack: f32,
+        code: impl Fn(u32) -> &'a [u8],
         candidates: &[Ranked],
         degree: usize,
     ) -> (&[Ranked], usize) {
-        let Self { codes, kept_codes, keys, kept, dropped } = self;
-        let code_bytes = comparer.vector_type().row_bytes();
-        kept_codes.clear();
-        kept.clear();
-        dropped.clear();
-        for (&candidate, code) in candidates.iter().zip(codes.chunks_exact(code_bytes)) {
-            if kept.len() == degree {
+        self.kept.clear();
+        self.codes.clear();
+        self.shares.clear();
+        let mut dropped = std::mem::take(&mut self.dropped);
+        for &candidate in candidates {
+            if self.kept.len() == degree {
                 break;
             }
-            let is_covered = kept_codes.chunks(code_bytes * 8).any(|some| {
-                keys.resize(some.len() / code_bytes, 0.0);
-                comparer.keys(code, some, keys);
-                keys.iter().any(|&key| key * slack < candidate.key())
-            });
-            if is_covered {
-                dropped.push(candidate);
-            } else {
-                kept.push(candidate);
-                kept_codes.extend_from_slice(code);
+            match self.greatest_overlap(comparer, 0, candidate, code(candidate.id())) {
+                ..=APART => self.keep(candidate, code(candidate.id())),
+                most => dropped.push((candidate, most <= FAIRLY_APART)),
             }
         }
-        let count = kept.len();
-        kept.extend(dropped.iter().take(degree - count));
-        (kept, count)
+        let apart = self.kept.len();
+        dropped.retain(|&(candidate, is_fair)| {
+            let is_kept = is_fair
+                && self.kept.len() < degree
+                && self.greatest_overlap(comparer, apart, candidate, code(candidate.id()))
+                    <= FAIRLY_APART;
+            if is_kept {
+                self.keep(candidate, code(candidate.id()));
+            }
+            !is_kept
+        });
+        let free = degree - self.kept.len();
+        self.kept.extend(dropped.drain(..).take(free).map(|(candidate, _)| candidate));
+        self.dropped = dropped;
+        (&self.kept, apart)
+    }
+
+    fn keep(&mut self, candidate: Ranked, code: &[u8]) {
+        self.kept.push(candidate);
+        self.shares.push(if candidate.key() > 0.0 { 0.5 / candidate.key().sqrt() } else { 0.0 });
+        self.codes.extend_from_slice(code);
+    }
+
+    /// Of a candidate and the links from `first` on; ends early above [`FAIRLY_APART`].
+    fn greatest_overlap(
+        &self,
+        comparer: &Comparer,
+        first: usize,
+        candidate: Ranked,
+        code: &[u8],
+    ) -> f32 {
+        let codes = self.codes[first * code.len()..].chunks(LINKS_AT_ONCE * code.len());
+        let links = self.kept[first..]
+            .chunks(LINKS_AT_ONCE)
+            .zip(self.shares[first..].chunks(LINKS_AT_ONCE));
+        let (own, mut most) = (candidate.key(), 0.0_f32);
+        let has_angles = comparer.vector_type().metric() == Metric::L2 && own > 0.0;
+        let own_share = own.sqrt().recip();
+        for ((links, shares), codes) in links.zip(codes) {
+            let keys = &mut [0.0; LINKS_AT_ONCE][..links.len()];
+            comparer.keys(code, codes, keys);
+            for ((link, share), between) in links.iter().zip(shares).zip(keys) {
+                let overlap = if has_angles {
+                    (link.key() + own - *between) * share * own_share
+                } else {
+                    overlap(comparer, [link.key(), own], *between)
+                };
+                most = if overlap > most { overlap } else { most };
+            }
+            if most > FAIRLY_APART {
+                break;
+            }
+        }
+        most
     }
 }

@@ -11,22 +11,28 @@
 //! A free place adds infinity, so that nobody goes there.
 //!
 //! # The estimate
-//! With `o` the unit vector from the vertex `p` to its neighbour `v`, rotated, and
-//! `x` the corner of the hypercube with the same signs, scaled to length 1:
-//! `<o, y>` is about `<x, y> / <x, o>` for any rotated `y` (RaBitQ). For y = q - p
-//! that gives the neighbour's key from the vertex's own, which is exact:
-//! L2: key(v) = key(p) + |v-p|² - 2 |v-p| <o, q-p>; inner product:
-//! key(v) = key(p) - <v-p, p> - |v-p| <o, q-p>. What does not depend on `q` is
-//! the number to add. All of it is done with the rows' mean as the origin.
+//! All vectors are taken relative to the rows' mean, and rotated. The key of a neighbour `v`
+//! follows from the exact key of the vertex `p` and from `<w, q>`, where `w` is the way from `p`
+//! to `v` and `q` the query. With `s` the signs of `w`, `<w, y>` is about
+//! `<s, y> |w|² / <s, w>` for any `y` (RaBitQ). Its error grows with `|w|` and with `|y|`, so both
+//! are kept short:
+//!
+//! 1. The way begins at `(1 - pull) p`, the point nearest to `v` on the line from `p` to the mean.
+//!    The keys of `p` and of the mean give that point's key exactly. The pull stands in the
+//!    lowest byte of the factor, signed, in steps of [`PULL_STEP`]. Version 1 has none.
+//! 2. `y` is `q - c`, where `c` is the centre of the vertex's nearest neighbours. Queries that
+//!    come by are nearer to it than to the vertex.
+//!
+//! Everything that does not depend on `q` is in the number to add.
 
-use crate::Vectors;
-use crate::quantise::floats;
-use crate::quantise::rotation::Rotation;
-use rayon::prelude::*;
+use super::query::Query;
 use std::ops::Range;
-use vicinal_distance::kernels;
+use vicinal_distance::{Estimate, Kernels, kernels};
 use vicinal_types::Metric;
 use zerocopy::{FromBytes, Immutable, KnownLayout};
+
+/// The unit of a pull.
+const PULL_STEP: f32 = 1.0 / 64.0;
 
 /// Neighbours whose codes are summed at once.
 pub(super) const LANES: usize = 32;
@@ -47,6 +53,8 @@ pub(super) struct Layout {
     /// Lines that a walk asks for before it needs them, where that was measured; those
     /// of one record otherwise.
     pub(super) ahead: Option<usize>,
+    /// Whether factors carry pulls, as they do from version 2 on.
+    pub(super) has_pulls: bool,
 }
 
 impl Layout {
@@ -67,6 +75,7 @@ impl Layout {
             bytes,
             degree,
             ahead: None,
+            has_pulls: true,
         }
     }
 }
@@ -75,18 +84,78 @@ impl Layout {
 pub(super) struct Lane<'a> {
     pub(super) at: usize,
     pub(super) vertex: u32,
-    /// Both ends, rotated.
-    pub(super) ends: (&'a [f32], &'a [f32]),
-    /// The inner product of the mean and the way, 0 for L2.
+    pub(super) from: Point<'a>,
+    pub(super) to: Point<'a>,
+    /// Where the estimate is to be best, rotated.
+    pub(super) centre: &'a [f32],
+}
+
+/// A row less the mean.
+#[derive(Clone, Copy)]
+pub(super) struct Point<'a> {
+    pub(super) rotated: &'a [f32],
+    /// Its inner product with the mean.
     pub(super) mean_dot: f32,
+}
+
+/// Memory for writing lanes.
+#[derive(Debug, Default)]
+pub(super) struct LaneScratch {
+    signs: Vec<u8>,
+    end: Vec<f32>,
+}
+
+/// What a walk knows when it estimates the neighbours of a vertex.
+#[derive(Clone, Copy)]
+pub(super) struct Outlook<'a> {
+    /// The exact key of the vertex.
+    pub(super) key: f32,
+    /// What sums of signs are lowered by.
+    pub(super) caution: f32,
+    /// Only keys below this are of interest.
+    pub(super) bound: f32,
+    /// Memory to ask for meanwhile.
+    pub(super) ahead: &'a [u8],
+}
+
+impl Outlook<'_> {
+    /// Plain estimates of all neighbours of a vertex with this key.
+    pub(super) fn at(key: f32) -> Self {
+        Self { key, caution: 0.0, bound: f32::INFINITY, ahead: &[] }
+    }
 }
 
 /// The neighbours of one block.
 pub(super) struct Block<'a> {
-    pub(super) codes: &'a [u8],
+    codes: &'a [u8],
     pub(super) adds: &'a [f32; LANES],
-    pub(super) factors: &'a [f32; LANES],
+    factors: &'a [f32; LANES],
     pub(super) ids: &'a [u32; LANES],
+    has_pulls: bool,
+}
+
+impl Block<'_> {
+    /// Writes the estimated keys of all lanes, and returns a bit for each that is below the bound.
+    #[inline]
+    pub(super) fn estimate(
+        &self,
+        kernels: &Kernels,
+        query: &Query,
+        Outlook { key, caution, bound, ahead }: Outlook<'_>,
+        keys: &mut [f32; LANES],
+    ) -> u32 {
+        let mut sums = [0; LANES];
+        kernels.fastscan_ahead(self.codes, &query.tables, ahead, &mut sums);
+        let step = if self.has_pulls { (query.mean_key - key) * PULL_STEP } else { 0.0 };
+        let mut adds = [0.0; LANES];
+        for ((sum, add), factor) in adds.iter_mut().zip(self.adds).zip(self.factors) {
+            let pull = factor.to_bits().cast_signed() << 24 >> 24;
+            *sum = add * query.stretch + pull as f32 * step;
+        }
+        let estimate =
+            Estimate { base: key, scale: query.scale, shift: query.shift - caution, bound };
+        kernels.estimates(&sums, &adds, self.factors, estimate, keys)
+    }
 }
 
 impl Layout {
@@ -105,12 +174,13 @@ impl Layout {
         &self,
         metric: Metric,
         lane: &Lane<'_>,
-        signs: &mut Vec<u8>,
+        scratch: &mut LaneScratch,
         record: &mut [u8],
     ) {
         let code_bytes = self.codes.len() / (self.degree / LANES);
         let block = &mut record[self.codes.clone()][lane.at / LANES * code_bytes..][..code_bytes];
-        let terms = encode_lane(metric, lane.ends, lane.mean_dot, signs, lane.at % LANES, block);
+        let terms = terms(metric, lane, scratch);
+        put_signs(&scratch.signs, lane.at % LANES, block);
         self.put_terms(lane.at, &terms, lane.vertex, record);
     }
 
@@ -136,6 +206,7 @@ impl Layout {
             adds: words_of(&record[self.adds.clone()][words.clone()]),
             factors: words_of(&record[self.factors.clone()][words.clone()]),
             ids: words_of(&record[self.ids.clone()][words]),
+            has_pulls: self.has_pulls,
         }
     }
 }
@@ -144,90 +215,43 @@ fn words_of<T: FromBytes + KnownLayout + Immutable>(bytes: &[u8]) -> &T {
     T::ref_from_bytes(bytes).expect("records are aligned and as long as their layout says")
 }
 
-/// The rows' mean, and some rows relative to it, rotated.
-pub(super) struct Rotated {
-    pub(super) mean: Vec<f32>,
-    dim: usize,
-    values: Vec<f32>,
-}
-
-impl Rotated {
-    /// Rotates these rows, on the pool it is called in.
-    pub(super) fn new(
-        vectors: &Vectors,
-        rows: &[u32],
-        mean: Vec<f32>,
-        rotation: &Rotation,
-    ) -> Self {
-        let (kind, dim) = (vectors.vector_type(), rotation.rotated_dim());
-        let mut values = vec![0.0; rows.len() * dim];
-        values.par_chunks_exact_mut(dim).zip(rows).for_each(|(out, &row)| {
-            floats::decode(kind.element(), vectors.row(row), &mut out[..kind.dim()]);
-            for (value, mean) in out.iter_mut().zip(&mean) {
-                *value -= mean;
-            }
-            rotation.rotate(out);
-        });
-        Self { mean, dim, values }
-    }
-
-    pub(super) fn rows(&self) -> u32 {
-        u32::try_from(self.values.len() / self.dim).expect("rows fit 32 bits")
-    }
-
-    pub(super) fn row(&self, row: u32) -> &[f32] {
-        &self.values[row as usize * self.dim..][..self.dim]
-    }
-}
-
-/// The mean of a sample of the rows.
-pub(super) fn mean(vectors: &Vectors) -> Vec<f32> {
-    const SAMPLE_ROWS: u32 = 16_384;
-    let kind = vectors.vector_type();
-    let (mut sums, mut values) = (vec![0.0_f64; kind.dim()], vec![0.0; kind.dim()]);
-    let mut count = 0.0;
-    for row in floats::sample(vectors, SAMPLE_ROWS) {
-        floats::decode(kind.element(), vectors.row(row), &mut values);
-        sums.iter_mut().zip(&values).for_each(|(sum, value)| *sum += f64::from(*value));
-        count += 1.0;
-    }
-    #[expect(clippy::cast_possible_truncation, reason = "a mean of floats is one")]
-    sums.into_iter().map(|sum| (sum / f64::max(count, 1.0)) as f32).collect()
-}
-
 /// What a query's estimate of one neighbour needs beside the signs.
 struct Terms {
     add: f32,
     factor: f32,
 }
 
-/// Writes the signs of the way from `from` to `to` into lane `lane` of a block
-/// of codes, and returns the terms. `mean_dot_way` is the inner
-/// product of the mean and the way, 0 for L2.
-fn encode_lane(
-    metric: Metric,
-    (from, to): (&[f32], &[f32]),
-    mean_dot_way: f32,
-    signs: &mut Vec<u8>,
-    lane: usize,
-    block: &mut [u8],
-) -> Terms {
+/// The terms of a lane; its signs are left in the scratch.
+fn terms(metric: Metric, lane: &Lane<'_>, LaneScratch { signs, end }: &mut LaneScratch) -> Terms {
+    let (kernels, from, to) = (kernels(), lane.from.rotated, lane.to.rotated);
     signs.resize(from.len() / 8, 0);
-    let way = kernels().way(from, to, signs);
+    let (along, length) = (kernels.way(from, to, signs).from_dot, kernels.dot_f32(from, from));
+    #[expect(clippy::cast_possible_truncation, reason = "it saturates, and no number becomes 0")]
+    let steps = (-along / length / PULL_STEP) as i8;
+    let pull = f32::from(steps) * PULL_STEP;
+    // The way, moved so that it begins at the centre.
+    let ends = from.iter().zip(to).zip(lane.centre);
+    end.clear();
+    end.extend(ends.map(|((from, to), centre)| to - from + pull * from + centre));
+    let way = kernels.way(lane.centre, end, signs);
+    let ratio = if way.absolute > 0.0 { way.squared / way.absolute } else { 0.0 };
+    let (times, fixed) = match metric {
+        Metric::L2 => (2.0, way.squared + (1.0 - pull) * (2.0 * along + pull * length)),
+        Metric::InnerProduct | Metric::Cosine | Metric::Hamming | Metric::Jaccard => {
+            (1.0, (1.0 - pull) * lane.from.mean_dot - lane.to.mean_dot)
+        }
+    };
+    let factor = (-times * ratio).to_bits() & !0xff | u32::from(steps.cast_unsigned());
+    let factor = f32::from_bits(factor);
+    Terms { add: fixed - times * way.from_dot - factor * way.signed_from, factor }
+}
+
+/// Writes signs into one lane of a block of codes.
+fn put_signs(signs: &[u8], lane: usize, block: &mut [u8]) {
     let (shift, others) = if lane < LANES / 2 { (0, 0xf0) } else { (4, 0x0f) };
     for (pair, signs) in block.as_chunks_mut::<32>().0.iter_mut().zip(signs) {
         let (low, high) = (pair[lane % 16] & others, pair[16 + lane % 16] & others);
         pair[lane % 16] = low | (*signs & 15) << shift;
         pair[16 + lane % 16] = high | (*signs >> 4) << shift;
-    }
-    // <x, o> = absolute / (sqrt(dim) |v-p|): what the sum of signs is multiplied
-    // with is |v-p| / (sqrt(dim) <x, o>) = |v-p|² / absolute.
-    let ratio = if way.absolute > 0.0 { way.squared / way.absolute } else { 0.0 };
-    let from_code = ratio * way.signed_from;
-    match metric {
-        Metric::L2 => Terms { add: way.squared + 2.0 * from_code, factor: -2.0 * ratio },
-        Metric::InnerProduct | Metric::Cosine | Metric::Hamming | Metric::Jaccard => {
-            Terms { add: from_code - way.from_dot - mean_dot_way, factor: -ratio }
-        }
     }
 }

@@ -1,10 +1,13 @@
 //! How vectors stand in records: as the rows do, but for binary32, of which
 //! half the bits are kept. The nearest are compared again by their rows then.
+//! Rows that 16 bits do not tell apart keep all 32.
 
+use super::probes::{Probes, WANTED};
 use crate::Vectors;
 use crate::quantise::floats;
-use half::{bf16, f16};
+use half::f16;
 use rayon::prelude::*;
+use vicinal_distance::{Comparer, kernels};
 use vicinal_types::{ElementType, Metric, VectorType};
 
 /// Between these, the largest value of all rows leaves binary16 enough range on
@@ -13,8 +16,22 @@ const F16_LARGEST: std::ops::Range<f32> = 0.01..60_000.0;
 
 const F16_MAX: f32 = f16::MAX.to_f32_const();
 
+/// One more row for so many is compared again where records hold rounded vectors.
+const RERANKED_PART: usize = 4;
+
+/// The part of the true neighbours that must be among the rows compared again.
+const FOUND_MIN: f32 = 0.997;
+
+/// Values that are rounded at once.
+const VALUES: usize = 64;
+
+/// How many rounded vectors are compared again to find the `k` nearest rows.
+pub(super) fn reranked(k: usize) -> usize {
+    k + k.div_ceil(RERANKED_PART)
+}
+
 /// The type of the vectors in records.
-pub(super) fn choose(vectors: &Vectors) -> VectorType {
+pub(super) fn choose(vectors: &Vectors, probes: &Probes) -> VectorType {
     let kind = vectors.vector_type();
     if kind.element() != ElementType::F32 {
         return kind;
@@ -29,7 +46,15 @@ pub(super) fn choose(vectors: &Vectors) -> VectorType {
     );
     let largest = largest.map(|(_, largest)| largest).reduce(|| 0.0, f32::max);
     let fits = F16_LARGEST.contains(&largest);
-    with_element(kind, if fits { ElementType::F16 } else { ElementType::Bf16 })
+    let halves = with_element(kind, if fits { ElementType::F16 } else { ElementType::Bf16 });
+    let comparer = Comparer::new(halves, kernels());
+    let [mut first, mut second] = [0; 2].map(|_| vec![0; halves.row_bytes()]);
+    let found = probes.found_by(reranked(WANTED), |a, b| {
+        convert(kind, vectors.row(a), halves, &mut first);
+        convert(kind, vectors.row(b), halves, &mut second);
+        comparer.key(&first, &second)
+    });
+    if found >= FOUND_MIN { halves } else { kind }
 }
 
 /// The same vectors with other elements.
@@ -48,24 +73,14 @@ pub(super) fn with_metric(kind: VectorType, metric: Metric) -> VectorType {
 
 /// Writes a row as it stands in records; what is beyond binary16 becomes its largest.
 pub(super) fn convert(kind: VectorType, row: &[u8], stored: VectorType, out: &mut [u8]) {
-    let values = || row.as_chunks::<4>().0.iter().map(|bytes| f32::from_le_bytes(*bytes));
-    let places = out.as_chunks_mut::<2>().0;
-    match stored.element() {
-        element if element == kind.element() => out.copy_from_slice(row),
-        ElementType::F16 => {
-            for (place, value) in places.iter_mut().zip(values()) {
-                let value = value.clamp(-F16_MAX, F16_MAX);
-                *place = f16::from_f32(value).to_le_bytes();
-            }
-        }
-        ElementType::F32
-        | ElementType::Bf16
-        | ElementType::I8
-        | ElementType::U8
-        | ElementType::Binary => {
-            for (place, value) in places.iter_mut().zip(values()) {
-                *place = bf16::from_f32(value).to_le_bytes();
-            }
-        }
+    if stored.element() == kind.element() {
+        return out.copy_from_slice(row);
+    }
+    let largest = if stored.element() == ElementType::F16 { F16_MAX } else { f32::MAX };
+    for (row, out) in row.chunks(4 * VALUES).zip(out.chunks_mut(2 * VALUES)) {
+        let values = &mut [0.0; VALUES][..row.len() / 4];
+        floats::decode(ElementType::F32, row, values);
+        values.iter_mut().for_each(|value| *value = value.clamp(-largest, largest));
+        floats::encode(stored.element(), values, out);
     }
 }

@@ -1,11 +1,9 @@
 //! What a walk relies on: everything can be reached, estimates are near.
 
-use super::query::Query;
-use super::records::LANES;
+use super::records::{LANES, Outlook};
 use super::*;
 use crate::{Accelerator as _, Faults, NearRows, SimulatedAccelerator, TopK};
-use vicinal_distance::Estimate;
-use vicinal_types::{Bitmap, ElementType};
+use vicinal_types::{Bitmap, ElementType, Metric};
 
 const ROWS: usize = 3_000;
 const DIM: usize = 48;
@@ -67,21 +65,13 @@ fn estimates_are_near_and_not_to_one_side() {
         let (mut bias, mut error, mut spread, mut count) = (0.0_f64, 0.0_f64, 0.0_f64, 0.0_f64);
         for query in (0..vectors.len()).step_by(301) {
             let stored = vectors.row(query);
-            scratch.query.prepare(
-                vectors.vector_type(),
-                stored,
-                graph.mean.floats(),
-                &graph.rotation,
-            );
+            scratch.query.prepare(vectors.vector_type(), stored, &graph.origin);
             for vertex in (0..vectors.len()).step_by(97) {
                 let order = graph.order.get();
                 let base = vectors.key(stored, order[vertex as usize]);
                 let block = graph.layout.block(record(&graph, vertex), 0);
-                let (mut sums, mut keys) = ([0; LANES], [0.0; LANES]);
-                kernels().fastscan(block.codes, &scratch.query.tables, &mut sums);
-                let Query { scale, shift, .. } = scratch.query;
-                let estimate = Estimate { base, scale, shift, bound: f32::INFINITY };
-                kernels().estimates(&sums, block.adds, block.factors, estimate, &mut keys);
+                let mut keys = [0.0; LANES];
+                block.estimate(kernels(), &scratch.query, Outlook::at(base), &mut keys);
                 let taken = |lane: &usize| block.adds[*lane] < f32::INFINITY;
                 for lane in (0..LANES).filter(taken) {
                     let exact = vectors.key(stored, order[block.ids[lane] as usize]);

@@ -1,32 +1,29 @@
 //! Walking over records towards a query.
 //!
-//! Plainly: while a vertex may be nearer, by its estimate, than the `effort`
-//! nearest expanded, expand the nearest such: compare its vector with the query,
-//! which is a result, and estimate the keys of its neighbours, which are candidates.
+//! Plainly: expand the nearest candidate, until the pool says that this no longer pays. To expand
+//! a vertex is to compare its vector with the query, which gives a result, and to estimate the keys
+//! of its neighbours, which gives candidates.
 //!
-//! Tricks: (1) the vertex to expand next is chosen, and its record asked for,
-//! before the present one is expanded: the walk is one step behind what it
-//! knows, needs a twentieth more steps, and waits for memory half as long; (2)
-//! records are asked for into the second cache, which more requests can be under
-//! way to than to the first, and how much of a record is measured; (3) one pass
-//! over a block of codes estimates 32 keys, and a comparison with the worst
-//! candidate leaves few of them; (4) a vertex may be a candidate more than once,
-//! with estimates made from different neighbours: remembering who is a candidate
-//! already would cost more, and many ways lead to what is near, so that a walk may
-//! end the sooner for it; (5) the longer a way, the less is known of where it ends:
-//! estimates are made greater by a part of their error, or else of many thousand the
-//! luckiest are gone to, whose own estimates are worse still; (6) nothing is allocated
-//! after the first search, and only the bits that a search has set are cleared.
+//! Tricks:
+//! 1. The next vertex is chosen before the present one is expanded. The walk is one step behind
+//!    what it knows and needs a twentieth more steps, but waits for memory half as long.
+//! 2. The next record is asked for bit by bit while the present one is read.
+//! 3. One pass over a block of codes estimates 32 keys, and a comparison with the worst candidate
+//!    leaves few of them.
+//! 4. Estimates are made greater by a part of their error. Otherwise the walk would follow the
+//!    luckiest of many thousand.
+//! 5. Nothing is allocated after the first search.
 
 use super::coded::CodedScratch;
 use super::pool::Pool;
 use super::query::Query;
-use super::records::{LANES, Layout};
+use super::records::{LANES, Layout, Outlook};
+use super::visits::Visits;
 use crate::Work;
 use crate::neighbors::Ranked;
 use crate::rivals::Rivals;
-use vicinal_distance::{Comparer, Estimate, Kernels, prefetch_far, prefetch_pages};
-use vicinal_types::{Cancel, Metric, Stopped};
+use vicinal_distance::{Comparer, Kernels, prefetch_far, prefetch_pages};
+use vicinal_types::{Cancel, Stopped};
 
 /// What a sum of signs is lowered by, a part of the distance from the query to the vertex
 /// that the ways begin at: so much for each block of neighbours, less [`CAUTION_OF_NONE`].
@@ -34,6 +31,9 @@ use vicinal_types::{Cancel, Metric, Stopped};
 /// each vertex, of which the luckiest counts.
 const CAUTION_PER_BLOCK: f32 = 0.2;
 const CAUTION_OF_NONE: f32 = 0.1;
+
+/// Bytes that are asked for at once: twelve lines, for which a core has room.
+const BURST_BYTES: usize = 768;
 
 /// Records that are read from the disk together.
 const RECORDS_READ_AHEAD: usize = 8;
@@ -50,8 +50,7 @@ pub(crate) struct GraphScratch {
     pub(super) query: Query,
     /// The query as vectors stand in records.
     pub(super) stored: Vec<u8>,
-    /// One bit for every vertex expanded; all clear between searches.
-    expanded: Vec<u64>,
+    visits: Visits,
     /// Candidates by estimate.
     pool: Pool,
     pub(super) coded: CodedScratch,
@@ -104,9 +103,9 @@ pub(super) struct Walk<'a, R> {
 /// How far to walk.
 #[derive(Clone, Copy)]
 pub(super) struct Reach<'a> {
-    /// Nearest kept.
+    /// How long to go on, see [`Pool`].
     pub(super) effort: usize,
-    /// Results wanted, at most `effort`.
+    /// Results wanted, at most `effort`. 0 in builds, which take all that was expanded.
     pub(super) wanted: usize,
     /// A vertex to pass by as if it were not there.
     pub(super) without: Option<u32>,
@@ -146,10 +145,7 @@ impl Reach<'_> {
 impl GraphScratch {
     /// Forgets the last search, but for the query.
     pub(super) fn begin(&mut self, vertices: usize, reach: &Reach<'_>) {
-        let words = vertices.div_ceil(64);
-        if self.expanded.len() < words {
-            self.expanded.resize(words, 0);
-        }
+        self.visits.begin(vertices);
         self.pool.begin(reach.effort, reach.wanted);
         self.found.clear();
         (self.has_given_up, self.is_beaten) = (false, false);
@@ -171,54 +167,27 @@ impl GraphScratch {
     pub(super) fn offer(&mut self, kernels: &Kernels, key: f32, vertex: u32) {
         self.pool.offer(kernels, key, vertex);
     }
-
-    #[inline]
-    fn is_expanded(&self, vertex: u32) -> bool {
-        self.expanded[vertex as usize / 64] >> (vertex % 64) & 1 == 1
-    }
-
-    #[inline]
-    fn set_expanded(&mut self, vertex: u32) {
-        self.expanded[vertex as usize / 64] |= 1 << (vertex % 64);
-    }
-
-    /// Clears the bits of a vertex and of those beside it: at the end all are cleared.
-    #[inline]
-    fn clear_expanded(&mut self, vertex: u32) {
-        self.expanded[vertex as usize / 64] = 0;
-    }
 }
 
 impl<R: Records> Walk<'_, R> {
     /// Walks from the candidates in the scratch on; leaves what it found there.
     pub(super) fn run(&self, scratch: &mut GraphScratch, work: &mut Work) -> Result<(), Stopped> {
         if let Some(without) = self.reach.without {
-            scratch.set_expanded(without);
+            scratch.visits.expand(without);
         }
         if self.is_on_disk {
             scratch.asked.clear();
             scratch.asked.resize(ASKED, u32::MAX);
         }
-        let ended = self.expand_all(scratch, work);
-        for at in 0..scratch.found.len() {
-            scratch.clear_expanded(scratch.found[at].id());
-        }
-        self.reach.without.into_iter().for_each(|vertex| scratch.clear_expanded(vertex));
-        ended
-    }
-
-    fn expand_all(&self, scratch: &mut GraphScratch, work: &mut Work) -> Result<(), Stopped> {
         let (mut next, mut stopped) = (self.take(scratch), Ok(()));
         while let Some(vertex) = next {
             next = self.take(scratch);
             work.expanded += 1;
-            self.expand(vertex, scratch);
+            self.expand(vertex, next, scratch);
             if work.expanded.is_multiple_of(EXPANDED_PER_CHECK) {
                 stopped = self.reach.cancel.check();
                 scratch.has_given_up = scratch.found.len() as u64 >= self.reach.expanded_max;
                 if stopped.is_err() || scratch.has_given_up {
-                    // The bits of those that were found are cleared with them.
-                    next.into_iter().for_each(|vertex| scratch.clear_expanded(vertex));
                     break;
                 }
             }
@@ -232,21 +201,16 @@ impl<R: Records> Walk<'_, R> {
         stopped
     }
 
-    /// Takes the nearest candidate not yet expanded and asks for its record.
+    /// Takes the nearest candidate not yet expanded, if the walk goes on.
     #[inline]
     fn take(&self, scratch: &mut GraphScratch) -> Option<u32> {
-        while let Some(candidate) = scratch.pool.take() {
+        while let Some(candidate) = scratch.pool.take(&scratch.query) {
             let vertex = candidate.id();
-            if !scratch.is_expanded(vertex) {
-                scratch.set_expanded(vertex);
+            if scratch.visits.expand(vertex) {
                 if self.is_on_disk {
                     self.ask_disk(vertex, scratch);
                 }
-                self.ask(vertex, scratch.pool.next());
                 return Some(vertex);
-            }
-            if self.may_be_result(vertex) {
-                scratch.pool.close_again(self.kernels, candidate);
             }
         }
         None
@@ -266,16 +230,21 @@ impl<R: Records> Walk<'_, R> {
         }
     }
 
-    /// Asks for a record, and for that of the candidate after it as far as
-    /// `bytes_ahead` goes beyond it.
+    /// What is asked for before, during and after the pass over the codes: the next record, and of
+    /// the one after it as much as `bytes_ahead` leaves.
     #[inline]
-    fn ask(&self, vertex: u32, then: Option<Ranked>) {
-        let record = self.records.record(vertex);
-        prefetch_far(&record[..self.bytes_ahead.min(record.len())]);
-        if let Some(beyond) = self.bytes_ahead.checked_sub(record.len())
-            && let Some(then) = then
-        {
-            prefetch_far(&self.records.record(then.id())[..beyond]);
+    fn ahead(&self, next: Option<u32>, then: Option<Ranked>) -> [&[u8]; 3] {
+        let Some(record) = next.map(|next| self.records.record(next)) else { return [&[]; 3] };
+        let asked = &record[..self.bytes_ahead.min(record.len())];
+        let (before, rest) = asked.split_at(BURST_BYTES.min(asked.len()));
+        match then.filter(|_| self.bytes_ahead > record.len()) {
+            Some(then) => {
+                [before, rest, &self.records.record(then.id())[..self.bytes_ahead - record.len()]]
+            }
+            None => {
+                let (during, after) = rest.split_at(rest.len().saturating_sub(BURST_BYTES));
+                [before, during, after]
+            }
         }
     }
 
@@ -287,52 +256,55 @@ impl<R: Records> Walk<'_, R> {
     /// What sums of signs are lowered by at a vertex with this key.
     #[inline]
     fn caution(&self, key: f32, query: &Query) -> f32 {
-        let squared = match self.comparer.vector_type().metric() {
-            Metric::L2 => key,
-            // Of vectors of length 1, whose keys are negated products.
-            Metric::Cosine => 2.0 + 2.0 * key,
-            // How long the row is was not kept: as if it were the mean.
-            Metric::InnerProduct | Metric::Hamming | Metric::Jaccard => query.squared,
-        };
         let blocks = (self.layout.degree / LANES) as f32;
-        (CAUTION_PER_BLOCK * blocks - CAUTION_OF_NONE) * squared.max(0.0).sqrt()
+        (CAUTION_PER_BLOCK * blocks - CAUTION_OF_NONE) * query.squared_distance(key).sqrt()
     }
 
     #[inline]
-    fn expand(&self, vertex: u32, scratch: &mut GraphScratch) {
-        let record = self.records.record(vertex);
-        let kernels = self.kernels;
+    fn expand(&self, vertex: u32, next: Option<u32>, scratch: &mut GraphScratch) {
+        let (kernels, record) = (self.kernels, self.records.record(vertex));
+        let [before, mut during, mut after] = self.ahead(next, scratch.pool.next());
+        prefetch_far(before);
         let key = self.comparer.key(&scratch.stored, &record[self.layout.vector.clone()]);
         scratch.found.push(Ranked::new(key, vertex));
         if self.may_be_result(vertex) {
             scratch.pool.close(kernels, Ranked::new(key, vertex));
         }
-        let shift = scratch.query.shift - self.caution(key, &scratch.query);
+        let answer = scratch.pool.last_of_answer().map_or(f32::NEG_INFINITY, Ranked::key);
+        let caution = self.caution(key, &scratch.query);
         for block in 0..self.layout.degree / LANES {
-            let block = self.layout.block(record, block);
-            let (mut sums, mut keys) = ([0; LANES], [0.0; LANES]);
-            kernels.fastscan(block.codes, &scratch.query.tables, &mut sums);
-            let estimate = Estimate {
-                base: key,
-                scale: scratch.query.scale,
-                shift,
-                bound: scratch.pool.bound(),
+            let (block, mut keys) = (self.layout.block(record, block), [0.0; LANES]);
+            let (bound, ahead) = (scratch.pool.bound(), std::mem::take(&mut during));
+            let outlook = Outlook { key, caution, bound, ahead };
+            let near = block.estimate(kernels, &scratch.query, outlook, &mut keys);
+            prefetch_far(std::mem::take(&mut after));
+            // In a pass of its own and without a branch, so that these reads overlap. Damaged
+            // records may name vertices that do not exist.
+            let is_wanted = |at: usize| {
+                (block.ids[at] as usize) < self.vertices
+                    && scratch.visits.is_wanted(block.ids[at], keys[at], answer)
             };
-            let mut near = kernels.estimates(&sums, block.adds, block.factors, estimate, &mut keys);
-            while near != 0 {
-                let lane = near.trailing_zeros() as usize;
-                near &= near - 1;
-                let neighbor = block.ids[lane];
-                // Damaged records may name vertices that do not exist.
-                if (neighbor as usize) >= self.vertices || scratch.is_expanded(neighbor) {
-                    continue;
-                }
-                if self.may_be_result(neighbor) {
-                    scratch.pool.offer(kernels, keys[lane], neighbor);
+            let wanted = lanes(near).fold(0, |all, at| all | u32::from(is_wanted(at)) << at);
+            for (key, neighbor) in lanes(wanted).map(|lane| (keys[lane], block.ids[lane])) {
+                let is_kept = if self.may_be_result(neighbor) {
+                    scratch.pool.offer(kernels, key, neighbor)
                 } else {
-                    scratch.pool.offer_other(kernels, keys[lane], neighbor);
+                    scratch.pool.offer_other(kernels, key, neighbor)
+                };
+                if is_kept {
+                    scratch.visits.offer(neighbor);
                 }
             }
         }
     }
+}
+
+/// The lanes whose bits are set.
+#[inline]
+fn lanes(mut bits: u32) -> impl Iterator<Item = usize> {
+    std::iter::from_fn(move || {
+        let lane = (bits != 0).then(|| bits.trailing_zeros() as usize)?;
+        bits &= bits - 1;
+        Some(lane)
+    })
 }

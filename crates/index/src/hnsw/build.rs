@@ -14,6 +14,7 @@ use super::rows::Rows;
 use super::walk::Walk;
 use super::{Hnsw, HnswParams, repair};
 use crate::neighbors::Ranked;
+use crate::quantise::floats;
 use crate::{IndexError, Progress, Vectors};
 use std::cmp::Reverse;
 use std::sync::OnceLock;
@@ -70,13 +71,12 @@ pub(super) fn build(
 
 /// The rows as the graph compares them with each other.
 ///
-/// By inner products the longest rows would be everybody's neighbours, and short
-/// ones nobody's: a search finds the best rows, but hardly those behind them, which
-/// are the best once those are deleted. By distances every row has its neighbours,
-/// and larger inner products are found along them.
+/// Rows of one length are in the same order by distance, which codes tell more exactly than a
+/// product. Where lengths differ, rows are linked by what is searched for: by distance hardly a
+/// link would lead to the long rows, which most queries want.
 fn near_rows(vectors: &Vectors) -> Vectors {
     let vector = vectors.vector_type();
-    if vector.metric() != Metric::InnerProduct {
+    if vector.metric() != Metric::InnerProduct || !floats::orders_by_distance(vectors) {
         return vectors.clone();
     }
     #[expect(clippy::cast_possible_truncation, reason = "a dimension is at most DIM_MAX")]

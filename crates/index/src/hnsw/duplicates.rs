@@ -1,6 +1,7 @@
 //! Rows whose vectors are equal byte for byte.
 //!
-//! One of each group, the lowest row, is the vertex; the others are its copies.
+//! One of each group, the lowest row, is the vertex; the others are its copies. A graph of
+//! records adds rows that are nearly equal.
 
 use super::layers::Words;
 use crate::Vectors;
@@ -40,9 +41,14 @@ impl Duplicates {
                 }
             }
         }
+        Self::of_pairs(pairs, vectors.len())
+    }
+
+    /// Takes every copy behind its vertex.
+    pub(crate) fn of_pairs(mut pairs: Vec<(u32, u32)>, rows: u32) -> Self {
         pairs.sort_unstable();
         let words = pairs.iter().map(|pair| pair.0).chain(pairs.iter().map(|pair| pair.1));
-        Self::new(Words::aligned(2 * pairs.len(), words), vectors.len())
+        Self::new(Words::aligned(2 * pairs.len(), words), rows)
     }
 
     /// Takes checked words: every row below `rows`.

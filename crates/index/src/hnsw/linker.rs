@@ -6,7 +6,7 @@
 
 use super::layers::{Layer, Links, NONE};
 use super::rows::Rows;
-use super::select::select;
+use super::select::{fill, select};
 use super::walk::{Walk, WalkScratch};
 use crate::Work;
 use crate::neighbors::Ranked;
@@ -114,6 +114,7 @@ impl OpenLayer {
         walk.beam(&view, seeds, &mut scratch.walk, &mut scratch.work)?;
         let kept = &mut scratch.selected[layer];
         select(walk.rows, |vertex| view.row(vertex), scratch.walk.found(), limit, kept);
+        fill(scratch.walk.found(), limit, kept);
         Ok(())
     }
 

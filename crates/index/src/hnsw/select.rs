@@ -4,10 +4,9 @@
 //! it than the vertex is. So links point in different directions, and a far
 //! cluster gets a link although the near one would fill the list.
 //!
-//! Pruned candidates are not taken back to fill the list: measured on 100,000
-//! SIFT and sentence vectors that costs more comparisons at equal recall (2 to
-//! 10 %), as does choosing more than `m` links for a new vertex; and the free
-//! places take the links of later vertices without a new selection.
+//! A hub is nearer to all candidates than the vertex is, and would be its only link. So a new
+//! vertex fills up to `m` links with the nearest that were dropped. A full list that is selected
+//! anew is not filled: its free places take the links of later vertices without another selection.
 
 use super::rows::Rows;
 use crate::neighbors::Ranked;
@@ -27,6 +26,15 @@ pub(crate) fn select<R: Rows<Query = [u8]>>(
         }
         let bytes = rows.bytes(row(candidate.id()));
         if kept.iter().all(|other| rows.key(bytes, row(other.id())) >= candidate.key()) {
+            kept.push(candidate);
+        }
+    }
+}
+
+/// Adds the nearest candidates that were not selected, until there are `limit`.
+pub(crate) fn fill(candidates: impl Iterator<Item = Ranked>, limit: usize, kept: &mut Vec<Ranked>) {
+    for candidate in candidates.take(limit) {
+        if kept.len() < limit && !kept.contains(&candidate) {
             kept.push(candidate);
         }
     }

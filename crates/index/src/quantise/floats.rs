@@ -3,7 +3,8 @@
 use crate::Vectors;
 use half::slice::{HalfBitsSliceExt, HalfFloatSliceExt};
 use half::{bf16, f16};
-use vicinal_types::ElementType;
+use vicinal_distance::kernels;
+use vicinal_types::{ElementType, Metric};
 
 /// Halves converted at once.
 const HALVES: usize = 64;
@@ -69,4 +70,28 @@ fn fill<T>(out: &mut [f32], stored: &[T], value: impl Fn(&T) -> f32) {
 pub(crate) fn sample(vectors: &Vectors, count: u32) -> impl Iterator<Item = u32> + use<> {
     let step = (vectors.len() / count.max(1)).max(1);
     (0..vectors.len()).step_by(step as usize)
+}
+
+/// The lengths of about `count` rows, ascending.
+pub(crate) fn lengths(vectors: &Vectors, count: u32) -> Vec<f32> {
+    let kind = vectors.vector_type();
+    let mut values = vec![0.0; kind.dim()];
+    let length = |row| {
+        decode(kind.element(), vectors.row(row), &mut values);
+        kernels().dot_f32(&values, &values).sqrt()
+    };
+    let mut lengths: Vec<f32> = sample(vectors, count).map(length).collect();
+    lengths.sort_unstable_by(f32::total_cmp);
+    lengths
+}
+
+/// Whether distances put the rows in the same order as their metric does. They do, except under
+/// inner product where lengths differ by more than a hundredth.
+pub(crate) fn orders_by_distance(vectors: &Vectors) -> bool {
+    const SAMPLE_ROWS: u32 = 4_096;
+    if vectors.vector_type().metric() != Metric::InnerProduct {
+        return true;
+    }
+    let lengths = lengths(vectors, SAMPLE_ROWS);
+    lengths.first().zip(lengths.last()).is_none_or(|(least, most)| *least >= 0.99 * most)
 }

@@ -25,7 +25,7 @@ impl Random {
     }
 
     /// About normally distributed: the sum of four uniform numbers.
-    fn normal(&mut self) -> f32 {
+    pub(crate) fn normal(&mut self) -> f32 {
         (0..4).map(|_| self.below(1 << 20) as f32 / (1 << 20) as f32 - 0.5).sum::<f32>() * 1.7
     }
 }

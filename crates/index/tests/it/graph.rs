@@ -117,7 +117,7 @@ fn work_is_pinned() {
         build_as(params, &vectors, 2)
     });
     let graphs: Vec<Index> = graphs.collect();
-    for (effort, expected) in [(10, 26), (20, 42), (40, 65)] {
+    for (effort, expected) in [(10, 23), (20, 38), (40, 59)] {
         let all = graphs.iter().flat_map(|graph| (0..queries.len()).map(move |at| (graph, at)));
         let each = all.map(|(graph, query)| {
             search(graph, &vectors, queries.row(query), 10, effort, None).work.expanded

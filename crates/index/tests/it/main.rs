@@ -21,4 +21,5 @@ mod range;
 mod recall;
 mod rivals;
 mod scanned;
+mod shapes;
 mod stored;

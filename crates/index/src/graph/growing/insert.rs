@@ -13,14 +13,15 @@
 use super::GrowingRecords;
 use super::frame::Frame;
 use super::slots::Writer;
+use crate::graph::encode::centre_of;
 use crate::graph::landmarks::{COUNT_MAX, VERTICES_PER_LANDMARK};
-use crate::graph::prune::PruneScratch;
-use crate::graph::records::{LANES, Lane};
+use crate::graph::prune::{APART, PruneScratch, overlap};
+use crate::graph::records::{LANES, Lane, LaneScratch, Outlook, Point};
 use crate::graph::walk::{GraphScratch, Reach};
 use crate::hnsw::mix;
 use crate::neighbors::Ranked;
 use crate::{IndexError, Work};
-use vicinal_distance::{Estimate, kernels};
+use vicinal_distance::kernels;
 use vicinal_types::Cancel;
 
 /// Bytes are counted in pages.
@@ -29,6 +30,10 @@ pub(super) const PAGE_BYTES: usize = 4_096;
 /// Of the candidates that a search for a row is to keep, the walk keeps so many times fewer:
 /// it looks at two vertices or three for each.
 const EXPANDED_PER_NEAREST: u32 = 3;
+
+/// A walk that finds nothing nearer than the mean has probably stayed among hubs. It is repeated
+/// with so many times the candidates.
+const WIDER: usize = 5;
 
 /// Candidates that links are chosen from, for each place.
 const CANDIDATES_PER_LINK: usize = 2;
@@ -50,17 +55,18 @@ pub(super) struct Inserter {
     walk: GraphScratch,
     prune: PruneScratch,
     near: Vec<Ranked>,
-    /// Those chosen, and their rotated vectors.
     chosen: Vec<Ranked>,
+    /// The new row and those chosen, rotated.
     rotated: Vec<f32>,
-    signs: Vec<u8>,
+    lanes: LaneScratch,
 }
 
 /// A row on its way in.
 struct New<'a> {
     row: u32,
-    rotated: &'a [f32],
-    mean_dot: f32,
+    point: Point<'a>,
+    /// The centre of it and its nearest neighbours.
+    centre: &'a [f32],
 }
 
 impl Inserter {
@@ -92,10 +98,7 @@ impl Inserter {
             return Ok(());
         }
         self.choose(graph, new);
-        let mut rotated = std::mem::take(&mut self.walk.query.rotated);
-        let linked = self.link(graph, new, &mut rotated);
-        self.walk.query.rotated = rotated;
-        linked?;
+        self.link(graph, new)?;
         graph.slots.reclaim(&mut self.writer);
         Ok(())
     }
@@ -112,9 +115,15 @@ impl Inserter {
             cancel: &never,
         };
         let (reading, work) = (graph.slots.read(), &mut Work::default());
-        graph
-            .walk(&reading, new, bytes, (reach, None), &mut self.walk, work)
-            .expect("nobody cancels an insertion");
+        for effort in [reach.effort, WIDER * reach.effort] {
+            graph
+                .walk(&reading, new, bytes, (Reach { effort, ..reach }, None), &mut self.walk, work)
+                .expect("nobody cancels an insertion");
+            let nearest = self.walk.found.iter().min();
+            if nearest.is_none_or(|found| self.walk.query.is_nearer_than_mean(found.key())) {
+                break;
+            }
+        }
     }
 
     /// The vertex among those found that has the same bytes.
@@ -147,13 +156,11 @@ impl Inserter {
         }
         near.truncate(count);
         near.sort_unstable();
-        self.prune.begin();
-        for candidate in near.iter() {
-            let record = graph.slots.written(&self.writer, candidate.id());
-            let record = record.expect("what was found has a record");
-            self.prune.gather(&record[frame.layout.vector.clone()]);
-        }
-        let (chosen, open) = self.prune.choose_by_codes(&frame.of_links, frame.slack, near, degree);
+        let vector = |vertex| {
+            let record = graph.slots.written(&self.writer, vertex);
+            &record.expect("what was found has a record")[frame.layout.vector.clone()]
+        };
+        let (chosen, open) = self.prune.choose_by(&frame.of_links, vector, near, degree);
         self.chosen.clear();
         self.chosen.extend_from_slice(chosen);
         let keys = &mut self.keys[new as usize * degree..];
@@ -163,23 +170,26 @@ impl Inserter {
     }
 
     /// Writes a row's record, then puts links to it into those of the others.
-    fn link(
-        &mut self,
-        graph: &GrowingRecords,
-        row: u32,
-        rotated: &mut [f32],
-    ) -> Result<(), IndexError> {
+    fn link(&mut self, graph: &GrowingRecords, row: u32) -> Result<(), IndexError> {
         let (frame, chosen) = (&graph.frame, std::mem::take(&mut self.chosen));
-        let dim = rotated.len();
-        let mut others = std::mem::take(&mut self.rotated);
-        others.resize(chosen.len() * dim, 0.0);
-        for (of, other) in chosen.iter().zip(others.chunks_exact_mut(dim)) {
-            let record = graph.slots.written(&self.writer, of.id());
-            frame.rotate(record.expect("those chosen have records"), other);
-        }
-        let new = New { row, rotated, mean_dot: frame.mean_dot(rotated) };
-        let linked = self.link_to(graph, &new, &chosen, &others);
-        (self.chosen, self.rotated) = (chosen, others);
+        let dim = frame.origin.rotation.rotated_dim();
+        let mut rotated = std::mem::take(&mut self.rotated);
+        rotated.resize((1 + chosen.len()) * dim, 0.0);
+        let record = |of: &Ranked| {
+            graph.slots.written(&self.writer, of.id()).expect("those chosen have records")
+        };
+        let vectors = std::iter::once(&self.walk.stored[..]).chain(chosen.iter().map(record));
+        let points: Vec<_> = vectors
+            .zip(rotated.chunks_exact_mut(dim))
+            .map(|(vector, rotated)| Point { mean_dot: frame.rotate(vector, rotated), rotated })
+            .collect();
+        let (point, others) = (points[0], &points[1..]);
+        let mut near: Vec<_> = chosen.iter().zip(others).collect();
+        near.sort_unstable_by_key(|(link, _)| **link);
+        let mut centre = Vec::new();
+        centre_of(point.rotated, near.iter().map(|(_, other)| other.rotated), &mut centre);
+        let linked = self.link_to(graph, &New { row, point, centre: &centre }, &chosen, others);
+        (self.chosen, self.rotated) = (chosen, rotated);
         linked
     }
 
@@ -188,12 +198,11 @@ impl Inserter {
         graph: &GrowingRecords,
         new: &New<'_>,
         chosen: &[Ranked],
-        others: &[f32],
+        others: &[Point<'_>],
     ) -> Result<(), IndexError> {
-        let dim = new.rotated.len();
         self.put_record(graph, new, chosen, others)?;
         let mut parent = (new.row == ROOT).then_some(ROOT);
-        for (of, other) in chosen.iter().zip(others.chunks_exact(dim)) {
+        for (of, other) in chosen.iter().zip(others.iter().copied()) {
             let Some(lane) = self.place(graph, *of) else { continue };
             self.put_link(graph, new, (*of, other), lane)?;
             parent = parent.or(Some(of.id()));
@@ -212,17 +221,17 @@ impl Inserter {
         graph: &GrowingRecords,
         new: &New<'_>,
         chosen: &[Ranked],
-        others: &[f32],
+        others: &[Point<'_>],
     ) -> Result<(), IndexError> {
-        let (frame, signs) = (&graph.frame, &mut self.signs);
+        let (frame, lanes) = (&graph.frame, &mut self.lanes);
         let (layout, metric) = (&frame.layout, frame.kind.metric());
-        let (stored, dim) = (&self.walk.stored, new.rotated.len());
+        let stored = &self.walk.stored;
         graph.slots.replace(&mut self.writer, new.row, |_, record| {
             record[layout.vector.clone()].copy_from_slice(stored);
-            for (at, (of, other)) in chosen.iter().zip(others.chunks_exact(dim)).enumerate() {
-                let mean_dot = frame.mean_dot(other) - new.mean_dot;
-                let lane = Lane { at, vertex: of.id(), ends: (new.rotated, other), mean_dot };
-                layout.put(metric, &lane, signs, record);
+            for (at, (of, other)) in chosen.iter().zip(others.iter().copied()).enumerate() {
+                let lane =
+                    Lane { at, vertex: of.id(), from: new.point, to: other, centre: new.centre };
+                layout.put(metric, &lane, lanes, record);
             }
             (chosen.len()..layout.degree).for_each(|lane| layout.put_nothing(lane, record));
         })
@@ -233,15 +242,14 @@ impl Inserter {
         &mut self,
         graph: &GrowingRecords,
         new: &New<'_>,
-        (of, other): (Ranked, &[f32]),
+        (of, other): (Ranked, Point<'_>),
         at: usize,
     ) -> Result<(), IndexError> {
-        let (frame, signs) = (&graph.frame, &mut self.signs);
-        let mean_dot = new.mean_dot - frame.mean_dot(other);
-        let lane = Lane { at, vertex: new.row, ends: (other, new.rotated), mean_dot };
+        let (frame, lanes) = (&graph.frame, &mut self.lanes);
+        let lane = Lane { at, vertex: new.row, from: other, to: new.point, centre: new.centre };
         graph.slots.replace(&mut self.writer, of.id(), |old, record| {
             record.copy_from_slice(old.expect("what is linked to has a record"));
-            frame.layout.put(frame.kind.metric(), &lane, signs, record);
+            frame.layout.put(frame.kind.metric(), &lane, lanes, record);
         })?;
         self.keys[of.id() as usize * frame.layout.degree + at] = of.key();
         Ok(())
@@ -250,7 +258,7 @@ impl Inserter {
     /// The lane of another's record where the link to a row has its place; none if all that
     /// are there are better. Notes what stands in the way of what.
     fn place(&mut self, graph: &GrowingRecords, of: Ranked) -> Option<usize> {
-        let Frame { layout, slack, .. } = &graph.frame;
+        let Frame { layout, of_links, .. } = &graph.frame;
         let (degree, words) = (layout.degree, layout.degree / LANES);
         let record = graph.slots.written(&self.writer, of.id())?;
         let keys = &self.keys[of.id() as usize * degree..][..degree];
@@ -260,20 +268,17 @@ impl Inserter {
         let (mut newly, mut is_covered) = ([0_u32; LANES_MAX / LANES], false);
         for (at, covered) in covered.iter().enumerate() {
             let block = layout.block(record, at);
-            let (mut sums, mut near) = ([0; LANES], [0.0; LANES]);
-            kernels().fastscan(block.codes, &query.tables, &mut sums);
-            let base = graph.frame.key_of_link(own);
-            let (scale, shift, bound) = (query.scale, query.shift, f32::INFINITY);
-            let estimate = Estimate { base, scale, shift, bound };
-            kernels().estimates(&sums, block.adds, block.factors, estimate, &mut near);
+            let (key, mut near) = (graph.frame.key_of_link(own), [0.0; LANES]);
+            block.estimate(kernels(), query, Outlook::at(key), &mut near);
             for (lane, near) in near.into_iter().enumerate() {
                 let key = keys[at * LANES + lane];
                 if covered >> lane & 1 == 1 || key == f32::INFINITY {
                     continue;
                 }
-                let between = graph.frame.link_key(near) * slack;
-                is_covered |= key <= own && between < own;
-                newly[at] |= u32::from(key > own && between < key) << lane;
+                let between = graph.frame.link_key(near);
+                let are_close = overlap(of_links, [key.min(own), key.max(own)], between) > APART;
+                is_covered |= key <= own && are_close;
+                newly[at] |= u32::from(key > own && are_close) << lane;
             }
         }
         let lane = match keys.iter().position(|key| *key == f32::INFINITY) {
@@ -323,10 +328,10 @@ impl Inserter {
         let vector = layout.vector.clone();
         let record = graph.slots.written(&self.writer, of).expect("it has a lane to spare");
         let key = graph.frame.comparer.key(&record[vector], &self.walk.stored);
-        let mut other = vec![0.0; new.rotated.len()];
-        graph.frame.rotate(record, &mut other);
+        let rotated = &mut vec![0.0; new.centre.len()];
+        let other = Point { mean_dot: graph.frame.rotate(record, rotated), rotated };
         let link = Ranked::new(graph.frame.link_key(key), of);
-        self.put_link(graph, new, (link, &other), lane)?;
+        self.put_link(graph, new, (link, other), lane)?;
         self.covered[of as usize * (layout.degree / LANES) + lane / LANES] |= 1 << (lane % LANES);
         self.parents[new.row as usize] = of;
         Ok(())
@@ -347,17 +352,17 @@ impl Inserter {
         let Some(number) = number else { return Ok(()) };
         #[expect(clippy::cast_possible_truncation, reason = "a few blocks")]
         let place = graph.capacity() + (number / LANES) as u32;
-        let (frame, signs, metric) = (&graph.frame, &mut self.signs, graph.frame.kind.metric());
+        let (frame, lanes, metric) = (&graph.frame, &mut self.lanes, graph.frame.kind.metric());
         let layout = &frame.landmarks;
-        let origin = vec![0.0; new.rotated.len()];
-        let (at, mean_dot) = (number % LANES, new.mean_dot);
-        let lane = Lane { at, vertex: new.row, ends: (&origin, new.rotated), mean_dot };
+        let origin = vec![0.0; new.centre.len()];
+        let (at, from) = (number % LANES, Point { rotated: &origin, mean_dot: 0.0 });
+        let lane = Lane { at, vertex: new.row, from, to: new.point, centre: &origin };
         graph.slots.replace(&mut self.writer, place, |old, record| {
             match old {
                 Some(old) => record.copy_from_slice(old),
                 None => (0..LANES).for_each(|lane| layout.put_nothing(lane, record)),
             }
-            layout.put(metric, &lane, signs, record);
+            layout.put(metric, &lane, lanes, record);
         })
     }
 }

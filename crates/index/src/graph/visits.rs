@@ -1,0 +1,60 @@
+//! Which vertices a walk has met: two bits for each.
+//!
+//! Every vertex that links to another gives an estimate of it. A second estimate makes up for an
+//! unlucky first one. More would let a hub, which hundreds link to, fill the list of candidates.
+
+/// How often a vertex may become a candidate.
+const OFFERS_MAX: u64 = 2;
+
+/// In place of that count, once the vertex is expanded.
+const EXPANDED: u64 = 3;
+
+const PER_WORD: u32 = u64::BITS / 2;
+
+/// Memory of a walk, used again by the next.
+#[derive(Debug, Default)]
+pub(super) struct Visits {
+    words: Vec<u64>,
+    /// The vertices whose bits were set.
+    met: Vec<u32>,
+}
+
+impl Visits {
+    /// Forgets the last walk.
+    pub(super) fn begin(&mut self, vertices: usize) {
+        self.met.drain(..).for_each(|vertex| self.words[(vertex / PER_WORD) as usize] = 0);
+        self.words.resize(self.words.len().max(vertices.div_ceil(PER_WORD as usize)), 0);
+    }
+
+    /// Whether a vertex may become a candidate once more. With an estimate below `answer`, the last
+    /// key of the answer so far, it always may: it is expanded soon and fills no list.
+    #[inline]
+    pub(super) fn is_wanted(&self, vertex: u32, estimate: f32, answer: f32) -> bool {
+        self.state(vertex) < OFFERS_MAX + u64::from(estimate < answer)
+    }
+
+    /// Counts that a vertex became a candidate.
+    #[inline]
+    pub(super) fn offer(&mut self, vertex: u32) {
+        self.add(vertex, u64::from(self.state(vertex) < OFFERS_MAX));
+    }
+
+    /// Marks a vertex as expanded, and says whether that is new.
+    #[inline]
+    pub(super) fn expand(&mut self, vertex: u32) -> bool {
+        let missing = EXPANDED - self.state(vertex);
+        self.add(vertex, missing);
+        missing > 0
+    }
+
+    #[inline]
+    fn state(&self, vertex: u32) -> u64 {
+        self.words[(vertex / PER_WORD) as usize] >> (vertex % PER_WORD * 2) & EXPANDED
+    }
+
+    #[inline]
+    fn add(&mut self, vertex: u32, count: u64) {
+        self.words[(vertex / PER_WORD) as usize] += count << (vertex % PER_WORD * 2);
+        self.met.push(vertex);
+    }
+}
