@@ -57,7 +57,8 @@ vectors:
       # HNSW: memory (default), or paged: links and row of a vertex in one page,
       # for segments larger than memory.
       layout: memory
-      # HNSW: links of a vertex, 2 to 256; twice as many on the ground layer.
+      # HNSW: links of a vertex, 2 to 256; twice as many on the ground layer. With
+      # inlined codes it counts in steps of 16: 2 to 16 are the same graph, as are 17 to 32.
       m: 16
       # HNSW: candidates kept while a vertex is linked, 4 to 4096.
       ef_construction: 128

@@ -158,6 +158,7 @@ index:
   # HNSW: memory, or paged for disk.
   layout: memory
   # HNSW: links of a vertex above the ground layer, twice as many on it. 2 to 256.
+  # With inlined codes it is rounded up to a multiple of 16.
   m: 16
   # HNSW: candidates kept while a vertex is linked. 4 to 4,096.
   ef_construction: 128
@@ -186,7 +187,8 @@ flush:
   # 4 for up to 8, else 6.
   workers: 0
   # Index builds in the works at once, and as many merges. 0: half as many as there are
-  # threads that write segments.
+  # threads that write segments. Up to three more builds run beside these, so that no
+  # collection waits for the builds of another.
   build_workers: 0
   # Threads that build indexes, at low priority. 0: one per core.
   build_threads: 0

@@ -12,6 +12,7 @@ use crate::request::{
 };
 use crate::segment::SealedView;
 use crate::shard::{SegmentView, Shard, View, params_of};
+use vicinal_planner::shortfall;
 use vicinal_scalar::{ScalarIndex, Spread};
 use vicinal_types::{Column, ColumnIndex, Result, ScalarType, VectorType};
 
@@ -150,10 +151,17 @@ fn describe_index(
     let wanted = chosen.map(|chosen| chosen.choice.params);
     let missing = wanted.filter(|wanted| building.is_none() && params_of(built) != *wanted);
     let wait = missing.and_then(|params| shard.build_waits(&sealed.sealed, kind, &params));
-    let reason = match chosen {
+    let mut reason = match chosen {
         Some(chosen) if shard.has_choices(sealed) => chosen.choice.reason.clone(),
         Some(_) | None => "the index is being chosen".to_owned(),
     };
+    if let Some((built, chosen)) = built.zip(chosen)
+        && let Some(reached) = shortfall(built.calibration(), &chosen.spec)
+    {
+        reason += &format!(
+            "; this index reaches recall {reached:.3} at best, so searches that ask for more compare every row"
+        );
+    }
     let learned = built.and_then(|built| built.learned_curves().clone());
     let learned = learned.as_ref().and_then(|curves| curves.first());
     SegmentIndexDescription {

@@ -19,6 +19,18 @@ use vicinal_types::{Error, GroupId, IndexParams, Result, VectorType};
 /// The part of all memory that index builds and merges take together.
 const MEMORY_PART: u64 = 4;
 
+/// Collections that may build an index beside the queue at once.
+const SIDE_BUILDS: usize = 3;
+
+/// Where an index is built.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Lane {
+    /// In turn, on the pool of builds.
+    Queue,
+    /// On threads of its own, because another collection has the queue. One for each shard.
+    Side,
+}
+
 /// Memory and disk for index builds and merges that run side by side.
 pub(crate) struct WorkBudget {
     limit: u64,
@@ -66,6 +78,7 @@ pub(crate) struct WorkShare {
 pub(crate) struct Maintenance {
     flushers: Workers,
     builders: Workers,
+    side_builders: Workers,
     mergers: Workers,
     growers: Workers,
     scalar_builders: Workers,
@@ -103,6 +116,7 @@ impl Maintenance {
         Ok(Self {
             flushers: Workers::new("flush", workers, queue_max).map_err(failed)?,
             builders: Workers::new("build", heavy_workers, queue_max).map_err(failed)?,
+            side_builders: Workers::new("beside", SIDE_BUILDS, queue_max).map_err(failed)?,
             mergers: Workers::new("merge", heavy_workers, queue_max).map_err(failed)?,
             growers: Workers::nice("grow", GROW_NICE, 1, queue_max).map_err(failed)?,
             scalar_builders: Workers::new("scalar", 1, queue_max).map_err(failed)?,
@@ -146,6 +160,41 @@ impl Maintenance {
     /// The worker that runs index builds.
     pub(crate) fn builders(&self) -> &Workers {
         &self.builders
+    }
+
+    /// Where a shard's next build goes, given the lane of those that it has under way. None: it
+    /// asks again later.
+    pub(crate) fn lane(&self, under_way: Option<Lane>) -> Option<Lane> {
+        match under_way {
+            Some(Lane::Side) => None,
+            None if jobs(&self.builders) > 0 => Some(Lane::Side),
+            Some(Lane::Queue) | None => Some(Lane::Queue),
+        }
+    }
+
+    /// Has a build run, if there is room for it; says whether.
+    pub(crate) fn start_build(
+        &self,
+        lane: Lane,
+        work: WorkBytes,
+        build: impl FnOnce(&rayon::ThreadPool) + Send + 'static,
+    ) -> bool {
+        let (workers, share) = match lane {
+            Lane::Queue => (&self.builders, self.work.take(work)),
+            Lane::Side if jobs(&self.side_builders) < SIDE_BUILDS => {
+                (&self.side_builders, self.work.take_beside(work))
+            }
+            Lane::Side => (&self.side_builders, self.work.take(work)),
+        };
+        let (Some(share), pools) = (share, Arc::clone(&self.pools)) else { return false };
+        let job = move || {
+            let own = (lane == Lane::Side).then(|| pools.another_build()).transpose();
+            let own =
+                own.inspect_err(|error| tracing::warn!("builds share their threads: {error}"));
+            build(own.ok().flatten().as_ref().unwrap_or(pools.build()));
+            drop(share);
+        };
+        workers.submit(job).is_ok()
     }
 
     /// The workers that merge segments.
@@ -244,10 +293,15 @@ impl Maintenance {
     pub(crate) fn stop(&self) {
         self.flushers.stop();
         self.builders.stop();
+        self.side_builders.stop();
         self.mergers.stop();
         self.growers.stop();
         self.scalar_builders.stop();
     }
+}
+
+fn jobs(workers: &Workers) -> usize {
+    workers.queued() + workers.running()
 }
 
 impl WorkBudget {
@@ -260,10 +314,21 @@ impl WorkBudget {
     /// its part of the memory is, as long as writes would not be refused for it; work that
     /// takes none never waits for any.
     pub(crate) fn take(self: &Arc<Self>, work: WorkBytes) -> Option<WorkShare> {
+        self.take_within(work, self.limit)
+    }
+
+    /// The same for work that must not wait for the others. If it is small, it goes beyond their
+    /// part of the memory, as long as writes would not be refused for it.
+    pub(crate) fn take_beside(self: &Arc<Self>, work: WorkBytes) -> Option<WorkShare> {
+        let is_small = work.memory <= self.limit / (SIDE_BUILDS as u64 + 1);
+        self.take_within(work, if is_small { u64::MAX } else { self.limit })
+    }
+
+    fn take_within(self: &Arc<Self>, work: WorkBytes, limit: u64) -> Option<WorkShare> {
         let bytes = work.memory;
         let mut taken = self.taken.lock();
         let is_alone = *taken == 0;
-        let is_too_much = !is_alone && *taken + bytes > self.limit;
+        let is_too_much = !is_alone && *taken + bytes > limit;
         if bytes > 0 && (is_too_much || !self.memory.has_room(bytes)) {
             if is_alone {
                 self.memory.want(bytes);

@@ -141,6 +141,16 @@ impl Pools {
         &self.build
     }
 
+    /// A new pool like that one. The system shares the cores between two pools, whereas within one a
+    /// long task keeps others waiting.
+    ///
+    /// # Errors
+    /// [`PoolError`] if the operating system gives no thread.
+    pub fn another_build(&self) -> Result<ThreadPool, PoolError> {
+        let threads = self.build.current_num_threads();
+        pool("build".into(), threads, |_| be_nice(BUILD_NICE), &self.counters)
+    }
+
     /// The pool that merges segments and builds their indexes, at the lowest priority.
     pub fn merge(&self) -> &ThreadPool {
         &self.merge

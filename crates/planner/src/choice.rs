@@ -1,11 +1,11 @@
 //! Which index a segment gets: what its declaration names, or else the best by forecast.
 
-use crate::index::{GRAPH_ROWS_MIN, LISTS_ROWS_MIN, declared};
-use crate::{IndexForecast, SegmentFacts, estimate_build_bytes};
+use crate::index::{GRAPH_ROWS_MIN, LISTS_ROWS_MIN, are_equal, declared};
+use crate::{EffortUnit, IndexForecast, SegmentFacts, estimate_build_bytes};
 use serde::{Deserialize, Serialize};
 use vicinal_types::{
-    ElementType, IndexCodes, IndexEngine, IndexKind, IndexLayout, IndexObjective, IndexParams,
-    IndexSpec, VectorType,
+    ElementType, HnswCodes, HnswParams, IndexCodes, IndexEngine, IndexKind, IndexLayout,
+    IndexObjective, IndexParams, IndexSpec, VectorType,
 };
 
 /// The index to build, and why.
@@ -33,8 +33,7 @@ const BETTER_THAN_USUAL: f64 = 1.5;
 
 /// How many times as fast as a graph lists must be to be chosen. Queries that are unlike the
 /// rows, of which no profile knows, take several times the lists that others take, and a
-/// graph's walk goes on by itself: see "of another kind" in
-/// benches/results/2026-11-21-index-library.md.
+/// graph's walk goes on by itself: see `other-domain` in docs/vectors.md.
 const LISTS_FASTER_MIN: f64 = 2.0;
 
 /// Chooses the index of a vector column of which nothing more is known than its rows.
@@ -47,13 +46,14 @@ pub fn choose_index(rows: u64, vector: VectorType, spec: &IndexSpec) -> IndexCho
 pub fn weigh_indexes(segment: &SegmentFacts<'_>, spec: &IndexSpec) -> IndexChoice {
     let (rows, kind, below) = (segment.rows, spec.kind, spec.flat_below_rows);
     let target = target(segment, spec);
+    let kept = |params| segment.built.filter(|built| are_equal(*built, params)).unwrap_or(params);
     let only = |params, reason| {
         let forecasts = vec![segment.forecast(params, target)];
         IndexChoice { params, reason, forecasts }
     };
     if kind != IndexKind::Auto {
         let (params, reason) = declared(rows, segment.vector, spec);
-        return only(params, reason);
+        return only(kept(params), reason);
     }
     if rows < below.max(GRAPH_ROWS_MIN) {
         let element = segment.vector.element();
@@ -62,9 +62,60 @@ pub fn weigh_indexes(segment: &SegmentFacts<'_>, spec: &IndexSpec) -> IndexChoic
         );
         return only(IndexParams::Flat, reason);
     }
-    let weighed = candidates(segment, spec).into_iter();
+    let weighed = candidates(segment, spec).into_iter().map(kept);
     let forecasts = weighed.map(|params| segment.forecast(params, target)).collect();
     best(segment, spec.objective, target, forecasts)
+}
+
+/// Recalls are measured up to this one.
+const RECALL_MEASURED_MAX: f32 = 0.999;
+
+/// The best recall of a curve, if that is less than a declaration asks for.
+pub fn shortfall(points: &[(u32, f32)], spec: &IndexSpec) -> Option<f32> {
+    let best = points.iter().map(|point| point.1).reduce(f32::max)?;
+    (best < spec.min_recall.get().min(RECALL_MEASURED_MAX)).then_some(best)
+}
+
+/// What takes the place of the graph that a segment has, which reaches too little recall. AUTO
+/// takes the best index that is no graph. A named graph gets other codes. Neither is replaced again.
+pub fn choose_instead(
+    segment: &SegmentFacts<'_>,
+    spec: &IndexSpec,
+    reached: f32,
+) -> Option<IndexChoice> {
+    let is_graph = |params: &IndexParams| EffortUnit::of(params) == EffortUnit::Candidates;
+    let (failed, target) = (segment.built.filter(is_graph)?, target(segment, spec));
+    let others = if spec.kind == IndexKind::Auto {
+        let (engine, layout, codes) = (IndexEngine::Native, IndexLayout::Memory, IndexCodes::Auto);
+        let mut others = candidates(segment, &IndexSpec { engine, layout, codes, ..*spec });
+        others.retain(|params| !is_graph(params));
+        others
+    } else {
+        let named = declared(segment.rows, segment.vector, spec).0;
+        vec![
+            other_codes(segment, spec, named)
+                .filter(|other| are_equal(failed, named) && *other != named)?,
+        ]
+    };
+    let forecasts = others.into_iter().map(|params| segment.forecast(params, target)).collect();
+    let wanted = spec.min_recall.get();
+    let reason = format!(
+        "in place of {failed}, which reached recall {reached:.3} where min_recall is {wanted}"
+    );
+    Some(IndexChoice { reason, ..best(segment, spec.objective, target, forecasts) })
+}
+
+/// A graph without codes, since these are the usual cause. One that had none gets inlined codes,
+/// which come with other links.
+fn other_codes(
+    segment: &SegmentFacts<'_>,
+    spec: &IndexSpec,
+    named: IndexParams,
+) -> Option<IndexParams> {
+    let has_none = matches!(named, IndexParams::Hnsw(HnswParams { codes: HnswCodes::None, .. }));
+    let codes = if has_none { IndexCodes::Inlined } else { IndexCodes::None };
+    let other = || declared(segment.rows, segment.vector, &IndexSpec { codes, ..*spec }).0;
+    (spec.kind == IndexKind::Hnsw).then(other)
 }
 
 /// The recall that searches ask for: what is declared or, where they have asked for more, that.
@@ -168,24 +219,33 @@ impl Scale<'_> {
             }
             IndexObjective::Memory => (Against::Nothing, bytes / worth),
             IndexObjective::Latency | IndexObjective::Throughput => {
-                (Against::Nothing, if is_usual { price / BETTER_THAN_USUAL } else { price / worth })
+                // Of unusual vectors the fitted sets say less.
+                let lead =
+                    if self.segment.hardness.is_some() { BETTER_MIN } else { BETTER_THAN_USUAL };
+                let built = self.build_price(of);
+                (
+                    Against::Nothing,
+                    if is_usual { price / lead + built } else { (price + built) / worth },
+                )
             }
         }
     }
 
-    /// Nanoseconds that a search costs: of the one who waits for it, or of the machine, with
-    /// its part of the build where rows are soon replaced by others.
+    /// Nanoseconds that a search costs: of the one who waits for it, or of the machine.
     fn price(&self, of: &IndexForecast) -> f64 {
         let caution = if matches!(of.params, IndexParams::Ivf(_)) { LISTS_FASTER_MIN } else { 1.0 };
         match self.objective {
             IndexObjective::Latency | IndexObjective::Memory => of.latency_nanos as f64 * caution,
-            IndexObjective::Throughput => {
-                let built = of.build_millis as f64 * 1e6 / self.segment.rows.max(1) as f64;
-                let reads = self.segment.queries.reads_per_replacement();
-                let built = reads.map_or(0.0, |reads| built / reads.max(1.0));
-                1e9 / of.searches_per_s.max(1) as f64 * caution + built
-            }
+            IndexObjective::Throughput => 1e9 / of.searches_per_s.max(1) as f64 * caution,
         }
+    }
+
+    /// A search's part of the build, where throughput counts and rows are soon replaced by others.
+    fn build_price(&self, of: &IndexForecast) -> f64 {
+        let built = of.build_millis as f64 * 1e6 / self.segment.rows.max(1) as f64;
+        let reads = self.segment.queries.reads_per_replacement();
+        let reads = reads.filter(|_| self.objective == IndexObjective::Throughput);
+        reads.map_or(0.0, |reads| built / reads.max(0.01))
     }
 
     fn reason(&self, chosen: &IndexForecast) -> String {
@@ -200,7 +260,8 @@ impl Scale<'_> {
             (_, IndexObjective::Throughput) => "the most searches a second",
             (_, IndexObjective::Memory) => "the least memory without being slow",
         };
-        format!("{what}, by forecast {micros:.0} µs at recall {recall} of {rows} rows")
+        let sample = if self.segment.hardness.is_some() { " from a measured sample" } else { "" };
+        format!("{what}, by forecast{sample} {micros:.0} µs at recall {recall} of {rows} rows")
     }
 }
 

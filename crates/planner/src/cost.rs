@@ -176,7 +176,7 @@ fn whole(number: f64) -> u64 {
 
 /// Looking at the code of a row that passes, which computes and waits for memory, and keeping one
 /// of the best: wordnet384 and sift1m, `vicinal bench plans`
-/// (benches/results/2026-12-22-plans.md).
+/// (docs/benchmarks.md).
 const CODE_NANOS: f64 = 4.0;
 const CODE_WAIT_NANOS: f64 = 2.0;
 const CODE_BYTE_NANOS: f64 = 0.06;
@@ -184,7 +184,7 @@ const KEPT_NANOS: f64 = 16.0;
 
 /// Looking at so many rows of a mask at once. This and the following figures, but for
 /// [`RARITY_POWER`], are of `vicinal bench plans` over 50,000 rows of sift1m and of wordnet384
-/// (benches/results/2026-12-18-recall-and-plans.md).
+/// (docs/benchmarks.md).
 const MASK_WORD_ROWS: f64 = 64.0;
 const MASK_WORD_NANOS: f64 = 2.2;
 

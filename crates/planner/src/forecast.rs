@@ -3,7 +3,7 @@
 use crate::cost::{Cost, share_beyond_caches};
 use crate::prior::effort_for;
 use crate::size::{build_nanos, memory_bytes};
-use crate::{Indexed, MachineProfile, QueryMix, Segment, plan_search};
+use crate::{Hardness, Indexed, MachineProfile, QueryMix, Segment, plan_search};
 use serde::{Deserialize, Serialize};
 use vicinal_types::{Density, Effort, IndexParams, VectorProfile, VectorType};
 
@@ -20,6 +20,8 @@ pub struct SegmentFacts<'a> {
     pub vector: VectorType,
     /// What these are like, if that is known.
     pub profile: Option<&'a VectorProfile>,
+    /// How hard they are to search, if that was measured.
+    pub hardness: Option<Hardness>,
     /// What its shard is asked for.
     pub queries: QueryMix,
     /// The machine that searches it,
@@ -61,6 +63,7 @@ impl<'a> SegmentFacts<'a> {
             rows,
             vector,
             profile: None,
+            hardness: None,
             queries: QueryMix::default(),
             machine: &MachineProfile::TYPICAL,
             cores: 1,

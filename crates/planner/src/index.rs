@@ -52,6 +52,16 @@ pub(crate) fn declared(rows: u64, vector: VectorType, spec: &IndexSpec) -> (Inde
     }
 }
 
+/// Whether two sets of parameters make the same index. A graph with inlined codes keeps its links
+/// in blocks of 32, so its `m` counts in steps of 16.
+pub fn are_equal(a: IndexParams, b: IndexParams) -> bool {
+    let effective = |params| {
+        let IndexParams::Graph(graph) = params else { return params };
+        IndexParams::Graph(GraphParams { m: graph.m.next_multiple_of(16), ..graph })
+    };
+    effective(a) == effective(b)
+}
+
 /// Rows from which a segment in memory has a graph, and below which it is scanned: so
 /// many rows of 128 dimensions are scanned in the time of a walk.
 pub const GROWING_GRAPH_ROWS_MIN: u64 = 4_096;

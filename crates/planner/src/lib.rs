@@ -38,6 +38,7 @@ mod effort;
 mod figures;
 mod filtered;
 mod forecast;
+mod hardness;
 mod index;
 mod learned;
 mod machine;
@@ -52,12 +53,15 @@ mod size;
 mod steps;
 mod tuner;
 
-pub use choice::{IndexChoice, choose_index, weigh_indexes};
+pub use choice::{IndexChoice, choose_index, choose_instead, shortfall, weigh_indexes};
 pub use cost::{Cost, estimate_build_bytes};
 pub use effort::{Calibration, EffortUnit, Indexed};
 pub use figures::{Figures, Wishes, front};
 pub use forecast::{IndexForecast, SegmentFacts};
-pub use index::{GROWING_GRAPH_ROWS_MIN, INTERIM_ROWS_MIN, choose_growing, choose_interim};
+pub use hardness::{Hardness, SAMPLE_ROWS};
+pub use index::{
+    GROWING_GRAPH_ROWS_MIN, INTERIM_ROWS_MIN, are_equal, choose_growing, choose_interim,
+};
 pub use learned::Learned;
 pub use machine::{
     DiskReads, DiskTimes, Gpu, KERNELS, KernelTime, Line, MachineProfile, MemoryTimes, RowCost,

@@ -1,26 +1,28 @@
 //! The effort that a recall takes of an index that is not built yet.
 //!
-//! Fitted on runs of `vicinal bench ann` on 10,000 and 50,000 rows of several sets, which were
-//! known by their profiles alone (benches/results/2026-12-18-choice.md).
+//! Fitted to the board of vectors by `benches/vectors/fit.py`; docs/vectors.md has the errors. The
+//! powers of the row count are from runs on 10,000 and 50,000 rows of six sets. So are the efforts
+//! of 4-bit, 1-bit and product codes, relative to their nearest kin on the board.
 
 use crate::recall::MISSED_BY_QUERIES;
 use crate::{EffortUnit, SegmentFacts};
-use vicinal_types::{FaissParams, HnswCodes, IndexParams, IvfCodes, VectorProfile};
+use std::ops::RangeInclusive;
+use vicinal_types::{FaissParams, HnswCodes, IndexParams, IvfCodes};
 
-/// Rows, and dimensions that count, at which the efforts below hold.
+/// Rows, dimensions and intrinsic dimensions at which the efforts below hold.
 const ROWS: f64 = 50_000.0;
-const DIMS: f64 = 40.0;
+const DIM: f64 = 384.0;
+const INTRINSIC_DIM: f32 = 20.0;
+
+/// Those of the fitted sets.
+const DIM_MIN: usize = 50;
+pub(crate) const INTRINSIC_DIMS: RangeInclusive<f32> = 8.0..=70.0;
 
 /// Neighbours that the runs asked for.
 const K: f64 = 10.0;
 
 /// Candidates beyond which no recall is measured when an index is built.
 const CANDIDATES_MAX: f64 = 512.0;
-
-/// How near rows are to their nearest beside points of independent dimensions, where no profile
-/// says so, and from where to where that was looked at.
-const NEARNESS: f64 = 0.8;
-const NEARNESS_LEAST: f64 = 0.25;
 
 /// The effort for a recall of 1 − 1/e, of lists as a part of them, and the powers with which it
 /// grows.
@@ -30,29 +32,29 @@ struct Prior {
     missed: f64,
     /// Of the rows.
     rows: f64,
-    /// Of the distance to the nearest row: where rows are in groups, little finds them.
-    nearness: f64,
-    /// Of the dimensions that count: codes of more bits tell more.
-    dims: f64,
+    /// Of the intrinsic dimension.
+    intrinsic: f64,
+    /// Of the dimension: codes of more bits tell more.
+    dim: f64,
 }
 
 impl Prior {
-    const fn new(effort: f64, missed: f64, rows: f64, nearness: f64, dims: f64) -> Self {
-        Self { effort, missed, rows, nearness, dims }
+    const fn new(effort: f64, missed: f64, rows: f64, intrinsic: f64, dim: f64) -> Self {
+        Self { effort, missed, rows, intrinsic, dim }
     }
 
     fn of(params: &IndexParams) -> Self {
-        const INLINED: Prior = Prior::new(6.0, 1.57, 0.27, 1.58, 0.0);
-        const PLAIN: Prior = Prior::new(6.7, 2.01, 0.20, 1.49, -0.19);
-        const PRODUCT: Prior = Prior::new(0.021, 2.08, -0.43, 3.67, -0.07);
-        const OTHERS: Prior = Prior::new(0.0163, 2.07, -0.46, 3.65, -0.10);
+        const INLINED: Prior = Prior::new(1.91, 2.14, 0.27, 1.57, -0.25);
+        const PLAIN: Prior = Prior::new(2.33, 2.60, 0.20, 2.04, -0.27);
+        const PRODUCT: Prior = Prior::new(0.0060, 2.34, -0.43, 1.71, -0.34);
+        const OTHERS: Prior = Prior::new(0.0047, 2.33, -0.46, 1.71, -0.37);
         match params {
             IndexParams::Graph(_) => INLINED,
             IndexParams::Hnsw(params) | IndexParams::Paged(params) => match params.codes {
                 HnswCodes::None => PLAIN,
-                HnswCodes::Sq8 => Self::new(8.0, 1.95, 0.17, 1.98, -0.20),
-                HnswCodes::Sq4 => Self::new(7.3, 2.08, 0.26, 0.77, -0.38),
-                HnswCodes::Rabitq1 => Self::new(24.3, 1.73, 0.24, 0.13, -0.75),
+                HnswCodes::Sq8 => Self::new(5.57, 2.21, 0.17, 1.11, -0.03),
+                HnswCodes::Sq4 => Self::new(6.0, 2.34, 0.26, 1.11, -0.21),
+                HnswCodes::Rabitq1 => Self::new(13.0, 1.99, 0.24, 1.11, -0.58),
             },
             IndexParams::Ivf(params) => match params.codes {
                 IvfCodes::Pq { .. } | IvfCodes::Scann { .. } => PRODUCT,
@@ -68,18 +70,22 @@ impl Prior {
     }
 
     /// What efforts for all recalls have in common.
-    fn scale(&self, rows: u64, profile: Option<&VectorProfile>) -> f64 {
-        let near = profile.and_then(|profile| profile.neighborhood);
-        let nearness = near.map_or(NEARNESS, |near| {
-            let clustering = f64::from(near.clustering);
-            ((1.0 - clustering) / clustering.max(0.01)).clamp(NEARNESS_LEAST, 1.0)
-        });
-        let dims = profile.map_or(DIMS, |profile| f64::from(profile.effective_dims).max(1.0));
+    fn scale(&self, segment: &SegmentFacts<'_>) -> f64 {
+        let near = segment.profile.and_then(|profile| profile.neighborhood);
+        let intrinsic = near.map_or(INTRINSIC_DIM, |near| near.intrinsic_dim);
+        let intrinsic = intrinsic.clamp(*INTRINSIC_DIMS.start(), *INTRINSIC_DIMS.end());
         self.effort
-            * (rows.max(1) as f64 / ROWS).powf(self.rows)
-            * nearness.powf(self.nearness)
-            * (dims / DIMS).powf(self.dims)
+            * (segment.rows.max(1) as f64 / ROWS).powf(self.rows)
+            * f64::from(intrinsic / INTRINSIC_DIM).powf(self.intrinsic)
+            * (segment.vector.dim().max(DIM_MIN) as f64 / DIM).powf(self.dim)
     }
+}
+
+/// The effort with which a search for ten neighbours usually misses this part of them.
+pub(crate) fn usual_effort(params: &IndexParams, missed: f64, segment: &SegmentFacts<'_>) -> f64 {
+    let unit = if let EffortUnit::Lists(lists) = EffortUnit::of(params) { lists } else { 1 };
+    let prior = Prior::of(params);
+    f64::from(unit) * prior.scale(segment) * (-missed.ln()).powf(prior.missed)
 }
 
 /// The effort that gives `k` neighbours a recall, with that recall; of an index that never gets
@@ -102,7 +108,8 @@ pub(crate) fn effort_for(
         }
     };
     let prior = Prior::of(params);
-    let scale = scale * prior.scale(segment.rows, segment.profile);
+    let harder = segment.hardness.map_or(1.0, |hardness| hardness.times(params));
+    let scale = scale * harder * prior.scale(segment);
     // Searches go by what rows miss, of which queries miss more.
     let missed = (1.0 - f64::from(recall)) / f64::from(MISSED_BY_QUERIES);
     let effort = scale * (-missed.ln()).powf(prior.missed);

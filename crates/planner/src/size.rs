@@ -84,25 +84,22 @@ fn lists_bytes(rows: u64, vector: VectorType, params: &IvfParams) -> u64 {
 }
 
 /// What building takes one thread; `speed` as in [`RowCost`](crate::RowCost). Of a row, and for
-/// each of its dimensions, on 50,000 rows of 128 and 384 dimensions: the processor time of
-/// `vicinal bench ann` with that index less that with FLAT.
+/// each of its dimensions, by `benches/vectors/fit.py`. Product codes and foreign engines are from
+/// `vicinal bench ann` on 50,000 rows of 128 and 384 dimensions.
 pub(crate) fn build_nanos(rows: u64, vector: VectorType, params: &IndexParams, speed: f64) -> f64 {
     let (row, dimension) = match params {
         IndexParams::Flat | IndexParams::Faiss(FaissParams::Flat) => (0.0, 0.0),
         IndexParams::FlatCodes(_) => (0.0, 5.0),
-        IndexParams::Graph(_) => (93e3, 220.0),
+        IndexParams::Graph(_) => (71e3, 310.0),
         IndexParams::Hnsw(params) | IndexParams::Paged(params) => match params.codes {
-            HnswCodes::None => (30e3, 840.0),
-            HnswCodes::Sq8 => (45e3, 400.0),
-            HnswCodes::Sq4 => (45e3, 380.0),
-            HnswCodes::Rabitq1 => (55e3, 340.0),
+            HnswCodes::None => (45e3, 480.0),
+            HnswCodes::Sq8 | HnswCodes::Sq4 | HnswCodes::Rabitq1 => (97e3, 100.0),
         },
         IndexParams::Ivf(params) => match params.codes {
-            IvfCodes::None | IvfCodes::Sq8 | IvfCodes::Rabitq { .. } => (18e3, 95.0),
+            IvfCodes::None | IvfCodes::Sq8 | IvfCodes::Rabitq { .. } => (27e3, 110.0),
             IvfCodes::Pq { .. } => (36e3, 150.0),
             IvfCodes::Scann { .. } => (34e3, 290.0),
         },
-        // As benches/results/2026-11-21-index-library.md has them.
         IndexParams::HnswRs(_) => (1e6, 2_700.0),
         IndexParams::Faiss(FaissParams::Hnsw(_)) => (400e3, 1_100.0),
         IndexParams::Faiss(FaissParams::IvfPq(_)) => (30e3, 340.0),

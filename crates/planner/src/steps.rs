@@ -1,10 +1,10 @@
 //! What a search of an index does and how long that takes, by its effort.
 //!
 //! The figures are of runs of `vicinal bench ann` on 5,000 to 80,000 rows of sift1m,
-//! wordnet384 and GloVe-50 (benches/results/2026-11-22-plans.md), on a machine whose
+//! wordnet384 and GloVe-50 (docs/benchmarks.md), on a machine whose
 //! kernels take [`REFERENCE_NANOS`] for a dimension; others are taken to be as much faster
 //! or slower as theirs are, in walks less so. What waits for memory is reckoned by the
-//! machine's own figures.
+//! machine's own figures. What walks visit is from the board of vectors (docs/vectors.md).
 
 use crate::RowCost;
 use crate::cost::share_beyond_caches;
@@ -37,9 +37,9 @@ pub(crate) struct Steps {
 
 /// Walks compare with so many rows for each candidate to the power of [`WALK_EXPONENT`]:
 /// the nearer the end, the fewer are new.
-const COMPARED: f64 = 46.0;
+const COMPARED: f64 = 60.0;
 /// The same of 1-bit codes, whose order is rough.
-const COMPARED_BY_BITS: f64 = 64.0;
+const COMPARED_BY_BITS: f64 = 84.0;
 /// See [`COMPARED`].
 pub(crate) const WALK_EXPONENT: f64 = 0.7;
 /// Of so many rows; of others they grow with a small power of these.
@@ -55,7 +55,9 @@ const BITS_NANOS: f64 = 42.0;
 const BYTE_NANOS: f64 = 0.03;
 
 /// Records of inlined codes that a walk reads, for each candidate to that power.
-const RECORDS: f64 = 6.7;
+const RECORDS: f64 = 5.8;
+/// Bits of a neighbour's code in a record, at least.
+const CODE_BITS_MIN: f64 = 128.0;
 /// A record that is in the caches.
 const RECORD_NANOS: f64 = 300.0;
 /// Waiting for a record, in times that as many bytes take which were asked for long ahead.
@@ -63,7 +65,7 @@ const RECORD_WAITS: f64 = 1.4;
 
 /// The steps of a walk are many and small: kernels that are faster hasten them by this power
 /// alone. On a machine whose kernels take 0.44 of the time, walks took 0.7 in the caches
-/// (benches/results/2026-12-21-fast-machine.md).
+/// (docs/benchmarks.md).
 const WALK_SPEED_POWER: f64 = 0.4;
 
 /// How much longer walks take where links and rows stand in pages.
@@ -79,6 +81,8 @@ const FAISS_PQ_NANOS: f64 = 0.3;
 
 /// Finding the nearest lists, for a list and dimension.
 const CENTROID_NANOS: f64 = 0.035;
+/// The same for a list at least, however few the dimensions.
+const CENTROID_NANOS_MIN: f64 = 4.0;
 /// Going on to the next list.
 const LIST_NANOS: f64 = 60.0;
 /// A row in the order of its list, beside comparing.
@@ -137,7 +141,8 @@ impl Steps {
             }
             IndexParams::Graph(params) => {
                 let records = visits.unwrap_or(RECORDS * effort.powf(WALK_EXPONENT)).min(rows);
-                let record = 2.0 * row.dim + f64::from(2 * params.m) * (row.dim / 8.0 + 12.0);
+                let links = f64::from((2 * params.m).next_multiple_of(32));
+                let record = 2.0 * row.dim + links * (row.dim.max(CODE_BITS_MIN) / 8.0 + 12.0);
                 let waited = share_beyond_caches(rows * record) * row.scattered.nanos(record);
                 let computed = RECORD_NANOS * row.speed.powf(WALK_SPEED_POWER);
                 let nanos = records * (computed + RECORD_WAITS * waited);
@@ -191,7 +196,15 @@ impl Steps {
             HnswCodes::None => Reads::scattered(compared, bytes, row.disk.rows),
             HnswCodes::Sq8 | HnswCodes::Sq4 | HnswCodes::Rabitq1 => row.compared_again(),
         };
-        let (nanos, bytes) = (compared * (computed + waited), compared * bytes);
+        // The rougher the codes, the more of the candidates are compared by their rows.
+        let again = match codes {
+            HnswCodes::None => 0.0,
+            HnswCodes::Sq8 => effort / 8.0,
+            HnswCodes::Sq4 => effort / 2.0,
+            HnswCodes::Rabitq1 => effort,
+        };
+        let nanos = compared * (computed + waited) + again * row.scattered_nanos;
+        let bytes = compared * bytes;
         Self { nanos, bytes, touched: 0.0, reads }
     }
 
@@ -223,7 +236,9 @@ impl Steps {
     /// Finding the nearest lists; with the rows that these have.
     fn probe((effort, visits): (f64, Option<f64>), lists: f64, rows: f64, row: &RowCost) -> Probe {
         let lists = lists.max(1.0);
-        let nanos = (CENTROID_NANOS * row.dim * lists + LIST_NANOS * effort) * row.speed;
+        let nanos = ((CENTROID_NANOS * row.dim).max(CENTROID_NANOS_MIN) * lists
+            + LIST_NANOS * effort)
+            * row.speed;
         let listed = visits.unwrap_or(effort / lists * rows).min(rows);
         // Each list that is probed begins somewhere.
         let reads = Reads::scattered(effort.min(lists), 0.0, row.disk.index);

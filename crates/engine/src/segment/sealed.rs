@@ -21,7 +21,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use vicinal_exec::{Home, Pools};
 use vicinal_index::{Index, OnDisk};
-use vicinal_planner::{IndexChoice, Learned};
+use vicinal_planner::{Hardness, IndexChoice, Learned};
 use vicinal_scalar::ScalarIndex;
 use vicinal_storage::{Disk, SectionFile};
 use vicinal_types::{
@@ -219,6 +219,8 @@ pub(crate) struct ColumnChoice {
     #[serde(with = "StoredIndex")]
     pub(crate) spec: IndexSpec,
     pub(crate) profile: VectorProfile,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) hardness: Option<Hardness>,
     pub(crate) choice: IndexChoice,
 }
 

@@ -4,7 +4,7 @@ use super::manifest::{FileKind, IndexEntry, file_path};
 use super::open::open_index;
 use super::origin::Origin;
 use super::{SegmentView, Shard};
-use crate::maintenance::{Maintenance, WorkBytes};
+use crate::maintenance::{Lane, Maintenance, WorkBytes};
 use crate::segment::{BuiltIndex, Sealed, SealedView};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 use vicinal_index::{Calibration, Index, Known, Progress, Vectors, calibrate};
-use vicinal_planner::Learned;
+use vicinal_planner::{Learned, shortfall};
 use vicinal_storage::SectionWriter;
 use vicinal_types::{Among, Cancel, ColumnId, Error, IndexParams, Result, SegmentId, VectorType};
 
@@ -58,6 +58,7 @@ pub(crate) struct Build {
     params: IndexParams,
     progress: Progress,
     is_running: AtomicBool,
+    lane: Lane,
     /// When it failed, if it did; it is tried again after a while. Rank: a leaf.
     failed_at: Mutex<Option<Instant>>,
     /// Bytes that the build takes, estimated.
@@ -204,23 +205,21 @@ impl Shard {
         let kind = part.vectors.vector_type();
         let rows = u64::from(view.sealed.rows.len());
         let work = WorkBytes::of_index(rows, kind, &params);
+        let under_way = builds.values().find(|build| build.failed_at.lock().is_none());
+        let Some(lane) = maintenance.lane(under_way.map(|build| build.lane)) else { return };
         let progress = Progress::default();
         let build = Arc::new(Build {
             params,
             progress,
             is_running: AtomicBool::new(false),
+            lane,
             failed_at: Mutex::default(),
             bytes: work.memory,
             cancel: self.cancel.part(),
         });
-        let Some(share) = maintenance.work().take(work) else { return };
         let (shard, view, job) = (Arc::clone(self), view.clone(), Arc::clone(&build));
-        let pools = Arc::clone(maintenance.pools());
-        let submitted = maintenance.builders().submit(move || {
-            shard.run_build(&view, column, &job, pools.build());
-            drop(share);
-        });
-        if submitted.is_ok() {
+        let run = move |pool: &rayon::ThreadPool| shard.run_build(&view, column, &job, pool);
+        if maintenance.start_build(lane, work, run) {
             builds.insert(key, build);
         }
     }
@@ -329,6 +328,12 @@ impl Shard {
             Some(known) => known.to_vec(),
             None => calibrate(&index, &part.vectors, pool, &CALIBRATION, seed, cancel)?,
         };
+        let spec = self.index_spec(column);
+        if let Some(reached) = curves.first().and_then(|curve| shortfall(&curve.points, &spec)) {
+            metrics::counter!("vicinal_index_recall_shortfalls_total").increment(1);
+            let wanted = spec.min_recall.get();
+            tracing::warn!(group = %self.group, segment = %sealed.id, "{params} reaches recall {reached:.3} where min_recall is {wanted}: searches that ask for more compare every row, unless another index does better");
+        }
         let file = self.take_file();
         let path = file_path(&self.dir, FileKind::Index, file);
         let mut writer = SectionWriter::create(Arc::clone(&self.disk), &path, file)?;

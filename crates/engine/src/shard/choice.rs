@@ -2,21 +2,24 @@
 //!
 //! That is decided right after a segment is sealed, when segments are merged and when a
 //! declaration changes, and kept in the manifest until the next of these: what a forecast
-//! makes of another day's searches is no reason to build an index anew.
+//! makes of another day's searches is no reason to build an index anew. A graph that turns out
+//! not to reach the declared recall is one.
 
 use super::{SegmentView, Shard, params_of};
-use crate::maintenance::Maintenance;
+use crate::maintenance::WorkBytes;
 use crate::segment::{ColumnChoice, Sealed, SealedView};
 use parking_lot::Mutex;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Instant;
-use vicinal_index::profile;
-use vicinal_planner::{IndexChoice, MachineProfile, QueryMix, SegmentFacts, weigh_indexes};
+use vicinal_index::{Vectors, profile, sample_curves};
+use vicinal_planner::{
+    Hardness, IndexChoice, QueryMix, SAMPLE_ROWS, SegmentFacts, choose_instead, shortfall,
+    weigh_indexes,
+};
 use vicinal_types::{
-    Cancel, ColumnId, Effort, Error, IndexParams, IndexSpec, Result, SegmentId, VectorProfile,
-    VectorType,
+    ColumnId, Effort, Error, IndexParams, IndexSpec, Result, SegmentId, VectorType,
 };
 
 /// One query in so many is counted, for all of them.
@@ -96,18 +99,43 @@ impl Shard {
         &self,
         sealed: &Sealed,
         replaced: &[SegmentId],
-    ) -> Vec<ColumnChoice> {
+    ) -> Result<Vec<ColumnChoice>> {
         let settings = self.settings();
         let columns = settings.schema.vectors().filter_map(|(column, kind)| {
             let part = sealed.rows.vectors(column.id)?;
-            let profile = profile(&part.vectors, &Cancel::never()).expect("nobody stops it");
             let (column, spec) = (column.id, self.index_spec(column.id));
-            let rows = u64::from(sealed.rows.len());
             let memory = self.memory_left(column, &spec, &|of| !replaced.contains(&of.sealed.id));
-            let choice = self.weigh((rows, kind), &spec, Some(&profile), memory, None);
-            Some(ColumnChoice { column, spec, profile, choice })
+            let facts =
+                SegmentFacts { memory, ..SegmentFacts::new(sealed.rows.len().into(), kind) };
+            Some(self.choose(column, spec, &part.vectors, facts))
         });
         columns.collect()
+    }
+
+    /// Finds out about the vectors what the facts lack, and chooses.
+    fn choose(
+        &self,
+        column: ColumnId,
+        spec: IndexSpec,
+        vectors: &Vectors,
+        facts: SegmentFacts<'_>,
+    ) -> Result<ColumnChoice> {
+        let profile = facts.profile.map_or_else(|| profile(vectors, &self.cancel), |of| Ok(*of))?;
+        let mut facts = SegmentFacts { profile: Some(&profile), ..facts };
+        // Without memory for the sample the forecasts have to do.
+        if facts.hardness.is_none()
+            && let Some(indexes) = Hardness::to_measure(&facts, &spec)
+            && let Some(maintenance) = self.maintenance.upgrade()
+            && let largest = WorkBytes::of_index(SAMPLE_ROWS.into(), facts.vector, &indexes[0])
+            && let Some(_share) =
+                maintenance.work().take_beside(WorkBytes::of_memory(2 * largest.memory))
+        {
+            let pool = maintenance.pools().grow();
+            let curves = sample_curves(vectors, SAMPLE_ROWS, indexes, pool, &self.cancel)?;
+            facts.hardness = Some(Hardness::of(&facts, &curves));
+        }
+        let choice = self.on_this_node(facts, |facts| weigh_indexes(facts, &spec));
+        Ok(ColumnChoice { column, spec, profile, hardness: facts.hardness, choice })
     }
 
     /// What a column's index is declared to be.
@@ -125,7 +153,8 @@ impl Shard {
     ) -> IndexParams {
         let spec = self.index_spec(column);
         let memory = self.memory_left(column, &spec, &|of| !replaced.contains(&of.sealed.id));
-        self.weigh((rows, kind), &spec, None, memory, None).params
+        let facts = SegmentFacts { memory, ..SegmentFacts::new(rows, kind) };
+        self.on_this_node(facts, |facts| weigh_indexes(facts, &spec)).params
     }
 
     /// What a segment would get if this were declared of one of its columns.
@@ -140,49 +169,36 @@ impl Shard {
             return known.choice.params;
         }
         let memory = self.memory_share(view, column, spec);
-        self.weigh_again(view, (column, kind), spec, known.map(|known| &known.profile), memory)
-            .params
+        let facts = SegmentFacts { memory, ..facts_of(view, column, kind) };
+        self.on_this_node(facts, |facts| weigh_indexes(facts, spec)).params
     }
 
-    fn weigh_again(
+    /// Asks the planner with the facts of a segment and those of this shard and its machine.
+    fn on_this_node<T>(
         &self,
-        view: &SealedView,
-        (column, kind): (ColumnId, VectorType),
-        spec: &IndexSpec,
-        profile: Option<&VectorProfile>,
-        memory: Option<u64>,
-    ) -> IndexChoice {
-        let built = view.index(column).filter(|built| !built.is_interim);
-        let built = built.map(|built| params_of(Some(built)));
-        self.weigh((view.sealed.rows.len().into(), kind), spec, profile, memory, built)
+        facts: SegmentFacts<'_>,
+        ask: impl FnOnce(&SegmentFacts<'_>) -> T,
+    ) -> T {
+        let facts = SegmentFacts { queries: self.queries(), ..facts };
+        let Some(node) = self.maintenance.upgrade() else { return ask(&facts) };
+        let limit = node.budget().limit();
+        ask(&SegmentFacts {
+            machine: &node.machine(),
+            cores: node.pools().search_threads(),
+            build_memory: Some(node.job_room().clamp(limit / BUILD_PART_MIN, limit / BUILD_PART)),
+            ..facts
+        })
     }
 
-    fn weigh(
-        &self,
-        (rows, vector): (u64, VectorType),
-        spec: &IndexSpec,
-        profile: Option<&VectorProfile>,
-        memory: Option<u64>,
-        built: Option<IndexParams>,
-    ) -> IndexChoice {
-        let maintenance = self.maintenance.upgrade();
-        let machine = maintenance.as_ref().map(|of| of.machine());
-        let build_memory = |of: &Arc<Maintenance>| {
-            let limit = of.budget().limit();
-            of.job_room().clamp(limit / BUILD_PART_MIN, limit / BUILD_PART)
-        };
-        let facts = SegmentFacts {
-            rows,
-            vector,
-            profile,
-            queries: self.queries(),
-            machine: machine.as_deref().unwrap_or(&MachineProfile::TYPICAL),
-            cores: maintenance.as_ref().map_or(1, |of| of.pools().search_threads()),
-            memory,
-            build_memory: maintenance.as_ref().map(build_memory),
-            built,
-        };
-        weigh_indexes(&facts, spec)
+    /// The index to build next, if the chosen one is built and falls short of the declared recall.
+    fn replacement(&self, view: &SealedView, chosen: &ColumnChoice) -> Option<IndexChoice> {
+        let ColumnChoice { column, spec, choice, .. } = chosen;
+        let built = view.index(*column).filter(|built| params_of(Some(built)) == choice.params)?;
+        let reached = shortfall(built.calibration(), spec)?;
+        let kind = view.sealed.rows.vectors(*column)?.vectors.vector_type();
+        let memory = self.memory_left(*column, spec, &|of| of.sealed.id != view.sealed.id);
+        let facts = SegmentFacts { memory, ..facts_of(view, *column, kind) };
+        self.on_this_node(facts, |facts| choose_instead(facts, spec, reached))
     }
 
     /// What the indexes of a column's other segments leave of its memory budget. Without one
@@ -235,14 +251,17 @@ impl Shard {
         Some((left as f64 * part.min(1.0)) as u64)
     }
 
-    /// Whether the indexes of a segment were chosen as they are declared now.
+    /// Whether the indexes of a segment were chosen as they are declared now, and are to stay.
     pub(crate) fn has_choices(&self, view: &SealedView) -> bool {
         let settings = self.settings();
         let mut columns = settings.schema.vectors().map(|(column, _)| column.id);
         columns.all(|column| {
             let choice = view.choice(column);
             view.sealed.rows.vectors(column).is_none()
-                || choice.is_some_and(|choice| choice.spec == self.index_spec(column))
+                || choice.is_some_and(|choice| {
+                    choice.spec == self.index_spec(column)
+                        && self.replacement(view, choice).is_none()
+                })
         })
     }
 
@@ -345,18 +364,27 @@ impl Shard {
             let (column, spec) = (column.id, self.index_spec(column.id));
             let known = view.choice(column);
             if let Some(known) = known.filter(|known| known.spec == spec) {
-                choices.push(known.clone());
+                let choice = self.replacement(view, known).unwrap_or_else(|| known.choice.clone());
+                choices.push(ColumnChoice { choice, ..*known });
                 continue;
             }
-            let profile = match known {
-                Some(known) => known.profile,
-                None => profile(&part.vectors, &self.cancel)?,
-            };
             let memory = self.memory_share(view, column, &spec);
-            let choice = self.weigh_again(view, (column, kind), &spec, Some(&profile), memory);
-            choices.push(ColumnChoice { column, spec, profile, choice });
+            let facts = SegmentFacts { memory, ..facts_of(view, column, kind) };
+            choices.push(self.choose(column, spec, &part.vectors, facts)?);
         }
         Ok(choices)
+    }
+}
+
+/// What is known of a segment's column already.
+fn facts_of(view: &SealedView, column: ColumnId, kind: VectorType) -> SegmentFacts<'_> {
+    let (known, built) =
+        (view.choice(column), view.index(column).filter(|built| !built.is_interim));
+    SegmentFacts {
+        profile: known.map(|known| &known.profile),
+        hardness: known.and_then(|known| known.hardness),
+        built: built.map(|built| params_of(Some(built))),
+        ..SegmentFacts::new(view.sealed.rows.len().into(), kind)
     }
 }
 

@@ -8,9 +8,9 @@ use std::time::Duration;
 use vicinal_engine::{ApplyMode, Description, Engine, Search, SegmentIndexDescription, Write};
 use vicinal_storage::{Disk, ManifestStore, SimDisk};
 use vicinal_types::{
-    Cancel, Clock as _, CollectionSpec, Column, ColumnId, ElementType, IdType, Ids, IndexKind,
-    IndexObjective, IndexSpec, Metric, RecallTarget, RowBatch, Schema, SystemClock, VectorInput,
-    VectorType,
+    Cancel, Clock as _, CollectionSpec, Column, ColumnId, ElementType, IdType, Ids, IndexCodes,
+    IndexKind, IndexObjective, IndexSpec, Metric, RecallTarget, RowBatch, Schema, SystemClock,
+    VectorInput, VectorType,
 };
 
 const DIM: usize = 48;
@@ -205,5 +205,44 @@ fn a_segment_without_a_choice_gets_one() {
     flush(&engine);
     let again = index(&engine);
     assert_eq!((&again.index, again.profile), (&chosen.index, chosen.profile));
+    engine.close();
+}
+
+#[test]
+fn an_equal_index_is_not_built_again() {
+    let engine = collection(&SimDisk::new(5));
+    let before = index(&engine).index;
+    let reindexed = |kind, m| {
+        let spec = declared(IndexSpec { kind, m, ..IndexSpec::default() });
+        let applied = engine.apply_collection("", spec, ApplyMode::default(), None);
+        flush(&engine);
+        (applied.expect("a declaration").segments_to_reindex, index(&engine).index != before)
+    };
+    assert_eq!(reindexed(IndexKind::Auto, 8), (0, false));
+    assert_eq!(reindexed(IndexKind::Hnsw, 2), (0, false));
+    assert_eq!(reindexed(IndexKind::Hnsw, 17), (1, true));
+    engine.close();
+}
+
+#[test]
+fn a_graph_that_does_not_reach_the_recall_is_replaced_or_says_so() {
+    let engine = collection(&SimDisk::new(6));
+    let min_recall = RecallTarget::new(0.99).expect("a recall");
+    let (kind, codes) = (IndexKind::Hnsw, IndexCodes::None);
+    let poor =
+        IndexSpec { kind, codes, m: 2, ef_construction: 4, min_recall, ..IndexSpec::default() };
+    let (better, _) = apply(&engine, poor);
+    assert!(better.index.ends_with("codes=inlined"), "{better:#?}");
+    assert!(better.reason.starts_with("in place of HNSW m=2"), "{}", better.reason);
+    assert!(!better.reason.contains("every row"), "{}", better.reason);
+
+    // `apply` searches all the while, and finds its row.
+    let poor = IndexSpec { codes: IndexCodes::Sq4, ..poor };
+    let (no_better, _) = apply(&engine, poor);
+    assert_eq!(no_better.index, "HNSW m=2 ef_construction=4");
+    assert!(no_better.reason.contains("compare every row"), "{}", no_better.reason);
+
+    let (other, _) = apply(&engine, IndexSpec { kind: IndexKind::Auto, ..poor });
+    assert!(!other.index.contains("HNSW") && other.reason.starts_with("in place of"), "{other:#?}");
     engine.close();
 }

@@ -135,7 +135,7 @@ fn a_graph_is_built_searched_and_reopened() {
 #[test]
 fn a_changed_declaration_replaces_the_indexes_of_live_segments() {
     let (_, engine) = graph();
-    let declared = with_hnsw(4);
+    let declared = with_hnsw(20);
     let dry = engine
         .apply_collection(
             "",
@@ -155,7 +155,7 @@ fn a_changed_declaration_replaces_the_indexes_of_live_segments() {
         .apply_collection("", declared.clone(), ApplyMode::default(), None)
         .expect("a right declaration");
     flush(&engine);
-    assert_eq!(index(&engine).index, "HNSW m=4 ef_construction=128 codes=inlined");
+    assert_eq!(index(&engine).index, "HNSW m=20 ef_construction=128 codes=inlined");
     let mut declared = declared;
     declared
         .indexes
@@ -241,9 +241,9 @@ fn queries_are_asked_again_and_what_they_taught_is_kept() {
     assert!(low.0 == high.0 && (0.0..=1.0).contains(&low.1), "{learned:?}");
 
     let mode = ApplyMode::default();
-    engine.apply_collection("", with_hnsw(4), mode, None).expect("a right declaration");
+    engine.apply_collection("", with_hnsw(20), mode, None).expect("a right declaration");
     flush(&engine);
-    assert_eq!(index(&engine).index, "HNSW m=4 ef_construction=128 codes=inlined");
+    assert_eq!(index(&engine).index, "HNSW m=20 ef_construction=128 codes=inlined");
     // Nobody asks anew: the index is asked what the one before it was asked.
     wait_until_learned();
     let learned = index(&engine);

@@ -1,9 +1,10 @@
 //! Choices as tables, for vectors like those of well-known sets.
 
 use super::*;
-use crate::{QueryMix, estimate_build_bytes};
+use crate::{Hardness, QueryMix, estimate_build_bytes};
 use vicinal_types::{
-    FlatCodes, HnswCodes, Metric, Neighborhood, RecallTarget, Spread, VectorProfile,
+    Among, FlatCodes, HnswCodes, Metric, Neighborhood, RecallCurve, RecallTarget, Spread,
+    VectorProfile,
 };
 
 /// Vectors with what a profile says of how near they are to each other.
@@ -152,10 +153,11 @@ fn rows_that_are_soon_replaced_are_not_worth_a_dear_build() {
     assert!(is_inlined(weigh_indexes(&facts, &spec).params));
     let searches = 1 << 16;
     let mut queries = QueryMix { searches, neighbors: searches * 10, ..QueryMix::default() };
-    (queries.written, queries.replaced) = (searches, searches);
+    (queries.written, queries.replaced) = (2 * searches, 2 * searches);
     let churned = weigh_indexes(&SegmentFacts { queries, ..facts }, &spec);
     let steady = weigh_indexes(&facts, &spec);
-    assert!(churned.forecasts[0].build_millis * 2 < steady.forecasts[0].build_millis);
+    let (cheap, dear) = (churned.forecasts[0].build_millis, steady.forecasts[0].build_millis);
+    assert!(cheap * 2 < dear, "{:?}", churned.forecasts);
     queries.replaced = 0;
     assert!(is_inlined(weigh_indexes(&SegmentFacts { queries, ..facts }, &spec).params));
 }
@@ -208,4 +210,51 @@ fn named_codes_layouts_and_engines_are_kept_to() {
     assert!(matches!(choose(IndexSpec { layout, ..spec }), IndexParams::Paged(_)));
     let engine = IndexEngine::HnswRs;
     assert!(matches!(choose(IndexSpec { engine, ..spec }), IndexParams::HnswRs(_)));
+}
+
+#[test]
+fn a_graph_that_falls_short_is_replaced_once() {
+    let facts = SegmentFacts::new(100_000, sets()[0].vector);
+    let instead = |spec: IndexSpec| {
+        let after =
+            |built| choose_instead(&SegmentFacts { built: Some(built), ..facts }, &spec, 0.5);
+        let second = after(weigh_indexes(&facts, &spec).params)?;
+        assert!(second.reason.contains("reached recall 0.500"), "{}", second.reason);
+        assert_eq!(after(second.params), None);
+        Some(second.params)
+    };
+    let named = IndexSpec { kind: IndexKind::Hnsw, ..IndexSpec::default() };
+    let plain = IndexSpec { codes: IndexCodes::None, ..named };
+    assert!(matches!(instead(IndexSpec::default()), Some(IndexParams::Ivf(_))));
+    assert_eq!(instead(named), Some(weigh_indexes(&facts, &plain).params));
+    assert_eq!(instead(plain), Some(weigh_indexes(&facts, &named).params));
+    assert_eq!(instead(IndexSpec { engine: IndexEngine::HnswRs, ..named }), None);
+    let short = |points: &[(u32, f32)]| shortfall(points, &named);
+    assert_eq!(
+        [short(&[]), short(&[(9, 0.96)]), short(&[(1, 0.3), (9, 0.1)])],
+        [None, None, Some(0.3)]
+    );
+}
+
+#[test]
+fn unusual_vectors_are_measured_and_the_choice_goes_by_that() {
+    let [usual, ..] = sets();
+    let (spec, profile) = (IndexSpec::default(), usual.profile());
+    let facts =
+        SegmentFacts { profile: Some(&profile), ..SegmentFacts::new(100_000, usual.vector) };
+    assert_eq!(Hardness::to_measure(&facts, &spec), None);
+    let profile = Set { near: [14.0, 30.0, 0.9], ..usual }.profile();
+    let facts = SegmentFacts { profile: Some(&profile), ..facts };
+    assert!(Hardness::to_measure(&facts, &spec).is_some());
+    let chosen = |recalls: [f32; 4]| {
+        let curves = recalls.map(|recall| {
+            let (points, visits) = (vec![(10, recall)], Vec::new());
+            Some(RecallCurve { k: 10, among: Among::All, queries: 99, live: 0, points, visits })
+        });
+        let hardness = Some(Hardness::of(&facts, &curves));
+        weigh_indexes(&SegmentFacts { hardness, ..facts }, &spec).params
+    };
+    assert!(is_inlined(chosen([1.0, 0.5, 0.5, 0.5])));
+    assert!(matches!(chosen([0.5, 1.0, 0.5, 0.5]), IndexParams::Hnsw(_)));
+    assert!(matches!(chosen([0.5, 0.5, 0.5, 1.0]), IndexParams::Ivf(_)));
 }

@@ -23,7 +23,7 @@ use trials::{Bench, Trial};
 use vicinal_client::{
     ElementType, IndexObjective, IndexSpec, Metric, VectorType, index_spec, proto, vector_type,
 };
-use vicinal_planner::{Budget, Tuner};
+use vicinal_planner::{Budget, Tuner, are_equal};
 use vicinal_types::{Cancel, Clock as _, SystemClock};
 
 pub(crate) const EXAMPLES: &str = "\
@@ -244,7 +244,7 @@ fn explore(
         let spent = SystemClock.now().saturating_duration_since(started);
         let is_new = |spec: &IndexSpec| {
             let params = bench.resolve(spec);
-            trials.iter().all(|trial: &Trial| trial.params != params)
+            trials.iter().all(|trial: &Trial| !are_equal(trial.params, params))
         };
         let asked = tuner.ask(spent, |point| space.index(point, kind).as_ref().is_some_and(is_new));
         let Some(point) = asked else { break };

@@ -125,18 +125,18 @@ fn a_collection_is_declared_filled_searched_changed_and_dropped() {
 
     let indexes = desk.indexes("points");
     assert_eq!(indexes, vec!["HNSW m=8 ef_construction=40 codes=inlined"; 3]);
-    write_file(yaml.as_ref(), DECLARED.replace("m: 8", "m: 12"));
+    write_file(yaml.as_ref(), DECLARED.replace("m: 8", "m: 20"));
     let change = |applied: &Value| {
         let change = applied["changes"][0].clone();
         (change["field"].clone(), change["from"].clone(), change["to"].clone())
     };
-    let expected = ("vectors.vector.index.m".into(), "8".into(), "12".into());
+    let expected = ("vectors.vector.index.m".into(), "8".into(), "20".into());
     let dry = desk.json(&[&apply[..], &["--dry-run"]].concat()).remove(0);
     assert_eq!((change(&dry), &dry["segments_to_reindex"]), (expected.clone(), &3.into()));
     assert_eq!(desk.indexes("points"), indexes, "a dry run");
     let applied = desk.json(&[&apply[..], &["--wait"]].concat()).remove(0);
     assert_eq!((change(&applied), &applied["segments_to_reindex"]), (expected, &3.into()));
-    assert_eq!(desk.indexes("points"), vec!["HNSW m=12 ef_construction=40 codes=inlined"; 3]);
+    assert_eq!(desk.indexes("points"), vec!["HNSW m=20 ef_construction=40 codes=inlined"; 3]);
     searches(&desk, &data);
     write_file(yaml.as_ref(), DECLARED.replace("dimension: 32", "dimension: 64"));
     assert!(

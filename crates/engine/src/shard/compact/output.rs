@@ -171,7 +171,7 @@ impl Shard {
         let sealed = Sealed::open(&*self.disk, &path, file, id, &schema)?;
         check_rows(inputs, &sealed.rows)?;
         let replaced: Vec<_> = inputs.iter().map(Input::id).collect();
-        let choices = self.choose_indexes(&sealed, &replaced);
+        let choices = self.choose_indexes(&sealed, &replaced)?;
         let indexes = self.write_indexes(inputs, (&sealed, &choices), cancel, pool, files)?;
         Ok(Some(Output { sealed, file, choices, indexes, leaves_columns }))
     }

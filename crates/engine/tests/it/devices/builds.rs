@@ -2,7 +2,8 @@
 
 use super::*;
 use crate::fixture::nearest;
-use vicinal_types::{IndexKind, IndexSpec};
+use vicinal_engine::Write;
+use vicinal_types::{CollectionSpec, IndexCodes, IndexKind, IndexSpec};
 
 const ROWS: i64 = 3_000;
 
@@ -70,4 +71,25 @@ fn an_engine_closes_while_a_device_hangs_in_a_build() {
         thread.join().expect("it closes");
         device.hold(false);
     }
+}
+
+#[test]
+fn a_slow_build_holds_up_no_other_collection() {
+    let device = Held::new(Faults::default());
+    device.hold(true);
+    let engine = sealed(&device, IndexKind::IvfFlat);
+    until("the build hangs", || device.trained.load(Ordering::Relaxed) > 0);
+    let mut other = CollectionSpec { name: "other".into(), ..spec(Metric::L2) };
+    let (kind, codes) = (IndexKind::Hnsw, IndexCodes::None);
+    other.indexes.insert("v".into(), IndexSpec { kind, codes, ..IndexSpec::default() });
+    engine.create_collection("", other, None).expect("a right declaration");
+    for ids in [0..200, 200..400] {
+        let rows = Write::Insert(fixture::rows(&range(ids), 0));
+        engine.write_blocking("", "other", rows, None).expect("rows");
+        engine.flush("", "other", false, &Cancel::never()).expect("a flush");
+    }
+    until("the other is indexed", || engine.describe("", "other").expect("there").fully_indexed);
+    assert!(!is_indexed(&engine));
+    device.hold(false);
+    check(&engine);
 }

@@ -27,8 +27,8 @@ use resident::Resident;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use vicinal_client::{ElementType, Metric};
-use vicinal_index::{Index, IndexParams, Progress, Vectors, profile};
-use vicinal_planner::EffortUnit;
+use vicinal_index::{Index, IndexParams, Progress, Vectors, profile, sample_curves};
+use vicinal_planner::{EffortUnit, Hardness, IndexForecast, SAMPLE_ROWS, SegmentFacts};
 use vicinal_types::{Bitmap, Cancel, Clock as _, SystemClock};
 
 pub(crate) const EXAMPLES: &str = "\
@@ -88,6 +88,10 @@ pub(crate) struct Args {
     /// Candidates kept (graphs) or lists probed (IVF, SCANN); a line of results each.
     #[arg(long, value_delimiter = ',', value_name = "N,…")]
     effort: Vec<usize>,
+
+    /// Leave out the remaining efforts of an index once it has reached this recall.
+    #[arg(long, value_parser = parse_share, value_name = "RECALL")]
+    until_recall: Option<f64>,
 
     /// Search with the efforts, too, that a server would take for these mean recalls, and
     /// hold them against the fastest of all that is measured.
@@ -194,12 +198,9 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     let build_pool = pool(args.build_threads)?;
     let data = Data::read(args, &build_pool)?;
     let (rows, kind) = (data.vectors.len(), data.vectors.vector_type());
-    let profile = profile(&data.vectors, &Cancel::never())
-        .map_err(|stopped| Failure::new(stopped.to_string()))?;
-    let resolve = |index: &NamedIndex| index.resolve(u64::from(rows), kind, Some(&profile));
-    let indexes: Vec<_> =
-        args.index.iter().map(resolve).collect::<Result<_, _>>().map_err(Failure::new)?;
-    if let Some(params) = indexes.iter().find(|params| !Index::takes_many(params))
+    let indexes = resolve(&args.index, &data.vectors, &build_pool)?;
+    if let Some(params) =
+        indexes.iter().map(|of| of.params).find(|params| !Index::takes_many(params))
         && args.batch > 1
     {
         return Err(Failure::new(format!(
@@ -209,8 +210,8 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     }
     let search_pool = pool(args.threads)?;
     let mut lines = Vec::new();
-    for params in indexes {
-        measure(args, &data, params, (&build_pool, &search_pool), &mut lines)?;
+    for forecast in indexes {
+        measure(args, &data, forecast, (&build_pool, &search_pool), &mut lines)?;
     }
     if !args.json {
         report::print_lines(&lines, args.k)?;
@@ -244,6 +245,23 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     Ok(())
 }
 
+/// The indexes that a segment of these vectors would get.
+fn resolve(
+    named: &[NamedIndex],
+    vectors: &Vectors,
+    pool: &rayon::ThreadPool,
+) -> Result<Vec<IndexForecast>, Failure> {
+    let never = Cancel::never();
+    let profile = profile(vectors, &never).map_err(|stopped| Failure::new(stopped.to_string()))?;
+    let mut facts = SegmentFacts::new(vectors.len().into(), vectors.vector_type());
+    facts.profile = Some(&profile);
+    if let Some(indexes) = named.iter().find_map(|index| index.to_measure(&facts)) {
+        let curves = sample_curves(vectors, SAMPLE_ROWS, indexes, pool, &never)?;
+        facts.hardness = Some(Hardness::of(&facts, &curves));
+    }
+    named.iter().map(|index| index.resolve(&facts).map_err(Failure::new)).collect()
+}
+
 /// The data's name: that of `sift1m.base.npy` is `sift1m`.
 fn title(args: &Args) -> String {
     let of_file = || stem(&args.base).split(".base").next().unwrap_or_default().to_owned();
@@ -266,7 +284,7 @@ fn stem(path: &Path) -> String {
 fn measure(
     args: &Args,
     data: &Data,
-    params: IndexParams,
+    IndexForecast { params, searches_per_s, .. }: IndexForecast,
     (build_pool, search_pool): (&rayon::ThreadPool, &rayon::ThreadPool),
     lines: &mut Vec<Line>,
 ) -> Result<(), Failure> {
@@ -289,10 +307,14 @@ fn measure(
         };
         let grown = Resident::now()?.since(before);
         let line = line(args, data, (&segments, built), effort, (measured, grown));
+        let line = Line { forecast_qps: Some(searches_per_s), ..line };
         if args.json {
             output::json(&line)?;
         }
         lines.push(line);
+        if args.until_recall.is_some_and(|enough| measured.recall >= enough) {
+            break;
+        }
     }
     if args.min_recall.is_empty() {
         return Ok(());
@@ -348,6 +370,7 @@ fn line(
         ef: (unit == EffortUnit::Candidates && effort > 0).then_some(effort),
         nprobe: (is_lists && effort > 0).then_some(effort),
         min_recall: None,
+        forecast_qps: None,
         recall: rounded(measured.recall, 4),
         qps: rounded(measured.qps, 1),
         build_s: rounded(built.as_secs_f64(), 2),

@@ -1,8 +1,8 @@
 //! `HNSW,m=16,codes=sq8` as an index.
 
 use serde_json::{Map, Value};
-use vicinal_planner::{SegmentFacts, weigh_indexes};
-use vicinal_types::{IndexParams, IndexSpec, VectorProfile, VectorType};
+use vicinal_planner::{Hardness, IndexForecast, SegmentFacts, weigh_indexes};
+use vicinal_types::{IndexParams, IndexSpec};
 
 /// The seed of builds that name none.
 const SEED: u64 = 1;
@@ -19,16 +19,16 @@ pub(super) struct NamedIndex {
 }
 
 impl NamedIndex {
-    /// What a segment of these vectors would get.
-    pub(super) fn resolve(
-        self,
-        rows: u64,
-        vector: VectorType,
-        profile: Option<&VectorProfile>,
-    ) -> Result<IndexParams, String> {
-        self.spec.check(vector).map_err(|error| format!("--index {}: {error}", self.spec))?;
-        let facts = SegmentFacts { profile, ..SegmentFacts::new(rows, vector) };
-        Ok(weigh_indexes(&facts, &self.spec).params.with_seed(self.seed))
+    /// The indexes that are measured on a sample before this one is chosen.
+    pub(super) fn to_measure(self, facts: &SegmentFacts<'_>) -> Option<[IndexParams; 4]> {
+        Hardness::to_measure(facts, &self.spec)
+    }
+
+    /// What such a segment would get.
+    pub(super) fn resolve(self, facts: &SegmentFacts<'_>) -> Result<IndexForecast, String> {
+        self.spec.check(facts.vector).map_err(|error| format!("--index {}: {error}", self.spec))?;
+        let chosen = weigh_indexes(facts, &self.spec).forecasts[0];
+        Ok(IndexForecast { params: chosen.params.with_seed(self.seed), ..chosen })
     }
 }
 
@@ -61,11 +61,11 @@ pub(super) fn parse(text: &str) -> Result<NamedIndex, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use vicinal_client::{ElementType, Metric};
+    use vicinal_client::{ElementType, Metric, VectorType};
 
     fn resolved(text: &str) -> Result<String, String> {
         let vector = VectorType::new(8, ElementType::F32, Metric::L2).expect("a right type");
-        parse(text)?.resolve(100_000, vector, None).map(|params| params.to_string())
+        parse(text)?.resolve(&SegmentFacts::new(100_000, vector)).map(|of| of.params.to_string())
     }
 
     #[test]

@@ -24,6 +24,9 @@ pub(super) struct Line {
     pub(super) min_recall: Option<f32>,
     pub(super) recall: f64,
     pub(super) qps: f64,
+    /// The rate that the planner expects at the declared recall, on one core of a typical machine.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) forecast_qps: Option<u64>,
     pub(super) build_s: f64,
     /// The index and the rows, by the index's own account.
     pub(super) mem_mb: f64,

@@ -1,0 +1,99 @@
+//! How hard vectors are to search, measured on a sample where forecasts cannot be trusted.
+//!
+//! Forecasts were fitted on vectors with certain profiles. For others, four small indexes are built
+//! over a sample of the rows. Forecast efforts are then corrected by how far they are off there.
+
+use crate::SegmentFacts;
+use crate::index::declared;
+use crate::prior::{INTRINSIC_DIMS, usual_effort};
+use serde::{Deserialize, Serialize};
+use std::ops::RangeInclusive;
+use vicinal_types::{
+    ElementType, FaissParams, HnswCodes, IndexCodes, IndexKind, IndexParams, IndexSpec, RecallCurve,
+};
+
+/// Rows of the sample.
+pub const SAMPLE_ROWS: u32 = 4_096;
+
+/// Measuring a smaller segment would take longer than building its index.
+const ROWS_MIN: u64 = 6 * SAMPLE_ROWS as u64;
+
+/// How clustered the fitted sets are.
+const CLUSTERING: RangeInclusive<f32> = 0.505..=0.70;
+
+/// The recall at which efforts are compared. A sample is small, so a lower one tells little.
+const RECALL: f32 = 0.98;
+
+/// Stands for an index that never gets there.
+const NEVER: f32 = 1e6;
+
+/// How many times the forecast effort each family of indexes took on a sample.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Hardness {
+    inlined: f32,
+    layered: f32,
+    coded: f32,
+    lists: f32,
+}
+
+impl Hardness {
+    /// The indexes to build over [`SAMPLE_ROWS`] rows before AUTO chooses, if any.
+    pub fn to_measure(segment: &SegmentFacts<'_>, spec: &IndexSpec) -> Option<[IndexParams; 4]> {
+        let near = segment.profile?.neighborhood?;
+        let is_usual =
+            INTRINSIC_DIMS.contains(&near.intrinsic_dim) && CLUSTERING.contains(&near.clustering);
+        let has_choice = spec.kind == IndexKind::Auto
+            && segment.rows >= ROWS_MIN.max(spec.flat_below_rows)
+            && segment.vector.element() != ElementType::Binary;
+        (has_choice && !is_usual).then(|| families(segment))
+    }
+
+    /// From the curves of these indexes, in the same order. Where one is missing the forecast holds.
+    pub fn of(segment: &SegmentFacts<'_>, curves: &[Option<RecallCurve>; 4]) -> Self {
+        let (sample, families) =
+            (SegmentFacts { rows: SAMPLE_ROWS.into(), ..*segment }, families(segment));
+        let [inlined, layered, coded, lists] = std::array::from_fn(|family| {
+            let Some(curve) = &curves[family] else { return 1.0 };
+            let Some(at) = curve.points.iter().position(|point| point.1 >= RECALL) else {
+                return NEVER;
+            };
+            let (effort, recall) = curve.points[at];
+            let missed = f64::from(1.0 - recall).max(1e-3);
+            #[expect(clippy::cast_possible_truncation, reason = "a rough factor")]
+            let times =
+                (f64::from(effort) / usual_effort(&families[family], missed, &sample)) as f32;
+            // Where the smallest effort was enough, a smaller one might have been.
+            times.min(if at == 0 { 1.0 } else { NEVER })
+        });
+        Self { inlined, layered, coded, lists }
+    }
+
+    /// How many times the forecast effort an index takes.
+    pub(crate) fn times(&self, params: &IndexParams) -> f64 {
+        f64::from(match params {
+            IndexParams::Graph(_) => self.inlined,
+            IndexParams::Hnsw(of) | IndexParams::Paged(of) if of.codes != HnswCodes::None => {
+                self.coded
+            }
+            IndexParams::Ivf(_) | IndexParams::Faiss(FaissParams::IvfPq(_)) => self.lists,
+            IndexParams::Hnsw(_)
+            | IndexParams::Paged(_)
+            | IndexParams::HnswRs(_)
+            | IndexParams::Faiss(_) => self.layered,
+            IndexParams::Flat | IndexParams::FlatCodes(_) => 1.0,
+        })
+    }
+}
+
+fn families(segment: &SegmentFacts<'_>) -> [IndexParams; 4] {
+    use {
+        IndexCodes as Codes,
+        IndexKind::{Hnsw, IvfFlat},
+    };
+    [(Hnsw, Codes::Inlined), (Hnsw, Codes::None), (Hnsw, Codes::Sq8), (IvfFlat, Codes::Auto)].map(
+        |(kind, codes)| {
+            let spec = IndexSpec { kind, codes, ..IndexSpec::default() };
+            declared(SAMPLE_ROWS.into(), segment.vector, &spec).0
+        },
+    )
+}
