@@ -1,0 +1,104 @@
+"""hnswlib, glass and SymphonyQG: built once on all cores, searched on one thread."""
+
+import os
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from sets import Array, K
+
+# Takes all queries in one call and an effort, and returns rows.
+Search = Callable[[Array, int], Array]
+
+PASSES = 7
+CORES = len(os.sched_getaffinity(0))
+
+
+def keep(save: Callable[[str], None], path: Path) -> None:
+    """Saves an index so that an interrupted run leaves no half of it."""
+    save(f"{path}.part")
+    os.rename(f"{path}.part", path)
+
+
+def hnswlib(base: Array, metric: str, path: Path) -> Search:
+    from hnswlib import Index
+
+    index = Index(metric, base.shape[1])
+    if path.exists():
+        index.load_index(str(path))
+    else:
+        index.init_index(len(base), M=16, ef_construction=200)
+        index.add_items(base, num_threads=CORES)
+        keep(index.save_index, path)
+
+    def search(queries: Array, effort: int) -> Array:
+        index.set_ef(effort)
+        return index.knn_query(queries, K, num_threads=1)[0]
+
+    return search
+
+
+def glass(base: Array, metric: str, path: Path) -> Search:
+    from glass import Graph, Index, Searcher, set_num_threads
+
+    set_num_threads(CORES)
+    if not path.exists():
+        keep(Index("HNSW", metric.upper(), "FP32", 32, 200).build(base).save, path)
+    searcher = Searcher(Graph(str(path)), base, metric.upper(), "SQ8U", "FP32")
+    set_num_threads(1)
+    searcher.optimize(1)
+
+    def search(queries: Array, effort: int) -> Array:
+        searcher.set_ef(effort)
+        found = searcher.batch_search(queries, K, 1)
+        return np.reshape(found[0] if isinstance(found, tuple) else found, (-1, K))
+
+    return search
+
+
+def symphony(base: Array, metric: str, path: Path) -> Search:
+    from rabitqlib import SymqgIndex
+
+    if path.exists():
+        index = SymqgIndex.load(path)
+    else:
+        index = SymqgIndex(base.shape[1], metric=metric)
+        index.add(base, num_threads=CORES)
+        keep(index.save, path)
+    return lambda queries, effort: index.search(queries, K, effort, num_threads=1)[0]
+
+
+# Vectors of unit length are in the same order by L2, and SymphonyQG is often much faster with that.
+PEERS = {"hnswlib": hnswlib, "glass": glass, "SymphonyQG": symphony, "SymphonyQG-L2": symphony}
+
+
+def measure(
+    name: str, folder: Path, built: Path, metric: str, efforts: list[int]
+) -> Iterator[dict[str, Any]]:
+    """Recall and the best rate of some passes, at each effort. Cosine sets have unit length."""
+    base, queries, truth = (
+        np.load(folder / f"{part}.npy") for part in ("base", "query", "query.truth")
+    )
+    is_by_l2 = name.endswith("-L2")
+    is_too_short = name.startswith("SymphonyQG") and base.shape[1] < 64
+    if is_too_short or is_by_l2 and not np.allclose(np.linalg.norm(base, axis=1), 1, atol=1e-3):
+        return
+    search = PEERS[name](base, "l2" if metric == "l2" or is_by_l2 else "ip", built / name)
+
+    def keys(rows: Array) -> Array:
+        vectors, asked = base[rows].astype("f8"), queries[:, None]
+        return ((vectors - asked) ** 2 if metric == "l2" else -vectors * asked).sum(2)
+
+    bound = keys(truth[:, -1:])
+    for effort in efforts:
+        seconds: list[float] = []
+        while len(seconds) < PASSES and sum(seconds) < 0.7:
+            began = time.perf_counter()
+            found = search(queries, effort)
+            seconds.append(time.perf_counter() - began)
+        rows = np.sort(np.asarray(found).astype("i8"), axis=1)
+        counts = (rows >= 0) & (rows < len(base)) & (np.diff(rows, axis=1, prepend=-1) != 0)
+        hits = counts & (keys(rows * counts) <= bound + 1e-7 * abs(bound))
+        yield {"ef": effort, "recall": float(hits.mean()), "qps": len(queries) / min(seconds)}
