@@ -128,5 +128,5 @@ fn a_growing_graph_links_rows_past_the_hubs() {
         recall(&found.expect("not stopped").neighbors, &exact(&rows, query, 10, None), None)
     });
     let recall = each.sum::<f64>() / QUERIES as f64;
-    assert!(recall > 0.95, "{recall}");
+    assert!(recall > 0.98, "{recall}");
 }

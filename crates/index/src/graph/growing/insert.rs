@@ -53,6 +53,9 @@ pub(super) struct Inserter {
     parents: Vec<u32>,
     vertices: u32,
     walk: GraphScratch,
+    /// The vertices of a walk that missed the row's nearest neighbour. Searches for the row will
+    /// end among them too, so one of them must link to it.
+    astray: Vec<Ranked>,
     prune: PruneScratch,
     near: Vec<Ranked>,
     chosen: Vec<Ranked>,
@@ -115,14 +118,20 @@ impl Inserter {
             cancel: &never,
         };
         let (reading, work) = (graph.slots.read(), &mut Work::default());
-        for effort in [reach.effort, WIDER * reach.effort] {
+        let mut nearest = |effort, scratch: &mut GraphScratch| {
             graph
-                .walk(&reading, new, bytes, (Reach { effort, ..reach }, None), &mut self.walk, work)
+                .walk(&reading, new, bytes, (Reach { effort, ..reach }, None), scratch, work)
                 .expect("nobody cancels an insertion");
-            let nearest = self.walk.found.iter().min();
-            if nearest.is_none_or(|found| self.walk.query.is_nearer_than_mean(found.key())) {
-                break;
+            scratch.found.iter().min().map(|found| found.key())
+        };
+        self.astray.clear();
+        let first = nearest(reach.effort, &mut self.walk);
+        if first.is_some_and(|key| !self.walk.query.is_nearer_than_mean(key)) {
+            self.astray.extend(&self.walk.found);
+            if nearest(WIDER * reach.effort, &mut self.walk) >= first {
+                self.astray.clear();
             }
+            self.astray.sort_unstable();
         }
     }
 
@@ -205,13 +214,22 @@ impl Inserter {
         for (of, other) in chosen.iter().zip(others.iter().copied()) {
             let Some(lane) = self.place(graph, *of) else { continue };
             self.put_link(graph, new, (*of, other), lane)?;
+            if self.astray.iter().any(|astray| astray.id() == of.id()) {
+                self.astray.clear();
+                parent = None;
+            }
             parent = parent.or(Some(of.id()));
         }
-        if let Some(parent) = parent {
-            self.parents[new.row as usize] = parent;
-        } else {
-            self.adopt(graph, new, chosen)?;
-        }
+        let spare = |of| self.spare(graph, of);
+        self.parents[new.row as usize] =
+            match (self.astray.iter().find_map(|of| spare(of.id())), parent) {
+                (Some(place), _) => self.adopt(graph, new, place)?,
+                (None, Some(parent)) => parent,
+                (None, None) => {
+                    let place = chosen.iter().map(|of| of.id()).chain(0..new.row).find_map(spare);
+                    self.adopt(graph, new, place.expect("a tree has fewer links than places"))?
+                }
+            };
         self.vertices += 1;
         self.put_landmark(graph, new)
     }
@@ -303,28 +321,24 @@ impl Inserter {
         Some(lane)
     }
 
-    /// Links to a row that found no place from the first that has a link to spare.
+    /// A vertex with a lane that it can spare, if there is one.
+    fn spare(&self, graph: &GrowingRecords, of: u32) -> Option<(u32, usize)> {
+        let (layout, record) = (&graph.frame.layout, graph.slots.written(&self.writer, of)?);
+        let keys = &self.keys[of as usize * layout.degree..][..layout.degree];
+        let ids = |lane: usize| layout.block(record, lane / LANES).ids[lane % LANES];
+        let free = keys.iter().position(|key| *key == f32::INFINITY);
+        let dropped = |lane: usize| self.parents[ids(lane) as usize] != of;
+        Some((of, free.or_else(|| farthest(keys, f32::NEG_INFINITY, |_| true, dropped))?))
+    }
+
+    /// Links to a row from a spare lane, and returns the vertex that had it.
     fn adopt(
         &mut self,
         graph: &GrowingRecords,
         new: &New<'_>,
-        chosen: &[Ranked],
-    ) -> Result<(), IndexError> {
+        (of, lane): (u32, usize),
+    ) -> Result<u32, IndexError> {
         let layout = &graph.frame.layout;
-        let spare = |of: u32| {
-            let record = graph.slots.written(&self.writer, of)?;
-            let keys = &self.keys[of as usize * layout.degree..][..layout.degree];
-            let ids = |lane: usize| layout.block(record, lane / LANES).ids[lane % LANES];
-            let free = keys.iter().position(|key| *key == f32::INFINITY);
-            let dropped = |lane: usize| self.parents[ids(lane) as usize] != of;
-            let lane = free.or_else(|| farthest(keys, f32::NEG_INFINITY, |_| true, dropped))?;
-            Some((of, lane))
-        };
-        let near = chosen.iter().map(|of| of.id());
-        let (of, lane) = near
-            .chain(0..new.row)
-            .find_map(spare)
-            .expect("a tree of vertices has fewer links than places");
         let vector = layout.vector.clone();
         let record = graph.slots.written(&self.writer, of).expect("it has a lane to spare");
         let key = graph.frame.comparer.key(&record[vector], &self.walk.stored);
@@ -333,8 +347,7 @@ impl Inserter {
         let link = Ranked::new(graph.frame.link_key(key), of);
         self.put_link(graph, new, (link, other), lane)?;
         self.covered[of as usize * (layout.degree / LANES) + lane / LANES] |= 1 << (lane % LANES);
-        self.parents[new.row as usize] = of;
-        Ok(())
+        Ok(of)
     }
 
     /// Makes a row a landmark if it is its turn: one in some at first, then one of all so far
