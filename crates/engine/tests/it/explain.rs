@@ -46,10 +46,13 @@ pub(crate) fn explain(engine: &Engine, search: Search, analyze: bool) -> Explana
 
 /// A sealed segment with a graph and a growing one of a hundred rows.
 pub(crate) fn two_segments() -> (SimDisk, Engine) {
+    two_segments_with(IndexSpec { kind: IndexKind::Hnsw, m: 8, ..IndexSpec::default() })
+}
+
+pub(crate) fn two_segments_with(index: IndexSpec) -> (SimDisk, Engine) {
     let disk = SimDisk::new(5);
     let engine = open(&disk).expect("an empty disk");
     let mut declared: CollectionSpec = spec(Metric::L2);
-    let index = IndexSpec { kind: IndexKind::Hnsw, m: 8, ..IndexSpec::default() };
     declared.indexes.insert("v".into(), index);
     engine.create_collection("", declared, None).expect("a right declaration");
     insert(&engine, &range(0..ROWS), 0).expect("an insert");

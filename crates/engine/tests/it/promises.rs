@@ -1,11 +1,11 @@
 //! The recall that answers promise, of searches that take more rows than were planned at first.
 
-use crate::explain::two_segments;
+use crate::explain::{two_segments, two_segments_with};
 use crate::fixture::{NAME, vector};
 use std::collections::BTreeSet;
 use vicinal_engine::{Engine, GroupHits, Search, SearchAnswer};
 use vicinal_planner::Grounds;
-use vicinal_types::{Cancel, Effort, Ids, VectorInput};
+use vicinal_types::{Cancel, Effort, Ids, IndexKind, IndexSpec, VectorInput};
 
 const QUERIES: i64 = 40;
 
@@ -54,7 +54,9 @@ fn radiuses_groups_and_pages_keep_the_recall_that_is_asked_for() {
 /// With a fixed effort the farther a search goes, the less is sure of what it finds.
 #[test]
 fn what_is_told_falls_with_the_rows_that_a_search_takes() {
-    let (_, engine) = two_segments();
+    // A good graph finds all of these rows with any effort.
+    let poor = IndexSpec { m: 4, ef_construction: 8, ..IndexSpec::default() };
+    let (_, engine) = two_segments_with(IndexSpec { kind: IndexKind::Hnsw, ..poor });
     let effort = Effort::Candidates(40);
     let query = Search::new(VectorInput::Floats(vector(3, 5).to_vec()), 1_000);
     let told = |asked: Search| {
