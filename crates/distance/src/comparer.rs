@@ -1,8 +1,8 @@
 //! Comparing stored vectors of a column's type.
 
 use crate::cosine::Cosine;
+use crate::kernels::tiles::{self, Job, order};
 use crate::kernels::{Kernel, Kernels};
-use crate::tiles::{self, Job, order};
 use vicinal_types::{ElementType, Metric, VectorType};
 
 /// Compares stored vectors: little-endian bytes in the column's element type,
@@ -132,7 +132,7 @@ impl Comparer {
         // lengths were checked above.
         unsafe { tiles::compare(kernel, job, out) };
         if let Some(cosine) = &self.cosine {
-            cosine.settle_many((queries, rows), row_bytes, out);
+            cosine.settle_many(job, out);
         }
     }
 

@@ -8,6 +8,7 @@
 //! and might put another vector before the vector itself. Their difference says how far they
 //! are apart however near they are, so such a key is computed again from it.
 
+use crate::kernels::tiles::Job;
 use crate::kernels::{Kernel, Pair};
 use vicinal_types::{ElementType, VectorType};
 
@@ -82,8 +83,7 @@ impl Cosine {
     /// Makes keys of the negated inner products of every query with every row.
     pub(crate) fn settle_many(
         &self,
-        (queries, rows): (&[u8], &[u8]),
-        row_bytes: usize,
+        Job { queries, rows, row_bytes, .. }: Job<'_>,
         products: &mut [f32],
     ) {
         let share = |vector: &[u8]| self.squared_length(vector).sqrt().recip();

@@ -33,13 +33,11 @@ mod cosine;
 mod kernels;
 mod prefetch;
 mod scalar;
-mod tiles;
+mod selection;
 #[cfg(target_arch = "x86_64")]
 mod x86_64;
 
 pub use comparer::Comparer;
-pub use kernels::{
-    Estimate, Facts, ISA_VARIABLE, Isa, Kernels, Levels, RECORDS_AT_ONCE, SelectError, Way,
-    available, from_environment, kernels, select,
-};
+pub use kernels::{Estimate, Facts, Isa, Kernels, Levels, RECORDS_AT_ONCE, Way};
 pub use prefetch::{prefetch, prefetch_far, prefetch_pages};
+pub use selection::{ISA_VARIABLE, SelectError, available, from_environment, kernels, select};

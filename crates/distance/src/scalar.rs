@@ -52,7 +52,7 @@ macro_rules! kernel {
         Kernel {
             pair: $pair,
             rows: |query, rows, out| each($pair, query, rows, out),
-            scattered: |query, rows, at, out| each_at($pair, query, rows, (at, out)),
+            scattered: |query, rows, at, out| each_at($pair, query, rows, at, out),
             tiles: None,
         }
     };
@@ -65,8 +65,8 @@ fn each(pair: fn(&[u8], &[u8]) -> f32, query: &[u8], rows: &[u8], out: &mut [f32
     }
 }
 
-fn each_at(pair: fn(&[u8], &[u8]) -> f32, query: &[u8], rows: &[u8], at: (&[u32], &mut [f32])) {
-    for (row, key) in at.0.iter().zip(at.1) {
+fn each_at(pair: fn(&[u8], &[u8]) -> f32, query: &[u8], rows: &[u8], at: &[u32], out: &mut [f32]) {
+    for (row, key) in at.iter().zip(out) {
         *key = pair(query, &rows[*row as usize * query.len()..][..query.len()]);
     }
 }

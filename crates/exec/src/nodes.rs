@@ -1,6 +1,5 @@
 //! What lies on which NUMA node, and from where it is searched.
 
-use crate::pools::bind;
 use crate::topology::{NumaNode, Topology};
 use parking_lot::Mutex;
 use rustix::thread::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
@@ -173,6 +172,14 @@ impl Drop for Stay {
             tracing::warn!(%error, "a thread stays on the cores that it was moved to");
         }
     }
+}
+
+/// Keeps the calling thread on some cores; whether the system did.
+pub(crate) fn bind(cores: &[usize]) -> bool {
+    let mut set = CpuSet::new();
+    let known = cores.iter().filter(|&&core| core < CpuSet::MAX_CPU);
+    known.for_each(|&core| set.set(core));
+    sched_setaffinity(None, &set).is_ok()
 }
 
 #[cfg(test)]

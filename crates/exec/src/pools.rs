@@ -2,13 +2,13 @@
 //! no searches, one for what searches go by until an index is built, one for building indexes,
 //! one for merging segments.
 
-use crate::nodes::{Home, NodeStats, Nodes};
+use crate::nodes::{Home, NodeStats, Nodes, bind};
 use crate::topology::{NumaNode, Topology};
 use crate::units::Units;
 use core_affinity::CoreId;
 use rayon::{ThreadPool, ThreadPoolBuilder};
 use rustix::process::setpriority_process;
-use rustix::thread::{CpuSet, gettid, sched_setaffinity};
+use rustix::thread::gettid;
 use std::any::Any;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -315,19 +315,11 @@ impl Place {
     }
 }
 
-/// Keeps the calling thread on some cores; whether the system did.
-pub(crate) fn bind(cores: &[usize]) -> bool {
-    let mut set = CpuSet::new();
-    let known = cores.iter().filter(|&&core| core < CpuSet::MAX_CPU);
-    known.for_each(|&core| set.set(core));
-    sched_setaffinity(None, &set).is_ok()
-}
-
 /// The cores that the calling thread may run on.
 #[cfg(test)]
 pub(crate) fn own_cores() -> Vec<usize> {
     let set = rustix::thread::sched_getaffinity(None).expect("Linux tells");
-    (0..CpuSet::MAX_CPU).filter(|&core| set.is_set(core)).collect()
+    (0..rustix::thread::CpuSet::MAX_CPU).filter(|&core| set.is_set(core)).collect()
 }
 
 /// Linux keeps nice values by thread, whatever POSIX says.

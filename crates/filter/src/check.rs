@@ -5,12 +5,14 @@ mod lists;
 mod operands;
 
 use crate::error::{FilterError, Span, suggestion};
+use crate::expression::Expression;
 use crate::number::Comparison;
-use crate::operand::{Kind, Operand};
+use crate::operand::{ColumnRef, Kind, Operand};
 use crate::pattern::{Like, LikeShape, Regex};
-use crate::plan::{ColumnRef, Condition, Leaf, Plan, Set, Test};
-use crate::tree::{Expression, Node, NodeKind, Operator};
+use crate::plan::{Condition, Leaf, Plan, Set, Test};
+use crate::tree::{Node, NodeKind, Operator};
 use crate::value::{Parameters, Value};
+use compare::Term;
 use std::collections::HashSet;
 use vicinal_types::{ScalarType, Schema, limits};
 
@@ -128,7 +130,12 @@ impl<'a> Checker<'a> {
             return self.fail(node.span.clone(), what);
         }
         let truth = Operand::Constant(Value::Bool(true));
-        self.compared(Comparison::Equal, (node, operand), (node, truth), is_negated)
+        self.compared(
+            Comparison::Equal,
+            Term { node, operand },
+            Term { node, operand: truth },
+            is_negated,
+        )
     }
 
     fn is_null(&mut self, node: &'a Node, is_negated: bool) -> Result<Plan, FilterError> {

@@ -10,7 +10,8 @@ mod condition;
 mod leaf;
 mod sets;
 
-use crate::plan::{ColumnRef, Leaf, Plan, Test};
+use crate::operand::ColumnRef;
+use crate::plan::{Leaf, Plan, Test};
 use arrow_array::{Array, ArrayRef};
 use arrow_buffer::NullBuffer;
 use bits::{BLOCK_ROWS, Bits, Block};
@@ -135,8 +136,10 @@ impl Columns {
             return Ok(None);
         }
         let one = Self { row_count: 1, arrays: self.repeated.clone(), repeated: Vec::new() };
-        let asked = (None, &Cancel::never());
-        Ok(Some(evaluate(plan, &one, asked, &mut Begun::default(), &mut |_| None)?.contains(0)))
+        let never = Cancel::never();
+        Ok(Some(
+            evaluate(plan, &one, None, &never, &mut Begun::default(), &mut |_| None)?.contains(0),
+        ))
     }
 }
 
@@ -148,7 +151,8 @@ fn check_rows(what: &'static str, found: usize, expected: usize) -> Result<(), E
 pub(crate) fn evaluate(
     plan: &Plan,
     columns: &Columns,
-    (within, cancel): (Option<&Bitmap>, &Cancel),
+    within: Option<&Bitmap>,
+    cancel: &Cancel,
     begun: &mut Begun,
     index: &mut dyn FnMut(&Leaf) -> Option<Bitmap>,
 ) -> Result<Bitmap, EvaluateError> {

@@ -3,8 +3,9 @@
 use crate::check;
 use crate::error::FilterError;
 use crate::eval::{self, Begun, Columns, EvaluateError};
-use crate::plan::{ColumnRef, Leaf, Plan};
-use crate::tree::Expression;
+use crate::expression::Expression;
+use crate::operand::ColumnRef;
+use crate::plan::{Leaf, Plan};
 use crate::value::Parameters;
 use vicinal_types::{Bitmap, Cancel, Schema};
 
@@ -94,6 +95,6 @@ impl Filter {
         within: Option<&Bitmap>,
         index: &mut dyn FnMut(&Leaf) -> Option<Bitmap>,
     ) -> Result<Bitmap, EvaluateError> {
-        eval::evaluate(&self.plan, columns, (within, cancel), begun, index)
+        eval::evaluate(&self.plan, columns, within, cancel, begun, index)
     }
 }

@@ -2,10 +2,18 @@
 
 use crate::json::Path;
 use crate::number;
-use crate::plan::ColumnRef;
 use crate::time::TimeUnit;
 use crate::value::Value;
-use vicinal_types::ScalarType;
+use vicinal_types::{ColumnId, ScalarType};
+
+/// What a test reads of a row.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum ColumnRef {
+    /// The primary id.
+    Id,
+    /// A scalar column.
+    Column(ColumnId),
+}
 
 /// What is compared, of one row.
 #[derive(Clone, Debug, PartialEq)]

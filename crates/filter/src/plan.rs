@@ -7,19 +7,10 @@
 //! the tests, and everything above them has two values.
 
 use crate::number::Comparison;
-use crate::operand::Operand;
+use crate::operand::{ColumnRef, Operand};
 use crate::pattern::{Like, Regex};
 use std::ops::Bound;
-use vicinal_types::{ColumnId, ScalarType};
-
-/// What a test reads of a row.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum ColumnRef {
-    /// The primary id.
-    Id,
-    /// A scalar column.
-    Column(ColumnId),
-}
+use vicinal_types::ScalarType;
 
 /// A test of one column against constants: what an index of the column can answer.
 ///

@@ -5,8 +5,7 @@
 
 use crate::arguments::{AssignArgs, MeansArgs};
 use crate::device::{Buffer, Device, Taken};
-use crate::launch::{DeviceFacts, assign, means};
-use crate::search::count_u32;
+use crate::launch::{DeviceFacts, assign, count_u32, means};
 use std::sync::Arc;
 use vicinal_index::{AcceleratorError, Clustering, DeviceWorkError};
 use vicinal_types::Cancel;

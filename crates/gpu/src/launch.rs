@@ -227,6 +227,10 @@ pub fn means(centroids: u32) -> Launch {
     Launch { kernel, grid: (centroids, 1), shared_bytes: 0 }
 }
 
+pub(crate) fn count_u32(count: usize) -> u32 {
+    u32::try_from(count).unwrap_or(u32::MAX)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

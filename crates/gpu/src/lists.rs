@@ -1,48 +1,25 @@
-//! The lists of an IVF index on a device, and searching them.
+//! Searching the lists of an IVF index on a device.
 //!
 //! The centroids are rows like others: which lists a query needs is a search of them. What
 //! the lists hold is read by kernels of their own; rows that codes have found are compared.
 
 use crate::arguments::{IvfCodesArgs, IvfRowsArgs, RerankArgs, SelectArgs};
-use crate::device::{Buffer, Device, Taken};
-use crate::launch::{DeviceFacts, LIST_ROWS_MAX, rerank, select};
+use crate::device::{Buffer, Device};
+use crate::launch::{LIST_ROWS_MAX, count_u32, rerank, select};
 use crate::probe::{ProbePlan, ProbeSize, ProbeSource};
-use crate::resident::{Kind, Resident};
+use crate::resident::Resident;
+use crate::resident::lists::{Codes, Lists, Source};
 use crate::search::{
-    K_MAX, LISTS_BYTES_MAX, Layout, NONE, Places, Plan, count_u32, found, returned, room, rows,
-    start,
+    K_MAX, LISTS_BYTES_MAX, Layout, NONE, Places, Plan, found, returned, room, rows, start,
 };
 use std::sync::Arc;
-use vicinal_index::{AcceleratorError, Batch, Ivf, IvfLists, ListCodes, are_same_rows};
+use vicinal_index::{AcceleratorError, Batch, Ivf};
 use vicinal_types::Metric;
-use zerocopy::{Immutable, IntoBytes};
+use zerocopy::IntoBytes;
 
 /// Rows kept for each that comes back, and at least, where codes have one number a group,
 /// which says little, and where they have more.
 const CODED_ROWS: [(u32, u32); 2] = [(32, 512), (8, 256)];
-
-/// The lists of an index on a device.
-pub(crate) struct Lists<D: Device> {
-    centroids: Resident<D>,
-    /// Where those of each list begin among the members or blocks, and the end.
-    starts: Buffer<D>,
-    source: Source<D>,
-}
-
-enum Source<D: Device> {
-    Rows { members: Buffer<D> },
-    Codes(Codes<D>),
-}
-
-struct Codes<D: Device> {
-    row_counts: Buffer<D>,
-    blocks: Buffer<D>,
-    codebook: Buffer<D>,
-    dim: u32,
-    groups: u32,
-    planes: u32,
-    block_words: u32,
-}
 
 /// A batch over the lists of an index.
 #[derive(Clone, Copy)]
@@ -53,94 +30,8 @@ pub(crate) struct Probing<'a> {
     pub(crate) probes: usize,
 }
 
-fn put<D: Device, T: IntoBytes + Immutable>(
-    device: &Arc<D>,
-    values: &[T],
-) -> Result<Buffer<D>, AcceleratorError> {
-    let buffer = Buffer::new(device, size_of_val(values))?;
-    // SAFETY: nothing is launched with this memory yet.
-    unsafe { buffer.upload(0, values.as_bytes())? };
-    Ok(buffer)
-}
-
-/// Where each of so many begins, and the end.
-fn starts(counts: impl Iterator<Item = u32>) -> Vec<u32> {
-    let ends = counts.scan(0, |end, count| {
-        *end += count;
-        Some(*end)
-    });
-    std::iter::once(0).chain(ends).collect()
-}
-
-/// What the lists of an index take of a device beside rows of a kind.
-pub(crate) fn taken(
-    facts: &DeviceFacts,
-    kind: Kind,
-    lists: &IvfLists<'_>,
-) -> Result<Taken, AcceleratorError> {
-    let count = lists.row_counts.len();
-    let words = match usable_codes(facts, kind, lists) {
-        Some(codes) => vec![count + 1, count, codes.blocks.len(), codes.codebook.len()],
-        None => vec![count + 1, lists.members.len()],
-    };
-    let centroids = centroid_kind(lists)?.pieces(lists.centroids.len());
-    Ok(Taken::by(facts, centroids.into_iter().chain(words.into_iter().map(|of| 4 * of as u64))))
-}
-
-/// The codes of lists, if searching them finds enough. Those of less than a bit a dimension say
-/// too little for the rows that are kept.
-fn usable_codes<'a, 'b>(
-    facts: &DeviceFacts,
-    kind: Kind,
-    lists: &'b IvfLists<'a>,
-) -> Option<&'b ListCodes<'a>> {
-    lists.codes.as_ref().filter(|codes| {
-        let source = ProbeSource::Codes(count_u32(codes.groups));
-        let element = kind.element;
-        let size = ProbeSize { element, source, queries: 1, probes: 1, k: LIST_ROWS_MAX };
-        4 * codes.groups * codes.planes >= codes.dim && ProbePlan::new(facts, size).is_some()
-    })
-}
-
-fn centroid_kind(lists: &IvfLists<'_>) -> Result<Kind, AcceleratorError> {
-    Kind::of(lists.centroids.vector_type()).ok_or(AcceleratorError::NotResident)
-}
-
-impl<D: Device> Lists<D> {
-    /// Copies lists to the device that has their rows, of a kind.
-    pub(crate) fn load(
-        device: &Arc<D>,
-        kind: Kind,
-        lists: &IvfLists<'_>,
-    ) -> Result<Self, AcceleratorError> {
-        let centroids = Resident::load(device, lists.centroids, centroid_kind(lists)?)?;
-        let counts = lists.row_counts.iter().copied();
-        let Some(codes) = usable_codes(device.facts(), kind, lists) else {
-            let members = put(device, &lists.members)?;
-            let starts = put(device, &starts(counts))?;
-            return Ok(Self { centroids, starts, source: Source::Rows { members } });
-        };
-        let source = Source::Codes(Codes {
-            row_counts: put(device, lists.row_counts)?,
-            blocks: put(device, codes.blocks)?,
-            codebook: put(device, &codes.codebook)?,
-            dim: count_u32(codes.dim),
-            groups: count_u32(codes.groups),
-            planes: count_u32(codes.planes),
-            block_words: count_u32(codes.block_words),
-        });
-        let starts = put(device, &starts(counts.map(|rows| rows.div_ceil(32))))?;
-        Ok(Self { centroids, starts, source })
-    }
-
-    /// Whether they are those of this index.
-    pub(crate) fn are_of(&self, ivf: &Ivf) -> bool {
-        are_same_rows(&self.centroids.vectors, ivf.centroids())
-    }
-}
-
 /// A launch's queries in the forms that kernels read.
-struct Asked {
+struct Queries {
     count: usize,
     /// For the centroids.
     values: Vec<u8>,
@@ -179,7 +70,8 @@ struct ListsPlan {
 /// The nearest rows of each query that its lists have, nearest first by the device's keys.
 pub(crate) fn search_lists<D: Device>(
     device: &Arc<D>,
-    (resident, lists): (&Resident<D>, &Lists<D>),
+    resident: &Resident<D>,
+    lists: &Lists<D>,
     probing: &Probing<'_>,
     scratch: &mut Option<Buffer<D>>,
 ) -> Result<Vec<Vec<u32>>, AcceleratorError> {
@@ -188,13 +80,13 @@ pub(crate) fn search_lists<D: Device>(
     if count == 0 || resident.vectors.is_empty() {
         return Ok(vec![Vec::new(); count]);
     }
-    let plan = ListsPlan::new(&**device, (resident, lists), probing, count)?;
+    let plan = ListsPlan::new(&**device, resident, lists, probing, count)?;
     let mut all = Vec::with_capacity(count);
     for queries in probing.batch.queries.chunks(plan.queries * row_bytes) {
         let batch = Batch { queries, ..*probing.batch };
         let part = Probing { batch: &batch, ..*probing };
         let ranked =
-            launches(device, (resident, lists), &part, &plan, scratch).inspect_err(|_| {
+            launches(device, resident, lists, &part, &plan, scratch).inspect_err(|_| {
                 // What was started may still write there: it is given back behind that.
                 drop(scratch.take());
             })?;
@@ -206,7 +98,8 @@ pub(crate) fn search_lists<D: Device>(
 impl ListsPlan {
     fn new<D: Device>(
         device: &D,
-        (resident, lists): (&Resident<D>, &Lists<D>),
+        resident: &Resident<D>,
+        lists: &Lists<D>,
         probing: &Probing<'_>,
         count: usize,
     ) -> Result<Self, AcceleratorError> {
@@ -243,7 +136,7 @@ impl ListsPlan {
         Ok(Self { near, probe, probes: count_u32(probes), kept, returned, queries })
     }
 
-    fn parts(&self, near: Layout, asked: &Asked, allowed: Option<usize>) -> Parts {
+    fn parts(&self, near: Layout, asked: &Queries, allowed: Option<usize>) -> Parts {
         let mut places = Places { bytes: near.bytes };
         let lists = asked.count * self.probe.blocks as usize;
         let queries = places.next(asked.stored.len());
@@ -269,7 +162,7 @@ impl ListsPlan {
 
 impl Parts {
     /// What is sent for the lists.
-    fn sent(&self, asked: &Asked, allowed: Option<&[u8]>) -> Vec<u8> {
+    fn sent(&self, asked: &Queries, allowed: Option<&[u8]>) -> Vec<u8> {
         let mut sent = vec![0; self.sent.len()];
         let mut put = |at: usize, bytes: &[u8]| {
             sent[at - self.sent.start..][..bytes.len()].copy_from_slice(bytes);
@@ -284,8 +177,8 @@ impl Parts {
     }
 }
 
-impl Asked {
-    fn new<D: Device>((resident, lists): (&Resident<D>, &Lists<D>), probing: &Probing<'_>) -> Self {
+impl Queries {
+    fn new<D: Device>(resident: &Resident<D>, lists: &Lists<D>, probing: &Probing<'_>) -> Self {
         let (kind, stored) = (resident.kind, probing.batch.queries);
         let (mut values, mut rotated) = (Vec::new(), Vec::new());
         for query in stored.chunks_exact(kind.vector.row_bytes()) {
@@ -303,12 +196,13 @@ impl Asked {
 
 fn launches<D: Device>(
     device: &Arc<D>,
-    (resident, lists): (&Resident<D>, &Lists<D>),
+    resident: &Resident<D>,
+    lists: &Lists<D>,
     probing: &Probing<'_>,
     plan: &ListsPlan,
     scratch: &mut Option<Buffer<D>>,
 ) -> Result<Vec<u64>, AcceleratorError> {
-    let asked = Asked::new((resident, lists), probing);
+    let asked = Queries::new(resident, lists, probing);
     let allowed = probing.batch.allowed.map(|allowed| allowed.words().as_bytes());
     let near = plan.near.layout(lists.centroids.kind, asked.count, None);
     let parts = plan.parts(near, &asked, allowed.map(<[u8]>::len));
@@ -320,8 +214,9 @@ fn launches<D: Device>(
     unsafe {
         memory.upload(0, &parts.near.sent(&asked.values, asked.count, None))?;
         memory.upload(parts.sent.start, &parts.sent(&asked, allowed))?;
-        start(device, &lists.centroids, &plan.near, (address, &parts.near), asked.count)?;
-        start_lists(device, (resident, lists), plan, (address, &parts), asked.count)?;
+        start(device, &lists.centroids, &plan.near, address, &parts.near, asked.count)?;
+        let place = Addresses { address, parts: &parts, plan, queries: count_u32(asked.count) };
+        start_lists(device, resident, lists, &place)?;
     }
     let is_reranked = matches!(lists.source, Source::Codes(_));
     let at = if is_reranked { parts.reranked } else { parts.selected };
@@ -333,17 +228,17 @@ fn launches<D: Device>(
 /// Starts what comes behind the search of the centroids.
 ///
 /// # Safety
-/// The parts are the plan's for `count` queries, in memory that is there, with the rows and
+/// The parts are the plan's for that many queries, in memory that is there, with the rows and
 /// the lists, until the next download.
 unsafe fn start_lists<D: Device>(
     device: &Arc<D>,
-    (resident, lists): (&Resident<D>, &Lists<D>),
-    plan: &ListsPlan,
-    (address, parts): (u64, &Parts),
-    count: usize,
+    resident: &Resident<D>,
+    lists: &Lists<D>,
+    place: &Addresses<'_>,
 ) -> Result<(), AcceleratorError> {
+    let Addresses { address, parts, plan, queries } = *place;
     let at = |place: usize| address + place as u64;
-    let (kind, queries) = (resident.kind, count_u32(count));
+    let kind = resident.kind;
     let mut scan = plan.probe.launch;
     scan.grid.1 = queries;
     let merged = SelectArgs {
@@ -365,7 +260,6 @@ unsafe fn start_lists<D: Device>(
         k: plan.returned,
         padding: 0,
     };
-    let place = Place { address, parts, plan, queries };
     // SAFETY: every address is a place of the parts, which have room for this plan and as
     // many queries, or of the rows and lists; all stay until the next download.
     unsafe {
@@ -386,14 +280,14 @@ unsafe fn start_lists<D: Device>(
 }
 
 /// A launch's parts in memory.
-struct Place<'a> {
+struct Addresses<'a> {
     address: u64,
     parts: &'a Parts,
     plan: &'a ListsPlan,
     queries: u32,
 }
 
-impl Place<'_> {
+impl Addresses<'_> {
     fn at(&self, place: usize) -> u64 {
         self.address + place as u64
     }

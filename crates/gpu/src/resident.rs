@@ -1,10 +1,12 @@
 //! Rows on a device.
 
+pub(crate) mod lists;
+
 use crate::arguments::NormsArgs;
 use crate::device::{Buffer, Device, Taken};
 use crate::launch::{Compare, DeviceFacts, norms};
-use crate::lists::Lists;
 use crate::sources::Element;
+use lists::Lists;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use vicinal_index::{AcceleratorError, Ivf, Vectors};
@@ -121,8 +123,7 @@ impl<D: Device> Resident<D> {
             // SAFETY: nothing is launched with this memory yet.
             unsafe { rows.upload(to, bytes)? };
         }
-        let norms = Buffer::new(device, count * 4)?;
-        let norm_bounds = measure(device, kind, (&rows, &norms), vectors.len())?;
+        let (norms, norm_bounds) = measure(device, kind, &rows, vectors.len())?;
         let (vectors, lists) = (vectors.clone(), Mutex::new(None));
         Ok(Self { vectors, kind, rows, norms, norm_bounds, lists })
     }
@@ -140,13 +141,14 @@ impl<D: Device> Resident<D> {
     }
 }
 
-/// Has the squares of the lengths written; the least and the largest.
+/// Computes the squared lengths on the device. Returns them with the least and the largest.
 fn measure<D: Device>(
     device: &Arc<D>,
     kind: Kind,
-    (rows, norms_of): (&Buffer<D>, &Buffer<D>),
+    rows: &Buffer<D>,
     count: u32,
-) -> Result<(f32, f32), AcceleratorError> {
+) -> Result<(Buffer<D>, (f32, f32)), AcceleratorError> {
+    let norms_of = Buffer::new(device, count as usize * 4)?;
     let args = NormsArgs {
         rows: rows.address(),
         norms: norms_of.address(),
@@ -160,11 +162,12 @@ fn measure<D: Device>(
     let mut lengths = vec![0u32; count as usize];
     norms_of.download(0, lengths.as_mut_bytes())?;
     if kind.is_integer() {
-        return Ok((0.0, 0.0)); // integers, of which nothing is lost
+        return Ok((norms_of, (0.0, 0.0))); // integers, of which nothing is lost
     }
     let lengths = <[f32]>::ref_from_bytes(lengths.as_bytes());
-    Ok(lengths.map_or((0.0, f32::INFINITY), |lengths| {
+    let bounds = lengths.map_or((0.0, f32::INFINITY), |lengths| {
         let fold = |from, by: fn(f32, f32) -> f32| lengths.iter().copied().fold(from, by);
         (fold(f32::INFINITY, f32::min), fold(0.0, f32::max))
-    }))
+    });
+    Ok((norms_of, bounds))
 }

@@ -2,7 +2,7 @@
 
 use crate::arguments::{FlatArgs, NormsArgs, RerankArgs, SelectArgs};
 use crate::device::{Buffer, Device};
-use crate::launch::{Compare, FlatPlan, FlatSize, LIST_ROWS_MAX, norms, rerank, select};
+use crate::launch::{Compare, FlatPlan, FlatSize, LIST_ROWS_MAX, count_u32, norms, rerank, select};
 use crate::resident::{Kind, Resident};
 use crate::sources::Element;
 use std::sync::Arc;
@@ -59,10 +59,6 @@ impl Places {
         self.bytes = (at + bytes).next_multiple_of(256);
         at
     }
-}
-
-pub(crate) fn count_u32(count: usize) -> u32 {
-    u32::try_from(count).unwrap_or(u32::MAX)
 }
 
 /// Rows that come back where `k` are asked for: what rounding may have put in another
@@ -256,7 +252,7 @@ fn launches<D: Device>(
     // the download below.
     unsafe {
         memory.upload(0, &layout.sent(&kind.padded(batch.queries), count, allowed))?;
-        start(device, resident, plan, (memory.address(), &layout), count)?;
+        start(device, resident, plan, memory.address(), &layout, count)?;
     }
     let mut selected = vec![NONE; (layout.bytes - layout.selected) / 8];
     memory.download(layout.selected, selected.as_mut_bytes())?;
@@ -286,7 +282,8 @@ pub(crate) unsafe fn start<D: Device>(
     device: &Arc<D>,
     resident: &Resident<D>,
     plan: &Plan,
-    (address, layout): (u64, &Layout),
+    address: u64,
+    layout: &Layout,
     count: usize,
 ) -> Result<(), AcceleratorError> {
     let kind = resident.kind;
@@ -314,7 +311,7 @@ pub(crate) unsafe fn start<D: Device>(
         capacity: plan.flat.capacity,
         places: plan.flat.places,
     };
-    let (merged, again) = behind(plan, &flat, (at(layout.selected), at(layout.reranked)));
+    let (merged, again) = behind(plan, &flat, address, layout);
     // The last launch may have fewer queries than the plan was made for.
     let mut scan = plan.flat.launch;
     scan.grid.1 = queries.div_ceil(plan.flat.queries);
@@ -332,15 +329,11 @@ pub(crate) unsafe fn start<D: Device>(
 }
 
 /// What runs behind the comparing of all rows, and where it writes.
-fn behind(
-    plan: &Plan,
-    flat: &FlatArgs,
-    (selected, reranked): (u64, u64),
-) -> (SelectArgs, RerankArgs) {
+fn behind(plan: &Plan, flat: &FlatArgs, address: u64, layout: &Layout) -> (SelectArgs, RerankArgs) {
     let merged = SelectArgs {
         lists: flat.lists,
         counts: flat.counts,
-        out: selected,
+        out: address + layout.selected as u64,
         list_count: plan.flat.lists,
         capacity: plan.flat.capacity,
         k: plan.kept,
@@ -350,7 +343,7 @@ fn behind(
         rows: flat.rows,
         queries: flat.queries,
         candidates: merged.out,
-        out: reranked,
+        out: address + layout.reranked as u64,
         words: flat.words,
         count: plan.kept,
         k: plan.returned,

@@ -3,7 +3,7 @@
 use crate::cumulative::{Cumulative, Places};
 use crate::error::BuildError;
 use crate::format::Parts;
-use crate::index::Kind;
+use crate::kind::Kind;
 use crate::postings::{Builder, Postings};
 use crate::trigrams;
 use crate::values::Values;

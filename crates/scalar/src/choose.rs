@@ -1,7 +1,7 @@
 //! Which index a column of a segment gets.
 
 use crate::error::BuildError;
-use crate::index::Kind;
+use crate::kind::Kind;
 use crate::values::{Key, Values};
 use arrow_array::{Array, ArrayRef};
 use hashbrown::HashTable;

@@ -1,6 +1,6 @@
 //! Why an index cannot be built or opened.
 
-use crate::index::Kind;
+use crate::kind::Kind;
 use vicinal_types::ScalarType;
 
 /// Why an index cannot be built.

@@ -20,7 +20,7 @@
 
 use crate::cumulative::Cumulative;
 use crate::error::OpenError;
-use crate::index::Kind;
+use crate::kind::Kind;
 use crate::postings::Postings;
 use crate::words;
 use arrow_buffer::{ArrowNativeType, Buffer, ScalarBuffer};

@@ -2,11 +2,10 @@
 
 mod spread;
 
-pub use spread::Spread;
-
 use crate::cumulative::Places;
 use crate::error::{BuildError, OpenError};
 use crate::format::{self, Parts};
+use crate::kind::Kind;
 use crate::order::Order;
 use crate::postings::Merge;
 use crate::values::Values;
@@ -18,47 +17,13 @@ use bytes::Bytes;
 use std::fmt;
 use std::ops::Range;
 use vicinal_filter::{Leaf, Like, Set, Test};
-use vicinal_types::{Bitmap, ColumnIndex, ScalarType};
+use vicinal_types::{Bitmap, ScalarType};
+
+pub use spread::Spread;
 
 /// Candidates whose strings are looked at: more, and it is faster to look at all strings
 /// in their order.
 const ROWS_PER_CANDIDATE: usize = 16;
-
-/// What an index is made of.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Kind {
-    /// The rows of each value.
-    Bitmap,
-    /// The rows in the order of their values.
-    Sorted,
-    /// The rows of each item of arrays.
-    Inverted,
-    /// The rows of each three bytes that follow each other in strings.
-    Trigram,
-}
-
-impl Kind {
-    /// The declaration that names it.
-    pub fn declared(self) -> ColumnIndex {
-        match self {
-            Self::Bitmap => ColumnIndex::Bitmap,
-            Self::Sorted => ColumnIndex::Sorted,
-            Self::Inverted => ColumnIndex::Inverted,
-            Self::Trigram => ColumnIndex::Trigram,
-        }
-    }
-
-    /// Whether columns of that type can have it.
-    pub fn takes(self, scalar: ScalarType) -> bool {
-        self.declared().takes(scalar)
-    }
-}
-
-impl fmt::Display for Kind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.declared().name())
-    }
-}
 
 /// An index of a column: answers tests of it with rows.
 #[derive(Clone)]

@@ -50,6 +50,7 @@ mod cumulative;
 mod error;
 mod format;
 mod index;
+mod kind;
 mod order;
 mod postings;
 mod trigrams;
@@ -58,4 +59,5 @@ mod words;
 
 pub use choose::{AUTO_ROWS_MIN, BITMAP_VALUES_MAX, Profile, choose};
 pub use error::{BuildError, OpenError};
-pub use index::{Kind, ScalarIndex, Spread};
+pub use index::{ScalarIndex, Spread};
+pub use kind::Kind;

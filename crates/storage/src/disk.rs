@@ -14,6 +14,8 @@ mod file;
 mod mmap;
 mod probe;
 mod replace;
+#[cfg(feature = "seeded-bugs")]
+pub(crate) mod seeded;
 mod sim;
 mod spare;
 mod whole;

@@ -46,10 +46,10 @@ mod fields;
 mod identity;
 mod log;
 mod manifest;
-#[cfg(feature = "seeded-bugs")]
-mod seeded;
 mod segment;
 
+#[cfg(feature = "seeded-bugs")]
+pub use disk::seeded::Bug;
 pub use disk::{
     DirLock, Disk, DiskCall, DiskFile, DiskImage, Failure, FileDisk, LOCK_FILE, LockError,
     ProbeError, ReplaceError, SimDisk, SpareDisk, Survivors, WholeFileDisk, advise_scattered,
@@ -62,6 +62,4 @@ pub use log::{
     MOVE_FILES_BEHIND, MOVE_GROUP_BYTES_MAX, RecoveryReport, Salvage, TornTail, VoteState,
 };
 pub use manifest::{InspectedManifest, ManifestError, ManifestStore};
-#[cfg(feature = "seeded-bugs")]
-pub use seeded::Bug;
 pub use segment::{SECTIONS_MAX, Section, SectionFile, SectionInfo, SectionWriter, SegmentError};

@@ -1,5 +1,6 @@
 //! How a running search learns that nobody waits for it any more.
 
+use crate::clock::TestClock;
 use crate::{Clock, Error};
 use std::fmt;
 use std::sync::Arc;
@@ -129,10 +130,19 @@ impl From<Stopped> for Error {
     }
 }
 
+impl TestClock {
+    /// Work that may look at the time so often before its deadline.
+    pub fn looks(count: u32) -> Cancel {
+        let tick = Duration::from_millis(1);
+        let (clock, start) = Self::ticking(1_000);
+        let deadline = start + tick * count;
+        Cancel::new(Arc::new(clock), Some(deadline))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::TestClock;
 
     #[test]
     fn what_several_wait_for_ends_with_the_last() {

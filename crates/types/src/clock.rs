@@ -1,7 +1,5 @@
 //! Time as a parameter, so that a run can be a function of its seed.
 
-use crate::Cancel;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -44,16 +42,15 @@ pub struct TestClock {
 }
 
 impl TestClock {
+    /// A clock that moves on at every look, and the time at which it starts.
+    pub(crate) fn ticking(tick_micros: u64) -> (Self, Instant) {
+        let clock = Self { tick_micros, ..Self::default() };
+        let start = clock.start;
+        (clock, start)
+    }
+
     /// The wall time at which every test clock starts: 2026-01-01 UTC.
     pub const EPOCH_MICROS: u64 = 1_767_225_600_000_000;
-
-    /// Work that may look at the time so often before its deadline.
-    pub fn looks(count: u32) -> Cancel {
-        let tick = Duration::from_millis(1);
-        let clock = Self { tick_micros: 1_000, ..Self::default() };
-        let deadline = clock.start + tick * count;
-        Cancel::new(Arc::new(clock), Some(deadline))
-    }
 
     /// Moves both clocks forward.
     pub fn advance(&self, by: Duration) {

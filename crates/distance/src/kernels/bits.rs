@@ -84,6 +84,6 @@ impl Kernels {
         assert!(is_there, "row {last} has a record");
         // SAFETY: the instruction set is present, by the invariant of `Kernels`; what else
         // is asked for was found just now.
-        unsafe { (self.bit_keys)(query, (records, record_bytes), rows, bound, keys) }
+        unsafe { (self.bit_keys)(query, records, record_bytes, rows, bound, keys) }
     }
 }

@@ -6,6 +6,7 @@ mod signs;
 mod transform;
 
 use super::*;
+use crate::{available, scalar, select};
 use proptest::collection::vec;
 use proptest::prelude::*;
 

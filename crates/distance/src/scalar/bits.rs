@@ -13,12 +13,13 @@ pub(crate) fn bit_dot(planes: &[u8], code: &[u8]) -> u32 {
 
 pub(crate) fn bit_keys(
     query: &Levels<'_>,
-    records: (&[u8], usize),
+    records: &[u8],
+    record_bytes: usize,
     rows: &[u32],
     bound: f32,
     keys: &mut [f32; RECORDS_AT_ONCE],
 ) -> u32 {
-    one_by_one(bit_dot, query, records, rows, bound, keys)
+    one_by_one(bit_dot, query, records, record_bytes, rows, bound, keys)
 }
 
 /// Keys with another way to an inner product.
@@ -26,7 +27,8 @@ pub(crate) fn bit_keys(
 pub(crate) fn one_by_one(
     bit_dot: impl Fn(&[u8], &[u8]) -> u32,
     query: &Levels<'_>,
-    (records, record_bytes): (&[u8], usize),
+    records: &[u8],
+    record_bytes: usize,
     rows: &[u32],
     bound: f32,
     keys: &mut [f32; RECORDS_AT_ONCE],

@@ -24,7 +24,8 @@ pub(crate) fn is_detected() -> bool {
 #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
 pub(super) unsafe fn bit_keys(
     query: &Levels<'_>,
-    (records, record_bytes): (&[u8], usize),
+    records: &[u8],
+    record_bytes: usize,
     rows: &[u32],
     bound: f32,
     keys: &mut [f32; RECORDS_AT_ONCE],

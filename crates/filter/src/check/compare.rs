@@ -3,14 +3,20 @@
 use super::{Checker, leaf};
 use crate::error::FilterError;
 use crate::number::{self, Comparison, Side};
-use crate::operand::{Kind, Operand, int_inside};
-use crate::plan::{ColumnRef, Condition, Plan, Set, Test};
+use crate::operand::{ColumnRef, Kind, Operand, int_inside};
+use crate::plan::{Condition, Plan, Set, Test};
 use crate::time;
 use crate::tree::{Node, NodeKind};
 use crate::value::Value;
 use std::cmp::Ordering;
 use std::ops::Bound;
 use vicinal_types::ScalarType;
+
+/// One side of a comparison, with the node that it was made from.
+pub(super) struct Term<'a> {
+    pub(super) node: &'a Node,
+    pub(super) operand: Operand,
+}
 
 impl<'a> Checker<'a> {
     pub(super) fn compare(
@@ -21,21 +27,27 @@ impl<'a> Checker<'a> {
         is_negated: bool,
     ) -> Result<Plan, FilterError> {
         let (a, b) = (self.operand(left)?, self.operand(right)?);
-        self.compared(comparison, (left, a), (right, b), is_negated)
+        self.compared(
+            comparison,
+            Term { node: left, operand: a },
+            Term { node: right, operand: b },
+            is_negated,
+        )
     }
 
     pub(super) fn compared(
         &mut self,
         comparison: Comparison,
-        (left, a): (&'a Node, Operand),
-        (right, b): (&'a Node, Operand),
+        Term { node: left, operand: a }: Term<'a>,
+        Term { node: right, operand: b }: Term<'a>,
         is_negated: bool,
     ) -> Result<Plan, FilterError> {
         let a_as_time = self.as_timestamp(left, a, b.kind())?;
         let b = self.as_timestamp(right, b, a_as_time.kind())?;
         let a = a_as_time;
         if !comparable(comparison, a.kind(), b.kind()) {
-            let what = self.mismatch(comparison, (left, &a), (right, &b));
+            let (a, b) = (Term { node: left, operand: a }, Term { node: right, operand: b });
+            let what = self.mismatch(comparison, &a, &b);
             return self.fail(right.span.clone(), what);
         }
         Ok(match (a, b) {
@@ -77,8 +89,8 @@ impl<'a> Checker<'a> {
     fn mismatch(
         &self,
         comparison: Comparison,
-        (left, a): (&Node, &Operand),
-        (right, b): (&Node, &Operand),
+        Term { node: left, operand: a }: &Term<'_>,
+        Term { node: right, operand: b }: &Term<'_>,
     ) -> String {
         let kinds = [a.kind(), b.kind()];
         let is_given = |node: &Node| matches!(node.kind(), NodeKind::Parameter(_));

@@ -3,8 +3,7 @@
 use super::Checker;
 use crate::error::{FilterError, suggestion};
 use crate::json::Path;
-use crate::operand::{Arithmetic, Kind, Operand};
-use crate::plan::ColumnRef;
+use crate::operand::{Arithmetic, ColumnRef, Kind, Operand};
 use crate::time::TimeUnit;
 use crate::tree::{Node, NodeKind, Operator};
 use crate::value::Value;

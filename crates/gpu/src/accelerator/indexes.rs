@@ -3,7 +3,8 @@
 use super::Devices;
 use crate::device::Device;
 use crate::kmeans;
-use crate::lists::{Lists, Probing, search_lists, taken};
+use crate::lists::{Probing, search_lists};
+use crate::resident::lists::{Lists, taken};
 use std::sync::Arc;
 use vicinal_index::{
     AcceleratorError, Batch, Clustering, DeviceWorkError, IndexWork, Ivf, Vectors,
@@ -64,7 +65,7 @@ impl<D: Device> IndexWork for Devices<D> {
         let lists = resident.lists_of(ivf).ok_or(AcceleratorError::NotResident)?;
         let mut scratch = slot.scratch.lock();
         let probing = Probing { ivf, batch, probes };
-        let found = search_lists(&slot.device, (&resident, &lists), &probing, &mut scratch);
+        let found = search_lists(&slot.device, &resident, &lists, &probing, &mut scratch);
         found.map_err(|error| slot.noted(error))
     }
 }

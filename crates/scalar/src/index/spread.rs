@@ -1,6 +1,7 @@
 //! How the values of a column are spread: read off the order that its index has.
 
-use super::{Kind, ScalarIndex};
+use super::ScalarIndex;
+use crate::kind::Kind;
 use arrow_buffer::NullBuffer;
 
 /// The most common values that are named.

@@ -51,12 +51,21 @@ pub(super) fn bit_dot(planes: &[u8], code: &[u8]) -> u32 {
 #[target_feature(enable = "neon")]
 pub(super) fn bit_keys(
     query: &Levels<'_>,
-    records: (&[u8], usize),
+    records: &[u8],
+    record_bytes: usize,
     rows: &[u32],
     bound: f32,
     keys: &mut [f32; RECORDS_AT_ONCE],
 ) -> u32 {
-    plain_bits::one_by_one(|planes, code| bit_dot(planes, code), query, records, rows, bound, keys)
+    plain_bits::one_by_one(
+        |planes, code| bit_dot(planes, code),
+        query,
+        records,
+        record_bytes,
+        rows,
+        bound,
+        keys,
+    )
 }
 
 /// The low and the high nibbles.

@@ -4,7 +4,7 @@
 //! by four panels. Integers have no tiles here: their products are summed in
 //! pairs, which are not one row's.
 
-use crate::tiles::{LINE_BYTES, Panels, Tile, Tiles, WORDS};
+use crate::kernels::tiles::{LINE_BYTES, Panels, Tile, Tiles, WORDS};
 use std::arch::aarch64::*;
 
 const LANES: usize = 4;

@@ -1,7 +1,8 @@
 //! Signs of ways, estimates, sorted numbers and the smallest of many on every table.
 
-use crate::kernels::{Estimate, available};
+use crate::kernels::Estimate;
 use crate::scalar;
+use crate::selection::available;
 use proptest::collection::vec;
 use proptest::prelude::*;
 

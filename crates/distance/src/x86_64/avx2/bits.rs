@@ -22,7 +22,8 @@ const ROWS: usize = 8;
 #[target_feature(enable = "avx2,fma,f16c,popcnt")]
 pub(super) fn bit_keys(
     query: &Levels<'_>,
-    (records, record_bytes): (&[u8], usize),
+    records: &[u8],
+    record_bytes: usize,
     rows: &[u32],
     bound: f32,
     keys: &mut [f32; RECORDS_AT_ONCE],

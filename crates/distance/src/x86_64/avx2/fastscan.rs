@@ -9,8 +9,8 @@
 //! sees at most 256 groups of at most 255, which fits; then it is widened.
 
 use crate::kernels::Facts;
+use crate::kernels::tiles::LINE_BYTES;
 use crate::prefetch_far;
-use crate::tiles::LINE_BYTES;
 use std::arch::x86_64::*;
 
 /// Groups summed in 16 bits.

@@ -4,7 +4,7 @@
 //! queries by two panels. Bytes are widened to 16 bits while packing, two to a
 //! word: one instruction multiplies and adds the pair exactly.
 
-use crate::tiles::{LINE_BYTES, Panels, Tile, Tiles, WORDS};
+use crate::kernels::tiles::{LINE_BYTES, Panels, Tile, Tiles, WORDS};
 use std::arch::x86_64::*;
 
 const LANES: usize = 8;

@@ -9,7 +9,7 @@
 //! Zen 4 the subtraction goes to pipes that are idle otherwise.
 
 use super::{dot_i8_sum, dot_u8_sum, first, load_bf16, load_f16, load_f32};
-use crate::tiles::{LINE_BYTES, Panels, Tile, Tiles};
+use crate::kernels::tiles::{LINE_BYTES, Panels, Tile, Tiles};
 use std::arch::x86_64::*;
 
 const LANES: usize = 16;

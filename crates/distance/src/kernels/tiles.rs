@@ -10,7 +10,7 @@
 //! while all queries of a block pass over them, and the next step's rows are
 //! asked for meanwhile.
 
-use crate::kernels::{Kernel, Rows};
+use super::{Kernel, Rows};
 
 /// Queries packed at once: enough that packing the rows again for the next block
 /// costs little, few enough to stay in the second-level cache.
