@@ -1,6 +1,6 @@
 """Fits the planner's forecasts to a board: DIR/venv/bin/python benches/vectors/fit.py DIR
 
-Prints the constants of crates/planner/src/prior.rs and size.rs. Each error is that of a fit on one
+Prints the constants of crates/planner/src/index/prior.rs and size.rs. Each error is of a fit on one
 half of the sets, judged on the other half: the median factor, and the worst. The error of the
 rate is that of the forecasts in the program that was measured.
 """

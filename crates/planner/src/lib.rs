@@ -31,38 +31,24 @@
 //! # Ok::<(), vicinal_types::Error>(())
 //! ```
 
-mod choice;
-mod cost;
-mod curves;
-mod effort;
 mod figures;
-mod filtered;
-mod forecast;
-mod hardness;
 mod index;
-mod learned;
 mod machine;
 mod merge;
-mod partial;
-mod plan;
-mod prior;
-mod queries;
-mod reads;
-mod recall;
-mod size;
-mod steps;
+mod search;
 mod tuner;
 
-pub use choice::{IndexChoice, choose_index, choose_instead, shortfall, weigh_indexes};
-pub use cost::{Cost, estimate_build_bytes};
-pub use effort::{Calibration, EffortUnit, Indexed};
 pub use figures::{Figures, Wishes, front};
-pub use forecast::{IndexForecast, SegmentFacts};
-pub use hardness::{Hardness, SAMPLE_ROWS};
-pub use index::{
+pub use index::choice::{IndexChoice, choose_index, choose_instead, shortfall, weigh_indexes};
+pub use index::declaration::{
     GROWING_GRAPH_ROWS_MIN, INTERIM_ROWS_MIN, are_equal, choose_growing, choose_interim,
 };
-pub use learned::Learned;
+pub use index::facts::{Hardness, SegmentFacts};
+pub use index::forecast::IndexForecast;
+pub use index::hardness::SAMPLE_ROWS;
+pub use index::partial_index::partial_index_after;
+pub use index::queries::QueryMix;
+pub use index::size::estimate_file_bytes;
 pub use machine::{
     DiskReads, DiskTimes, Gpu, KERNELS, KernelTime, Line, MachineProfile, MemoryTimes, RowCost,
 };
@@ -70,11 +56,13 @@ pub use merge::{
     DELETED_ONE_IN, DROPPED_ONE_IN, Merge, MergeReason, SegmentFigures, SegmentTarget, Writes,
     choose_merge,
 };
-pub use partial::partial_index_after;
-pub use plan::{
+pub use search::calibration::Calibration;
+pub use search::cost::{Cost, estimate_build_bytes};
+pub use search::effort::Indexed;
+pub use search::lessons::Learned;
+pub use search::plan::{
     Candidate, Candidates, Prediction, SearchPlan, Segment, Way, codes_suffice, plan_search,
 };
-pub use queries::QueryMix;
-pub use recall::{CONFIDENCE, Grounds, Recall};
-pub use size::estimate_file_bytes;
+pub use search::recall::{CONFIDENCE, Grounds, Recall};
+pub use search::unit::EffortUnit;
 pub use tuner::{Budget, OnlyWith, Parameter, Point, Strategy, Tuner};

@@ -2,9 +2,18 @@
 //!
 //! Here are the figures and what follows from them; others measure.
 
-use crate::steps::REFERENCE_NANOS;
 use serde::{Deserialize, Serialize};
 use vicinal_types::{ElementType, Metric, VectorType};
+
+/// Bytes that are in the caches whatever else is done, and bytes of which hardly any are:
+/// between them a part is. Of a machine with 32 MiB of the last cache.
+const CACHED_BYTES: f64 = 8.0 * 1024.0 * 1024.0;
+
+const UNCACHED_BYTES: f64 = 32.0 * 1024.0 * 1024.0;
+
+/// What comparing in the nearest cache took for a dimension of binary32 on the machine that
+/// the costs of searches were fitted on.
+pub(crate) const REFERENCE_NANOS: f64 = 0.0412;
 
 /// The distances that vectors are compared by, each with code of its own. Cosine
 /// is the inner product of unit vectors.
@@ -276,6 +285,11 @@ impl Line {
     pub fn nanos(self, size: f64) -> f64 {
         self.base_nanos + self.unit_nanos * size
     }
+}
+
+/// The part of reads that wait for memory, of data of so many bytes.
+pub(crate) fn share_beyond_caches(bytes: f64) -> f64 {
+    ((bytes - CACHED_BYTES) / (UNCACHED_BYTES - CACHED_BYTES)).clamp(0.0, 1.0)
 }
 
 #[cfg(test)]

@@ -2,27 +2,45 @@
 //!
 //! The figures are of runs of `vicinal bench ann` on 5,000 to 80,000 rows of sift1m,
 //! wordnet384 and GloVe-50 (docs/benchmarks.md), on a machine whose
-//! kernels take [`REFERENCE_NANOS`] for a dimension; others are taken to be as much faster
+//! kernels take `REFERENCE_NANOS` for a dimension; others are taken to be as much faster
 //! or slower as theirs are, in walks less so. What waits for memory is reckoned by the
 //! machine's own figures. What walks visit is from the board of vectors (docs/vectors.md).
 
+use super::reads::Reads;
 use crate::RowCost;
-use crate::cost::share_beyond_caches;
-use crate::reads::Reads;
+use crate::machine::share_beyond_caches;
 use vicinal_types::{FaissParams, FlatCodes, HnswCodes, IndexParams, IvfCodes, IvfParams};
-
-/// What comparing in the nearest cache took for a dimension of binary32 where the figures
-/// here were taken.
-pub(crate) const REFERENCE_NANOS: f64 = 0.0412;
 
 /// Rows that an index which looks at codes compares in the end, roughly, for each that is wanted.
 const COMPARED_AGAIN: f64 = 1.25;
 
 impl RowCost {
-    /// Their reads.
+    /// A row of so many in a row.
+    pub(crate) fn scanned(&self, rows: f64) -> f64 {
+        let waited = share_beyond_caches(rows * self.bytes as f64);
+        self.computed_nanos + waited * (self.scanned_nanos - self.computed_nanos)
+    }
+
+    /// What comparing with so many rows takes one of the queries that read them together.
+    pub(crate) fn scan(&self, rows: f64) -> Steps {
+        let bytes = rows * self.bytes as f64 / self.queries;
+        let waited = self.scanned(rows) - self.computed_nanos;
+        let nanos = rows * (self.computed_nanos + waited / self.queries);
+        Steps { nanos, bytes, touched: 0.0, reads: Reads::in_order(bytes, self.disk.rows) }
+    }
+
+    /// The reads of the rows that are compared again.
     fn compared_again(&self) -> Reads {
         Reads::scattered(COMPARED_AGAIN * self.disk.wanted, self.bytes as f64, self.disk.rows)
     }
+}
+
+/// How far a search goes.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Reach {
+    pub(crate) effort: f64,
+    /// The vertices or rows that it visits, if they were counted.
+    pub(crate) visits: Option<f64>,
 }
 
 /// What one search does in an index.
@@ -125,7 +143,7 @@ impl Steps {
     /// so many are probed. What it visits is what was counted, or what is usual.
     pub(crate) fn of(
         params: &IndexParams,
-        (effort, visits): (f64, Option<f64>),
+        reach @ Reach { effort, visits }: Reach,
         rows: f64,
         row: &RowCost,
     ) -> Self {
@@ -150,37 +168,32 @@ impl Steps {
                 let reads = reads + row.compared_again();
                 Self { nanos, bytes: records * record, touched: 0.0, reads }
             }
-            IndexParams::Hnsw(params) => Self::walk((effort, visits), rows, params.codes, row),
+            IndexParams::Hnsw(params) => Self::walk(reach, rows, params.codes, row),
             IndexParams::Paged(params) => {
-                let walk = Self::walk((effort, visits), rows, params.codes, row);
+                let walk = Self::walk(reach, rows, params.codes, row);
                 let touched = (effort * PAGES_PER_CANDIDATE).min(rows);
                 let reads = Reads::scattered(touched, 0.0, row.disk.index);
                 Self { nanos: walk.nanos * PAGED_FACTOR, touched, reads, ..walk }
             }
             IndexParams::HnswRs(_) => {
-                Self::walk((effort, visits), rows, HnswCodes::None, row).longer(HNSW_RS_FACTOR, row)
+                Self::walk(reach, rows, HnswCodes::None, row).longer(HNSW_RS_FACTOR, row)
             }
             IndexParams::Faiss(FaissParams::Hnsw(_)) => {
-                Self::walk((effort, None), rows, HnswCodes::None, row)
+                Self::walk(Reach { effort, visits: None }, rows, HnswCodes::None, row)
                     .longer(FAISS_HNSW_FACTOR, row)
             }
-            IndexParams::Ivf(params) => Self::lists(params, (effort, visits), rows, row),
+            IndexParams::Ivf(params) => Self::lists(params, reach, rows, row),
             IndexParams::Faiss(FaissParams::IvfPq(params)) => {
                 let codes = f64::from(params.subvectors);
                 let time = CodeTime::new(2_500.0, 130.0, 2.0, FAISS_PQ_NANOS);
-                Self::probe((effort, None), f64::from(params.lists), rows, row)
+                Self::probe(Reach { effort, visits: None }, f64::from(params.lists), rows, row)
                     .and(|listed| time.steps(listed, codes, codes, row))
             }
         }
     }
 
     /// A walk that compares with rows or their codes wherever these are.
-    fn walk(
-        (effort, visits): (f64, Option<f64>),
-        rows: f64,
-        codes: HnswCodes,
-        row: &RowCost,
-    ) -> Self {
+    fn walk(Reach { effort, visits }: Reach, rows: f64, codes: HnswCodes, row: &RowCost) -> Self {
         let (compared, bytes, each) = match codes {
             HnswCodes::None => (COMPARED, row.bytes as f64, ROW_NANOS),
             HnswCodes::Sq8 => (COMPARED, row.dim, CODE_NANOS),
@@ -208,8 +221,8 @@ impl Steps {
         Self { nanos, bytes, touched: 0.0, reads }
     }
 
-    fn lists(params: &IvfParams, effort: (f64, Option<f64>), rows: f64, row: &RowCost) -> Self {
-        let probed = Self::probe(effort, f64::from(params.lists), rows, row);
+    fn lists(params: &IvfParams, reach: Reach, rows: f64, row: &RowCost) -> Self {
+        let probed = Self::probe(reach, f64::from(params.lists), rows, row);
         probed.and(|listed| match params.codes {
             IvfCodes::None => Self {
                 nanos: listed * (row.scanned(rows) + LISTED_NANOS * row.speed),
@@ -234,7 +247,7 @@ impl Steps {
     }
 
     /// Finding the nearest lists; with the rows that these have.
-    fn probe((effort, visits): (f64, Option<f64>), lists: f64, rows: f64, row: &RowCost) -> Probe {
+    fn probe(Reach { effort, visits }: Reach, lists: f64, rows: f64, row: &RowCost) -> Probe {
         let lists = lists.max(1.0);
         let nanos = ((CENTROID_NANOS * row.dim).max(CENTROID_NANOS_MIN) * lists
             + LIST_NANOS * effort)

@@ -1,40 +1,17 @@
 //! What an index is predicted to be like before it is built.
 
-use crate::cost::{Cost, share_beyond_caches};
-use crate::prior::effort_for;
-use crate::size::{build_nanos, memory_bytes};
-use crate::{Hardness, Indexed, MachineProfile, QueryMix, Segment, plan_search};
+use super::facts::SegmentFacts;
+use super::prior::effort_for;
+use super::size::{build_nanos, memory_bytes};
+use crate::machine::share_beyond_caches;
+use crate::search::cost::Cost;
+use crate::{Indexed, Segment, plan_search};
 use serde::{Deserialize, Serialize};
-use vicinal_types::{Density, Effort, IndexParams, VectorProfile, VectorType};
+use vicinal_types::{Density, Effort, IndexParams};
 
 /// The part of the rows that pass the filter of a search that has one, where nothing is
 /// known but that some have.
 const FILTERED_ONE_IN: u64 = 10;
-
-/// What is known of a segment's vector column when its index is chosen.
-#[derive(Clone, Copy, Debug)]
-pub struct SegmentFacts<'a> {
-    /// Its rows.
-    pub rows: u64,
-    /// Its vectors.
-    pub vector: VectorType,
-    /// What these are like, if that is known.
-    pub profile: Option<&'a VectorProfile>,
-    /// How hard they are to search, if that was measured.
-    pub hardness: Option<Hardness>,
-    /// What its shard is asked for.
-    pub queries: QueryMix,
-    /// The machine that searches it,
-    pub machine: &'a MachineProfile,
-    /// and the cores that do.
-    pub cores: usize,
-    /// Bytes of memory that its searches may keep busy, if there is a limit.
-    pub memory: Option<u64>,
-    /// Bytes of memory that building its index may take, if there is a limit.
-    pub build_memory: Option<u64>,
-    /// The index that it has, if any.
-    pub built: Option<IndexParams>,
-}
 
 /// What is predicted of an index.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -56,23 +33,7 @@ pub struct IndexForecast {
     pub build_millis: u64,
 }
 
-impl<'a> SegmentFacts<'a> {
-    /// Rows of which nothing more is known, on one core of a typical machine.
-    pub fn new(rows: u64, vector: VectorType) -> Self {
-        Self {
-            rows,
-            vector,
-            profile: None,
-            hardness: None,
-            queries: QueryMix::default(),
-            machine: &MachineProfile::TYPICAL,
-            cores: 1,
-            memory: None,
-            build_memory: None,
-            built: None,
-        }
-    }
-
+impl SegmentFacts<'_> {
     /// What an index would be like that is searched for a recall.
     pub(crate) fn forecast(&self, params: IndexParams, recall: f32) -> IndexForecast {
         let k = self.queries.k();

@@ -1,9 +1,10 @@
 //! What was measured of an index for the search at hand: among all rows or, under a
 //! filter, among about as many as pass, for about as many neighbours.
 
-use crate::effort::{Calibration, EffortUnit, rounded_up};
-use crate::filtered::looks_at_codes;
-use crate::recall::{Grounds, Missed, Recall};
+use super::calibration::Calibration;
+use super::filters::looks_at_codes;
+use super::recall::{Grounds, Missed, Recall};
+use super::unit::{EffortUnit, rounded_up};
 use vicinal_types::{Among, RecallCurve};
 
 /// The curves that tell of a search, each with what it counts.

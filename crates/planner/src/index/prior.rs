@@ -4,7 +4,7 @@
 //! powers of the row count are from runs on 10,000 and 50,000 rows of six sets. So are the efforts
 //! of 4-bit, 1-bit and product codes, relative to their nearest kin on the board.
 
-use crate::recall::MISSED_BY_QUERIES;
+use crate::search::recall::MISSED_BY_QUERIES;
 use crate::{EffortUnit, SegmentFacts};
 use std::ops::RangeInclusive;
 use vicinal_types::{FaissParams, HnswCodes, IndexParams, IvfCodes};

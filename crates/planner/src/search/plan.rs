@@ -1,8 +1,9 @@
 //! Every way through a segment with what it costs; the cheapest is the plan.
 
-use crate::cost::Cost;
-use crate::effort::{EffortUnit, Indexed, index_effort};
-use crate::filtered::{codes_from, compared, looks_at_codes};
+use super::cost::Cost;
+use super::effort::{Indexed, index_effort};
+use super::filters::{codes_from, compared, looks_at_codes};
+use super::unit::EffortUnit;
 use crate::{Recall, RowCost};
 use vicinal_types::{Density, Effort};
 
@@ -139,16 +140,16 @@ impl Candidates {
 /// fewer they are: a walk goes on until it has kept as many of them as it keeps of all
 /// rows without a filter.
 pub fn plan_search(effort: Effort, k: usize, segment: &Segment<'_>) -> Candidates {
-    let Segment { rows, passing: Density { count: passing, .. }, index, row, .. } = *segment;
+    let Segment { rows, passing: Density { count: passing, .. }, index, .. } = *segment;
     let mut candidates = Candidates::skip();
     if passing == 0 && (rows > 0 || index.is_some()) {
         return candidates;
     }
     candidates.count = 0;
     if let Some(indexed) = &index {
-        push_index(&mut candidates, (effort, k), indexed, segment.passing, row);
+        push_index(&mut candidates, effort, k, indexed, segment);
     }
-    candidates.push(scan(segment, segment.is_coded && codes_suffice(effort)));
+    candidates.push(scan(segment, effort));
     candidates
 }
 
@@ -166,7 +167,7 @@ pub fn codes_suffice(effort: Effort) -> bool {
 const CODED_RECALL: f32 = 0.995;
 
 /// Comparing with the rows that pass, or with those that their codes do not rule out.
-fn scan(segment: &Segment<'_>, by_codes: bool) -> Candidate {
+fn scan(segment: &Segment<'_>, effort: Effort) -> Candidate {
     let Segment { rows, passing, row, .. } = *segment;
     let (way, read, reason) = if passing.count < rows {
         let cost = Cost::of_survivors(passing, rows, row);
@@ -174,7 +175,7 @@ fn scan(segment: &Segment<'_>, by_codes: bool) -> Candidate {
     } else {
         (Way::Scan, Cost::of_scan(rows, row), "exact; reads all rows")
     };
-    let (cost, recall, reason) = if by_codes {
+    let (cost, recall, reason) = if segment.is_coded && codes_suffice(effort) {
         let reason = "codes leave most rows out, one neighbour in a thousand at worst";
         // Queries that read rows together compare with all of them.
         let coded = (row.queries <= 1.0).then(|| Cost::of_coded_scan(rows, row));
@@ -187,11 +188,12 @@ fn scan(segment: &Segment<'_>, by_codes: bool) -> Candidate {
 
 fn push_index(
     candidates: &mut Candidates,
-    (asked, k): (Effort, usize),
+    asked: Effort,
+    k: usize,
     indexed: &Indexed<'_>,
-    density: Density,
-    row: RowCost,
+    segment: &Segment<'_>,
 ) {
+    let Segment { passing: density, row, .. } = *segment;
     let passing = density.count;
     let rows = indexed.rows;
     let (effort, recall, reason) = match index_effort(asked, k, indexed, passing) {
@@ -224,7 +226,7 @@ fn push_index(
     }
     candidates.push(Candidate { way: Way::Index, predicted: predicted(cost), reason });
     if let (true, Effort::MinRecall(target)) = (is_coded, asked)
-        && let Some(codes) = codes_instead((target, k), indexed, passing, row)
+        && let Some(codes) = codes_instead(target, k, indexed, passing, row)
     {
         candidates.push(codes);
     }
@@ -232,7 +234,8 @@ fn push_index(
 
 /// Where a walk would do: so much more effort that codes are looked at, which may cost less.
 fn codes_instead(
-    (target, k): (f32, usize),
+    target: f32,
+    k: usize,
     indexed: &Indexed<'_>,
     passing: u64,
     row: RowCost,

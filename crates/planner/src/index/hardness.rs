@@ -3,14 +3,12 @@
 //! Forecasts were fitted on vectors with certain profiles. For others, four small indexes are built
 //! over a sample of the rows. Forecast efforts are then corrected by how far they are off there.
 
+use super::declaration::declared;
+use super::facts::Hardness;
+use super::prior::{INTRINSIC_DIMS, usual_effort};
 use crate::SegmentFacts;
-use crate::index::declared;
-use crate::prior::{INTRINSIC_DIMS, usual_effort};
-use serde::{Deserialize, Serialize};
 use std::ops::RangeInclusive;
-use vicinal_types::{
-    ElementType, FaissParams, HnswCodes, IndexCodes, IndexKind, IndexParams, IndexSpec, RecallCurve,
-};
+use vicinal_types::{ElementType, IndexCodes, IndexKind, IndexParams, IndexSpec, RecallCurve};
 
 /// Rows of the sample.
 pub const SAMPLE_ROWS: u32 = 4_096;
@@ -26,15 +24,6 @@ const RECALL: f32 = 0.98;
 
 /// Stands for an index that never gets there.
 const NEVER: f32 = 1e6;
-
-/// How many times the forecast effort each family of indexes took on a sample.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Hardness {
-    inlined: f32,
-    layered: f32,
-    coded: f32,
-    lists: f32,
-}
 
 impl Hardness {
     /// The indexes to build over [`SAMPLE_ROWS`] rows before AUTO chooses, if any.
@@ -66,22 +55,6 @@ impl Hardness {
             times.min(if at == 0 { 1.0 } else { NEVER })
         });
         Self { inlined, layered, coded, lists }
-    }
-
-    /// How many times the forecast effort an index takes.
-    pub(crate) fn times(&self, params: &IndexParams) -> f64 {
-        f64::from(match params {
-            IndexParams::Graph(_) => self.inlined,
-            IndexParams::Hnsw(of) | IndexParams::Paged(of) if of.codes != HnswCodes::None => {
-                self.coded
-            }
-            IndexParams::Ivf(_) | IndexParams::Faiss(FaissParams::IvfPq(_)) => self.lists,
-            IndexParams::Hnsw(_)
-            | IndexParams::Paged(_)
-            | IndexParams::HnswRs(_)
-            | IndexParams::Faiss(_) => self.layered,
-            IndexParams::Flat | IndexParams::FlatCodes(_) => 1.0,
-        })
     }
 }
 

@@ -4,7 +4,7 @@
 //! found more easily than these. What was measured so is a belief worth a number of
 //! queries; what users' queries miss takes its place by and by, as a posterior mean does.
 
-use crate::recall::{BELIEF_QUERIES, MISSED_BY_QUERIES};
+use super::recall::{BELIEF_QUERIES, MISSED_BY_QUERIES};
 use vicinal_types::RecallCurve;
 
 /// Users' queries that what was measured with rows is worth.

@@ -1,9 +1,10 @@
 //! What a way through a segment costs, roughly: enough to decide whether a search runs
 //! where it is, goes to a pool, or is split, and whether a scan is cheaper than an index.
 
-use crate::effort::visits;
-use crate::reads::Reads;
-use crate::steps::Steps;
+use super::effort::visits;
+use super::filters::RARITY_POWER;
+use super::reads::Reads;
+use super::steps::{Reach, Steps};
 use crate::{EffortUnit, Indexed, RowCost};
 use std::ops::AddAssign;
 use vicinal_types::{
@@ -49,7 +50,7 @@ impl Cost {
     /// not rule out.
     pub(crate) fn of_coded_scan(rows: u64, row: RowCost) -> Self {
         let codes = IndexParams::FlatCodes(FlatCodes::Rabitq);
-        Self::new(&Steps::of(&codes, (0.0, None), rows as f64, &row), row)
+        Self::new(&Steps::of(&codes, Reach { effort: 0.0, visits: None }, rows as f64, &row), row)
     }
 
     /// The one of two that takes less of a thread's time.
@@ -99,7 +100,7 @@ impl Cost {
         let rows = index.rows as f64;
         let rarity = rows / passing.max(1) as f64;
         let visits = visits(effort, index, passing);
-        let steps = |effort: f64| Steps::of(&index.params, (effort, visits), rows, &row);
+        let steps = |effort: f64| Steps::of(&index.params, Reach { effort, visits }, rows, &row);
         let taken = match index.unit() {
             EffortUnit::Candidates => {
                 let once = steps(effort as f64);
@@ -127,32 +128,6 @@ impl Cost {
             memory_bytes: whole(bytes),
             pages: whole(reads.pages().round()),
         }
-    }
-}
-
-/// Bytes that are in the caches whatever else is done, and bytes of which hardly any are:
-/// between them a part is. Of a machine with 32 MiB of the last cache.
-const CACHED_BYTES: f64 = 8.0 * 1024.0 * 1024.0;
-const UNCACHED_BYTES: f64 = 32.0 * 1024.0 * 1024.0;
-
-/// The part of reads that wait for memory, of data of so many bytes.
-pub(crate) fn share_beyond_caches(bytes: f64) -> f64 {
-    ((bytes - CACHED_BYTES) / (UNCACHED_BYTES - CACHED_BYTES)).clamp(0.0, 1.0)
-}
-
-impl RowCost {
-    /// A row of so many in a row.
-    pub(crate) fn scanned(&self, rows: f64) -> f64 {
-        let waited = share_beyond_caches(rows * self.bytes as f64);
-        self.computed_nanos + waited * (self.scanned_nanos - self.computed_nanos)
-    }
-
-    /// What comparing with so many rows takes one of the queries that read them together.
-    pub(crate) fn scan(&self, rows: f64) -> Steps {
-        let bytes = rows * self.bytes as f64 / self.queries;
-        let waited = self.scanned(rows) - self.computed_nanos;
-        let nanos = rows * (self.computed_nanos + waited / self.queries);
-        Steps { nanos, bytes, touched: 0.0, reads: Reads::in_order(bytes, self.disk.rows) }
     }
 }
 
@@ -191,11 +166,6 @@ const MASK_WORD_NANOS: f64 = 2.2;
 /// How much longer a walk takes that goes by all rows that are nearer than those that pass, and
 /// asks of each whether it does.
 const MASKED_FACTOR: f64 = 1.6;
-
-/// How much longer a graph of records takes, which goes from one row that passes to the next:
-/// as many times as there are rows for each of them, to this power (`vicinal bench ann
-/// --passing`, wordnet384, shares from 0.05 on).
-pub(crate) const RARITY_POWER: f64 = 0.9;
 
 /// How much longer a row takes that is compared for itself than one in a row of rows, and how
 /// many times as long as was measured of rows asked for ahead it takes from beyond the caches.

@@ -1,10 +1,15 @@
 //! What a filter changes about a search of an index.
 
-use crate::effort::rounded_up;
+use super::unit::rounded_up;
+
+/// How much longer a graph of records takes, which goes from one row that passes to the next:
+/// as many times as there are rows for each of them, to this power (`vicinal bench ann
+/// --passing`, wordnet384, shares from 0.05 on).
+pub(crate) const RARITY_POWER: f64 = 0.9;
 
 /// Rows compared after a look at codes, for each that is wanted and for each candidate; codes
 /// that cost as much as what a walk does for a candidate among rows that all pass. A graph of
-/// records decides by the same figures (`graph::coded` of `index`).
+/// records decides by the same figures (`graph::inlined::code_scan` of `index`).
 const COMPARED_PER_RESULT: u64 = 8;
 const COMPARED_PER_CANDIDATE: u64 = 3;
 const CODES_PER_CANDIDATE: u64 = 60;

@@ -1,6 +1,6 @@
 //! Whether the rows that pass one filter are worth an index of their own.
 
-use crate::size::build_nanos;
+use super::size::build_nanos;
 use crate::{Indexed, RowCost, Segment, plan_search};
 use vicinal_types::{Density, Effort, VectorType};
 

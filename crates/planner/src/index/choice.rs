@@ -1,6 +1,6 @@
 //! Which index a segment gets: what its declaration names, or else the best by forecast.
 
-use crate::index::{GRAPH_ROWS_MIN, LISTS_ROWS_MIN, are_equal, declared};
+use super::declaration::{GRAPH_ROWS_MIN, LISTS_ROWS_MIN, are_equal, declared};
 use crate::{EffortUnit, IndexForecast, SegmentFacts, estimate_build_bytes};
 use serde::{Deserialize, Serialize};
 use vicinal_types::{

@@ -1,7 +1,7 @@
 //! Efforts and curves as tables.
 
 use super::*;
-use crate::recall::MISSED_BY_QUERIES;
+use crate::search::recall::MISSED_BY_QUERIES;
 use crate::{MachineProfile, Prediction, SearchPlan, Segment, plan_search};
 use vicinal_types::{
     Among, Density, ElementType, GraphParams, IvfCodes, IvfParams, Metric, VectorType,

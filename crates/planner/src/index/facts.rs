@@ -1,0 +1,75 @@
+//! The facts from which a segment's index is chosen.
+
+use crate::{MachineProfile, QueryMix};
+use serde::{Deserialize, Serialize};
+use vicinal_types::{FaissParams, HnswCodes, IndexParams, VectorProfile, VectorType};
+
+/// What is known of a segment's vector column when its index is chosen.
+#[derive(Clone, Copy, Debug)]
+pub struct SegmentFacts<'a> {
+    /// Its rows.
+    pub rows: u64,
+    /// Its vectors.
+    pub vector: VectorType,
+    /// What these are like, if that is known.
+    pub profile: Option<&'a VectorProfile>,
+    /// How hard they are to search, if that was measured.
+    pub hardness: Option<Hardness>,
+    /// What its shard is asked for.
+    pub queries: QueryMix,
+    /// The machine that searches it,
+    pub machine: &'a MachineProfile,
+    /// and the cores that do.
+    pub cores: usize,
+    /// Bytes of memory that its searches may keep busy, if there is a limit.
+    pub memory: Option<u64>,
+    /// Bytes of memory that building its index may take, if there is a limit.
+    pub build_memory: Option<u64>,
+    /// The index that it has, if any.
+    pub built: Option<IndexParams>,
+}
+
+/// How many times the forecast effort each family of indexes took on a sample.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Hardness {
+    pub(super) inlined: f32,
+    pub(super) layered: f32,
+    pub(super) coded: f32,
+    pub(super) lists: f32,
+}
+
+impl SegmentFacts<'_> {
+    /// Rows of which nothing more is known, on one core of a typical machine.
+    pub fn new(rows: u64, vector: VectorType) -> Self {
+        Self {
+            rows,
+            vector,
+            profile: None,
+            hardness: None,
+            queries: QueryMix::default(),
+            machine: &MachineProfile::TYPICAL,
+            cores: 1,
+            memory: None,
+            build_memory: None,
+            built: None,
+        }
+    }
+}
+
+impl Hardness {
+    /// How many times the forecast effort an index takes.
+    pub(crate) fn times(&self, params: &IndexParams) -> f64 {
+        f64::from(match params {
+            IndexParams::Graph(_) => self.inlined,
+            IndexParams::Hnsw(of) | IndexParams::Paged(of) if of.codes != HnswCodes::None => {
+                self.coded
+            }
+            IndexParams::Ivf(_) | IndexParams::Faiss(FaissParams::IvfPq(_)) => self.lists,
+            IndexParams::Hnsw(_)
+            | IndexParams::Paged(_)
+            | IndexParams::HnswRs(_)
+            | IndexParams::Faiss(_) => self.layered,
+            IndexParams::Flat | IndexParams::FlatCodes(_) => 1.0,
+        })
+    }
+}

@@ -1,0 +1,13 @@
+//! Plans the search of one segment: the ways through it, their efforts, recalls and costs.
+
+pub(crate) mod calibration;
+pub(crate) mod cost;
+pub(crate) mod curves;
+pub(crate) mod effort;
+pub(crate) mod filters;
+pub(crate) mod lessons;
+pub(crate) mod plan;
+pub(crate) mod reads;
+pub(crate) mod recall;
+pub(crate) mod steps;
+pub(crate) mod unit;
