@@ -5,15 +5,13 @@
 //! the CPU's kernels and says whether the bound proves them to be the answer. What is
 //! proven is bit for bit what a scan finds; what is not, the caller scans for.
 
-mod known;
-mod near;
+mod question;
 mod simulated;
 
 use crate::{Clustering, Ivf, Neighbor, RowOrder, TopK, Vectors};
 use vicinal_types::{Bitmap, Cancel, Stopped, VectorType};
 
-pub use known::{Known, Question};
-pub use near::NearRows;
+pub use question::Question;
 pub use simulated::{Faults, SimulatedAccelerator};
 
 /// Devices that hold rows and search all of them for many queries at once.

@@ -5,7 +5,7 @@
 //! are timed under each of a few distances. Whatever is chosen, a search finds the
 //! same rows by the same steps.
 
-use crate::hnsw::mix;
+use crate::random::mix;
 use crate::{Index, Scratch, Search, Vectors};
 use std::fmt;
 use std::time::Duration;

@@ -19,10 +19,7 @@ mod faiss;
 mod floats;
 mod hnsw_rs;
 
-use crate::format::section;
-use crate::hnsw::{Duplicates, Words, check_duplicates};
 use crate::{Found, IndexError, Search, TopK, Vectors, Work, scan};
-use bytes::Bytes;
 use std::ops::Range;
 use vicinal_types::{Bitmap, Cancel, ForeignGraph, Stopped, limits};
 
@@ -42,7 +39,7 @@ const _: () = {
 /// What a search asks of an engine once the mask and the number of rows are
 /// taken into account.
 #[derive(Clone, Copy)]
-struct Asked<'a> {
+struct ForeignSearch<'a> {
     /// At most as many as may be found.
     k: usize,
     /// At least `k`.
@@ -53,7 +50,7 @@ struct Asked<'a> {
     passing: usize,
 }
 
-impl<'a> Asked<'a> {
+impl<'a> ForeignSearch<'a> {
     fn new(search: &Search<'a>, rows: u32) -> Self {
         let rows = rows as usize;
         let passing = search.allowed.map_or(rows, Bitmap::count);
@@ -128,26 +125,6 @@ fn check_parameter(name: &'static str, value: u32, min: u32, max: u32) -> Result
         return Ok(());
     }
     Err(IndexError::Parameter { name, value, min, max })
-}
-
-/// The section of rows whose vector another row has.
-fn read_duplicates(
-    read: &mut dyn FnMut(u32) -> Result<Bytes, IndexError>,
-    rows: u32,
-) -> Result<Duplicates, IndexError> {
-    let words = whole_words(section::HNSW_DUPLICATES, read)?;
-    check_duplicates(words.get(), rows)?;
-    Ok(Duplicates::new(words, rows))
-}
-
-fn whole_words(
-    section: u32,
-    read: &mut dyn FnMut(u32) -> Result<Bytes, IndexError>,
-) -> Result<Words, IndexError> {
-    let bytes = read(section)?;
-    let found = bytes.len();
-    Words::new(bytes)
-        .ok_or_else(|| damaged(section, format!("it has {found} bytes, not whole words")))
 }
 
 /// A little-endian word of a header that is long enough.

@@ -10,8 +10,9 @@
 mod coded;
 
 use crate::format::{Form, section};
-use crate::scratch::Pools;
-use crate::{Found, IndexError, Scratch, Search, Section, TopK, Vectors, Work, scan, scan_many};
+use crate::pools::Pools;
+use crate::scan::exact;
+use crate::{Found, IndexError, Search, Section, TopK, Vectors, Work, scan_many};
 use bytes::Bytes;
 use vicinal_types::{Cancel, Stopped};
 
@@ -34,7 +35,7 @@ impl Flat {
         vectors: &Vectors,
         query: &[u8],
         search: &Search<'_>,
-        Scratch { pools, .. }: &mut Scratch,
+        pools: &mut Pools,
         cancel: &Cancel,
     ) -> Result<Found, Stopped> {
         exact(vectors, query, search, pools, Work::default(), cancel)
@@ -68,19 +69,4 @@ impl Flat {
         }
         Ok(flat)
     }
-}
-
-/// Compares with every allowed row.
-pub(crate) fn exact(
-    vectors: &Vectors,
-    query: &[u8],
-    search: &Search<'_>,
-    pools: &mut Pools,
-    mut work: Work,
-    cancel: &Cancel,
-) -> Result<Found, Stopped> {
-    pools.top.reset(search.k);
-    let ended = scan(vectors, query, search.allowed, 0, &mut pools.top, &mut work, cancel);
-    search.cut(ended, &mut work)?;
-    Ok(Found { neighbors: pools.take_top(), work })
 }

@@ -10,7 +10,8 @@
 //! a new version to each form that it is part of, and goes on doing what was done before for
 //! indexes of the old one. Tests hold what version 1 does.
 
-use crate::{IndexError, Section};
+use crate::IndexError;
+use crate::words::Words;
 use bytes::Bytes;
 
 /// The kinds of sections that indexes are stored as.
@@ -56,6 +57,12 @@ pub mod section {
     /// Paged graph: the row of every vertex.
     pub const PAGED_ROWS: u32 = 45;
 }
+
+/// A stored part of an index: its kind, its format version, its bytes.
+pub type Section = (u32, u16, Bytes);
+
+/// Reads a section by its kind.
+pub(crate) type Read<'a> = dyn FnMut(u32) -> Result<Bytes, IndexError> + 'a;
 
 /// How an index is stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -123,6 +130,27 @@ impl Form {
         let entry = FORMS.iter().find(|(form, ..)| *form == self);
         entry.map(|(_, number, version)| (*number, *version)).expect("every form has its entry")
     }
+}
+
+/// Reads a section of whole words, and checks their number if one is expected.
+pub(crate) fn words(
+    section: u32,
+    read: &mut Read<'_>,
+    expected: Option<usize>,
+) -> Result<Words, IndexError> {
+    let bytes = read(section)?;
+    let found = bytes.len();
+    let words = Words::new(bytes)
+        .filter(|words| expected.is_none_or(|expected| words.get().len() == expected));
+    words.ok_or_else(|| {
+        let expected =
+            expected.map_or_else(|| "whole words".into(), |words| format!("{words} words"));
+        damaged(section, format!("it has {found} bytes, not {expected}"))
+    })
+}
+
+pub(crate) fn damaged(section: u32, reason: String) -> IndexError {
+    IndexError::Damaged { section, reason }
 }
 
 #[cfg(test)]

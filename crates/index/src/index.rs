@@ -2,17 +2,21 @@
 
 use crate::engines::{Faiss, HnswRs};
 use crate::flat::{Flat, FlatCoded};
-use crate::format::{Form, section};
-use crate::graph::{Graph, KnownRows};
-use crate::hnsw::Hnsw;
+use crate::format::{Form, Section, section};
+use crate::graph::inlined::Graph;
+use crate::graph::layered::Hnsw;
+use crate::graph::paged::Paged;
 use crate::ivf::Ivf;
-use crate::paged::Paged;
+use crate::pools::Memory;
+use crate::progress::Progress;
 use crate::range::widen;
-use crate::{IndexError, Known, Neighbor, OnDisk, Scratch, SearchError, Vectors, Work};
+use crate::scratch::Kinds;
+use crate::search::{Found, KnownRows, Search, Target};
+use crate::{Former, IndexError, Known, OnDisk, Scratch, SearchError, Vectors};
 use bytes::Bytes;
-use std::sync::atomic::{AtomicU64, Ordering};
+use vicinal_types::{Bitmap, Cancel, Error, IndexKind};
+
 pub use vicinal_types::IndexParams;
-use vicinal_types::{Bitmap, Cancel, Error, IndexKind, Stopped};
 
 /// An index of one vector column of one segment.
 ///
@@ -36,90 +40,6 @@ pub enum Index {
     HnswRs(Box<HnswRs>),
     /// An index by the library faiss; only in builds with the feature `faiss`.
     Faiss(Box<Faiss>),
-}
-
-/// What to search for.
-#[derive(Clone, Copy, Debug)]
-pub struct Search<'a> {
-    /// Neighbours wanted.
-    pub k: usize,
-    /// Candidates kept while searching; at least `k` is used. FLAT ignores it.
-    pub effort: usize,
-    /// The rows that may be found; all if there is no mask.
-    pub allowed: Option<&'a Bitmap>,
-    /// How many these are, if that is known: counting takes a moment.
-    pub allowed_count: Option<usize>,
-    /// What [`Index::know`] of this index made of a set that all allowed rows are in; the
-    /// search finds the same without, and takes longer.
-    pub known: Option<&'a KnownRows>,
-    /// Only rows whose key is at most this are found; infinity for all. Rows are
-    /// looked for up to there, so that `k` may be large without costing what so
-    /// many rows would.
-    pub within: f32,
-    /// What searches with the same scratch found since
-    /// [`Scratch::forget_rivals`] counts among the nearest: those were of the same
-    /// query, in other segments.
-    pub competes: bool,
-    /// At the deadline the search ends with what it has found by then, instead of an error, and
-    /// [says so](Work::is_cut). One that began anew, as few rows near the query are allowed, ends
-    /// with what it found since. Foreign engines cannot.
-    pub partial_ok: bool,
-}
-
-/// What a search found.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Found {
-    /// The neighbours, nearest first, ties by row; in a buffer that
-    /// [`Scratch::give_back`] takes.
-    pub neighbors: Vec<Neighbor>,
-    /// What it took.
-    pub work: Work,
-}
-
-/// How far a build is; others read it while it runs.
-#[derive(Debug, Default)]
-pub struct Progress {
-    done: AtomicU64,
-    total: AtomicU64,
-}
-
-/// A stored part of an index: its kind, its format version, its bytes.
-pub type Section = (u32, u16, Bytes);
-
-impl Search<'_> {
-    /// The `k` nearest of all rows.
-    pub fn new(k: usize, effort: usize) -> Self {
-        Self {
-            k,
-            effort,
-            allowed: None,
-            allowed_count: None,
-            known: None,
-            within: f32::INFINITY,
-            competes: false,
-            partial_ok: false,
-        }
-    }
-
-    /// Goes on with what there is if it was the deadline that stopped the search, and that is
-    /// wanted.
-    pub(crate) fn cut(&self, ended: Result<(), Stopped>, work: &mut Work) -> Result<(), Stopped> {
-        match ended {
-            Err(Stopped::Deadline) if self.partial_ok => {
-                work.is_cut = true;
-                Ok(())
-            }
-            Ok(()) | Err(Stopped::Deadline | Stopped::Cancelled) => ended,
-        }
-    }
-}
-
-impl Found {
-    /// Leaves out what is farther.
-    pub(crate) fn cut(&mut self, within: f32) {
-        let count = self.neighbors.partition_point(|found| found.key <= within);
-        self.neighbors.truncate(count);
-    }
 }
 
 impl Index {
@@ -168,14 +88,16 @@ impl Index {
             )?)),
             IndexParams::Graph(params) => Self::Graph(Box::new(Graph::build(
                 *params,
-                (vectors, known),
+                vectors,
+                known.hints(),
                 pool,
                 progress,
                 cancel,
             )?)),
             IndexParams::Ivf(params) => Self::Ivf(Box::new(Ivf::build(
                 *params,
-                (vectors, known.centroids()),
+                vectors,
+                known.centroids(),
                 pool,
                 progress,
                 cancel,
@@ -221,6 +143,7 @@ impl Index {
                 true
             }
         };
+        let scratch = &mut scratch.lend(|kinds| kinds);
         if is_walked {
             return widen(search, scratch, |search, scratch| {
                 self.search_kind(vectors, query, search, scratch, cancel)
@@ -254,34 +177,43 @@ impl Index {
         vectors: &Vectors,
         query: &[u8],
         search: &Search<'_>,
-        scratch: &mut Scratch,
+        memory: &mut Memory<'_, Kinds>,
         cancel: &Cancel,
     ) -> Result<Found, SearchError> {
         let found = match self {
-            // It knows itself what it found.
-            Self::Graph(graph) => return Ok(graph.search(vectors, query, search, scratch, cancel)?),
-            Self::Flat(flat) => {
-                flat.search(vectors, query, search, scratch, cancel).map_err(SearchError::from)
+            // It tells the rivals itself.
+            Self::Graph(graph) => {
+                let memory = &mut memory.part(|kinds| &mut kinds.graph);
+                return Ok(graph.search(
+                    vectors,
+                    Target { query, without: None },
+                    search,
+                    memory,
+                    cancel,
+                )?);
             }
+            Self::Flat(flat) => flat.search(vectors, query, search, memory.pools, cancel)?,
             Self::Hnsw(hnsw) => {
-                hnsw.search(vectors, query, search, scratch, cancel).map_err(SearchError::from)
+                let memory = &mut memory.part(|kinds| &mut kinds.hnsw);
+                hnsw.search(vectors, query, search, memory, cancel)?
             }
             Self::FlatCoded(flat) => {
-                flat.search(vectors, query, search, scratch, cancel).map_err(SearchError::from)
+                let memory = &mut memory.part(|kinds| &mut kinds.flat);
+                flat.search_with(vectors, query, search, memory, cancel)?
             }
             Self::Ivf(ivf) => {
-                ivf.search(vectors, query, search, scratch, cancel).map_err(SearchError::from)
+                let memory = &mut memory.part(|kinds| &mut kinds.ivf);
+                ivf.search(vectors, query, search, memory, cancel)?
             }
-            Self::Paged(graph) => {
-                graph.search(vectors, query, search, scratch, cancel).map_err(SearchError::from)
+            Self::Paged(paged) => {
+                let memory = &mut memory.part(|kinds| &mut kinds.paged);
+                paged.search(vectors, query, search, memory, cancel)?
             }
-            Self::HnswRs(graph) => {
-                graph.search(vectors, query, search, cancel).map_err(SearchError::from)
-            }
-            Self::Faiss(faiss) => faiss.search(vectors, query, search, cancel),
-        }?;
+            Self::HnswRs(graph) => graph.search(vectors, query, search, cancel)?,
+            Self::Faiss(faiss) => faiss.search(vectors, query, search, cancel)?,
+        };
         if search.competes {
-            scratch.add_rivals(&found.neighbors);
+            memory.rivals.add_found(&found.neighbors);
         }
         Ok(found)
     }
@@ -485,31 +417,11 @@ impl Index {
     }
 }
 
-impl Progress {
-    /// Rows done.
-    pub fn done(&self) -> u64 {
-        self.done.load(Ordering::Relaxed)
-    }
-
-    /// Rows in all; 0 before the build has begun.
-    pub fn total(&self) -> u64 {
-        self.total.load(Ordering::Relaxed)
-    }
-
-    pub(crate) fn set(&self, rows: u64) {
-        self.done.store(rows, Ordering::Relaxed);
-    }
-
-    pub(crate) fn add(&self, rows: u64) {
-        self.done.fetch_add(rows, Ordering::Relaxed);
-    }
-
-    fn start(&self, total: u64) {
-        self.done.store(0, Ordering::Relaxed);
-        self.total.store(total, Ordering::Relaxed);
-    }
-
-    fn finish(&self) {
-        self.done.store(self.total(), Ordering::Relaxed);
+impl<'a> Former<'a> {
+    /// Of an index, unless it has no such graph: its rows `kept`, ascending, are those from
+    /// `first_row` on in the new one.
+    pub fn of(index: &'a Index, kept: &'a [u32], first_row: u32) -> Option<Self> {
+        let Index::Graph(graph) = index else { return None };
+        Some(Self::built(graph, kept, first_row))
     }
 }

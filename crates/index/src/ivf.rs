@@ -6,20 +6,21 @@
 //! codes cannot rule out is compared by the rows.
 
 mod build;
-pub(crate) mod coarse;
-pub(crate) mod format;
+mod format;
 mod lists;
 mod search;
 
+use crate::codes::blocks::block_count;
+use crate::codes::coded::{Coded, CodedScratch};
+use crate::kmeans::coarse::{self, Coarse, CoarseScratch};
 use crate::neighbors::Ranked;
-use crate::quantise::blocks::block_count;
-use crate::quantise::coded::{Coded, CodedScratch};
-use crate::quantise::words::Words;
-use crate::{Clustering, Found, IndexError, OnDisk, Progress, Scratch, Search, Section, Vectors};
+use crate::pools::Memory;
+use crate::words::Words;
+use crate::{Clustering, Found, IndexError, OnDisk, Progress, Search, Section, Vectors};
 use bytes::Bytes;
-use coarse::{Coarse, CoarseScratch};
-pub use lists::{IvfLists, ListCodes};
 use vicinal_types::{Cancel, ElementType, IvfCodes, IvfParams, Stopped, limits};
+
+pub use lists::{IvfLists, ListCodes};
 
 /// Rows in lists, as they are stored and searched.
 #[derive(Clone, Debug)]
@@ -54,13 +55,14 @@ pub(crate) struct IvfScratch {
 impl Ivf {
     pub(crate) fn build(
         params: IvfParams,
-        (vectors, centroids): (&Vectors, Option<Vec<f32>>),
+        vectors: &Vectors,
+        centroids: Option<Vec<f32>>,
         pool: &rayon::ThreadPool,
         progress: &Progress,
         cancel: &Cancel,
     ) -> Result<Self, IndexError> {
         check(params, vectors)?;
-        pool.install(|| build::build(params, (vectors, centroids), progress, cancel))
+        pool.install(|| build::build(params, vectors, centroids, progress, cancel))
     }
 
     /// What a build of such lists learns the centroids from.
@@ -125,7 +127,7 @@ impl Ivf {
         vectors: &Vectors,
         query: &[u8],
         search: &Search<'_>,
-        scratch: &mut Scratch,
+        scratch: &mut Memory<'_, IvfScratch>,
         cancel: &Cancel,
     ) -> Result<Found, Stopped> {
         search::search(self, vectors, query, search, scratch, cancel)

@@ -10,11 +10,13 @@
 //! Who compares faster, as a device does, trains by [`Clustering::train_by`]: one level,
 //! the same starts and rounds.
 
+pub(crate) mod coarse;
+
 use crate::Vectors;
-use crate::hnsw::mix;
-use crate::ivf::coarse::{Coarse, CoarseScratch};
 use crate::neighbors::Ranked;
+use crate::random::mix;
 use bytes::Bytes;
+use coarse::{Coarse, CoarseScratch};
 use rayon::prelude::*;
 use std::cmp::{Ordering, Reverse};
 use std::collections::BinaryHeap;

@@ -1,4 +1,4 @@
-//! Which rows are probably near: FLAT and HNSW.
+//! Vector indexes: scans, lists of near rows (IVF), graphs, and those of other libraries.
 //!
 //! An [`Index`] is built over the [`Vectors`] of a segment, searched with a
 //! number of neighbours, an effort and an optional mask of allowed rows, and
@@ -7,6 +7,13 @@
 //! It knows no files, no clock and no threads of its own: bytes in and out, a
 //! rayon pool as a parameter, a [`Cancel`](vicinal_types::Cancel) that says when
 //! to stop.
+//!
+//! # Floors
+//! | floor | modules |
+//! |---|---|
+//! | roof | `index` chooses the kind. `scratch`, `unsealed`, `calibration` and `accelerator` serve all kinds. |
+//! | kinds | `flat`, `ivf`, `graph`, `engines`. None of them knows another. |
+//! | ground | `vectors`, `search`, `scan`, `codes`, `kmeans`, `duplicates`, `format`, `words`, `pools` |
 //!
 //! # Invariants
 //! * A search returns as many rows as asked for, or all that are allowed.
@@ -36,49 +43,61 @@
 
 mod accelerator;
 mod ahead;
-mod calibrate;
+mod calibration;
+mod codes;
+mod duplicates;
 mod engines;
 mod error;
 mod flat;
 mod format;
 mod graph;
-mod hnsw;
 mod hot;
 mod index;
 mod ivf;
 mod kmeans;
+mod known;
+mod near_rows;
 mod neighbors;
 mod on_disk;
-mod paged;
+mod pools;
 mod profile;
-mod quantise;
+mod progress;
+mod random;
 mod range;
 mod rivals;
 mod sampling;
 mod scan;
 mod scratch;
+mod search;
+mod unsealed;
 mod vectors;
+mod words;
 
 pub use accelerator::{
     Accelerator, AcceleratorError, Batch, Candidates, DeviceState, DeviceWorkError, Faults,
-    IndexWork, Known, NearRows, Question, SimulatedAccelerator, are_same_rows, settle,
+    IndexWork, Question, SimulatedAccelerator, are_same_rows, settle,
 };
 pub use ahead::{Ahead, AheadUnit};
-pub use calibrate::{Calibration, calibrate, mirrored, recall_of, truths};
+pub use calibration::{Calibration, calibrate, mirrored, recall_of, truths};
 pub use engines::{Faiss, HnswRs};
 pub use error::{IndexError, SearchError};
 pub use flat::{Flat, FlatCoded};
-pub use format::section;
-pub use graph::{Former, Graph, GrowingRecords, KnownRows};
-pub use hnsw::{GrowingHnsw, Hnsw, HnswParams};
-pub use index::{Found, Index, IndexParams, Progress, Search, Section};
+pub use format::{Section, section};
+pub use graph::inlined::{Former, Graph, GrowingRecords};
+pub use graph::layered::{GrowingHnsw, Hnsw, HnswParams};
+pub use graph::paged::Paged;
+pub use index::{Index, IndexParams};
 pub use ivf::{Ivf, IvfLists, ListCodes};
 pub use kmeans::Clustering;
+pub use known::Known;
+pub use near_rows::NearRows;
 pub use neighbors::{KeyRange, Neighbor, RowOrder, TopK, Work};
 pub use on_disk::OnDisk;
-pub use paged::Paged;
+pub use pools::{ScratchCounters, ScratchOptions, ScratchStats};
 pub use profile::profile;
+pub use progress::Progress;
 pub use sampling::sample_curves;
 pub use scan::{scan, scan_by, scan_many, scan_many_by};
-pub use scratch::{Scratch, ScratchCounters, ScratchOptions, ScratchStats};
+pub use scratch::Scratch;
+pub use search::{Found, KnownRows, Search};
 pub use vectors::Vectors;

@@ -5,7 +5,8 @@
 //! come are near enough. The last search costs more than all before it together, and
 //! a bound within which few rows are costs what so few rows do, whatever `k` is.
 
-use crate::{Found, Scratch, Search, Work};
+use crate::pools::Memory;
+use crate::{Found, Search, Work};
 
 /// Rows asked for at first, unless the effort is above.
 const FIRST: usize = 32;
@@ -15,10 +16,10 @@ const GROWTH: usize = 4;
 
 /// Finds with `find` the nearest `search.k` rows within `search.within`, asking for
 /// no more rows than that makes necessary.
-pub(crate) fn widen<E>(
+pub(crate) fn widen<S, E>(
     search: &Search<'_>,
-    scratch: &mut Scratch,
-    mut find: impl FnMut(&Search<'_>, &mut Scratch) -> Result<Found, E>,
+    scratch: &mut Memory<'_, S>,
+    mut find: impl FnMut(&Search<'_>, &mut Memory<'_, S>) -> Result<Found, E>,
 ) -> Result<Found, E> {
     let is_bounded = search.within < f32::INFINITY;
     let mut k = if is_bounded { search.effort.max(FIRST).min(search.k) } else { search.k };
@@ -31,7 +32,7 @@ pub(crate) fn widen<E>(
         if work.is_cut || k == search.k || came < k || found.neighbors.len() < came {
             return Ok(Found { work, ..found });
         }
-        scratch.give_back(found.neighbors);
+        scratch.pools.put_results(found.neighbors);
         k = k.saturating_mul(GROWTH).min(search.k);
     }
 }

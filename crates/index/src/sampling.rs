@@ -1,6 +1,6 @@
 //! Trying indexes on a sample of the rows.
 
-use crate::quantise::floats;
+use crate::codes::floats;
 use crate::{Calibration, Index, IndexParams, Progress, Vectors, calibrate};
 use vicinal_types::{Among, Cancel, RecallCurve, Result};
 

@@ -2,7 +2,9 @@
 
 mod many;
 
-use crate::{RowOrder, TopK, Vectors, Work};
+use crate::neighbors::Ranked;
+use crate::pools::Pools;
+use crate::{Found, RowOrder, Search, TopK, Vectors, Work};
 use vicinal_distance::{kernels, prefetch};
 use vicinal_types::{Bitmap, Cancel, Density, Stopped};
 
@@ -196,6 +198,40 @@ impl Scan<'_> {
         }
         self.work.distances += rows.len() as u64;
     }
+}
+
+/// Compares with every allowed row.
+pub(crate) fn exact(
+    vectors: &Vectors,
+    query: &[u8],
+    search: &Search<'_>,
+    pools: &mut Pools,
+    mut work: Work,
+    cancel: &Cancel,
+) -> Result<Found, Stopped> {
+    pools.top.reset(search.k);
+    let ended = scan(vectors, query, search.allowed, 0, &mut pools.top, &mut work, cancel);
+    search.cut(ended, &mut work)?;
+    Ok(Found { neighbors: pools.take_top(), work })
+}
+
+/// Compares the rows of the vertices found and sorts them by their exact keys.
+pub(crate) fn rerank(vectors: &Vectors, query: &[u8], found: &mut [Ranked], work: &mut Work) {
+    vectors.ask_disk(found.iter().map(|found| found.id()));
+    let ahead = vectors.rows_ahead();
+    let ask = |found: &[Ranked], at: usize| {
+        if let Some(ranked) = found.get(at) {
+            prefetch(vectors.row(ranked.id()));
+        }
+    };
+    (0..ahead).for_each(|at| ask(found, at));
+    for at in 0..found.len() {
+        ask(found, at + ahead);
+        let row = found[at].id();
+        found[at] = Ranked::new(vectors.key(query, row), row);
+    }
+    work.distances += found.len() as u64;
+    found.sort_unstable();
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use super::{
     Accelerator, AcceleratorError, Batch, Candidates, DeviceState, DeviceWorkError, IndexWork,
     are_same_rows,
 };
-use crate::hnsw::mix;
+use crate::random::mix;
 use crate::{Clustering, Ivf, Scratch, Search, TopK, Vectors, Work, scan};
 use parking_lot::Mutex;
 use vicinal_types::{Cancel, ElementType, VectorType};
@@ -213,6 +213,7 @@ impl IndexWork for SimulatedAccelerator {
         }
         let search = Search { allowed: batch.allowed, ..Search::new(batch.k, probes) };
         let (mut scratch, never) = (Scratch::default(), Cancel::never());
+        let mut scratch = scratch.lend(|kinds| &mut kinds.ivf);
         let mut found = |query| {
             let found = ivf.search(rows, query, &search, &mut scratch, &never);
             let found = found.expect("nobody stops this search");

@@ -14,8 +14,9 @@ mod memory;
 mod native;
 
 use super::floats::Floats;
-use super::{Asked, check_graph, check_parameter};
-use crate::hnsw::{Duplicates, Words};
+use super::{ForeignSearch, check_graph, check_parameter};
+use crate::duplicates::Duplicates;
+use crate::words::Words;
 use crate::{Found, IndexError, Progress, Search, SearchError, Section, Vectors, Work};
 use bytes::Bytes;
 use native::Native;
@@ -89,9 +90,9 @@ impl Shape {
     }
 
     /// In the language of faiss's factory.
-    fn description(self, params: FaissParams, has_duplicates: bool) -> String {
+    fn description(self, params: FaissParams, duplicates: &Duplicates) -> String {
         match (self, params) {
-            (Self::Hnsw, FaissParams::Hnsw(graph)) if has_duplicates => {
+            (Self::Hnsw, FaissParams::Hnsw(graph)) if !duplicates.is_empty() => {
                 format!("IDMap,HNSW{}", graph.m)
             }
             (Self::Hnsw, FaissParams::Hnsw(graph)) => format!("HNSW{}", graph.m),
@@ -148,7 +149,7 @@ impl Faiss {
             self.rows,
             "an index is searched with the vectors it was built for"
         );
-        let asked = Asked::new(search, self.rows);
+        let asked = ForeignSearch::new(search, self.rows);
         let work = Work::default();
         if asked.k == 0 {
             return Ok(Found { neighbors: Vec::new(), work });
@@ -168,12 +169,20 @@ impl Faiss {
         Ok(asked.rank(vectors, query, rows, work, cancel)?)
     }
 
-    fn search_flat(&self, values: &[f32], asked: &Asked<'_>) -> Result<Candidates, IndexError> {
+    fn search_flat(
+        &self,
+        values: &[f32],
+        asked: &ForeignSearch<'_>,
+    ) -> Result<Candidates, IndexError> {
         let rows = self.native.native.search(values, asked.k, asked.allowed)?;
         Ok(Some((rows, Work { distances: asked.passing as u64, ..Work::default() })))
     }
 
-    fn search_graph(&self, values: &[f32], asked: &Asked<'_>) -> Result<Candidates, IndexError> {
+    fn search_graph(
+        &self,
+        values: &[f32],
+        asked: &ForeignSearch<'_>,
+    ) -> Result<Candidates, IndexError> {
         if !asked.walk_pays(self.rows) {
             return Ok(None);
         }
@@ -201,7 +210,7 @@ impl Faiss {
     fn search_lists(
         &self,
         values: &[f32],
-        asked: &Asked<'_>,
+        asked: &ForeignSearch<'_>,
         lists: u32,
         effort: usize,
     ) -> Result<Candidates, IndexError> {
@@ -316,7 +325,7 @@ fn new_native(
     floats: &Floats,
     duplicates: &Duplicates,
 ) -> Result<Native, IndexError> {
-    let description = shape.description(params, !duplicates.is_empty());
+    let description = shape.description(params, duplicates);
     let native = Native::new(&description, floats.dim(), floats.metric())?;
     if let FaissParams::Hnsw(graph) = params {
         native.set_construction_effort(graph.ef_construction)?;

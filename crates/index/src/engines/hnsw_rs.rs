@@ -7,14 +7,13 @@
 //! A build on a pool of one thread is a function of its parameters and rows; on
 //! more threads insertions meet in any order.
 
-mod files;
 mod format;
 mod graph;
 mod private_files;
 
 use super::floats::Floats;
-use super::{Asked, check_graph};
-use crate::hnsw::Duplicates;
+use super::{ForeignSearch, check_graph};
+use crate::duplicates::Duplicates;
 use crate::{Found, IndexError, Progress, Search, Section, Vectors, Work};
 use bytes::Bytes;
 use graph::Graph;
@@ -78,7 +77,7 @@ impl HnswRs {
             self.rows,
             "an index is searched with the vectors it was built for"
         );
-        let asked = Asked::new(search, self.rows);
+        let asked = ForeignSearch::new(search, self.rows);
         let (Some(graph), 1..) = (&self.graph, asked.k) else {
             return Ok(Found { neighbors: Vec::new(), work: Work::default() });
         };

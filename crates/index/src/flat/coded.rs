@@ -16,20 +16,19 @@
 //!
 //! [`section::FLAT_CENTER`]: what codes are relative to, floats.
 //!
-//! [`section::FLAT_BLOCKS`]: the rows in order, see [`crate::quantise::blocks`].
+//! [`section::FLAT_BLOCKS`]: the rows in order, see [`crate::codes::blocks`].
 
-use super::exact;
-use crate::format::{Form, section};
-use crate::ivf::coarse::terms;
-use crate::ivf::format::{check_range, check_rows, damaged, words};
-use crate::quantise::blocks::{Blocks, LANES, block_count};
-use crate::quantise::coded::{Certainty, Codec, Coded, CodedScratch, Part, Wanted};
-use crate::quantise::encode::Encoder;
-use crate::quantise::floats;
-use crate::quantise::rabitq::Rabitq;
-use crate::quantise::scalar::{Range as ScalarRange, Scalar};
-use crate::quantise::words::Words;
-use crate::{Found, IndexError, Progress, Scratch, Search, Section, Vectors, Work};
+use crate::codes::blocks::{Blocks, LANES, block_count, check_rows};
+use crate::codes::coded::{Certainty, Codec, Coded, CodedScratch, Part, Wanted, terms};
+use crate::codes::encode::Encoder;
+use crate::codes::floats;
+use crate::codes::rabitq::Rabitq;
+use crate::codes::scalar::{Range as ScalarRange, Scalar, check_range};
+use crate::format::{Form, damaged, section, words};
+use crate::pools::Memory;
+use crate::scan::exact;
+use crate::words::Words;
+use crate::{Found, IndexError, Progress, Search, Section, Vectors, Work};
 use bytes::Bytes;
 use rayon::prelude::*;
 use std::ops::Range;
@@ -96,11 +95,13 @@ impl FlatCoded {
     pub fn alone(codes: FlatCodes, vectors: &Vectors, cancel: &Cancel) -> Result<Self, IndexError> {
         let coded = Self::build(codes, vectors, None, &Progress::default(), cancel)?;
         let coded = Self { deviations: DEVIATIONS_ALONE, ..coded };
-        let (search, mut scratch) = (Search::new(10, 10), Scratch::default());
+        let search = Search::new(10, 10);
+        let (mut own, mut pools, mut rivals) = Default::default();
+        let mut scratch = Memory { own: &mut own, pools: &mut pools, rivals: &mut rivals };
         let (mut compared, mut all) = (0, 0);
         for row in floats::sample(vectors, TRIED_ROWS) {
             compared += coded
-                .search(vectors, vectors.row(row), &search, &mut scratch, cancel)?
+                .search_with(vectors, vectors.row(row), &search, &mut scratch, cancel)?
                 .work
                 .distances;
             all += u64::from(vectors.len());
@@ -130,7 +131,7 @@ impl FlatCoded {
             FlatCodes::Rabitq => mean(vectors),
         };
         let mut codec = codec(codes, kind, || ScalarRange::measure(vectors));
-        let (blocks, norm_max) = encode(&codec, (vectors, &center), pool, progress, cancel)?;
+        let (blocks, norm_max) = encode(&codec, vectors, &center, pool, progress, cancel)?;
         if let Codec::Scalar(scalar) = &mut codec {
             scalar.set_norm_max(norm_max);
         }
@@ -139,20 +140,13 @@ impl FlatCoded {
         Ok(Self { codes, rows, center, coded, deviations: DEVIATIONS, compared: 0.0 })
     }
 
-    /// Finds the nearest rows among those allowed; what is farther than `within` may be left
-    /// out.
-    ///
-    /// # Errors
-    /// [`Stopped`] when `cancel` says so.
-    ///
-    /// # Panics
-    /// If `vectors` are not those that were coded.
-    pub fn search(
+    /// Does the work of [`search`](Self::search).
+    pub(crate) fn search_with(
         &self,
         vectors: &Vectors,
         query: &[u8],
         search: &Search<'_>,
-        Scratch { flat: scratch, pools, .. }: &mut Scratch,
+        Memory { own: scratch, pools, .. }: &mut Memory<'_, FlatScratch>,
         cancel: &Cancel,
     ) -> Result<Found, Stopped> {
         assert_eq!(vectors.len(), self.rows, "an index is searched with its own vectors");
@@ -271,10 +265,10 @@ impl FlatCoded {
         let kind = vectors.vector_type();
         let range = if codes == FlatCodes::Sq8 { check_range(range)? } else { range };
         let codec = codec(codes, kind, || range);
-        let center = words(section::FLAT_CENTER, read, kind.dim())?;
+        let center = words(section::FLAT_CENTER, read, Some(kind.dim()))?;
         let layout = codec.layout(kind.row_bytes());
         let count = block_count(rows as usize);
-        let blocks = words(section::FLAT_BLOCKS, read, count * layout.words())?;
+        let blocks = words(section::FLAT_BLOCKS, read, Some(count * layout.words()))?;
         let blocks = Blocks::new(blocks, layout).expect("as many words as the blocks take");
         check_rows(&blocks, std::iter::once(rows), rows, section::FLAT_BLOCKS)?;
         let coded = Coded { codec, blocks };
@@ -319,7 +313,8 @@ fn mean(vectors: &Vectors) -> Vec<f32> {
 /// The blocks of all rows, and the length of the longest decoded one.
 fn encode(
     codec: &Codec,
-    (vectors, center): (&Vectors, &[f32]),
+    vectors: &Vectors,
+    center: &[f32],
     pool: Option<&rayon::ThreadPool>,
     progress: &Progress,
     cancel: &Cancel,

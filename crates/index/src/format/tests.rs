@@ -4,7 +4,7 @@
 //! that are concerned need a new version, and the code must know both.
 
 use super::Form;
-use crate::quantise::rotation::Rotation;
+use crate::codes::rotation::Rotation;
 use crate::{Index, IndexError, Progress, Section, Vectors};
 use bytes::Bytes;
 use vicinal_types::{
@@ -36,7 +36,7 @@ fn rotations_are_what_they_were() {
 
 /// Rows that differ in every dimension.
 fn vectors() -> Vectors {
-    let value = |at: u32| (crate::hnsw::mix(at.into()) >> 40) as f32;
+    let value = |at: u32| (crate::random::mix(at.into()) >> 40) as f32;
     let bytes: Vec<u8> = (0..ROWS * DIM).flat_map(|at| value(at).to_le_bytes()).collect();
     let kind = VectorType::new(DIM, ElementType::F32, Metric::L2).expect("a right type");
     Vectors::new(kind, Bytes::from(bytes)).expect("whole rows")

@@ -1,19 +1,18 @@
 //! Learning the centroids and codes, and sorting the rows into lists.
 
 use super::Ivf;
-use super::coarse::{Coarse, CoarseScratch, origin};
-use crate::hnsw::mix;
-use crate::kmeans;
+use crate::codes::blocks::{Blocks, Layout, block_count};
+use crate::codes::coded::{Codec, Coded};
+use crate::codes::encode::{Encoder, unit};
+use crate::codes::floats;
+use crate::codes::product::{Product, Sample, Shape, rotation};
+use crate::codes::rabitq::Rabitq;
+use crate::codes::scalar::{Range, Scalar};
+use crate::kmeans::coarse::{Coarse, CoarseScratch, origin};
 use crate::neighbors::Ranked;
-use crate::quantise::blocks::{Blocks, Layout, block_count};
-use crate::quantise::coded::{Codec, Coded};
-use crate::quantise::encode::{Encoder, unit};
-use crate::quantise::floats;
-use crate::quantise::product::{Product, Sample, Shape, rotation};
-use crate::quantise::rabitq::Rabitq;
-use crate::quantise::scalar::{Range, Scalar};
-use crate::quantise::words::Words;
-use crate::{Clustering, IndexError, Progress, Vectors};
+use crate::random::mix;
+use crate::words::Words;
+use crate::{Clustering, IndexError, Progress, Vectors, kmeans};
 use rayon::prelude::*;
 use vicinal_types::{Cancel, IvfCodes, IvfParams, Metric, Stopped};
 
@@ -44,7 +43,8 @@ pub(super) fn clustering(params: IvfParams, vectors: &Vectors) -> Clustering {
 /// Builds lists around the centroids, which are trained if nobody has done so.
 pub(super) fn build(
     params: IvfParams,
-    (vectors, centroids): (&Vectors, Option<Vec<f32>>),
+    vectors: &Vectors,
+    centroids: Option<Vec<f32>>,
     progress: &Progress,
     cancel: &Cancel,
 ) -> Result<Ivf, IndexError> {

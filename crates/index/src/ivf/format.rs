@@ -25,22 +25,21 @@
 //! subvector, dimension by dimension; else empty.
 //!
 //! [`section::IVF_BLOCKS`]: the blocks of list after list, see
-//! [`crate::quantise::blocks`]. Every row is in one of them.
+//! [`crate::codes::blocks`]. Every row is in one of them.
 
 use super::build::{probing_metric, shape};
-use super::coarse::Coarse;
 use super::{Ivf, check};
-use crate::format::{Form, section};
-use crate::quantise::blocks::{Blocks, block_count};
-use crate::quantise::coded::{Codec, Coded};
-use crate::quantise::product::Product;
-use crate::quantise::rabitq::Rabitq;
-use crate::quantise::scalar::{Range as ScalarRange, Scalar};
-use crate::quantise::words::Words;
+use crate::codes::blocks::{Blocks, block_count, check_rows};
+use crate::codes::coded::{Codec, Coded};
+use crate::codes::product::Product;
+use crate::codes::rabitq::Rabitq;
+use crate::codes::scalar::{Range as ScalarRange, Scalar, check_range};
+use crate::format::{Form, Read, damaged, section, words};
+use crate::kmeans::coarse::Coarse;
 use crate::{IndexError, Section, Vectors};
 use bytes::Bytes;
 use std::ops::Range;
-use vicinal_types::{Bitmap, ElementType, IvfCodes, IvfParams, VectorType};
+use vicinal_types::{ElementType, IvfCodes, IvfParams, VectorType};
 
 const KIND: Range<usize> = 0..4;
 const ROWS: Range<usize> = KIND.end..KIND.end + 4;
@@ -58,7 +57,6 @@ const ZERO_END: Range<usize> = NORM_MAX.end..NORM_MAX.end + 4;
 const HEADER_BYTES: usize = ZERO_END.end;
 const _: () = assert!(HEADER_BYTES == 56, "the table above says so");
 
-type Read<'a> = dyn FnMut(u32) -> Result<Bytes, IndexError> + 'a;
 type Header = [u8; HEADER_BYTES];
 
 pub(super) fn encode(ivf: &Ivf) -> Vec<Section> {
@@ -129,7 +127,7 @@ pub(super) fn decode(
     }
     let kind = vectors.vector_type();
     let codec = codec(header, params, kind, read)?;
-    let facts = words(section::IVF_LISTS, read, 2 * lists as usize)?;
+    let facts = words(section::IVF_LISTS, read, Some(2 * lists as usize))?;
     let counts = &facts.get()[..lists as usize];
     let listed: u64 = counts.iter().map(|count| u64::from(*count)).sum();
     if listed != u64::from(rows) {
@@ -139,7 +137,7 @@ pub(super) fn decode(
     let centroids = centroids(read, lists as usize, vectors)?;
     let layout = codec.layout(kind.row_bytes());
     let blocks = counts.iter().map(|count| block_count(*count as usize)).sum::<usize>();
-    let blocks = words(section::IVF_BLOCKS, read, blocks * layout.words())?;
+    let blocks = words(section::IVF_BLOCKS, read, Some(blocks * layout.words()))?;
     let blocks = Blocks::new(blocks, layout).expect("as many words as the blocks take");
     check_rows(&blocks, counts.iter().copied(), rows, section::IVF_BLOCKS)?;
     Ok(Ivf::new(params, rows, Coarse::new(centroids), facts, Coded { codec, blocks }))
@@ -179,7 +177,7 @@ fn codec(
 ) -> Result<Codec, IndexError> {
     let shape = shape(params.codes, kind.dim());
     let codebook =
-        words(section::IVF_CODEBOOK, read, shape.map_or(0, |shape| shape.codebook_words()))?;
+        words(section::IVF_CODEBOOK, read, Some(shape.map_or(0, |shape| shape.codebook_words())))?;
     if let Some(shape) = shape {
         return Ok(Codec::Product(Product::new(shape, codebook)));
     }
@@ -194,59 +192,10 @@ fn codec(
     })
 }
 
-/// Bounds hold only if the range is one.
-pub(crate) fn check_range(range: ScalarRange) -> Result<ScalarRange, IndexError> {
-    let ScalarRange { lo, step, norm_max } = range;
-    let is_range = lo.is_finite() && step.is_finite() && step > 0.0 && norm_max >= 0.0;
-    is_range.then_some(range).ok_or_else(|| {
-        let reason = format!("bytes from {lo} in steps of {step} are no range");
-        damaged(section::HEADER, reason)
-    })
-}
-
 fn centroids(read: &mut Read<'_>, lists: usize, vectors: &Vectors) -> Result<Vectors, IndexError> {
     let dim = vectors.vector_type().dim();
-    let words = words(section::IVF_CENTROIDS, read, lists * dim)?;
+    let words = words(section::IVF_CENTROIDS, read, Some(lists * dim))?;
     let dim = u32::try_from(dim).expect("a dimension is at most DIM_MAX");
     let kind = VectorType::new(dim, ElementType::F32, probing_metric(vectors));
     Vectors::new(kind.expect("floats take any metric"), words.bytes().clone())
-}
-
-/// A section of so many words.
-pub(crate) fn words(
-    section: u32,
-    read: &mut Read<'_>,
-    expected: usize,
-) -> Result<Words, IndexError> {
-    let bytes = read(section)?;
-    let found = bytes.len();
-    let words = Words::new(bytes).filter(|words| words.get().len() == expected);
-    words.ok_or_else(|| damaged(section, format!("it has {found} bytes, not {expected} words")))
-}
-
-/// Every row is in one of the blocks, of which each list begins one.
-pub(crate) fn check_rows(
-    blocks: &Blocks,
-    lists: impl Iterator<Item = u32>,
-    rows: u32,
-    section: u32,
-) -> Result<(), IndexError> {
-    let mut seen = Bitmap::new(rows as usize);
-    let mut start = 0;
-    for count in lists {
-        let end = start + block_count(count as usize);
-        let listed = blocks.range(start..end).flat_map(|block| block.rows());
-        for &row in listed.take(count as usize) {
-            if row >= rows || !seen.insert(row) {
-                let reason = format!("row {row} of {rows} is in it twice, or there is none");
-                return Err(damaged(section, reason));
-            }
-        }
-        start = end;
-    }
-    Ok(())
-}
-
-pub(crate) fn damaged(section: u32, reason: String) -> IndexError {
-    IndexError::Damaged { section, reason }
 }

@@ -6,8 +6,8 @@
 
 use super::Ivf;
 use crate::Vectors;
-use crate::quantise::coded::Codec;
-use crate::quantise::floats;
+use crate::codes::coded::Codec;
+use crate::codes::floats;
 use vicinal_types::VectorType;
 
 /// Codewords that 4 bits name.

@@ -1,11 +1,12 @@
 //! Probing lists, nearest first.
 
 use super::{Ivf, IvfScratch};
-use crate::flat::exact;
+use crate::codes::coded::{BLOCKS_AHEAD, Certainty, Codec, CodedScratch, Part, Wanted};
+use crate::codes::floats;
 use crate::neighbors::Ranked;
-use crate::quantise::coded::{BLOCKS_AHEAD, Certainty, Codec, CodedScratch, Part, Wanted};
-use crate::quantise::floats;
-use crate::{Found, Scratch, Search, Vectors, Work};
+use crate::pools::Memory;
+use crate::scan::exact;
+use crate::{Found, Search, Vectors, Work};
 use vicinal_distance::{prefetch_far, prefetch_pages};
 use vicinal_types::{Bitmap, Cancel, Metric, Stopped};
 
@@ -35,7 +36,7 @@ pub(super) fn search(
     vectors: &Vectors,
     query: &[u8],
     search: &Search<'_>,
-    Scratch { ivf: scratch, pools, .. }: &mut Scratch,
+    Memory { own: scratch, pools, .. }: &mut Memory<'_, IvfScratch>,
     cancel: &Cancel,
 ) -> Result<Found, Stopped> {
     assert_eq!(vectors.len(), ivf.rows, "an index is searched with the vectors it was built for");

@@ -3,8 +3,8 @@
 use super::narrow;
 use super::sample::Sample;
 use crate::Vectors;
-use crate::quantise::rabitq::Rabitq;
-use crate::quantise::scalar::Range;
+use crate::codes::rabitq::Rabitq;
+use crate::codes::scalar::Range;
 use vicinal_types::{Cancel, CodeErrors, Stopped};
 
 /// Rows that are coded.

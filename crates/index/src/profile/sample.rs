@@ -1,7 +1,7 @@
 //! The rows that are looked at, as floats.
 
 use crate::Vectors;
-use crate::quantise::floats;
+use crate::codes::floats;
 use std::collections::HashSet;
 use vicinal_types::ElementType;
 

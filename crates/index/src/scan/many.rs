@@ -80,7 +80,7 @@ pub fn scan_many_by(
     for first in (0..vectors.len()).step_by(BLOCK_ROWS) {
         cancel.check()?;
         meet(vectors, queries, first, &mut keys, |query, met| {
-            met.keep((allowed, base_row), order, &mut tops[query]);
+            met.keep(allowed, base_row, order, &mut tops[query]);
         });
     }
     work.distances += u64::from(vectors.len());
@@ -130,7 +130,8 @@ impl Met<'_> {
     /// of [`scan_by`].
     pub(crate) fn keep(
         &self,
-        (allowed, base_row): (Option<&Bitmap>, u32),
+        allowed: Option<&Bitmap>,
+        base_row: u32,
         order: Option<&RowOrder<'_>>,
         top: &mut TopK,
     ) {

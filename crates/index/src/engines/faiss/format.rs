@@ -20,8 +20,9 @@
 
 use super::native::Native;
 use super::{EFFORT_STORED, ENGINE, Faiss, Shape, Tuned, check, memory, native};
+use crate::duplicates::read_duplicates;
 use crate::engines::floats::Floats;
-use crate::engines::{damaged, read_duplicates, word};
+use crate::engines::{damaged, word};
 use crate::format::{Form, section};
 use crate::{IndexError, Progress, Section, Vectors};
 use bytes::Bytes;

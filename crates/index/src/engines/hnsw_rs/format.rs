@@ -28,13 +28,16 @@
 //! vectors and are many times as large; they are made anew when a graph is
 //! opened, the vectors from the segment's.
 
+mod files;
+
 use super::graph::{BASENAME, Graph, LAYERS, Vertex};
 use super::private_files::PrivateFolder;
-use super::{ENGINE, HnswRs, files};
+use super::{ENGINE, HnswRs};
+use crate::duplicates::{Duplicates, read_duplicates};
 use crate::engines::floats::Floats;
-use crate::engines::{check_graph, damaged, read_duplicates, whole_words, word};
-use crate::format::{Form, section};
-use crate::hnsw::{Duplicates, Words};
+use crate::engines::{check_graph, damaged, word};
+use crate::format::{self, Form, section};
+use crate::words::Words;
 use crate::{IndexError, Section, Vectors};
 use bytes::Bytes;
 use std::fs::File;
@@ -99,7 +102,7 @@ pub(super) fn decode(
     let floats = Floats::euclidean(ENGINE, vectors)
         .map_err(|error| damaged(section::HEADER, error.to_string()))?;
     let duplicates = read_duplicates(read, rows)?;
-    let links = whole_words(section::HNSW_RS_LINKS, read)?;
+    let links = format::words(section::HNSW_RS_LINKS, read, None)?;
     let stored = Stored::check(links.get(), entry, rows, &duplicates)?;
     let graph =
         if rows == 0 { None } else { Some(Arc::new(stored.load(params, &floats, vectors)?)) };
@@ -112,7 +115,7 @@ const LINKS_MAX: usize = u16::MAX as usize;
 /// Where a vertex is: its level, its rank among those of this level, and its
 /// lists among the words.
 #[derive(Clone, Copy)]
-pub(super) struct Place {
+pub(super) struct StoredVertex {
     pub(super) row: u32,
     pub(super) level: u8,
     pub(super) rank: u32,
@@ -125,7 +128,7 @@ pub(super) struct Stored<'a> {
     words: &'a [u32],
     entry: u32,
     /// By row.
-    places: Vec<Option<Place>>,
+    places: Vec<Option<StoredVertex>>,
     /// How many vertices have each level.
     pub(super) counts: [u32; LAYERS as usize],
 }
@@ -168,7 +171,7 @@ impl<'a> Stored<'a> {
     }
 
     /// Reads over one vertex and counts it.
-    fn next_place(&mut self, row: u32, at: &mut usize) -> Result<Place, IndexError> {
+    fn next_place(&mut self, row: u32, at: &mut usize) -> Result<StoredVertex, IndexError> {
         let ends = || wrong(format!("it ends within row {row}"));
         let first = *self.words.get(*at).ok_or_else(ends)?;
         let ([level, ..], lists) = (first.to_le_bytes(), first >> 8);
@@ -184,11 +187,11 @@ impl<'a> Stored<'a> {
         *at = end;
         let rank = self.counts[usize::from(level)];
         self.counts[usize::from(level)] += 1;
-        Ok(Place { row, level, rank, lists, start })
+        Ok(StoredVertex { row, level, rank, lists, start })
     }
 
     /// The links of a vertex, layer by layer.
-    pub(super) fn lists(&self, place: &Place) -> impl Iterator<Item = &'a [u32]> {
+    pub(super) fn lists(&self, place: &StoredVertex) -> impl Iterator<Item = &'a [u32]> {
         let mut rest = &self.words[place.start..];
         (0..place.lists).map_while(move |_| {
             let (count, links) = rest.split_first()?;
@@ -216,17 +219,17 @@ impl<'a> Stored<'a> {
     }
 
     /// The place of a checked row.
-    pub(super) fn place_of(&self, row: u32) -> Place {
+    pub(super) fn place_of(&self, row: u32) -> StoredVertex {
         self.places[row as usize].expect("rows that are linked to are checked to be vertices")
     }
 
     /// The vertex where searches begin.
-    pub(super) fn entry(&self) -> Place {
+    pub(super) fn entry(&self) -> StoredVertex {
         self.place_of(self.entry)
     }
 
     /// All vertices, those of level 0 first, by rank.
-    pub(super) fn by_level(&self) -> Vec<Place> {
+    pub(super) fn by_level(&self) -> Vec<StoredVertex> {
         let mut places: Vec<_> = self.places.iter().flatten().copied().collect();
         places.sort_by_key(|place| place.level);
         places

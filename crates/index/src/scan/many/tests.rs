@@ -120,7 +120,7 @@ proptest! {
         let queries = vectors(kind, &values(queries, seed.rotate_left(7)));
         let len = 2 * GAP + rows + more_rows + 1;
         let mut allowed = Bitmap::new(len as usize);
-        let is_in = |row: &u32| crate::hnsw::mix(seed ^ u64::from(*row)) % 5 < density;
+        let is_in = |row: &u32| crate::random::mix(seed ^ u64::from(*row)) % 5 < density;
         (0..len).filter(is_in).for_each(|row| _ = allowed.insert(row));
         check(&chunks, queries.bytes(), k, (density < 5).then_some(&allowed));
     }

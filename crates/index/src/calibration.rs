@@ -1,0 +1,450 @@
+//! Measuring which effort gives which recall.
+
+mod masks;
+
+use crate::codes::floats;
+use crate::graph::inlined::TWINS_MAX;
+use crate::random::mix;
+use crate::scan::{BLOCK_ROWS, meet};
+use crate::search::Target;
+use crate::{Found, Index, Neighbor, Scratch, Search, SearchError, TopK, Vectors, Work, scan_many};
+use masks::masks;
+use rayon::prelude::*;
+use std::borrow::Cow;
+use vicinal_types::{
+    Among, Bitmap, Cancel, ElementType, FaissParams, Metric, RecallCurve, Stopped,
+};
+
+/// The efforts of a curve; from one on that reaches [`RECALL_ENOUGH`] they are not measured.
+const EFFORTS: [u32; 14] = [10, 16, 24, 32, 48, 64, 96, 128, 192, 256, 384, 512, 768, 1024];
+
+/// The same among some of the rows, where a search costs several times as much.
+const EFFORTS_AMONG: [u32; 7] = [10, 16, 32, 64, 128, 256, 512];
+
+/// The same for lists probed, of which fewer do.
+const LIST_EFFORTS: [u32; 16] = [1, 2, 4, 6, 8, 12, 16, 24, 32, 48, 64, 96, 128, 192, 256, 512];
+
+/// The same among some of the rows.
+const LIST_EFFORTS_AMONG: [u32; 8] = [1, 4, 8, 16, 32, 64, 128, 256];
+
+/// A share of the rows that is not worth a walk.
+const FEW: f64 = 0.1;
+
+/// Beyond this, more effort would measure the sample's luck: greater efforts find as much at
+/// least. They are on the curve nevertheless, for queries that are unlike rows and need them.
+const RECALL_ENOUGH: f32 = 0.999;
+
+/// One curve to be measured.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Calibration {
+    /// Neighbours that are asked for.
+    pub k: usize,
+    /// Which rows count.
+    pub among: Among,
+    /// Queries, at most.
+    pub queries: usize,
+}
+
+/// What recall is measured with.
+struct Query<'a> {
+    /// As vectors are stored.
+    stored: Cow<'a, [u8]>,
+    /// The row that it is and its vertex, if searches leave it out.
+    own: Option<Own<'a>>,
+}
+
+#[derive(Clone, Copy)]
+struct Own<'a> {
+    row: u32,
+    /// Other rows of its vertex, which are left out with it.
+    copies: &'a [u32],
+    /// Of a graph of records; of others a vertex is its row.
+    vertex: u32,
+}
+
+/// Measures recall at growing efforts, a curve for each wish, with stored rows as queries.
+///
+/// A query's own row is taken out of the truth and of the graph, as if it had
+/// never been inserted. Where a vertex cannot be taken out of the graph, its links
+/// would be the answer: there the query is the row's nearest neighbour mirrored at
+/// the row, which is as far from it as neighbours are and not stored. A row found
+/// counts if it is as near as the `k`-th true neighbour, so ties do not matter.
+/// FLAT gives no curve: it is exact. Among less than a tenth of the rows only graphs of
+/// records are measured, which look at their codes: other indexes are left aside there.
+///
+/// # Errors
+/// [`SearchError`] when `cancel` says so, or an engine fails.
+pub fn calibrate(
+    index: &Index,
+    vectors: &Vectors,
+    pool: &rayon::ThreadPool,
+    wishes: &[Calibration],
+    seed: u64,
+    cancel: &Cancel,
+) -> Result<Vec<RecallCurve>, SearchError> {
+    let Some((efforts, efforts_among)) = efforts(index) else { return Ok(Vec::new()) };
+    let is_coded = matches!(index, Index::Graph(_));
+    let can = |wish: &&Calibration| wish.k > 0 && (is_coded || wish.among.share() >= FEW);
+    let wishes: Vec<_> = wishes.iter().filter(can).copied().collect();
+    let sample = wishes.iter().map(|wish| wish.queries).max().unwrap_or(0);
+    let rows = rows(index, vectors.len(), sample, seed);
+    if rows.is_empty() {
+        return Ok(Vec::new());
+    }
+    pool.install(|| {
+        let queries = queries(index, vectors, &rows, cancel)?;
+        let copies = queries.iter().filter_map(|query| query.own).flat_map(|own| own.copies);
+        let left_out: Vec<u32> = rows.iter().chain(copies).copied().collect();
+        let masks = masks(vectors, &wishes, &left_out, seed, cancel)?;
+        let wanted = wishes.iter().zip(&masks).map(|(wish, mask)| Wanted {
+            k: wish.k,
+            queries: wish.queries.min(queries.len()),
+            mask: mask.as_ref(),
+        });
+        let wanted: Vec<_> = wanted.collect();
+        let truths = truth(vectors, &queries, &wanted, cancel)?;
+        let measure =
+            |((wish, wanted), truth): ((&Calibration, &Wanted<'_>), &Vec<Vec<Neighbor>>)| {
+                let queries = &queries[..wanted.queries];
+                let efforts = wanted.mask.map_or(efforts, |_| efforts_among);
+                let (points, visits) =
+                    curve(index, vectors, queries, truth, wanted, efforts, cancel)?;
+                let queries = u32::try_from(queries.len()).unwrap_or(u32::MAX);
+                let k = u32::try_from(wish.k).unwrap_or(u32::MAX);
+                Ok(RecallCurve { k, among: wish.among, queries, live: 0, points, visits })
+            };
+        wishes.iter().zip(&wanted).zip(&truths).map(measure).collect()
+    })
+}
+
+/// What is measured of an index among all rows and among some; nothing if it is exact.
+fn efforts(index: &Index) -> Option<(&'static [u32], &'static [u32])> {
+    match index {
+        Index::Flat(_) | Index::FlatCoded(_) => None,
+        Index::Ivf(_) => Some((&LIST_EFFORTS, &LIST_EFFORTS_AMONG)),
+        Index::Graph(_) | Index::Hnsw(_) | Index::Paged(_) | Index::HnswRs(_) => {
+            Some((&EFFORTS, &EFFORTS_AMONG))
+        }
+        Index::Faiss(faiss) => match faiss.params() {
+            FaissParams::Flat => None,
+            FaissParams::Hnsw(_) => Some((&EFFORTS, &EFFORTS_AMONG)),
+            FaissParams::IvfPq(_) => Some((&LIST_EFFORTS, &LIST_EFFORTS_AMONG)),
+        },
+    }
+}
+
+/// The true neighbours of each of some contiguous queries among the allowed rows, by one pass
+/// over the rows.
+///
+/// # Errors
+/// [`Stopped`] when `cancel` says so.
+pub fn truths(
+    vectors: &Vectors,
+    queries: &[u8],
+    k: usize,
+    allowed: Option<&Bitmap>,
+    cancel: &Cancel,
+) -> Result<Vec<Vec<Neighbor>>, Stopped> {
+    let mut tops = vec![TopK::new(k); queries.len() / vectors.vector_type().row_bytes()];
+    scan_many(vectors, queries, allowed, 0, &mut tops, &mut Work::default(), cancel)?;
+    Ok(tops.into_iter().map(TopK::into_sorted).collect())
+}
+
+/// The recall of one query, whose neighbours are `truth`, at each effort of a curve, among all
+/// rows, deleted or not; and how many times as much it visited as the curve says, 1 if that says
+/// nothing.
+///
+/// # Errors
+/// [`SearchError`] when `cancel` says so, or an engine fails.
+pub fn recall_of(
+    index: &Index,
+    vectors: &Vectors,
+    (query, truth): (&[u8], &[Neighbor]),
+    curve: &RecallCurve,
+    scratch: &mut Scratch,
+    cancel: &Cancel,
+) -> Result<(Vec<f32>, f32), SearchError> {
+    let (bound, count) = bound(truth);
+    let (mut visited, mut usual) = (0.0, 0.0);
+    // Greater efforts find what smaller ones do.
+    let mut recalls = vec![1.0; curve.points.len()];
+    for (at, (recall, (effort, _))) in recalls.iter_mut().zip(&curve.points).enumerate() {
+        let search = Search::new(curve.k as usize, *effort as usize);
+        let Found { neighbors, work } = index.search(vectors, query, &search, scratch, cancel)?;
+        if let Some(visits) = curve.visits.get(at) {
+            (visited, usual) = (visited + visits_of(index, &work) as f32, usual + visits);
+        }
+        let right = neighbors.iter().filter(|neighbor| neighbor.key <= bound).count();
+        scratch.give_back(neighbors);
+        if right >= count {
+            break;
+        }
+        *recall = right as f32 / count as f32;
+    }
+    Ok((recalls, if usual > 0.0 { visited / usual } else { 1.0 }))
+}
+
+/// What a search visited: see [`RecallCurve::visits`].
+fn visits_of(index: &Index, work: &Work) -> u64 {
+    match index {
+        Index::Graph(_) => work.expanded,
+        Index::Ivf(_) if work.estimates > 0 => work.estimates,
+        // It does not tell.
+        Index::Faiss(_) => 0,
+        Index::Flat(_)
+        | Index::FlatCoded(_)
+        | Index::Ivf(_)
+        | Index::Hnsw(_)
+        | Index::Paged(_)
+        | Index::HnswRs(_) => work.distances,
+    }
+}
+
+/// Recalls by effort, and what queries visited with the first of these.
+type Measured = (Vec<(u32, f32)>, Vec<f32>);
+
+/// The recall of growing efforts, until it is enough, and what queries visited on average.
+fn curve(
+    index: &Index,
+    vectors: &Vectors,
+    queries: &[Query<'_>],
+    truth: &[Vec<Neighbor>],
+    wanted: &Wanted<'_>,
+    efforts: &[u32],
+    cancel: &Cancel,
+) -> Result<Measured, SearchError> {
+    let bounds: Vec<_> = truth.iter().map(|truth| bound(truth)).collect();
+    let (mut points, mut visits) = (Vec::new(), Vec::new());
+    // Candidates for more neighbours are as many times more.
+    let times = match index {
+        Index::Graph(_) | Index::Hnsw(_) | Index::Paged(_) | Index::HnswRs(_) => {
+            (wanted.k / EFFORTS[0] as usize).max(1)
+        }
+        Index::Flat(_) | Index::FlatCoded(_) | Index::Ivf(_) | Index::Faiss(_) => 1,
+    };
+    let times = u32::try_from(times).unwrap_or(u32::MAX);
+    let known = wanted.mask.and_then(|mask| index.know(mask));
+    let mut enough = None;
+    for effort in efforts.iter().map(|effort| effort.saturating_mul(times)) {
+        if let Some(recall) = enough {
+            points.push((effort, recall));
+            continue;
+        }
+        let search = Search {
+            allowed: wanted.mask,
+            known: known.as_ref(),
+            ..Search::new(wanted.k, effort as usize)
+        };
+        let found = |(query, &(bound, count)): (&Query<'_>, &(f32, usize)),
+                     scratch: &mut Scratch| {
+            let found = search_without(index, vectors, query, &search, scratch, cancel)?;
+            let right = found.neighbors.iter().filter(|neighbor| neighbor.key <= bound).count();
+            scratch.give_back(found.neighbors);
+            Ok((right.min(count), count, visits_of(index, &found.work)))
+        };
+        let (right, count, visited) = queries
+            .par_iter()
+            .zip(&bounds)
+            .with_min_len(16)
+            .map_init(Scratch::default, |scratch, query| found(query, scratch))
+            .try_reduce(
+                || (0, 0, 0),
+                |a, b| Ok::<_, SearchError>((a.0 + b.0, a.1 + b.1, a.2 + b.2)),
+            )?;
+        let recall = right as f32 / count.max(1) as f32;
+        // Where few rows pass an index may leave its way: that is not counted.
+        if visited > 0 && visits.len() == points.len() {
+            visits.push(visited as f32 / queries.len() as f32);
+        }
+        points.push((effort, recall));
+        enough = (recall >= RECALL_ENOUGH).then_some(recall);
+    }
+    Ok((points, visits))
+}
+
+/// The neighbours of a query as if its own row were not there.
+fn search_without(
+    index: &Index,
+    vectors: &Vectors,
+    query: &Query<'_>,
+    search: &Search<'_>,
+    scratch: &mut Scratch,
+    cancel: &Cancel,
+) -> Result<Found, SearchError> {
+    let stored: &[u8] = &query.stored;
+    let Some(own) = query.own else {
+        return index.search(vectors, stored, search, scratch, cancel);
+    };
+    if let Index::Graph(graph) = index {
+        let scratch = &mut scratch.lend(|kinds| &mut kinds.graph);
+        let target = Target { query: stored, without: Some(own.vertex) };
+        return Ok(graph.search_without(vectors, target, search, scratch, cancel)?);
+    }
+    if let Index::Hnsw(hnsw) = index {
+        let scratch = &mut scratch.lend(|kinds| &mut kinds.hnsw);
+        return Ok(hnsw.search_without(vectors, own.row, search, scratch, cancel)?);
+    }
+    let search = Search { k: search.k + 1, ..*search };
+    let mut found = index.search(vectors, stored, &search, scratch, cancel)?;
+    found.neighbors.retain(|neighbor| neighbor.row != own.row);
+    found.neighbors.truncate(search.k - 1);
+    Ok(found)
+}
+
+/// The queries made of some rows.
+fn queries<'a>(
+    index: &'a Index,
+    vectors: &'a Vectors,
+    rows: &[u32],
+    cancel: &Cancel,
+) -> Result<Vec<Query<'a>>, Stopped> {
+    let copies =
+        |row| if let Index::Graph(graph) = index { graph.duplicates().of(row) } else { &[] };
+    let own = |row, vertex| Query {
+        stored: Cow::Borrowed(vectors.row(row)),
+        own: Some(Own { row, copies: copies(row), vertex }),
+    };
+    match index {
+        Index::Graph(graph) => {
+            let vertices = graph.vertices(rows);
+            Ok(rows.iter().zip(vertices).map(|(&row, vertex)| own(row, vertex)).collect())
+        }
+        Index::Flat(_) | Index::FlatCoded(_) | Index::Ivf(_) | Index::Hnsw(_) => {
+            Ok(rows.iter().map(|&row| own(row, row)).collect())
+        }
+        Index::Paged(_) | Index::HnswRs(_) | Index::Faiss(_) => {
+            let queries: Vec<_> = rows.iter().map(|&row| own(row, row)).collect();
+            let one = Wanted { k: 1, queries: queries.len(), mask: None };
+            let nearest = truth(vectors, &queries, &[one], cancel)?.into_iter().flatten();
+            let mirrored = rows.iter().zip(nearest).map(|(&row, nearest)| {
+                let other = nearest.first().map_or(row, |nearest| nearest.row);
+                Query { stored: Cow::Owned(mirrored(vectors, row, other)), own: None }
+            });
+            Ok(mirrored.collect())
+        }
+    }
+}
+
+/// A vector that is as far from `row` as `other` is, on the other side of it: with the row's
+/// nearest neighbour a query that is not stored.
+pub fn mirrored(vectors: &Vectors, row: u32, other: u32) -> Vec<u8> {
+    let vector = vectors.vector_type();
+    let (row, other) = (vectors.row(row), vectors.row(other));
+    let mut stored = row.to_vec();
+    if vector.element() == ElementType::Binary {
+        // As many other bits differ.
+        let differing = row.iter().zip(other).map(|(a, b)| a ^ b).cycle().skip(1);
+        stored.iter_mut().zip(differing).for_each(|(byte, other)| *byte ^= other);
+        return stored;
+    }
+    let (mut values, mut others) = (vec![0.0; vector.dim()], vec![0.0; vector.dim()]);
+    floats::decode(vector.element(), row, &mut values);
+    floats::decode(vector.element(), other, &mut others);
+    values.iter_mut().zip(&others).for_each(|(value, other)| *value += *value - other);
+    if vector.metric() == Metric::Cosine {
+        let length = values.iter().map(|value| value * value).sum::<f32>().sqrt();
+        let length = if length > 0.0 { length } else { 1.0 };
+        values.iter_mut().for_each(|value| *value /= length);
+    }
+    if values.iter().all(|value| value.is_finite()) {
+        floats::encode(vector.element(), &values, &mut stored);
+    }
+    stored
+}
+
+/// At most `sample` different rows, ascending; of a graph, whose copies share a
+/// vertex, only those that share it with no other, or in a graph of records with a few.
+fn rows(index: &Index, rows: u32, sample: usize, seed: u64) -> Vec<u32> {
+    let mut queries: Vec<u32> = if sample >= rows as usize {
+        (0..rows).collect()
+    } else {
+        let numbers = (0..).map(|at: u64| mix(mix(seed).wrapping_add(at)));
+        #[expect(
+            clippy::cast_possible_truncation,
+            reason = "the remainder is below a 32-bit number"
+        )]
+        numbers.map(|number| (number % u64::from(rows)) as u32).take(sample).collect()
+    };
+    if let Index::Graph(graph) = index {
+        let firsts = graph.duplicates().vertices_of_all(rows);
+        queries.iter_mut().for_each(|row| *row = firsts[*row as usize]);
+    }
+    queries.sort_unstable();
+    queries.dedup();
+    if let Index::Hnsw(hnsw) = index {
+        queries.retain(|&row| !hnsw.is_duplicated(row));
+    } else if let Index::Graph(graph) = index {
+        queries.retain(|&row| graph.duplicates().of(row).len() <= TWINS_MAX);
+    } else if let Index::Paged(graph) = index {
+        queries.retain(|&row| !graph.is_duplicated(row));
+    }
+    queries
+}
+
+/// The key of the last true neighbour, and how many there are.
+fn bound(truth: &[Neighbor]) -> (f32, usize) {
+    (truth.last().map_or(f32::NEG_INFINITY, |last| last.key), truth.len())
+}
+
+/// The true neighbours of the first queries among the rows of a mask.
+struct Wanted<'a> {
+    k: usize,
+    queries: usize,
+    mask: Option<&'a Bitmap>,
+}
+
+/// The true neighbours, by what is wanted and query: one pass over the rows.
+fn truth(
+    vectors: &Vectors,
+    queries: &[Query<'_>],
+    wanted: &[Wanted<'_>],
+    cancel: &Cancel,
+) -> Result<Vec<Vec<Vec<Neighbor>>>, Stopped> {
+    let stored: Vec<u8> = queries.iter().flat_map(|query| &*query.stored).copied().collect();
+    let blocks = (vectors.len() as usize).div_ceil(BLOCK_ROWS);
+    // Some more: the query's own rows are there, too.
+    let nothing = || -> Vec<Vec<TopK>> {
+        wanted
+            .iter()
+            .map(|wanted| vec![TopK::new(wanted.k + 1 + TWINS_MAX); wanted.queries])
+            .collect()
+    };
+    let scan = |mut tops: Vec<Vec<TopK>>, block: usize| {
+        cancel.check()?;
+        #[expect(clippy::cast_possible_truncation, reason = "a segment's rows fit 32 bits")]
+        let first = (block * BLOCK_ROWS) as u32;
+        meet(vectors, &stored, first, &mut Vec::new(), |query, met| {
+            for (wanted, tops) in wanted.iter().zip(&mut tops) {
+                if let Some(top) = tops.get_mut(query) {
+                    met.keep(wanted.mask, 0, None, top);
+                }
+            }
+        });
+        Ok(tops)
+    };
+    let merge = |mut all: Vec<Vec<TopK>>, more: Vec<Vec<TopK>>| {
+        let pairs = all.iter_mut().flatten().zip(more.into_iter().flatten());
+        pairs.for_each(|(top, other)| top.merge(other));
+        Ok(all)
+    };
+    let tops = (0..blocks)
+        .into_par_iter()
+        .with_min_len(blocks.div_ceil(4 * rayon::current_num_threads()))
+        .try_fold(nothing, scan)
+        .try_reduce(nothing, merge)?;
+    let others = |(query, top): (&Query<'_>, TopK), k: usize| {
+        let mut nearest = top.into_sorted();
+        nearest.retain(|near| {
+            query.own.is_none_or(|own| own.row != near.row && !own.copies.contains(&near.row))
+        });
+        nearest.truncate(k);
+        nearest
+    };
+    let truths = tops.into_iter().zip(wanted).map(|(tops, wanted)| {
+        queries.iter().zip(tops).map(|of_query| others(of_query, wanted.k)).collect()
+    });
+    Ok(truths.collect())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,410 @@
+//! A graph whose vertices carry 1-bit codes of their neighbours.
+//!
+//! A search needs one record for every vertex it visits, and that record lies in
+//! one piece: the vertex's own vector, codes from which the keys of all its
+//! neighbours are estimated in one pass, and their numbers (the design of NGT-QG
+//! and SymphonyQG, Gou and others, 2025, over RaBitQ codes, Gao and Long, 2024).
+//! The exact key of a vertex is computed when it is visited, so what is found has
+//! exact keys, and an estimate only decides where to go.
+//!
+//! There is one layer; landmarks, vertices spread over all others, take the place
+//! of those above. Rows whose vectors are equal, or nearly so, share one vertex.
+
+mod build;
+mod candidates;
+mod code_scan;
+mod compact;
+mod encode;
+mod format;
+mod former;
+mod growing;
+mod islands;
+mod landmarks;
+mod links;
+mod mask;
+mod origin;
+mod partition;
+mod places;
+mod pool;
+mod probes;
+mod prune;
+mod query;
+mod records;
+mod repair;
+mod stored;
+mod twins;
+mod visits;
+mod walk;
+
+use super::codes::BitCodes;
+use crate::duplicates::Duplicates;
+use crate::hot::Hot;
+use crate::neighbors::Ranked;
+use crate::on_disk::OnDisk;
+use crate::pools::{Memory, Pools};
+use crate::rivals::Rivals;
+use crate::scan::{exact, rerank};
+use crate::search::Target;
+use crate::words::Words;
+use crate::{Found, IndexError, Neighbor, Progress, Search, Section, Vectors, Work};
+use bytes::Bytes;
+use code_scan::Way;
+use landmarks::Landmarks;
+use mask::Passing;
+use origin::Origin;
+use records::Layout;
+use vicinal_distance::{Comparer, kernels, prefetch_far};
+use vicinal_types::{Cancel, ElementType, GraphParams, Stopped, VectorType};
+use walk::{Contiguous, Reach, Walk};
+
+pub(crate) use build::Hints;
+pub(crate) use candidates::NEAR_ROWS;
+pub use former::Former;
+pub use growing::GrowingRecords;
+pub(crate) use twins::TWINS_MAX;
+pub(crate) use walk::GraphScratch;
+
+/// Rows compared one after another that cost as much as a vertex expanded.
+const ROWS_PER_VERTEX: u64 = 8;
+
+/// A graph as it is stored and searched.
+#[derive(Clone, Debug)]
+pub struct Graph {
+    params: GraphParams,
+    rows: u32,
+    /// The type of the vectors in records, as a number of the format and itself.
+    element: u32,
+    stored: VectorType,
+    comparer: Comparer,
+    layout: Layout,
+    origin: Origin,
+    landmarks: Landmarks,
+    /// One record a vertex; the first vertex is the root, from which all others
+    /// can be reached.
+    records: Bytes,
+    /// How much of these is on disk alone.
+    on_disk: OnDisk,
+    /// The row of every vertex.
+    order: Words,
+    duplicates: Duplicates,
+    /// The codes of all rows, for searches under filters that few rows pass.
+    codes: BitCodes,
+}
+
+impl Graph {
+    pub(crate) fn build(
+        params: GraphParams,
+        vectors: &Vectors,
+        hints: Hints<'_>,
+        pool: &rayon::ThreadPool,
+        progress: &Progress,
+        cancel: &Cancel,
+    ) -> Result<Self, IndexError> {
+        check(params)?;
+        if vectors.vector_type().element() == ElementType::Binary {
+            return Err(IndexError::BinaryLists);
+        }
+        let rows = vectors.len();
+        let found = match (&hints.near, &hints.formers) {
+            (Some(near), _) => near.len(),
+            (None, Some(formers)) => formers.iter().map(Former::end).max().unwrap_or(0),
+            (None, None) => rows as usize,
+        };
+        if found > rows as usize || found < rows as usize && hints.near.is_some() {
+            return Err(IndexError::NearRows { found, rows });
+        }
+        pool.install(|| build::build(params, vectors, hints, progress, cancel))
+    }
+
+    pub(crate) fn sections(&self) -> Vec<Section> {
+        format::encode(self)
+    }
+
+    pub(crate) fn open(
+        version: u16,
+        header: &[u8],
+        read: &mut dyn FnMut(u32) -> Result<Bytes, IndexError>,
+        vectors: &Vectors,
+    ) -> Result<Self, IndexError> {
+        format::decode(version, header, read, vectors)
+    }
+
+    pub(crate) fn params(&self) -> GraphParams {
+        self.params
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        self.records.len()
+            + self.order.bytes().len()
+            + self.origin.mean.bytes().len()
+            + self.landmarks.bytes().len()
+            + self.origin.rotation.bytes()
+            + self.duplicates.bytes()
+            + self.codes.held_bytes()
+    }
+
+    /// The records, and how much of them is on disk alone.
+    pub(crate) fn mapped(&self) -> (&Bytes, &OnDisk) {
+        (&self.records, &self.on_disk)
+    }
+
+    /// Bytes that a copy in large pages takes.
+    pub(crate) fn hot_bytes(&self) -> usize {
+        self.records.len() + self.codes.words().bytes().len()
+    }
+
+    /// The same graph with its records and codes in memory of their own.
+    pub(crate) fn hot_copy(&self) -> Option<Self> {
+        let (records, codes) = (Hot::copy(&self.records)?, self.codes.hot_copy()?);
+        Some(Self { records, codes, on_disk: OnDisk::default(), ..self.clone() })
+    }
+
+    /// The lines of a record that a walk asks for, and whether they were measured.
+    pub(crate) fn ahead(&self) -> (usize, bool) {
+        let lines = self.layout.ahead.unwrap_or(self.layout.lines());
+        (lines, self.layout.ahead.is_some())
+    }
+
+    pub(crate) fn set_ahead(&mut self, lines: Option<usize>) {
+        self.layout.ahead = lines;
+    }
+
+    /// Which rows share a vertex.
+    pub(crate) fn duplicates(&self) -> &Duplicates {
+        &self.duplicates
+    }
+
+    pub(crate) fn search(
+        &self,
+        vectors: &Vectors,
+        target @ Target { query, .. }: Target<'_>,
+        search: &Search<'_>,
+        scratch: &mut Memory<'_, GraphScratch>,
+        cancel: &Cancel,
+    ) -> Result<Found, Stopped> {
+        assert_eq!(
+            vectors.len(),
+            self.rows,
+            "an index is searched with the vectors it was built for"
+        );
+        let passing = search.passing(self.rows);
+        let allowed = search.allowed.filter(|_| passing < self.rows as usize);
+        let k = search.k.min(passing);
+        let search = Search {
+            k,
+            effort: search.effort.max(k),
+            allowed,
+            allowed_count: Some(passing),
+            ..*search
+        };
+        let mut work = Work::default();
+        if k == 0 {
+            return Ok(Found { neighbors: Vec::new(), work });
+        }
+        let way = Way::choose(&search, self.rows, passing);
+        let found = match way {
+            Way::Compare => None,
+            Way::Codes => {
+                let scratch = &mut scratch.part(|own| &mut own.coded);
+                Some(self.look(vectors, query, &search, scratch, &mut work, cancel)?)
+            }
+            Way::Walk => self.walked(vectors, target, &search, scratch, &mut work, cancel)?,
+        };
+        let found = match found {
+            Some(neighbors) => Found { neighbors, work },
+            None => exact(vectors, query, &search, scratch.pools, work, cancel)?,
+        };
+        // A walk has said what it found.
+        if search.competes && way != Way::Walk {
+            scratch.rivals.add_found(&found.neighbors);
+        }
+        Ok(found)
+    }
+
+    /// The nearest rows by a walk, unless it gives up or finds too few.
+    fn walked(
+        &self,
+        vectors: &Vectors,
+        Target { query, without }: Target<'_>,
+        search: &Search<'_>,
+        Memory { own: scratch, pools, rivals }: &mut Memory<'_, GraphScratch>,
+        work: &mut Work,
+        cancel: &Cancel,
+    ) -> Result<Option<Vec<Neighbor>>, Stopped> {
+        let passing = search.passing(self.rows);
+        let (allowed, known) = (search.allowed, search.known);
+        let vertices = Passing { graph: self, allowed, known, count: passing };
+        let passes = |vertex| vertices.has(vertex);
+        let passes = allowed.is_some().then_some(&passes as &dyn Fn(u32) -> bool);
+        let (effort, wanted) = (search.effort, search.k);
+        let expanded_max = allowed.map_or(u64::MAX, |_| passing as u64 / ROWS_PER_VERTEX);
+        let reach = Reach { effort, wanted, without, passes, expanded_max, cancel };
+        let reach = reach.among(passing, self.rows as usize);
+        let rivals = search.competes.then_some(&mut **rivals);
+        let ended = self.walk(vectors, query, reach, rivals, scratch, work);
+        search.cut(ended, work)?;
+        if let Some(reach) = reach.farther(scratch).filter(|_| !work.is_cut) {
+            // The rivals know what the first walk found, and must not count it twice.
+            let ended = self.walk(vectors, query, reach, None, scratch, work);
+            search.cut(ended, work)?;
+        }
+        if scratch.has_given_up && !work.is_cut {
+            return Ok(None);
+        }
+        let neighbors = self.nearest(vectors, query, search, scratch, pools, work);
+        if neighbors.len() == search.k || scratch.is_beaten || work.is_cut {
+            return Ok(Some(neighbors));
+        }
+        pools.put_results(neighbors);
+        Ok(None)
+    }
+
+    /// The vertices of ascending rows that have one.
+    pub(crate) fn vertices(&self, rows: &[u32]) -> Vec<u32> {
+        let mut vertices = vec![0; rows.len()];
+        for (vertex, row) in (0..).zip(self.order.get()) {
+            if let Ok(at) = rows.binary_search(row) {
+                vertices[at] = vertex;
+            }
+        }
+        vertices
+    }
+
+    /// Searches for a query as if a vertex were not there; a mask must have none of its rows.
+    pub(crate) fn search_without(
+        &self,
+        vectors: &Vectors,
+        target @ Target { query, without }: Target<'_>,
+        search: &Search<'_>,
+        scratch: &mut Memory<'_, GraphScratch>,
+        cancel: &Cancel,
+    ) -> Result<Found, Stopped> {
+        if search.allowed.is_some() {
+            return self.search(vectors, target, search, scratch, cancel);
+        }
+        let Memory { own: scratch, pools, .. } = scratch;
+        let (effort, mut work) = (search.effort.max(search.k), Work::default());
+        let wanted = search.k;
+        let reach = Reach { effort, wanted, without, passes: None, expanded_max: u64::MAX, cancel };
+        self.walk(vectors, query, reach, None, scratch, &mut work)?;
+        let neighbors = self.nearest(vectors, query, search, scratch, pools, &mut work);
+        Ok(Found { neighbors, work })
+    }
+
+    /// Leaves the vertices near a query in the scratch, with their keys.
+    fn walk(
+        &self,
+        vectors: &Vectors,
+        query: &[u8],
+        reach: Reach<'_>,
+        mut rivals: Option<&mut Rivals>,
+        scratch: &mut GraphScratch,
+        work: &mut Work,
+    ) -> Result<(), Stopped> {
+        let (kernels, kind) = (kernels(), vectors.vector_type());
+        let vertices = self.order.get().len();
+        // Graphs of version 1 have rougher estimates, and the recalls stored with them must hold.
+        let more = if self.layout.has_pulls { 0 } else { reach.effort / 3 };
+        let reach = Reach { effort: reach.effort.saturating_add(more), ..reach };
+        scratch.begin(vertices, &reach);
+        if let Some(rivals) = &mut rivals {
+            scratch.compete(rivals, self.rows);
+        }
+        scratch.query.prepare(kind, query, &self.origin);
+        scratch.stored.resize(self.stored.row_bytes(), 0);
+        stored::convert(kind, query, self.stored, &mut scratch.stored);
+        let passes = |vertex| reach.passes.is_none_or(|passes| passes(vertex));
+        for (key, vertex) in self.landmarks.nearest(kernels, &scratch.query, passes) {
+            if key < f32::INFINITY && (vertex as usize) < vertices {
+                scratch.offer(kernels, key, vertex);
+            }
+        }
+        let walk = Walk {
+            kernels,
+            comparer: &self.comparer,
+            layout: &self.layout,
+            records: &Contiguous { bytes: &self.records, record_bytes: self.layout.bytes },
+            is_on_disk: self.on_disk.is_any(),
+            bytes_ahead: self.layout.bytes_ahead(),
+            vertices,
+            reach,
+        };
+        let ended = walk.run(scratch, work);
+        if let Some(rivals) = rivals {
+            scratch.end_competition(rivals);
+        }
+        ended
+    }
+
+    /// The nearest `k` allowed rows of the vertices found.
+    fn nearest(
+        &self,
+        vectors: &Vectors,
+        query: &[u8],
+        search: &Search<'_>,
+        scratch: &mut GraphScratch,
+        pools: &mut Pools,
+        work: &mut Work,
+    ) -> Vec<Neighbor> {
+        let (order, found) = (self.order.get(), &mut scratch.found);
+        for found in found.iter_mut() {
+            *found = Ranked::new(found.key(), order[found.id() as usize]);
+        }
+        if !self.duplicates.is_empty() || search.allowed.is_some() {
+            found.retain(|found| self.any_passes(found.id(), search.allowed));
+        }
+        let is_exact = self.stored == vectors.vector_type();
+        let keep = if is_exact && self.duplicates.is_empty() {
+            search.k
+        } else {
+            stored::reranked(search.k)
+        };
+        if found.len() > keep {
+            found.select_nth_unstable(keep);
+            found.truncate(keep);
+        }
+        if is_exact {
+            found.sort_unstable();
+        } else {
+            found.iter().for_each(|found| prefetch_far(vectors.row(found.id())));
+            rerank(vectors, query, found, work);
+        }
+        if self.duplicates.is_empty() {
+            let mut neighbors = pools.results(search.k.min(found.len()));
+            neighbors.extend(found.iter().take(search.k).map(|found| found.neighbor()));
+            return neighbors;
+        }
+        let passes = |row: &u32| search.allowed.is_none_or(|allowed| allowed.contains(*row));
+        pools.top.reset(search.k);
+        // Twins of the next few vertices may be nearer than the last row of the answer.
+        let mut spare = keep - search.k;
+        for found in found.iter() {
+            if found.key() > pools.top.threshold() {
+                let Some(left) = spare.checked_sub(1) else { break };
+                spare = left;
+            }
+            let may_differ = self.duplicates.of(found.id()).len() <= TWINS_MAX;
+            for row in self.duplicates.with_copies(found.id()).filter(passes) {
+                let is_compared = may_differ && row != found.id();
+                work.distances += u64::from(is_compared);
+                pools
+                    .top
+                    .push(if is_compared { vectors.key(query, row) } else { found.key() }, row);
+            }
+        }
+        pools.take_top()
+    }
+}
+
+fn check(params: GraphParams) -> Result<(), IndexError> {
+    let bounds = [("m", params.m, 2, 256), ("ef_construction", params.ef_construction, 4, 4_096)];
+    for (name, value, min, max) in bounds {
+        if !(min..=max).contains(&value) {
+            return Err(IndexError::Parameter { name, value, min, max });
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,214 @@
+//! Looking through the 1-bit codes of the rows that pass a filter.
+//!
+//! The fewer rows pass, the more vertices a walk from one to the next of them takes. Their
+//! codes cost the same wherever they are: a line of memory each.
+
+use super::Graph;
+use crate::graph::codes::{BitCodes, BitQuery};
+use crate::neighbors::Ranked;
+use crate::pools::Memory;
+use crate::scan::rerank;
+use crate::{Neighbor, Search, Vectors, Work};
+use vicinal_distance::{RECORDS_AT_ONCE, prefetch_far};
+use vicinal_types::{Bitmap, Cancel, Stopped};
+
+/// Words of the rows that pass, 64 a word, between two looks at the clock.
+const WORDS_PER_CHECK: u32 = 256;
+
+/// Listed rows between two.
+const ROWS_PER_CHECK: usize = 4_096;
+
+/// Codes that are asked for before they are looked at.
+const CODES_AHEAD: usize = 2 * RECORDS_AT_ONCE;
+
+/// Rows compared again for each that is wanted, and for each candidate of the effort
+/// asked for.
+const RERANKED_PER_RESULT: usize = 8;
+const RERANKED_PER_CANDIDATE: usize = 3;
+
+/// Codes that cost as much as what a walk does for a candidate among rows that all pass; it
+/// does as many times that as there are rows for each that passes. Measured on 384 dimensions.
+const CODES_PER_CANDIDATE: u64 = 60;
+
+/// Memory of a look, used again by the next.
+#[derive(Debug, Default)]
+pub(super) struct CodedScratch {
+    values: Vec<f32>,
+    query: BitQuery,
+    rows: Vec<u32>,
+    nearest: Nearest,
+}
+
+/// The nearest of many, in no order. Twice as many are kept before the farther half is left
+/// out: that takes less than a sorted list of thousands.
+#[derive(Debug, Default)]
+struct Nearest {
+    ranked: Vec<Ranked>,
+    keep: usize,
+    /// The key from which a row is none of them.
+    bound: f32,
+}
+
+impl Nearest {
+    /// Forgets all; from now on keeps `keep`, at least one.
+    fn begin(&mut self, keep: usize) {
+        self.ranked.clear();
+        (self.keep, self.bound) = (keep, f32::INFINITY);
+    }
+
+    #[inline]
+    fn offer(&mut self, ranked: Ranked) {
+        self.ranked.push(ranked);
+        if self.ranked.len() >= 2 * self.keep {
+            self.cut();
+        }
+    }
+
+    /// Leaves out all but the nearest.
+    fn cut(&mut self) {
+        if self.ranked.len() > self.keep {
+            let (_, last, _) = self.ranked.select_nth_unstable(self.keep - 1);
+            self.bound = last.key();
+            self.ranked.truncate(self.keep);
+        }
+    }
+}
+
+/// How rows that pass a filter are found.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Way {
+    /// Compare with all of them.
+    Compare,
+    /// Look at all their codes.
+    Codes,
+    /// Walk from one to the next.
+    Walk,
+}
+
+impl Way {
+    /// The cheapest way to `passing` of `rows` rows.
+    pub(super) fn choose(search: &Search<'_>, rows: u32, passing: usize) -> Self {
+        let (effort, rows, passing) = (search.effort as u64, u64::from(rows), passing as u64);
+        if passing <= 2 * reranked(search) as u64 || search.allowed.is_none() && effort >= rows {
+            return Self::Compare;
+        }
+        let walked = effort.saturating_mul(CODES_PER_CANDIDATE) as f64 * rows as f64;
+        if search.allowed.is_some() && walked >= (passing as f64).powi(2) {
+            return Self::Codes;
+        }
+        Self::Walk
+    }
+}
+
+/// How many rows are compared again.
+fn reranked(search: &Search<'_>) -> usize {
+    (search.k * RERANKED_PER_RESULT).max(search.effort * RERANKED_PER_CANDIDATE)
+}
+
+impl Graph {
+    /// The nearest `k` allowed rows, by their codes and then by the rows themselves.
+    pub(super) fn look(
+        &self,
+        vectors: &Vectors,
+        query: &[u8],
+        search: &Search<'_>,
+        Memory { own: scratch, pools, .. }: &mut Memory<'_, CodedScratch>,
+        work: &mut Work,
+        cancel: &Cancel,
+    ) -> Result<Vec<Neighbor>, Stopped> {
+        let CodedScratch { values, query: prepared, rows, nearest } = scratch;
+        self.codes.prepare(query, values, prepared);
+        nearest.begin(reranked(search));
+        let mut offer = |rows: &[u32]| {
+            cancel.check()?;
+            work.estimates += rows.len() as u64;
+            look_at(&self.codes, prepared, rows, nearest);
+            Ok(())
+        };
+        let passing = search.passing(self.rows);
+        let looked = if let Some(rows) = search.known.and_then(|known| known.listed(passing)) {
+            rows.chunks(ROWS_PER_CHECK).try_for_each(offer)
+        } else {
+            let all;
+            let allowed = match search.allowed {
+                Some(allowed) => allowed,
+                None => {
+                    all = Bitmap::full(self.rows as usize);
+                    &all
+                }
+            };
+            let mut words = (0..).zip(allowed.words().chunks(WORDS_PER_CHECK as usize));
+            words.try_for_each(|(at, words)| {
+                rows.clear();
+                add_rows(words, at * WORDS_PER_CHECK * 64, rows);
+                rows.truncate(rows.partition_point(|row| *row < self.rows));
+                offer(rows)
+            })
+        };
+        search.cut(looked, work)?;
+        nearest.cut();
+        let nearest = &mut nearest.ranked;
+        nearest.iter().for_each(|found| prefetch_far(vectors.row(found.id())));
+        rerank(vectors, query, nearest, work);
+        let mut neighbors = pools.results(search.k.min(nearest.len()));
+        neighbors.extend(nearest.iter().take(search.k).map(|found| found.neighbor()));
+        Ok(neighbors)
+    }
+}
+
+/// Adds the rows whose bits are set, from row `first` on, a multiple of 64.
+fn add_rows(words: &[u64], first: u32, rows: &mut Vec<u32>) {
+    /// Rows written at once, whether there are so many or not: a loop that ends with the
+    /// last of a word would be mispredicted at every word.
+    const WRITTEN: usize = 8;
+    for (first, &word) in (first..).step_by(64).zip(words) {
+        let mut rest = word;
+        while rest != 0 {
+            let (len, count) = (rows.len(), (rest.count_ones() as usize).min(WRITTEN));
+            let mut some = [0; WRITTEN];
+            for row in &mut some {
+                *row = first | rest.trailing_zeros();
+                rest &= rest.wrapping_sub(1);
+            }
+            rows.extend_from_slice(&some);
+            rows.truncate(len + count);
+        }
+    }
+}
+
+/// Offers rows by their codes.
+fn look_at(codes: &BitCodes, query: &BitQuery, rows: &[u32], nearest: &mut Nearest) {
+    let mut keys = [0.0; RECORDS_AT_ONCE];
+    codes.ask(&rows[..rows.len().min(CODES_AHEAD)]);
+    for (at, some) in rows.chunks(RECORDS_AT_ONCE).enumerate() {
+        let ahead = (at * RECORDS_AT_ONCE + CODES_AHEAD).min(rows.len());
+        codes.ask(&rows[ahead..(ahead + RECORDS_AT_ONCE).min(rows.len())]);
+        let mut below = codes.keys(query, some, nearest.bound, &mut keys);
+        while below != 0 {
+            let at = below.trailing_zeros() as usize;
+            below &= below - 1;
+            if keys[at] < nearest.bound {
+                nearest.offer(Ranked::new(keys[at], some[at]));
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn codes_are_looked_at_where_a_walk_would_cost_more() {
+        let allowed = Bitmap::new(0);
+        let way = |passing| {
+            let search = Search { allowed: Some(&allowed), ..Search::new(10, 14) };
+            Way::choose(&search, 100_000, passing)
+        };
+        assert_eq!([1, 100].map(way), [Way::Compare; 2]);
+        assert_eq!([1_000, 5_000, 9_000].map(way), [Way::Codes; 3]);
+        assert_eq!([10_000, 50_000, 90_000].map(way), [Way::Walk; 3]);
+        assert_eq!(Way::choose(&Search::new(10, 14), 100_000, 100_000), Way::Walk);
+        assert_eq!(Way::choose(&Search::new(10, 100_000), 100_000, 100_000), Way::Compare);
+    }
+}

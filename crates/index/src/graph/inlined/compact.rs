@@ -1,0 +1,198 @@
+//! One byte for every element, for building: a quarter of the memory traffic
+//! of floats and integer arithmetic, exact enough to choose links by.
+//!
+//! All dimensions share one scale, so that keys of codes order like keys of vectors but for the
+//! rounding. Vectors of one length are compared by L2 whatever their metric: the order is the
+//! same. For L2 the mean of each dimension is subtracted, or a part that all rows have in common
+//! would use up the range. Rows that bytes do not tell apart are taken as they are.
+
+use super::origin::mean;
+use super::probes::{Probes, WANTED};
+use super::stored::{with_element, with_metric};
+use crate::Vectors;
+use crate::codes::floats;
+use crate::neighbors::Ranked;
+use rayon::prelude::*;
+use vicinal_distance::{Comparer, kernels, prefetch};
+use vicinal_types::{ElementType, Metric};
+
+/// Rows that the range of values is taken from.
+const SAMPLE_ROWS: u32 = 4_096;
+
+/// The part of all values that may lie outside of the range:
+/// a few outliers should not make the codes of all others coarse.
+const OUTLIERS: f64 = 1e-5;
+
+/// The part of the true neighbours that must be among twice as many nearest by bytes.
+const FOUND_MIN: f32 = 0.95;
+
+/// Rows asked for before they are read.
+const ROWS_AHEAD: usize = 8;
+
+/// A code for every row.
+pub(super) struct Compact {
+    comparer: Comparer,
+    row_bytes: usize,
+    codes: Vec<u8>,
+    /// Rows near the mean are hubs: they are near to all others, and would be everybody's
+    /// candidates. While candidates are collected, keys to a row are multiplied by its weight, which
+    /// falls with its distance from the mean. Among rows that are close together it changes nothing.
+    weights: Vec<f32>,
+}
+
+impl Compact {
+    /// Codes all rows, on the pool it is called in. Vectors must not be binary.
+    pub(super) fn new(vectors: &Vectors, probes: &Probes) -> Self {
+        let is_l2 = floats::orders_by_distance(vectors);
+        let metric = if is_l2 { Metric::L2 } else { Metric::InnerProduct };
+        let kind = with_metric(vectors.vector_type(), metric);
+        let (shifts, scale) = range(vectors, metric);
+        let mut codes = vec![0; vectors.len() as usize * kind.dim()];
+        codes.par_chunks_exact_mut(kind.dim()).zip(0..vectors.len()).for_each_init(
+            || vec![0.0; kind.dim()],
+            |values, (codes, row)| {
+                floats::decode(kind.element(), vectors.row(row), values);
+                for ((code, value), shift) in codes.iter_mut().zip(values).zip(&shifts) {
+                    *code = code_of((*value - shift) * scale);
+                }
+            },
+        );
+        let comparer = Comparer::new(with_element(kind, ElementType::I8), kernels());
+        let weights =
+            if is_l2 { weights(&comparer, &codes) } else { vec![1.0; vectors.len() as usize] };
+        let bytes = Self { comparer, row_bytes: kind.dim(), codes, weights };
+        if probes.found_by(2 * WANTED, |a, b| bytes.key(a, b)) >= FOUND_MIN {
+            return bytes;
+        }
+        // Lengths that look equal may still decide the order, where directions hardly differ.
+        let by_distance = Comparer::new(kind, kernels());
+        let found =
+            probes.found_by(2 * WANTED, |a, b| by_distance.key(vectors.row(a), vectors.row(b)));
+        let keeps_order = found >= FOUND_MIN || vectors.vector_type().metric() == Metric::Cosine;
+        let comparer = if keeps_order { by_distance } else { *vectors.comparer() };
+        let mut weights = bytes.weights;
+        if !keeps_order {
+            weights.fill(1.0);
+        }
+        Self { comparer, row_bytes: kind.row_bytes(), codes: vectors.bytes().to_vec(), weights }
+    }
+
+    /// The key of two rows.
+    pub(super) fn key(&self, a: u32, b: u32) -> f32 {
+        self.comparer.key(self.row(a), self.row(b))
+    }
+
+    /// The weights of some rows.
+    pub(super) fn weights_of(&self, rows: &[u32]) -> Vec<f32> {
+        rows.iter().map(|&row| self.weights[row as usize]).collect()
+    }
+
+    /// Sorts candidates and keeps each once. Of too many the nearest by their weights stay.
+    pub(super) fn shortlist(&self, candidates: &mut Vec<Ranked>, count: usize) {
+        candidates.sort_unstable();
+        candidates.dedup();
+        if candidates.len() > count {
+            let weighed =
+                |of: &Ranked| Ranked::new(of.key() * self.weights[of.id() as usize], of.id());
+            candidates.select_nth_unstable_by_key(count, weighed);
+            candidates.truncate(count);
+            candidates.sort_unstable();
+        }
+    }
+
+    /// How much of a key between nearly equal rows may be due to rounding.
+    pub(super) fn rounding(&self) -> f32 {
+        let kind = self.comparer.vector_type();
+        if kind.element() == ElementType::I8 { kind.dim() as f32 / 6.0 } else { 0.0 }
+    }
+
+    /// The codes of some rows, on the pool it is called in.
+    pub(super) fn gathered(&self, rows: &[u32]) -> Self {
+        let (comparer, row_bytes) = (self.comparer, self.row_bytes);
+        let mut codes = vec![0; rows.len() * row_bytes];
+        codes.par_chunks_exact_mut(row_bytes).zip(rows).for_each(|(code, &row)| {
+            code.copy_from_slice(self.row(row));
+        });
+        Self { comparer, row_bytes, codes, weights: self.weights_of(rows) }
+    }
+
+    /// How many rows there are.
+    pub(super) fn rows(&self) -> usize {
+        self.codes.len() / self.row_bytes
+    }
+
+    /// Whether keys are squared distances.
+    pub(super) fn is_l2(&self) -> bool {
+        self.comparer.vector_type().metric() == Metric::L2
+    }
+
+    pub(super) fn row_bytes(&self) -> usize {
+        self.row_bytes
+    }
+
+    pub(super) fn row(&self, row: u32) -> &[u8] {
+        &self.codes[row as usize * self.row_bytes..][..self.row_bytes]
+    }
+
+    pub(super) fn comparer(&self) -> &Comparer {
+        &self.comparer
+    }
+
+    /// Asks for a row before it is read.
+    pub(super) fn prefetch(&self, row: u32) {
+        prefetch(self.row(row));
+    }
+
+    /// `out[a * count of b + b]` is the key of two codes.
+    pub(super) fn keys_many(&self, a: &[u8], b: &[u8], out: &mut [f32]) {
+        self.comparer.keys_many(a, b, out);
+    }
+
+    /// Copies the codes of some rows one behind the other.
+    pub(super) fn gather(&self, rows: impl Iterator<Item = u32> + Clone, out: &mut Vec<u8>) {
+        out.clear();
+        let mut later = rows.clone();
+        later.by_ref().take(ROWS_AHEAD).for_each(|row| self.prefetch(row));
+        for row in rows {
+            if let Some(row) = later.next() {
+                self.prefetch(row);
+            }
+            out.extend_from_slice(self.row(row));
+        }
+    }
+}
+
+/// One over the distance of each code from the mean. No row counts as nearer to it than some
+/// fifth of what is usual.
+fn weights(comparer: &Comparer, codes: &[u8]) -> Vec<f32> {
+    let mean = vec![0; comparer.vector_type().row_bytes()];
+    let mut squares = vec![0.0; codes.len() / mean.len()];
+    comparer.keys(&mean, codes, &mut squares);
+    let usual = (squares.iter().sum::<f32>() / squares.len() as f32).max(1.0);
+    squares.into_iter().map(|square| (square / usual + 0.05).sqrt().recip()).collect()
+}
+
+/// Rounds to the nearest signed byte; what is not a number becomes 0.
+#[expect(clippy::cast_possible_truncation, reason = "clamped before; a cast of NaN gives 0")]
+fn code_of(value: f32) -> u8 {
+    ((value.clamp(-127.0, 127.0) + 0.5_f32.copysign(value)) as i8).cast_unsigned()
+}
+
+/// What is subtracted from the values of each dimension, and what all are then multiplied with.
+fn range(vectors: &Vectors, metric: Metric) -> (Vec<f32>, f32) {
+    let kind = vectors.vector_type();
+    let shifts = if metric == Metric::L2 { mean(vectors) } else { vec![0.0; kind.dim()] };
+    let (mut values, mut all) = (vec![0.0; kind.dim()], Vec::new());
+    for row in floats::sample(vectors, SAMPLE_ROWS) {
+        floats::decode(kind.element(), vectors.row(row), &mut values);
+        let sizes = values.iter().zip(&shifts).map(|(value, shift)| (value - shift).abs());
+        all.extend(sizes.filter(|size| size.is_finite()));
+    }
+    if all.is_empty() {
+        return (shifts, 1.0);
+    }
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a small part")]
+    let outside = (all.len() as f64 * OUTLIERS) as usize;
+    let reach = *all.select_nth_unstable_by(outside, |a, b| b.total_cmp(a)).1;
+    (shifts, if reach > 0.0 { 127.0 / reach } else { 1.0 })
+}

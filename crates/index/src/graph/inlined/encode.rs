@@ -1,0 +1,106 @@
+//! Making the records of a finished graph.
+
+use super::links::Links;
+use super::origin::Origin;
+use super::records::{Lane, LaneScratch, Layout, Point};
+use crate::Vectors;
+use crate::neighbors::Ranked;
+use rayon::prelude::*;
+use vicinal_distance::prefetch;
+use vicinal_types::Metric;
+
+/// The centre of a vertex is the mean of so many nearest neighbours and, so many times, itself.
+const CENTRE_NEIGHBORS: usize = 16;
+const CENTRE_OWN_WEIGHT: f32 = 4.0;
+
+/// What records are made from: the row at every place, less the mean and rotated.
+pub(super) struct Encoder {
+    metric: Metric,
+    pub(super) dim: usize,
+    rotated: Vec<f32>,
+    mean_dots: Vec<f32>,
+}
+
+impl Encoder {
+    /// Rotates these rows, on the pool it is called in.
+    pub(super) fn new(vectors: &Vectors, rows: &[u32], origin: &Origin) -> Self {
+        let (kind, dim) = (vectors.vector_type(), origin.rotation.rotated_dim());
+        let mut rotated = vec![0.0; rows.len() * dim];
+        let places = rotated.par_chunks_exact_mut(dim).zip(rows);
+        let mean_dots =
+            places.map(|(out, &row)| origin.rotate(kind, vectors.row(row), out)).collect();
+        Self { metric: kind.metric(), dim, rotated, mean_dots }
+    }
+
+    fn point(&self, place: u32) -> Point<'_> {
+        let rotated = &self.rotated[place as usize * self.dim..][..self.dim];
+        Point { rotated, mean_dot: self.mean_dots[place as usize] }
+    }
+
+    /// Writes the ways from a point to some places, each of which comes with its vertex.
+    pub(super) fn block(
+        &self,
+        layout: &Layout,
+        from: Point<'_>,
+        centre: &[f32],
+        ends: impl ExactSizeIterator<Item = (u32, u32)>,
+        record: &mut [u8],
+    ) {
+        record[layout.codes.start..].fill(0);
+        let mut scratch = LaneScratch::default();
+        (ends.len()..layout.degree).for_each(|lane| layout.put_nothing(lane, record));
+        for (at, (place, vertex)) in ends.enumerate() {
+            let lane = Lane { at, vertex, from, to: self.point(place), centre };
+            layout.put(self.metric, &lane, &mut scratch, record);
+        }
+    }
+
+    /// Writes the records of all vertices: `order` names the place of each, and `own`
+    /// writes a vector.
+    pub(super) fn records(
+        &self,
+        layout: &Layout,
+        links: &Links,
+        order: &[u32],
+        own: impl Fn(u32, &mut [u8]) + Sync,
+        out: &mut [u8],
+    ) {
+        let mut numbers = vec![0; order.len()];
+        for (number, &place) in (0..).zip(order) {
+            numbers[place as usize] = number;
+        }
+        out.par_chunks_exact_mut(layout.bytes).zip(order).for_each_init(
+            <(Vec<Ranked>, Vec<f32>)>::default,
+            |(near, centre), (record, &place)| {
+                links.of(place).clone_into(near);
+                near.sort_unstable();
+                near.iter().for_each(|link| prefetch(self.point(link.id()).rotated));
+                own(place, &mut record[layout.vector.clone()]);
+                let from = self.point(place);
+                centre_of(
+                    from.rotated,
+                    near.iter().map(|link| self.point(link.id()).rotated),
+                    centre,
+                );
+                let ends = near.iter().map(|link| (link.id(), numbers[link.id() as usize]));
+                self.block(layout, from, centre, ends, record);
+            },
+        );
+    }
+}
+
+/// Writes the centre of a vertex and the first of its neighbours.
+pub(super) fn centre_of<'a>(
+    own: &[f32],
+    near: impl Iterator<Item = &'a [f32]>,
+    centre: &mut Vec<f32>,
+) {
+    centre.clear();
+    centre.resize(own.len(), 0.0);
+    let mut count = CENTRE_OWN_WEIGHT;
+    for other in near.take(CENTRE_NEIGHBORS) {
+        centre.iter_mut().zip(other).zip(own).for_each(|((sum, other), own)| *sum += other - own);
+        count += 1.0;
+    }
+    centre.iter_mut().zip(own).for_each(|(sum, own)| *sum = own + *sum / count);
+}

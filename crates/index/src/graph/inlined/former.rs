@@ -1,0 +1,303 @@
+//! Graphs that rows were in before they are built into a new one.
+//!
+//! Rows that are sealed come from a growing graph, and rows that are merged from the graphs
+//! of several segments. Their links are as good among the new rows as they were among the
+//! old; what is missing are links between rows of different graphs, and in place of rows that
+//! are gone.
+//!
+//! 1. Every vertex keeps its links. In place of a neighbour that is gone come the neighbours
+//!    of that one (as in FreshDiskANN, Singh and others, 2021).
+//! 2. Rows of a smaller graph are searched for in the larger ones, and rows of no graph in
+//!    all; among these last ones leaves tell the nearest.
+//! 3. Links of the other direction, which a build adds everywhere, lead from the rows of
+//!    larger graphs to those of smaller ones.
+//!
+//! So nothing is searched for twice: a merge costs walks for the rows of its smaller segments.
+
+use super::candidates::{CANDIDATES, CANDIDATES_PER_LINK, Candidates, EXPANDED_PER_NEAREST};
+use super::compact::Compact;
+use super::places::{NO_PLACE, Places};
+use super::records::{LANES, Layout, degree};
+use super::walk::{GraphScratch, Reach};
+use super::{Graph, GrowingRecords, partition};
+use crate::duplicates::Duplicates;
+use crate::neighbors::Ranked;
+use crate::{Vectors, Work};
+use std::cell::RefCell;
+use vicinal_types::{Cancel, GraphParams, Stopped};
+
+/// A build from nothing costs as much as searching for every row so many times.
+const WALKS_PER_ROW: usize = 2;
+
+/// A graph over rows that go into a new index.
+#[derive(Clone, Copy, Debug)]
+pub struct Former<'a> {
+    graph: Kind<'a>,
+    kept: &'a [u32],
+    first_row: u32,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Kind<'a> {
+    Built(&'a Graph),
+    Growing(&'a GrowingRecords),
+}
+
+impl<'a> Former<'a> {
+    /// The rows `kept` of a graph, ascending, are those from `first_row` on in the new one.
+    pub(crate) fn built(graph: &'a Graph, kept: &'a [u32], first_row: u32) -> Self {
+        Self { graph: Kind::Built(graph), kept, first_row }
+    }
+
+    /// The same of a growing graph, which may lack the last of its rows.
+    pub fn growing(graph: &'a GrowingRecords, kept: &'a [u32], first_row: u32) -> Self {
+        Self { graph: Kind::Growing(graph), kept, first_row }
+    }
+
+    /// Whether a build from these is quicker than one from nothing, and as good: they have
+    /// most rows and as many links, and few rows must be searched for in many of them.
+    pub(crate) fn pay(formers: &[Self], params: GraphParams, rows: u32) -> bool {
+        let is_as_good = |former: &Self| {
+            let of = former.params();
+            degree(of) == degree(params) && of.ef_construction >= params.ef_construction
+        };
+        let mut known: Vec<usize> = formers.iter().map(Self::known).collect();
+        known.sort_unstable_by(|a, b| b.cmp(a));
+        let walks: usize = known.iter().enumerate().map(|(larger, known)| larger * known).sum();
+        let (rows, known) = (rows as usize, known.iter().sum());
+        let strays = rows.saturating_sub(known);
+        let walks = walks + strays * formers.len();
+        strays <= known && walks <= WALKS_PER_ROW * rows && formers.iter().all(is_as_good)
+    }
+
+    fn params(&self) -> GraphParams {
+        match self.graph {
+            Kind::Built(graph) => graph.params,
+            Kind::Growing(graph) => graph.params(),
+        }
+    }
+
+    /// New rows that are in it.
+    fn known(&self) -> usize {
+        match self.graph {
+            Kind::Built(_) => self.kept.len(),
+            Kind::Growing(graph) => self.kept.partition_point(|&row| row < graph.inserted()),
+        }
+    }
+
+    /// The new rows that it may know, to be compared with those that there are.
+    pub(super) fn end(&self) -> usize {
+        self.first_row as usize + self.kept.len()
+    }
+
+    /// Vertices, or rows of a growing graph, some of which are copies.
+    fn vertices(&self) -> u32 {
+        match self.graph {
+            Kind::Built(graph) => number(graph.order.get().len()),
+            Kind::Growing(graph) => graph.inserted(),
+        }
+    }
+
+    /// The new row of a vertex: its own, or that of a copy if its own is gone.
+    fn row_of(&self, vertex: u32) -> Option<u32> {
+        let new = |row: u32| {
+            let at = self.kept.binary_search(&row).ok()?;
+            Some(self.first_row + number(at))
+        };
+        match self.graph {
+            Kind::Built(graph) => {
+                let row = graph.order.get()[vertex as usize];
+                graph.duplicates.with_copies(row).find_map(new)
+            }
+            Kind::Growing(graph) => graph.with_copies(vertex).find_map(new),
+        }
+    }
+
+    /// Calls `visit` with the neighbours of a vertex.
+    fn links(&self, vertex: u32, mut visit: impl FnMut(u32)) {
+        match self.graph {
+            Kind::Built(graph) => {
+                let (start, bytes) = (vertex as usize * graph.layout.bytes, graph.layout.bytes);
+                // Damaged records may name vertices that do not exist.
+                if let Some(record) = graph.records.get(start..start + bytes) {
+                    neighbors(&graph.layout, record, &mut visit);
+                }
+            }
+            Kind::Growing(graph) => {
+                graph.with_record(vertex, |layout, record| neighbors(layout, record, &mut visit));
+            }
+        }
+    }
+
+    /// Leaves vertices near a row in the scratch.
+    fn walk(
+        &self,
+        vectors: &Vectors,
+        row: &[u8],
+        reach: Reach<'_>,
+        scratch: &mut GraphScratch,
+    ) -> Result<(), Stopped> {
+        let work = &mut Work::default();
+        match self.graph {
+            Kind::Built(graph) => graph.walk(vectors, row, reach, None, scratch, work),
+            Kind::Growing(graph) => graph.walk_all(row, reach, scratch, work),
+        }
+    }
+}
+
+fn number(count: usize) -> u32 {
+    u32::try_from(count).expect("rows fit 32 bits")
+}
+
+fn neighbors(layout: &Layout, record: &[u8], visit: &mut impl FnMut(u32)) {
+    for block in 0..layout.degree / LANES {
+        let block = layout.block(record, block);
+        let ways = block.ids.iter().zip(block.adds).filter(|(_, add)| **add < f32::INFINITY);
+        ways.for_each(|(&neighbor, _)| visit(neighbor));
+    }
+}
+
+/// What former graphs know of the rows of a new one.
+pub(super) struct Heritage<'a> {
+    /// The one with the most rows first.
+    formers: Vec<Of<'a>>,
+    /// The graph, and the vertex there, of the row at each of the first places.
+    homes: Vec<(u32, u32)>,
+    /// The nearest rows of those in no graph among each other, by places behind the homes.
+    strays: Candidates,
+}
+
+struct Of<'a> {
+    former: Former<'a>,
+    /// The place of every vertex.
+    places: Vec<u32>,
+}
+
+impl<'a> Heritage<'a> {
+    /// Gives every row but copies a place.
+    pub(super) fn new(
+        vectors: &Vectors,
+        compact: Compact,
+        mut formers: Vec<Former<'a>>,
+        duplicates: &Duplicates,
+        seed: u64,
+        cancel: &Cancel,
+    ) -> Result<(Places, Self), Stopped> {
+        formers.sort_by_key(|former| std::cmp::Reverse(former.kept.len()));
+        let vertex_of = duplicates.vertices_of_all(vectors.len());
+        let mut place_of = vec![NO_PLACE; vectors.len() as usize];
+        let (mut rows, mut homes) = (Vec::with_capacity(vectors.len() as usize), Vec::new());
+        let mut known = Vec::new();
+        for (at, former) in (0..).zip(formers) {
+            cancel.check()?;
+            let places = (0..former.vertices()).map(|vertex| {
+                let Some(row) = former.row_of(vertex) else { return NO_PLACE };
+                let row = vertex_of[row as usize];
+                let place = &mut place_of[row as usize];
+                if *place == NO_PLACE {
+                    *place = number(rows.len());
+                    rows.push(row);
+                    homes.push((at, vertex));
+                }
+                *place
+            });
+            let places = places.collect();
+            known.push(Of { former, places });
+        }
+        let strays: Vec<u32> = (0..vectors.len())
+            .filter(|&row| !duplicates.is_duplicate(row) && place_of[row as usize] == NO_PLACE)
+            .collect();
+        let first = number(rows.len());
+        let mut leaves = partition::leaves(&compact, strays, seed, cancel)?;
+        for row in leaves.iter_mut().flatten() {
+            let place = &mut place_of[*row as usize];
+            if *place == NO_PLACE {
+                *place = number(rows.len());
+                rows.push(*row);
+            }
+            *row = *place - first;
+        }
+        let of_strays = compact.gathered(&rows[first as usize..]);
+        let strays = Candidates::find(&of_strays, &leaves, CANDIDATES, cancel)?.starting_at(first);
+        let places = Places { compact: compact.gathered(&rows), rows, leaves: Vec::new() };
+        Ok((places, Self { formers: known, homes, strays }))
+    }
+
+    /// Writes places near one of them, sorted, of which the links are chosen.
+    pub(super) fn candidates(
+        &self,
+        vectors: &Vectors,
+        places: &Places,
+        params: GraphParams,
+        place: u32,
+        out: &mut Vec<Ranked>,
+        cancel: &Cancel,
+    ) -> Result<(), Stopped> {
+        thread_local!(static SCRATCH: RefCell<(GraphScratch, Vec<u32>)> = RefCell::default());
+        let (own, degree) = (places.compact.row(place), degree(params));
+        out.clear();
+        let home = self.homes.get(place as usize).copied();
+        if home.is_none() {
+            self.strays.of(&places.compact, place, out);
+        }
+        SCRATCH.with_borrow_mut(|(scratch, near)| {
+            near.clear();
+            let larger = home.map_or(self.formers.len(), |(graph, _)| graph as usize);
+            let row = vectors.row(places.rows[place as usize]);
+            let reach = Reach {
+                effort: (params.ef_construction / EXPANDED_PER_NEAREST) as usize,
+                wanted: 0,
+                without: None,
+                passes: None,
+                expanded_max: u64::MAX,
+                cancel,
+            };
+            for of in &self.formers[..larger] {
+                of.former.walk(vectors, row, reach, scratch)?;
+                near.extend(scratch.found.iter().map(|found| of.place(found.id())));
+            }
+            if let Some((graph, vertex)) = home {
+                let of = &self.formers[graph as usize];
+                of.links(vertex, near);
+                if near.len() < degree / 2 {
+                    let passes = |vertex| of.place(vertex) != NO_PLACE;
+                    let reach = Reach { passes: Some(&passes), ..reach };
+                    of.former.walk(vectors, row, reach, scratch)?;
+                    near.extend(scratch.found.iter().map(|found| of.place(found.id())));
+                }
+            }
+            near.sort_unstable();
+            near.dedup();
+            near.retain(|&other| other != place && other != NO_PLACE);
+            near.iter().for_each(|&other| places.compact.prefetch(other));
+            let key = |other| places.compact.comparer().key(own, places.compact.row(other));
+            out.extend(near.iter().map(|&other| Ranked::new(key(other), other)));
+            Ok(())
+        })?;
+        places.compact.shortlist(out, degree * CANDIDATES_PER_LINK);
+        Ok(())
+    }
+}
+
+impl Of<'_> {
+    /// The place of a vertex; that of none if its row is gone, or came later.
+    fn place(&self, vertex: u32) -> u32 {
+        self.places.get(vertex as usize).copied().unwrap_or(NO_PLACE)
+    }
+
+    /// Adds the places that a vertex linked to, or those behind them that are gone.
+    fn links(&self, vertex: u32, near: &mut Vec<u32>) {
+        self.former.links(vertex, |neighbor| match self.place(neighbor) {
+            NO_PLACE => self.former.links(neighbor, |next| {
+                let place = self.place(next);
+                if place != NO_PLACE {
+                    near.push(place);
+                }
+            }),
+            place => near.push(place),
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests;

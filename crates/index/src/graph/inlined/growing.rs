@@ -1,0 +1,410 @@
+//! A graph of records that rows are inserted into while it is searched.
+//!
+//! Records are those of a graph that was built ([`Graph`](super::Graph)), and so is the walk.
+//! The rows lie with the caller, who says where; the number of a row is that of its vertex.
+//! One thread at a time inserts; those that search wait for nobody, see each vertex with the
+//! first link to it, and no record that is half written.
+//!
+//! What must be known before there are rows is taken from the first of them: the origin of
+//! estimates, and how vectors stand in records.
+//!
+//! Every vertex keeps the link through which it was first reached: these links are a tree
+//! that grows from row 0, so every row inserted is reachable at any moment. A row that is
+//! equal to a vertex found on its way in becomes a copy of it: copies are chained behind
+//! their vertex and have no record.
+
+mod frame;
+mod insert;
+mod slots;
+
+use super::records::{LANES, Layout};
+use super::walk::{GraphScratch, Reach, Walk};
+use super::{check, landmarks, stored};
+use crate::neighbors::Ranked;
+use crate::pools::{Memory, Pools};
+use crate::range::widen;
+use crate::rivals::Rivals;
+use crate::words::zeroed;
+use crate::{Found, IndexError, Neighbor, Search, Vectors, Work};
+use frame::Frame;
+use insert::Inserter;
+use parking_lot::Mutex;
+use slots::{Reading, Slots};
+use std::sync::atomic::{AtomicU32, Ordering};
+use vicinal_distance::{kernels, prefetch_far};
+use vicinal_types::{Bitmap, Cancel, ElementType, GraphParams, Stopped};
+
+/// Blocks of landmarks at most.
+const LANDMARK_BLOCKS: usize = landmarks::COUNT_MAX / LANES;
+
+/// Rows compared between two looks at the clock.
+const SCANNED_PER_CHECK: u32 = 512;
+
+/// Rows compared one by one that cost as much as what a walk does for one result, and as a
+/// vertex expanded.
+const SCANNED_PER_CANDIDATE: u64 = 12;
+const SCANNED_PER_VERTEX: u64 = 4;
+
+/// A graph of records over a growing segment.
+#[derive(Debug)]
+pub struct GrowingRecords {
+    params: GraphParams,
+    frame: Frame,
+    /// The record of every row, then blocks of landmarks.
+    slots: Slots,
+    /// One above the copy behind a vertex or a copy.
+    copies: Box<[AtomicU32]>,
+    /// Rows from 0 on that are all inserted.
+    inserted: AtomicU32,
+    /// Bytes that rows inserted so far take.
+    bytes: AtomicU32,
+    /// Held while a row is inserted.
+    inserter: Mutex<Inserter>,
+}
+
+/// The vertices that a walk may visit, and their records.
+#[derive(Clone, Copy)]
+struct Visible<'a> {
+    reading: &'a Reading<'a>,
+    vertices: u32,
+}
+
+/// A search whose numbers are settled.
+struct GrowingSearch<'a, F> {
+    row: &'a F,
+    visible: u32,
+    /// Rows that may be found.
+    passing: usize,
+    query: &'a [u8],
+    search: Search<'a>,
+    cancel: &'a Cancel,
+}
+
+impl<'v, F: Fn(u32) -> &'v [u8]> GrowingSearch<'_, F> {
+    fn passes(&self, row: u32) -> bool {
+        row < self.visible && self.search.allowed.is_none_or(|allowed| allowed.contains(row))
+    }
+}
+
+impl GrowingRecords {
+    /// An empty graph with room for `capacity` rows like those of `sample`, some of the first
+    /// that will be inserted. Only what rows were inserted takes memory.
+    ///
+    /// # Errors
+    /// [`IndexError`] for a parameter out of its bounds, or binary vectors.
+    pub fn new(params: GraphParams, sample: &Vectors, capacity: u32) -> Result<Self, IndexError> {
+        check(params)?;
+        if sample.vector_type().element() == ElementType::Binary {
+            return Err(IndexError::BinaryLists);
+        }
+        let frame = Frame::new(params, sample);
+        let places = capacity as usize + LANDMARK_BLOCKS;
+        Ok(Self {
+            params,
+            slots: Slots::new(frame.layout.bytes, places),
+            frame,
+            copies: zeroed(capacity as usize),
+            inserted: AtomicU32::new(0),
+            bytes: AtomicU32::new(0),
+            inserter: Mutex::default(),
+        })
+    }
+
+    /// The parameters it was made with.
+    pub fn params(&self) -> GraphParams {
+        self.params
+    }
+
+    /// Rows that it has room for.
+    pub fn capacity(&self) -> u32 {
+        u32::try_from(self.copies.len()).unwrap_or(u32::MAX)
+    }
+
+    /// Rows from 0 on that are all inserted: searches may see these.
+    pub fn inserted(&self) -> u32 {
+        self.inserted.load(Ordering::Acquire)
+    }
+
+    /// Bytes that the rows inserted so far take, rounded up to whole pages.
+    pub fn bytes(&self) -> usize {
+        self.bytes.load(Ordering::Relaxed) as usize * insert::PAGE_BYTES
+    }
+
+    /// Inserts the next row; `row` gives the stored bytes of every row up to it.
+    ///
+    /// # Errors
+    /// [`IndexError::NoMemory`] if the system has none; the row is not inserted then.
+    ///
+    /// # Panics
+    /// If there is no room for another row.
+    pub fn insert_next<'v>(&self, row: impl Fn(u32) -> &'v [u8]) -> Result<(), IndexError> {
+        let mut inserter = self.inserter.lock();
+        let new = self.inserted.load(Ordering::Relaxed);
+        let capacity = self.capacity();
+        assert!(new < capacity, "row {new} is beyond the {capacity} there is room for");
+        inserter.insert(self, &row, new)?;
+        let pages = inserter.bytes(self).div_ceil(insert::PAGE_BYTES);
+        self.bytes.store(u32::try_from(pages).unwrap_or(u32::MAX), Ordering::Relaxed);
+        self.inserted.store(new + 1, Ordering::Release);
+        Ok(())
+    }
+
+    /// Does the work of [`search`](Self::search).
+    pub(crate) fn search_with<'v>(
+        &self,
+        row: impl Fn(u32) -> &'v [u8],
+        visible: u32,
+        query: &[u8],
+        search: &Search<'_>,
+        scratch: &mut Memory<'_, GraphScratch>,
+        cancel: &Cancel,
+    ) -> Result<Found, Stopped> {
+        assert!(visible <= self.inserted(), "a search sees rows that were inserted");
+        let row = &row;
+        widen(search, scratch, |search, scratch| {
+            let end = visible as usize;
+            let passing = search.allowed.map_or(end, |mask| count_below(mask, end));
+            let allowed = search.allowed.filter(|_| passing < end);
+            let k = search.k.min(passing);
+            let search = Search { k, effort: search.effort.max(k), allowed, ..*search };
+            let task = GrowingSearch { row, visible, passing, query, search, cancel };
+            self.search_visible(&task, scratch)
+        })
+    }
+
+    fn search_visible<'v, F: Fn(u32) -> &'v [u8]>(
+        &self,
+        task: &GrowingSearch<'_, F>,
+        scratch: &mut Memory<'_, GraphScratch>,
+    ) -> Result<Found, Stopped> {
+        let mut work = Work::default();
+        if task.search.k == 0 {
+            return Ok(Found { neighbors: Vec::new(), work });
+        }
+        if walk_pays(task) {
+            let found = self.walked(task, scratch, &mut work)?;
+            if let Some(neighbors) = found {
+                return Ok(Found { neighbors, work });
+            }
+            let ended = self.scan(task, scratch.pools, &mut work);
+            task.search.cut(ended, &mut work)?;
+            return Ok(Found { neighbors: scratch.pools.take_top(), work });
+        }
+        let ended = self.scan(task, scratch.pools, &mut work);
+        task.search.cut(ended, &mut work)?;
+        let neighbors = scratch.pools.take_top();
+        // A walk has said what it found, even if it came to no end.
+        if task.search.competes {
+            scratch.rivals.add_found(&neighbors);
+        }
+        Ok(Found { neighbors, work })
+    }
+
+    /// The nearest rows by a walk, unless it gives up or finds too few.
+    fn walked<'v, F: Fn(u32) -> &'v [u8]>(
+        &self,
+        task: &GrowingSearch<'_, F>,
+        Memory { own: scratch, pools, rivals }: &mut Memory<'_, GraphScratch>,
+        work: &mut Work,
+    ) -> Result<Option<Vec<Neighbor>>, Stopped> {
+        let GrowingSearch { search, passing, .. } = task;
+        let vertices = self.inserted();
+        let passes = |vertex: u32| self.any_passes(vertex, task);
+        let is_masked = search.allowed.is_some() || task.visible < vertices;
+        let reach = Reach {
+            effort: search.effort,
+            wanted: search.k,
+            without: None,
+            passes: is_masked.then_some(&passes as &dyn Fn(u32) -> bool),
+            expanded_max: match search.allowed {
+                Some(_) => *passing as u64 / SCANNED_PER_VERTEX,
+                None => u64::MAX,
+            },
+            cancel: task.cancel,
+        };
+        let reach = reach.among(*passing, vertices as usize);
+        let rivals = search.competes.then_some(&mut **rivals);
+        let reading = self.slots.read();
+        let visible = Visible { reading: &reading, vertices };
+        let ended = self.walk(visible, task.query, reach, rivals, scratch, work);
+        search.cut(ended, work)?;
+        if let Some(reach) = reach.farther(scratch).filter(|_| !work.is_cut) {
+            // The rivals know what the first walk found, and must not count it twice.
+            let ended = self.walk(visible, task.query, reach, None, scratch, work);
+            search.cut(ended, work)?;
+        }
+        drop(reading);
+        if scratch.has_given_up && !work.is_cut {
+            return Ok(None);
+        }
+        self.nearest(task, (scratch, pools), work);
+        if pools.top.len() == search.k || scratch.is_beaten || work.is_cut {
+            return Ok(Some(pools.take_top()));
+        }
+        Ok(None)
+    }
+
+    /// Leaves vertices below `vertices` that are near a query in the scratch, with their keys.
+    fn walk(
+        &self,
+        Visible { reading, vertices }: Visible<'_>,
+        query: &[u8],
+        reach: Reach<'_>,
+        mut rivals: Option<&mut Rivals>,
+        scratch: &mut GraphScratch,
+        work: &mut Work,
+    ) -> Result<(), Stopped> {
+        let (kernels, frame) = (kernels(), &self.frame);
+        scratch.begin(vertices as usize, &reach);
+        if let Some(rivals) = &mut rivals {
+            scratch.compete(rivals, vertices);
+        }
+        scratch.query.prepare(frame.kind, query, &frame.origin);
+        scratch.stored.resize(frame.stored.row_bytes(), 0);
+        stored::convert(frame.kind, query, frame.stored, &mut scratch.stored);
+        let blocks = (self.capacity()..).take(LANDMARK_BLOCKS);
+        let blocks = blocks
+            .map_while(|place| reading.get(place))
+            .map(|block| frame.landmarks.block(block, 0));
+        let passes = |vertex| reach.passes.is_none_or(|passes| passes(vertex));
+        let near = landmarks::nearest(blocks, kernels, &scratch.query, passes);
+        // Everything can be reached from the root: where it is far, others take its place.
+        for (key, vertex) in near.into_iter().chain([(f32::MAX, 0)]) {
+            if key < f32::INFINITY && vertex < vertices {
+                scratch.offer(kernels, key, vertex);
+            }
+        }
+        let walk = Walk {
+            kernels,
+            comparer: &frame.comparer,
+            layout: &frame.layout,
+            records: reading,
+            bytes_ahead: frame.layout.bytes_ahead(),
+            is_on_disk: false,
+            vertices: vertices as usize,
+            reach,
+        };
+        let ended = walk.run(scratch, work);
+        if let Some(rivals) = rivals {
+            scratch.end_competition(rivals);
+        }
+        ended
+    }
+
+    /// Collects the nearest `k` rows of the vertices found that pass.
+    fn nearest<'v, F: Fn(u32) -> &'v [u8]>(
+        &self,
+        task: &GrowingSearch<'_, F>,
+        (scratch, pools): (&mut GraphScratch, &mut Pools),
+        work: &mut Work,
+    ) {
+        let (GrowingSearch { row, query, search, .. }, found) = (task, &mut scratch.found);
+        found.retain(|found| self.any_passes(found.id(), task));
+        let is_exact = self.frame.stored == self.frame.kind;
+        let keep = if is_exact { search.k } else { stored::reranked(search.k) };
+        if found.len() > keep {
+            found.select_nth_unstable(keep);
+            found.truncate(keep);
+        }
+        if !is_exact {
+            found.iter().for_each(|found| prefetch_far(row(found.id())));
+            for found in found.iter_mut() {
+                *found = Ranked::new(self.frame.rows.key(query, row(found.id())), found.id());
+            }
+            work.distances += found.len() as u64;
+        }
+        pools.top.reset(search.k);
+        for found in found.iter() {
+            let all = std::iter::once(found.id()).chain(self.chained(found.id()));
+            all.filter(|&row| task.passes(row)).for_each(|row| pools.top.push(found.key(), row));
+        }
+    }
+
+    /// Compares with every row that passes.
+    fn scan<'v, F: Fn(u32) -> &'v [u8]>(
+        &self,
+        task: &GrowingSearch<'_, F>,
+        pools: &mut Pools,
+        work: &mut Work,
+    ) -> Result<(), Stopped> {
+        pools.top.reset(task.search.k);
+        for row in 0..task.visible {
+            if row % SCANNED_PER_CHECK == 0 {
+                task.cancel.check()?;
+            }
+            if task.passes(row) {
+                pools.top.push(self.frame.rows.key(task.query, (task.row)(row)), row);
+                work.distances += 1;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether a row or a copy of it passes.
+    fn any_passes<'v, F: Fn(u32) -> &'v [u8]>(
+        &self,
+        vertex: u32,
+        task: &GrowingSearch<'_, F>,
+    ) -> bool {
+        task.passes(vertex) || self.chained(vertex).any(|copy| task.passes(copy))
+    }
+
+    /// A row and the copies behind it.
+    pub(super) fn with_copies(&self, row: u32) -> impl Iterator<Item = u32> {
+        std::iter::once(row).chain(self.chained(row))
+    }
+
+    /// Shows the record of a vertex, if the row is one.
+    pub(super) fn with_record(&self, vertex: u32, show: impl FnOnce(&Layout, &[u8])) {
+        let reading = self.slots.read();
+        if let Some(record) = reading.get(vertex) {
+            show(&self.frame.layout, record);
+        }
+    }
+
+    /// Leaves vertices that are near a row in the scratch, with their keys.
+    pub(super) fn walk_all(
+        &self,
+        row: &[u8],
+        reach: Reach<'_>,
+        scratch: &mut GraphScratch,
+        work: &mut Work,
+    ) -> Result<(), Stopped> {
+        let visible = Visible { reading: &self.slots.read(), vertices: self.inserted() };
+        self.walk(visible, row, reach, None, scratch, work)
+    }
+
+    /// The copies of a vertex.
+    fn chained(&self, vertex: u32) -> impl Iterator<Item = u32> {
+        let next = |row: &u32| self.copies[*row as usize].load(Ordering::Acquire).checked_sub(1);
+        std::iter::successors(next(&vertex), next)
+    }
+
+    /// Puts a copy between a vertex and the copies that it has; one caller at a time.
+    fn chain(&self, vertex: u32, copy: u32) {
+        let next = self.copies[vertex as usize].load(Ordering::Relaxed);
+        self.copies[copy as usize].store(next, Ordering::Relaxed);
+        self.copies[vertex as usize].store(copy + 1, Ordering::Release);
+    }
+}
+
+/// Whether the graph is likely to be cheaper than comparing with every row that passes.
+fn walk_pays<F>(task: &GrowingSearch<'_, F>) -> bool {
+    let GrowingSearch { visible, passing, search, .. } = task;
+    let walked = search.effort as u64 * u64::from(*visible) / (*passing as u64).max(1);
+    match search.allowed {
+        None => search.effort < *visible as usize,
+        Some(_) => walked.saturating_mul(SCANNED_PER_CANDIDATE) < *passing as u64,
+    }
+}
+
+/// How many rows below `end` a mask allows.
+fn count_below(mask: &Bitmap, end: usize) -> usize {
+    assert!(mask.len() >= end, "the mask has {} rows of {end}", mask.len());
+    let (whole, rest) = (&mask.words()[..end / 64], mask.words().get(end / 64));
+    let rest = rest.map_or(0, |word| (word & ((1 << (end % 64)) - 1)).count_ones());
+    whole.iter().map(|word| word.count_ones() as usize).sum::<usize>() + rest as usize
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,64 @@
+//! Rows that many searches are among, as a graph can use them.
+//!
+//! A walk asks of every neighbour that is near enough whether it has such a row. The row of a
+//! vertex is a random read of a large table, its copies are another; a filter that is searched
+//! by again and again has one bit for each vertex instead. Where few rows pass, their codes are
+//! looked at, and a list of them spares going through all bits.
+
+use super::Graph;
+use crate::search::KnownRows;
+use vicinal_types::Bitmap;
+
+/// Rows are listed if they are at most one in so many.
+const LISTED_ONE_IN: usize = 8;
+
+/// How a walk knows which vertices may be results.
+#[derive(Clone, Copy)]
+pub(super) struct Passing<'a> {
+    pub(super) graph: &'a Graph,
+    pub(super) allowed: Option<&'a Bitmap>,
+    /// Of a set that has all allowed rows.
+    pub(super) known: Option<&'a KnownRows>,
+    /// How many rows are allowed: as many as the set has, or some are gone since.
+    pub(super) count: usize,
+}
+
+impl Passing<'_> {
+    #[inline]
+    pub(super) fn has(&self, vertex: u32) -> bool {
+        let by_row = || {
+            let row = self.graph.order.get()[vertex as usize];
+            self.graph.any_passes(row, self.allowed)
+        };
+        match self.known {
+            Some(known) => {
+                known.vertices.contains(vertex) && (known.count == self.count || by_row())
+            }
+            None => by_row(),
+        }
+    }
+}
+
+impl Graph {
+    /// Makes a set of rows quicker to search among.
+    pub(crate) fn know(&self, rows: &Bitmap) -> KnownRows {
+        assert_eq!(rows.len(), self.rows as usize, "a mask has one bit a row");
+        let order = self.order.get();
+        let mut vertices = Bitmap::new(order.len());
+        for (vertex, row) in (0..).zip(order) {
+            if self.any_passes(*row, Some(rows)) {
+                vertices.insert(vertex);
+            }
+        }
+        let count = rows.count();
+        let is_listed = count <= rows.len() / LISTED_ONE_IN;
+        let rows = if is_listed { rows.iter().collect() } else { Vec::new() };
+        KnownRows { vertices, count, rows }
+    }
+
+    /// Whether a row or a copy of it is allowed.
+    pub(super) fn any_passes(&self, row: u32, allowed: Option<&Bitmap>) -> bool {
+        let passes = |row| allowed.is_none_or(|allowed| allowed.contains(row));
+        passes(row) || self.duplicates.of(row).iter().any(|&copy| passes(copy))
+    }
+}

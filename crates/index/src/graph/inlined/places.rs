@@ -1,0 +1,58 @@
+//! Where rows stand while a graph is built: near ones near each other.
+//!
+//! Whatever is done for one row after the other (searching for it, choosing its
+//! links) then touches what was touched for the row before, which is still in the
+//! caches.
+
+use super::compact::Compact;
+use super::partition;
+use crate::Vectors;
+use crate::duplicates::Duplicates;
+use rayon::prelude::*;
+use vicinal_types::{Bitmap, Cancel, Stopped};
+
+/// Of a copy, which is no vertex.
+pub(super) const NO_PLACE: u32 = u32::MAX;
+
+/// The rows that become vertices, in the order of the leaves.
+pub(super) struct Places {
+    /// The row at each place.
+    pub(super) rows: Vec<u32>,
+    /// Their codes, in that order.
+    pub(super) compact: Compact,
+    /// Places near each other; every place is in at least one leaf.
+    pub(super) leaves: Vec<Vec<u32>>,
+}
+
+impl Places {
+    /// Cuts all rows but copies into leaves, on the pool it is called in.
+    pub(super) fn new(
+        vectors: &Vectors,
+        compact: Compact,
+        duplicates: &Duplicates,
+        seed: u64,
+        cancel: &Cancel,
+    ) -> Result<Self, Stopped> {
+        let members = (0..vectors.len()).filter(|&row| !duplicates.is_duplicate(row)).collect();
+        let mut leaves = partition::leaves(&compact, members, seed, cancel)?;
+        let mut seen = Bitmap::new(vectors.len() as usize);
+        let mut rows = Vec::with_capacity(vectors.len() as usize);
+        rows.extend(leaves.iter().flatten().filter(|&&row| seen.insert(row)));
+        let places = places_of(&rows, vectors.len());
+        leaves.par_iter_mut().flatten().for_each(|row| *row = places[*row as usize]);
+        Ok(Self { compact: compact.gathered(&rows), rows, leaves })
+    }
+
+    /// The place of each of so many rows.
+    pub(super) fn places(&self, count: u32) -> Vec<u32> {
+        places_of(&self.rows, count)
+    }
+}
+
+fn places_of(rows: &[u32], count: u32) -> Vec<u32> {
+    let mut places = vec![NO_PLACE; count as usize];
+    for (place, &row) in (0..).zip(rows) {
+        places[row as usize] = place;
+    }
+    places
+}

@@ -1,0 +1,49 @@
+//! Some rows with their true neighbours, to tell whether rounded vectors are exact enough.
+//!
+//! The range of the values does not tell that. Places of one town differ in their fourth digit,
+//! and variants of one text by less than a byte can say.
+
+use crate::codes::floats;
+use crate::{Neighbor, TopK, Vectors, Work, scan_many};
+use vicinal_types::{Cancel, Stopped};
+
+/// Rows that are searched for. Comparing them with all rows is less than 1 % of a build.
+const ROWS: u32 = 48;
+
+/// Neighbours that must be told from the others, and neighbours that are known of each row.
+pub(super) const WANTED: usize = 10;
+const KNOWN: usize = 40;
+
+/// Rows and their neighbours, nearest first.
+pub(super) struct Probes(Vec<(u32, Vec<Neighbor>)>);
+
+impl Probes {
+    pub(super) fn new(vectors: &Vectors, cancel: &Cancel) -> Result<Self, Stopped> {
+        let rows: Vec<u32> = floats::sample(vectors, ROWS).collect();
+        let queries: Vec<u8> = rows.iter().flat_map(|&row| vectors.row(row)).copied().collect();
+        let mut tops = vec![TopK::new(KNOWN); rows.len()];
+        scan_many(vectors, &queries, None, 0, &mut tops, &mut Work::default(), cancel)?;
+        Ok(Self(rows.into_iter().zip(tops.into_iter().map(TopK::into_sorted)).collect()))
+    }
+
+    /// The part of the rows for which something holds, given their neighbours.
+    pub(super) fn part(&self, holds: impl Fn(u32, &[Neighbor]) -> bool) -> f32 {
+        self.0.iter().filter(|(row, near)| holds(*row, near)).count() as f32
+            / self.0.len().max(1) as f32
+    }
+
+    /// The part of the [`WANTED`] nearest that is among the `kept` nearest by another key.
+    pub(super) fn found_by(&self, kept: usize, mut key: impl FnMut(u32, u32) -> f32) -> f32 {
+        let (mut found, mut wanted) = (0, 0);
+        for (row, near) in self.0.iter().filter(|(_, near)| near.len() > WANTED) {
+            // Farthest first and sorted stably: rows that the key confuses count against it.
+            let mut keys: Vec<_> =
+                near.iter().rev().map(|to| (key(*row, to.row), to.key)).collect();
+            keys.sort_by(|a, b| a.0.total_cmp(&b.0));
+            let right = keys.iter().take(kept).filter(|(_, exact)| *exact <= near[WANTED - 1].key);
+            found += right.count().min(WANTED);
+            wanted += WANTED;
+        }
+        if wanted == 0 { 1.0 } else { found as f32 / wanted as f32 }
+    }
+}

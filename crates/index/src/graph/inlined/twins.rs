@@ -1,0 +1,77 @@
+//! Rows that are nearly equal share a vertex, as equal ones do.
+//!
+//! Each of them would take a place in the records of its neighbours and a step of every walk, and
+//! lead nowhere new. Twins are a few rows that are far nearer to each other than to any other row.
+//! A search compares each of them with the query once it has found their vertex.
+
+use super::candidates::{Candidates, Quota};
+use super::compact::Compact;
+use super::partition;
+use super::probes::Probes;
+use crate::duplicates::Duplicates;
+use crate::neighbors::Ranked;
+use crate::{Neighbor, Vectors};
+use rayon::prelude::*;
+use vicinal_types::{Cancel, Stopped};
+
+/// Copies of a vertex that may differ from it. Where there are more, all are equal to it.
+pub(crate) const TWINS_MAX: usize = 15;
+
+/// The next row is so many times as far as the farthest twin, squared.
+const GAP: f32 = 400.0;
+
+/// Looking for twins takes a fifth of a build. It is done if so large a part of the rows has some.
+const WORTH_PART: f32 = 0.1;
+
+/// Finds equal rows and twins, on the pool it is called in.
+pub(super) fn find(
+    vectors: &Vectors,
+    compact: &Compact,
+    probes: &Probes,
+    seed: u64,
+    cancel: &Cancel,
+) -> Result<Duplicates, Stopped> {
+    let (equal, rows) = (Duplicates::find(vectors), vectors.len());
+    let has_twins = |row: u32, near: &[Neighbor]| {
+        let near = near.iter().filter(|near| !equal.is_duplicate(near.row));
+        let mut near: Vec<_> =
+            near.map(|to| Ranked::new(compact.key(row, to.row), to.row)).collect();
+        near.sort_unstable();
+        // The first is the row itself.
+        twins(compact, &near).len() > 1
+    };
+    if !compact.is_l2() || probes.part(has_twins) < WORTH_PART {
+        return Ok(equal);
+    }
+    let members = (0..rows).filter(|&row| !equal.is_duplicate(row)).collect();
+    let leaves = partition::leaves(compact, members, seed, cancel)?;
+    let candidates = Candidates::find(
+        compact,
+        &leaves,
+        Quota { from_leaf: TWINS_MAX + 1, width: TWINS_MAX + 1 },
+        cancel,
+    )?;
+    let lowest = |near: &mut Vec<Ranked>, row: u32| {
+        candidates.of(compact, row, near);
+        twins(compact, near).iter().map(|twin| twin.id()).fold(row, u32::min)
+    };
+    let lowest: Vec<u32> = (0..rows).into_par_iter().map_init(Vec::new, lowest).collect();
+    let mut counts: Vec<usize> = (0..rows).map(|row| equal.of(row).len()).collect();
+    let mut pairs = Vec::new();
+    for (row, &first) in (0..).zip(&lowest) {
+        let together = counts[first as usize] + 1 + counts[row as usize];
+        if first != row && lowest[first as usize] == first && together <= TWINS_MAX {
+            counts[first as usize] = together;
+            pairs.extend(equal.with_copies(row).map(|copy| (first, copy)));
+        } else {
+            pairs.extend(equal.of(row).iter().map(|&copy| (row, copy)));
+        }
+    }
+    Ok(Duplicates::of_pairs(pairs, rows))
+}
+
+/// Those of a row's nearest that come before a gap.
+fn twins<'a>(compact: &Compact, near: &'a [Ranked]) -> &'a [Ranked] {
+    let is_gap = |pair: &[Ranked]| pair[0].key().max(compact.rounding()) * GAP < pair[1].key();
+    &near[..near.windows(2).take(TWINS_MAX).rposition(is_gap).map_or(0, |last| last + 1)]
+}
