@@ -104,6 +104,7 @@ pub struct Kernels {
     pub(crate) fastscan_ahead: Option<ScanAhead>,
     pub(crate) least_keys: LeastKeys,
     pub(crate) subset_sums: unsafe fn(&[f32], &mut [f32]),
+    pub(crate) sign_tables: unsafe fn(&[f32], &mut [u8]) -> f32,
     pub(crate) rotate_fht: unsafe fn(&mut [f32]),
     pub(crate) quantise_u8: unsafe fn(&[f32], f32, f32, &mut [u8]),
     pub(crate) min_max: unsafe fn(&[f32]) -> (f32, f32),

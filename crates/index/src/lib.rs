@@ -56,6 +56,7 @@ mod index;
 mod ivf;
 mod kmeans;
 mod known;
+mod lines;
 mod near_rows;
 mod neighbors;
 mod on_disk;

@@ -3,12 +3,17 @@
 use crate::{IndexError, OnDisk};
 use bytes::Bytes;
 use std::ops::Range;
-use vicinal_distance::{Comparer, kernels, prefetch_pages};
+use vicinal_distance::{Comparer, kernels, prefetch_far, prefetch_pages};
 use vicinal_types::{VectorType, limits};
 
 /// Bytes asked for before they are compared: about the cache lines that a core
 /// can wait for at once.
 const BYTES_AHEAD: usize = 2_048;
+
+/// Rows up to this size are asked for whole.
+const SHORT_ROW_BYTES: usize = 512;
+
+const PAGE_BYTES: usize = 4_096;
 
 /// Bytes that are read from the disk at once for who goes through all rows.
 const WINDOW_BYTES: usize = 1024 * 1024;
@@ -83,6 +88,20 @@ impl Vectors {
     pub fn some(&self, rows: Range<u32>) -> Self {
         let bytes = rows.start as usize * self.row_bytes..rows.end as usize * self.row_bytes;
         Self { len: rows.end - rows.start, bytes: self.bytes.slice(bytes), ..self.clone() }
+    }
+
+    /// Asks for one of several scattered rows that are compared soon.
+    ///
+    /// For a long row, one line of each page is enough to start the address translation. The CPU
+    /// streams the rest faster by itself.
+    #[inline]
+    pub(crate) fn ask_memory(&self, row: u32) {
+        let row = self.row(row);
+        if row.len() <= SHORT_ROW_BYTES {
+            return prefetch_far(row);
+        }
+        row.chunks(PAGE_BYTES).for_each(|page| prefetch_far(&page[..1]));
+        prefetch_far(&row[row.len() - 1..]);
     }
 
     /// Has rows read that are compared soon, if some are on disk alone.

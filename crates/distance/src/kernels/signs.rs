@@ -44,6 +44,21 @@ impl Kernels {
         unsafe { (self.way)(from, to, signs) }
     }
 
+    /// Makes the tables with which [`Self::fastscan`] sums up values by their signs.
+    ///
+    /// Every four values get sixteen entries. An entry is the sum of a subset less half of the sum
+    /// of all four, which is half of their sum with signs. Returns the largest entry. It is stored
+    /// as 254 and its negative as 0. For finite sums, all instruction sets give the same tables.
+    ///
+    /// # Panics
+    /// If the number of values is not a multiple of 32, or `tables` is not four times as long.
+    pub fn sign_tables(&self, values: &[f32], tables: &mut [u8]) -> f32 {
+        assert!(values.len().is_multiple_of(32), "values come in blocks of 32");
+        assert_eq!(tables.len(), 4 * values.len(), "four values have sixteen subsets");
+        // SAFETY: the instruction set is present, by the invariant of `Kernels`.
+        unsafe { (self.sign_tables)(values, tables) }
+    }
+
     /// `keys[lane] = base + adds[lane] + factors[lane] · (scale · sums[lane] +
     /// shift)`; the bits of the answer are the lanes whose key is below `bound`.
     /// Sums must be below 2^31.

@@ -1,5 +1,7 @@
 //! Signs of ways and estimates from them: the definition.
 
+use super::fastscan::subset_sums;
+use super::transform::quantise_u8;
 use crate::kernels::{Estimate, Way};
 
 pub(crate) fn way(from: &[f32], to: &[f32], signs: &mut [u8]) -> Way {
@@ -30,4 +32,24 @@ pub(crate) fn estimates(
         below |= u32::from(keys[lane] < estimate.bound) << lane;
     }
     below
+}
+
+pub(crate) fn sign_tables(values: &[f32], tables: &mut [u8]) -> f32 {
+    let groups = values.as_chunks::<4>().0;
+    let largest_of = |group: &[f32; 4]| {
+        group.iter().map(|value| value.max(0.0)).sum::<f32>() - group.iter().sum::<f32>() / 2.0
+    };
+    let largest = groups.iter().map(largest_of).fold(0.0, f32::max);
+    let steps = steps(largest);
+    for (group, table) in groups.iter().zip(tables.as_chunks_mut::<16>().0) {
+        let mut sums = [0.0; 16];
+        subset_sums(group, &mut sums);
+        quantise_u8(&sums.map(|sum| sum - sums[15] / 2.0), -largest, steps, table);
+    }
+    largest
+}
+
+/// Steps of a table's bytes for each unit of its entries.
+pub(crate) fn steps(largest: f32) -> f32 {
+    if largest > 0.0 { 127.0 / largest } else { 0.0 }
 }

@@ -11,7 +11,7 @@ mod codes;
 mod cosine;
 mod fastscan;
 mod order;
-mod signs;
+pub(super) mod signs;
 mod tiles;
 mod transform;
 
@@ -48,6 +48,7 @@ pub(super) const TABLE: Kernels = Kernels {
     fastscan_ahead: Some(fastscan::fastscan_ahead),
     least_keys: fastscan::least_keys,
     subset_sums: fastscan::subset_sums,
+    sign_tables: signs::sign_tables,
     rotate_fht: transform::rotate_fht,
     quantise_u8: transform::quantise_u8,
     min_max: transform::min_max,

@@ -52,6 +52,7 @@ const TABLE: Kernels = Kernels {
     fastscan_ahead: None,
     least_keys: fastscan::least_keys,
     subset_sums: fastscan::subset_sums,
+    sign_tables: super::avx2::signs::sign_tables,
     rotate_fht: transform::rotate_fht,
     quantise_u8: transform::quantise_u8,
     min_max: transform::min_max,

@@ -43,7 +43,7 @@ use crate::neighbors::Ranked;
 use crate::on_disk::OnDisk;
 use crate::pools::{Memory, Pools};
 use crate::rivals::Rivals;
-use crate::scan::{exact, rerank};
+use crate::scan::exact;
 use crate::search::Target;
 use crate::words::Words;
 use crate::{Found, IndexError, Neighbor, Progress, Search, Section, Vectors, Work};
@@ -53,7 +53,7 @@ use landmarks::Landmarks;
 use mask::Passing;
 use origin::Origin;
 use records::Layout;
-use vicinal_distance::{Comparer, kernels, prefetch_far};
+use vicinal_distance::{Comparer, kernels};
 use vicinal_types::{Cancel, ElementType, GraphParams, Stopped, VectorType};
 use walk::{Contiguous, Reach, Walk};
 
@@ -363,11 +363,10 @@ impl Graph {
             found.select_nth_unstable(keep);
             found.truncate(keep);
         }
-        if is_exact {
-            found.sort_unstable();
-        } else {
-            found.iter().for_each(|found| prefetch_far(vectors.row(found.id())));
-            rerank(vectors, query, found, work);
+        found.sort_unstable();
+        if !is_exact {
+            let needed = if self.duplicates.is_empty() { search.k } else { keep };
+            stored::compare_again(vectors, query, needed, found, work);
         }
         if self.duplicates.is_empty() {
             let mut neighbors = pools.results(search.k.min(found.len()));

@@ -17,6 +17,7 @@ mod growing;
 mod head;
 mod layers;
 mod linker;
+mod points;
 mod repair;
 mod search;
 mod select;

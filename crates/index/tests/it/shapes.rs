@@ -130,3 +130,16 @@ fn a_growing_graph_links_rows_past_the_hubs() {
     let recall = each.sum::<f64>() / QUERIES as f64;
     assert!(recall > 0.98, "{recall}");
 }
+
+#[test]
+fn a_layered_graph_finds_points_with_the_keys_of_a_scan() {
+    for dim in [2, 3] {
+        let (rows, queries) = split(Metric::L2, dim, &clustered(ROWS, dim as usize, 1, 9));
+        let index = build(&rows, 16, 64, 1);
+        for query in (0..queries.len()).map(|query| queries.row(query)) {
+            let found = search(&index, &rows, query, 10, 32, None);
+            assert_eq!(found.neighbors, exact(&rows, query, 10, None), "{dim} dimensions");
+            assert!(found.work.distances < ROWS as u64 / 4, "{:?}", found.work);
+        }
+    }
+}

@@ -15,6 +15,23 @@ fn floats(sixteens: std::ops::Range<usize>) -> impl Strategy<Value = (Vec<f32>, 
 
 proptest! {
     #[test]
+    fn sign_tables_are_centred_subset_sums_as_bytes((first, second) in floats(0..12)) {
+        let values = [first, second].concat();
+        let (mut sums, mut expected) = (vec![0.0; 4 * values.len()], vec![0; 4 * values.len()]);
+        scalar::KERNELS.subset_sums(&values, &mut sums);
+        for sums in sums.as_chunks_mut::<16>().0 {
+            *sums = sums.map(|sum| sum - sums[15] / 2.0);
+        }
+        let largest = sums.iter().copied().fold(0.0, f32::max);
+        scalar::KERNELS.quantise_u8(&sums, -largest, 127.0 / largest, &mut expected);
+        for kernels in available() {
+            let mut tables = vec![0xff; expected.len()];
+            prop_assert_eq!(kernels.sign_tables(&values, &mut tables), largest);
+            prop_assert_eq!(&tables, &expected);
+        }
+    }
+
+    #[test]
     fn ways_agree_with_scalar((from, to) in floats(0..12)) {
         let mut expected_signs = vec![0; from.len() / 8];
         let expected = scalar::signs::way(&from, &to, &mut expected_signs);

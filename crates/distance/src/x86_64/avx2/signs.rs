@@ -3,6 +3,7 @@
 //! Eight elements at a time; a comparison's upper bits are the signs.
 
 use crate::kernels::{Estimate, Way};
+use crate::scalar::signs::steps;
 use std::arch::x86_64::*;
 
 #[target_feature(enable = "avx2,fma,f16c,popcnt")]
@@ -57,6 +58,65 @@ pub(crate) fn estimates(
         unsafe { _mm256_storeu_ps(keys.as_mut_ptr().add(at), near) };
     }
     below
+}
+
+/// The sums stay in registers, and tables are packed to bytes in pairs.
+#[target_feature(enable = "avx2,fma,f16c,popcnt")]
+pub(crate) fn sign_tables(values: &[f32], tables: &mut [u8]) -> f32 {
+    let largest = largest_entry(values);
+    let (shift, steps) = (_mm256_set1_ps(largest), _mm256_set1_ps(steps(largest)));
+    let is_in = [
+        _mm256_setr_ps(0.0, 1.0, 0.0, 1.0, 0.0, 1.0, 0.0, 1.0),
+        _mm256_setr_ps(0.0, 0.0, 1.0, 1.0, 0.0, 0.0, 1.0, 1.0),
+        _mm256_setr_ps(0.0, 0.0, 0.0, 0.0, 1.0, 1.0, 1.0, 1.0),
+    ];
+    let table = |group: &[f32; 4]| {
+        let value = |at: usize| _mm256_set1_ps(group[at]);
+        let low = _mm256_fmadd_ps(value(1), is_in[1], _mm256_mul_ps(value(0), is_in[0]));
+        let low = _mm256_fmadd_ps(value(2), is_in[2], low);
+        let high = _mm256_add_ps(low, value(3));
+        let all = _mm256_permutevar8x32_ps(high, _mm256_set1_epi32(7));
+        let half = _mm256_mul_ps(all, _mm256_set1_ps(0.5));
+        let levels = |sums| {
+            let levels = _mm256_mul_ps(_mm256_add_ps(_mm256_sub_ps(sums, half), shift), steps);
+            _mm256_cvtps_epi32(_mm256_min_ps(_mm256_set1_ps(255.0), levels))
+        };
+        _mm256_packs_epi32(levels(low), levels(high))
+    };
+    let pairs = values.as_chunks::<4>().0.as_chunks::<2>().0;
+    for ([first, second], out) in pairs.iter().zip(tables.as_chunks_mut::<32>().0) {
+        let bytes = _mm256_packus_epi16(table(first), table(second));
+        let bytes = _mm256_permutevar8x32_epi32(bytes, _mm256_setr_epi32(0, 4, 1, 5, 2, 6, 3, 7));
+        // SAFETY: the array has room for 32 bytes; this store needs no alignment.
+        unsafe { _mm256_storeu_si256(out.as_mut_ptr().cast(), bytes) };
+    }
+    largest
+}
+
+/// A table's largest entry is that of its positive values. Each lane works on one table.
+#[inline]
+#[target_feature(enable = "avx2,fma,f16c,popcnt")]
+fn largest_entry(values: &[f32]) -> f32 {
+    let zero = _mm256_setzero_ps();
+    let mut largest = zero;
+    for block in values.as_chunks::<8>().0.as_chunks::<4>().0 {
+        // SAFETY: each array holds eight floats; this load needs no alignment.
+        let load = |at: usize| unsafe { _mm256_loadu_ps(block[at].as_ptr()) };
+        let low = [_mm256_unpacklo_ps(load(0), load(1)), _mm256_unpacklo_ps(load(2), load(3))];
+        let high = [_mm256_unpackhi_ps(load(0), load(1)), _mm256_unpackhi_ps(load(2), load(3))];
+        let (mut all, mut positive) = (zero, zero);
+        for [a, b] in [low, high] {
+            for value in [_mm256_shuffle_ps::<0x44>(a, b), _mm256_shuffle_ps::<0xee>(a, b)] {
+                all = _mm256_add_ps(all, value);
+                positive = _mm256_add_ps(positive, _mm256_max_ps(value, zero));
+            }
+        }
+        let entry = _mm256_sub_ps(positive, _mm256_mul_ps(all, _mm256_set1_ps(0.5)));
+        largest = _mm256_max_ps(entry, largest);
+    }
+    // SAFETY: both types are 32 bytes and every value of them is valid.
+    let lanes = unsafe { std::mem::transmute::<__m256, [f32; 8]>(largest) };
+    lanes.into_iter().fold(0.0, f32::max)
 }
 
 /// The sum of all lanes.

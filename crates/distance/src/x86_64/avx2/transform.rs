@@ -3,18 +3,18 @@
 use crate::scalar::transform as scalar;
 use std::arch::x86_64::*;
 
-/// The first three steps stay within a register, the others are done two at a
-/// time, so that the vector is read and written half as often.
+/// The first six steps stay within eight registers. The others are done two at a time, so
+/// that the vector is read and written half as often.
 #[target_feature(enable = "avx2,fma,f16c,popcnt")]
 pub(crate) fn rotate_fht(values: &mut [f32]) {
     let len = values.len();
-    if len < 8 {
+    if len < 64 {
         return scalar::rotate_fht(values);
     }
-    for block in values.as_chunks_mut::<8>().0 {
-        within(block);
+    for block in values.as_chunks_mut::<8>().0.as_chunks_mut::<8>().0 {
+        six_steps(block);
     }
-    let mut half = 8;
+    let mut half = 64;
     while 4 * half <= len {
         for block in values.chunks_exact_mut(4 * half) {
             two_steps(block);
@@ -28,7 +28,29 @@ pub(crate) fn rotate_fht(values: &mut [f32]) {
 
 #[inline]
 #[target_feature(enable = "avx2,fma,f16c,popcnt")]
-fn within(block: &mut [f32; 8]) {
+fn six_steps(block: &mut [[f32; 8]; 8]) {
+    let mut all = [_mm256_setzero_ps(); 8];
+    for (eight, values) in all.iter_mut().zip(&*block) {
+        *eight = within(values);
+    }
+    let mut step = |half: usize, lows: [usize; 4]| {
+        for low in lows {
+            let (a, b) = (all[low], all[low + half]);
+            (all[low], all[low + half]) = (_mm256_add_ps(a, b), _mm256_sub_ps(a, b));
+        }
+    };
+    step(1, [0, 2, 4, 6]);
+    step(2, [0, 1, 4, 5]);
+    step(4, [0, 1, 2, 3]);
+    for (eight, values) in all.iter().zip(block) {
+        // SAFETY: the array has room for eight floats; this store needs no alignment.
+        unsafe { _mm256_storeu_ps(values.as_mut_ptr(), *eight) };
+    }
+}
+
+#[inline]
+#[target_feature(enable = "avx2,fma,f16c,popcnt")]
+fn within(block: &[f32; 8]) -> __m256 {
     // A place keeps its value or the value's negative and adds the other one.
     let keep = [
         _mm256_set_ps(-1.0, 1.0, -1.0, 1.0, -1.0, 1.0, -1.0, 1.0),
@@ -39,9 +61,7 @@ fn within(block: &mut [f32; 8]) {
     let x = unsafe { _mm256_loadu_ps(block.as_ptr()) };
     let x = _mm256_fmadd_ps(x, keep[0], _mm256_permute_ps::<0b10_11_00_01>(x));
     let x = _mm256_fmadd_ps(x, keep[1], _mm256_permute_ps::<0b01_00_11_10>(x));
-    let x = _mm256_fmadd_ps(x, keep[2], _mm256_permute2f128_ps::<1>(x, x));
-    // SAFETY: as for the load.
-    unsafe { _mm256_storeu_ps(block.as_mut_ptr(), x) };
+    _mm256_fmadd_ps(x, keep[2], _mm256_permute2f128_ps::<1>(x, x))
 }
 
 /// Two steps over the four quarters of a block, whose length is a multiple of 32.

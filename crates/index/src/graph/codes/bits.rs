@@ -175,14 +175,12 @@ impl BitCodes {
         out.planes.clear();
         out.planes.resize(PLANES * self.sign_bytes, 0);
         out.levels.clear();
-        let mut sum = 0;
-        for (at, value) in values.iter().enumerate() {
-            #[expect(clippy::cast_possible_truncation, reason = "clamped; NaN becomes 0")]
-            let level = ((value - low) / step).round().clamp(0.0, LEVEL_MAX) as u8;
-            sum += u32::from(level);
-            out.levels.push(level);
-            for plane in 0..PLANES {
-                out.planes[plane * self.sign_bytes + at / 8] |= (level >> plane & 1) << (at % 8);
+        out.levels.resize(values.len(), 0);
+        self.kernels.quantise_u8(values, low, step.recip(), &mut out.levels);
+        let sum = out.levels.iter().fold(0_u32, |sum, level| sum.wrapping_add(u32::from(*level)));
+        for (bit, plane) in out.planes.chunks_exact_mut(self.sign_bytes).enumerate() {
+            for (byte, levels) in plane.iter_mut().zip(out.levels.as_chunks().0) {
+                *byte = lowest_bits(u64::from_le_bytes(*levels) >> bit);
             }
         }
         (out.step, out.low) = (2.0 * step, 2.0 * low);
@@ -206,12 +204,10 @@ impl BitCodes {
         self.rotated(row, values);
         let (signs, factors) = record.split_at_mut(self.sign_bytes);
         let factors = &mut factors[..FACTOR_BYTES];
-        let mut positive = 0;
-        for (at, value) in values.iter().enumerate().filter(|(_, value)| **value > 0.0) {
-            debug_assert!(*value > 0.0);
-            signs[at / 8] |= 1 << (at % 8);
-            positive += 1;
+        for (byte, values) in signs.iter_mut().zip(values.as_chunks::<8>().0) {
+            *byte = lowest_bits(u64::from_le_bytes(values.map(|value| u8::from(value > 0.0))));
         }
+        let positive: u32 = signs.iter().map(|byte| byte.count_ones()).sum();
         let square: f32 = values.iter().map(|value| value * value).sum();
         let sum: f32 = values.iter().map(|value| value.abs()).sum();
         let scale = if sum > 0.0 { square / sum } else { 0.0 };
@@ -304,4 +300,10 @@ fn centre(vectors: &Vectors) -> Vec<f32> {
     #[expect(clippy::cast_possible_truncation, reason = "the mean of such numbers is one")]
     let mean = |sum: &f64| (sum / f64::from(rows.max(1))) as f32;
     sums.iter().map(mean).collect()
+}
+
+/// Packs the lowest bits of eight bytes into one byte. The product moves each to its place.
+#[inline]
+fn lowest_bits(bytes: u64) -> u8 {
+    (bytes & 0x0101_0101_0101_0101).wrapping_mul(0x0102_0408_1020_4080).to_le_bytes()[7]
 }

@@ -9,7 +9,7 @@ use crate::neighbors::Ranked;
 use crate::pools::Memory;
 use crate::scan::rerank;
 use crate::{Neighbor, Search, Vectors, Work};
-use vicinal_distance::{RECORDS_AT_ONCE, prefetch_far};
+use vicinal_distance::RECORDS_AT_ONCE;
 use vicinal_types::{Bitmap, Cancel, Stopped};
 
 /// Words of the rows that pass, 64 a word, between two looks at the clock.
@@ -148,7 +148,7 @@ impl Graph {
         search.cut(looked, work)?;
         nearest.cut();
         let nearest = &mut nearest.ranked;
-        nearest.iter().for_each(|found| prefetch_far(vectors.row(found.id())));
+        nearest.iter().for_each(|found| vectors.ask_memory(found.id()));
         rerank(vectors, query, nearest, work);
         let mut neighbors = pools.results(search.k.min(nearest.len()));
         neighbors.extend(nearest.iter().take(search.k).map(|found| found.neighbor()));

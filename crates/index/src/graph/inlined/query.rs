@@ -2,6 +2,7 @@
 
 use super::origin::Origin;
 use crate::codes::floats;
+use crate::lines::Lines;
 use vicinal_distance::kernels;
 use vicinal_types::{Metric, VectorType};
 
@@ -9,11 +10,10 @@ use vicinal_types::{Metric, VectorType};
 #[derive(Debug, Default)]
 pub(super) struct Query {
     /// The difference from the rows' mean, rotated.
-    rotated: Vec<f32>,
-    sums: Vec<f32>,
+    rotated: Lines,
     /// For every four dimensions the sums of each subset of their values, as
     /// bytes.
-    pub(super) tables: Vec<u8>,
+    pub(super) tables: Lines,
     /// The sum of signs is `scale` times the sum of table entries plus `shift`.
     pub(super) scale: f32,
     pub(super) shift: f32,
@@ -30,9 +30,11 @@ impl Query {
     /// Rotates a stored vector and makes its tables.
     pub(super) fn prepare(&mut self, kind: VectorType, stored: &[u8], origin: &Origin) {
         let (kernels, mean) = (kernels(), origin.mean.floats());
-        self.rotated.clear();
-        self.rotated.resize(origin.rotation.rotated_dim(), 0.0);
-        let values = &mut self.rotated[..kind.dim()];
+        let dim = origin.rotation.rotated_dim();
+        self.rotated.resize(4 * dim);
+        let rotated = self.rotated.floats_mut();
+        let (values, padding) = rotated.split_at_mut(kind.dim());
+        padding.fill(0.0);
         floats::decode(kind.element(), stored, values);
         (self.mean_key, self.stretch, self.squared) = match kind.metric() {
             Metric::L2 => (kernels.l2_f32(values, mean), 1.0, (0.0, 1.0)),
@@ -46,8 +48,11 @@ impl Query {
         };
         let stretch = self.stretch;
         values.iter_mut().zip(mean).for_each(|(value, mean)| *value -= stretch * mean);
-        origin.rotation.rotate(&mut self.rotated);
-        self.make_tables();
+        origin.rotation.rotate(rotated);
+        self.tables.resize(4 * dim);
+        let largest = kernels.sign_tables(rotated, self.tables.bytes_mut());
+        self.scale = 2.0 * largest / 127.0;
+        self.shift = -2.0 * largest * (dim / 4) as f32;
     }
 
     /// About the squared distance of a row with this key.
@@ -58,24 +63,6 @@ impl Query {
 
     /// Whether a row with this key is nearer than the rows' mean.
     pub(super) fn is_nearer_than_mean(&self, key: f32) -> bool {
-        self.squared_distance(key) < kernels().dot_f32(&self.rotated, &self.rotated)
-    }
-
-    /// An entry is the sum of a subset less half of the sum of all four values, which is half of
-    /// their sum with signs. So all tables lie around zero and are rounded in one pass.
-    fn make_tables(&mut self) {
-        let Self { rotated, sums, tables, .. } = self;
-        sums.resize(4 * rotated.len(), 0.0);
-        tables.resize(4 * rotated.len(), 0);
-        kernels().subset_sums(rotated, sums);
-        for sums in sums.as_chunks_mut::<16>().0 {
-            let half = sums[15] / 2.0;
-            sums.iter_mut().for_each(|sum| *sum -= half);
-        }
-        let (_, largest) = kernels().min_max(sums);
-        let steps = if largest > 0.0 { 127.0 / largest } else { 0.0 };
-        kernels().quantise_u8(sums, -largest, steps, tables);
-        self.scale = 2.0 * largest / 127.0;
-        self.shift = -2.0 * largest * (rotated.len() / 4) as f32;
+        self.squared_distance(key) < kernels().dot_f32(self.rotated.floats(), self.rotated.floats())
     }
 }

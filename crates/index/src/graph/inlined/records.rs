@@ -145,7 +145,7 @@ impl Block<'_> {
         keys: &mut [f32; LANES],
     ) -> u32 {
         let mut sums = [0; LANES];
-        kernels.fastscan_ahead(self.codes, &query.tables, ahead, &mut sums);
+        kernels.fastscan_ahead(self.codes, query.tables.bytes(), ahead, &mut sums);
         let step = if self.has_pulls { (query.mean_key - key) * PULL_STEP } else { 0.0 };
         let mut adds = [0.0; LANES];
         for ((sum, add), factor) in adds.iter_mut().zip(self.adds).zip(self.factors) {

@@ -3,8 +3,9 @@
 //! Rows that 16 bits do not tell apart keep all 32.
 
 use super::probes::{Probes, WANTED};
-use crate::Vectors;
 use crate::codes::floats;
+use crate::neighbors::Ranked;
+use crate::{Vectors, Work};
 use half::f16;
 use rayon::prelude::*;
 use vicinal_distance::{Comparer, kernels};
@@ -19,6 +20,12 @@ const F16_MAX: f32 = f16::MAX.to_f32_const();
 /// One more row for so many is compared again where records hold rounded vectors.
 const RERANKED_PART: usize = 4;
 
+/// Rows that must be compared again before their keys say how large rounding errors are.
+const ERROR_SAMPLES_MIN: usize = 10;
+
+/// A rounded key is taken to be off by at most this many times the largest error seen.
+const ERROR_MARGIN: f32 = 8.0;
+
 /// The part of the true neighbours that must be among the rows compared again.
 const FOUND_MIN: f32 = 0.997;
 
@@ -28,6 +35,35 @@ const VALUES: usize = 64;
 /// How many rounded vectors are compared again to find the `k` nearest rows.
 pub(super) fn reranked(k: usize) -> usize {
     k + k.div_ceil(RERANKED_PART)
+}
+
+/// Replaces sorted keys of rounded vectors by exact keys, and sorts them again.
+///
+/// Rows behind the first `needed` are dropped unread if rounding cannot explain their distance
+/// from these. Reading rows takes up to a fifth of a short search.
+pub(super) fn compare_again(
+    vectors: &Vectors,
+    query: &[u8],
+    needed: usize,
+    found: &mut Vec<Ranked>,
+    work: &mut Work,
+) {
+    let needed = needed.max(ERROR_SAMPLES_MIN);
+    vectors.ask_disk(found.iter().map(|found| found.id()));
+    found.iter().take(needed).for_each(|found| vectors.ask_memory(found.id()));
+    let (mut error, mut farthest) = (0.0_f32, f32::NEG_INFINITY);
+    for at in 0..found.len() {
+        let (rounded, row) = (found[at].key(), found[at].id());
+        if at >= needed && rounded > farthest + ERROR_MARGIN * error {
+            found.truncate(at);
+            break;
+        }
+        let key = vectors.key(query, row);
+        (error, farthest) = (error.max((key - rounded).abs()), farthest.max(key));
+        found[at] = Ranked::new(key, row);
+    }
+    work.distances += found.len() as u64;
+    found.sort_unstable();
 }
 
 /// The type of the vectors in records.
@@ -82,5 +118,27 @@ pub(super) fn convert(kind: VectorType, row: &[u8], stored: VectorType, out: &mu
         floats::decode(ElementType::F32, row, values);
         values.iter_mut().for_each(|value| *value = value.clamp(-largest, largest));
         floats::encode(stored.element(), values, out);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use zerocopy::IntoBytes;
+
+    /// Compares thirteen rows again. Row `r` has the key `r + 1`, but the last has the key `last`.
+    fn nearest(error: f32, last: f32) -> Vec<u32> {
+        let values: Vec<f32> = (1..=12).map(|key| -(key as f32)).chain([-last]).collect();
+        let kind = VectorType::new(1, ElementType::F32, Metric::InnerProduct).expect("a type");
+        let vectors = Vectors::new(kind, values.as_bytes().to_vec().into()).expect("whole rows");
+        let mut found = (0..13).map(|row| Ranked::new(row as f32 + 1.0 + error, row)).collect();
+        compare_again(&vectors, 1.0_f32.as_bytes(), 10, &mut found, &mut Work::default());
+        found.into_iter().map(Ranked::id).collect()
+    }
+
+    #[test]
+    fn spare_rows_are_read_only_if_rounding_may_have_misplaced_them() {
+        assert_eq!(nearest(0.01, 13.0), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
+        assert_eq!(nearest(0.5, 9.5), [0, 1, 2, 3, 4, 5, 6, 7, 8, 12, 9, 10, 11]);
     }
 }

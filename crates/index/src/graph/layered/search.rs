@@ -2,6 +2,7 @@
 //! more over the best.
 
 use super::layers::{Layer, Links, Tower};
+use super::points::Points;
 use super::walk::{Ended, Walk, WalkScratch};
 use super::{Hnsw, HnswScratch};
 use crate::duplicates::Duplicates;
@@ -214,12 +215,24 @@ impl Hnsw {
         scratch: &mut HnswScratch,
         work: &mut Work,
     ) -> Result<Ended, Stopped> {
+        let (vectors, query) = (graph.vectors, task.target.query);
+        if self.codes.is_none()
+            && let Some((points, point)) = Points::of(vectors, query)
+        {
+            let HnswScratch { walk, ranked, .. } = scratch;
+            let ended = graph.walk_on(&self.ground(), &points, &point, task, walk, work)?;
+            ranked.clear();
+            ranked.extend(
+                walk.found().map(Ranked::id).map(|row| Ranked::new(vectors.key(query, row), row)),
+            );
+            ranked.sort_unstable();
+            return Ok(ended);
+        }
         let ended = graph.walk(&self.ground(), task, scratch, work)?;
         let HnswScratch { walk, ranked, .. } = scratch;
         ranked.clear();
         ranked.extend(walk.found());
         if let Some(codes) = &self.codes {
-            let (vectors, query) = (graph.vectors, task.target.query);
             let least = codes.reranked(task.search.k, task.search.effort);
             let again = Again { vectors, query, k: task.search.k, least, unit: codes.unit() };
             again.compare(ranked, work);

@@ -24,6 +24,10 @@ use std::collections::BinaryHeap;
 use vicinal_distance::{kernels, prefetch, prefetch_pages};
 use vicinal_types::{Cancel, Stopped, limits};
 
+/// Rows from this size on have both ends asked for first, so that their addresses are translated
+/// together. Shorter rows gain nothing by it.
+const LONG_ROW_BYTES: usize = 2_048;
+
 /// Vertices whose links are read from the disk together.
 const READ_AHEAD: usize = 8;
 
@@ -162,13 +166,17 @@ impl<R: Rows> Walk<'_, R> {
             work.expanded += 1;
             let neighbors =
                 || layer.neighbors(nearest.id()).filter(|&vertex| self.rows.has(layer.row(vertex)));
-            neighbors().for_each(|vertex| prefetch(self.rows.bytes(layer.row(vertex))));
-            let best =
-                neighbors().map(|vertex| Ranked::new(self.key(layer, vertex, work), vertex)).min();
-            match best {
-                Some(best) if best.key() < nearest.key() => nearest = best,
-                Some(_) | None => return nearest.id(),
+            if self.ahead > 0 {
+                neighbors().for_each(|vertex| prefetch(self.rows.bytes(layer.row(vertex))));
             }
+            let mut best = nearest;
+            for vertex in neighbors() {
+                best = best.min(Ranked::new(self.key(layer, vertex, work), vertex));
+            }
+            if best.key() >= nearest.key() {
+                return nearest.id();
+            }
+            nearest = best;
         }
     }
 
@@ -297,9 +305,14 @@ impl<R: Rows> Walk<'_, R> {
     fn collect<L: Links>(&self, layer: &L, vertex: u32, seen: &mut Seen, fresh: &mut Vec<u32>) {
         fresh.clear();
         let known = layer.neighbors(vertex).filter(|&other| self.rows.has(layer.row(other)));
-        for neighbor in known.filter(|&neighbor| seen.insert(neighbor)) {
-            fresh.push(neighbor);
+        fresh.resize(known.size_hint().1.expect("links lie in a slice"), 0);
+        // Without a branch: whether a neighbour is new cannot be predicted.
+        let mut count = 0;
+        for neighbor in known {
+            fresh[count] = neighbor;
+            count += usize::from(seen.insert(neighbor));
         }
+        fresh.truncate(count);
     }
 
     /// Compares the query with the vertices, asking for each of them early.
@@ -311,13 +324,19 @@ impl<R: Rows> Walk<'_, R> {
         work: &mut Work,
         mut take: impl FnMut(Ranked),
     ) {
+        let row = |vertex| self.rows.bytes(layer.row(vertex));
         if self.rows.is_on_disk() {
-            let rows = vertices.iter().map(|&vertex| self.rows.bytes(layer.row(vertex)));
-            rows.for_each(prefetch_pages);
+            vertices.iter().for_each(|&vertex| prefetch_pages(row(vertex)));
+        }
+        if vertices.first().is_some_and(|&first| row(first).len() >= LONG_ROW_BYTES) {
+            for row in vertices.iter().map(|&vertex| row(vertex)) {
+                prefetch(&row[..1]);
+                prefetch(&row[row.len() - 1..]);
+            }
         }
         let ask = |at: usize| {
             if let Some(&vertex) = vertices.get(at) {
-                prefetch(self.rows.bytes(layer.row(vertex)));
+                prefetch(row(vertex));
             }
         };
         (0..self.ahead).for_each(ask);
