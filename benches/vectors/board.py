@@ -54,7 +54,7 @@ def measure_peer(board: Path, name: str, peer: str) -> None:
 
 
 def measure_ours(board: Path, name: str, column: str, vicinal: str) -> None:
-    folder, index = board / name, table.OURS[column]
+    folder, index = board / name, table.OURS.get(column, "HNSW")
     options = {
         "base": folder / "base.npy",
         "query": folder / "query.npy",
@@ -71,7 +71,10 @@ def measure_ours(board: Path, name: str, column: str, vicinal: str) -> None:
     }
     if column == "AUTO":
         options["min-recall"] = table.ASKED
+    if column in table.FILTERS:
+        del options["truth"]
     flags = [f"--{flag}={value}" for flag, value in options.items()]
+    flags += table.FILTERS.get(column, [])
     keep(
         folder / f"{column}.jsonl",
         subprocess.check_output([vicinal, "bench", "ann", "--json", *flags], text=True),
@@ -90,7 +93,7 @@ def alone(what: str, work: Callable[..., None], *arguments: object) -> bool:
 
 
 def main() -> int:
-    columns = [*table.OURS, *peers.PEERS]
+    columns = [*table.OURS, *peers.PEERS, *table.FILTERS]
     parser = argparse.ArgumentParser(prog="benches/vectors.sh")
     parser.add_argument("vicinal", help=argparse.SUPPRESS)
     parser.add_argument("board", type=Path, metavar="DIR")
@@ -118,6 +121,8 @@ def main() -> int:
                     f"{name}, {column}", measure_ours, args.board, name, column, args.vicinal
                 )
     table.show(args.board, names)
+    table.show_halves(args.board, {name: sets.SETS[name].half for name in names})
+    table.show_filters(args.board, names)
     return 0 if is_whole else 1
 
 

@@ -2,6 +2,8 @@
 
 import json
 import math
+import statistics
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
@@ -20,6 +22,12 @@ OURS = {
     "IVF_FLAT": "IVF_FLAT",
     "IVF_RABITQ": "IVF_RABITQ",
 }
+# HNSW among a part of the rows, which are strewn over all or near each other.
+FILTERS = {
+    "strewn-50": ["--passing=0.5"],
+    "clumped-30": ["--passing=0.3", "--clumped"],
+    "strewn-3": ["--passing=0.03"],
+}
 
 
 def read(board: Path, name: str, column: str) -> list[Line]:
@@ -36,6 +44,11 @@ def at_recall(lines: list[Line], recall: float, field: str = "qps") -> float | N
             part = (recall - low["recall"]) / (high["recall"] - low["recall"]) if at else 0
             return float(low[field]) * math.pow(high[field] / low[field], part)
     return None
+
+
+def cell(lines: list[Line], recall: float) -> str:
+    rate = at_recall(lines, recall)
+    return f"{rate:,.0f}" if rate else "not reached" if lines else "not run"
 
 
 def markdown(rows: list[list[str]]) -> None:
@@ -58,10 +71,7 @@ def show(board: Path, names: list[str]) -> None:
         lines = {column: read(board, name, column) for column in columns}
         for recall in RECALLS:
             rate = {column: at_recall(lines[column], recall) or 0 for column in columns}
-            cells = [
-                f"{rate[c]:,.0f}" if rate[c] else "not reached" if lines[c] else "not run"
-                for c in columns
-            ]
+            cells = [cell(lines[column], recall) for column in columns]
             ours, best = max(rate[c] for c in OURS), max(rate[c] for c in PEERS)
             ratios = [f"{ours / peer:.2f}" if peer else "" for peer in (best, rate["hnswlib"])]
             rates.append([name if recall == RECALLS[0] else "", f"{recall:.2f}", *cells, *ratios])
@@ -74,3 +84,30 @@ def show(board: Path, names: list[str]) -> None:
                     chosen.append([name, f"{line['rows']:,}", str(line["dim"]), index, *found])
     markdown(rates)
     markdown(chosen)
+
+
+def best_rate(board: Path, name: str, columns: Iterable[str], recall: float) -> float:
+    return max(at_recall(read(board, name, column), recall) or 0 for column in columns)
+
+
+def show_halves(board: Path, halves: dict[str, str]) -> None:
+    rows = [["half", "recall", "sets", "ours / best peer, median", "lowest"]]
+    for half in sorted(set(halves.values())):
+        for recall in RECALLS[1:]:
+            ratios = [
+                best_rate(board, name, OURS, recall) / peer
+                for name in halves
+                if halves[name] == half and (peer := best_rate(board, name, PEERS, recall))
+            ]
+            if ratios:
+                figures = [f"{statistics.median(ratios):.2f}", f"{min(ratios):.2f}"]
+                rows.append([half, f"{recall:.2f}", str(len(ratios)), *figures])
+    markdown(rows)
+
+
+def show_filters(board: Path, names: list[str]) -> None:
+    columns = [(column, recall) for column in FILTERS for recall in RECALLS[1:]]
+    rows = [["set", *(f"{column} at {recall:.2f}" for column, recall in columns)]]
+    for name in names:
+        rows.append([name, *(cell(read(board, name, c), recall) for c, recall in columns)])
+    markdown(rows)
