@@ -4,18 +4,18 @@ mod groups;
 mod keys;
 mod tally;
 
+use crate::budget::GroupTexts;
 use crate::columns;
 use crate::filtering::Passing;
 use crate::handle::CollectionHandle;
-use crate::memory::GroupTexts;
-use crate::request::{Done, RowFilter};
+use crate::request::Done;
 use crate::segment::Rows;
 use crate::shard::SegmentView;
 use arrow_array::ArrayRef;
 use groups::Groups;
 use std::borrow::Cow;
 use tally::Tally;
-use vicinal_filter::TimeUnit;
+use vicinal_filter::{RowFilter, TimeUnit};
 use vicinal_types::{
     Cancel, Column, ColumnType, Error, Result, ScalarType, ScalarValue, Schema, limits,
 };

@@ -4,9 +4,9 @@
 use crate::aggregate::{Aggregate, Aggregated};
 use crate::engine::Engine;
 use crate::reading::wait_for;
-use crate::request::{
-    Count, Description, Get, Page, RowFilter, Scroll, Search, SearchAnswer, Write, WriteOutcome,
-};
+use crate::request::{Count, Description, Get, Page, Scroll, Search, SearchAnswer};
+use crate::write::{Write, WriteOutcome};
+use vicinal_filter::RowFilter;
 use vicinal_types::{Cancel, Ids, RequestId, Result, RowBatch};
 
 impl Engine {
@@ -146,7 +146,7 @@ impl Engine {
         wait_for(|done| collection.aggregate(asked.clone(), cancel.clone(), done))
     }
 
-    /// Seals what is growing; see [`CollectionHandle::flush`](crate::CollectionHandle::flush).
+    /// Seals what is growing; see [`CollectionHandle::flush`](crate::handle::CollectionHandle::flush).
     ///
     /// # Errors
     /// `NotFound` for the collection, and those of that.
@@ -160,7 +160,7 @@ impl Engine {
         self.collection(database, collection)?.flush(wait_indexed, cancel)
     }
 
-    /// Merges segments; see [`CollectionHandle::compact`](crate::CollectionHandle::compact).
+    /// Merges segments; see [`CollectionHandle::compact`](crate::handle::CollectionHandle::compact).
     ///
     /// # Errors
     /// `NotFound` for the collection, and those of that.

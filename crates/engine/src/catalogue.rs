@@ -4,33 +4,37 @@
 //! then opens and closes shards to match; lookups take the last published
 //! [`Names`] and need no lock.
 
+pub(crate) mod declaration;
+mod engines;
+mod groups;
 mod level;
 mod names;
 mod reopen;
 mod schemas;
 mod state;
 
-pub(crate) use names::{LiveCollection, Names, database_name};
+pub(crate) use engines::{available, check_engines, check_some_engines};
+pub(crate) use groups::{Group, Outcome};
+pub(crate) use names::LiveCollection;
 pub(crate) use reopen::Reopening;
 pub(crate) use schemas::{ColumnDrops, changes};
-#[cfg(test)]
-pub(crate) use schemas::{with_column, without_column};
 pub(crate) use state::{CatalogueCommand, CatalogueOutcome, Restored, State};
 
+use crate::background::Background;
 use crate::command::{decode_text, format};
-use crate::declare::available;
-use crate::machine::Machine;
-use crate::maintenance::Maintenance;
+use crate::options::EngineOptions;
 use crate::request::Collection;
 use crate::shard::{Settings, Shard, ShardOptions, install};
 use arc_swap::ArcSwap;
+use groups::shard_log;
+use names::Names;
 use parking_lot::{Mutex, RwLock};
 use state::Entry;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Weak};
-use vicinal_cluster::{Committed, GroupStart};
+use vicinal_cluster::{Committed, GroupStart, Node};
 use vicinal_storage::{Disk, LogPosition, ManifestStore};
 use vicinal_types::{
     Clock, CollectionId, CollectionSpec, ColumnId, ErrorKind, GroupId, IndexSpec, Result,
@@ -52,7 +56,8 @@ pub(crate) struct Catalogue {
     /// Holds a directory for each group.
     dir: PathBuf,
     clock: Arc<dyn Clock>,
-    maintenance: Weak<Maintenance>,
+    background: Arc<Background>,
+    node: Node<Group>,
     /// Guards the manifests of group 0, rank 1.
     manifest: Mutex<ManifestStore>,
     /// Guards the documents, rank 2. Written by the apply thread only.
@@ -71,29 +76,45 @@ pub(crate) struct Catalogue {
     saved: AtomicUsize,
 }
 
-impl Catalogue {
-    /// Reads the catalogue of a data directory; shards are opened by
-    /// [`replayed`](Self::replayed).
+/// The catalogue's files. They are read before the log is opened, so that the directory of a
+/// later version is refused untouched.
+pub(crate) struct StoredCatalogue {
+    dir: PathBuf,
+    manifest: ManifestStore,
+    state: State,
+}
+
+impl StoredCatalogue {
+    /// Reads the catalogue in the folder of all groups.
     ///
     /// # Errors
     /// If the manifest of group 0 cannot be read.
-    pub(crate) fn open(
-        disk: Arc<dyn Disk>,
-        dir: PathBuf,
-        clock: Arc<dyn Clock>,
-        maintenance: &Arc<Maintenance>,
-    ) -> Result<Self> {
+    pub(crate) fn read(disk: Arc<dyn Disk>, dir: PathBuf) -> Result<Self> {
         let own_dir = dir.join(GroupId::CATALOGUE.to_string());
-        let (manifest, document) = ManifestStore::open(Arc::clone(&disk), &own_dir)?;
+        let (manifest, document) = ManifestStore::open(disk, &own_dir)?;
         let state = match document {
             Some(document) => State::decode(&document, &own_dir)?,
             None => State::default(),
         };
-        Ok(Self {
-            disk,
+        Ok(Self { dir, manifest, state })
+    }
+}
+
+impl Catalogue {
+    /// A catalogue without open shards. [`replayed`](Self::replayed) opens them.
+    pub(crate) fn new(
+        stored: StoredCatalogue,
+        options: &EngineOptions,
+        node: Node<Group>,
+        background: Arc<Background>,
+    ) -> Self {
+        let StoredCatalogue { dir, manifest, state } = stored;
+        Self {
+            disk: Arc::clone(&options.disk),
             dir,
-            clock,
-            maintenance: Arc::downgrade(maintenance),
+            clock: Arc::clone(&options.clock),
+            background,
+            node,
             manifest: Mutex::new(manifest),
             state: RwLock::new(state),
             shards: RwLock::default(),
@@ -102,7 +123,7 @@ impl Catalogue {
             unsaved: AtomicUsize::new(0),
             seen_unsaved: AtomicUsize::new(0),
             saved: AtomicUsize::new(0),
-        })
+        }
     }
 
     /// Up to where the catalogue is durable without the log.
@@ -134,9 +155,7 @@ impl Catalogue {
     /// be: the files behind it go only when that does. Collections that are damaged, or not
     /// open, have nothing flushed; the log moves on what it has of them.
     pub(crate) fn shorten_log(&self, bytes_max: u64) {
-        let maintenance = self.maintenance.upgrade();
-        let node = maintenance.as_ref().and_then(|maintenance| maintenance.node());
-        let Some((node, log)) = node.map(|node| (node, node.log_stats())) else { return };
+        let log = self.node.log_stats();
         if log.bytes <= bytes_max {
             return;
         }
@@ -145,11 +164,9 @@ impl Catalogue {
         let (flushed, kept): (Vec<_>, Vec<_>) =
             shards.into_iter().partition(|(_, shard)| is_flushed(shard));
         // As much as half of it is copied before anything goes.
-        let has_room = maintenance
-            .as_ref()
-            .is_some_and(|of| of.disk_room().has_room(log.bytes / 2, log.bytes));
+        let has_room = self.background.disk_room().has_room(log.bytes / 2, log.bytes);
         let kept = kept.into_iter().filter(|_| has_room).map(|(group, _)| group).collect();
-        node.shorten_log(kept);
+        self.node.shorten_log(kept);
         if let Some((_, Ok(oldest))) = flushed.iter().find(|(group, _)| Some(*group) == log.oldest)
             && !oldest.has_frozen()
         {
@@ -232,7 +249,7 @@ impl Catalogue {
         };
         #[cfg(feature = "seeded-bugs")]
         if vicinal_storage::Bug::CatalogueUnsaved.is_on(&*self.disk) {
-            self.purge(applied);
+            self.node.purge(GroupId::CATALOGUE, applied);
             return;
         }
         if let Err(error) = manifest.commit(&document) {
@@ -241,13 +258,7 @@ impl Catalogue {
         }
         drop(manifest);
         self.saved.store(document.len().saturating_sub(SMALL_MAX), Ordering::Relaxed);
-        self.purge(applied);
-    }
-
-    fn purge(&self, applied: LogPosition) {
-        if let Some(maintenance) = self.maintenance.upgrade() {
-            maintenance.purge(GroupId::CATALOGUE, applied);
-        }
+        self.node.purge(GroupId::CATALOGUE, applied);
     }
 
     /// Opens all shards: the documents are what the log says.
@@ -337,16 +348,13 @@ impl Catalogue {
             disk: Arc::clone(&self.disk),
             dir,
             clock: Arc::clone(&self.clock),
-            maintenance: Weak::clone(&self.maintenance),
+            background: Arc::downgrade(&self.background),
+            log: shard_log(self.node.clone(), group),
         };
         let opened = Shard::open(options).map_err(|error| (error.kind(), error.to_string()));
         let (shard, applied) = opened?;
         start.applied = applied;
-        let maintenance = self.maintenance.upgrade();
-        let node = maintenance.as_ref().and_then(|maintenance| maintenance.node());
-        if let Some(node) = node {
-            node.add_group(start, Machine::Shard(Arc::clone(&shard)));
-        }
+        self.node.add_group(start, Group::Shard(Arc::clone(&shard)));
         Ok(shard)
     }
 
@@ -388,11 +396,7 @@ impl Catalogue {
     }
 
     fn close(&self, group: GroupId, shard: OpenedShard) {
-        if let Some(maintenance) = self.maintenance.upgrade()
-            && let Some(node) = maintenance.node()
-        {
-            node.remove_group(group);
-        }
+        self.node.remove_group(group);
         if let Ok(shard) = &shard {
             shard.stop();
         }
@@ -433,4 +437,12 @@ fn settings_of(Entry { spec, dropped, .. }: &Entry) -> Settings {
         .collect();
     let schema = Arc::new(spec.schema.clone());
     Settings { schema, dropped: dropped.clone(), segments: spec.segments, indexes }
+}
+
+/// The database of requests that name none.
+pub(crate) const DEFAULT_DATABASE: &str = "default";
+
+/// The name of a database, with the default for the empty one.
+pub(crate) fn database_name(name: &str) -> &str {
+    if name.is_empty() { DEFAULT_DATABASE } else { name }
 }

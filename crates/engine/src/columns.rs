@@ -1,15 +1,15 @@
 //! Scalar columns as Arrow arrays: made, gathered, measured.
 
-pub(crate) mod format;
-
 mod constant;
+pub(crate) mod format;
 mod text;
 
 pub(crate) use constant::constant;
 pub(crate) use text::text_of;
 
-use arrow_array::{Array, Int64Array, StringArray, UInt32Array};
-use arrow_array::{ArrayRef, cast::AsArray, types::Int64Type};
+use arrow_array::cast::AsArray;
+use arrow_array::types::Int64Type;
+use arrow_array::{Array, ArrayRef, Int64Array, StringArray, UInt32Array};
 use std::ops::Range;
 use std::sync::Arc;
 use vicinal_types::{IdType, Ids};

@@ -8,7 +8,7 @@ mod update;
 
 pub(crate) use clock::{CommandClock, CommandTime};
 pub(crate) use filter::{decode_filter, encode_delete_where};
-pub(crate) use guard::{Guard, decode_guard, guard_parts, living_parts};
+pub(crate) use guard::{Guard, decode_guard, expired, guard_parts, living, living_parts};
 pub(crate) use update::{CheckedUpdate, Updated, UpdatedRows, decode_update, encode_update};
 
 use crate::columns::{self, array_to_ids, ids_to_array};
@@ -213,7 +213,5 @@ impl<'a> Parts<'a> {
     }
 }
 
-#[cfg(test)]
-mod golden;
 #[cfg(test)]
 mod tests;

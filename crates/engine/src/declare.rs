@@ -1,18 +1,18 @@
 //! Changes of the catalogue: collections and aliases.
 
 use crate::catalogue::{
-    CatalogueCommand, CatalogueOutcome, ColumnDrops, LiveCollection, changes, database_name,
+    CatalogueCommand, CatalogueOutcome, ColumnDrops, LiveCollection, Outcome, available, changes,
+    check_engines, check_some_engines, database_name,
 };
 use crate::command::{self, Header};
 use crate::engine::Engine;
-use crate::machine::Outcome;
 use crate::request::{Applied, ApplyMode};
 use crate::shard::{SegmentView, params_of};
 use bytes::Bytes;
 use std::sync::mpsc;
 use vicinal_types::{
-    CollectionId, CollectionSpec, Column, ColumnId, DatabaseId, Error, GroupId, IndexEngine,
-    IndexSpec, RequestId, Result,
+    CollectionId, CollectionSpec, Column, ColumnId, DatabaseId, Error, GroupId, IndexSpec,
+    RequestId, Result,
 };
 
 impl Engine {
@@ -217,7 +217,7 @@ impl Engine {
         request: Option<RequestId>,
     ) -> Result<CatalogueOutcome> {
         if !command.makes_room() {
-            self.maintenance().disk_room().check_write()?;
+            self.background().disk_room().check_write()?;
         }
         self.catalogue().read(|state| state.check(&command, request))?;
         let data = self.encode_change(&command, request);
@@ -251,34 +251,6 @@ impl Engine {
         };
         let text = serde_json::to_string(command).expect("names and numbers are always JSON");
         command::encode_text(&header, command.level(), text)
-    }
-}
-
-/// Refuses indexes of engines that this build does not have.
-pub(crate) fn check_engines(spec: &CollectionSpec) -> Result<()> {
-    check_some_engines(spec.indexes.iter())
-}
-
-/// Whether this build lacks the engine.
-fn is_missing(index: &IndexSpec) -> bool {
-    index.engine == IndexEngine::Faiss && !cfg!(feature = "faiss")
-}
-
-/// What is built for a declaration: where another build declared an engine that this one lacks,
-/// the native index of the same kind.
-pub(crate) fn available(index: IndexSpec) -> IndexSpec {
-    if is_missing(&index) { IndexSpec { engine: IndexEngine::Native, ..index } } else { index }
-}
-
-fn check_some_engines<'a>(
-    mut indexes: impl Iterator<Item = (&'a String, &'a IndexSpec)>,
-) -> Result<()> {
-    match indexes.find(|(_, index)| is_missing(index)) {
-        Some((column, index)) => Err(Error::invalid(format!(
-            "index of `{column}`: engine {} is not in this build; use native, or a server built with `--features faiss`",
-            index.engine
-        ))),
-        None => Ok(()),
     }
 }
 

@@ -1,17 +1,16 @@
 //! What there is and what it takes, as others see it.
 
-use crate::catalogue::LiveCollection;
+use crate::catalogue::{LiveCollection, available};
 use crate::columns;
-use crate::declare::available;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
-use crate::memory::holding;
 use crate::request::{
     CollectionStats, Description, LogFigures, SegmentDescription, SegmentIndexDescription,
     SegmentState, Stats, Summary, ValueSpread,
 };
 use crate::segment::SealedView;
 use crate::shard::{SegmentView, Shard, View, params_of};
+use crate::upkeep::holding;
 use vicinal_planner::shortfall;
 use vicinal_scalar::{ScalarIndex, Spread};
 use vicinal_types::{Column, ColumnIndex, Result, ScalarType, VectorType};
@@ -72,10 +71,10 @@ impl Engine {
         collections.sort_by(|a, b| (&a.database, &a.collection).cmp(&(&b.database, &b.collection)));
         let log = self.node().log_stats();
         let scratch = self.scratches().stats();
-        let budget = self.account().budget();
+        let budget = self.upkeep().budget();
         Stats {
             collections,
-            memory: self.account().components(),
+            memory: self.upkeep().components(),
             memory_limit: budget.limit(),
             memory_used: budget.used(),
             scratch,

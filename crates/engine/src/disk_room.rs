@@ -10,8 +10,7 @@
 //!
 //! What is left then is the log's: while it cannot be written, every write waits.
 
-use crate::memory::delay;
-use crate::options::EngineOptions;
+use crate::budget::delay;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -42,11 +41,12 @@ pub(crate) struct DiskShare {
 }
 
 impl DiskRoom {
-    pub(crate) fn new(options: &EngineOptions) -> Arc<Self> {
+    /// Watches the disk of a directory. Writes leave `reserve` bytes free.
+    pub(crate) fn new(disk: Arc<dyn Disk>, directory: PathBuf, reserve: u64) -> Arc<Self> {
         let room = Self {
-            disk: Arc::clone(&options.disk),
-            directory: options.directory.clone(),
-            reserve: options.disk_reserve_bytes,
+            disk,
+            directory,
+            reserve,
             available: AtomicU64::new(u64::MAX),
             promised: AtomicU64::new(0),
             unsealed: AtomicU64::new(0),
@@ -182,19 +182,13 @@ impl std::fmt::Debug for DiskShare {
 mod tests {
     use super::*;
     use vicinal_storage::SimDisk;
-    use vicinal_types::SystemClock;
 
     /// A disk with so many bytes free, of which 1,000 are the reserve.
     fn room(free: u64) -> (SimDisk, Arc<DiskRoom>) {
         let disk = SimDisk::new(1);
         disk.create_dir_all("data".as_ref()).expect("an empty disk");
         disk.set_capacity(Some(free));
-        let (of_room, clock) = (Arc::new(disk.clone()), Arc::new(SystemClock));
-        let options = EngineOptions {
-            disk_reserve_bytes: 1_000,
-            ..EngineOptions::new(of_room, "data".into(), clock)
-        };
-        let room = DiskRoom::new(&options);
+        let room = DiskRoom::new(Arc::new(disk.clone()), "data".into(), 1_000);
         assert!(room.take(u64::MAX / 2, 0).is_some(), "nobody asked the disk yet");
         room.look();
         (disk, room)

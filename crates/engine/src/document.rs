@@ -8,10 +8,6 @@
 //!   `version`: `[{"feature": "sparse vectors", "since": "0.3.0"}]`. Both are read before
 //!   everything else, so that a program without the feature can say which one has it.
 
-pub(crate) mod declaration;
-
-pub(crate) use declaration::{StoredIndex, StoredSpec};
-
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;

@@ -1,29 +1,25 @@
 //! The engine: opening and closing, and what its parts find one another by.
 
-use crate::catalogue::Catalogue;
+use crate::background::Background;
+use crate::budget::{AnswerMemory, Answers, GroupTexts, Pressure};
+use crate::catalogue::{Catalogue, Group, StoredCatalogue};
 use crate::command::{CommandClock, CommandTime};
 use crate::devices::Devices;
-use crate::expiry::LongPast;
 use crate::fetch::Room;
 use crate::filtering::FilterCache;
-use crate::hot::HotMemory;
-use crate::machine::Machine;
-use crate::maintenance::Maintenance;
-use crate::memory::{Account, AnswerMemory, Answers, GroupTexts, MemoryBudget, Pressure};
-use crate::opening::{
-    self, GROUPS_DIRECTORY, held_bytes, replay, start_node, start_pools, take_directory,
-};
+use crate::opening::{self, GROUPS_DIRECTORY, replay, start_node, start_pools, take_directory};
 use crate::options::EngineOptions;
 use crate::profile::Profiler;
 use crate::quotas::QuotaBook;
 use crate::release;
 use crate::scratches::Scratches;
 use crate::search::WaitingScans;
-use crate::ticker::Ticker;
+use crate::upkeep::{LongPast, Ticker, Upkeep};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use vicinal_cluster::Node;
 use vicinal_exec::{Admission, Pools};
+use vicinal_planner::MachineProfile;
 use vicinal_storage::DirLock;
 use vicinal_types::Result;
 
@@ -35,18 +31,18 @@ pub struct Engine {
 
 struct Inner {
     options: EngineOptions,
-    node: Node<Machine>,
+    node: Node<Group>,
     catalogue: Arc<Catalogue>,
-    maintenance: Arc<Maintenance>,
+    background: Arc<Background>,
     pools: Arc<Pools>,
     scratches: Arc<Scratches>,
     admission: Admission,
     /// Of reads that are no searches.
     read_admission: Admission,
     waiting_scans: Arc<WaitingScans>,
-    devices: Option<Arc<Devices>>,
+
     ticker: Ticker,
-    account: Arc<Account>,
+    upkeep: Arc<Upkeep>,
     quotas: Arc<QuotaBook>,
     profiler: Arc<Profiler>,
     is_closed: AtomicBool,
@@ -73,54 +69,41 @@ impl Engine {
         let (lock, identity) = take_directory(&options)?;
         let pools = Arc::new(start_pools(&options)?);
         let scratches = Scratches::new(options.scratch, &pools);
-        let budget = Arc::new(MemoryBudget::new(&options.memory));
-        budget.add_source("files read whole", Box::new(held_bytes(Arc::clone(&disk))));
-        let hot = HotMemory::new(options.hot_index_bytes, Arc::clone(&budget));
-        let maintenance = Arc::new(Maintenance::new(&options, Arc::clone(&pools), hot, budget)?);
-        let groups = directory.join(GROUPS_DIRECTORY);
+        let (admission, read_admission) = opening::admissions(&options, &pools);
+        let background = opening::start_background(&options, &pools, &admission)?;
+        let (stored, node) = StoredCatalogue::read(disk, directory.join(GROUPS_DIRECTORY))
+            .and_then(|stored| Ok((stored, start_node(&options, identity.node_id)?)))
+            .inspect_err(|_| background.stop())?;
         let catalogue =
-            Catalogue::open(Arc::clone(&disk), groups, Arc::clone(&clock), &maintenance);
-        let catalogue = Arc::new(catalogue.inspect_err(|_| maintenance.stop())?);
-        let node = start_node(&options, identity.node_id)
-            .inspect_err(|_| stop(&catalogue, None, &maintenance))?;
-        maintenance.set_node(node.clone());
-        let account = Arc::new(Account {
+            Arc::new(Catalogue::new(stored, &options, node.clone(), Arc::clone(&background)));
+        let upkeep = Arc::new(Upkeep {
             catalogue: Arc::clone(&catalogue),
             node: node.clone(),
             scratches: Arc::clone(&scratches),
-            maintenance: Arc::clone(&maintenance),
+            background: Arc::clone(&background),
             filter_cache: Arc::new(FilterCache::new(options.filter_cache_bytes)),
             times: CommandClock::new(Arc::clone(&clock)),
             long_past: LongPast::new(Arc::clone(&clock)),
-            answers: Arc::new(Answers::new(Arc::clone(maintenance.budget()))),
+            answers: Arc::new(Answers::new(Arc::clone(background.budget()))),
             group_texts: Arc::default(),
         });
         let ticker = replay(&node, &catalogue)
-            .and_then(|()| Ticker::start(Arc::clone(&account), &options))
-            .inspect_err(|_| stop(&catalogue, Some(&node), &maintenance))?;
+            .and_then(|()| Ticker::start(Arc::clone(&upkeep), &options))
+            .inspect_err(|_| stop(&catalogue, &node, &background))?;
         let quotas = QuotaBook::new(&options.quotas, pools.search_threads(), clock);
-        let (admission, read_admission) = opening::admissions(&options, &pools);
-        let devices = opening::start_devices(&options, &admission).inspect_err(|_| {
-            ticker.stop();
-            stop(&catalogue, Some(&node), &maintenance);
-        })?;
-        if let Some(devices) = &devices {
-            maintenance.set_devices(Arc::clone(devices));
-        }
         let inner = Inner {
             admission,
             read_admission,
-            devices,
             profiler: Profiler::new(options.machine),
             options,
             node,
             catalogue,
-            maintenance,
+            background,
             pools,
             scratches,
             waiting_scans: Arc::default(),
             ticker,
-            account,
+            upkeep,
             quotas: Arc::new(quotas),
             is_closed: AtomicBool::new(false),
             _lock: lock,
@@ -141,7 +124,7 @@ impl Engine {
 
     /// How full memory is.
     pub fn memory_pressure(&self) -> Pressure {
-        self.inner.maintenance.budget().pressure()
+        self.inner.background.budget().pressure()
     }
 
     /// Counts what somebody else in the process holds as this engine's memory.
@@ -150,12 +133,12 @@ impl Engine {
         name: &'static str,
         bytes: impl Fn() -> u64 + Send + Sync + 'static,
     ) {
-        self.inner.maintenance.budget().add_source(name, Box::new(bytes));
+        self.inner.background.budget().add_source(name, Box::new(bytes));
     }
 
     /// Counts as this engine's memory what the process has beyond all that is counted.
     pub fn count_process_memory(&self, bytes: impl Fn() -> u64 + Send + Sync + 'static) {
-        self.inner.maintenance.budget().set_process(Box::new(bytes));
+        self.inner.background.budget().set_process(Box::new(bytes));
     }
 
     pub(crate) fn options(&self) -> &EngineOptions {
@@ -170,26 +153,26 @@ impl Engine {
         &self.inner.catalogue
     }
 
-    pub(crate) fn account(&self) -> &Account {
-        &self.inner.account
+    pub(crate) fn upkeep(&self) -> &Upkeep {
+        &self.inner.upkeep
     }
 
     /// For the rows of one answer.
     pub(crate) fn room(&self) -> Room {
-        let memory = AnswerMemory::new(Arc::clone(&self.inner.account.answers));
+        let memory = AnswerMemory::new(Arc::clone(&self.inner.upkeep.answers));
         Room::new(self.options().answer_bytes_max, memory)
     }
 
     /// For the texts of one search's or aggregation's groups, `max` bytes of them.
     pub(crate) fn group_texts(&self, max: usize) -> GroupTexts {
-        GroupTexts::new(Arc::clone(&self.inner.account.group_texts), max)
+        GroupTexts::new(Arc::clone(&self.inner.upkeep.group_texts), max)
     }
 
     pub(crate) fn quotas(&self) -> &Arc<QuotaBook> {
         &self.inner.quotas
     }
 
-    pub(crate) fn node(&self) -> &Node<Machine> {
+    pub(crate) fn node(&self) -> &Node<Group> {
         &self.inner.node
     }
 
@@ -206,7 +189,7 @@ impl Engine {
     }
 
     pub(crate) fn devices(&self) -> Option<&Arc<Devices>> {
-        self.inner.devices.as_ref()
+        self.inner.background.devices()
     }
 
     pub(crate) fn pools(&self) -> &Pools {
@@ -214,15 +197,11 @@ impl Engine {
     }
 
     pub(crate) fn filter_cache(&self) -> &Arc<FilterCache> {
-        &self.inner.account.filter_cache
+        &self.inner.upkeep.filter_cache
     }
 
-    pub(crate) fn maintenance(&self) -> &Arc<Maintenance> {
-        &self.inner.maintenance
-    }
-
-    pub(crate) fn profiler(&self) -> &Arc<Profiler> {
-        &self.inner.profiler
+    pub(crate) fn background(&self) -> &Arc<Background> {
+        &self.inner.background
     }
 
     pub(crate) fn scratches(&self) -> &Arc<Scratches> {
@@ -236,7 +215,24 @@ impl Engine {
 
     /// The times of a command for a group that has applied commands up to `applied_micros`.
     pub(crate) fn command_time(&self, applied_micros: u64) -> CommandTime {
-        self.inner.account.times.next(applied_micros)
+        self.inner.upkeep.times.next(applied_micros)
+    }
+
+    /// Plans searches by how fast this machine is from now on: by the figures in the
+    /// data directory, or if it has none that are this machine's, and undisturbed, by
+    /// those that a thread of low priority measures in about a second. Until then, and
+    /// without this call, they are those of a typical machine.
+    ///
+    /// # Errors
+    /// `Unavailable` if the figures cannot be read, `Exhausted` if the operating system
+    /// gives no thread. The engine goes on as before.
+    pub fn profile_machine(&self) -> Result<()> {
+        self.inner.profiler.load_or_measure(self.options(), self.background())
+    }
+
+    /// What searches are planned with.
+    pub fn machine_profile(&self) -> Arc<MachineProfile> {
+        self.inner.profiler.profile()
     }
 }
 
@@ -247,10 +243,10 @@ impl Inner {
         }
         self.profiler.stop();
         self.ticker.stop();
-        if let Some(devices) = &self.devices {
+        if let Some(devices) = self.background.devices() {
             devices.stop();
         }
-        stop(&self.catalogue, Some(&self.node), &self.maintenance);
+        stop(&self.catalogue, &self.node, &self.background);
     }
 }
 
@@ -262,12 +258,13 @@ impl Drop for Inner {
 
 /// Ends what writes, also of an engine that did not open: nothing of it may touch the
 /// directory when somebody else opens it.
-fn stop(catalogue: &Catalogue, node: Option<&Node<Machine>>, maintenance: &Maintenance) {
+fn stop(catalogue: &Catalogue, node: &Node<Group>, background: &Background) {
     for shard in catalogue.shards() {
         shard.stop();
     }
-    if let Some(node) = node {
-        node.stop();
-    }
-    maintenance.stop();
+    node.stop();
+    background.stop();
 }
+
+#[cfg(test)]
+mod tests;

@@ -38,7 +38,7 @@ pub struct Explanation {
     pub filter_nanos: u64,
     /// Where it runs.
     pub placement: Placement,
-    /// What it finds of the nearest rows; as of a [`SearchReport`](crate::SearchReport).
+    /// What it finds of the nearest rows; as of a [`SearchReport`](crate::request::SearchReport).
     pub recall: Option<Recall>,
     /// Of a search that was run: what it took.
     pub analysis: Option<Analysis>,

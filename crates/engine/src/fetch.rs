@@ -5,7 +5,6 @@ mod size;
 
 pub(crate) use ahead::{Stage, ask_disk};
 pub(crate) use size::Room;
-use size::Size;
 
 use crate::columns::{self, IdRef, id_ref};
 use crate::scratches::Candidate;
@@ -13,6 +12,7 @@ use crate::segment::Rows;
 use crate::shard::{SegmentView, View};
 use crate::vectors;
 use arrow_array::ArrayRef;
+use size::Size;
 use std::cmp::Ordering;
 use std::sync::OnceLock;
 use vicinal_types::{

@@ -5,19 +5,18 @@ mod found;
 mod partial_index;
 
 pub(crate) use cache::{Asked, FilterCache};
-use cache::{Kept, Part};
 pub(crate) use found::{Claim, FoundAmong, Worth};
 pub(crate) use partial_index::PartialIndex;
 
 use crate::columns;
 use crate::fetch::{Source, by_block, fetch_scalars};
-use crate::request::RowFilter;
 use crate::segment::{MemoryView, PlacedChunk, Rows, SealedView};
 use crate::shard::{SegmentView, View};
 use arrow_array::{Array as _, ArrayRef};
+use cache::{Kept, Part};
 use std::fmt;
 use std::sync::Arc;
-use vicinal_filter::{Begun, ColumnRef, Columns, EvaluateError, Filter, Leaf, Test};
+use vicinal_filter::{Begun, ColumnRef, Columns, EvaluateError, Filter, Leaf, RowFilter, Test};
 use vicinal_types::{
     Bitmap, Cancel, Column, ColumnId, ColumnType, Density, Error, Result, ScalarType, Schema,
 };

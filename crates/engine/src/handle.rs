@@ -78,8 +78,8 @@ impl CollectionHandle {
         let live = self.live();
         let shard = live.as_ref().ok().and_then(|live| live.shard().ok());
         let of_shard = shard.map_or(Duration::ZERO, |shard| shard.write_delay());
-        let maintenance = self.engine.maintenance();
-        of_shard.max(maintenance.budget().write_delay()).max(maintenance.disk_room().write_delay())
+        let background = self.engine.background();
+        of_shard.max(background.budget().write_delay()).max(background.disk_room().write_delay())
     }
 
     /// Changes whenever what a search of the collection can see changes.

@@ -5,7 +5,7 @@
 //! limit are copied to memory with large pages, in the background, and what fits the
 //! CPU at hand is measured on the copy: in a file's map that would read cold pages.
 
-use crate::memory::MemoryBudget;
+use crate::budget::MemoryBudget;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use vicinal_index::{Index, Vectors};

@@ -45,6 +45,8 @@
 
 mod aggregate;
 mod attached;
+mod background;
+mod budget;
 mod calls;
 mod catalogue;
 mod columns;
@@ -56,16 +58,13 @@ mod devices;
 mod disk_room;
 mod document;
 mod engine;
-mod expiry;
 mod explanation;
 mod fetch;
 mod filtering;
+mod findings;
 mod first;
 mod handle;
 mod hot;
-mod machine;
-mod maintenance;
-mod memory;
 mod opening;
 mod options;
 mod profile;
@@ -80,38 +79,41 @@ mod segment;
 mod settling;
 mod shard;
 mod snapshot;
-mod ticker;
 mod trial;
+mod upkeep;
 mod validate;
 mod vectors;
 mod verify;
+mod write;
 mod writing;
 
 pub use aggregate::{Aggregate, Aggregated, Figure, Function, Group, GroupColumn, GroupOrder};
+pub use budget::{AnswerMemory, MemoryOptions, Pressure};
 pub use devices::{DeviceFigures, DeviceOptions};
 pub use document::check_document;
 pub use engine::Engine;
 pub use explanation::{
     Analysis, Explain, ExplainedSegment, Explanation, Placement, SegmentAnalysis, WayRun,
 };
+pub use findings::{FileRole, VerifiedFile};
 pub use handle::CollectionHandle;
-pub use memory::{AnswerMemory, MemoryOptions, Pressure};
 pub use options::{Compaction, EngineOptions};
 pub use profile::{calibrate, machine_figures};
 pub use request::{
     Applied, ApplyMode, Change, Collection, CollectionStats, Count, Description, Direction, Done,
-    Get, GroupHits, HitGroup, LogFigures, Missing, OrderBy, Page, QueryHits, RecallDrift,
-    RowFilter, Scroll, Search, SearchAnswer, SearchReport, SegmentDescription,
-    SegmentIndexDescription, SegmentState, Selection, Stats, Summary, Update, UpsertCondition,
-    ValueSpread, Write, WriteOutcome,
+    Get, GroupHits, HitGroup, LogFigures, OrderBy, Page, QueryHits, Scroll, Search, SearchAnswer,
+    SearchReport, SegmentDescription, SegmentIndexDescription, SegmentState, Stats, Summary,
+    ValueSpread,
 };
-pub use shard::Space;
+pub use shard::{RecallDrift, Space};
 pub use snapshot::{Pinned, PinnedFile, RestoreAs, SnapshotCollection, StagedFile, Staging};
 pub use trial::{Trial, TrialFigures, TrialReport, TrialRequest, TrialState};
-pub use verify::{FileRole, Verification, VerifiedFile, give_up_damaged, verify};
+pub use verify::{Verification, give_up_damaged, verify};
 pub use vicinal_exec::{AdmissionStats, NodeStats, Topology};
+pub use vicinal_filter::RowFilter;
 pub use vicinal_index::{DeviceState, Work};
 pub use vicinal_machine::Measured;
 pub use vicinal_planner::{
     Candidate, Cost, Grounds, IndexForecast, Prediction, QueryMix, Recall, SearchPlan, Way,
 };
+pub use write::{Missing, Selection, Update, UpsertCondition, Write, WriteOutcome};

@@ -1,15 +1,17 @@
 //! What an engine starts, and how what its log holds is applied.
 
-use crate::catalogue::Catalogue;
+use crate::background::{Background, BackgroundOptions};
+use crate::budget::MemoryBudget;
+use crate::catalogue::{Catalogue, Group};
 use crate::devices::Devices;
-use crate::machine::Machine;
+use crate::disk_room::DiskRoom;
 use crate::options::EngineOptions;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_cluster::{GroupStart, Node, NodeOptions};
 use vicinal_exec::{Admission, PoolOptions, Pools};
-use vicinal_storage::{DirLock, Disk, Identity, Log, LogOptions, startup_probe};
+use vicinal_storage::{DirLock, Identity, Log, LogOptions, startup_probe};
 use vicinal_types::{Error, GroupId, NodeId, Result};
 
 /// How long the log of one group may take to be applied at start.
@@ -47,10 +49,7 @@ pub(crate) fn admissions(options: &EngineOptions, pools: &Pools) -> (Admission, 
 }
 
 /// The devices that searches may use, if there are any.
-pub(crate) fn start_devices(
-    options: &EngineOptions,
-    admission: &Admission,
-) -> Result<Option<Arc<Devices>>> {
+fn start_devices(options: &EngineOptions, admission: &Admission) -> Result<Option<Arc<Devices>>> {
     let start = |accelerator| {
         let clock = Arc::clone(&options.clock);
         Devices::start(Arc::clone(accelerator), options.devices, clock, admission.clone())
@@ -69,12 +68,7 @@ pub(crate) fn start_pools(options: &EngineOptions) -> Result<Pools> {
     })
 }
 
-/// What files take that are not mapped.
-pub(crate) fn held_bytes(disk: Arc<dyn Disk>) -> impl Fn() -> u64 {
-    move || disk.held_bytes()
-}
-
-pub(crate) fn start_node(options: &EngineOptions, node: NodeId) -> Result<Node<Machine>> {
+pub(crate) fn start_node(options: &EngineOptions, node: NodeId) -> Result<Node<Group>> {
     let log_options = LogOptions {
         file_bytes: options.log_file_bytes,
         cache_bytes: options.log_cache_bytes,
@@ -96,10 +90,10 @@ pub(crate) fn start_node(options: &EngineOptions, node: NodeId) -> Result<Node<M
 }
 
 /// Applies what the log holds: first the catalogue, which opens the shards.
-pub(crate) fn replay(node: &Node<Machine>, catalogue: &Arc<Catalogue>) -> Result<()> {
+pub(crate) fn replay(node: &Node<Group>, catalogue: &Arc<Catalogue>) -> Result<()> {
     let start =
         GroupStart { applied: catalogue.durable(), ..GroupStart::empty(GroupId::CATALOGUE) };
-    node.add_group(start, Machine::Catalogue(Arc::clone(catalogue)));
+    node.add_group(start, Group::Catalogue(Arc::clone(catalogue)));
     node.wait_caught_up(GroupId::CATALOGUE, CATCH_UP_MAX)?;
     catalogue.replayed();
     let groups = catalogue.groups();
@@ -129,4 +123,32 @@ fn fresh_identity(options: &EngineOptions) -> Identity {
         .to_le_bytes()
     };
     Identity { cluster_id: mix(1), node_id: NodeId(1), incarnation: mix(2) }
+}
+
+/// Starts the devices and the workers, with their budgets of memory and disk.
+pub(crate) fn start_background(
+    options: &EngineOptions,
+    pools: &Arc<Pools>,
+    admission: &Admission,
+) -> Result<Arc<Background>> {
+    let budget = Arc::new(MemoryBudget::new(&options.memory));
+    let disk = Arc::clone(&options.disk);
+    let disk_room =
+        DiskRoom::new(Arc::clone(&disk), options.directory.clone(), options.disk_reserve_bytes);
+    budget.add_source("files read whole", Box::new(move || disk.held_bytes()));
+    let devices = start_devices(options, admission)?;
+    let cores = options.topology.core_count();
+    let background = Background::new(BackgroundOptions {
+        flush_workers: options.flush_workers(cores),
+        build_workers: options.build_workers(cores),
+        jobs_waiting_max: options.jobs_waiting_max,
+        hot_index_bytes: options.hot_index_bytes,
+        partial_index_bytes: options.partial_index_bytes,
+        machine: options.machine,
+        pools: Arc::clone(pools),
+        budget,
+        disk_room,
+        devices: devices.clone(),
+    });
+    background.map(Arc::new).inspect_err(|_| devices.iter().for_each(|devices| devices.stop()))
 }

@@ -1,7 +1,7 @@
 //! How an engine is set up.
 
+use crate::budget::MemoryOptions;
 use crate::devices::DeviceOptions;
-use crate::memory::MemoryOptions;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -44,7 +44,7 @@ pub struct EngineOptions {
     /// Bytes of one answer: a page of a walk over rows ends before, others are refused.
     pub answer_bytes_max: usize,
     /// Whether sealed segments are merged when it is worth it, or only when
-    /// [`Engine::compact`](crate::Engine::compact) asks.
+    /// [`Engine::compact`](crate::engine::Engine::compact) asks.
     pub compaction: Compaction,
     /// Whether search threads stay on their cores.
     pub pin_threads: bool,
@@ -82,7 +82,7 @@ pub struct EngineOptions {
     /// What databases and collections may use.
     pub quotas: Quotas,
     /// What searches are planned with until
-    /// [`profile_machine`](crate::Engine::profile_machine) knows better.
+    /// [`profile_machine`](crate::engine::Engine::profile_machine) knows better.
     pub machine: MachineProfile,
     /// Decides what is random: election timeouts, ids of a new directory.
     pub seed: u64,

@@ -1,8 +1,8 @@
 //! How fast this machine is: what searches are planned with.
 
-use crate::engine::Engine;
-use crate::maintenance::{Maintenance, WorkBytes};
+use crate::background::{Background, WorkBytes};
 use crate::options::EngineOptions;
+use crate::verify::check_directory;
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use std::path::Path;
@@ -12,7 +12,7 @@ use vicinal_machine::{
     Loaded, MACHINE_FILE, Machine, Measured, Setup, load, measure, store, working_bytes,
 };
 use vicinal_planner::MachineProfile;
-use vicinal_storage::{Disk, IDENTITY_FILE};
+use vicinal_storage::Disk;
 use vicinal_types::{Cancel, Clock, Error, Result};
 
 /// The nice value of the thread that measures: requests go first.
@@ -35,6 +35,38 @@ impl Profiler {
         })
     }
 
+    /// The figures in use.
+    pub(crate) fn profile(&self) -> Arc<MachineProfile> {
+        self.profile.load_full()
+    }
+
+    /// Uses the stored figures, and measures in the background if they are missing or disturbed.
+    pub(crate) fn load_or_measure(
+        self: &Arc<Self>,
+        options: &EngineOptions,
+        background: &Arc<Background>,
+    ) -> Result<()> {
+        let EngineOptions { disk, directory, .. } = options;
+        let known = match read(&**disk, directory)? {
+            Loaded::Measured(measured) => {
+                let profile = Arc::new(measured.figures());
+                background.set_machine(Arc::clone(&profile));
+                self.profile.store(profile);
+                if !measured.is_disturbed() {
+                    return Ok(());
+                }
+                tracing::info!("the machine was busy when it was measured: measuring it again");
+                Some(measured)
+            }
+            Loaded::Missing => None,
+            Loaded::Unusable(reason) => {
+                tracing::warn!("{MACHINE_FILE}: {reason}: measuring this machine");
+                None
+            }
+        };
+        self.start(known, options, background)
+    }
+
     /// Ends what is being measured.
     pub(crate) fn stop(&self) {
         self.cancel.cancel();
@@ -49,23 +81,23 @@ impl Profiler {
         self: &Arc<Self>,
         known: Option<Box<Measured>>,
         options: &EngineOptions,
-        maintenance: &Arc<Maintenance>,
+        background: &Arc<Background>,
     ) -> Result<()> {
         let worker = Workers::nice("profile", NICE, 1, 1).map_err(|error| {
             Error::exhausted("no thread could be started to measure the machine").caused_by(error)
         })?;
         let (profiler, options) = (Arc::clone(self), options.clone());
-        let maintenance = Arc::clone(maintenance);
+        let background = Arc::clone(background);
         worker.submit(move || {
             let needed = WorkBytes::of_memory(working_bytes(&Machine::detect()));
-            let Some(_share) = maintenance.work().take(needed) else {
+            let Some(_share) = background.work().take(needed) else {
                 tracing::info!("no memory is free to measure the machine: the next start tries again");
                 return;
             };
-            if let Err(error) = profiler.run(known, &options, maintenance.pools()) {
+            if let Err(error) = profiler.run(known, &options, background.pools()) {
                 tracing::warn!(%error, "searches are planned with other figures than this machine's");
             }
-            maintenance.set_machine(profiler.profile.load_full());
+            background.set_machine(profiler.profile.load_full());
         })?;
         *self.worker.lock() = Some(worker);
         Ok(())
@@ -89,43 +121,6 @@ impl Profiler {
         }
         self.profile.store(Arc::new(measured.figures()));
         store(&**disk, directory, &measured).map_err(|error| unstored(directory, error))
-    }
-}
-
-impl Engine {
-    /// Plans searches by how fast this machine is from now on: by the figures in the
-    /// data directory, or if it has none that are this machine's, and undisturbed, by
-    /// those that a thread of low priority measures in about a second. Until then, and
-    /// without this call, they are those of a typical machine.
-    ///
-    /// # Errors
-    /// `Unavailable` if the figures cannot be read, `Exhausted` if the operating system
-    /// gives no thread. The engine goes on as before.
-    pub fn profile_machine(&self) -> Result<()> {
-        let EngineOptions { disk, directory, .. } = self.options();
-        let known = match read(&**disk, directory)? {
-            Loaded::Measured(measured) => {
-                let profile = Arc::new(measured.figures());
-                self.maintenance().set_machine(Arc::clone(&profile));
-                self.profiler().profile.store(profile);
-                if !measured.is_disturbed() {
-                    return Ok(());
-                }
-                tracing::info!("the machine was busy when it was measured: measuring it again");
-                Some(measured)
-            }
-            Loaded::Missing => None,
-            Loaded::Unusable(reason) => {
-                tracing::warn!("{MACHINE_FILE}: {reason}: measuring this machine");
-                None
-            }
-        };
-        self.profiler().start(known, self.options(), self.maintenance())
-    }
-
-    /// What searches are planned with.
-    pub fn machine_profile(&self) -> Arc<MachineProfile> {
-        self.profiler().profile.load_full()
     }
 }
 
@@ -177,17 +172,6 @@ fn read(disk: &dyn Disk, directory: &Path) -> Result<Loaded> {
         let path = directory.join(MACHINE_FILE);
         Error::unavailable(format!("{} cannot be read: {error}", path.display()))
     })
-}
-
-fn check_directory(disk: &dyn Disk, directory: &Path) -> Result<()> {
-    let shown = directory.display();
-    match disk.exists(&directory.join(IDENTITY_FILE)) {
-        Ok(true) => Ok(()),
-        Ok(false) => Err(Error::invalid(format!(
-            "{shown} is no data directory: it has no file {IDENTITY_FILE}; name the one in storage.directory"
-        ))),
-        Err(error) => Err(Error::unavailable(format!("{shown} cannot be read: {error}"))),
-    }
 }
 
 fn unmeasured(error: vicinal_machine::MeasureError) -> Error {

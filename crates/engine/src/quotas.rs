@@ -6,7 +6,7 @@
 
 mod growth;
 
-pub(crate) use growth::{Coming, Deletions, Replaced, Share};
+pub(crate) use growth::{Coming, Replaced, Share};
 
 use crate::request::Collection;
 use parking_lot::Mutex;

@@ -1,121 +1,19 @@
 //! What the engine is asked and what it answers.
 
+use crate::budget::AnswerMemory;
 use crate::devices::DeviceFigures;
-use crate::memory::AnswerMemory;
-use crate::shard::Space;
-use arrow_array::ArrayRef;
+use crate::shard::{RecallDrift, Space};
 use vicinal_exec::{AdmissionStats, NodeStats};
-use vicinal_filter::{Expression, Parameters};
+use vicinal_filter::RowFilter;
 use vicinal_index::ScratchStats;
 use vicinal_planner::{IndexForecast, QueryMix, Recall};
 use vicinal_types::{
-    CollectionId, CollectionSpec, ColumnId, Effort, Ids, Nearer, Result, RowBatch, ScalarValue,
-    SegmentId, ShardId, VectorInput, VectorProfile,
+    CollectionId, CollectionSpec, Effort, Ids, Nearer, Result, RowBatch, ScalarValue, SegmentId,
+    ShardId, VectorInput, VectorProfile,
 };
 
 /// Called once with the outcome, on whatever thread has it; must not block.
 pub type Done<T> = Box<dyn FnOnce(Result<T>) + Send>;
-
-/// A write to one collection.
-#[derive(Clone, Debug)]
-pub enum Write {
-    /// Adds rows; those whose ids exist are left out and named in the outcome.
-    Insert(RowBatch),
-    /// Adds rows, replacing those of the same id.
-    Upsert(RowBatch),
-    /// The same, as far as a condition lets; rows that it does not are left out and named
-    /// in the outcome.
-    UpsertIf(RowBatch, UpsertCondition),
-    /// Deletes rows by id.
-    Delete(Ids),
-    /// Deletes the rows that pass a filter when the write is applied.
-    DeleteWhere(RowFilter),
-    /// Sets columns of rows that are there.
-    Update(Update),
-}
-
-/// Which rows of an upsert are written.
-#[derive(Clone, Debug)]
-pub struct UpsertCondition {
-    /// What the row that is there must pass, as it is when the write is applied; none:
-    /// any does.
-    pub filter: Option<RowFilter>,
-    /// What becomes of rows whose ids have none.
-    pub missing: Missing,
-}
-
-/// What an upsert does with a row whose id has none yet.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Missing {
-    /// It is added.
-    Insert,
-    /// It is left out.
-    LeaveOut,
-}
-
-/// New values of some columns; rows keep what is not given.
-#[derive(Clone, Debug)]
-pub struct Update {
-    /// The rows.
-    pub rows: Selection,
-    /// Vector columns.
-    pub vectors: Vec<(ColumnId, VectorInput)>,
-    /// Scalar columns in their [`ScalarType::arrow`](vicinal_types::ScalarType::arrow)
-    /// types.
-    pub scalars: Vec<(ColumnId, ArrayRef)>,
-}
-
-/// Rows to be changed.
-#[derive(Clone, Debug)]
-pub enum Selection {
-    /// Those of the ids; columns have a value for each.
-    Ids(Ids),
-    /// Those of the ids that pass when the write is applied; columns have a value for
-    /// each id.
-    IdsIf(Ids, RowFilter),
-    /// Those that pass when the write is applied; columns have one value for all.
-    Where(RowFilter),
-}
-
-/// Which rows: a condition as it was written, and the values of its parameters.
-#[derive(Clone, Debug, PartialEq)]
-pub struct RowFilter {
-    /// The condition.
-    pub expression: Expression,
-    /// A value for each parameter, no more and no fewer.
-    pub parameters: Parameters,
-}
-
-impl RowFilter {
-    /// A condition without parameters.
-    pub fn new(expression: Expression) -> Self {
-        Self { expression, parameters: Parameters::new() }
-    }
-
-    /// A text that filters have in common which say the same.
-    pub fn key(&self) -> String {
-        let values = self.parameters.iter().map(|(name, value)| format!("\n{name} = {value}"));
-        let mut values: Vec<_> = values.collect();
-        values.sort_unstable();
-        format!("{}{}", self.expression, values.concat())
-    }
-}
-
-/// What a write did.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct WriteOutcome {
-    /// Rows that are new.
-    pub inserted: u64,
-    /// Rows that replaced one of the same id, or were updated.
-    pub replaced: u64,
-    /// Rows that are gone.
-    pub deleted: u64,
-    /// Places in the batch of rows that were left out: an insert's whose ids exist, an
-    /// update's whose ids do not, and those that did not pass a condition.
-    pub left_out: Vec<u32>,
-    /// Where the write stands in the history of each shard it touched.
-    pub positions: Vec<(ShardId, u64)>,
-}
 
 /// A search of one collection for one or many queries.
 #[derive(Clone, Debug)]
@@ -238,7 +136,7 @@ pub struct Scroll {
     /// Rows of the page, at most: it has fewer where more would not fit into an answer.
     pub limit: usize,
     /// Bytes of the answer, if the caller takes fewer than
-    /// [`EngineOptions::answer_bytes_max`](crate::EngineOptions::answer_bytes_max).
+    /// [`EngineOptions::answer_bytes_max`](crate::options::EngineOptions::answer_bytes_max).
     pub bytes_max: Option<usize>,
     /// Names of columns wanted; `*` all scalars, `**` everything.
     pub columns: Vec<String>,
@@ -449,17 +347,6 @@ pub struct Stats {
     pub nodes: Vec<NodeStats>,
     /// Devices that take a part in searches.
     pub devices: Vec<DeviceFigures>,
-}
-
-/// How far users' queries of an index miss more than rows of it did when it was measured.
-#[derive(Clone, Debug, PartialEq)]
-pub struct RecallDrift {
-    /// The segment.
-    pub segment: SegmentId,
-    /// The vector column.
-    pub column: String,
-    /// More of their neighbours, 0 to 1, with the effort that rows needed; below 0: less.
-    pub drift: f64,
 }
 
 /// What a collection uses.

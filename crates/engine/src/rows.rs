@@ -4,19 +4,20 @@ mod ordered;
 
 use crate::catalogue::LiveCollection;
 use crate::columns::{IdRef, id_ref};
+use crate::command::living;
 use crate::cursor::{self, decode_id, encode_id, id_of};
 use crate::engine::Engine;
-use crate::expiry;
 use crate::fetch::{Room, Source, Stage, Wanted, ask_disk, fetch, source};
 use crate::filtering::{Asked, CompiledFilter};
 use crate::first::First;
 use crate::handle::CollectionHandle;
 use crate::reading::Reading;
-use crate::request::{Count, Done, Get, Page, RowFilter, Scroll};
+use crate::request::{Count, Done, Get, Page, Scroll};
 use crate::shard::SegmentView;
 use crate::validate;
 use ordered::{Order, Stops};
 use std::sync::Arc;
+use vicinal_filter::RowFilter;
 use vicinal_types::{Cancel, Error, Result, RowId, limits};
 
 /// Rows that are passed over between two looks at the deadline.
@@ -124,7 +125,7 @@ impl Engine {
             Ok::<_, Error>(compiled.cached(Arc::clone(self.filter_cache()), asked))
         };
         let filter = filter.map(compile).transpose()?;
-        let living = expiry::living(&info.spec, now).as_ref().map(compile).transpose()?;
+        let living = living(&info.spec, now).as_ref().map(compile).transpose()?;
         Ok(match (filter, living) {
             (Some(filter), Some(living)) => Some(filter.and(living)),
             (filter, living) => filter.or(living),

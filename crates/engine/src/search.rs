@@ -18,6 +18,9 @@ mod scanned;
 mod together;
 mod ways;
 
+pub(crate) use alike::WaitingScans;
+pub(crate) use pooled::{EVALUATE_NANOS_MAX, Pool};
+
 use crate::catalogue::LiveCollection;
 use crate::columns::id_ref;
 use crate::explanation::Placement;
@@ -30,11 +33,9 @@ use crate::scratches::{Candidate, Scratches, Worker};
 use crate::segment::{SealedView, Stretch};
 use crate::shard::{SegmentView, View};
 use crate::vectors;
-pub(crate) use alike::WaitingScans;
 use grouped::Grouping;
 use pages::Paging;
 use partial::Missed;
-pub(crate) use pooled::{EVALUATE_NANOS_MAX, Pool};
 use pooled::{UNKNOWN_NANOS_MIN, is_spread};
 use portions::Portion;
 use rayon::prelude::*;
@@ -215,7 +216,7 @@ impl CollectionHandle {
             keys,
             queries,
             scratches: Arc::clone(engine.scratches()),
-            pools: Arc::clone(engine.maintenance().pools()),
+            pools: Arc::clone(engine.background().pools()),
             quotas: Arc::clone(engine.quotas()),
             together_max,
             cancel,

@@ -8,6 +8,7 @@ mod apply;
 mod build;
 mod choice;
 mod compact;
+mod deletions;
 mod existing;
 mod flush;
 mod give_up;
@@ -35,25 +36,26 @@ mod verify;
 mod view;
 
 pub(crate) use build::params_of;
+pub(crate) use deletions::Deletions;
 pub(crate) use install::{check_staged, install, staged_names};
 pub(crate) use manifest::applied;
+pub use recall::RecallDrift;
 pub(crate) use shadow::Shadow;
 pub use space::Space;
-pub(crate) use state::State;
 pub(crate) use verify::ShardFiles;
 pub(crate) use view::{SegmentView, View};
 
-use crate::maintenance::Maintenance;
-use crate::quotas::Deletions;
+use crate::background::Background;
 use arc_swap::ArcSwap;
 use manifest::Manifest;
 use parking_lot::{Mutex, RwLock};
+use state::State;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
-use vicinal_storage::Disk;
+use vicinal_storage::{Disk, LogPosition};
 use vicinal_types::{
     Cancel, Clock, CollectionId, Column, ColumnId, ColumnType, Error, GroupId, IndexSpec, Result,
     ScalarType, ScalarValue, Schema, SegmentLimits,
@@ -105,6 +107,16 @@ impl Settings {
     }
 }
 
+/// The log, as far as a shard knows it. A flush ends on a background thread, where there is no
+/// caller to return a position to.
+pub(crate) struct ShardLog {
+    /// Called when the shard's files hold every write up to a position.
+    pub(crate) on_durable: Box<dyn Fn(LogPosition) + Send + Sync>,
+    /// Whether the log has dropped the entries up to a position.
+    #[cfg(feature = "seeded-bugs")]
+    pub(crate) is_purged: Box<dyn Fn(LogPosition) -> bool + Send + Sync>,
+}
+
 /// What a shard is made of from the start.
 pub(crate) struct ShardOptions {
     pub(crate) group: GroupId,
@@ -113,7 +125,8 @@ pub(crate) struct ShardOptions {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) dir: PathBuf,
     pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) maintenance: Weak<Maintenance>,
+    pub(crate) background: Weak<Background>,
+    pub(crate) log: ShardLog,
 }
 
 /// A shard of a collection on this node.
@@ -124,7 +137,8 @@ pub(crate) struct Shard {
     disk: Arc<dyn Disk>,
     dir: PathBuf,
     clock: Arc<dyn Clock>,
-    maintenance: Weak<Maintenance>,
+    background: Weak<Background>,
+    log: ShardLog,
     /// Held while what is sealed changes, rank 0: by a flush from what it takes
     /// of the state to what it puts back, by a merge while it puts its segment in
     /// place of others. A flush's tombstones are of the segments that it saw.

@@ -8,7 +8,7 @@ mod restore;
 
 pub use restore::{RestoreAs, StagedFile, Staging};
 
-use crate::document::declaration;
+use crate::catalogue::declaration;
 use crate::handle::CollectionHandle;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};

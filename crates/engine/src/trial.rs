@@ -5,7 +5,7 @@
 
 mod replay;
 
-use crate::declare::check_engines;
+use crate::catalogue::check_engines;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use crate::request::ApplyMode;

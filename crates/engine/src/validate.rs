@@ -1,19 +1,18 @@
 //! Writes at the door: checked against the schema before they are proposed, so
 //! that applying them cannot fail.
 
-use crate::columns;
 use crate::command::{CheckedRows, CheckedUpdate};
-use crate::request::{Selection, Update};
-use crate::vectors;
+use crate::write::{Selection, Update};
+use crate::{columns, vectors};
 use arrow_array::cast::AsArray;
 use arrow_array::types::{Float32Type, Float64Type};
 use arrow_array::{Array, ArrayRef};
 use std::collections::HashMap;
 use std::hash::Hash;
-use vicinal_types::limits::COMMAND_BYTES_MAX;
+use vicinal_types::limits::{self, COMMAND_BYTES_MAX};
 use vicinal_types::{
     Column, ColumnId, Error, IdType, Ids, JsonError, Result, RowBatch, ScalarType, Schema,
-    VectorInput, check_json, limits,
+    VectorInput, check_json,
 };
 
 /// Checks rows against the schema and brings them into stored form.

@@ -1,14 +1,15 @@
 //! Writes on their way to the log: checked, counted against quotas, proposed.
 
-use crate::catalogue::LiveCollection;
-use crate::command::{self, Header, format::Kind};
+use crate::catalogue::{LiveCollection, Outcome};
+use crate::command::format::Kind;
+use crate::command::{self, Header};
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
-use crate::machine::Outcome;
-use crate::memory::holding;
 use crate::quotas::{Coming, Holding, Replaced, Share};
-use crate::request::{Collection, Done, Missing, UpsertCondition, Write, WriteOutcome};
+use crate::request::{Collection, Done};
+use crate::upkeep::{holding, purge_command};
 use crate::validate;
+use crate::write::{Missing, UpsertCondition, Write, WriteOutcome};
 use bytes::Bytes;
 use std::sync::mpsc;
 use vicinal_types::{CollectionSpec, Error, GroupId, RequestId, Result, limits};
@@ -52,9 +53,9 @@ impl CollectionHandle {
         let shard = live.shard()?;
         shard.check_writable()?;
         let makes_room = matches!(write, Write::Delete(_) | Write::DeleteWhere(_));
-        let budget = self.engine.maintenance().budget();
+        let budget = self.engine.background().budget();
         if !makes_room {
-            self.engine.maintenance().disk_room().check_write()?;
+            self.engine.background().disk_room().check_write()?;
             budget.check_write()?;
         }
         let header = Header {
@@ -75,6 +76,30 @@ impl CollectionHandle {
         let share = if makes_room { None } else { self.engine.share_of(&live, write, bytes)? };
         budget.add(bytes);
         Ok(Proposal { group: shard.group, command, share })
+    }
+
+    /// Deletes the rows that expired an hour ago, if the wall clock has run evenly since;
+    /// returns how many. This happens by itself once a minute.
+    ///
+    /// # Errors
+    /// `NotFound` if the collection was dropped, and those of a write.
+    pub fn purge_expired(&self) -> Result<u64> {
+        let live = self.live()?;
+        let shard = live.shard()?;
+        shard.check_writable()?;
+        let upkeep = self.engine.upkeep();
+        let Some(long_past) = upkeep.long_past.look() else { return Ok(0) };
+        let command = purge_command(&live, long_past, &upkeep.times)?;
+        let Some(command) = command else { return Ok(0) };
+        let (sender, receiver) = std::sync::mpsc::sync_channel(1);
+        let done = move |outcome| {
+            // The receiver is there until it has the outcome.
+            let _ = sender.send(outcome);
+        };
+        let proposal = Proposal { group: shard.group, command, share: None };
+        self.engine.propose(proposal, Box::new(done));
+        let stopped = || Error::unavailable("the node stopped before expired rows were deleted");
+        Ok(receiver.recv().map_err(|_| stopped())??.deleted)
     }
 }
 

@@ -5,7 +5,7 @@
 
 use super::GroupColumn;
 use super::keys::{self, KeyColumn};
-use crate::memory::GroupTexts;
+use crate::budget::GroupTexts;
 use crate::segment::Rows;
 use std::cmp::Ordering;
 use std::collections::HashMap;

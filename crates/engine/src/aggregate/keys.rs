@@ -2,7 +2,7 @@
 
 use super::tally::{ints, texts};
 use super::{GroupColumn, Scalar};
-use crate::memory::GroupTexts;
+use crate::budget::GroupTexts;
 use crate::segment::Rows;
 use arrow_array::cast::AsArray as _;
 use arrow_array::{Array as _, ArrayRef};

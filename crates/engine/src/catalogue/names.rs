@@ -1,16 +1,13 @@
 //! From names and numbers to collections.
 
-use super::OpenedShard;
 use super::reopen::is_passing;
 use super::state::SharedEntry;
+use super::{OpenedShard, database_name};
 use crate::request::Collection;
 use crate::shard::Shard;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use vicinal_types::{CollectionId, DatabaseId, Error, GroupId, Result};
-
-/// The database of requests that name none.
-pub(crate) const DEFAULT_DATABASE: &str = "default";
 
 /// A collection with what requests need of it.
 #[derive(Clone)]
@@ -56,11 +53,6 @@ pub(crate) struct Names {
 struct Database {
     collections: HashMap<Arc<str>, Arc<LiveCollection>>,
     aliases: HashMap<String, String>,
-}
-
-/// The name of a database, with the default for the empty one.
-pub(crate) fn database_name(name: &str) -> &str {
-    if name.is_empty() { DEFAULT_DATABASE } else { name }
 }
 
 impl Names {

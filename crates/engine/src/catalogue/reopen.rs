@@ -90,9 +90,7 @@ impl Catalogue {
     }
 
     fn is_caught_up(&self, group: GroupId) -> bool {
-        let maintenance = self.maintenance.upgrade();
-        let node = maintenance.as_ref().and_then(|maintenance| maintenance.node());
-        node.is_some_and(|node| node.wait_caught_up(group, Duration::ZERO).is_ok())
+        self.node.wait_caught_up(group, Duration::ZERO).is_ok()
     }
 
     /// Puts the shard in the place of the failure, if its collection is still there.

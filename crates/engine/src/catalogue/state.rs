@@ -6,9 +6,10 @@ mod restore;
 
 pub(crate) use restore::Restored;
 
-use super::names::database_name;
+use super::database_name;
+use super::declaration::{self, StoredSpec};
 use super::schemas::{ColumnDrops, declared_schema, with_column, without_column};
-use crate::document::{self, Later, StoredSpec, declaration};
+use crate::document::{self, Later};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;
 use std::ops::Deref;

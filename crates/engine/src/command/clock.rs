@@ -41,13 +41,9 @@ impl CommandClock {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Engine, EngineOptions};
     use std::time::Instant;
-    use vicinal_storage::SimDisk;
-    use vicinal_types::{
-        Cancel, CollectionSpec, Column, ColumnId, ElementType, IdType, Ids, Metric, Schema,
-        TestClock, VectorType,
-    };
+
+    use vicinal_types::TestClock;
 
     /// A clock whose wall time is set by hand.
     struct Wall(TestClock, AtomicU64);
@@ -83,34 +79,5 @@ mod tests {
         assert_eq!(next(102, 0), (102, 901), "and right again");
         assert_eq!(next(103, 5_000), (103, 5_001), "behind another process");
         assert_eq!(next(6_000, 5_000), (6_000, 6_000));
-    }
-
-    /// Also where the log has nothing left to apply.
-    #[test]
-    fn commands_after_a_start_are_later_than_those_before() {
-        let disk = SimDisk::new(1);
-        let open = |wall: Arc<Wall>| {
-            let options = EngineOptions::new(Arc::new(disk.clone()), "data".into(), wall);
-            Engine::open(EngineOptions { disk_reserve_bytes: 0, ..options }).expect("a start")
-        };
-        let engine = open(Wall::at(9_000_000));
-        let kind = VectorType::new(2, ElementType::F32, Metric::L2).expect("a right type");
-        let columns = vec![Column::vector(ColumnId(1), "v", kind)];
-        let schema = Schema::new(IdType::Int64, columns).expect("a right schema");
-        let spec = CollectionSpec::new("c", schema);
-        engine.create_collection("", spec, None).expect("a right declaration");
-        let delete = crate::Write::Delete(Ids::Int(vec![1]));
-        engine.write_blocking("", "c", delete, None).expect("a delete");
-        engine.flush("", "c", false, &Cancel::never()).expect("a flush");
-        engine.close();
-        drop(engine);
-        let engine = open(Wall::at(1_000_000));
-        let live = engine.collection("", "c").and_then(|of| of.live()).expect("there");
-        let shard = live.shard().expect("open").applied_micros();
-        assert!(shard > 9_000_000, "{shard}");
-        assert!(engine.command_time(shard).order_micros > shard);
-        let catalogue = engine.catalogue().applied_micros();
-        assert!((9_000_000..shard).contains(&catalogue), "{catalogue}");
-        engine.close();
     }
 }

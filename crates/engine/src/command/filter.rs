@@ -4,11 +4,10 @@
 use super::Header;
 use super::format::{self, CommandError, Envelope, Kind, Part, PartKind};
 use crate::filtering::CompiledFilter;
-use crate::request::RowFilter;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use vicinal_filter::{Expression, Grammar, Value};
+use vicinal_filter::{Expression, Grammar, RowFilter, Value};
 use vicinal_types::{Column, ColumnId, ColumnType, Error, Result, Schema};
 
 /// The filter as JSON.

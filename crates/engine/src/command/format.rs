@@ -33,7 +33,7 @@
 //! case with one row. Columns are in the form of `columns::format`. Integers are
 //! little-endian.
 
-use super::CommandTime;
+use super::clock::CommandTime;
 use bytes::Bytes;
 use std::ops::Range;
 use vicinal_filter::Grammar;

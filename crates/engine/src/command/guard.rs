@@ -3,10 +3,10 @@
 use super::Header;
 use super::filter::{decode_part, filter_part};
 use super::format::{CommandError, Envelope, Part, PartKind};
-use crate::expiry;
 use crate::filtering::CompiledFilter;
-use crate::request::{Missing, UpsertCondition};
+use crate::write::{Missing, UpsertCondition};
 use bytes::Bytes;
+use vicinal_filter::{Expression, Parameters, RowFilter, Value};
 use vicinal_types::{CollectionSpec, ColumnId, Result, Schema};
 
 /// What decides which rows a write finds, and whether it writes.
@@ -33,7 +33,7 @@ impl Guard {
 /// # Errors
 /// `Internal` if it does not fit the collection.
 pub(crate) fn living_parts(header: &Header, spec: &CollectionSpec) -> Result<Vec<Part>> {
-    let living = expiry::living(spec, header.time.wall_micros);
+    let living = living(spec, header.time.wall_micros);
     let part = living.map(|filter| filter_part(header, &spec.schema, PartKind::Living, &filter));
     part.into_iter().collect()
 }
@@ -77,4 +77,25 @@ pub(crate) fn decode_guard(
         condition: filter(PartKind::Condition)?,
         existing_only: find(PartKind::ExistingOnly).is_some(),
     })
+}
+
+const MICROS: u64 = 1_000_000;
+
+/// What rows of a collection pass that have not expired; none if rows do not expire.
+pub(crate) fn living(spec: &CollectionSpec, now_micros: u64) -> Option<RowFilter> {
+    let column = &spec.ttl_column()?.name;
+    Some(time_filter(&format!("`{column}` is null or `{column}` > {{second}}"), now_micros))
+}
+
+/// What rows pass whose time was past then.
+pub(crate) fn expired(spec: &CollectionSpec, then_micros: u64) -> Option<RowFilter> {
+    let column = &spec.ttl_column()?.name;
+    Some(time_filter(&format!("`{column}` <= {{second}}"), then_micros))
+}
+
+fn time_filter(text: &str, time_micros: u64) -> RowFilter {
+    let expression = Expression::parse(text).expect("names of columns have no backticks");
+    let second = i64::try_from(time_micros / MICROS * MICROS).unwrap_or(i64::MAX);
+    let parameters = Parameters::from([("second".to_owned(), Value::Timestamp(second))]);
+    RowFilter { expression, parameters }
 }

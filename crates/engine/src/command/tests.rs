@@ -1,7 +1,6 @@
 //! Rows meet a newer schema than the one they were checked against.
 
 use super::*;
-use crate::catalogue::{with_column, without_column};
 use crate::validate;
 use arrow_array::cast::AsArray;
 use arrow_array::types::Int8Type;
@@ -22,9 +21,8 @@ fn rows_apply_under_a_schema_that_changed_since_they_were_checked() {
     let checked = checked.expect("a right schema");
     let default = Some(ScalarValue::Int(9));
     let added = Column { default, ..Column::scalar(ColumnId(5), "new", ScalarType::Int8, false) };
-    let now = without_column(&checked, "gone").expect("there");
-    let now = without_column(&now, "w").expect("one of two");
-    let now = with_column(&now, added).expect("it has a default");
+    let kept = ["v", "kept"].map(|name| checked.column(name).expect("there").clone());
+    let now = Schema::new(IdType::Int64, [&kept[..], &[added]].concat()).expect("a right schema");
 
     let floats = || VectorInput::Floats(vec![1.0, 2.0, 3.0, 4.0]);
     let kept = arrow_array::Int8Array::from(vec![-128, 127]);

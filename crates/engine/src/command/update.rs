@@ -1,13 +1,14 @@
 //! Updates: the rows, and new values of some of their columns.
 
+use super::filter::{self, decode_filter};
 use super::format::{self, CommandError, Envelope, Kind, Part, PartKind};
 use super::guard::{Guard, decode_guard};
-use super::{Header, Parts, decode_filter, decode_ids, filter, part, push_columns};
+use super::{Header, Parts, decode_ids, part, push_columns};
 use crate::columns::ids_to_array;
 use crate::filtering::CompiledFilter;
-use crate::request::Selection;
 use crate::segment::VectorPart;
 use crate::vectors::Encoded;
+use crate::write::Selection;
 use arrow_array::ArrayRef;
 use bytes::Bytes;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! How large an answer gets, known before its rows are copied.
 
 use super::{Source, Wanted};
+use crate::budget::AnswerMemory;
 use crate::columns::{self, IdRef, id_ref};
-use crate::memory::AnswerMemory;
 use arrow_array::ArrayRef;
 use arrow_array::cast::AsArray as _;
 use std::ops::{AddAssign, Range};

@@ -4,11 +4,11 @@
 //! deletions: rows never change, so it never goes out of date, and deleted rows are taken
 //! out when it is used.
 
-use super::{FoundAmong, RowFilter};
+use super::found::FoundAmong;
 use moka::sync::Cache;
 use std::sync::Arc;
 use std::time::Duration;
-use vicinal_filter::{Begun, EvaluateError};
+use vicinal_filter::{Begun, EvaluateError, RowFilter};
 use vicinal_types::{Bitmap, Cancel, GroupId, SegmentId};
 
 /// What nobody searches by for so long is forgotten, and its indexes with it.

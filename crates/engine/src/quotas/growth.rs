@@ -2,8 +2,8 @@
 //! they are accepted until they are applied or have failed.
 
 use super::{Holding, Meter};
+use crate::shard::Deletions;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use vicinal_types::{Error, Result};
 
@@ -29,25 +29,10 @@ pub(crate) struct Replaced {
     before: u64,
 }
 
-/// Counts the rows of a collection that were deleted and not replaced. A deletion is counted
-/// before the row is missing in what the collection [holds](Holding).
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Deletions(Arc<AtomicU64>);
-
 /// A part of quotas that a write on its way takes; dropping it gives the part back.
 pub(crate) struct Share {
     coming: Arc<Coming>,
     meters: Vec<Arc<Meter>>,
-}
-
-impl Deletions {
-    pub(crate) fn count_one(&self) {
-        self.0.fetch_add(1, Ordering::Release);
-    }
-
-    pub(crate) fn count(&self) -> u64 {
-        self.0.load(Ordering::Acquire)
-    }
 }
 
 impl Replaced {

@@ -1,6 +1,6 @@
 //! A block of rows in memory that never changes once others see it.
 
-use super::Rows;
+use super::rows::Rows;
 use crate::columns::id_ref;
 
 /// Rows of a growing segment, as they came or put together from several writes.

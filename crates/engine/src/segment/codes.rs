@@ -3,7 +3,8 @@
 //! One bit a dimension tells of most rows that they are not among the nearest, and only the
 //! others are compared: a scan reads a tenth of what it would.
 
-use super::{MemoryView, VectorPart};
+use super::memory::MemoryView;
+use super::rows::VectorPart;
 use arc_swap::{ArcSwapOption, Guard};
 use std::ops::Range;
 use std::sync::Arc;

@@ -17,9 +17,9 @@
 //! section was added after the file was written; a section without a column is of one
 //! that was dropped, and kept for deletes by filter that may be applied again.
 
-use super::rows::Run;
+use super::memory::MemoryView;
+use super::rows::{Rows, Run, VectorPart, Versions};
 use super::sealed::IdIndex;
-use super::{MemoryView, Rows, VectorPart, Versions};
 use crate::columns;
 use arrow_array::{Array, ArrayRef, new_null_array};
 use arrow_buffer::{Buffer, ScalarBuffer};

@@ -1,12 +1,15 @@
 //! Graphs over segments in memory: searched while rows are inserted, and after the
 //! segment was sealed until its file has an index of its own.
 
-use super::recalls::Recalls;
-use super::{AskedCurve, MemoryView, Stretch};
+use super::codes::Stretch;
+use super::memory::MemoryView;
+use super::recalls::{AskedCurve, Recalls};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use vicinal_index::{Found, GrowingHnsw, GrowingRecords, HnswParams, IndexError, Scratch};
-use vicinal_index::{Search, TopK, Vectors, Work, scan};
+use vicinal_index::{
+    Found, GrowingHnsw, GrowingRecords, HnswParams, IndexError, Scratch, Search, TopK, Vectors,
+    Work, scan,
+};
 use vicinal_planner::Calibration;
 use vicinal_types::{
     Bitmap, Cancel, ColumnId, ElementType, GraphParams, IndexParams, Stopped, VectorType,
@@ -223,7 +226,7 @@ impl GrowingGraph {
     /// was dropped do not.
     fn end(&self, view: &MemoryView) -> u32 {
         let without =
-            |placed: &&super::PlacedChunk| placed.chunk.rows.vectors(self.column).is_none();
+            |placed: &&super::memory::PlacedChunk| placed.chunk.rows.vectors(self.column).is_none();
         let end = view.chunks.iter().find(without).map_or(view.row_count, |of| of.first_row);
         let capacity = match &self.graph {
             Kind::Records(graph) => graph.capacity(),

@@ -5,7 +5,10 @@
 //! the digits of a binary counter: a row is copied a logarithmic number of times
 //! and there are few chunks to scan.
 
-use super::{Chunk, ColumnSizes, GrowingGraph, Tombstone};
+use super::chunk::Chunk;
+use super::graph::GrowingGraph;
+use super::sizes::ColumnSizes;
+use super::tombstones::Tombstone;
 use crate::columns::{IdRef, id_is};
 use hashbrown::HashTable;
 use std::sync::Arc;

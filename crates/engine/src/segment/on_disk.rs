@@ -4,7 +4,7 @@
 //! most, tells searches to ask for what they need before they need it, and the planner what a way
 //! takes that reads from the disk.
 
-use super::SealedView;
+use super::sealed::SealedView;
 use bytes::Bytes;
 use std::sync::Once;
 use vicinal_index::OnDisk;

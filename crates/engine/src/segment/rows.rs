@@ -1,6 +1,6 @@
 //! Rows as columns, in memory or mapped: the form that searches and reads see.
 
-use super::Codes;
+use super::codes::Codes;
 use crate::columns;
 use arrow_array::{Array, ArrayRef};
 use std::borrow::Cow;

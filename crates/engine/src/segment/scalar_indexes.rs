@@ -2,7 +2,7 @@
 
 mod format;
 
-use super::Rows;
+use super::rows::Rows;
 use std::path::Path;
 use std::sync::Arc;
 use vicinal_scalar::{BuildError, Profile, ScalarIndex, choose};

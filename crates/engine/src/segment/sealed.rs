@@ -1,11 +1,15 @@
 //! A sealed segment: a mapped file of rows that never changes, the indexes over
 //! it, and which of its rows are deleted.
 
+use super::format;
+use super::graph::Interim;
 use super::lessons::Lessons;
-use super::{ColumnSizes, Interim, Rows, ScalarIndexes, format};
+use super::rows::Rows;
+use super::scalar_indexes::ScalarIndexes;
+use super::sizes::ColumnSizes;
+use super::stored_index::StoredIndex;
 use crate::attached::Attached;
 use crate::columns::{self, IdRef, id_is};
-use crate::document::StoredIndex;
 use crate::filtering::{FoundAmong, PartialIndex};
 use crate::hot::{HotIndex, HotMemory};
 use arc_swap::{ArcSwapOption, Guard};

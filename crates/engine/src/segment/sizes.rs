@@ -1,6 +1,6 @@
 //! How large the columns of some rows are: offsets within one have 31 bits.
 
-use super::Rows;
+use super::rows::Rows;
 use crate::columns;
 use arrow_array::{Array as _, ArrayRef};
 use std::collections::BTreeMap;

@@ -1,18 +1,18 @@
 //! What committed commands do to a shard.
 
 use super::existing::{Existing, existing};
-use super::state::Place;
+use super::state::{Place, State};
 use super::update::apply_update;
-use super::{Settings, Shard, State};
+use super::{Settings, Shard};
 use crate::columns::{id_ref, request_id};
-use crate::command::format::{Envelope, Kind, Part};
+use crate::command::format::{self, Envelope, Kind, Part};
 use crate::command::{
     Guard, Updated, UpdatedRows, decode_filter, decode_guard, decode_ids, decode_rows,
-    decode_update, format,
+    decode_update,
 };
 use crate::filtering::CompiledFilter;
-use crate::request::WriteOutcome;
 use crate::segment::{Chunk, ColumnSizes, MemorySegment, Rows};
+use crate::write::WriteOutcome;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use vicinal_cluster::Committed;

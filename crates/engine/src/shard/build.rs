@@ -1,10 +1,11 @@
 //! Giving sealed segments the indexes that they should have.
 
+use super::Shard;
 use super::manifest::{FileKind, IndexEntry, file_path};
 use super::open::open_index;
 use super::origin::Origin;
-use super::{SegmentView, Shard};
-use crate::maintenance::{Lane, Maintenance, WorkBytes};
+use super::view::SegmentView;
+use crate::background::{Background, Lane, WorkBytes};
 use crate::segment::{BuiltIndex, Sealed, SealedView};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -130,7 +131,7 @@ impl Shard {
     pub(crate) fn request_builds(self: &Arc<Self>) {
         self.request_scalar_indexes();
         self.request_choices();
-        let Some(maintenance) = self.maintenance.upgrade() else {
+        let Some(background) = self.background.upgrade() else {
             return;
         };
         for segment in &self.view().segments {
@@ -144,7 +145,7 @@ impl Shard {
                 continue;
             }
             for (column, params) in self.missing_indexes(view) {
-                self.request_build(&maintenance, view, column, params);
+                self.request_build(&background, view, column, params);
             }
         }
     }
@@ -152,10 +153,10 @@ impl Shard {
     /// Has indexes copied to faster memory in the background, as far as there is
     /// room.
     pub(crate) fn request_copies(self: &Arc<Self>) {
-        let Some(maintenance) = self.maintenance.upgrade() else {
+        let Some(background) = self.background.upgrade() else {
             return;
         };
-        let memory = Arc::clone(maintenance.hot_memory());
+        let memory = Arc::clone(background.hot_memory());
         let wanted: Vec<_> = self
             .view()
             .segments
@@ -170,8 +171,8 @@ impl Shard {
             return;
         }
         let shard = Arc::clone(self);
-        let pools = Arc::clone(maintenance.pools());
-        let submitted = maintenance.flushers().submit(move || {
+        let pools = Arc::clone(background.pools());
+        let submitted = background.flushers().submit(move || {
             for view in wanted {
                 let built = view.indexes.iter().filter(|built| built.wants_copy(&memory));
                 // Memory is of the node whose thread touches it first.
@@ -188,7 +189,7 @@ impl Shard {
 
     fn request_build(
         self: &Arc<Self>,
-        maintenance: &Arc<Maintenance>,
+        background: &Arc<Background>,
         view: &SealedView,
         column: ColumnId,
         params: IndexParams,
@@ -206,7 +207,7 @@ impl Shard {
         let rows = u64::from(view.sealed.rows.len());
         let work = WorkBytes::of_index(rows, kind, &params);
         let under_way = builds.values().find(|build| build.failed_at.lock().is_none());
-        let Some(lane) = maintenance.lane(under_way.map(|build| build.lane)) else { return };
+        let Some(lane) = background.lane(under_way.map(|build| build.lane)) else { return };
         let progress = Progress::default();
         let build = Arc::new(Build {
             params,
@@ -219,7 +220,7 @@ impl Shard {
         });
         let (shard, view, job) = (Arc::clone(self), view.clone(), Arc::clone(&build));
         let run = move |pool: &rayon::ThreadPool| shard.run_build(&view, column, &job, pool);
-        if maintenance.start_build(lane, work, run) {
+        if background.start_build(lane, work, run) {
             builds.insert(key, build);
         }
     }
@@ -233,7 +234,7 @@ impl Shard {
     ) -> Option<String> {
         let work = WorkBytes::of_index(sealed.rows.len().into(), kind, params);
         let what = format!("building {params}");
-        let refused = self.maintenance.upgrade()?.check_job(&what, work).err()?;
+        let refused = self.background.upgrade()?.check_job(&what, work).err()?;
         Some(refused.to_string())
     }
 
@@ -361,8 +362,8 @@ impl Shard {
         let mut known = Known::of(formers, params, vectors.len());
         let is_of_graphs = u64::from(matches!(known, Known::Formers(_)));
         metrics::counter!("vicinal_index_builds_of_graphs_total").increment(is_of_graphs);
-        let maintenance = self.maintenance.upgrade();
-        let devices = maintenance.and_then(|maintenance| maintenance.devices().cloned());
+        let background = self.background.upgrade();
+        let devices = background.and_then(|background| background.devices().cloned());
         if let (Known::Nothing, Some(devices)) = (&known, devices) {
             known = devices.known(params, vectors, pool, cancel)?;
         }

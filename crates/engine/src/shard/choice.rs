@@ -5,8 +5,10 @@
 //! makes of another day's searches is no reason to build an index anew. A graph that turns out
 //! not to reach the declared recall is one.
 
-use super::{SegmentView, Shard, params_of};
-use crate::maintenance::WorkBytes;
+use super::Shard;
+use super::build::params_of;
+use super::view::SegmentView;
+use crate::background::WorkBytes;
 use crate::segment::{ColumnChoice, Sealed, SealedView};
 use parking_lot::Mutex;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -125,12 +127,12 @@ impl Shard {
         // Without memory for the sample the forecasts have to do.
         if facts.hardness.is_none()
             && let Some(indexes) = Hardness::to_measure(&facts, &spec)
-            && let Some(maintenance) = self.maintenance.upgrade()
+            && let Some(background) = self.background.upgrade()
             && let largest = WorkBytes::of_index(SAMPLE_ROWS.into(), facts.vector, &indexes[0])
             && let Some(_share) =
-                maintenance.work().take_beside(WorkBytes::of_memory(2 * largest.memory))
+                background.work().take_beside(WorkBytes::of_memory(2 * largest.memory))
         {
-            let pool = maintenance.pools().grow();
+            let pool = background.pools().grow();
             let curves = sample_curves(vectors, SAMPLE_ROWS, indexes, pool, &self.cancel)?;
             facts.hardness = Some(Hardness::of(&facts, &curves));
         }
@@ -180,7 +182,7 @@ impl Shard {
         ask: impl FnOnce(&SegmentFacts<'_>) -> T,
     ) -> T {
         let facts = SegmentFacts { queries: self.queries(), ..facts };
-        let Some(node) = self.maintenance.upgrade() else { return ask(&facts) };
+        let Some(node) = self.background.upgrade() else { return ask(&facts) };
         let limit = node.budget().limit();
         ask(&SegmentFacts {
             machine: &node.machine(),
@@ -217,9 +219,9 @@ impl Shard {
         };
         let budget = match spec.memory_budget {
             0 => {
-                let maintenance = self.maintenance.upgrade()?;
-                let others = maintenance.index_bytes().saturating_sub(taken(&|_| true));
-                let all = maintenance.budget().limit() / 100 * MEMORY_PERCENT;
+                let background = self.background.upgrade()?;
+                let others = background.index_bytes().saturating_sub(taken(&|_| true));
+                let all = background.budget().limit() / 100 * MEMORY_PERCENT;
                 all.saturating_sub(others)
             }
             declared => declared,
@@ -271,14 +273,14 @@ impl Shard {
         if sealed(&view.segments).all(|of| self.has_choices(of) || self.is_merging(of.sealed.id)) {
             return;
         }
-        let Some(maintenance) = self.maintenance.upgrade() else { return };
+        let Some(background) = self.background.upgrade() else { return };
         let Choosing { is_running, failure } = &self.choosing;
         let failed_at = failure.lock().as_ref().map(|(at, _)| *at);
         if self.is_soon_after(failed_at) || is_running.swap(true, Ordering::AcqRel) {
             return;
         }
         let shard = Arc::clone(self);
-        if maintenance.scalar_builders().submit(move || shard.run_choices()).is_err() {
+        if background.scalar_builders().submit(move || shard.run_choices()).is_err() {
             is_running.store(false, Ordering::Release);
         }
     }
@@ -338,10 +340,10 @@ impl Shard {
         manifest.store.commit(&body.encode())?;
         manifest.body = body;
         drop(manifest);
-        if let Some(maintenance) = self.maintenance.upgrade() {
+        if let Some(background) = self.background.upgrade() {
             // Counted at once, for whoever chooses next.
             let choices = chosen.iter().flat_map(|(_, choices)| choices);
-            maintenance.add_index_bytes(choices.filter_map(busy_bytes).sum());
+            background.add_index_bytes(choices.filter_map(busy_bytes).sum());
         }
         let mut state = self.state.write();
         for (segment, choices) in chosen {

@@ -22,9 +22,10 @@
 mod install;
 mod output;
 
+use super::Shard;
 use super::state::SealedState;
-use super::{SegmentView, Shard};
-use crate::maintenance::{Maintenance, WorkBytes, WorkShare};
+use super::view::SegmentView;
+use crate::background::{Background, WorkBytes, WorkShare};
 use crate::segment::{ColumnSizes, SealedView};
 use output::Input;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -91,7 +92,7 @@ impl Shard {
     /// Queues every merge that is worth its work and has room in the budget. Where
     /// only deletions that are not in files yet make one worth it, these are flushed.
     pub(crate) fn request_merges(self: &Arc<Self>, writes: Writes) {
-        let Some(maintenance) = self.maintenance.upgrade() else {
+        let Some(background) = self.background.upgrade() else {
             return;
         };
         let failed_at = self.merges.lock().failed_at;
@@ -106,7 +107,7 @@ impl Shard {
             if is_join && self.is_rewriting() {
                 return;
             }
-            if !self.queue_merge(&maintenance, merge) {
+            if !self.queue_merge(&background, merge) {
                 return;
             }
         }
@@ -143,12 +144,12 @@ impl Shard {
         }
         let figures = self.figures(Deletions::All);
         let merge = choose_merge(&figures, self.segment_target(), Writes::Quiet);
-        let (Some(merge), Some(maintenance)) = (merge, self.maintenance.upgrade()) else {
+        let (Some(merge), Some(background)) = (merge, self.background.upgrade()) else {
             return Ok(false);
         };
         let cost = self.merge_cost(&merge.segments, Deletions::All);
         let what = format!("merging segments {}", names(&merge.segments));
-        maintenance.check_job(&what, cost).map(|()| true)
+        background.check_job(&what, cost).map(|()| true)
     }
 
     /// Whether merges are planned that only leave out what is deleted.
@@ -197,13 +198,13 @@ impl Shard {
     /// The next merge that the disk and the memory have room for: where one does not fit, those
     /// without its largest segment may.
     fn next_merge(&self, deletions: Deletions, writes: Writes) -> Option<Merge> {
-        let maintenance = self.maintenance.upgrade()?;
+        let background = self.background.upgrade()?;
         let (mut figures, target) = (self.figures(deletions), self.segment_target());
         loop {
             let merge = choose_merge(&figures, target, writes)?;
             let cost = self.merge_cost(&merge.segments, deletions);
-            let fits = cost.memory <= maintenance.job_room();
-            if fits && maintenance.disk_room().has_room(cost.disk, cost.given_back) {
+            let fits = cost.memory <= background.job_room();
+            if fits && background.disk_room().has_room(cost.disk, cost.given_back) {
                 return Some(merge);
             }
             let merged = figures.iter().filter(|of| merge.segments.contains(&of.id));
@@ -214,7 +215,7 @@ impl Shard {
 
     fn segment_target(&self) -> SegmentTarget {
         let declared = self.settings().segments;
-        let memory = self.maintenance.upgrade().map_or(0, |of| of.budget().limit());
+        let memory = self.background.upgrade().map_or(0, |of| of.budget().limit());
         let bytes = (memory / TARGET_MEMORY_PART).clamp(TARGET_BYTES_MIN, TARGET_BYTES_MAX);
         SegmentTarget {
             rows: TARGET_ROWS.max(declared.max_rows).min(limits::SEGMENT_ROWS_MAX as u64 / 2),
@@ -286,9 +287,9 @@ impl Shard {
     }
 
     /// Says whether there was room for it.
-    fn queue_merge(self: &Arc<Self>, maintenance: &Arc<Maintenance>, merge: Merge) -> bool {
+    fn queue_merge(self: &Arc<Self>, background: &Arc<Background>, merge: Merge) -> bool {
         let work = self.merge_cost(&merge.segments, Deletions::Durable);
-        let Some(share) = maintenance.work().take(work) else { return false };
+        let Some(share) = background.work().take(work) else { return false };
         let segments = merge.segments.clone();
         let cancel = self.cancel.part();
         let (bytes, cancel_it) = (work.memory, cancel.clone());
@@ -296,9 +297,9 @@ impl Shard {
         self.merges.lock().planned.push(planned);
         self.stop_builds(&segments);
         let (shard, of_job) = (Arc::clone(self), segments.clone());
-        let pools = Arc::clone(maintenance.pools());
+        let pools = Arc::clone(background.pools());
         let job = move || shard.run_merge(&of_job, &cancel, pools.merge(), share);
-        let submitted = maintenance.mergers().submit(job);
+        let submitted = background.mergers().submit(job);
         if submitted.is_err() {
             self.forget_merge(&segments);
         }

@@ -1,7 +1,6 @@
 //! The live rows of a write's ids, as the write meets them.
 
-use super::State;
-use super::state::Place;
+use super::state::{Place, State};
 use crate::columns::IdRef;
 use crate::command::Guard;
 use crate::filtering::CompiledFilter;

@@ -47,7 +47,7 @@ impl Shard {
     /// Queues a flush unless one is queued or runs; a full queue is no loss, the
     /// next maintenance round asks again.
     pub(crate) fn request_flush(self: &Arc<Self>) {
-        let Some(maintenance) = self.maintenance.upgrade() else {
+        let Some(background) = self.background.upgrade() else {
             return;
         };
         let failed_at = self.flush_failure.lock().as_ref().map(|(at, _)| *at);
@@ -55,7 +55,7 @@ impl Shard {
             return;
         }
         let shard = Arc::clone(self);
-        let submitted = maintenance.flushers().submit(move || shard.run_flush());
+        let submitted = background.flushers().submit(move || shard.run_flush());
         if submitted.is_err() {
             self.is_flushing.store(false, Ordering::Release);
         }
@@ -100,8 +100,8 @@ impl Shard {
             return Ok(());
         };
         self.check_manifest()?;
-        if let Some(maintenance) = self.maintenance.upgrade() {
-            maintenance.disk_room().check_flush(batch.view.row_bytes() as u64)?;
+        if let Some(background) = self.background.upgrade() {
+            background.disk_room().check_flush(batch.view.row_bytes() as u64)?;
         }
         let mut written = Written::default();
         let files = self.write_files(&batch, &mut written);
@@ -123,9 +123,7 @@ impl Shard {
             }
         };
         self.install(sealed, &batch);
-        if let Some(maintenance) = self.maintenance.upgrade() {
-            maintenance.purge(self.group, batch.at);
-        }
+        (self.log.on_durable)(batch.at);
         self.remove_files(&obsolete);
         metrics::counter!("vicinal_flushes_total").increment(1);
         Ok(())

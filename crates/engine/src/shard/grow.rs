@@ -1,7 +1,8 @@
 //! Graphs over segments in memory, which follow the writes a little behind.
 
-use super::{SegmentView, Shard, View};
-use crate::memory::Pressure;
+use super::Shard;
+use super::view::{SegmentView, View};
+use crate::budget::Pressure;
 use crate::segment::{GrowingGraph, MemoryView, VectorPart};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -37,10 +38,10 @@ impl Shard {
     /// Begins graphs over the growing segment where they pay, and has the rows that
     /// came since inserted.
     pub(crate) fn request_growth(self: &Arc<Self>) {
-        let Some(maintenance) = self.maintenance.upgrade() else {
+        let Some(background) = self.background.upgrade() else {
             return;
         };
-        if maintenance.budget().pressure() != Pressure::Calm {
+        if background.budget().pressure() != Pressure::Calm {
             return self.give_back_interims();
         }
         let view = self.view();
@@ -63,7 +64,7 @@ impl Shard {
             return;
         }
         let shard = Arc::clone(self);
-        let submitted = maintenance.growers().submit(move || {
+        let submitted = background.growers().submit(move || {
             shard.code_rows();
             shard.list_rows();
             if is_new && let Err(error) = shard.begin_graphs() {

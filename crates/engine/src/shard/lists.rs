@@ -3,8 +3,9 @@
 //! A graph over some hundred thousand rows takes half a minute of two cores, and lists a tenth
 //! of that. They stay in memory, and no manifest names them.
 
-use super::{SegmentView, Shard, View};
-use crate::maintenance::WorkBytes;
+use super::Shard;
+use super::view::{SegmentView, View};
+use crate::background::WorkBytes;
 use crate::segment::{BuiltIndex, SealedView};
 use std::sync::Arc;
 use vicinal_index::{Calibration, Progress, calibrate};
@@ -62,15 +63,15 @@ impl Shard {
 
     fn make_lists(&self, wish: &ListWish) -> Result<()> {
         let ListWish { view, column, params } = wish;
-        let Some(maintenance) = self.maintenance.upgrade() else { return Ok(()) };
+        let Some(background) = self.background.upgrade() else { return Ok(()) };
         let Some(part) = view.sealed.rows.vectors(*column) else { return Ok(()) };
         let (params, rows) = (IndexParams::Ivf(*params), u64::from(view.sealed.rows.len()));
         let bytes = estimate_build_bytes(rows, part.vectors.vector_type(), &params);
         // Without room it is asked for again.
-        let Some(_share) = maintenance.work().take(WorkBytes::of_memory(bytes)) else {
+        let Some(_share) = background.work().take(WorkBytes::of_memory(bytes)) else {
             return Ok(());
         };
-        let (pools, cancel, started) = (maintenance.pools(), &self.cancel, self.clock.now());
+        let (pools, cancel, started) = (background.pools(), &self.cancel, self.clock.now());
         let pool = pools.grow();
         let progress = Progress::default();
         let index = self.make_index(&params, (&part.vectors, &[]), pool, &progress, cancel)?;

@@ -1,7 +1,8 @@
 //! Reading rows by id: where they are, in a view that has them.
 
+use super::Shard;
 use super::state::Place;
-use super::{Shard, View};
+use super::view::View;
 use crate::columns::request_id;
 use std::sync::Arc;
 use vicinal_types::Ids;

@@ -24,7 +24,8 @@ impl Shard {
     /// If the manifest cannot be read. A damaged segment is no error here: the
     /// others serve, and reads say what is missing.
     pub(crate) fn open(options: ShardOptions) -> Result<(Arc<Self>, LogPosition)> {
-        let ShardOptions { group, collection, settings, disk, dir, clock, maintenance } = options;
+        let ShardOptions { group, collection, settings, disk, dir, clock, background, log } =
+            options;
         let (store, document) = ManifestStore::open(Arc::clone(&disk), &dir)?;
         let body = match document {
             Some(document) => Body::decode(&document, &dir)?,
@@ -49,7 +50,8 @@ impl Shard {
             disk,
             dir,
             clock,
-            maintenance,
+            background,
+            log,
             sealing: Mutex::default(),
             manifest: Mutex::new(manifest),
             view: ArcSwap::from_pointee(state.view()),

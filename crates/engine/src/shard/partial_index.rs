@@ -1,9 +1,10 @@
 //! Building indexes of the rows alone that pass a usual filter.
 
+use super::Shard;
 use super::origin::Origin;
-use super::{SegmentView, Shard};
+use super::view::SegmentView;
+use crate::background::{Background, WorkBytes};
 use crate::filtering::{Claim, CompiledFilter, FoundAmong, PartialIndex};
-use crate::maintenance::{Maintenance, WorkBytes};
 use crate::segment::{BuiltIndex, SealedView};
 use std::sync::Arc;
 use vicinal_index::{Calibration, Progress, Scratch, Vectors, calibrate};
@@ -32,8 +33,8 @@ impl Shard {
         column: ColumnId,
         (filter, found): (&Arc<CompiledFilter>, &Arc<FoundAmong>),
     ) {
-        let (Some(maintenance), Some(built)) =
-            (self.maintenance.upgrade(), view.shared_index(column))
+        let (Some(background), Some(built)) =
+            (self.background.upgrade(), view.shared_index(column))
         else {
             return;
         };
@@ -44,7 +45,7 @@ impl Shard {
         let (rows, params) = (found.rows().count() as u64, built.index().params());
         let (kind, all) = (part.vectors.vector_type(), u64::from(view.sealed.rows.len()));
         let of_index = built.index().hot_bytes() as u64 / all.max(1) * rows;
-        if !maintenance.partial_memory().has_room(of_index + rows * kind.row_bytes() as u64) {
+        if !background.partial_memory().has_room(of_index + rows * kind.row_bytes() as u64) {
             return;
         }
         let bytes = estimate_build_bytes(rows, kind, &params);
@@ -53,7 +54,7 @@ impl Shard {
             return;
         }
         // Without room it is asked for again, when more was spent.
-        let Some(share) = maintenance.work().take(WorkBytes::of_memory(bytes)) else { return };
+        let Some(share) = background.work().take(WorkBytes::of_memory(bytes)) else { return };
         let wish = Wish {
             view: view.clone(),
             built: Arc::clone(built),
@@ -61,8 +62,8 @@ impl Shard {
             found: Arc::clone(found),
             _claim: claim,
         };
-        let (shard, of_job) = (Arc::clone(self), Arc::clone(&maintenance));
-        let submitted = maintenance.builders().submit(move || {
+        let (shard, of_job) = (Arc::clone(self), Arc::clone(&background));
+        let submitted = background.builders().submit(move || {
             if let Err(error) = shard.make_partial_index(&wish, &of_job)
                 && shard.cancel.check().is_ok()
             {
@@ -75,10 +76,10 @@ impl Shard {
         }
     }
 
-    fn make_partial_index(&self, wish: &Wish, maintenance: &Maintenance) -> Result<()> {
+    fn make_partial_index(&self, wish: &Wish, background: &Background) -> Result<()> {
         let Wish { view, built, filter, found, .. } = wish;
         let Some(part) = view.sealed.rows.vectors(built.column) else { return Ok(()) };
-        let (started, pools) = (self.clock.now(), maintenance.pools());
+        let (started, pools) = (self.clock.now(), background.pools());
         let mut own = found.rows().clone();
         if let Some(live) = &view.live {
             own.intersect(live);
@@ -94,7 +95,7 @@ impl Shard {
         let seed = view.sealed.id.0;
         let curves = calibrate(&index, &vectors, pools.build(), &CALIBRATION, seed, cancel)?;
         let beside = vectors.bytes().len() + size_of_val(&rows[..]) + own.len() / 8;
-        let memory = maintenance.partial_memory();
+        let memory = background.partial_memory();
         // Memory is of the node whose thread touches it first.
         let copy = pools.on_node(view.sealed.node(pools), || {
             let mut copy = memory.copy(&index, beside)?;

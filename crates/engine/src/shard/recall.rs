@@ -7,10 +7,10 @@
 //! and then. Queries by a filter that is often searched by are asked among the rows that pass
 //! it, and what they teach holds for that filter alone.
 
+use super::Shard;
 use super::recorded::RecordedQuery;
-use super::{SegmentView, Shard, View};
+use super::view::{SegmentView, View};
 use crate::filtering::FoundAmong;
-use crate::request::RecallDrift;
 use crate::segment::{BuiltIndex, GrowingGraph, MemoryView, Recalls, SealedView};
 use parking_lot::Mutex;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -19,7 +19,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use vicinal_index::{Neighbor, Scratch, Search, SearchError, Vectors, recall_of, truths};
 use vicinal_planner::EffortUnit;
-use vicinal_types::{Bitmap, ColumnId, Error, Result};
+use vicinal_types::{Bitmap, ColumnId, Error, Result, SegmentId};
 
 /// How long queries are asked again before others may use the thread.
 const LEARN_FOR: Duration = Duration::from_millis(40);
@@ -119,7 +119,7 @@ impl Shard {
         if due.is_empty() || self.learning.is_running.swap(true, Ordering::AcqRel) {
             return;
         }
-        let submitted = self.maintenance.upgrade().is_some_and(|maintenance| {
+        let submitted = self.background.upgrade().is_some_and(|background| {
             let shard = Arc::clone(self);
             let job = move || {
                 let learn = || due.iter().for_each(|of| shard.learn_for(LEARN_FOR, *of));
@@ -128,7 +128,7 @@ impl Shard {
                 shard.learning.is_running.store(false, Ordering::Release);
                 outcome.unwrap_or_else(|panic| resume_unwind(panic));
             };
-            maintenance.growers().submit(job).is_ok()
+            background.growers().submit(job).is_ok()
         });
         if !submitted {
             self.learning.is_running.store(false, Ordering::Release);
@@ -336,4 +336,15 @@ fn search_error(error: SearchError) -> Error {
         SearchError::Stopped(stopped) => Error::from(stopped),
         SearchError::Engine(error) => Error::internal(error.to_string()),
     }
+}
+
+/// How far users' queries of an index miss more than rows of it did when it was measured.
+#[derive(Clone, Debug, PartialEq)]
+pub struct RecallDrift {
+    /// The segment.
+    pub segment: SegmentId,
+    /// The vector column.
+    pub column: String,
+    /// More of their neighbours, 0 to 1, with the effort that rows needed; below 0: less.
+    pub drift: f64,
 }

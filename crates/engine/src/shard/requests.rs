@@ -9,7 +9,7 @@
 //! (16), rows inserted (4), replaced (4), deleted (4), number of places of rows
 //! that were left out (4), those places (4 each).
 
-use crate::request::WriteOutcome;
+use crate::write::WriteOutcome;
 use std::collections::{HashMap, VecDeque};
 use std::path::Path;
 use std::sync::Arc;

@@ -4,9 +4,10 @@
 //! changed: that takes less than a second for a million rows. Until it is there, filters
 //! read the columns.
 
+use super::Shard;
 use super::manifest::{FileKind, file_path};
-use super::{SegmentView, Shard};
-use crate::maintenance::WorkBytes;
+use super::view::SegmentView;
+use crate::background::WorkBytes;
 use crate::segment::{ScalarIndexes, SealedView};
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -31,7 +32,7 @@ impl Shard {
 
     /// Queues what is missing and not queued yet.
     pub(super) fn request_scalar_indexes(self: &Arc<Self>) {
-        let Some(maintenance) = self.maintenance.upgrade() else {
+        let Some(background) = self.background.upgrade() else {
             return;
         };
         for segment in &self.view().segments {
@@ -51,13 +52,13 @@ impl Shard {
             let bytes = view.sealed.largest_scalar_bytes(&self.settings().schema);
             // Without room it is asked for again.
             let needed = WorkBytes { memory: bytes, disk: bytes, given_back: 0 };
-            let Some(share) = maintenance.work().take(needed) else { return };
+            let Some(share) = background.work().take(needed) else { return };
             let (shard, view) = (Arc::clone(self), view.clone());
             let job = move || {
                 shard.run_scalar_build(&view);
                 drop(share);
             };
-            if maintenance.scalar_builders().submit(job).is_ok() {
+            if background.scalar_builders().submit(job).is_ok() {
                 builds.insert(id, None);
             }
         }

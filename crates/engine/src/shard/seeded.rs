@@ -64,15 +64,9 @@ impl Shard {
         if bug == Some(Bug::RemoveBeforeManifest) {
             self.remove_files(obsolete);
         }
-        let maintenance = self.maintenance.upgrade();
-        let node = maintenance.as_ref().and_then(|maintenance| maintenance.node());
-        if let (Some(Bug::PurgeBeforeManifest), Some(node)) = (bug, node) {
-            node.purge(self.group, at);
-            let is_done = || {
-                let status = node.status(self.group);
-                status.is_none_or(|status| status.stopped.is_some() || status.first > at.index)
-            };
-            while !is_done() && self.cancel.check().is_ok() {
+        if bug == Some(Bug::PurgeBeforeManifest) {
+            (self.log.on_durable)(at);
+            while !(self.log.is_purged)(at) && self.cancel.check().is_ok() {
                 std::thread::yield_now();
             }
         }

@@ -1,8 +1,9 @@
 //! Indexes beside the live ones, that no search and no manifest knows.
 
+use super::Shard;
 use super::manifest::{FileKind, file_path};
-use super::{SegmentView, Shard};
-use crate::maintenance::WorkBytes;
+use super::view::SegmentView;
+use crate::background::WorkBytes;
 use crate::segment::{BuiltIndex, SealedView};
 use std::sync::Arc;
 use std::time::Duration;
@@ -63,22 +64,22 @@ impl Shard {
         params: &IndexParams,
         (progress, cancel): (&Progress, &Cancel),
     ) -> Result<Option<Shadow>> {
-        let Some(maintenance) = self.maintenance.upgrade() else { return Ok(None) };
+        let Some(background) = self.background.upgrade() else { return Ok(None) };
         let work = WorkBytes::of_index(segment.sealed.rows.len().into(), kind, params);
         let share = loop {
             cancel.check()?;
-            if let Some(share) = maintenance.work().take(work) {
+            if let Some(share) = background.work().take(work) {
                 break share;
             }
-            maintenance.check_job(&format!("building {params}"), work)?;
+            background.check_job(&format!("building {params}"), work)?;
             std::thread::park_timeout(MEMORY_POLL);
         };
-        let pool = maintenance.pools().build();
+        let pool = background.pools().build();
         let built =
             self.write_index(&segment.sealed, (column, &[]), params, progress, cancel, pool);
         drop(share);
         let Some((file, built)) = built? else { return Ok(None) };
-        built.copy_to(maintenance.hot_memory(), &segment.sealed, &*self.clock);
+        built.copy_to(background.hot_memory(), &segment.sealed, &*self.clock);
         let (shard, segment) = (Arc::clone(self), segment.clone());
         Ok(Some(Shadow { shard, segment, column, built: Some((file, built)) }))
     }

@@ -1,7 +1,8 @@
 //! What the files of a shard take, and what of it will come back.
 
+use super::Shard;
 use super::state::SealedState;
-use super::{SegmentView, Shard};
+use super::view::SegmentView;
 use crate::segment::{BuiltIndex, Sealed, SealedView};
 use std::sync::{Arc, Weak};
 use vicinal_planner::{DELETED_ONE_IN, DROPPED_ONE_IN};

@@ -1,11 +1,11 @@
 //! The segments of a shard as its writer has them.
 
+use super::deletions::Deletions;
 use super::requests::RequestWindow;
 use super::view::{SegmentView, View};
 use crate::columns::IdRef;
 use crate::fetch::Source;
 use crate::filtering::CompiledFilter;
-use crate::quotas::Deletions;
 use crate::segment::{MemorySegment, SealedView, Tombstone};
 use std::collections::BTreeMap;
 use std::time::Instant;

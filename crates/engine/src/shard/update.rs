@@ -1,14 +1,13 @@
 //! What committed updates do: rows are written anew with what changes and what stays.
 
-use super::State;
 use super::apply::{Applied, passing};
 use super::existing::{Existing, existing};
-use super::state::Place;
+use super::state::{Place, State};
 use crate::columns::{self, request_id};
 use crate::command::{Updated, UpdatedRows};
 use crate::fetch::{by_block, fetch_scalars};
-use crate::request::WriteOutcome;
 use crate::segment::{Chunk, Rows, VectorPart, Versions};
+use crate::write::WriteOutcome;
 use arrow_array::ArrayRef;
 use std::collections::{BTreeMap, BTreeSet};
 use vicinal_types::{ColumnId, ErrorKind, Version, limits};

@@ -4,8 +4,8 @@ use super::manifest::{Body, FileKind, SegmentEntry, file_path};
 use super::open::open_index;
 use super::requests::RequestWindow;
 use crate::columns::id_ref;
+use crate::findings::{FileRole, Findings, check_command, check_log_tail};
 use crate::segment::{ScalarIndexes, Sealed, read_tombstones};
-use crate::verify::{FileRole, Look, check_command, tail};
 use std::path::Path;
 use vicinal_storage::{LogInspection, SectionFile};
 use vicinal_types::{Bitmap, CollectionId, Error, GroupId, Result, Schema};
@@ -27,8 +27,8 @@ impl ShardFiles<'_> {
     ///
     /// # Errors
     /// If a directory cannot be listed.
-    pub(crate) fn verify(&self, look: &mut Look) -> Result<()> {
-        let found = look.manifests(self.dir)?;
+    pub(crate) fn verify(&self, findings: &mut Findings) -> Result<()> {
+        let found = findings.manifests(self.dir)?;
         let mut path = self.dir.to_owned();
         let body = match found {
             Some((newest, body)) => {
@@ -43,32 +43,32 @@ impl ShardFiles<'_> {
             Ok(body) => {
                 let (found, wanted) = (body.collection, self.collection);
                 let text = format!("it is of collection {found} instead of {wanted}");
-                look.problem(&path, FileRole::Manifest, text);
+                findings.problem(&path, FileRole::Manifest, text);
                 return Ok(());
             }
             Err(error) => {
-                look.problem(&path, FileRole::Manifest, error.to_string());
+                findings.problem(&path, FileRole::Manifest, error.to_string());
                 return Ok(());
             }
         };
         let check = |entry: &_| check_command(entry, self.collection);
         if let Some(log) = self.log
-            && let Err(error) = tail(log, self.group, body.applied(), check)
+            && let Err(error) = check_log_tail(log, self.group, body.applied(), check)
         {
-            look.problem(&path, FileRole::Manifest, error);
+            findings.problem(&path, FileRole::Manifest, error);
         }
-        self.segments(look, &body);
+        self.segments(findings, &body);
         if let Some(file) = body.requests_file {
             let path = file_path(self.dir, FileKind::Requests, file);
-            let problem = RequestWindow::read(&*look.disk, &path, file).err();
-            look.file(path, FileRole::Requests, problem.map(|error| error.to_string()));
+            let problem = RequestWindow::read(&*findings.disk, &path, file).err();
+            findings.file(path, FileRole::Requests, problem.map(|error| error.to_string()));
         }
         let named = body.file_names();
-        for name in look.names(self.dir)? {
+        for name in findings.names(self.dir)? {
             let is_known =
                 named.contains(&name) || (name.starts_with("MANIFEST-") && !name.ends_with(".tmp"));
             if !is_known {
-                look.file(self.dir.join(name), FileRole::Leftover, None);
+                findings.file(self.dir.join(name), FileRole::Leftover, None);
             }
         }
         Ok(())
@@ -79,38 +79,38 @@ impl ShardFiles<'_> {
     ///
     /// # Errors
     /// If a directory cannot be listed.
-    pub(crate) fn verify_staged(&self, staged: &Path, look: &mut Look) -> Result<()> {
-        let Some((path, body)) = look.manifests(staged)? else {
+    pub(crate) fn verify_staged(&self, staged: &Path, findings: &mut Findings) -> Result<()> {
+        let Some((path, body)) = findings.manifests(staged)? else {
             let gone = "the restored files are gone; drop the collection and restore it again";
-            look.problem(staged, FileRole::Manifest, gone.to_owned());
+            findings.problem(staged, FileRole::Manifest, gone.to_owned());
             return Ok(());
         };
         let body = match Body::decode(&body, staged) {
             Ok(body) => body,
             Err(error) => {
-                look.problem(&path, FileRole::Manifest, error.to_string());
+                findings.problem(&path, FileRole::Manifest, error.to_string());
                 return Ok(());
             }
         };
-        let waiting = look.names(staged)?;
+        let waiting = findings.names(staged)?;
         for (name, number) in body.files() {
             let dir = if waiting.contains(&name) { staged } else { self.dir };
             let path = dir.join(name);
-            let problem = check_sections(look, &path, number).err();
-            look.file(path, FileRole::Staged, problem);
+            let problem = check_sections(findings, &path, number).err();
+            findings.file(path, FileRole::Staged, problem);
         }
         Ok(())
     }
 
-    fn segments(&self, look: &mut Look, body: &Body) {
+    fn segments(&self, findings: &mut Findings, body: &Body) {
         let mut live: Vec<Live> = Vec::new();
         let mut opened = Vec::new();
         for entry in &body.segments {
-            let Some(sealed) = self.rows(look, entry) else { continue };
-            let dead = self.tombstones(look, entry, &sealed);
+            let Some(sealed) = self.rows(findings, entry) else { continue };
+            let dead = self.tombstones(findings, entry, &sealed);
             let rows = sealed.by_hash_from(0).filter(|(_, row)| !dead.contains(*row));
             live.extend(rows.map(|(hash, row)| (hash, opened.len(), row)));
-            self.indexes(look, entry, &sealed);
+            self.indexes(findings, entry, &sealed);
             opened.push((entry, sealed));
         }
         live.sort_unstable();
@@ -124,17 +124,17 @@ impl ShardFiles<'_> {
                 let text = format!(
                     "row {other_row} has the id of row {row} of segment {older}; both live"
                 );
-                look.problem(&path, FileRole::Rows, text);
+                findings.problem(&path, FileRole::Rows, text);
                 return;
             }
         }
     }
 
-    fn rows(&self, look: &mut Look, entry: &SegmentEntry) -> Option<Sealed> {
+    fn rows(&self, findings: &mut Findings, entry: &SegmentEntry) -> Option<Sealed> {
         let path = file_path(self.dir, FileKind::Rows, entry.file);
-        let checked = check_sections(look, &path, entry.file)
+        let checked = check_sections(findings, &path, entry.file)
             .and_then(|()| {
-                Sealed::open(&*look.disk, &path, entry.file, entry.id, self.schema)
+                Sealed::open(&*findings.disk, &path, entry.file, entry.id, self.schema)
                     .map_err(|error| error.to_string())
             })
             .and_then(|sealed| check_ids(sealed, entry));
@@ -142,16 +142,16 @@ impl ShardFiles<'_> {
             Ok(sealed) => (Some(sealed), None),
             Err(problem) => (None, Some(entry.loss(&problem))),
         };
-        look.file(path, FileRole::Rows, problem);
+        findings.file(path, FileRole::Rows, problem);
         sealed
     }
 
     /// The rows of a segment that its tombstones delete.
-    fn tombstones(&self, look: &mut Look, entry: &SegmentEntry, sealed: &Sealed) -> Bitmap {
+    fn tombstones(&self, findings: &mut Findings, entry: &SegmentEntry, sealed: &Sealed) -> Bitmap {
         let mut dead = Bitmap::new(sealed.rows.len() as usize);
         let Some(named) = entry.tombstones else { return dead };
         let path = file_path(self.dir, FileKind::Tombstones, named.file);
-        let read = read_tombstones(&*look.disk, &path, named.file, sealed.rows.len());
+        let read = read_tombstones(&*findings.disk, &path, named.file, sealed.rows.len());
         let problem = match read {
             Err(error) => Some(error.to_string()),
             Ok(found) if found.len() as u64 != named.count => {
@@ -164,36 +164,36 @@ impl ShardFiles<'_> {
                 (!is_new).then(|| format!("row {row} has two tombstones"))
             }),
         };
-        look.file(path, FileRole::Tombstones, problem);
+        findings.file(path, FileRole::Tombstones, problem);
         dead
     }
 
-    fn indexes(&self, look: &mut Look, entry: &SegmentEntry, sealed: &Sealed) {
+    fn indexes(&self, findings: &mut Findings, entry: &SegmentEntry, sealed: &Sealed) {
         for index in &entry.indexes {
             let path = file_path(self.dir, FileKind::Index, index.file);
-            let checked = check_sections(look, &path, index.file).and_then(|()| {
+            let checked = check_sections(findings, &path, index.file).and_then(|()| {
                 // Without vectors the column was dropped; its index goes with the segment.
                 let Some(part) = sealed.rows.vectors(index.column) else { return Ok(()) };
-                let opened = open_index(&*look.disk, &path, index.file, part);
+                let opened = open_index(&*findings.disk, &path, index.file, part);
                 opened.map(drop).map_err(|error| error.to_string())
             });
-            look.file(path, FileRole::Index, checked.err());
+            findings.file(path, FileRole::Index, checked.err());
         }
         if let Some(file) = entry.scalar_indexes {
             let path = file_path(self.dir, FileKind::ScalarIndexes, file);
-            let checked = check_sections(look, &path, file).and_then(|()| {
+            let checked = check_sections(findings, &path, file).and_then(|()| {
                 let rows = &sealed.rows;
-                let opened = ScalarIndexes::open(&*look.disk, &path, file, rows, self.schema);
+                let opened = ScalarIndexes::open(&*findings.disk, &path, file, rows, self.schema);
                 opened.map(drop).map_err(|error| error.to_string())
             });
-            look.file(path, FileRole::ScalarIndexes, checked.err());
+            findings.file(path, FileRole::ScalarIndexes, checked.err());
         }
     }
 }
 
 /// Every section's checksum, those of dropped columns included.
-fn check_sections(look: &Look, path: &Path, file: u64) -> Result<(), String> {
-    let opened = SectionFile::open(&*look.disk, path, file);
+fn check_sections(findings: &Findings, path: &Path, file: u64) -> Result<(), String> {
+    let opened = SectionFile::open(&*findings.disk, path, file);
     let checked = opened.and_then(|file| file.verify_all());
     checked.map_err(|error| Error::from(error).to_string())
 }

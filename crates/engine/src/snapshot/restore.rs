@@ -1,8 +1,9 @@
 //! Taking the files of a snapshot in, and making a collection of them.
 
 use super::SnapshotCollection;
-use crate::catalogue::{CatalogueCommand, CatalogueOutcome, Restored, database_name};
-use crate::declare::check_engines;
+use crate::catalogue::{
+    CatalogueCommand, CatalogueOutcome, Restored, check_engines, database_name,
+};
 use crate::engine::Engine;
 use crate::quotas::{Coming, Holding, Share};
 use crate::request::Collection;
@@ -100,7 +101,7 @@ impl Engine {
     fn check_room(&self, dir: &Path, bytes: u64) -> Result<()> {
         let options = self.options();
         if options.disk.holds_files() {
-            self.maintenance().budget().check_job("restoring the snapshot", bytes)?;
+            self.background().budget().check_job("restoring the snapshot", bytes)?;
         }
         let available = options.disk.available_bytes(dir).map_err(|error| unusable(dir, error))?;
         let reserve = options.disk_reserve_bytes;

@@ -1,7 +1,8 @@
 //! Going on without what is damaged, where there is no undamaged copy of it.
 
-use super::{Look, check_directory, unlisted};
+use super::{check_catalogue, check_directory, check_log};
 use crate::catalogue::State;
+use crate::findings::{Findings, unlisted};
 use crate::opening::GROUPS_DIRECTORY;
 use crate::shard::{ShardFiles, applied};
 use std::collections::BTreeMap;
@@ -42,10 +43,11 @@ fn give_up_collections(
     tell: &mut dyn FnMut(String),
 ) -> Result<()> {
     let groups = directory.join(GROUPS_DIRECTORY);
-    let mut look = Look { disk: Arc::clone(disk), files: Vec::new() };
-    let log = look.log(&directory.join("log"))?;
-    let state = look.catalogue(&groups.join(GroupId::CATALOGUE.to_string()), log.as_ref())?;
-    let damaged = look.files.iter().find_map(|file| Some((&file.path, file.problem.as_ref()?)));
+    let mut findings = Findings { disk: Arc::clone(disk), files: Vec::new() };
+    let log = check_log(&mut findings, &directory.join("log"))?;
+    let state =
+        check_catalogue(&mut findings, &groups.join(GroupId::CATALOGUE.to_string()), log.as_ref())?;
+    let damaged = findings.files.iter().find_map(|file| Some((&file.path, file.problem.as_ref()?)));
     if let Some((path, problem)) = damaged {
         return Err(Error::corrupt(format!(
             "{} is damaged, and without it nobody knows what else there is: {problem}; restore a snapshot",
@@ -63,7 +65,7 @@ fn give_up_collections(
         let dir = groups.join(entry.group.to_string());
         let (group, schema, log) = (entry.group, &entry.spec.schema, log.as_ref());
         let files = ShardFiles { group, collection: id, dir: &dir, schema, log };
-        if look.has_manifest(&dir)? {
+        if findings.has_manifest(&dir)? {
             let lost = files.give_up_damaged(disk, aside)?;
             lost.into_iter().for_each(|line| tell(format!("collection `{name}`: {line}")));
         }

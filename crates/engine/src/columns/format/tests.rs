@@ -70,7 +70,7 @@ fn every_array_comes_back() {
 #[test]
 fn a_column_of_nulls_of_every_type_comes_back() {
     for scalar in ScalarType::ALL {
-        round_trip(crate::columns::constant(scalar, None, 3));
+        round_trip(crate::columns::constant::constant(scalar, None, 3));
     }
 }
 

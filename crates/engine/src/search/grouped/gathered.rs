@@ -1,12 +1,13 @@
 //! The groups found so far, and their nearest rows.
 
 use super::{Among, GroupKey, Grouping};
+use crate::budget::GroupTexts;
 use crate::fetch::{by_distance, source};
-use crate::memory::GroupTexts;
-use crate::request::{HitGroup, RowFilter};
+use crate::request::HitGroup;
 use crate::scratches::Candidate;
 use crate::shard::View;
 use std::collections::HashMap;
+use vicinal_filter::RowFilter;
 use vicinal_types::{Result, limits};
 
 /// The groups found so far.

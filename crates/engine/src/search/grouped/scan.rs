@@ -3,10 +3,11 @@
 //! In two passes, so that what is kept is a few groups or the rows of a few, never all
 //! groups that there are.
 
+use super::GroupKey;
 use super::gathered::{Gathered, keep_nearest};
-use super::{GroupKey, Prepared};
 use crate::fetch::{Source, by_distance, source};
 use crate::scratches::Candidate;
+use crate::search::Prepared;
 use crate::segment::Rows;
 use crate::shard::{SegmentView, View};
 use rayon::prelude::*;

@@ -2,7 +2,9 @@
 
 use super::*;
 use crate::catalogue::{with_column, without_column};
-use crate::segment::{Chunk, MemorySegment, Sealed};
+use crate::segment::chunk::Chunk;
+use crate::segment::memory::MemorySegment;
+use crate::segment::sealed::Sealed;
 use arrow_array::cast::AsArray as _;
 use vicinal_storage::FileDisk;
 use vicinal_types::{Column, ElementType, IdType, Metric, ScalarType, ScalarValue, SegmentId};

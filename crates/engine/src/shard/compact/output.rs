@@ -185,7 +185,7 @@ impl Shard {
         files: &mut Vec<PathBuf>,
     ) -> Result<Vec<(u64, Arc<BuiltIndex>)>> {
         let mut indexes = Vec::new();
-        let memory = self.maintenance.upgrade().map(|of| Arc::clone(of.hot_memory()));
+        let memory = self.background.upgrade().map(|of| Arc::clone(of.hot_memory()));
         for ColumnChoice { column, choice, .. } in choices {
             let params = choice.params;
             if params == IndexParams::Flat {

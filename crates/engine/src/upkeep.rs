@@ -1,12 +1,16 @@
-//! Who holds memory: every component of a node, and of one collection.
+//! The periodic care of a node: counting its memory, and making room when memory or disk run low.
 
-use super::{Answers, MemoryBudget, Pressure};
-use crate::catalogue::{Catalogue, LiveCollection};
+mod expiry;
+mod ticker;
+
+pub(crate) use expiry::{LongPast, purge_command};
+pub(crate) use ticker::Ticker;
+
+use crate::background::Background;
+use crate::budget::{Answers, MemoryBudget, Pressure};
+use crate::catalogue::{Catalogue, Group, LiveCollection};
 use crate::command::CommandClock;
-use crate::expiry::LongPast;
 use crate::filtering::FilterCache;
-use crate::machine::Machine;
-use crate::maintenance::Maintenance;
 use crate::quotas::Holding;
 use crate::scratches::Scratches;
 use crate::shard::{SegmentView, Shard, View};
@@ -18,11 +22,11 @@ use vicinal_cluster::Node;
 const SEALED_EARLY_MIN: u64 = 1 << 20;
 
 /// Everybody who holds memory, and whom jobs ask for more.
-pub(crate) struct Account {
+pub(crate) struct Upkeep {
     pub(crate) catalogue: Arc<Catalogue>,
-    pub(crate) node: Node<Machine>,
+    pub(crate) node: Node<Group>,
     pub(crate) scratches: Arc<Scratches>,
-    pub(crate) maintenance: Arc<Maintenance>,
+    pub(crate) background: Arc<Background>,
     pub(crate) filter_cache: Arc<FilterCache>,
     pub(crate) times: CommandClock,
     pub(crate) long_past: LongPast,
@@ -31,7 +35,7 @@ pub(crate) struct Account {
     pub(crate) group_texts: Arc<AtomicU64>,
 }
 
-impl Account {
+impl Upkeep {
     /// Bytes by component.
     pub(crate) fn components(&self) -> Vec<(&'static str, u64)> {
         let log = self.node.log_stats();
@@ -48,9 +52,9 @@ impl Account {
             ("growing segments", growing),
             ("id maps", id_maps),
             ("tombstones and request ids", history),
-            ("index builds and merges", self.maintenance.work().taken()),
-            ("index copies in large pages", self.maintenance.hot_memory().used()),
-            ("indexes of usual filters", self.maintenance.partial_memory().used()),
+            ("index builds and merges", self.background.work().taken()),
+            ("index copies in large pages", self.background.hot_memory().used()),
+            ("indexes of usual filters", self.background.partial_memory().used()),
             ("filter cache", self.filter_cache.bytes()),
             ("free search buffers", self.scratches.stats().free_bytes),
             ("answers on their way", self.answers.bytes()),
@@ -74,7 +78,7 @@ impl Account {
         let used = self.components().into_iter().map(|(_, bytes)| bytes).sum();
         self.budget().set_counted(used);
         let shards = self.catalogue.shards();
-        self.maintenance.set_index_bytes(shards.iter().map(|shard| shard.index_bytes()).sum());
+        self.background.set_index_bytes(shards.iter().map(|shard| shard.index_bytes()).sum());
         if self.budget().pressure() == Pressure::Calm {
             if self.budget().is_wanted() {
                 shards.iter().any(|shard| shard.give_back_copy());
@@ -91,7 +95,7 @@ impl Account {
     /// Where the disk has no room for writes, what is in memory goes into files: these take
     /// less than the log that is kept for it.
     fn seal_for_the_disk(&self) {
-        let (shards, room) = (self.catalogue.shards(), self.maintenance.disk_room());
+        let (shards, room) = (self.catalogue.shards(), self.background.disk_room());
         room.set_unsealed(shards.iter().map(|shard| shard.unsealed_bytes()).sum());
         if room.check_write().is_err() {
             seal_largest(&shards);
@@ -100,7 +104,7 @@ impl Account {
 
     /// The account's sum and marks.
     pub(crate) fn budget(&self) -> &MemoryBudget {
-        self.maintenance.budget()
+        self.background.budget()
     }
 }
 

@@ -9,21 +9,16 @@
 //! resumed, and is set right. Rows that are not found meanwhile must be there afterwards, so
 //! none is deleted before its time has been past for an hour in which the clock ran evenly.
 
-use crate::catalogue::LiveCollection;
-use crate::command::{self, CommandClock, Header};
+use super::Upkeep;
+use crate::catalogue::{LiveCollection, Outcome};
+use crate::command::{self, CommandClock, Header, expired};
 use crate::filtering::CompiledFilter;
-use crate::handle::CollectionHandle;
-use crate::machine::Outcome;
-use crate::memory::Account;
-use crate::request::RowFilter;
-use crate::writing::Proposal;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use vicinal_filter::{Expression, Parameters, Value};
-use vicinal_types::{Cancel, Clock, CollectionSpec, Error, GroupId, Result};
+use vicinal_types::{Cancel, Clock, GroupId, Result};
 
 /// Between two looks for expired rows of a collection: what they take comes back a
 /// minute later, and a look reads one column.
@@ -35,8 +30,6 @@ const DELETED_AFTER: Duration = Duration::from_secs(3_600);
 
 /// By how much the wall clock may move away from the monotonic one. A leap second is no jump.
 const JUMP: Duration = Duration::from_secs(1);
-
-const MICROS: u64 = 1_000_000;
 
 /// Knows which times have been past for so long that rows may be deleted by them.
 pub(crate) struct LongPast {
@@ -53,7 +46,7 @@ impl LongPast {
 
     /// Looks at the clocks: up to which time, in microseconds since 1970, all has been past
     /// for an hour. None if the wall clock jumped within it, or the engine started.
-    fn look(&self) -> Option<u64> {
+    pub(crate) fn look(&self) -> Option<u64> {
         let mut even_since = self.even_since.lock();
         let (since, wall_then) = *even_since;
         // The thread may have a pause between two looks, which is no jump.
@@ -73,28 +66,9 @@ fn micros(duration: Duration) -> u64 {
     u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
 }
 
-/// What rows of a collection pass that have not expired; none if rows do not expire.
-pub(crate) fn living(spec: &CollectionSpec, now_micros: u64) -> Option<RowFilter> {
-    let column = &spec.ttl_column()?.name;
-    Some(filter(&format!("`{column}` is null or `{column}` > {{second}}"), now_micros))
-}
-
-/// What rows pass whose time was past then.
-fn expired(spec: &CollectionSpec, then_micros: u64) -> Option<RowFilter> {
-    let column = &spec.ttl_column()?.name;
-    Some(filter(&format!("`{column}` <= {{second}}"), then_micros))
-}
-
-fn filter(text: &str, time_micros: u64) -> RowFilter {
-    let expression = Expression::parse(text).expect("names of columns have no backticks");
-    let second = i64::try_from(time_micros / MICROS * MICROS).unwrap_or(i64::MAX);
-    let parameters = Parameters::from([("second".to_owned(), Value::Timestamp(second))]);
-    RowFilter { expression, parameters }
-}
-
 /// The command that deletes the rows whose time was past at `long_past`; none if there are
 /// none, or if writes cannot be taken now.
-fn purge_command(
+pub(crate) fn purge_command(
     live: &LiveCollection,
     long_past: u64,
     times: &CommandClock,
@@ -125,10 +99,10 @@ pub(crate) struct Purges(BTreeMap<GroupId, Instant>);
 
 impl Purges {
     /// Proposes the deletion of expired rows where a look is due, and does not wait.
-    pub(crate) fn round(&mut self, now: Instant, account: &Account) {
+    pub(crate) fn round(&mut self, now: Instant, upkeep: &Upkeep) {
         // In every round, so that no jump of the clock is missed.
-        let Some(long_past) = account.long_past.look() else { return };
-        let names = account.catalogue.names();
+        let Some(long_past) = upkeep.long_past.look() else { return };
+        let names = upkeep.catalogue.names();
         let expiring = || names.all().filter(|live| live.info.spec.ttl.is_some());
         let groups = || expiring().filter_map(|live| Some(live.shard.as_ref().ok()?.group));
         self.0.retain(|group, _| groups().any(|known| known == *group));
@@ -140,11 +114,11 @@ impl Purges {
             }
             *last = now;
             let collection = live.info.spec.name.clone();
-            match purge_command(live, long_past, &account.times) {
+            match purge_command(live, long_past, &upkeep.times) {
                 Ok(None) => {}
                 Ok(Some(command)) => {
                     let done = move |outcome| report(&collection, outcome);
-                    account.node.propose(shard.group, command, Box::new(done));
+                    upkeep.node.propose(shard.group, command, Box::new(done));
                 }
                 Err(error) => {
                     tracing::warn!(%collection, %error, "expired rows could not be deleted");
@@ -167,31 +141,5 @@ fn report(collection: &str, outcome: Result<Outcome, vicinal_cluster::ProposeErr
             tracing::error!(%collection, "the catalogue answered as a shard");
         }
         Err(error) => tracing::warn!(%collection, %error, "expired rows could not be deleted"),
-    }
-}
-
-impl CollectionHandle {
-    /// Deletes the rows that expired an hour ago, if the wall clock has run evenly since;
-    /// returns how many. This happens by itself once a minute.
-    ///
-    /// # Errors
-    /// `NotFound` if the collection was dropped, and those of a write.
-    pub fn purge_expired(&self) -> Result<u64> {
-        let live = self.live()?;
-        let shard = live.shard()?;
-        shard.check_writable()?;
-        let account = self.engine.account();
-        let Some(long_past) = account.long_past.look() else { return Ok(0) };
-        let command = purge_command(&live, long_past, &account.times)?;
-        let Some(command) = command else { return Ok(0) };
-        let (sender, receiver) = std::sync::mpsc::sync_channel(1);
-        let done = move |outcome| {
-            // The receiver is there until it has the outcome.
-            let _ = sender.send(outcome);
-        };
-        let proposal = Proposal { group: shard.group, command, share: None };
-        self.engine.propose(proposal, Box::new(done));
-        let stopped = || Error::unavailable("the node stopped before expired rows were deleted");
-        Ok(receiver.recv().map_err(|_| stopped())??.deleted)
     }
 }

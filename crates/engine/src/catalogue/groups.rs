@@ -1,16 +1,17 @@
 //! The state machines behind the node's Raft groups.
 
-use crate::catalogue::{Catalogue, CatalogueOutcome};
+use super::Catalogue;
+use super::state::CatalogueOutcome;
 use crate::command::format;
-use crate::request::WriteOutcome;
-use crate::shard::Shard;
+use crate::shard::{Shard, ShardLog};
+use crate::write::WriteOutcome;
 use std::sync::Arc;
-use vicinal_cluster::{Committed, StateMachine};
+use vicinal_cluster::{Committed, Node, StateMachine};
 use vicinal_storage::LogPosition;
-use vicinal_types::{ErrorKind, Result};
+use vicinal_types::{ErrorKind, GroupId, Result};
 
 /// What a group's commands build.
-pub(crate) enum Machine {
+pub(crate) enum Group {
     Catalogue(Arc<Catalogue>),
     Shard(Arc<Shard>),
 }
@@ -21,7 +22,7 @@ pub(crate) enum Outcome {
     Shard(Result<WriteOutcome, (ErrorKind, String)>),
 }
 
-impl StateMachine for Machine {
+impl StateMachine for Group {
     type Outcome = Outcome;
 
     fn check(&self, command: &Committed) -> Result<(), String> {
@@ -42,5 +43,20 @@ impl StateMachine for Machine {
             Self::Catalogue(catalogue) => catalogue.applied(position),
             Self::Shard(shard) => shard.applied(position),
         }
+    }
+}
+
+/// Purges the log of a shard's group as far as the shard is durable.
+pub(super) fn shard_log(node: Node<Group>, group: GroupId) -> ShardLog {
+    ShardLog {
+        #[cfg(feature = "seeded-bugs")]
+        is_purged: {
+            let node = node.clone();
+            Box::new(move |at| {
+                let status = node.status(group);
+                status.is_none_or(|status| status.stopped.is_some() || status.first > at.index)
+            })
+        },
+        on_durable: Box::new(move |at| node.purge(group, at)),
     }
 }

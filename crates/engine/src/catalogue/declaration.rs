@@ -4,15 +4,15 @@
 //! in a stored document it may be of a later version. So an index parameter may get another
 //! name, or go: the old name is then an `alias` here, or is not read any more.
 
-use super::Later;
+use crate::document::Later;
+use crate::segment::StoredIndex;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 use vicinal_types::{
-    CollectionSpec, Column, ColumnId, IdType, IndexCodes, IndexEngine, IndexKind, IndexLayout,
-    IndexObjective, IndexSpec, RecallTarget, Schema, SegmentLimits, Ttl,
+    CollectionSpec, Column, ColumnId, IdType, IndexSpec, Schema, SegmentLimits, Ttl,
 };
 
 /// A declaration, and what a later version added to it.
@@ -36,61 +36,6 @@ struct LaterParts {
 
 /// What a part has without such fields.
 static NOTHING: Later = Later::new();
-
-/// The parameters of an index, by their stored names.
-#[derive(Serialize, Deserialize)]
-#[serde(remote = "IndexSpec", default)]
-pub(crate) struct StoredIndex {
-    kind: IndexKind,
-    engine: IndexEngine,
-    objective: IndexObjective,
-    min_recall: RecallTarget,
-    memory_budget: u64,
-    codes: IndexCodes,
-    layout: IndexLayout,
-    m: u32,
-    ef_construction: u32,
-    lists: u32,
-    pq_bits: u32,
-    pq_subvectors: u32,
-    flat_below_rows: u64,
-}
-
-/// Of parameters that a document does not have.
-impl Default for StoredIndex {
-    fn default() -> Self {
-        let IndexSpec {
-            kind,
-            engine,
-            objective,
-            min_recall,
-            memory_budget,
-            codes,
-            layout,
-            m,
-            ef_construction,
-            lists,
-            pq_bits,
-            pq_subvectors,
-            flat_below_rows,
-        } = IndexSpec::default();
-        Self {
-            kind,
-            engine,
-            objective,
-            min_recall,
-            memory_budget,
-            codes,
-            layout,
-            m,
-            ef_construction,
-            lists,
-            pq_bits,
-            pq_subvectors,
-            flat_below_rows,
-        }
-    }
-}
 
 /// Segment limits, by their stored names.
 #[derive(Serialize, Deserialize)]

@@ -8,11 +8,9 @@
 //! The components are counted anew every round of the ticker; in between, what writes
 //! bring is added as it comes.
 
-mod account;
 mod answers;
 mod texts;
 
-pub(crate) use account::{Account, holding};
 pub use answers::AnswerMemory;
 pub(crate) use answers::Answers;
 pub(crate) use texts::GroupTexts;

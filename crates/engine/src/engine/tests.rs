@@ -1,9 +1,9 @@
 //! Commands as the first version wrote them: logs hold them, so they are read for ever.
 
-use crate::catalogue::{CatalogueCommand, ColumnDrops, Restored};
-use crate::machine::Outcome;
-use crate::request::{Missing, RowFilter, Selection, Update, UpsertCondition, Write, WriteOutcome};
-use crate::{Engine, EngineOptions};
+use super::Engine;
+use crate::catalogue::{CatalogueCommand, ColumnDrops, Outcome, Restored};
+use crate::options::EngineOptions;
+use crate::write::{Missing, Selection, Update, UpsertCondition, Write, WriteOutcome};
 use arrow_array::cast::AsArray as _;
 use arrow_array::{ArrayRef, Int64Array, StringArray};
 use std::collections::BTreeMap;
@@ -11,12 +11,12 @@ use std::path::Path;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 use vicinal_cluster::ProposeError;
-use vicinal_filter::{Expression, Parameters, Value};
+use vicinal_filter::{Expression, Parameters, RowFilter, Value};
 use vicinal_storage::{Disk as _, FileDisk, LogPosition, SimDisk};
 use vicinal_types::{
-    Cancel, CollectionSpec, Column, ColumnId, ElementType, GroupId, IdType, Ids, IndexKind,
-    IndexSpec, Metric, RequestId, Result, RowBatch, ScalarType, ScalarValue, Schema, TestClock,
-    Ttl, VectorInput, VectorType,
+    Cancel, Clock as _, CollectionSpec, Column, ColumnId, ElementType, GroupId, IdType, Ids,
+    IndexKind, IndexSpec, Metric, RequestId, Result, RowBatch, ScalarType, ScalarValue, Schema,
+    TestClock, Ttl, VectorInput, VectorType,
 };
 
 const HOUR: i64 = 3_600_000_000;
@@ -279,4 +279,36 @@ fn a_command_of_a_later_program_is_refused_with_the_version_that_it_needs() {
         let error = open(&disk, &clock).err().expect("the log has it");
         check(&format!("{error:?}"));
     }
+}
+
+/// Also where the log has nothing left to apply.
+#[test]
+fn commands_after_a_start_are_later_than_those_before() {
+    let disk = SimDisk::new(1);
+    let open = |wall: Arc<TestClock>| {
+        let options = EngineOptions::new(Arc::new(disk.clone()), "data".into(), wall);
+        Engine::open(EngineOptions { disk_reserve_bytes: 0, ..options }).expect("a start")
+    };
+    let ahead = Arc::new(TestClock::default());
+    ahead.advance(Duration::from_secs(9));
+    let then = ahead.unix_micros();
+    let engine = open(ahead);
+    let kind = VectorType::new(2, ElementType::F32, Metric::L2).expect("a right type");
+    let columns = vec![Column::vector(ColumnId(1), "v", kind)];
+    let schema = Schema::new(IdType::Int64, columns).expect("a right schema");
+    let spec = CollectionSpec::new("c", schema);
+    engine.create_collection("", spec, None).expect("a right declaration");
+    let delete = crate::write::Write::Delete(Ids::Int(vec![1]));
+    engine.write_blocking("", "c", delete, None).expect("a delete");
+    engine.flush("", "c", false, &Cancel::never()).expect("a flush");
+    engine.close();
+    drop(engine);
+    let engine = open(Arc::default());
+    let live = engine.collection("", "c").and_then(|of| of.live()).expect("there");
+    let shard = live.shard().expect("open").applied_micros();
+    assert!(shard > then, "{shard}");
+    assert!(engine.command_time(shard).order_micros > shard);
+    let catalogue = engine.catalogue().applied_micros();
+    assert!((then..shard).contains(&catalogue), "{catalogue}");
+    engine.close();
 }

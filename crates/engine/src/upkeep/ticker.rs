@@ -1,9 +1,9 @@
 //! The thread that looks after what is due: segments to freeze, flushes, builds and
 //! merges to queue, shards to open that could not be opened, expired rows, a log that grows too long, free disk space.
 
+use super::Upkeep;
+use super::expiry::Purges;
 use crate::catalogue::Reopening;
-use crate::expiry::Purges;
-use crate::memory::Account;
 use crate::options::{Compaction, EngineOptions};
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use std::sync::Arc;
@@ -40,13 +40,13 @@ impl Ticker {
     ///
     /// # Errors
     /// `Exhausted` if the operating system gives no thread.
-    pub(crate) fn start(account: Arc<Account>, options: &EngineOptions) -> Result<Self> {
+    pub(crate) fn start(upkeep: Arc<Upkeep>, options: &EngineOptions) -> Result<Self> {
         let shared = Arc::new(Shared { is_stopping: Mutex::new(false), changed: Condvar::new() });
-        account.maintenance.disk_room().look();
-        account.catalogue.look_for_pages();
+        upkeep.background.disk_room().look();
+        upkeep.catalogue.look_for_pages();
         let (of_thread, options) = (Arc::clone(&shared), options.clone());
         let builder = std::thread::Builder::new().name("ticker".into());
-        let thread = builder.spawn(move || of_thread.run(&account, &options));
+        let thread = builder.spawn(move || of_thread.run(&upkeep, &options));
         let thread = thread.map_err(|error| {
             Error::exhausted("no thread could be started for the ticker").caused_by(error)
         })?;
@@ -66,8 +66,8 @@ impl Ticker {
 }
 
 impl Shared {
-    fn run(&self, account: &Account, options: &EngineOptions) {
-        let catalogue = &account.catalogue;
+    fn run(&self, upkeep: &Upkeep, options: &EngineOptions) {
+        let catalogue = &upkeep.catalogue;
         let (mut purges, mut reopening) = (Purges::default(), Reopening::default());
         let mut next_look = options.clock.now() + LOOKS_APART;
         let mut is_stopping = self.is_stopping.lock();
@@ -93,15 +93,15 @@ impl Shared {
                 }
                 let now = options.clock.now();
                 catalogue.reopen(&mut reopening, now);
-                purges.round(now, account);
-                account.round();
+                purges.round(now, upkeep);
+                upkeep.round();
                 if options.clock.now() >= next_look {
                     let began = options.clock.now();
                     catalogue.look_for_pages();
                     let took = options.clock.now().saturating_duration_since(began);
                     next_look = began + (took * LOOK_ONE_IN).clamp(LOOKS_APART, LOOKS_APART_MAX);
                 }
-                account.maintenance.disk_room().look();
+                upkeep.background.disk_room().look();
             });
         }
     }

@@ -1,20 +1,16 @@
-//! Work that nobody waits for: flushes, index builds, purging the log.
+//! The workers and budgets of background work: flushes, index builds and merges.
 
+use crate::budget::MemoryBudget;
 use crate::devices::Devices;
 use crate::disk_room::{DiskRoom, DiskShare};
 use crate::hot::HotMemory;
-use crate::machine::Machine;
-use crate::memory::MemoryBudget;
-use crate::options::EngineOptions;
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
-use vicinal_cluster::Node;
 use vicinal_exec::{GROW_NICE, Pools, Workers};
 use vicinal_planner::{MachineProfile, estimate_build_bytes, estimate_file_bytes};
-use vicinal_storage::LogPosition;
-use vicinal_types::{Error, GroupId, IndexParams, Result, VectorType};
+use vicinal_types::{Error, IndexParams, Result, VectorType};
 
 /// The part of all memory that index builds and merges take together.
 const MEMORY_PART: u64 = 4;
@@ -74,8 +70,32 @@ pub(crate) struct WorkShare {
     _disk: DiskShare,
 }
 
+/// The settings and shared resources of [`Background`].
+pub(crate) struct BackgroundOptions {
+    /// Threads that write segment files.
+    pub(crate) flush_workers: usize,
+    /// Index builds that run at once. As many merges may run.
+    pub(crate) build_workers: usize,
+    /// Jobs of each kind that may wait.
+    pub(crate) jobs_waiting_max: usize,
+    /// Memory for copies of indexes.
+    pub(crate) hot_index_bytes: u64,
+    /// Memory for partial indexes.
+    pub(crate) partial_index_bytes: u64,
+    /// The machine's speed, until it is measured.
+    pub(crate) machine: MachineProfile,
+    /// The threads that builds run on.
+    pub(crate) pools: Arc<Pools>,
+    /// The node's memory.
+    pub(crate) budget: Arc<MemoryBudget>,
+    /// The node's disk space.
+    pub(crate) disk_room: Arc<DiskRoom>,
+    /// GPUs that builds may use.
+    pub(crate) devices: Option<Arc<Devices>>,
+}
+
 /// The workers of a node, and what they need of the rest of it.
-pub(crate) struct Maintenance {
+pub(crate) struct Background {
     flushers: Workers,
     builders: Workers,
     side_builders: Workers,
@@ -90,28 +110,22 @@ pub(crate) struct Maintenance {
     /// Bytes that searches keep busy of the indexes that were chosen of all shards.
     index_bytes: AtomicU64,
     machine: ArcSwap<MachineProfile>,
-    node: OnceLock<Node<Machine>>,
-    devices: OnceLock<Arc<Devices>>,
+    devices: Option<Arc<Devices>>,
 }
 
-impl Maintenance {
+impl Background {
     /// Starts the options' threads for flushes, those that run index builds on the build
     /// pool and as many that merge segments there, one that inserts into graphs, and one that builds indexes of scalar columns: they take less than a
     /// second and do not wait for the others.
     ///
     /// # Errors
     /// `Exhausted` if the operating system gives no thread.
-    pub(crate) fn new(
-        options: &EngineOptions,
-        pools: Arc<Pools>,
-        hot_memory: Arc<HotMemory>,
-        budget: Arc<MemoryBudget>,
-    ) -> Result<Self> {
+    pub(crate) fn new(options: BackgroundOptions) -> Result<Self> {
         let failed = |error: std::io::Error| {
             Error::exhausted("no thread could be started for maintenance").caused_by(error)
         };
-        let cores = options.topology.core_count();
-        let (workers, heavy_workers) = (options.flush_workers(cores), options.build_workers(cores));
+        let BackgroundOptions { pools, budget, .. } = options;
+        let (workers, heavy_workers) = (options.flush_workers, options.build_workers);
         let queue_max = options.jobs_waiting_max;
         Ok(Self {
             flushers: Workers::new("flush", workers, queue_max).map_err(failed)?,
@@ -120,36 +134,20 @@ impl Maintenance {
             mergers: Workers::new("merge", heavy_workers, queue_max).map_err(failed)?,
             growers: Workers::nice("grow", GROW_NICE, 1, queue_max).map_err(failed)?,
             scalar_builders: Workers::new("scalar", 1, queue_max).map_err(failed)?,
-            work: WorkBudget::new(Arc::clone(&budget), DiskRoom::new(options)),
+            work: WorkBudget::new(Arc::clone(&budget), options.disk_room),
             pools,
-            hot_memory,
+            hot_memory: HotMemory::new(options.hot_index_bytes, Arc::clone(&budget)),
             partial_memory: HotMemory::new(options.partial_index_bytes, Arc::clone(&budget)),
             budget,
             index_bytes: AtomicU64::new(0),
             machine: ArcSwap::from_pointee(options.machine),
-            node: OnceLock::new(),
-            devices: OnceLock::new(),
+            devices: options.devices,
         })
-    }
-
-    /// The node that runs the groups; set once, right after it is started.
-    pub(crate) fn set_node(&self, node: Node<Machine>) {
-        assert!(self.node.set(node).is_ok(), "a node is set once");
-    }
-
-    /// The node, once it is set.
-    pub(crate) fn node(&self) -> Option<&Node<Machine>> {
-        self.node.get()
-    }
-
-    /// Lets builds ask devices; set once, when these are started.
-    pub(crate) fn set_devices(&self, devices: Arc<Devices>) {
-        assert!(self.devices.set(devices).is_ok(), "devices are set once");
     }
 
     /// The devices that builds may ask, if there are any.
     pub(crate) fn devices(&self) -> Option<&Arc<Devices>> {
-        self.devices.get()
+        self.devices.as_ref()
     }
 
     /// The workers that write segment files.
@@ -282,15 +280,9 @@ impl Maintenance {
         self.machine.store(machine);
     }
 
-    /// Lets the log forget what is durable elsewhere.
-    pub(crate) fn purge(&self, group: GroupId, up_to: LogPosition) {
-        if let Some(node) = self.node() {
-            node.purge(group, up_to);
-        }
-    }
-
     /// Ends the workers after the jobs they have begun.
     pub(crate) fn stop(&self) {
+        self.devices.iter().for_each(|devices| devices.stop());
         self.flushers.stop();
         self.builders.stop();
         self.side_builders.stop();

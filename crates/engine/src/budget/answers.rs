@@ -116,8 +116,8 @@ impl Drop for AnswerMemory {
 
 #[cfg(test)]
 mod tests {
+    use super::super::MemoryOptions;
     use super::*;
-    use crate::memory::MemoryOptions;
 
     #[test]
     fn large_answers_wait_for_each_other_and_small_ones_for_none() {

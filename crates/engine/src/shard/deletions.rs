@@ -1,0 +1,19 @@
+//! A count of deleted rows, which quotas read.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+/// Counts the rows of a collection that were deleted and not replaced. A deletion is counted
+/// before the row is missing in a view.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Deletions(Arc<AtomicU64>);
+
+impl Deletions {
+    pub(crate) fn count_one(&self) {
+        self.0.fetch_add(1, Ordering::Release);
+    }
+
+    pub(crate) fn count(&self) -> u64 {
+        self.0.load(Ordering::Acquire)
+    }
+}

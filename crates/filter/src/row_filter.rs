@@ -1,0 +1,28 @@
+//! A filter as a request gives it, before it is checked against a schema.
+
+use crate::tree::Expression;
+use crate::value::Parameters;
+
+/// Which rows: a condition as it was written, and the values of its parameters.
+#[derive(Clone, Debug, PartialEq)]
+pub struct RowFilter {
+    /// The condition.
+    pub expression: Expression,
+    /// A value for each parameter, no more and no fewer.
+    pub parameters: Parameters,
+}
+
+impl RowFilter {
+    /// A condition without parameters.
+    pub fn new(expression: Expression) -> Self {
+        Self { expression, parameters: Parameters::new() }
+    }
+
+    /// A text that filters have in common which say the same.
+    pub fn key(&self) -> String {
+        let values = self.parameters.iter().map(|(name, value)| format!("\n{name} = {value}"));
+        let mut values: Vec<_> = values.collect();
+        values.sort_unstable();
+        format!("{}{}", self.expression, values.concat())
+    }
+}
