@@ -21,11 +21,12 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("planner", &["types"]),
     ("machine", &["types", "distance", "storage", "exec", "planner"]),
     ("cluster", &["types", "storage"]),
+    ("segment", &["types", "distance", "storage", "exec", "filter", "index", "scalar", "planner"]),
     (
         "engine",
         &[
             "types", "distance", "storage", "exec", "filter", "index", "scalar", "planner",
-            "machine", "cluster",
+            "machine", "cluster", "segment",
         ],
     ),
     (

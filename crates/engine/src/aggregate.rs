@@ -4,18 +4,14 @@ mod groups;
 mod keys;
 mod tally;
 
-use crate::budget::GroupTexts;
-use crate::columns;
-use crate::filtering::Passing;
 use crate::handle::CollectionHandle;
 use crate::request::Done;
-use crate::segment::Rows;
-use crate::shard::SegmentView;
 use arrow_array::ArrayRef;
 use groups::Groups;
 use std::borrow::Cow;
 use tally::Tally;
 use vicinal_filter::{RowFilter, TimeUnit};
+use vicinal_segment::{GroupTexts, Passing, Rows, SegmentView, columns};
 use vicinal_types::{
     Cancel, Column, ColumnType, Error, Result, ScalarType, ScalarValue, Schema, limits,
 };
@@ -151,7 +147,7 @@ impl CollectionHandle {
             for segment in &reading.view.segments {
                 let passing = reading.passing(segment, cancel)?;
                 match segment {
-                    SegmentView::Sealed(sealed) => pass.block(&sealed.sealed.rows, 0, &passing)?,
+                    SegmentView::Sealed(sealed) => pass.block(&sealed.file.rows, 0, &passing)?,
                     SegmentView::Memory(memory) => {
                         for placed in &memory.chunks {
                             pass.block(&placed.chunk.rows, placed.first_row, &passing)?;

@@ -1,15 +1,14 @@
 //! The workers and budgets of background work: flushes, index builds and merges.
 
-use crate::budget::MemoryBudget;
 use crate::devices::Devices;
 use crate::disk_room::{DiskRoom, DiskShare};
-use crate::hot::HotMemory;
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use vicinal_exec::{GROW_NICE, Pools, Workers};
 use vicinal_planner::{MachineProfile, estimate_build_bytes, estimate_file_bytes};
+use vicinal_segment::{HotMemory, MemoryBudget};
 use vicinal_types::{Error, IndexParams, Result, VectorType};
 
 /// The part of all memory that index builds and merges take together.

@@ -11,14 +11,14 @@ pub(crate) use filter::{decode_filter, encode_delete_where};
 pub(crate) use guard::{Guard, decode_guard, expired, guard_parts, living, living_parts};
 pub(crate) use update::{CheckedUpdate, Updated, UpdatedRows, decode_update, encode_update};
 
-use crate::columns::{self, array_to_ids, ids_to_array};
-use crate::segment::{Rows, VectorPart, Versions};
-use crate::vectors::Encoded;
 use arrow_array::ArrayRef;
 use bytes::Bytes;
 use format::{CommandError, Envelope, Kind, Part, PartKind};
 use std::sync::Arc;
 use vicinal_index::Vectors;
+use vicinal_segment::columns::{self, array_to_ids, ids_to_array};
+use vicinal_segment::vectors::Encoded;
+use vicinal_segment::{Rows, VectorPart, Versions};
 use vicinal_types::{
     CollectionId, Column, ColumnId, DatabaseId, Ids, RequestId, ScalarType, Schema, VectorType,
     limits,

@@ -1,7 +1,7 @@
 //! What the cursors of all walks have in common: a first byte that says which walk, and
 //! the id of the row where a page ended, at the end.
 
-use crate::columns::IdRef;
+use vicinal_segment::columns::IdRef;
 use vicinal_types::RowId;
 
 /// The first byte of a cursor: over rows by the hashes of their ids.

@@ -7,9 +7,10 @@ use crate::catalogue::{
 use crate::command::{self, Header};
 use crate::engine::Engine;
 use crate::request::{Applied, ApplyMode};
-use crate::shard::{SegmentView, params_of};
+use crate::shard::params_of;
 use bytes::Bytes;
 use std::sync::mpsc;
+use vicinal_segment::SegmentView;
 use vicinal_types::{
     CollectionId, CollectionSpec, Column, ColumnId, DatabaseId, Error, GroupId, IndexSpec,
     RequestId, Result,
@@ -266,7 +267,7 @@ fn segments_to_reindex(live: &LiveCollection, spec: &CollectionSpec) -> Result<u
             Column { index, ..column.clone() }
         };
         let mut scalars = live.info.spec.schema.scalars();
-        let rows = &sealed.sealed.rows;
+        let rows = &sealed.file.rows;
         if scalars.any(|(column, scalar, _)| {
             !sealed.scalar_indexes.is_as_declared(&indexed(column), scalar, rows)
         }) {

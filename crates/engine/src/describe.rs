@@ -1,18 +1,17 @@
 //! What there is and what it takes, as others see it.
 
 use crate::catalogue::{LiveCollection, available};
-use crate::columns;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use crate::request::{
     CollectionStats, Description, LogFigures, SegmentDescription, SegmentIndexDescription,
     SegmentState, Stats, Summary, ValueSpread,
 };
-use crate::segment::SealedView;
-use crate::shard::{SegmentView, Shard, View, params_of};
+use crate::shard::{Shard, params_of};
 use crate::upkeep::holding;
 use vicinal_planner::shortfall;
 use vicinal_scalar::{ScalarIndex, Spread};
+use vicinal_segment::{SealedView, SegmentView, View, columns};
 use vicinal_types::{Column, ColumnIndex, Result, ScalarType, VectorType};
 
 impl CollectionHandle {
@@ -127,9 +126,9 @@ fn describe_segment(
             });
             Some(SegmentDescription {
                 shard: shard.group,
-                segment: sealed.sealed.id,
+                segment: sealed.file.id,
                 state: SegmentState::Sealed,
-                rows: u64::from(sealed.sealed.rows.len()),
+                rows: u64::from(sealed.file.rows.len()),
                 deleted_rows: u64::from(sealed.deleted_count),
                 bytes: sealed.file_bytes(),
                 indexes: indexes.chain(scalars).collect(),
@@ -145,11 +144,11 @@ fn describe_index(
     kind: VectorType,
 ) -> SegmentIndexDescription {
     let built = sealed.index(column.id);
-    let building = shard.build_of(sealed.sealed.id, column.id);
+    let building = shard.build_of(sealed.file.id, column.id);
     let chosen = sealed.choice(column.id);
     let wanted = chosen.map(|chosen| chosen.choice.params);
     let missing = wanted.filter(|wanted| building.is_none() && params_of(built) != *wanted);
-    let wait = missing.and_then(|params| shard.build_waits(&sealed.sealed, kind, &params));
+    let wait = missing.and_then(|params| shard.build_waits(&sealed.file, kind, &params));
     let mut reason = match chosen {
         Some(chosen) if shard.has_choices(sealed) => chosen.choice.reason.clone(),
         Some(_) | None => "the index is being chosen".to_owned(),
@@ -168,7 +167,7 @@ fn describe_index(
         index: sealed.index_name(column.id),
         building: building.map(|build| (build.name(), build.progress())),
         bytes: built.map_or(0, |built| built.file_bytes),
-        reason: match built.and_then(|built| built.hot_report(&sealed.sealed)).or(wait) {
+        reason: match built.and_then(|built| built.hot_report(&sealed.file)).or(wait) {
             Some(report) => format!("{reason}; {report}"),
             None => reason,
         },
@@ -190,8 +189,8 @@ fn describe_scalar_index(
     scalar: ScalarType,
 ) -> Option<SegmentIndexDescription> {
     let indexes = &sealed.scalar_indexes;
-    let is_building = shard.builds_scalar_indexes(sealed.sealed.id)
-        && !indexes.is_as_declared(column, scalar, &sealed.sealed.rows);
+    let is_building = shard.builds_scalar_indexes(sealed.file.id)
+        && !indexes.is_as_declared(column, scalar, &sealed.file.rows);
     let index = sealed.scalar_index(column.id);
     if index.is_none() && !is_building {
         return None;
@@ -213,7 +212,7 @@ fn describe_scalar_index(
         forecasts: Vec::new(),
         profile: None,
         distinct_values: index.and_then(ScalarIndex::distinct_count).map(|count| count as u64),
-        spread: index.zip(sealed.sealed.rows.scalars(column.id)).map(|(index, values)| {
+        spread: index.zip(sealed.file.rows.scalars(column.id)).map(|(index, values)| {
             let Spread { nulls, quarters, common } = index.spread();
             let text = |row: u32| columns::text_of(scalar, values, row as usize);
             ValueSpread {

@@ -12,7 +12,6 @@ mod residence;
 pub(crate) use lane::Job;
 pub(crate) use lists::Probes;
 
-use crate::segment::Sealed;
 use lane::{Gathered, Lane, Returned, nanos};
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use residence::{Held, Residence};
@@ -24,6 +23,7 @@ use std::time::Duration;
 use vicinal_exec::Admission;
 use vicinal_index::{Accelerator, AcceleratorError, Batch, Candidates, DeviceState, Vectors};
 use vicinal_planner::Line;
+use vicinal_segment::SegmentFile;
 use vicinal_types::{Bitmap, Clock, ColumnId, Error, Result, VectorType, limits};
 
 /// Between two looks at which rows should be on a device.
@@ -186,7 +186,7 @@ impl Devices {
     /// has these. They are copied to one in the background, if that is asked often enough.
     pub(crate) fn offer(
         &self,
-        place: (&Arc<Sealed>, ColumnId),
+        place: (&Arc<SegmentFile>, ColumnId),
         (allowed, probes): (Option<&Arc<Bitmap>>, Option<Probes>),
         queries: usize,
         cpu_nanos: f64,

@@ -10,11 +10,11 @@
 //!
 //! What is left then is the log's: while it cannot be written, every write waits.
 
-use crate::budget::delay;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
+use vicinal_segment::delay;
 use vicinal_storage::Disk;
 use vicinal_types::{Error, Result};
 

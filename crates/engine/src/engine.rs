@@ -1,18 +1,14 @@
 //! The engine: opening and closing, and what its parts find one another by.
 
 use crate::background::Background;
-use crate::budget::{AnswerMemory, Answers, GroupTexts, Pressure};
 use crate::catalogue::{Catalogue, Group, StoredCatalogue};
 use crate::command::{CommandClock, CommandTime};
 use crate::devices::Devices;
-use crate::fetch::Room;
-use crate::filtering::FilterCache;
 use crate::opening::{self, GROUPS_DIRECTORY, replay, start_node, start_pools, take_directory};
 use crate::options::EngineOptions;
 use crate::profile::Profiler;
 use crate::quotas::QuotaBook;
 use crate::release;
-use crate::scratches::Scratches;
 use crate::search::WaitingScans;
 use crate::upkeep::{LongPast, Ticker, Upkeep};
 use std::sync::Arc;
@@ -20,6 +16,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use vicinal_cluster::Node;
 use vicinal_exec::{Admission, Pools};
 use vicinal_planner::MachineProfile;
+use vicinal_segment::{
+    AnswerMemory, AnswerRoom, Answers, FilterCache, GroupTexts, Pressure, Scratches,
+};
 use vicinal_storage::DirLock;
 use vicinal_types::Result;
 
@@ -158,9 +157,9 @@ impl Engine {
     }
 
     /// For the rows of one answer.
-    pub(crate) fn room(&self) -> Room {
+    pub(crate) fn room(&self) -> AnswerRoom {
         let memory = AnswerMemory::new(Arc::clone(&self.inner.upkeep.answers));
-        Room::new(self.options().answer_bytes_max, memory)
+        AnswerRoom::new(self.options().answer_bytes_max, memory)
     }
 
     /// For the texts of one search's or aggregation's groups, `max` bytes of them.

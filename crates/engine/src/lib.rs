@@ -44,12 +44,9 @@
 //! ```
 
 mod aggregate;
-mod attached;
 mod background;
-mod budget;
 mod calls;
 mod catalogue;
-mod columns;
 mod command;
 mod cursor;
 mod declare;
@@ -59,12 +56,9 @@ mod disk_room;
 mod document;
 mod engine;
 mod explanation;
-mod fetch;
-mod filtering;
 mod findings;
 mod first;
 mod handle;
-mod hot;
 mod opening;
 mod options;
 mod profile;
@@ -73,22 +67,18 @@ mod reading;
 mod release;
 mod request;
 mod rows;
-mod scratches;
 mod search;
-mod segment;
 mod settling;
 mod shard;
 mod snapshot;
 mod trial;
 mod upkeep;
 mod validate;
-mod vectors;
 mod verify;
 mod write;
 mod writing;
 
 pub use aggregate::{Aggregate, Aggregated, Figure, Function, Group, GroupColumn, GroupOrder};
-pub use budget::{AnswerMemory, MemoryOptions, Pressure};
 pub use devices::{DeviceFigures, DeviceOptions};
 pub use document::check_document;
 pub use engine::Engine;
@@ -116,4 +106,5 @@ pub use vicinal_machine::Measured;
 pub use vicinal_planner::{
     Candidate, Cost, Grounds, IndexForecast, Prediction, QueryMix, Recall, SearchPlan, Way,
 };
+pub use vicinal_segment::{AnswerMemory, MemoryOptions, Pressure};
 pub use write::{Missing, Selection, Update, UpsertCondition, Write, WriteOutcome};

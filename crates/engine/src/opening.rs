@@ -1,7 +1,6 @@
 //! What an engine starts, and how what its log holds is applied.
 
 use crate::background::{Background, BackgroundOptions};
-use crate::budget::MemoryBudget;
 use crate::catalogue::{Catalogue, Group};
 use crate::devices::Devices;
 use crate::disk_room::DiskRoom;
@@ -11,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use vicinal_cluster::{GroupStart, Node, NodeOptions};
 use vicinal_exec::{Admission, PoolOptions, Pools};
+use vicinal_segment::MemoryBudget;
 use vicinal_storage::{DirLock, Identity, Log, LogOptions, startup_probe};
 use vicinal_types::{Error, GroupId, NodeId, Result};
 

@@ -2,14 +2,12 @@
 
 use crate::catalogue::LiveCollection;
 use crate::engine::Engine;
-use crate::filtering::{CompiledFilter, Passing};
 use crate::handle::CollectionHandle;
 use crate::request::Done;
 use crate::search::{EVALUATE_NANOS_MAX, Pool};
-use crate::segment::SealedView;
-use crate::shard::{SegmentView, View};
 use std::sync::{Arc, mpsc};
 use vicinal_filter::RowFilter;
+use vicinal_segment::{CompiledFilter, Passing, SealedView, SegmentView, View};
 use vicinal_types::{Cancel, Error, Result};
 
 /// A collection as a read finds it.

@@ -3,21 +3,22 @@
 mod ordered;
 
 use crate::catalogue::LiveCollection;
-use crate::columns::{IdRef, id_ref};
 use crate::command::living;
 use crate::cursor::{self, decode_id, encode_id, id_of};
 use crate::engine::Engine;
-use crate::fetch::{Room, Source, Stage, Wanted, ask_disk, fetch, source};
-use crate::filtering::{Asked, CompiledFilter};
 use crate::first::First;
 use crate::handle::CollectionHandle;
 use crate::reading::Reading;
 use crate::request::{Count, Done, Get, Page, Scroll};
-use crate::shard::SegmentView;
 use crate::validate;
 use ordered::{Order, Stops};
 use std::sync::Arc;
 use vicinal_filter::RowFilter;
+use vicinal_segment::columns::{IdRef, id_ref};
+use vicinal_segment::{
+    AnswerRoom, CompiledFilter, FilterKey, SegmentView, Source, Stage, Wanted, ask_disk, fetch,
+    source,
+};
 use vicinal_types::{Cancel, Error, Result, RowId, limits};
 
 /// Rows that are passed over between two looks at the deadline.
@@ -120,7 +121,7 @@ impl Engine {
         let (now, info) = (self.now_micros(), &live.info);
         let group = live.shard()?.group;
         let compile = |filter: &RowFilter| {
-            let asked = Asked::new(group, info.schema_version, filter, now);
+            let asked = FilterKey::new(group, info.schema_version, filter, now);
             let compiled = CompiledFilter::new(&info.spec.schema, filter, now)?;
             Ok::<_, Error>(compiled.cached(Arc::clone(self.filter_cache()), asked))
         };
@@ -147,7 +148,7 @@ fn walk_nanos(reading: &Reading, scroll: &Scroll) -> u64 {
 fn page(
     reading: &Reading,
     scroll: &Scroll,
-    (answer_bytes_max, room): (usize, &Room),
+    (answer_bytes_max, room): (usize, &AnswerRoom),
     cancel: &Cancel,
 ) -> Result<Page> {
     let schema = &reading.live.info.spec.schema;
@@ -217,7 +218,7 @@ fn next_stops(
         match segment_view {
             SegmentView::Sealed(sealed) => {
                 let from = after.map_or(0, |(hash, _)| *hash);
-                for (count, (hash, row)) in sealed.sealed.by_hash_from(from).enumerate() {
+                for (count, (hash, row)) in sealed.file.by_hash_from(from).enumerate() {
                     if count % ROWS_PER_LOOK == 0 {
                         cancel.check()?;
                     }
@@ -225,7 +226,7 @@ fn next_stops(
                         break;
                     }
                     if passes(row) {
-                        let id = id_ref(&sealed.sealed.rows.ids, row as usize);
+                        let id = id_ref(&sealed.file.rows.ids, row as usize);
                         first.offer(hash, id, segment, row);
                     }
                 }

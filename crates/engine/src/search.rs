@@ -22,17 +22,10 @@ pub(crate) use alike::WaitingScans;
 pub(crate) use pooled::{EVALUATE_NANOS_MAX, Pool};
 
 use crate::catalogue::LiveCollection;
-use crate::columns::id_ref;
 use crate::explanation::Placement;
-use crate::fetch::{Room, Stage, Wanted, ask_disk, by_distance, fetch, id_of, source};
-use crate::filtering::{CompiledFilter, Passing};
 use crate::handle::CollectionHandle;
 use crate::quotas::QuotaBook;
 use crate::request::{Done, QueryHits, Search, SearchAnswer};
-use crate::scratches::{Candidate, Scratches, Worker};
-use crate::segment::{SealedView, Stretch};
-use crate::shard::{SegmentView, View};
-use crate::vectors;
 use grouped::Grouping;
 use pages::Paging;
 use partial::Missed;
@@ -48,6 +41,11 @@ use vicinal_distance::{Comparer, kernels};
 use vicinal_exec::{Permit, Pools};
 use vicinal_index::{Index, KeyRange, Neighbor, RowOrder, SearchError, Work};
 use vicinal_planner::{Prediction, Recall, RowCost, SearchPlan};
+use vicinal_segment::columns::id_ref;
+use vicinal_segment::{
+    AnswerRoom, Candidate, CompiledFilter, Passing, Scratches, SealedView, SegmentView, Stage,
+    Stretch, View, Wanted, Worker, ask_disk, by_distance, fetch, id_of, source, vectors,
+};
 use vicinal_types::{
     Cancel, ColumnId, Error, ErrorKind, Nearer, Result, Stopped, VectorInput, VectorType, limits,
 };
@@ -78,7 +76,7 @@ struct Asked {
     cancel: Cancel,
     missed: Missed,
     farther: Farther,
-    room: Room,
+    room: AnswerRoom,
 }
 
 /// A search with a plan for every segment.
@@ -482,8 +480,8 @@ impl Prepared {
         (part, k): (&Part, usize),
         worker: &mut Worker,
     ) -> Result<u64, Stopped> {
-        if let Some(interim) = self.interim(sealed) {
-            return self.search_interim(query, interim, (part.plan, k), worker);
+        if let Some(retained) = self.retained(sealed) {
+            return self.search_interim(query, retained, (part.plan, k), worker);
         }
         if let Some(nearest) = self.search_index(query, sealed, (part, k), worker)? {
             worker.found.extend_from_slice(&nearest.neighbors);
@@ -494,7 +492,7 @@ impl Prepared {
             }
             return Ok(nearest.work.distances);
         }
-        self.scan_sealed(query, sealed, &(0..sealed.sealed.rows.len()), (part, k), worker)
+        self.scan_sealed(query, sealed, &(0..sealed.file.rows.len()), (part, k), worker)
     }
 
     /// Compares the query with some rows of a file.
@@ -506,12 +504,12 @@ impl Prepared {
         (part, k): (&Part, usize),
         worker: &mut Worker,
     ) -> Result<u64, Stopped> {
-        let Some(column) = sealed.sealed.rows.vectors(self.column) else { return Ok(0) };
+        let Some(column) = sealed.file.rows.vectors(self.column) else { return Ok(0) };
         let (mut work, allowed) = (Work::default(), part.passing.rows.as_deref());
         let Worker { scratch, top, found, competes, .. } = worker;
         top.reset_among(k, self.keys);
         let some = Stretch { part: column, first_row: 0, rows: rows.clone() };
-        let id = |row: u32| id_ref(&sealed.sealed.rows.ids, row as usize);
+        let id = |row: u32| id_ref(&sealed.file.rows.ids, row as usize);
         let order = |a, b| id(a).cmp(&id(b));
         let nearest = (k, &mut *top, &order as &RowOrder<'_>);
         let outcome = self.scan_some(query, (&some, allowed), nearest, scratch, &mut work);
@@ -549,7 +547,7 @@ fn go_on_without(error: SearchError, sealed: &SealedView, index: &Index) -> Resu
     match error {
         SearchError::Stopped(stopped) => Err(stopped),
         SearchError::Engine(error) => {
-            let (segment, params) = (sealed.sealed.id, index.params());
+            let (segment, params) = (sealed.file.id, index.params());
             tracing::error!(%segment, %params, %error, "scanning instead of the index");
             metrics::counter!("vicinal_search_engine_failures_total").increment(1);
             Ok(())

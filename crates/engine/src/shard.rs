@@ -33,7 +33,6 @@ mod space;
 mod state;
 mod update;
 mod verify;
-mod view;
 
 pub(crate) use build::params_of;
 pub(crate) use deletions::Deletions;
@@ -43,7 +42,6 @@ pub use recall::RecallDrift;
 pub(crate) use shadow::Shadow;
 pub use space::Space;
 pub(crate) use verify::ShardFiles;
-pub(crate) use view::{SegmentView, View};
 
 use crate::background::Background;
 use arc_swap::ArcSwap;
@@ -55,12 +53,12 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
+use vicinal_segment::{SegmentView, View, WAY_OUT};
 use vicinal_storage::{Disk, LogPosition};
 use vicinal_types::{
     Cancel, Clock, CollectionId, Column, ColumnId, ColumnType, Error, GroupId, IndexSpec, Result,
     ScalarType, ScalarValue, Schema, SegmentLimits,
 };
-use view::WAY_OUT;
 
 /// Segments waiting for their files above which writes are refused: a disk that
 /// is slower than the writers must not fill the memory.

@@ -7,16 +7,14 @@ pub(crate) use expiry::{LongPast, purge_command};
 pub(crate) use ticker::Ticker;
 
 use crate::background::Background;
-use crate::budget::{Answers, MemoryBudget, Pressure};
 use crate::catalogue::{Catalogue, Group, LiveCollection};
 use crate::command::CommandClock;
-use crate::filtering::FilterCache;
 use crate::quotas::Holding;
-use crate::scratches::Scratches;
-use crate::shard::{SegmentView, Shard, View};
+use crate::shard::Shard;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use vicinal_cluster::Node;
+use vicinal_segment::{Answers, FilterCache, MemoryBudget, Pressure, Scratches, SegmentView, View};
 
 /// Growing segments below this are not sealed early: their files would be many.
 const SEALED_EARLY_MIN: u64 = 1 << 20;

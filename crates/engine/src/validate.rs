@@ -3,12 +3,12 @@
 
 use crate::command::{CheckedRows, CheckedUpdate};
 use crate::write::{Selection, Update};
-use crate::{columns, vectors};
 use arrow_array::cast::AsArray;
 use arrow_array::types::{Float32Type, Float64Type};
 use arrow_array::{Array, ArrayRef};
 use std::collections::HashMap;
 use std::hash::Hash;
+use vicinal_segment::{columns, vectors};
 use vicinal_types::limits::{self, COMMAND_BYTES_MAX};
 use vicinal_types::{
     Column, ColumnId, Error, IdType, Ids, JsonError, Result, RowBatch, ScalarType, Schema,

@@ -5,10 +5,9 @@
 
 use super::GroupColumn;
 use super::keys::{self, KeyColumn};
-use crate::budget::GroupTexts;
-use crate::segment::Rows;
 use std::cmp::Ordering;
 use std::collections::HashMap;
+use vicinal_segment::{GroupTexts, Rows};
 use vicinal_types::{Error, Result, ScalarValue, Schema, limits};
 
 /// The groups found so far, numbered as they were met.

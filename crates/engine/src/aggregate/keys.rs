@@ -2,14 +2,13 @@
 
 use super::tally::{ints, texts};
 use super::{GroupColumn, Scalar};
-use crate::budget::GroupTexts;
-use crate::segment::Rows;
 use arrow_array::cast::AsArray as _;
 use arrow_array::{Array as _, ArrayRef};
 use std::cmp::Ordering;
 use std::collections::HashMap;
 use std::ops::Range;
 use vicinal_filter::TimeUnit;
+use vicinal_segment::{GroupTexts, Rows};
 use vicinal_types::{ArrayItem, Error, Result, ScalarType, ScalarValue, Schema, limits};
 
 /// The different values found so far in a column, numbered as they were met.

@@ -5,12 +5,12 @@
 //! name, or go: the old name is then an `alias` here, or is not read any more.
 
 use crate::document::Later;
-use crate::segment::StoredIndex;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
+use vicinal_segment::StoredIndex;
 use vicinal_types::{
     CollectionSpec, Column, ColumnId, IdType, IndexSpec, Schema, SegmentLimits, Ttl,
 };

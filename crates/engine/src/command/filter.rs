@@ -3,11 +3,11 @@
 
 use super::Header;
 use super::format::{self, CommandError, Envelope, Kind, Part, PartKind};
-use crate::filtering::CompiledFilter;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use vicinal_filter::{Expression, Grammar, RowFilter, Value};
+use vicinal_segment::CompiledFilter;
 use vicinal_types::{Column, ColumnId, ColumnType, Error, Result, Schema};
 
 /// The filter as JSON.

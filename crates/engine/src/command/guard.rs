@@ -3,10 +3,10 @@
 use super::Header;
 use super::filter::{decode_part, filter_part};
 use super::format::{CommandError, Envelope, Part, PartKind};
-use crate::filtering::CompiledFilter;
 use crate::write::{Missing, UpsertCondition};
 use bytes::Bytes;
 use vicinal_filter::{Expression, Parameters, RowFilter, Value};
+use vicinal_segment::CompiledFilter;
 use vicinal_types::{CollectionSpec, ColumnId, Result, Schema};
 
 /// What decides which rows a write finds, and whether it writes.

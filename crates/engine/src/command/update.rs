@@ -4,14 +4,13 @@ use super::filter::{self, decode_filter};
 use super::format::{self, CommandError, Envelope, Kind, Part, PartKind};
 use super::guard::{Guard, decode_guard};
 use super::{Header, Parts, decode_ids, part, push_columns};
-use crate::columns::ids_to_array;
-use crate::filtering::CompiledFilter;
-use crate::segment::VectorPart;
-use crate::vectors::Encoded;
 use crate::write::Selection;
 use arrow_array::ArrayRef;
 use bytes::Bytes;
 use std::sync::Arc;
+use vicinal_segment::columns::ids_to_array;
+use vicinal_segment::vectors::Encoded;
+use vicinal_segment::{CompiledFilter, VectorPart};
 use vicinal_types::{ColumnId, Ids, Result, Schema, limits};
 
 /// New values that passed validation, in stored form.

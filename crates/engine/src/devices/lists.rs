@@ -1,10 +1,10 @@
 //! Lists of indexes beside the rows that devices hold.
 
 use super::{Devices, TRIED_QUERIES};
-use crate::segment::BuiltIndex;
 use std::sync::Arc;
 use vicinal_index::{AcceleratorError, Batch, Candidates, Index, Vectors};
 use vicinal_planner::Line;
+use vicinal_segment::BuiltIndex;
 
 /// Lists that are searched to find out what they take: few, and many.
 const TRIED_LISTS: (usize, usize) = (4, 32);

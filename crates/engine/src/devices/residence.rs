@@ -1,13 +1,13 @@
 //! Which rows devices should have: those that spare the CPU most for each byte.
 
 use super::lists::{ListPace, Probes};
-use crate::segment::{BuiltIndex, Sealed};
 use parking_lot::Mutex;
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use vicinal_index::{Vectors, are_same_rows};
 use vicinal_planner::Line;
+use vicinal_segment::{BuiltIndex, SegmentFile};
 use vicinal_types::ColumnId;
 
 /// What is left of a searched nanosecond a round later: half of it after a minute of
@@ -62,7 +62,7 @@ impl Held {
 }
 
 struct Entry {
-    sealed: Weak<Sealed>,
+    sealed: Weak<SegmentFile>,
     bytes: u64,
     /// What searches took the CPU, or would have taken it, of late.
     nanos: f64,
@@ -103,7 +103,7 @@ impl Residence {
     /// device has it. `bytes` says what rows take there.
     pub(super) fn ask(
         &self,
-        (sealed, column): (&Arc<Sealed>, ColumnId),
+        (sealed, column): (&Arc<SegmentFile>, ColumnId),
         (nanos, probes): (f64, Option<&Probes>),
         bytes: impl Fn(&Vectors) -> u64,
     ) -> Option<Held> {

@@ -6,17 +6,15 @@
 
 use super::Frame;
 use crate::aggregate::scalar_column;
-use crate::columns::{self, IdRef, id_ref};
 use crate::cursor::{self, decode_id, encode_id, id_of};
-use crate::filtering::Passing;
 use crate::first::First;
 use crate::request::{Direction, OrderBy};
-use crate::segment::Rows;
-use crate::shard::SegmentView;
 use arrow_array::cast::AsArray as _;
 use arrow_array::types::{Float32Type, Float64Type, Int8Type, Int16Type, Int32Type, Int64Type};
 use arrow_array::{Array as _, ArrayRef};
 use std::cmp::Reverse;
+use vicinal_segment::columns::{self, IdRef, id_ref};
+use vicinal_segment::{Passing, Rows, SegmentView};
 use vicinal_types::{Cancel, Column, Error, Result, RowId, ScalarType, Schema};
 
 /// Rows that are looked at between two looks at the clock.
@@ -117,7 +115,7 @@ impl<'a> Order<'a> {
             let passing = frame.reading.passing(segment_view, cancel)?;
             match segment_view {
                 SegmentView::Sealed(sealed) => {
-                    self.offer(&mut first, &sealed.sealed.rows, (segment, 0), &passing, cancel)?;
+                    self.offer(&mut first, &sealed.file.rows, (segment, 0), &passing, cancel)?;
                 }
                 SegmentView::Memory(memory) => {
                     for placed in &memory.chunks {

@@ -10,9 +10,6 @@ use super::portions::Portion;
 use super::{Part, Prepared};
 use crate::devices::{Devices, Job, Offer, Probes};
 use crate::request::{Done, SearchAnswer};
-use crate::scratches::Candidate;
-use crate::segment::{SealedView, VectorPart};
-use crate::shard::SegmentView;
 use std::ops::Range;
 use std::slice::from_ref;
 use std::sync::Arc;
@@ -20,6 +17,7 @@ use std::time::Duration;
 use vicinal_exec::{Permit, Units};
 use vicinal_index::{Candidates, Index, KeyRange, settle};
 use vicinal_planner::SearchPlan;
+use vicinal_segment::{Candidate, SealedView, SegmentView, VectorPart};
 
 /// What takes the CPU less is not worth the way to a device.
 const GIVEN_NANOS_MIN: u64 = 100_000;
@@ -61,7 +59,7 @@ impl Prepared {
             if nanos < GIVEN_NANOS_MIN {
                 continue;
             }
-            let (place, allowed) = ((&sealed.sealed, self.column), part.passing.rows.as_ref());
+            let (place, allowed) = ((&sealed.file, self.column), part.passing.rows.as_ref());
             let probes = self.probes(sealed, part).filter(|of| devices.takes(self.kind, of.lists));
             let nanos_of_all = part.nanos as f64 * queries;
             let offer = devices.offer(place, (allowed, probes), count, nanos_of_all);
@@ -84,8 +82,8 @@ impl Prepared {
         part: &Part,
     ) -> Option<(&'a SealedView, &'a VectorPart)> {
         let SegmentView::Sealed(sealed) = segment else { return None };
-        let is_searched = part.k_of(self.k) > 0 && self.interim(sealed).is_none();
-        let rows = sealed.sealed.rows.vectors(self.column).filter(|_| is_searched)?;
+        let is_searched = part.k_of(self.k) > 0 && self.retained(sealed).is_none();
+        let rows = sealed.file.rows.vectors(self.column).filter(|_| is_searched)?;
         Some((sealed, rows))
     }
 

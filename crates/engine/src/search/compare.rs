@@ -3,10 +3,10 @@
 use super::explain::Explaining;
 use super::{Part, Prepared};
 use crate::explanation::{ExplainedSegment, WayRun};
-use crate::shard::SegmentView;
 use std::mem::replace;
 use std::time::Duration;
 use vicinal_planner::SearchPlan;
+use vicinal_segment::SegmentView;
 use vicinal_types::Stopped;
 
 /// No round begins after so long: the first may take what the dearest ways take.
@@ -86,7 +86,7 @@ impl Prepared {
     fn others(&self, at: usize, round: usize, nanos: u64) -> impl Iterator<Item = &[u8]> {
         let vectors = match &self.view.segments[at] {
             SegmentView::Sealed(sealed) if nanos <= WARMED_NANOS_MAX => {
-                let part = sealed.sealed.rows.vectors(self.column);
+                let part = sealed.file.rows.vectors(self.column);
                 part.map(|part| &part.vectors).filter(|vectors| !vectors.is_empty())
             }
             SegmentView::Sealed(_) | SegmentView::Memory(_) => None,

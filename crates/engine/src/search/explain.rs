@@ -7,11 +7,8 @@ use super::{Asked, Part, Prepared, Wish};
 use crate::explanation::{
     Analysis, Explain, ExplainedSegment, Explanation, Placement, SegmentAnalysis,
 };
-use crate::fetch::Wanted;
 use crate::handle::CollectionHandle;
 use crate::request::{Done, Search, SegmentState};
-use crate::scratches::{Candidate, Worker};
-use crate::shard::SegmentView;
 use rayon::prelude::*;
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -20,6 +17,7 @@ use std::time::{Duration, Instant};
 use vicinal_distance::{Comparer, kernels};
 use vicinal_index::Work;
 use vicinal_planner::Cost;
+use vicinal_segment::{Candidate, SegmentView, Wanted, Worker};
 use vicinal_storage::pages_read_by_thread;
 use vicinal_types::{Cancel, Clock, Error, Result, SegmentId, ShardId, Stopped};
 
@@ -205,7 +203,7 @@ impl Asked {
                     if memory.is_frozen { SegmentState::Frozen } else { SegmentState::Growing };
                 (state, index.to_owned())
             }
-            SegmentView::Sealed(sealed) if self.interim(sealed).is_some() => {
+            SegmentView::Sealed(sealed) if self.retained(sealed).is_some() => {
                 (SegmentState::Sealed, "HNSW in memory, until its own is built".to_owned())
             }
             SegmentView::Sealed(sealed) => (SegmentState::Sealed, sealed.index_name(self.column)),
@@ -229,7 +227,7 @@ fn latency(placement: Placement, all: Cost, slowest: u64, hand_off_nanos: u64) -
 fn segment_id(segment: &SegmentView) -> SegmentId {
     match segment {
         SegmentView::Memory(memory) => memory.id,
-        SegmentView::Sealed(sealed) => sealed.sealed.id,
+        SegmentView::Sealed(sealed) => sealed.file.id,
     }
 }
 

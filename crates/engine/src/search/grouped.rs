@@ -15,12 +15,7 @@ use super::partial::Missed;
 use super::recall::Farther;
 use super::{Asked, Part, Prepared, Wish};
 use crate::aggregate::group_column;
-use crate::budget::{AnswerMemory, GroupTexts};
-use crate::columns;
-use crate::fetch::{Room, Source};
-use crate::filtering::{CompiledFilter, Passing};
 use crate::request::{QueryHits, Search};
-use crate::scratches::Candidate;
 use arrow_array::cast::AsArray as _;
 use arrow_array::types::{Int8Type, Int16Type, Int32Type, Int64Type};
 use arrow_array::{Array as _, ArrayRef};
@@ -29,6 +24,9 @@ use std::sync::Arc;
 use vicinal_filter::{Expression, Node, Operator, Parameters, RowFilter, Value};
 use vicinal_index::KeyRange;
 use vicinal_planner::SearchPlan;
+use vicinal_segment::{
+    AnswerMemory, AnswerRoom, Candidate, CompiledFilter, GroupTexts, Passing, Source, columns,
+};
 use vicinal_types::{
     Column, Error, Result, ScalarType, ScalarValue, Schema, Stopped, VectorInput, limits,
 };
@@ -351,7 +349,7 @@ impl Prepared {
             missed: Missed::default(),
             farther: Farther::default(),
             // It finds rows and answers nobody.
-            room: Room::new(0, AnswerMemory::default()),
+            room: AnswerRoom::new(0, AnswerMemory::default()),
         };
         let part = |(segment, passing): (_, Passing)| {
             Part::new(&asked.candidates(segment, &passing).best(), passing)

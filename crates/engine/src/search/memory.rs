@@ -2,12 +2,10 @@
 
 use super::ways::memory_indexed;
 use super::{Asked, Prepared};
-use crate::columns::id_ref;
-use crate::scratches::Worker;
-use crate::segment::{Interim, MemoryView, SealedView};
-use crate::shard::SegmentView;
 use vicinal_index::{Neighbor, Search as IndexSearch, Work};
 use vicinal_planner::{EffortUnit, SearchPlan};
+use vicinal_segment::columns::id_ref;
+use vicinal_segment::{MemoryView, Retained, SealedView, SegmentView, Worker};
 use vicinal_types::{Bitmap, Stopped};
 
 impl Asked {
@@ -15,18 +13,18 @@ impl Asked {
     pub(super) fn memory_of<'a>(&self, segment: &'a SegmentView) -> Option<&'a MemoryView> {
         let memory = match segment {
             SegmentView::Memory(memory) => memory,
-            SegmentView::Sealed(sealed) => &*self.interim(sealed)?.memory,
+            SegmentView::Sealed(sealed) => &*self.retained(sealed)?.memory,
         };
         memory.graph(self.column).map(|_| memory)
     }
 
     /// A sealed segment as it is still in memory, if it is to be searched there. Not
     /// under a filter, which says what passes by the rows of the file.
-    pub(super) fn interim<'a>(&self, sealed: &'a SealedView) -> Option<&'a Interim> {
-        let interim = sealed.interim.as_ref().filter(|_| self.filter.is_none())?;
+    pub(super) fn retained<'a>(&self, sealed: &'a SealedView) -> Option<&'a Retained> {
+        let retained = sealed.retained.as_ref().filter(|_| self.filter.is_none())?;
         let is_used =
-            sealed.index(self.column).is_none() && interim.memory.graph(self.column).is_some();
-        is_used.then_some(interim)
+            sealed.index(self.column).is_none() && retained.memory.graph(self.column).is_some();
+        is_used.then_some(retained)
     }
 }
 
@@ -98,15 +96,15 @@ impl Prepared {
     pub(super) fn search_interim(
         &self,
         query: &[u8],
-        interim: &Interim,
+        retained: &Retained,
         plan: (SearchPlan, usize),
         worker: &mut Worker,
     ) -> Result<u64, Stopped> {
-        let live = interim.live.as_deref();
-        let outcome = self.search_memory(query, &interim.memory, live, plan, worker);
+        let live = retained.live.as_deref();
+        let outcome = self.search_memory(query, &retained.memory, live, plan, worker);
         // Rows that were not sealed were deleted before, so none of them is found.
         worker.found.retain_mut(|Neighbor { row, .. }| {
-            let sealed = interim.sealed_row(*row);
+            let sealed = retained.sealed_row(*row);
             *row = sealed.unwrap_or(*row);
             sealed.is_some()
         });

@@ -17,16 +17,15 @@ mod cursor;
 
 use super::portions::Portion;
 use super::{Prepared, Wish};
-use crate::columns::{IdRef, id_ref};
 use crate::cursor::id_of;
-use crate::fetch::source;
 use crate::first::First;
 use crate::request::{Collection, QueryHits, Search};
-use crate::scratches::{Candidate, Worker};
 use cursor::{After, Cursor};
 use rayon::prelude::*;
 use std::cmp::Ordering;
 use vicinal_planner::{Recall, SearchPlan};
+use vicinal_segment::columns::{IdRef, id_ref};
+use vicinal_segment::{Candidate, Worker, source};
 use vicinal_types::{ColumnId, Error, Result, Stopped, VectorType};
 
 /// Rows that an index is asked for beyond a page: some are as near as the last of the page

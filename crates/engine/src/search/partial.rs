@@ -4,9 +4,9 @@
 //! pages are whole or nothing: with rows missing they would be others.
 
 use super::Asked;
-use crate::shard::SegmentView;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
+use vicinal_segment::SegmentView;
 use vicinal_types::Stopped;
 
 /// The segments that some queries did without; takes no memory until one does.
@@ -56,7 +56,7 @@ impl Asked {
             let segment = &self.view.segments[*at];
             let id = match segment {
                 SegmentView::Memory(memory) => memory.id,
-                SegmentView::Sealed(sealed) => sealed.sealed.id,
+                SegmentView::Sealed(sealed) => sealed.file.id,
             };
             let rows = segment.live_count();
             let of = if count == 1 {

@@ -1,12 +1,11 @@
 //! Searches of indexes that have the rows alone that pass a usual filter.
 
 use super::{Asked, Part, Prepared, go_on_without};
-use crate::filtering::{PartialIndex, Passing};
-use crate::scratches::Worker;
-use crate::segment::{BuiltIndex, Recalls, SealedView};
-use crate::shard::SegmentView;
 use vicinal_index::{Found, Search as IndexSearch};
 use vicinal_planner::{Candidates, Indexed, SearchPlan, Way, partial_index_after};
+use vicinal_segment::{
+    BuiltIndex, PartialIndex, Passing, Recalls, SealedView, SegmentView, Worker,
+};
 use vicinal_types::{Density, Effort, IndexParams, Result, Stopped};
 
 /// Any graph promises so much, with some effort.
@@ -93,7 +92,8 @@ impl Prepared {
         plan: (SearchPlan, usize),
         &mut Worker { ref mut scratch, competes, .. }: &mut Worker,
     ) -> Result<Option<Found>, Stopped> {
-        let (asked, mask) = (partial.asked_curve(), partial.mask(passing));
+        let (asked, mask) =
+            (partial.asked_curve(), partial.mask(passing.rows.as_deref(), passing.count));
         let indexed = partial.indexed(&asked);
         let replan = |wanted| self.choose(&indexed, passing.count, wanted, self.cost);
         self.widen(indexed.unit(), plan, replan, |wanted, effort| {

@@ -9,11 +9,7 @@ use super::beside::Beside;
 use super::pooled::{is_spread, with_permit};
 use super::portions::Portion;
 use super::{Part, Prepared, Wish};
-use crate::fetch::Wanted;
 use crate::request::{Done, SearchAnswer, SearchReport};
-use crate::scratches::Candidate;
-use crate::segment::SealedView;
-use crate::shard::SegmentView;
 use parking_lot::Mutex;
 use std::cmp::Reverse;
 use std::mem::take;
@@ -24,6 +20,7 @@ use vicinal_distance::{Comparer, kernels};
 use vicinal_exec::{Permit, Units};
 use vicinal_index::KeyRange;
 use vicinal_planner::SearchPlan;
+use vicinal_segment::{Candidate, SealedView, SegmentView, Wanted};
 use vicinal_types::{Error, Nearer, Result, Stopped};
 
 /// Units that a thread has on average, so that all end at about one time.
@@ -93,7 +90,7 @@ impl Prepared {
     /// The node that a segment lies on; rows in memory lie on any.
     pub(super) fn home_of(&self, segment: &SegmentView) -> Option<usize> {
         match segment {
-            SegmentView::Sealed(sealed) => Some(sealed.sealed.node(&self.pools)),
+            SegmentView::Sealed(sealed) => Some(sealed.file.node(&self.pools)),
             SegmentView::Memory(_) => None,
         }
     }
@@ -101,7 +98,7 @@ impl Prepared {
     /// Counts from where a segment is searched; with one node there is nothing to tell.
     pub(super) fn count_search(&self, sealed: &SealedView) {
         if self.pools.node_count() > 1 {
-            self.pools.count_search(sealed.sealed.node(&self.pools));
+            self.pools.count_search(sealed.file.node(&self.pools));
         }
     }
 

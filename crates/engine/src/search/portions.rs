@@ -1,11 +1,10 @@
 //! One query for several threads: segments side by side, and long scans in portions.
 
 use super::Prepared;
-use crate::scratches::{Candidate, Worker};
-use crate::shard::SegmentView;
 use rayon::prelude::*;
 use std::ops::Range;
 use vicinal_planner::SearchPlan;
+use vicinal_segment::{Candidate, SegmentView, Worker};
 use vicinal_types::Stopped;
 
 /// About how long the rows of a portion take: to begin with one costs a hundredth.
@@ -53,8 +52,8 @@ impl Prepared {
         let (part, SegmentView::Sealed(sealed)) = (&self.parts[at], &self.view.segments[at]) else {
             return None;
         };
-        let column = sealed.sealed.rows.vectors(self.column)?;
-        let is_scan = part.plan == SearchPlan::Scan && self.interim(sealed).is_none();
+        let column = sealed.file.rows.vectors(self.column)?;
+        let is_scan = part.plan == SearchPlan::Scan && self.retained(sealed).is_none();
         (is_scan && !self.goes_by_codes(column)).then(|| column.vectors.len())
     }
 

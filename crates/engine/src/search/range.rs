@@ -8,10 +8,9 @@
 
 use super::{Asked, Part, Prepared, go_on_without};
 use crate::request::Search;
-use crate::scratches::Worker;
-use crate::segment::SealedView;
 use vicinal_index::{Found, KeyRange, Search as IndexSearch, Work};
 use vicinal_planner::{EffortUnit, SearchPlan};
+use vicinal_segment::{SealedView, Worker};
 use vicinal_types::{Error, Metric, Nearer, Result, Stopped};
 
 /// Rows that an index is asked for at first.
@@ -92,7 +91,7 @@ impl Prepared {
         let &mut Worker { ref mut scratch, competes, .. } = worker;
         let taught = self.taught_of(sealed, passing);
         let (Some(part), Some(built), Some(indexed)) = (
-            sealed.sealed.rows.vectors(self.column),
+            sealed.file.rows.vectors(self.column),
             sealed.shared_index(self.column),
             self.file_indexed(sealed, &taught),
         ) else {

@@ -1,9 +1,9 @@
 //! Comparing with rows that no index leads to.
 
 use super::Asked;
-use crate::segment::{Stretch, VectorPart};
 use vicinal_index::{RowOrder, Scratch, Search as IndexSearch, TopK, Work, scan_by};
 use vicinal_planner::codes_suffice;
+use vicinal_segment::{Stretch, VectorPart};
 use vicinal_types::{Bitmap, Stopped};
 
 /// All codes of a part are looked at, whichever of its rows are left: where that is less than

@@ -3,15 +3,13 @@
 use super::portions::Portion;
 use super::{Part, Prepared, Wish, go_on_without};
 use crate::request::QueryHits;
-use crate::scratches::Candidate;
-use crate::segment::{PlacedChunk, SealedView};
-use crate::shard::SegmentView;
 use parking_lot::Mutex;
 use rayon::prelude::*;
 use vicinal_index::{
     Found, Index, KeyRange, Neighbor, Search as IndexSearch, TopK, Vectors, Work, scan_many_by,
 };
 use vicinal_planner::SearchPlan;
+use vicinal_segment::{Candidate, PlacedChunk, SealedView, SegmentView};
 use vicinal_types::{Bitmap, Stopped};
 
 /// Rows of several portions that are kept for a query before the nearest are chosen, in times
@@ -83,7 +81,7 @@ impl Prepared {
         let (Some(rows), SegmentView::Sealed(sealed)) = (&portion.rows, segment) else {
             return self.search_segment(queries, at);
         };
-        let Some(part) = sealed.sealed.rows.vectors(self.column) else { return Ok(Vec::new()) };
+        let Some(part) = sealed.file.rows.vectors(self.column) else { return Ok(Vec::new()) };
         self.count_search(sealed);
         let (vectors, passing) = (part.some(rows.clone()), &self.parts[at].passing);
         let some = std::iter::once((&*vectors, rows.start));
@@ -162,7 +160,7 @@ impl Prepared {
         Part { plan, passing, .. }: &Part,
         k: usize,
     ) -> Result<Vec<Found>, Stopped> {
-        let Some(part) = sealed.sealed.rows.vectors(self.column) else {
+        let Some(part) = sealed.file.rows.vectors(self.column) else {
             return Ok(Vec::new());
         };
         let vectors = &part.vectors;

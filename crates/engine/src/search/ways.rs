@@ -1,14 +1,15 @@
 //! The ways through a segment, as the planner sees it.
 
 use super::{Asked, Part};
-use crate::filtering::{Passing, Worth};
-use crate::segment::{AskedCurve, BuiltIndex, GrowingGraph, LearnedCurves, Recalls, SealedView};
-use crate::shard::SegmentView;
 use arc_swap::Guard;
 use vicinal_index::KeyRange;
 use vicinal_planner::{
     Calibration, Candidates, DiskReads, EffortUnit, Indexed, RowCost, SearchPlan, Segment,
     plan_search,
+};
+use vicinal_segment::{
+    AskedCurve, BuiltIndex, GrowingGraph, LearnedCurves, Passing, Recalls, SealedView, SegmentView,
+    Worth,
 };
 use vicinal_types::{Density, Effort, IndexParams};
 
@@ -95,13 +96,13 @@ impl Asked {
         let (mut part, mut pages) = (0.0_f32, 0);
         for segment in &self.view.segments {
             if let SegmentView::Sealed(sealed) = segment
-                && let Some(rows) = sealed.sealed.rows.vectors(self.column)
+                && let Some(rows) = sealed.file.rows.vectors(self.column)
                 && rows.vectors.on_disk().part() > 0.0
             {
                 part = part.max(rows.vectors.on_disk().part());
-                let vectors = sealed.sealed.rows.vectors.iter();
+                let vectors = sealed.file.rows.vectors.iter();
                 let vectors: usize = vectors.map(|(_, part)| part.vectors.bytes().len()).sum();
-                pages += sealed.sealed.file_bytes.saturating_sub(vectors as u64) / 4_096;
+                pages += sealed.file.file_bytes.saturating_sub(vectors as u64) / 4_096;
             }
         }
         if pages == 0 {
@@ -120,7 +121,7 @@ impl Asked {
 
     /// What comparing with a row of a segment in a file takes, and reading its index.
     pub(super) fn cost_in(&self, sealed: &SealedView) -> RowCost {
-        let rows = sealed.sealed.rows.vectors(self.column);
+        let rows = sealed.file.rows.vectors(self.column);
         let index = sealed.index(self.column).map_or(0.0, BuiltIndex::part_on_disk);
         let rows = rows.map_or(0.0, |part| part.vectors.on_disk().part());
         let (rows, index, wanted) = (rows.into(), index.into(), self.k as f64);
@@ -132,7 +133,7 @@ impl Asked {
     fn is_coded(&self, segment: &SegmentView) -> bool {
         match segment {
             SegmentView::Sealed(sealed) => {
-                let part = sealed.sealed.rows.vectors(self.column);
+                let part = sealed.file.rows.vectors(self.column);
                 part.is_some_and(|part| part.has_useful_codes())
             }
             SegmentView::Memory(memory) => {

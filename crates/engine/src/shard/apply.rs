@@ -4,18 +4,17 @@ use super::existing::{Existing, existing};
 use super::state::{Place, State};
 use super::update::apply_update;
 use super::{Settings, Shard};
-use crate::columns::{id_ref, request_id};
 use crate::command::format::{self, Envelope, Kind, Part};
 use crate::command::{
     Guard, Updated, UpdatedRows, decode_filter, decode_guard, decode_ids, decode_rows,
     decode_update,
 };
-use crate::filtering::CompiledFilter;
-use crate::segment::{Chunk, ColumnSizes, MemorySegment, Rows};
 use crate::write::WriteOutcome;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use vicinal_cluster::Committed;
+use vicinal_segment::columns::{id_ref, request_id};
+use vicinal_segment::{Chunk, ColumnSizes, CompiledFilter, MemorySegment, Rows};
 use vicinal_storage::LogPosition;
 use vicinal_types::limits::{COLUMN_BYTES_MAX, UPDATED_BYTES_MAX};
 use vicinal_types::{Cancel, ErrorKind, Ids, Version};

@@ -4,9 +4,7 @@ use super::Shard;
 use super::manifest::{FileKind, IndexEntry, file_path};
 use super::open::open_index;
 use super::origin::Origin;
-use super::view::SegmentView;
 use crate::background::{Background, Lane, WorkBytes};
-use crate::segment::{BuiltIndex, Sealed, SealedView};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -15,6 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 use vicinal_index::{Calibration, Index, Known, Progress, Vectors, calibrate};
 use vicinal_planner::{Learned, shortfall};
+use vicinal_segment::{BuiltIndex, SealedView, SegmentFile, SegmentView};
 use vicinal_storage::SectionWriter;
 use vicinal_types::{Among, Cancel, ColumnId, Error, IndexParams, Result, SegmentId, VectorType};
 
@@ -138,7 +137,7 @@ impl Shard {
             let SegmentView::Sealed(view) = segment else {
                 continue;
             };
-            if self.is_merging(view.sealed.id) {
+            if self.is_merging(view.file.id) {
                 continue;
             }
             if !self.has_choices(view) {
@@ -176,8 +175,8 @@ impl Shard {
             for view in wanted {
                 let built = view.indexes.iter().filter(|built| built.wants_copy(&memory));
                 // Memory is of the node whose thread touches it first.
-                pools.on_node(view.sealed.node(&pools), || {
-                    built.for_each(|built| built.copy_to(&memory, &view.sealed, &*shard.clock));
+                pools.on_node(view.file.node(&pools), || {
+                    built.for_each(|built| built.copy_to(&memory, &view.file, &*shard.clock));
                 });
             }
             shard.is_copying.store(false, Ordering::Release);
@@ -194,7 +193,7 @@ impl Shard {
         column: ColumnId,
         params: IndexParams,
     ) {
-        let key = (view.sealed.id, column);
+        let key = (view.file.id, column);
         let mut builds = self.builds.lock();
         if let Some(known) = builds.get(&key) {
             let failed_at = *known.failed_at.lock();
@@ -202,9 +201,9 @@ impl Shard {
                 return;
             }
         }
-        let Some(part) = view.sealed.rows.vectors(column) else { return };
+        let Some(part) = view.file.rows.vectors(column) else { return };
         let kind = part.vectors.vector_type();
-        let rows = u64::from(view.sealed.rows.len());
+        let rows = u64::from(view.file.rows.len());
         let work = WorkBytes::of_index(rows, kind, &params);
         let under_way = builds.values().find(|build| build.failed_at.lock().is_none());
         let Some(lane) = background.lane(under_way.map(|build| build.lane)) else { return };
@@ -228,7 +227,7 @@ impl Shard {
     /// Why a build cannot begin for want of memory or disk, if so.
     pub(crate) fn build_waits(
         &self,
-        sealed: &Sealed,
+        sealed: &SegmentFile,
         kind: VectorType,
         params: &IndexParams,
     ) -> Option<String> {
@@ -246,9 +245,9 @@ impl Shard {
         pool: &rayon::ThreadPool,
     ) {
         build.is_running.store(true, Ordering::Relaxed);
-        if self.is_merging(view.sealed.id) || build.cancel.check().is_err() {
+        if self.is_merging(view.file.id) || build.cancel.check().is_err() {
             // The merge makes an index of its own.
-            self.builds.lock().remove(&(view.sealed.id, column));
+            self.builds.lock().remove(&(view.file.id, column));
             return;
         }
         let started = self.clock.now();
@@ -261,13 +260,13 @@ impl Shard {
         let is_stopped = build.cancel.check().is_err();
         match &outcome {
             Err(_) if !is_stopped => *build.failed_at.lock() = Some(self.clock.now()),
-            Ok(()) | Err(_) => drop(self.builds.lock().remove(&(view.sealed.id, column))),
+            Ok(()) | Err(_) => drop(self.builds.lock().remove(&(view.file.id, column))),
         }
         match outcome {
             Ok(()) => {
                 metrics::histogram!("vicinal_index_build_seconds").record(seconds);
                 metrics::counter!("vicinal_index_builds_total").increment(1);
-                let (segment, rows) = (view.sealed.id, view.sealed.rows.len());
+                let (segment, rows) = (view.file.id, view.file.rows.len());
                 tracing::info!(group = %self.group, %segment, rows, seconds, "built {}", build.name());
             }
             Err(_) if is_stopped => {}
@@ -287,15 +286,15 @@ impl Shard {
     ) -> Result<()> {
         let params = build.params;
         if params == IndexParams::Flat {
-            return self.install_index(view.sealed.id, column, None);
+            return self.install_index(view.file.id, column, None);
         }
         let (progress, cancel) = (&build.progress, &build.cancel);
-        let rows: Vec<u32> = (0..view.sealed.rows.len()).collect();
+        let rows: Vec<u32> = (0..view.file.rows.len()).collect();
         let origin = Vec::from_iter(Origin::new(view, column, &rows, 0));
         let column_of = (column, &origin[..]);
-        let built = self.write_index(&view.sealed, column_of, &params, progress, cancel, pool)?;
+        let built = self.write_index(&view.file, column_of, &params, progress, cancel, pool)?;
         let Some((file, built)) = built else { return Ok(()) };
-        let installed = self.install_index(view.sealed.id, column, Some((file, built)));
+        let installed = self.install_index(view.file.id, column, Some((file, built)));
         if installed.is_err() && self.check_manifest().is_ok() {
             self.remove_files(&[file_path(&self.dir, FileKind::Index, file)]);
         }
@@ -306,7 +305,7 @@ impl Shard {
     /// column was dropped. Graphs that rows were in before make it quicker.
     pub(super) fn write_index(
         &self,
-        sealed: &Sealed,
+        sealed: &SegmentFile,
         (column, origins): (ColumnId, &[Origin<'_>]),
         params: &IndexParams,
         progress: &Progress,
@@ -398,20 +397,19 @@ impl Shard {
         manifest.body = body;
         drop(manifest);
         let mut state = self.state.write();
-        for sealed in state.sealed.iter_mut().filter(|sealed| sealed.view.sealed.id == segment) {
+        for sealed in state.sealed.iter_mut().filter(|sealed| sealed.view.file.id == segment) {
             sealed.view.indexes.retain(|index| index.column != column);
         }
         if let Some((_, built)) = built {
             let built = Arc::new(built);
-            for sealed in state.sealed.iter_mut().filter(|sealed| sealed.view.sealed.id == segment)
-            {
+            for sealed in state.sealed.iter_mut().filter(|sealed| sealed.view.file.id == segment) {
                 sealed.view.indexes.push(Arc::clone(&built));
-                if let Some(part) = sealed.view.sealed.rows.vectors(column) {
+                if let Some(part) = sealed.view.file.rows.vectors(column) {
                     part.codes.clear();
                 }
             }
         }
-        for sealed in state.sealed.iter_mut().filter(|sealed| sealed.view.sealed.id == segment) {
+        for sealed in state.sealed.iter_mut().filter(|sealed| sealed.view.file.id == segment) {
             if self.missing_indexes(&sealed.view).is_empty() {
                 sealed.view.forget_interims();
             }

@@ -7,9 +7,7 @@
 
 use super::Shard;
 use super::build::params_of;
-use super::view::SegmentView;
 use crate::background::WorkBytes;
-use crate::segment::{ColumnChoice, Sealed, SealedView};
 use parking_lot::Mutex;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -20,6 +18,7 @@ use vicinal_planner::{
     Hardness, IndexChoice, QueryMix, SAMPLE_ROWS, SegmentFacts, choose_instead, shortfall,
     weigh_indexes,
 };
+use vicinal_segment::{ColumnChoice, SealedView, SegmentFile, SegmentView};
 use vicinal_types::{
     ColumnId, Effort, Error, IndexParams, IndexSpec, Result, SegmentId, VectorType,
 };
@@ -99,14 +98,14 @@ impl Shard {
     /// chooses its indexes: some tenths of a second.
     pub(super) fn choose_indexes(
         &self,
-        sealed: &Sealed,
+        sealed: &SegmentFile,
         replaced: &[SegmentId],
     ) -> Result<Vec<ColumnChoice>> {
         let settings = self.settings();
         let columns = settings.schema.vectors().filter_map(|(column, kind)| {
             let part = sealed.rows.vectors(column.id)?;
             let (column, spec) = (column.id, self.index_spec(column.id));
-            let memory = self.memory_left(column, &spec, &|of| !replaced.contains(&of.sealed.id));
+            let memory = self.memory_left(column, &spec, &|of| !replaced.contains(&of.file.id));
             let facts =
                 SegmentFacts { memory, ..SegmentFacts::new(sealed.rows.len().into(), kind) };
             Some(self.choose(column, spec, &part.vectors, facts))
@@ -154,7 +153,7 @@ impl Shard {
         replaced: &[SegmentId],
     ) -> IndexParams {
         let spec = self.index_spec(column);
-        let memory = self.memory_left(column, &spec, &|of| !replaced.contains(&of.sealed.id));
+        let memory = self.memory_left(column, &spec, &|of| !replaced.contains(&of.file.id));
         let facts = SegmentFacts { memory, ..SegmentFacts::new(rows, kind) };
         self.on_this_node(facts, |facts| weigh_indexes(facts, &spec)).params
     }
@@ -197,8 +196,8 @@ impl Shard {
         let ColumnChoice { column, spec, choice, .. } = chosen;
         let built = view.index(*column).filter(|built| params_of(Some(built)) == choice.params)?;
         let reached = shortfall(built.calibration(), spec)?;
-        let kind = view.sealed.rows.vectors(*column)?.vectors.vector_type();
-        let memory = self.memory_left(*column, spec, &|of| of.sealed.id != view.sealed.id);
+        let kind = view.file.rows.vectors(*column)?.vectors.vector_type();
+        let memory = self.memory_left(*column, spec, &|of| of.file.id != view.file.id);
         let facts = SegmentFacts { memory, ..facts_of(view, *column, kind) };
         self.on_this_node(facts, |facts| choose_instead(facts, spec, reached))
     }
@@ -243,8 +242,8 @@ impl Shard {
         let left = self.memory_left(column, spec, &is_chosen)?;
         let view = self.view();
         let others = sealed(&view.segments).filter(|of| !is_chosen(of));
-        let rows: u64 = others.map(|of| u64::from(of.sealed.rows.len())).sum();
-        let part = f64::from(of.sealed.rows.len()) / rows.max(1) as f64;
+        let rows: u64 = others.map(|of| u64::from(of.file.rows.len())).sum();
+        let part = f64::from(of.file.rows.len()) / rows.max(1) as f64;
         #[expect(
             clippy::cast_possible_truncation,
             clippy::cast_sign_loss,
@@ -259,7 +258,7 @@ impl Shard {
         let mut columns = settings.schema.vectors().map(|(column, _)| column.id);
         columns.all(|column| {
             let choice = view.choice(column);
-            view.sealed.rows.vectors(column).is_none()
+            view.file.rows.vectors(column).is_none()
                 || choice.is_some_and(|choice| {
                     choice.spec == self.index_spec(column)
                         && self.replacement(view, choice).is_none()
@@ -270,7 +269,7 @@ impl Shard {
     /// Has the indexes chosen of all segments that are new, or whose declaration changed.
     pub(super) fn request_choices(self: &Arc<Self>) {
         let view = self.view();
-        if sealed(&view.segments).all(|of| self.has_choices(of) || self.is_merging(of.sealed.id)) {
+        if sealed(&view.segments).all(|of| self.has_choices(of) || self.is_merging(of.file.id)) {
             return;
         }
         let Some(background) = self.background.upgrade() else { return };
@@ -326,7 +325,7 @@ impl Shard {
         let mut chosen = Vec::new();
         for of in sealed(&view.segments).filter(|of| !self.has_choices(of)) {
             self.cancel.check()?;
-            chosen.push((of.sealed.id, self.choices_again(of)?));
+            chosen.push((of.file.id, self.choices_again(of)?));
         }
         let mut manifest = self.manifest.lock();
         let mut body = manifest.body.clone();
@@ -362,7 +361,7 @@ impl Shard {
         let settings = self.settings();
         let mut choices = Vec::new();
         for (column, kind) in settings.schema.vectors() {
-            let Some(part) = view.sealed.rows.vectors(column.id) else { continue };
+            let Some(part) = view.file.rows.vectors(column.id) else { continue };
             let (column, spec) = (column.id, self.index_spec(column.id));
             let known = view.choice(column);
             if let Some(known) = known.filter(|known| known.spec == spec) {
@@ -386,7 +385,7 @@ fn facts_of(view: &SealedView, column: ColumnId, kind: VectorType) -> SegmentFac
         profile: known.map(|known| &known.profile),
         hardness: known.and_then(|known| known.hardness),
         built: built.map(|built| params_of(Some(built))),
-        ..SegmentFacts::new(view.sealed.rows.len().into(), kind)
+        ..SegmentFacts::new(view.file.rows.len().into(), kind)
     }
 }
 

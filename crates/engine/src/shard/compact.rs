@@ -24,9 +24,7 @@ mod output;
 
 use super::Shard;
 use super::state::SealedState;
-use super::view::SegmentView;
 use crate::background::{Background, WorkBytes, WorkShare};
-use crate::segment::{ColumnSizes, SealedView};
 use output::Input;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
@@ -35,6 +33,7 @@ use std::time::{Duration, Instant};
 use vicinal_planner::{
     DELETED_ONE_IN, Merge, MergeReason, SegmentFigures, SegmentTarget, Writes, choose_merge,
 };
+use vicinal_segment::{ColumnSizes, SealedView, SegmentView};
 use vicinal_types::{Cancel, Error, Result, SegmentId, limits};
 
 /// What a segment should have at least before it is left alone, whatever its
@@ -230,7 +229,7 @@ impl Shard {
         let kept = |id: &SegmentId| {
             let of = &state.sealed[state.sealed_at(*id)?];
             let deleted = of.tombstones_up_to(state.durable).len() as u64;
-            Some(u64::from(of.view.sealed.rows.len()).saturating_sub(deleted))
+            Some(u64::from(of.view.file.rows.len()).saturating_sub(deleted))
         };
         for planned in self.merges.lock().planned.iter().filter(|planned| planned.is_running) {
             let left: u64 = planned.merge.segments.iter().filter_map(kept).sum();
@@ -249,10 +248,10 @@ impl Shard {
         let view = self.view();
         let is_ready = |segment: &SegmentView| match segment {
             SegmentView::Sealed(sealed) => {
-                let rows = u64::from(sealed.sealed.rows.len());
+                let rows = u64::from(sealed.file.rows.len());
                 let is_heavy = u64::from(sealed.deleted_count) * DELETED_ONE_IN > rows;
                 let is_ready = is_heavy || self.has_vector_indexes(sealed);
-                (is_ready && !self.is_merging(sealed.sealed.id)).then_some(sealed.sealed.id)
+                (is_ready && !self.is_merging(sealed.file.id)).then_some(sealed.file.id)
             }
             SegmentView::Memory(_) => None,
         };
@@ -265,23 +264,23 @@ impl Shard {
             return Vec::new();
         }
         let scalars = || schema.scalars().map(|(column, scalar, _)| (column, scalar));
-        let sealed = state.sealed.iter().filter(|of| ready.contains(&of.view.sealed.id));
+        let sealed = state.sealed.iter().filter(|of| ready.contains(&of.view.file.id));
         let durable = |of: &SealedState| of.tombstones_up_to(state.durable).len() as u64;
         let is_due = |of: &&SealedState| {
             let since = of.tombstones.len() as u64 - durable(of);
-            let rows = u64::from(of.view.sealed.rows.len());
+            let rows = u64::from(of.view.file.rows.len());
             deletions == Deletions::All || since * DELETED_ONE_IN <= rows
         };
         let figures = sealed.filter(is_due).map(|of| SegmentFigures {
-            id: of.view.sealed.id,
-            rows: u64::from(of.view.sealed.rows.len()),
+            id: of.view.file.id,
+            rows: u64::from(of.view.file.rows.len()),
             deleted_rows: match deletions {
                 Deletions::Durable => durable(of),
                 Deletions::All => of.tombstones.len() as u64,
             },
-            bytes: of.view.sealed.file_bytes,
-            column_bytes: ColumnSizes::largest(&[&of.view.sealed.sizes], scalars()),
-            dropped_bytes: of.view.sealed.dropped_bytes(schema),
+            bytes: of.view.file.file_bytes,
+            column_bytes: ColumnSizes::largest(&[&of.view.file.sizes], scalars()),
+            dropped_bytes: of.view.file.dropped_bytes(schema),
         });
         figures.collect()
     }

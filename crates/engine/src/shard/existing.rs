@@ -1,9 +1,9 @@
 //! The live rows of a write's ids, as the write meets them.
 
 use super::state::{Place, State};
-use crate::columns::IdRef;
 use crate::command::Guard;
-use crate::filtering::CompiledFilter;
+use vicinal_segment::CompiledFilter;
+use vicinal_segment::columns::IdRef;
 use vicinal_types::limits;
 
 /// Rows whose columns are brought together to be looked at: few enough that one Arrow

@@ -16,15 +16,15 @@ use super::manifest::{Body, FileKind, SegmentEntry, TombstonesEntry, file_path};
 use super::requests::Remembered;
 use super::state::SealedState;
 use super::{RETRY_PAUSE, Shard};
-use crate::segment::{
-    Dropped, Interim, MemoryView, Part, Sealed, SealedView, Tombstone, write_segment,
-    write_tombstones,
-};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
+use vicinal_segment::{
+    Dropped, MemoryView, Retained, SealedView, SegmentFile, SegmentPart, Tombstone, write_segment,
+    write_tombstones,
+};
 use vicinal_storage::LogPosition;
 use vicinal_types::{Error, Result, SegmentId};
 
@@ -166,7 +166,7 @@ impl Shard {
         kept.extend(oldest.late_tombstones.iter().map(|tombstone| tombstone.row));
         kept.sort_unstable();
         let of_segment = |segment: &SealedState| {
-            (segment.view.sealed.id, segment.tombstones_up_to(at.index).to_vec())
+            (segment.view.file.id, segment.tombstones_up_to(at.index).to_vec())
         };
         let tombstones = state.sealed.iter().map(of_segment).collect();
         let requests = state.requests.up_to(at.index);
@@ -179,7 +179,7 @@ impl Shard {
         &self,
         batch: &Batch,
         written: &mut Written,
-    ) -> Result<(Option<Sealed>, Vec<PathBuf>)> {
+    ) -> Result<(Option<SegmentFile>, Vec<PathBuf>)> {
         let mut obsolete = Vec::new();
         let before = self.manifest.lock().body.clone();
         let sealed = if batch.kept.is_empty() {
@@ -190,12 +190,12 @@ impl Shard {
             // Taken after the batch: it knows every column that rows of it have.
             let settings = self.settings();
             let (schema, dropped) = (&settings.schema, Dropped::Kept(&settings.dropped));
-            let parts = Part::of_memory(&batch.view, &batch.kept);
+            let parts = SegmentPart::of_memory(&batch.view, &batch.kept);
             write_segment(&self.disk, &path, file, &parts, schema, dropped)?;
             let rows = u32::try_from(batch.kept.len()).expect("rows have 32-bit offsets");
             let id = batch.view.id;
             let entry = written.segment.insert(SegmentEntry::new(id, file, rows));
-            let sealed = Sealed::open(&*self.disk, &path, file, id, schema)?;
+            let sealed = SegmentFile::open(&*self.disk, &path, file, id, schema)?;
             entry.ids = IdRange::of(&sealed.rows.ids);
             Some(sealed)
         };
@@ -224,13 +224,13 @@ impl Shard {
     }
 
     /// Lets searches see the sealed segment in place of the oldest frozen one.
-    fn install(&self, sealed: Option<Sealed>, batch: &Batch) {
+    fn install(&self, sealed: Option<SegmentFile>, batch: &Batch) {
         let mut state = self.state.write();
         let frozen = state.memory.remove(0);
         state.durable = batch.at.index;
         if let Some(sealed) = sealed {
             let mut view = SealedView {
-                sealed: Arc::new(sealed),
+                file: Arc::new(sealed),
                 indexes: Vec::new(),
                 scalar_indexes: Arc::default(),
                 // Looking at vectors takes longer than writing them: it is done at once, but
@@ -238,7 +238,7 @@ impl Shard {
                 choices: Arc::default(),
                 live: None,
                 deleted_count: 0,
-                interim: None,
+                retained: None,
             };
             let mut tombstones = frozen.late_tombstones;
             for tombstone in &mut tombstones {
@@ -248,9 +248,9 @@ impl Shard {
                 view.delete(tombstone.row);
             }
             // It knows of these deletions, and hears of those to come.
-            let interims = state.sealed.iter().filter(|of| of.view.interim.is_some()).count();
+            let interims = state.sealed.iter().filter(|of| of.view.retained.is_some()).count();
             if interims < INTERIMS_MAX && !self.has_vector_indexes(&view) {
-                view.interim = Interim::new(frozen.view, &batch.kept);
+                view.retained = Retained::new(frozen.view, &batch.kept);
             }
             state.sealed.push(SealedState { view, tombstones });
         }

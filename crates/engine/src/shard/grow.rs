@@ -1,13 +1,11 @@
 //! Graphs over segments in memory, which follow the writes a little behind.
 
 use super::Shard;
-use super::view::{SegmentView, View};
-use crate::budget::Pressure;
-use crate::segment::{GrowingGraph, MemoryView, VectorPart};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use vicinal_index::Scratch;
 use vicinal_planner::{INTERIM_ROWS_MIN, choose_growing, choose_interim};
+use vicinal_segment::{GrowingGraph, MemoryView, Pressure, SegmentView, VectorPart, View};
 use vicinal_types::{ElementType, Result, SegmentId, limits};
 
 /// Rows between two looks at whether a segment still grows.
@@ -199,7 +197,7 @@ impl Shard {
                     SegmentView::Sealed(sealed) => {
                         let is_scanned =
                             sealed.index(column.id).is_none() && wants(sealed.live_count());
-                        let part = sealed.sealed.rows.vectors(column.id);
+                        let part = sealed.file.rows.vectors(column.id);
                         uncoded.extend(part.filter(|_| is_scanned).cloned());
                     }
                     SegmentView::Memory(memory) if wants(memory.live_count()) => {

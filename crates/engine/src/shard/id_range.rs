@@ -49,7 +49,7 @@ impl fmt::Display for IdRange {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::columns::ids_to_array;
+    use vicinal_segment::columns::ids_to_array;
     use vicinal_types::Ids;
 
     #[test]

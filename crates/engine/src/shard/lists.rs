@@ -4,12 +4,11 @@
 //! of that. They stay in memory, and no manifest names them.
 
 use super::Shard;
-use super::view::{SegmentView, View};
 use crate::background::WorkBytes;
-use crate::segment::{BuiltIndex, SealedView};
 use std::sync::Arc;
 use vicinal_index::{Calibration, Progress, calibrate};
 use vicinal_planner::{choose_interim, estimate_build_bytes};
+use vicinal_segment::{BuiltIndex, SealedView, SegmentView, View};
 use vicinal_types::{Among, ColumnId, IndexParams, IvfParams, Result, SegmentId};
 
 /// What is measured of them: enough to search by for half a minute.
@@ -28,7 +27,7 @@ impl Shard {
         let settings = self.settings();
         let wishes = view.segments.iter().flat_map(|segment| {
             let sealed = match segment {
-                SegmentView::Sealed(sealed) if sealed.interim.is_none() => Some(sealed),
+                SegmentView::Sealed(sealed) if sealed.retained.is_none() => Some(sealed),
                 SegmentView::Sealed(_) | SegmentView::Memory(_) => None,
             };
             let columns = sealed.into_iter().flat_map(|_| settings.schema.vectors());
@@ -48,7 +47,7 @@ impl Shard {
         let chosen = sealed.choice(column).map(|chosen| chosen.choice.params);
         sealed.index(column).is_none()
             && chosen != Some(IndexParams::Flat)
-            && sealed.sealed.rows.vectors(column).is_some()
+            && sealed.file.rows.vectors(column).is_some()
     }
 
     /// Makes the lists of one segment: others wait for their codes meanwhile.
@@ -64,8 +63,8 @@ impl Shard {
     fn make_lists(&self, wish: &ListWish) -> Result<()> {
         let ListWish { view, column, params } = wish;
         let Some(background) = self.background.upgrade() else { return Ok(()) };
-        let Some(part) = view.sealed.rows.vectors(*column) else { return Ok(()) };
-        let (params, rows) = (IndexParams::Ivf(*params), u64::from(view.sealed.rows.len()));
+        let Some(part) = view.file.rows.vectors(*column) else { return Ok(()) };
+        let (params, rows) = (IndexParams::Ivf(*params), u64::from(view.file.rows.len()));
         let bytes = estimate_build_bytes(rows, part.vectors.vector_type(), &params);
         // Without room it is asked for again.
         let Some(_share) = background.work().take(WorkBytes::of_memory(bytes)) else {
@@ -75,12 +74,12 @@ impl Shard {
         let pool = pools.grow();
         let progress = Progress::default();
         let index = self.make_index(&params, (&part.vectors, &[]), pool, &progress, cancel)?;
-        let seed = view.sealed.id.0;
+        let seed = view.file.id.0;
         let curves = calibrate(&index, &part.vectors, pool, &CALIBRATION, seed, cancel)?;
         let built = BuiltIndex::interim(*column, index, curves);
-        if self.install_lists(view.sealed.id, built) {
+        if self.install_lists(view.file.id, built) {
             let seconds = self.clock.now().saturating_duration_since(started).as_secs_f64();
-            let segment = view.sealed.id;
+            let segment = view.file.id;
             tracing::info!(group = %self.group, %segment, rows, seconds, "made lists until the index is built");
         }
         Ok(())
@@ -94,7 +93,7 @@ impl Shard {
         if !self.waits_for_index(view, built.column) {
             return false;
         }
-        if let Some(part) = view.sealed.rows.vectors(built.column) {
+        if let Some(part) = view.file.rows.vectors(built.column) {
             part.codes.clear();
         }
         view.indexes.push(Arc::new(built));

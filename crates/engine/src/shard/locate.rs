@@ -2,9 +2,9 @@
 
 use super::Shard;
 use super::state::Place;
-use super::view::View;
-use crate::columns::request_id;
 use std::sync::Arc;
+use vicinal_segment::View;
+use vicinal_segment::columns::request_id;
 use vicinal_types::Ids;
 
 /// A row of a view: the place of its segment there, and its offset.

@@ -5,12 +5,12 @@
 
 use super::id_range::IdRange;
 use crate::document::{self, Later};
-use crate::segment::ColumnChoice;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;
 use std::path::{Path, PathBuf};
 use vicinal_planner::{Learned, QueryMix};
+use vicinal_segment::ColumnChoice;
 use vicinal_storage::{LogPosition, ManifestStore};
 use vicinal_types::{Among, CollectionId, ColumnId, Error, RecallCurve, Result, SegmentId};
 

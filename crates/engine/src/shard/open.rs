@@ -6,13 +6,15 @@ use super::manifest::{Body, FileKind, Manifest, SegmentEntry, file_path};
 use super::requests::RequestWindow;
 use super::state::{SealedState, State};
 use super::{Shard, ShardOptions, build};
-use crate::segment::{BuiltIndex, ScalarIndexes, Sealed, SealedView, VectorPart, read_tombstones};
 use arc_swap::ArcSwap;
 use parking_lot::{Mutex, RwLock};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use vicinal_index::Index;
+use vicinal_segment::{
+    BuiltIndex, ScalarIndexes, SealedView, SegmentFile, VectorPart, read_tombstones,
+};
 use vicinal_storage::{Disk, LogPosition, ManifestStore, SectionFile, advise_scattered};
 use vicinal_types::{Cancel, Error, Result};
 
@@ -131,7 +133,7 @@ pub(super) fn open_segment(
     entry: &mut SegmentEntry,
 ) -> Result<SealedState> {
     let path = file_path(dir, FileKind::Rows, entry.file);
-    let sealed = Sealed::open(disk, &path, entry.file, entry.id, schema)?;
+    let sealed = SegmentFile::open(disk, &path, entry.file, entry.id, schema)?;
     if sealed.rows.len() != entry.rows {
         let (found, expected) = (sealed.rows.len(), entry.rows);
         let path = path.display();
@@ -147,13 +149,13 @@ pub(super) fn open_segment(
     let indexes = open_indexes(disk, dir, &sealed, entry);
     let scalar_indexes = open_scalar_indexes(disk, dir, &sealed, schema, entry);
     let mut view = SealedView {
-        sealed: Arc::new(sealed),
+        file: Arc::new(sealed),
         indexes,
         scalar_indexes,
         choices: entry.choices.as_slice().into(),
         live: None,
         deleted_count: 0,
-        interim: None,
+        retained: None,
     };
     for tombstone in &tombstones {
         if !view.is_live(tombstone.row) {
@@ -173,7 +175,7 @@ pub(super) fn open_segment(
 fn open_indexes(
     disk: &dyn Disk,
     dir: &Path,
-    sealed: &Sealed,
+    sealed: &SegmentFile,
     entry: &mut SegmentEntry,
 ) -> Vec<Arc<BuiltIndex>> {
     let mut indexes = Vec::new();
@@ -202,7 +204,7 @@ fn open_indexes(
 fn open_scalar_indexes(
     disk: &dyn Disk,
     dir: &Path,
-    sealed: &Sealed,
+    sealed: &SegmentFile,
     schema: &vicinal_types::Schema,
     entry: &mut SegmentEntry,
 ) -> Arc<ScalarIndexes> {

@@ -1,8 +1,8 @@
 //! Graphs that rows were in before they were sealed or merged: a new index begins with them.
 
-use crate::segment::{BuiltIndex, IndexRef, SealedView};
 use std::borrow::Cow;
 use vicinal_index::{Former, GrowingRecords};
+use vicinal_segment::{BuiltIndex, IndexRef, SealedView};
 use vicinal_types::{ColumnId, IndexParams, RecallCurve};
 
 /// A graph over rows of a segment, of which some go into a new one.
@@ -34,9 +34,9 @@ impl<'a> Origin<'a> {
         if let Some(index) = built.map(BuiltIndex::index) {
             return Some(Self { graph: Graph::Built(index), kept: kept.into(), first_row, built });
         }
-        let interim = view.interim.as_ref()?;
-        let graph = Graph::Growing(interim.memory.graph(column)?.records()?);
-        Some(Self { graph, kept: interim.rows_of(kept).into(), first_row, built: None })
+        let retained = view.retained.as_ref()?;
+        let graph = Graph::Growing(retained.memory.graph(column)?.records()?);
+        Some(Self { graph, kept: retained.rows_of(kept).into(), first_row, built: None })
     }
 
     /// What was measured of a graph like a new one that had its `rows`, and others that are gone

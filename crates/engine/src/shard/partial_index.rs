@@ -2,13 +2,13 @@
 
 use super::Shard;
 use super::origin::Origin;
-use super::view::SegmentView;
 use crate::background::{Background, WorkBytes};
-use crate::filtering::{Claim, CompiledFilter, FoundAmong, PartialIndex};
-use crate::segment::{BuiltIndex, SealedView};
 use std::sync::Arc;
 use vicinal_index::{Calibration, Progress, Scratch, Vectors, calibrate};
 use vicinal_planner::estimate_build_bytes;
+use vicinal_segment::{
+    BuiltIndex, Claim, CompiledFilter, FilterHistory, PartialIndex, SealedView, SegmentView,
+};
 use vicinal_types::{Among, ColumnId, Result};
 
 /// What is measured of them: enough to search by until users' queries have taught more.
@@ -20,7 +20,7 @@ struct Wish {
     /// The segment's own index of the column, whose links it begins with.
     built: Arc<BuiltIndex>,
     filter: Arc<CompiledFilter>,
-    found: Arc<FoundAmong>,
+    found: Arc<FilterHistory>,
     _claim: Claim,
 }
 
@@ -31,19 +31,19 @@ impl Shard {
         self: &Arc<Self>,
         view: &SealedView,
         column: ColumnId,
-        (filter, found): (&Arc<CompiledFilter>, &Arc<FoundAmong>),
+        (filter, found): (&Arc<CompiledFilter>, &Arc<FilterHistory>),
     ) {
         let (Some(background), Some(built)) =
             (self.background.upgrade(), view.shared_index(column))
         else {
             return;
         };
-        if self.is_merging(view.sealed.id) {
+        if self.is_merging(view.file.id) {
             return;
         }
-        let Some(part) = view.sealed.rows.vectors(column) else { return };
+        let Some(part) = view.file.rows.vectors(column) else { return };
         let (rows, params) = (found.rows().count() as u64, built.index().params());
-        let (kind, all) = (part.vectors.vector_type(), u64::from(view.sealed.rows.len()));
+        let (kind, all) = (part.vectors.vector_type(), u64::from(view.file.rows.len()));
         let of_index = built.index().hot_bytes() as u64 / all.max(1) * rows;
         if !background.partial_memory().has_room(of_index + rows * kind.row_bytes() as u64) {
             return;
@@ -78,7 +78,7 @@ impl Shard {
 
     fn make_partial_index(&self, wish: &Wish, background: &Background) -> Result<()> {
         let Wish { view, built, filter, found, .. } = wish;
-        let Some(part) = view.sealed.rows.vectors(built.column) else { return Ok(()) };
+        let Some(part) = view.file.rows.vectors(built.column) else { return Ok(()) };
         let (started, pools) = (self.clock.now(), background.pools());
         let mut own = found.rows().clone();
         if let Some(live) = &view.live {
@@ -92,12 +92,12 @@ impl Shard {
             (built.index().params(), Progress::default(), &self.cancel);
         let index =
             self.make_index(&params, (&vectors, &origin), pools.build(), &progress, cancel)?;
-        let seed = view.sealed.id.0;
+        let seed = view.file.id.0;
         let curves = calibrate(&index, &vectors, pools.build(), &CALIBRATION, seed, cancel)?;
         let beside = vectors.bytes().len() + size_of_val(&rows[..]) + own.len() / 8;
         let memory = background.partial_memory();
         // Memory is of the node whose thread touches it first.
-        let copy = pools.on_node(view.sealed.node(pools), || {
+        let copy = pools.on_node(view.file.node(pools), || {
             let mut copy = memory.copy(&index, beside)?;
             copy.measure_ahead(&vectors, &*self.clock);
             Some(copy)
@@ -109,7 +109,7 @@ impl Shard {
         let queries: Vec<u8> = asked.iter().flat_map(|query| &query.vector).copied().collect();
         index.learn(&queries, &mut Scratch::default(), cancel)?;
         let seconds = self.clock.now().saturating_duration_since(started).as_secs_f64();
-        let (segment, rows) = (view.sealed.id, index.len());
+        let (segment, rows) = (view.file.id, index.len());
         tracing::info!(group = %self.group, %segment, rows, seconds, "built an index for a usual filter");
         metrics::counter!("vicinal_partial_index_builds_total").increment(1);
         built.partial.put(found, index);

@@ -9,9 +9,6 @@
 
 use super::Shard;
 use super::recorded::RecordedQuery;
-use super::view::{SegmentView, View};
-use crate::filtering::FoundAmong;
-use crate::segment::{BuiltIndex, GrowingGraph, MemoryView, Recalls, SealedView};
 use parking_lot::Mutex;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
@@ -19,6 +16,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use vicinal_index::{Neighbor, Scratch, Search, SearchError, Vectors, recall_of, truths};
 use vicinal_planner::EffortUnit;
+use vicinal_segment::{
+    BuiltIndex, FilterHistory, GrowingGraph, MemoryView, Recalls, SealedView, SegmentView, View,
+};
 use vicinal_types::{Bitmap, ColumnId, Error, Result, SegmentId};
 
 /// How long queries are asked again before others may use the thread.
@@ -86,23 +86,21 @@ impl<'a> Learner<'a> {
     }
 }
 
-impl SegmentView {
-    /// The indexes that can learn from queries.
-    fn learners(&self) -> impl Iterator<Item = Learner<'_>> {
-        let (sealed, memory) = match self {
-            Self::Sealed(sealed) => (Some(sealed), None),
-            Self::Memory(memory) => (None, Some(memory)),
-        };
-        let built = sealed.into_iter().flat_map(|sealed| {
-            let measured = sealed.indexes.iter().filter(|built| built.measured().is_some());
-            measured.map(move |built| Learner::Built(sealed, built))
-        });
-        let growing = memory.into_iter().flat_map(|memory| {
-            let large = memory.graphs.iter().filter(|graph| graph.can_learn());
-            large.map(move |graph| Learner::Growing(memory, graph))
-        });
-        built.chain(growing)
-    }
+/// The indexes that can learn from queries.
+fn learners(segment: &SegmentView) -> impl Iterator<Item = Learner<'_>> {
+    let (sealed, memory) = match segment {
+        SegmentView::Sealed(sealed) => (Some(sealed), None),
+        SegmentView::Memory(memory) => (None, Some(memory)),
+    };
+    let built = sealed.into_iter().flat_map(|sealed| {
+        let measured = sealed.indexes.iter().filter(|built| built.measured().is_some());
+        measured.map(move |built| Learner::Built(sealed, built))
+    });
+    let growing = memory.into_iter().flat_map(|memory| {
+        let large = memory.graphs.iter().filter(|graph| graph.can_learn());
+        large.map(move |graph| Learner::Growing(memory, graph))
+    });
+    built.chain(growing)
 }
 
 impl Shard {
@@ -138,7 +136,7 @@ impl Shard {
     /// Queries among all rows, or by a filter, for the index that is farthest behind, if one is.
     fn next_lesson<'a>(&self, view: &'a View, is_filtered: bool) -> Option<Lesson<'a>> {
         let queries = self.recorded.queries(is_filtered);
-        let learners = view.segments.iter().flat_map(SegmentView::learners);
+        let learners = view.segments.iter().flat_map(learners);
         let lessons = learners.filter_map(|learner| {
             let from = learner.next_query(is_filtered)?.load(Ordering::Relaxed);
             Some((queries.next(learner.column(), from)?, learner))
@@ -188,7 +186,7 @@ impl Shard {
                 Ok(if is_new { SHARES[0].1 } else { SHARE_LATER })
             }
             Learner::Built(sealed, built) => {
-                let Some(part) = sealed.sealed.rows.vectors(built.column) else {
+                let Some(part) = sealed.file.rows.vectors(built.column) else {
                     return Ok(SHARE_LATER);
                 };
                 let filter = queries.first().and_then(|query| query.filter.as_ref());
@@ -210,7 +208,7 @@ impl Shard {
         &self,
         queries: &[Arc<RecordedQuery>],
         (built, vectors): (&Arc<BuiltIndex>, &Vectors),
-        (passing, found): (Arc<Bitmap>, Option<Arc<FoundAmong>>),
+        (passing, found): (Arc<Bitmap>, Option<Arc<FilterHistory>>),
         scratch: &mut Scratch,
     ) -> Result<u32> {
         let index = built.index();
@@ -277,7 +275,7 @@ impl Shard {
             let (column, _) = columns.find(|(column, _)| column.id == built.column)?;
             let target = f32::from(self.index_spec(built.column).min_recall);
             let drift = built.learned().drift(built.measured()?, target)?;
-            Some(RecallDrift { segment: sealed.sealed.id, column: column.name.clone(), drift })
+            Some(RecallDrift { segment: sealed.file.id, column: column.name.clone(), drift })
         };
         sealed
             .flat_map(|sealed| sealed.indexes.iter().filter_map(move |built| drift(sealed, built)))
@@ -309,7 +307,7 @@ impl Shard {
         let mut stored = Vec::new();
         for sealed in sealed {
             // One that was merged away meanwhile needs nothing.
-            let Some(entry) = body.segment(sealed.sealed.id) else { continue };
+            let Some(entry) = body.segment(sealed.file.id) else { continue };
             for built in &sealed.indexes {
                 let learned = built.learned();
                 let of_column = entry.indexes.iter_mut().filter(|of| of.column == built.column);

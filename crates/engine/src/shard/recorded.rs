@@ -4,11 +4,11 @@
 //! They stay in memory, and a restart forgets them.
 
 use super::Shard;
-use crate::filtering::{CompiledFilter, Worth};
 use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use vicinal_segment::{CompiledFilter, Worth};
 use vicinal_types::ColumnId;
 
 /// Queries that are kept: enough to tell recall 0.99 from 0.992.

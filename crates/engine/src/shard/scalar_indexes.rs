@@ -6,13 +6,12 @@
 
 use super::Shard;
 use super::manifest::{FileKind, file_path};
-use super::view::SegmentView;
 use crate::background::WorkBytes;
-use crate::segment::{ScalarIndexes, SealedView};
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::Instant;
+use vicinal_segment::{ScalarIndexes, SealedView, SegmentView};
 use vicinal_types::{Error, Result, SegmentId};
 
 /// Segments whose scalar indexes are queued or being built, or when that failed last.
@@ -22,7 +21,7 @@ impl Shard {
     /// Whether all scalar columns of a segment have the indexes that are declared.
     pub(crate) fn has_scalar_indexes(&self, view: &SealedView) -> bool {
         let schema = &self.settings().schema;
-        view.scalar_indexes.are_as_declared(schema, &view.sealed.rows)
+        view.scalar_indexes.are_as_declared(schema, &view.file.rows)
     }
 
     /// Whether a segment's scalar indexes are queued or being built.
@@ -39,7 +38,7 @@ impl Shard {
             let SegmentView::Sealed(view) = segment else {
                 continue;
             };
-            let id = view.sealed.id;
+            let id = view.file.id;
             if self.has_scalar_indexes(view) || self.is_merging(id) {
                 continue;
             }
@@ -49,7 +48,7 @@ impl Shard {
                 Some(failed_at) if self.is_soon_after(*failed_at) => continue,
                 Some(Some(_)) | None => {}
             }
-            let bytes = view.sealed.largest_scalar_bytes(&self.settings().schema);
+            let bytes = view.file.largest_scalar_bytes(&self.settings().schema);
             // Without room it is asked for again.
             let needed = WorkBytes { memory: bytes, disk: bytes, given_back: 0 };
             let Some(share) = background.work().take(needed) else { return };
@@ -65,7 +64,7 @@ impl Shard {
     }
 
     fn run_scalar_build(self: &Arc<Self>, view: &SealedView) {
-        let id = view.sealed.id;
+        let id = view.file.id;
         let started = self.clock.now();
         // A panic would leave it "running" for ever.
         let build = AssertUnwindSafe(|| self.build_scalar_indexes(view));
@@ -91,7 +90,7 @@ impl Shard {
     fn build_scalar_indexes(&self, view: &SealedView) -> Result<()> {
         self.cancel.check()?;
         self.check_manifest()?;
-        let (schema, rows) = (Arc::clone(&self.settings().schema), &view.sealed.rows);
+        let (schema, rows) = (Arc::clone(&self.settings().schema), &view.file.rows);
         let file = self.take_file();
         let path = file_path(&self.dir, FileKind::ScalarIndexes, file);
         let cancel = &self.cancel;
@@ -116,7 +115,7 @@ impl Shard {
         view: &SealedView,
         built: Option<(u64, ScalarIndexes)>,
     ) -> Result<()> {
-        let id = view.sealed.id;
+        let id = view.file.id;
         let mut manifest = self.manifest.lock();
         let mut body = manifest.body.clone();
         let file = built.as_ref().map(|(file, _)| *file);
@@ -134,7 +133,7 @@ impl Shard {
         let indexes = built.map(|(_, indexes)| indexes).unwrap_or_default();
         let indexes = Arc::new(indexes);
         let mut state = self.state.write();
-        for sealed in state.sealed.iter_mut().filter(|sealed| sealed.view.sealed.id == id) {
+        for sealed in state.sealed.iter_mut().filter(|sealed| sealed.view.file.id == id) {
             sealed.view.scalar_indexes = Arc::clone(&indexes);
         }
         self.publish(&mut state);

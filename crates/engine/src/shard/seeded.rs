@@ -2,8 +2,8 @@
 
 use super::Shard;
 use super::manifest::{Body, SegmentEntry};
-use crate::segment::{SealedView, Tombstone};
 use std::path::PathBuf;
+use vicinal_segment::{SealedView, Tombstone};
 use vicinal_storage::{Bug, LogPosition};
 use vicinal_types::SegmentId;
 

@@ -2,12 +2,11 @@
 
 use super::Shard;
 use super::manifest::{FileKind, file_path};
-use super::view::SegmentView;
 use crate::background::WorkBytes;
-use crate::segment::{BuiltIndex, SealedView};
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_index::Progress;
+use vicinal_segment::{BuiltIndex, SealedView, SegmentView};
 use vicinal_types::{Cancel, ColumnId, IndexParams, Result, VectorType};
 
 /// Segments that an index is tried on, at most.
@@ -40,7 +39,7 @@ impl Shard {
             SegmentView::Memory(_) => None,
         });
         let mut sealed: Vec<_> =
-            sealed.filter(|view| view.sealed.rows.vectors(column).is_some()).collect();
+            sealed.filter(|view| view.file.rows.vectors(column).is_some()).collect();
         sealed.sort_by_key(|view| std::cmp::Reverse(view.live_count()));
         let half = sealed.iter().map(SealedView::live_count).sum::<u64>().div_ceil(2);
         let (mut count, mut rows) = (0, 0);
@@ -65,7 +64,7 @@ impl Shard {
         (progress, cancel): (&Progress, &Cancel),
     ) -> Result<Option<Shadow>> {
         let Some(background) = self.background.upgrade() else { return Ok(None) };
-        let work = WorkBytes::of_index(segment.sealed.rows.len().into(), kind, params);
+        let work = WorkBytes::of_index(segment.file.rows.len().into(), kind, params);
         let share = loop {
             cancel.check()?;
             if let Some(share) = background.work().take(work) {
@@ -75,11 +74,10 @@ impl Shard {
             std::thread::park_timeout(MEMORY_POLL);
         };
         let pool = background.pools().build();
-        let built =
-            self.write_index(&segment.sealed, (column, &[]), params, progress, cancel, pool);
+        let built = self.write_index(&segment.file, (column, &[]), params, progress, cancel, pool);
         drop(share);
         let Some((file, built)) = built? else { return Ok(None) };
-        built.copy_to(background.hot_memory(), &segment.sealed, &*self.clock);
+        built.copy_to(background.hot_memory(), &segment.file, &*self.clock);
         let (shard, segment) = (Arc::clone(self), segment.clone());
         Ok(Some(Shadow { shard, segment, column, built: Some((file, built)) }))
     }
@@ -94,7 +92,7 @@ impl Shadow {
     /// Makes it the segment's index, in place of a build of the same.
     pub(crate) fn adopt(mut self) -> Result<()> {
         let built = self.built.take().expect("it is adopted once");
-        let (id, file) = (self.segment.sealed.id, built.0);
+        let (id, file) = (self.segment.file.id, built.0);
         self.shard.stop_builds(&[id]);
         let installed = self.shard.install_index(id, self.column, Some(built));
         if installed.is_err() && self.shard.check_manifest().is_ok() {

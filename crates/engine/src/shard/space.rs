@@ -2,10 +2,9 @@
 
 use super::Shard;
 use super::state::SealedState;
-use super::view::SegmentView;
-use crate::segment::{BuiltIndex, Sealed, SealedView};
 use std::sync::{Arc, Weak};
 use vicinal_planner::{DELETED_ONE_IN, DROPPED_ONE_IN};
+use vicinal_segment::{BuiltIndex, SealedView, SegmentFile, SegmentView};
 use vicinal_types::SegmentId;
 
 /// What a collection's files take.
@@ -29,7 +28,7 @@ pub struct Space {
 /// Files that were replaced by a merge.
 #[derive(Debug)]
 pub(super) struct Retired {
-    segments: Vec<Weak<Sealed>>,
+    segments: Vec<Weak<SegmentFile>>,
     indexes: Vec<Weak<BuiltIndex>>,
     bytes: u64,
 }
@@ -38,7 +37,7 @@ impl Retired {
     pub(super) fn new(replaced: &[SealedState], bytes: u64) -> Self {
         let indexes = replaced.iter().flat_map(|of| &of.view.indexes);
         Self {
-            segments: replaced.iter().map(|of| Arc::downgrade(&of.view.sealed)).collect(),
+            segments: replaced.iter().map(|of| Arc::downgrade(&of.view.file)).collect(),
             indexes: indexes.map(Arc::downgrade).collect(),
             bytes,
         }
@@ -65,10 +64,10 @@ impl Shard {
         let (mut now, mut next, mut later) = (0, 0, 0);
         for segment in &self.view().segments {
             let SegmentView::Sealed(view) = segment else { continue };
-            let (live, deleted) = shares(view, view.sealed.dropped_bytes(schema));
+            let (live, deleted) = shares(view, view.file.dropped_bytes(schema));
             space.live_bytes += live;
             space.deleted_bytes += deleted;
-            let id = view.sealed.id;
+            let id = view.file.id;
             let when = if is_in(&plan.running, id) {
                 &mut now
             } else if is_in(&plan.queued, id) {
@@ -92,7 +91,7 @@ impl Shard {
 /// What rows that live take of a segment's files, if all take the same, and what deleted
 /// rows and dropped columns take.
 fn shares(view: &SealedView, dropped: u64) -> (u64, u64) {
-    let (all, rows) = (view.file_bytes(), u64::from(view.sealed.rows.len()).max(1));
+    let (all, rows) = (view.file_bytes(), u64::from(view.file.rows.len()).max(1));
     let bytes = all.saturating_sub(dropped);
     let deleted = u128::from(bytes) * u128::from(view.deleted_count) / u128::from(rows);
     let deleted = u64::try_from(deleted).unwrap_or(bytes).min(bytes);

@@ -2,13 +2,12 @@
 
 use super::deletions::Deletions;
 use super::requests::RequestWindow;
-use super::view::{SegmentView, View};
-use crate::columns::IdRef;
-use crate::fetch::Source;
-use crate::filtering::CompiledFilter;
-use crate::segment::{MemorySegment, SealedView, Tombstone};
 use std::collections::BTreeMap;
 use std::time::Instant;
+use vicinal_segment::columns::IdRef;
+use vicinal_segment::{
+    CompiledFilter, MemorySegment, SealedView, SegmentView, Source, Tombstone, View,
+};
 use vicinal_storage::LogPosition;
 use vicinal_types::{ColumnId, Schema, SegmentId, Version};
 
@@ -98,7 +97,7 @@ impl State {
             }
         }
         for (at, segment) in self.sealed.iter().enumerate().rev() {
-            let row = segment.view.sealed.find(hash, id);
+            let row = segment.view.file.find(hash, id);
             if let Some(row) = row.filter(|row| segment.view.is_live(*row)) {
                 return Some(Place::Sealed(at, row));
             }
@@ -113,7 +112,7 @@ impl State {
                 let (chunk, row) = self.memory[at].view.locate(row);
                 (&chunk.rows, row)
             }
-            Place::Sealed(at, row) => (&self.sealed[at].view.sealed.rows, row),
+            Place::Sealed(at, row) => (&self.sealed[at].view.file.rows, row),
         }
     }
 
@@ -161,7 +160,7 @@ impl State {
 
     /// The place of a sealed segment.
     pub(crate) fn sealed_at(&self, id: SegmentId) -> Option<usize> {
-        self.sealed.iter().position(|segment| segment.view.sealed.id == id)
+        self.sealed.iter().position(|segment| segment.view.file.id == id)
     }
 
     /// What searches see of it.

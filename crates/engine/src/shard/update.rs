@@ -3,13 +3,12 @@
 use super::apply::{Applied, passing};
 use super::existing::{Existing, existing};
 use super::state::{Place, State};
-use crate::columns::{self, request_id};
 use crate::command::{Updated, UpdatedRows};
-use crate::fetch::{by_block, fetch_scalars};
-use crate::segment::{Chunk, Rows, VectorPart, Versions};
 use crate::write::WriteOutcome;
 use arrow_array::ArrayRef;
 use std::collections::{BTreeMap, BTreeSet};
+use vicinal_segment::columns::{self, request_id};
+use vicinal_segment::{Chunk, Rows, VectorPart, Versions, by_block, fetch_scalars};
 use vicinal_types::{ColumnId, ErrorKind, Version, limits};
 
 /// Rows to be updated: where each is, and which of the new values is its; and which of

@@ -3,10 +3,10 @@
 use super::manifest::{Body, FileKind, SegmentEntry, file_path};
 use super::open::open_index;
 use super::requests::RequestWindow;
-use crate::columns::id_ref;
 use crate::findings::{FileRole, Findings, check_command, check_log_tail};
-use crate::segment::{ScalarIndexes, Sealed, read_tombstones};
 use std::path::Path;
+use vicinal_segment::columns::id_ref;
+use vicinal_segment::{ScalarIndexes, SegmentFile, read_tombstones};
 use vicinal_storage::{LogInspection, SectionFile};
 use vicinal_types::{Bitmap, CollectionId, Error, GroupId, Result, Schema};
 
@@ -130,11 +130,11 @@ impl ShardFiles<'_> {
         }
     }
 
-    fn rows(&self, findings: &mut Findings, entry: &SegmentEntry) -> Option<Sealed> {
+    fn rows(&self, findings: &mut Findings, entry: &SegmentEntry) -> Option<SegmentFile> {
         let path = file_path(self.dir, FileKind::Rows, entry.file);
         let checked = check_sections(findings, &path, entry.file)
             .and_then(|()| {
-                Sealed::open(&*findings.disk, &path, entry.file, entry.id, self.schema)
+                SegmentFile::open(&*findings.disk, &path, entry.file, entry.id, self.schema)
                     .map_err(|error| error.to_string())
             })
             .and_then(|sealed| check_ids(sealed, entry));
@@ -147,7 +147,12 @@ impl ShardFiles<'_> {
     }
 
     /// The rows of a segment that its tombstones delete.
-    fn tombstones(&self, findings: &mut Findings, entry: &SegmentEntry, sealed: &Sealed) -> Bitmap {
+    fn tombstones(
+        &self,
+        findings: &mut Findings,
+        entry: &SegmentEntry,
+        sealed: &SegmentFile,
+    ) -> Bitmap {
         let mut dead = Bitmap::new(sealed.rows.len() as usize);
         let Some(named) = entry.tombstones else { return dead };
         let path = file_path(self.dir, FileKind::Tombstones, named.file);
@@ -168,7 +173,7 @@ impl ShardFiles<'_> {
         dead
     }
 
-    fn indexes(&self, findings: &mut Findings, entry: &SegmentEntry, sealed: &Sealed) {
+    fn indexes(&self, findings: &mut Findings, entry: &SegmentEntry, sealed: &SegmentFile) {
         for index in &entry.indexes {
             let path = file_path(self.dir, FileKind::Index, index.file);
             let checked = check_sections(findings, &path, index.file).and_then(|()| {
@@ -199,7 +204,7 @@ fn check_sections(findings: &Findings, path: &Path, file: u64) -> Result<(), Str
 }
 
 /// The rows that the manifest says, each once in the id index, under its own hash.
-fn check_ids(sealed: Sealed, entry: &SegmentEntry) -> Result<Sealed, String> {
+fn check_ids(sealed: SegmentFile, entry: &SegmentEntry) -> Result<SegmentFile, String> {
     let rows = sealed.rows.len();
     if rows != entry.rows {
         return Err(format!("it has {rows} rows instead of {}", entry.rows));

@@ -1,8 +1,6 @@
 //! Asking two indexes of the same segments the same queries, in turns.
 
 use super::TrialFigures;
-use crate::filtering::CompiledFilter;
-use crate::segment::{BuiltIndex, SealedView};
 use crate::shard::{Shadow, Shard, params_of};
 use rayon::ThreadPool;
 use rayon::prelude::*;
@@ -10,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use vicinal_index::{Found, Index, Progress, Scratch, Search, SearchError, Vectors, mirrored};
 use vicinal_planner::EffortUnit;
+use vicinal_segment::{BuiltIndex, CompiledFilter, SealedView};
 use vicinal_types::{
     Bitmap, Cancel, Clock, ColumnId, Error, IndexParams, Result, VectorType, limits,
 };
@@ -68,7 +67,7 @@ impl Queries {
             })
             .collect();
         let (count, mut made) = (recorded.len(), Vec::new());
-        if let Some(part) = segments.first().and_then(|view| view.sealed.rows.vectors(column)) {
+        if let Some(part) = segments.first().and_then(|view| view.file.rows.vectors(column)) {
             let missing = QUERIES_MIN.saturating_sub(count);
             made = between_rows(&part.vectors, missing, (pool, cancel))?;
         }
@@ -141,7 +140,7 @@ impl Replay<'_> {
     ) -> Result<[TrialFigures; 2]> {
         let mut sums = [TrialFigures::default(), TrialFigures::default()];
         for (segment, shadow) in segments.iter().zip(shadows) {
-            let Some(part) = segment.sealed.rows.vectors(self.column) else { continue };
+            let Some(part) = segment.file.rows.vectors(self.column) else { continue };
             let vectors = &part.vectors;
             let built = [segment.index(self.column), shadow.as_ref().map(Shadow::built)];
             let figures = self.pool.install(|| self.in_turns(segment, vectors, built))?;

@@ -1,13 +1,10 @@
 //! The groups found so far, and their nearest rows.
 
 use super::{Among, GroupKey, Grouping};
-use crate::budget::GroupTexts;
-use crate::fetch::{by_distance, source};
 use crate::request::HitGroup;
-use crate::scratches::Candidate;
-use crate::shard::View;
 use std::collections::HashMap;
 use vicinal_filter::RowFilter;
+use vicinal_segment::{Candidate, GroupTexts, View, by_distance, source};
 use vicinal_types::{Result, limits};
 
 /// The groups found so far.

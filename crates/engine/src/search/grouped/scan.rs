@@ -5,14 +5,11 @@
 
 use super::GroupKey;
 use super::gathered::{Gathered, keep_nearest};
-use crate::fetch::{Source, by_distance, source};
-use crate::scratches::Candidate;
 use crate::search::Prepared;
-use crate::segment::Rows;
-use crate::shard::{SegmentView, View};
 use rayon::prelude::*;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
+use vicinal_segment::{Candidate, Rows, SegmentView, Source, View, by_distance, source};
 use vicinal_types::Stopped;
 
 /// Rows that are compared together; between them, it is looked whether anybody waits.
@@ -99,7 +96,7 @@ impl Prepared {
         let blocks: Vec<(&Rows, u32)> = match &self.view.segments[at] {
             SegmentView::Sealed(sealed) => {
                 self.count_search(sealed);
-                vec![(&sealed.sealed.rows, 0)]
+                vec![(&sealed.file.rows, 0)]
             }
             SegmentView::Memory(memory) => {
                 memory.chunks.iter().map(|placed| (&placed.chunk.rows, placed.first_row)).collect()

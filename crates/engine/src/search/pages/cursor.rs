@@ -14,12 +14,12 @@
 //!
 //! Integers are little-endian.
 
-use crate::columns::IdRef;
 use crate::cursor::{BY_SCORE, decode_id, encode_id};
 use crate::request::{Collection, Search};
 use vicinal_distance::kernels;
 use vicinal_filter::RowFilter;
 use vicinal_planner::{Grounds, Recall};
+use vicinal_segment::columns::IdRef;
 use vicinal_types::{ColumnId, Error, Metric, Nearer, Result, RowId};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 

@@ -1,7 +1,6 @@
 //! Putting a merged segment in the place of those it was made of.
 
 use super::output::{Input, Output};
-use crate::segment::{SealedView, Tombstone, write_tombstones};
 use crate::shard::Shard;
 use crate::shard::id_range::IdRange;
 use crate::shard::manifest::{
@@ -11,6 +10,7 @@ use crate::shard::space::Retired;
 use crate::shard::state::{SealedState, State};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use vicinal_segment::{SealedView, Tombstone, write_tombstones};
 use vicinal_types::{Error, Result, SegmentId};
 
 impl Shard {
@@ -87,19 +87,19 @@ impl Shard {
         let tombstones = carry(&state, inputs).expect("only merges take segments away, in turn");
         #[cfg(feature = "seeded-bugs")]
         let tombstones = self.miscarry(tombstones);
-        let is_input = |of: &SealedState| inputs.iter().any(|i| i.id() == of.view.sealed.id);
+        let is_input = |of: &SealedState| inputs.iter().any(|i| i.id() == of.view.file.id);
         let place = state.sealed.iter().position(is_input).unwrap_or(state.sealed.len());
         let all = std::mem::take(&mut state.sealed);
         let (replaced, mut left): (Vec<_>, Vec<_>) = all.into_iter().partition(is_input);
         if let Some(Output { sealed, choices, indexes, .. }) = output {
             let mut view = SealedView {
-                sealed: Arc::new(sealed),
+                file: Arc::new(sealed),
                 indexes: indexes.into_iter().map(|(_, index)| index).collect(),
                 scalar_indexes: Arc::default(),
                 choices: choices.into(),
                 live: None,
                 deleted_count: 0,
-                interim: None,
+                retained: None,
             };
             tombstones.iter().for_each(|tombstone| view.delete(tombstone.row));
             left.insert(place, SealedState { view, tombstones });
@@ -144,7 +144,7 @@ fn carry(state: &State, inputs: &[Input]) -> Result<Vec<Tombstone>> {
 }
 
 fn entry(output: &Output, tombstones: Option<TombstonesEntry>) -> SegmentEntry {
-    let index = |(file, index): &(u64, Arc<crate::segment::BuiltIndex>)| {
+    let index = |(file, index): &(u64, Arc<vicinal_segment::BuiltIndex>)| {
         IndexEntry::new(index.column, *file, &index.curves)
     };
     SegmentEntry {

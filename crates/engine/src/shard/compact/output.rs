@@ -1,16 +1,16 @@
 //! What a merge reads and the segment that it makes, until it is installed.
 
-use crate::columns::{IdRef, id_ref};
-use crate::segment::{
-    BuiltIndex, ColumnChoice, Dropped, Part, Rows, Sealed, SealedView, Tombstone, dropped,
-    write_segment,
-};
 use crate::shard::Shard;
 use crate::shard::manifest::{FileKind, file_path};
 use crate::shard::origin::Origin;
 use std::path::PathBuf;
 use std::sync::Arc;
 use vicinal_index::Progress;
+use vicinal_segment::columns::{IdRef, id_ref};
+use vicinal_segment::{
+    BuiltIndex, ColumnChoice, Dropped, Rows, SealedView, SegmentFile, SegmentPart, Tombstone,
+    dropped, write_segment,
+};
 use vicinal_types::{Bitmap, Cancel, ColumnId, Error, IndexParams, Result, SegmentId, Version};
 
 /// A segment that is merged.
@@ -24,7 +24,7 @@ pub(super) struct Input {
 
 /// The new segment, durable but not named yet.
 pub(super) struct Output {
-    pub(super) sealed: Sealed,
+    pub(super) sealed: SegmentFile,
     pub(super) file: u64,
     /// Which indexes it should have.
     pub(super) choices: Vec<ColumnChoice>,
@@ -47,7 +47,7 @@ struct RowSum {
 impl Input {
     /// Without the deleted rows.
     pub(super) fn new(view: SealedView, deleted: &[Tombstone]) -> Self {
-        let mut live = Bitmap::full(view.sealed.rows.len() as usize);
+        let mut live = Bitmap::full(view.file.rows.len() as usize);
         for tombstone in deleted {
             live.remove(tombstone.row);
         }
@@ -56,12 +56,12 @@ impl Input {
     }
 
     pub(super) fn id(&self) -> SegmentId {
-        self.view.sealed.id
+        self.view.file.id
     }
 
     /// Bytes that copying reads.
     pub(super) fn bytes(&self) -> u64 {
-        self.view.sealed.file_bytes
+        self.view.file.file_bytes
     }
 
     /// How many of its rows the new segment has.
@@ -105,7 +105,7 @@ impl RowSum {
 fn check_rows(inputs: &[Input], output: &Rows) -> Result<()> {
     let (mut before, mut after) = (RowSum::default(), RowSum::default());
     for input in inputs {
-        before.add_rows(&input.view.sealed.rows, |row| input.live.contains(row));
+        before.add_rows(&input.view.file.rows, |row| input.live.contains(row));
     }
     after.add_rows(output, |_| true);
     if before == after {
@@ -153,8 +153,8 @@ impl Shard {
         // Taken after the inputs: it knows every column that rows of them have.
         let schema = Arc::clone(&self.settings().schema);
         let parts: Vec<_> = inputs_with_rows()
-            .map(|input| Part {
-                rows: &input.view.sealed.rows,
+            .map(|input| SegmentPart {
+                rows: &input.view.file.rows,
                 hashes: None,
                 kept: input.kept.clone(),
             })
@@ -168,7 +168,7 @@ impl Shard {
         write_segment(&self.disk, &path, file, &parts, &schema, Dropped::Left)?;
         drop(parts);
         files.push(path.clone());
-        let sealed = Sealed::open(&*self.disk, &path, file, id, &schema)?;
+        let sealed = SegmentFile::open(&*self.disk, &path, file, id, &schema)?;
         check_rows(inputs, &sealed.rows)?;
         let replaced: Vec<_> = inputs.iter().map(Input::id).collect();
         let choices = self.choose_indexes(&sealed, &replaced)?;
@@ -179,7 +179,7 @@ impl Shard {
     fn write_indexes(
         &self,
         inputs: &[Input],
-        (sealed, choices): (&Sealed, &[ColumnChoice]),
+        (sealed, choices): (&SegmentFile, &[ColumnChoice]),
         cancel: &Cancel,
         pool: &rayon::ThreadPool,
         files: &mut Vec<PathBuf>,

@@ -1,0 +1,305 @@
+//! One account of everything large in memory, and what happens when it fills.
+//!
+//! Below the first mark nothing does. From it on caches and builds give way: copies of
+//! indexes are given back one by one and no more are made, builds wait, growing segments
+//! are sealed early, and writes wait a little longer the fuller it is. From the second
+//! mark on writes are refused; deletes, reads and drops go on.
+//!
+//! The components are counted anew every round of the ticker; in between, what writes
+//! bring is added as it comes.
+
+mod answers;
+mod texts;
+
+pub use answers::{AnswerMemory, Answers};
+pub use texts::GroupTexts;
+
+use parking_lot::Mutex;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+use vicinal_types::{Error, Result};
+
+/// What a write waits for just below the mark from which writes are refused.
+const DELAY_MAX: Duration = Duration::from_secs(1);
+
+/// When a refused write may succeed: flushes take about so long.
+const RETRY_AFTER: Duration = Duration::from_secs(2);
+
+/// Copies of indexes leave so much of the room below the first mark, in percent:
+/// what was given back is not taken again at once.
+const COPIES_PERCENT: u64 = 90;
+
+/// How much memory may be used.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MemoryOptions {
+    /// Bytes; 0: the machine's memory or the control group's limit, whichever is less.
+    pub limit_bytes: u64,
+    /// Percent of it from which caches and builds give way and writes are slowed down.
+    pub slow_percent: u64,
+    /// Percent of it from which writes are refused.
+    pub refuse_percent: u64,
+}
+
+impl Default for MemoryOptions {
+    fn default() -> Self {
+        Self { limit_bytes: 0, slow_percent: 80, refuse_percent: 90 }
+    }
+}
+
+/// How full memory is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Pressure {
+    /// Below the first mark.
+    Calm,
+    /// Caches and builds give way, writes wait.
+    Tight,
+    /// Writes are refused.
+    Full,
+}
+
+/// What others than the engine hold.
+pub type MemorySource = Box<dyn Fn() -> u64 + Send + Sync>;
+
+/// The account.
+pub struct MemoryBudget {
+    limit: u64,
+    slow: u64,
+    refuse: u64,
+    /// All components as of the last count.
+    counted: AtomicU64,
+    /// What came since.
+    since: AtomicU64,
+    /// Bytes that work waits for which is alone: since the last count, and before it.
+    wanted: [AtomicU64; 2],
+    /// Rank: a leaf.
+    sources: Mutex<Vec<(&'static str, MemorySource)>>,
+    /// What the process has, whoever holds it.
+    process: OnceLock<MemorySource>,
+}
+
+impl std::fmt::Debug for MemoryBudget {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("MemoryBudget").field("used", &self.used()).finish_non_exhaustive()
+    }
+}
+
+impl MemoryBudget {
+    /// An account in which nothing is counted yet.
+    pub fn new(options: &MemoryOptions) -> Self {
+        let limit = match options.limit_bytes {
+            0 => vicinal_exec::memory_limit(),
+            bytes => bytes,
+        };
+        let percent = |part| limit / 100 * part + limit % 100 * part / 100;
+        Self {
+            limit,
+            slow: percent(options.slow_percent),
+            refuse: percent(options.refuse_percent),
+            counted: AtomicU64::new(0),
+            since: AtomicU64::new(0),
+            wanted: Default::default(),
+            sources: Mutex::default(),
+            process: OnceLock::new(),
+        }
+    }
+
+    /// Counts what somebody else holds from now on.
+    pub fn add_source(&self, name: &'static str, source: MemorySource) {
+        self.sources.lock().push((name, source));
+    }
+
+    /// Counts what nobody counts from now on: what the process has beyond that.
+    pub fn set_process(&self, bytes: MemorySource) {
+        // A second one would say the same.
+        let _second = self.process.set(bytes);
+    }
+
+    /// What the process has beyond what is counted.
+    pub fn uncounted(&self, counted: u64) -> u64 {
+        self.process.get().map_or(0, |bytes| bytes().saturating_sub(counted))
+    }
+
+    /// What others hold, by name.
+    pub fn others(&self) -> Vec<(&'static str, u64)> {
+        self.sources.lock().iter().map(|(name, source)| (*name, source())).collect()
+    }
+
+    /// Takes a new count of all components.
+    pub fn set_counted(&self, bytes: u64) {
+        self.since.store(0, Ordering::Relaxed);
+        self.counted.store(bytes, Ordering::Relaxed);
+        let [since, before] = &self.wanted;
+        before.store(since.swap(0, Ordering::Relaxed), Ordering::Relaxed);
+    }
+
+    /// Says that work waits for so many bytes: copies make room for it. To be said again while
+    /// it waits.
+    pub fn want(&self, bytes: u64) {
+        self.wanted[0].store(bytes, Ordering::Relaxed);
+    }
+
+    /// Bytes that work waits for.
+    fn wanted(&self) -> u64 {
+        let [since, before] = &self.wanted;
+        since.load(Ordering::Relaxed).max(before.load(Ordering::Relaxed))
+    }
+
+    /// Whether work waits for memory that copies may have.
+    pub fn is_wanted(&self) -> bool {
+        let wanted = self.wanted();
+        wanted > 0 && !self.has_room(wanted)
+    }
+
+    /// Counts bytes that come between two counts.
+    pub fn add(&self, bytes: u64) {
+        self.since.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    /// Counts bytes that are given back between two counts: who waits for them need not wait for
+    /// the next.
+    pub fn release(&self, bytes: u64) {
+        let mut left = bytes;
+        for counter in [&self.since, &self.counted] {
+            let take = |count: u64| Some(count.saturating_sub(left));
+            let had = counter.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take);
+            left = left.saturating_sub(had.unwrap_or(0));
+        }
+    }
+
+    /// Bytes in use.
+    pub fn used(&self) -> u64 {
+        self.counted.load(Ordering::Relaxed).saturating_add(self.since.load(Ordering::Relaxed))
+    }
+
+    /// Bytes that there may be.
+    pub fn limit(&self) -> u64 {
+        self.limit
+    }
+
+    /// How full the memory is.
+    pub fn pressure(&self) -> Pressure {
+        match self.used() {
+            used if used >= self.refuse => Pressure::Full,
+            used if used >= self.slow => Pressure::Tight,
+            _ => Pressure::Calm,
+        }
+    }
+
+    /// What a write should wait for: nothing below the first mark, then longer in
+    /// proportion, up to [`DELAY_MAX`] at the second.
+    pub fn write_delay(&self) -> Duration {
+        let beyond = self.used().saturating_sub(self.slow);
+        delay(beyond, self.refuse.saturating_sub(self.slow))
+    }
+
+    /// Whether a copy of so many bytes leaves room.
+    pub(crate) fn has_room_for_copy(&self, bytes: u64) -> bool {
+        let used = self.used().saturating_add(self.wanted());
+        used.saturating_add(bytes) <= self.slow / 100 * COPIES_PERCENT
+    }
+
+    /// Refuses what adds data while memory is full.
+    ///
+    /// # Errors
+    /// `Exhausted` with the figures.
+    pub fn check_write(&self) -> Result<()> {
+        let (used, refuse, limit) = (self.used(), self.refuse, self.limit);
+        if used < refuse {
+            return Ok(());
+        }
+        Err(Error::exhausted(format!(
+            "{used} bytes of memory are in use, writes are refused from {refuse} of {limit} on; reads, deletes and drops go on; wait for segments to be sealed, or raise memory.limit_bytes"
+        ))
+        .retry_after(RETRY_AFTER))
+    }
+
+    /// Whether a job fits below the mark from which writes are refused.
+    pub fn has_room(&self, bytes: u64) -> bool {
+        self.used().saturating_add(bytes) <= self.refuse
+    }
+
+    /// What is left for a job below that mark when so many of the bytes in use are given back.
+    pub fn room_without(&self, spare: u64) -> u64 {
+        self.refuse.saturating_sub(self.used().saturating_sub(spare))
+    }
+
+    /// Refuses a job that would not fit below the mark at which writes are refused.
+    ///
+    /// # Errors
+    /// `Exhausted` with the figures.
+    pub fn check_job(&self, what: &str, bytes: u64) -> Result<()> {
+        let (used, refuse, limit) = (self.used(), self.refuse, self.limit);
+        if self.has_room(bytes) {
+            return Ok(());
+        }
+        Err(Error::exhausted(format!(
+            "{what} needs about {bytes} bytes of memory, {used} are in use and {refuse} of {limit} may be; make room, or raise memory.limit_bytes"
+        )))
+    }
+}
+
+/// What a write waits for `beyond` a mark, when it would be refused `room` beyond it.
+pub fn delay(beyond: u64, room: u64) -> Duration {
+    DELAY_MAX.mul_f64((beyond as f64 / room.max(1) as f64).min(1.0))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_fuller_the_slower_until_writes_are_refused() {
+        let options = MemoryOptions { limit_bytes: 1_000, slow_percent: 80, refuse_percent: 90 };
+        let budget = MemoryBudget::new(&options);
+        budget.set_counted(799);
+        assert_eq!((budget.pressure(), budget.write_delay()), (Pressure::Calm, Duration::ZERO));
+        assert!(budget.has_room_for_copy(0) == (799 <= 720) && budget.check_write().is_ok());
+        budget.add(51);
+        assert_eq!((budget.used(), budget.pressure()), (850, Pressure::Tight));
+        assert_eq!(budget.write_delay(), DELAY_MAX / 2);
+        assert!(budget.check_job("a build", 50).is_ok());
+        let refused = budget.check_job("a build", 51).expect_err("beyond").to_string();
+        assert!(refused.contains("51 bytes") && refused.contains("900 of 1000"), "{refused}");
+        budget.add(50);
+        let refused = budget.check_write().expect_err("full");
+        assert!(refused.to_string().contains("900 bytes of memory"), "{refused}");
+        assert_eq!(refused.retry_hint(), Some(RETRY_AFTER));
+        budget.set_counted(100);
+        assert_eq!(budget.used(), 100);
+        assert!(budget.has_room_for_copy(600) && !budget.has_room_for_copy(700));
+    }
+
+    #[test]
+    fn copies_make_room_for_work_that_waits() {
+        let options = MemoryOptions { limit_bytes: 1_000, slow_percent: 80, refuse_percent: 90 };
+        let budget = MemoryBudget::new(&options);
+        budget.set_counted(500);
+        assert!(!budget.is_wanted() && budget.has_room_for_copy(200));
+        assert_eq!([budget.room_without(0), budget.room_without(300)], [400, 700]);
+        budget.want(600);
+        budget.set_counted(500);
+        assert!(budget.is_wanted() && !budget.has_room_for_copy(200));
+        budget.set_counted(500);
+        assert!(!budget.is_wanted(), "nobody has asked since");
+        budget.add(50);
+        budget.release(150);
+        assert_eq!(budget.used(), 400);
+        budget.release(1_000);
+        assert_eq!(budget.used(), 0);
+        budget.set_counted(500);
+        budget.want(400);
+        assert!(!budget.is_wanted(), "there is room");
+    }
+
+    #[test]
+    fn without_a_limit_the_machine_is_the_limit() {
+        let budget = MemoryBudget::new(&MemoryOptions::default());
+        assert_eq!(budget.limit(), vicinal_exec::memory_limit());
+        budget.add_source("others", Box::new(|| 7));
+        assert_eq!(budget.others(), [("others", 7)]);
+        assert_eq!(budget.uncounted(7), 0);
+        budget.set_process(Box::new(|| 100));
+        assert_eq!([budget.uncounted(7), budget.uncounted(101)], [93, 0]);
+    }
+}

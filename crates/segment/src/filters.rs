@@ -1,0 +1,363 @@
+//! Filters over the rows of segments: compiled once a request, evaluated once a segment.
+
+mod cache;
+
+pub use cache::{FilterCache, FilterKey};
+use cache::{Kept, Part};
+
+use crate::columns;
+use crate::fetch::{Source, by_block, fetch_scalars};
+use crate::memory::{MemoryView, PlacedChunk};
+use crate::rows::Rows;
+use crate::sealed::{FilterHistory, PartialIndex, SealedView};
+use crate::view::{SegmentView, View};
+use arrow_array::{Array as _, ArrayRef};
+use std::fmt;
+use std::sync::Arc;
+use vicinal_filter::{Begun, ColumnRef, Columns, EvaluateError, Filter, Leaf, RowFilter, Test};
+use vicinal_types::{
+    Bitmap, Cancel, Column, ColumnId, ColumnType, Density, Error, Result, ScalarType, Schema,
+};
+
+/// Rows of a chunk from which what passes is kept: fewer are evaluated in microseconds.
+const CACHED_CHUNK_ROWS: u32 = 2_048;
+
+/// A filter that fits a schema, which also says what rows have that lack a column.
+pub struct CompiledFilter {
+    filter: Filter,
+    /// The scalar columns that it reads.
+    columns: Vec<Column>,
+    /// What rows must pass besides.
+    also: Option<Box<Self>>,
+    /// Where what passes is kept, if it is.
+    cached: Option<(Arc<FilterCache>, FilterKey)>,
+}
+
+/// The rows of a segment that may be found: not deleted, and passing the filter.
+#[derive(Clone, Debug, Default)]
+pub struct Passing {
+    /// None: all. May range over more rows than the segment has.
+    pub rows: Option<Arc<Bitmap>>,
+    /// How many they are.
+    pub count: u64,
+    /// How they stand.
+    pub density: Density,
+    /// What searches among them find, if what passes is kept.
+    pub found: Option<Arc<FilterHistory>>,
+    /// An index of them alone, to be searched instead of the segment's.
+    pub partial: Option<Arc<PartialIndex>>,
+}
+
+/// Rows that pass, and what searches among them find.
+pub type Known = (Arc<Bitmap>, Option<Arc<FilterHistory>>);
+
+impl Passing {
+    /// All rows that are not deleted.
+    pub fn live(segment: &SegmentView) -> Self {
+        let (live, rows) = match segment {
+            SegmentView::Memory(memory) => (&memory.live, memory.row_count),
+            SegmentView::Sealed(sealed) => (&sealed.live, sealed.file.rows.len()),
+        };
+        let density = Density::strewn(segment.live_count(), rows.into());
+        Self { rows: live.clone(), count: density.count, density, found: None, partial: None }
+    }
+
+    /// Those of a set.
+    pub fn some(rows: Arc<Bitmap>, found: Option<Arc<FilterHistory>>) -> Self {
+        let density = match &found {
+            Some(found) => found.density_of(&rows),
+            None => rows.density(),
+        };
+        Self { rows: Some(rows), count: density.count, density, found, partial: None }
+    }
+}
+
+impl fmt::Debug for CompiledFilter {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("CompiledFilter").finish_non_exhaustive()
+    }
+}
+
+impl CompiledFilter {
+    /// Checks a filter against a schema; `now_micros` is what `now()` is.
+    ///
+    /// # Errors
+    /// `Invalid` with the place in the filter's text.
+    pub fn new(schema: &Schema, filter: &RowFilter, now_micros: u64) -> Result<Self> {
+        let now = i64::try_from(now_micros).unwrap_or(i64::MAX);
+        let filter = Filter::new(&filter.expression, schema, &filter.parameters, now)?;
+        let is_read = |column: &&Column| filter.columns().contains(&ColumnRef::Column(column.id));
+        let columns = schema.columns().iter().filter(is_read).cloned().collect();
+        Ok(Self { filter, columns, also: None, cached: None })
+    }
+
+    /// The same, which keeps what passes for those who ask the same.
+    pub fn cached(self, cache: Arc<FilterCache>, asked: FilterKey) -> Self {
+        Self { cached: Some((cache, asked)), ..self }
+    }
+
+    /// A filter that rows pass which pass both; what passes each is kept by itself.
+    pub fn and(self, other: Self) -> Self {
+        Self { also: Some(Box::new(other)), ..self }
+    }
+
+    /// Whether it asks the same of rows as another one, now and later.
+    pub fn is_same(&self, other: &Self) -> bool {
+        let both = self.cached.as_ref().zip(other.cached.as_ref());
+        both.is_some_and(|((_, own), (_, other))| own == other)
+    }
+
+    /// Whether the same rows pass it now.
+    pub fn passes_the_same(&self, other: &Self) -> bool {
+        let is_same_besides = match (&self.also, &other.also) {
+            (None, None) => true,
+            (Some(own), Some(other)) => own.passes_the_same(other),
+            (Some(_), None) | (None, Some(_)) => false,
+        };
+        is_same_besides && self.is_same(other)
+    }
+
+    /// The columns that it reads.
+    pub fn reads(&self) -> impl Iterator<Item = ColumnId> {
+        let also = self.also.iter().flat_map(|also| &also.columns);
+        self.columns.iter().chain(also).map(|column| column.id)
+    }
+
+    /// About how long evaluating it on all segments takes.
+    pub fn estimated_nanos(&self, view: &View) -> u64 {
+        let nanos = |segment: &SegmentView| match segment {
+            SegmentView::Memory(memory) => {
+                let parts =
+                    memory.chunks.iter().filter(|placed| !self.is_kept(part_of(memory, placed)));
+                let rows = parts.map(|placed| u64::from(placed.chunk.len())).sum();
+                self.filter.nanos(rows, &|_| false)
+            }
+            SegmentView::Sealed(sealed) if self.is_kept(Part::Sealed(sealed.file.id)) => 0,
+            SegmentView::Sealed(sealed) => {
+                let rows = sealed.file.rows.len().into();
+                self.filter.nanos(rows, &|leaf| is_answered(sealed, leaf))
+            }
+        };
+        let nanos: u64 = view.segments.iter().map(nanos).sum();
+        nanos.saturating_add(self.also.as_ref().map_or(0, |also| also.estimated_nanos(view)))
+    }
+
+    /// Whether what passes of a sealed segment is remembered.
+    pub fn remembers(&self, sealed: &SealedView) -> bool {
+        self.is_kept(Part::Sealed(sealed.file.id))
+    }
+
+    /// How many rows of a sealed segment pass, deleted or not, if that is remembered.
+    pub fn kept_count(&self, sealed: &SealedView) -> Option<u64> {
+        let (cache, asked) = self.cached.as_ref().filter(|_| self.also.is_none())?;
+        cache.count(asked, Part::Sealed(sealed.file.id))
+    }
+
+    fn is_kept(&self, part: Part) -> bool {
+        self.cached.as_ref().is_some_and(|(cache, asked)| cache.has(asked, part))
+    }
+
+    /// The live rows of a segment that pass.
+    ///
+    /// # Errors
+    /// `Deadline` or `Cancelled` when `cancel` says so.
+    pub fn passing(&self, segment: &SegmentView, cancel: &Cancel) -> Result<Passing> {
+        if self.filter.constant() == Some(true) && self.also.is_none() {
+            return Ok(Passing::live(segment));
+        }
+        let (rows, found) = match segment {
+            SegmentView::Memory(memory) => {
+                (self.of_memory(memory, cancel).map_err(unanswered)?, None)
+            }
+            SegmentView::Sealed(sealed) => self.passing_of_sealed(sealed, cancel)?,
+        };
+        let passing = Passing::some(rows, found);
+        // As without a filter: who has no bitmap to look into is faster.
+        let is_all = passing.count == segment.live_count();
+        Ok(if is_all { Passing::live(segment) } else { passing })
+    }
+
+    /// The live rows of a sealed segment that pass, and what searches among them find.
+    pub fn passing_of_sealed(&self, sealed: &SealedView, cancel: &Cancel) -> Result<Known> {
+        self.known_of_sealed(sealed, cancel).map_err(unanswered)
+    }
+
+    /// Which of some live rows pass, by their places among these.
+    pub fn passing_sources(&self, sources: &[Source<'_>]) -> Result<Bitmap> {
+        if sources.is_empty() {
+            return Ok(Bitmap::new(0));
+        }
+        self.of_sources(sources).map_err(unanswered)
+    }
+
+    /// How many live rows of a view pass.
+    pub fn count(&self, view: &View, cancel: &Cancel) -> Result<u64> {
+        let count = |segment| {
+            cancel.check()?;
+            Ok(self.passing(segment, cancel)?.count)
+        };
+        view.segments.iter().map(count).sum()
+    }
+
+    /// The live rows of a sealed segment that pass.
+    pub fn of_sealed(
+        &self,
+        sealed: &SealedView,
+        cancel: &Cancel,
+    ) -> Result<Arc<Bitmap>, EvaluateError> {
+        Ok(self.known_of_sealed(sealed, cancel)?.0)
+    }
+
+    fn known_of_sealed(
+        &self,
+        sealed: &SealedView,
+        cancel: &Cancel,
+    ) -> Result<Known, EvaluateError> {
+        let (mut passing, found) = self.own_of_sealed(sealed, cancel)?;
+        if let Some(also) = &self.also {
+            Arc::make_mut(&mut passing).intersect(&*also.of_sealed(sealed, cancel)?);
+        }
+        Ok((passing, found))
+    }
+
+    fn own_of_sealed(&self, sealed: &SealedView, cancel: &Cancel) -> Result<Known, EvaluateError> {
+        let live = sealed.live.as_deref();
+        let evaluate = |within, begun: &mut Begun| {
+            self.evaluate(&sealed.file.rows, (within, cancel), begun, |leaf| match leaf.column {
+                ColumnRef::Id => None,
+                ColumnRef::Column(id) => sealed.scalar_index(id)?.answer(leaf),
+            })
+        };
+        let Some((cache, asked)) = &self.cached else {
+            return Ok((Arc::new(evaluate(live, &mut Begun::default())?), None));
+        };
+        let part = Part::Sealed(sealed.file.id);
+        let kept = cache.get(asked, part, cancel, |begun| evaluate(None, begun))?;
+        let Kept { rows: mut passing, found } = kept;
+        if let Some(live) = live {
+            Arc::make_mut(&mut passing).intersect(live);
+        }
+        Ok((passing, Some(found)))
+    }
+
+    /// The live rows of a segment in memory that pass.
+    pub fn of_memory(
+        &self,
+        memory: &MemoryView,
+        cancel: &Cancel,
+    ) -> Result<Arc<Bitmap>, EvaluateError> {
+        let mut all = Bitmap::new(memory.row_count as usize);
+        for placed in &memory.chunks {
+            cancel.check()?;
+            let evaluate = |begun: &mut Begun| {
+                self.evaluate(&placed.chunk.rows, (None, cancel), begun, |_| None)
+            };
+            match &self.cached {
+                Some((cache, asked)) if placed.chunk.len() >= CACHED_CHUNK_ROWS => {
+                    let kept = cache.get(asked, part_of(memory, placed), cancel, evaluate)?;
+                    all.insert_from(placed.first_row, &kept.rows);
+                }
+                Some(_) | None => {
+                    all.insert_from(placed.first_row, &evaluate(&mut Begun::default())?)
+                }
+            }
+        }
+        if let Some(live) = &memory.live {
+            all.intersect(live);
+        }
+        if let Some(also) = &self.also {
+            all.intersect(&*also.of_memory(memory, cancel)?);
+        }
+        Ok(Arc::new(all))
+    }
+
+    /// Which of some rows pass, by their places among these.
+    pub fn of_sources(&self, sources: &[Source<'_>]) -> Result<Bitmap, EvaluateError> {
+        let (blocks, places) = by_block(sources);
+        let mut columns = Columns::new(sources.len());
+        for &column in self.filter.columns() {
+            let array = match column {
+                ColumnRef::Id => {
+                    let ids: Vec<_> = blocks.iter().map(|rows| &rows.ids).collect();
+                    columns::interleave(&ids, &places)
+                }
+                ColumnRef::Column(id) => {
+                    let (own, scalar) = self.column(id).ok_or(EvaluateError::Missing(column))?;
+                    fetch_scalars(own, scalar, &blocks, &places)
+                }
+            };
+            columns.insert(column, array)?;
+        }
+        let mut passing = self.filter.evaluate(&columns, None, &mut |_| None)?;
+        if let Some(also) = &self.also {
+            passing.intersect(&also.of_sources(sources)?);
+        }
+        Ok(passing)
+    }
+
+    /// The rows that pass; indexes answer what they can.
+    fn evaluate(
+        &self,
+        rows: &Rows,
+        (within, cancel): (Option<&Bitmap>, &Cancel),
+        begun: &mut Begun,
+        mut index: impl FnMut(&Leaf) -> Option<Bitmap>,
+    ) -> Result<Bitmap, EvaluateError> {
+        let row_count = rows.ids.len();
+        let mut columns = Columns::new(row_count);
+        for &column in self.filter.columns() {
+            let array = match column {
+                ColumnRef::Id => Some(&rows.ids),
+                ColumnRef::Column(id) => rows.scalars(id),
+            };
+            match array {
+                Some(array) => columns.insert(column, array.clone())?,
+                // The rows are older than the column.
+                None => columns.insert_repeated(column, self.default(column)?)?,
+            }
+        }
+        self.filter.evaluate_until((cancel, begun), &columns, within, &mut index)
+    }
+
+    /// What every row has in a column that it lacks.
+    fn default(&self, column: ColumnRef) -> Result<ArrayRef, EvaluateError> {
+        let own = match column {
+            ColumnRef::Id => None,
+            ColumnRef::Column(id) => self.column(id),
+        };
+        let (own, scalar) = own.ok_or(EvaluateError::Missing(column))?;
+        Ok(columns::constant(scalar, own.default.as_ref(), 1))
+    }
+
+    /// A scalar column that it reads.
+    fn column(&self, id: ColumnId) -> Option<(&Column, ScalarType)> {
+        let column = self.columns.iter().find(|column| column.id == id)?;
+        match column.kind {
+            ColumnType::Scalar { scalar, .. } => Some((column, scalar)),
+            ColumnType::Vector(_) => None,
+        }
+    }
+}
+
+/// Whether an index finds the rows of a test without looking at many values.
+fn is_answered(sealed: &SealedView, leaf: &Leaf) -> bool {
+    let ColumnRef::Column(column) = leaf.column else { return false };
+    let looks_at_many = matches!(leaf.test, Test::Like(_) | Test::Matches(_));
+    let is_of_items = matches!(leaf.test, Test::ContainsAny(_) | Test::ContainsAll(_));
+    let index = sealed.scalar_index(column).filter(|_| !looks_at_many);
+    index.is_some_and(|index| is_of_items || index.count(leaf).is_some())
+}
+
+/// What a caller hears who gets no rows.
+fn unanswered(error: EvaluateError) -> Error {
+    match error {
+        EvaluateError::Stopped(stopped) => stopped.into(),
+        EvaluateError::Missing(_) | EvaluateError::Type { .. } | EvaluateError::Rows { .. } => {
+            Error::internal("the filter fits the schema and not the rows").caused_by(error)
+        }
+    }
+}
+
+fn part_of(memory: &MemoryView, placed: &PlacedChunk) -> Part {
+    Part::Chunk(memory.id, placed.first_row, placed.chunk.len())
+}

@@ -1,0 +1,190 @@
+//! Which rows of a part of a segment pass a filter, kept for the next search by it.
+//!
+//! With them is kept what searches among them find. What is kept does not know of
+//! deletions: rows never change, so it never goes out of date, and deleted rows are taken
+//! out when it is used.
+
+use crate::sealed::FilterHistory;
+use moka::sync::Cache;
+use std::sync::Arc;
+use std::time::Duration;
+use vicinal_filter::{Begun, EvaluateError, RowFilter};
+use vicinal_types::{Bitmap, Cancel, GroupId, SegmentId};
+
+/// What nobody searches by for so long is forgotten, and its indexes with it.
+const IDLE_MAX: Duration = Duration::from_secs(600);
+
+/// For so long what an evaluation found out that had to stop is kept.
+const BEGUN_MAX: Duration = Duration::from_secs(60);
+
+/// The rows that pass, by what was asked of which rows.
+pub struct FilterCache {
+    kept: Cache<Key, Kept>,
+    /// Of evaluations that had to stop: however short the time that each has, one day the
+    /// answer is there.
+    begun: Cache<Key, Arc<Begun>>,
+}
+
+/// What is kept of rows that never change.
+#[derive(Clone, Debug)]
+pub(super) struct Kept {
+    /// Those that pass, deleted or not.
+    pub rows: Arc<Bitmap>,
+    pub found: Arc<FilterHistory>,
+}
+
+/// Rows of a shard that never change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Part {
+    /// All of a sealed segment.
+    Sealed(SegmentId),
+    /// So many rows from that one on of a segment in memory.
+    Chunk(SegmentId, u32, u32),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Key {
+    asked: FilterKey,
+    part: Part,
+}
+
+/// What is asked of the rows of a shard.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct FilterKey {
+    group: GroupId,
+    /// Names mean other columns in another.
+    schema_version: u32,
+    /// The filter, and when it is asked if that matters.
+    filter: Arc<str>,
+}
+
+impl FilterKey {
+    /// What a filter asks at a time.
+    pub fn new(group: GroupId, schema_version: u32, filter: &RowFilter, now_micros: u64) -> Self {
+        let mut text = filter.key();
+        if filter.expression.uses_now() {
+            text.push_str(&format!("\nnow() = {now_micros}"));
+        }
+        Self { group, schema_version, filter: text.into() }
+    }
+}
+
+impl FilterCache {
+    /// Forgets everything.
+    pub fn clear(&self) {
+        self.kept.invalidate_all();
+        self.begun.invalidate_all();
+    }
+
+    /// A cache of at most so many bytes; of none it keeps nothing.
+    pub fn new(bytes: u64) -> Self {
+        let weigh = |key: &Key, kept: &Kept| {
+            let sizes = size_of::<Key>() + size_of::<FilterHistory>();
+            // Bits of rows, and what a graph makes of them: bits of vertices, or a list.
+            let bytes = 6 * kept.rows.len() / 8 + key.asked.filter.len() + sizes;
+            u32::try_from(bytes).unwrap_or(u32::MAX)
+        };
+        let kept = Cache::builder().max_capacity(bytes).weigher(weigh);
+        let weigh = |key: &Key, begun: &Arc<Begun>| {
+            let bytes = begun.rows() / 8 + key.asked.filter.len() + size_of::<Key>();
+            u32::try_from(bytes).unwrap_or(u32::MAX)
+        };
+        let begun = Cache::builder().max_capacity(bytes / 8).weigher(weigh);
+        Self {
+            kept: kept.time_to_idle(IDLE_MAX).build(),
+            begun: begun.time_to_live(BEGUN_MAX).build(),
+        }
+    }
+
+    /// Lets go of what nobody asks any more.
+    pub fn tidy(&self) {
+        self.kept.run_pending_tasks();
+        self.begun.run_pending_tasks();
+    }
+
+    /// Whether it has the rows that pass.
+    pub(super) fn has(&self, asked: &FilterKey, part: Part) -> bool {
+        self.kept.contains_key(&Key { asked: asked.clone(), part })
+    }
+
+    /// How many rows pass, if it has them.
+    pub(super) fn count(&self, asked: &FilterKey, part: Part) -> Option<u64> {
+        let kept = self.kept.get(&Key { asked: asked.clone(), part })?;
+        Some(kept.found.density_of(&kept.rows).count)
+    }
+
+    /// The rows that pass, as they are kept or by evaluating the filter. Who asks while
+    /// another evaluates it waits for him, and goes on where the other had to stop.
+    #[inline]
+    pub(super) fn get(
+        &self,
+        asked: &FilterKey,
+        part: Part,
+        cancel: &Cancel,
+        evaluate: impl Fn(&mut Begun) -> Result<Bitmap, EvaluateError>,
+    ) -> Result<Kept, EvaluateError> {
+        let key = Key { asked: asked.clone(), part };
+        if let Some(kept) = self.kept.get(&key) {
+            metrics::counter!("vicinal_filter_cache_hits_total").increment(1);
+            return Ok(kept);
+        }
+        metrics::counter!("vicinal_filter_cache_misses_total").increment(1);
+        let keep = || {
+            let mut begun =
+                self.begun.remove(&key).map_or_else(Begun::default, Arc::unwrap_or_clone);
+            let rows = evaluate(&mut begun).inspect_err(|_| {
+                self.begun.insert(key.clone(), Arc::new(begun));
+            });
+            let rows = Arc::new(rows?);
+            Ok(Kept { found: Arc::new(FilterHistory::new(Arc::clone(&rows))), rows })
+        };
+        loop {
+            match self.kept.try_get_with_by_ref(&key, &keep) {
+                Ok(kept) => return Ok(kept),
+                Err(error) if matches!(*error, EvaluateError::Stopped(_)) => cancel.check()?,
+                Err(error) => return Err((*error).clone()),
+            }
+        }
+    }
+
+    /// Bytes that it takes, about.
+    pub fn bytes(&self) -> u64 {
+        self.kept.weighted_size() + self.begun.weighted_size()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::sync::atomic::{AtomicBool, Ordering};
+    use std::thread;
+    use vicinal_types::{Stopped, limits};
+
+    #[test]
+    fn who_waits_for_another_that_stops_goes_on_by_himself() {
+        let cache = FilterCache::new(limits::FILTER_BYTES_MAX as u64);
+        let asked = FilterKey { group: GroupId(1), schema_version: 1, filter: "a = 1".into() };
+        let (part, is_there) = (Part::Sealed(SegmentId(1)), AtomicBool::new(false));
+        let get = |cancel: &Cancel, evaluate: &dyn Fn() -> Result<Bitmap, EvaluateError>| {
+            cache.get(&asked, part, cancel, |_| evaluate()).map(|kept| kept.rows.count())
+        };
+        thread::scope(|scope| {
+            let first = Cancel::never();
+            let stopped = get(&first, &|| {
+                scope.spawn(|| {
+                    is_there.store(true, Ordering::SeqCst);
+                    let found = get(&Cancel::never(), &|| Ok(Bitmap::full(7)));
+                    assert_eq!(found, Ok(7), "the stop is not his");
+                });
+                while !is_there.load(Ordering::SeqCst) {
+                    thread::yield_now();
+                }
+                // Time to begin waiting, which nothing tells.
+                (0..1_000).for_each(|_| thread::yield_now());
+                first.cancel();
+                Err(Stopped::Cancelled.into())
+            });
+            assert_eq!(stopped, Err(EvaluateError::Stopped(Stopped::Cancelled)));
+        });
+    }
+}

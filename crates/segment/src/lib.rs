@@ -1,0 +1,47 @@
+//! Segments: rows in memory or in a file, and how they are filtered, searched and read.
+//!
+//! A segment grows in memory ([`MemorySegment`]), is frozen, and is then sealed into a file
+//! ([`SegmentFile`]). A [`View`] holds all segments of a shard at one moment.
+//!
+//! This crate knows no log, no shard and no node. It starts no work of its own.
+//!
+//! # Invariants
+//! * A segment file never changes. Deleted rows are recorded beside it.
+//! * A view never changes, so a reader needs no lock.
+
+mod attachments;
+mod budget;
+pub mod columns;
+mod fetch;
+mod filters;
+mod index_copies;
+mod memory;
+mod recalls;
+mod rows;
+mod scratches;
+mod sealed;
+mod tombstones;
+pub mod vectors;
+mod view;
+
+pub use attachments::Attachments;
+pub use budget::{
+    AnswerMemory, Answers, GroupTexts, MemoryBudget, MemoryOptions, MemorySource, Pressure, delay,
+};
+pub use fetch::{
+    AnswerRoom, Size, Source, Stage, Wanted, ask_disk, by_block, by_distance, fetch, fetch_scalars,
+    id_of, source,
+};
+pub use filters::{CompiledFilter, FilterCache, FilterKey, Known, Passing};
+pub use index_copies::{HotIndex, HotMemory};
+pub use memory::{Chunk, GrowingGraph, MemorySegment, MemoryView, PlacedChunk, Retained};
+pub use recalls::{AskedCurve, Recalls};
+pub use rows::{Codes, ColumnSizes, Rows, Run, Stretch, VectorPart, Versions};
+pub use scratches::{Candidate, Scratches, Worker};
+pub use sealed::{
+    BuiltIndex, Claim, ColumnChoice, Dropped, FilterHistory, IndexRef, LearnedCurves, PartialIndex,
+    ScalarIndexes, SealedView, SegmentFile, SegmentPart, StoredIndex, Worth, dropped,
+    write_segment,
+};
+pub use tombstones::{Tombstone, read_tombstones, write_tombstones};
+pub use view::{SegmentView, View, WAY_OUT};

@@ -1,0 +1,45 @@
+//! A block of rows in memory that never changes once others see it.
+
+use crate::columns::id_ref;
+use crate::rows::Rows;
+
+/// Rows of a growing segment, as they came or put together from several writes.
+#[derive(Debug)]
+pub struct Chunk {
+    /// The rows.
+    pub rows: Rows,
+    /// The hash of each row's id.
+    pub hashes: Vec<u64>,
+}
+
+impl Chunk {
+    /// The rows with their ids hashed.
+    pub fn new(rows: Rows) -> Self {
+        let hashes = (0..rows.ids.len()).map(|row| id_ref(&rows.ids, row).hash()).collect();
+        Self { rows, hashes }
+    }
+
+    /// Two chunks of the same columns as one.
+    pub(crate) fn concat(a: &Self, b: &Self) -> Self {
+        Self {
+            rows: Rows::concat(&[&a.rows, &b.rows]),
+            hashes: [a.hashes.as_slice(), &b.hashes].concat(),
+        }
+    }
+
+    /// How many rows there are.
+    #[inline]
+    pub fn len(&self) -> u32 {
+        self.rows.len()
+    }
+
+    /// Whether there are no rows.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// Bytes that it takes in memory.
+    pub fn bytes(&self) -> usize {
+        self.rows.bytes() + self.hashes.len() * 8 + self.rows.versions.runs.len() * 24
+    }
+}

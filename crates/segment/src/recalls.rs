@@ -1,0 +1,158 @@
+//! What searches of a graph find, by queries that it was not built around: of one that grows,
+//! and of others among the rows that pass a filter.
+//!
+//! Queries that users asked are asked again, exactly and with growing effort. So is a row that
+//! is about to be inserted, now and then, among those before it. These cost about a twentieth
+//! of inserting, however many rows there are: as many are asked while these double.
+
+use arc_swap::{ArcSwapOption, Guard};
+use parking_lot::Mutex;
+use std::sync::Arc;
+use vicinal_index::Neighbor;
+use vicinal_types::{Among, RecallCurve};
+
+/// The curve of what was asked; none while that is too little.
+pub type AskedCurve = Guard<Option<Arc<RecallCurve>>>;
+
+/// Recall by effort.
+#[derive(Debug, Default)]
+pub struct Recalls {
+    /// Rank: a leaf.
+    tally: Mutex<Tally>,
+    curve: ArcSwapOption<RecallCurve>,
+}
+
+/// What was missed, later queries counting more.
+#[derive(Debug, Default)]
+struct Tally {
+    queries: f32,
+    /// How many of these were rows.
+    rows: f32,
+    /// The sum of what each missed of its neighbours, 0 to 1, by effort.
+    missed: [f32; EFFORTS.len()],
+}
+
+/// The efforts asked with, until all is found.
+const EFFORTS: [u32; 12] = [10, 14, 20, 28, 40, 56, 80, 112, 160, 224, 320, 512];
+
+/// Rows asked for while their number doubles.
+const ROWS_ASKED: u32 = 256;
+
+/// Queries from which a curve is made.
+const QUERIES_MIN: f32 = 128.0;
+
+/// Queries from which those so far count half: the graph has grown since, and recall falls.
+const QUERIES_MAX: f32 = 512.0;
+
+impl Recalls {
+    /// Neighbours that are asked for.
+    pub const K: u32 = 10;
+
+    /// Rows below which none is asked for: what few rows teach is soon wrong.
+    pub const ROWS_MIN: u32 = 1_024;
+
+    /// Whether the row is one of those that are asked for.
+    pub(crate) fn wants(row: u32) -> bool {
+        row >= Self::ROWS_MIN && row.is_multiple_of((1 << row.ilog2()) / ROWS_ASKED)
+    }
+
+    /// What was found so far.
+    pub fn curve(&self) -> AskedCurve {
+        self.curve.load()
+    }
+
+    /// Queries that were asked lately.
+    pub fn queries(&self) -> f32 {
+        self.tally.lock().queries
+    }
+
+    /// Notes that the next query is a row, not a user's.
+    pub(crate) fn count_row(&self) {
+        self.tally.lock().rows += 1.0;
+    }
+
+    /// Takes in what a query finds whose neighbours are `truth`, as `search` says by effort.
+    pub fn ask<E>(
+        &self,
+        truth: &[Neighbor],
+        mut search: impl FnMut(usize) -> Result<Vec<Neighbor>, E>,
+    ) -> Result<(), E> {
+        let Some(last) = truth.last() else { return Ok(()) };
+        let mut missed = [0.0; EFFORTS.len()];
+        for (missed, effort) in missed.iter_mut().zip(EFFORTS) {
+            let found = search(effort as usize)?;
+            // Of equally near ones any will do.
+            let right = found.iter().filter(|found| found.key <= last.key).count();
+            *missed = 1.0 - right.min(truth.len()) as f32 / truth.len() as f32;
+            if *missed == 0.0 {
+                break;
+            }
+        }
+        let mut tally = self.tally.lock();
+        tally.add(&missed);
+        if tally.queries >= QUERIES_MIN {
+            self.curve.store(Some(Arc::new(tally.curve())));
+        }
+        Ok(())
+    }
+}
+
+impl Tally {
+    fn add(&mut self, missed: &[f32; EFFORTS.len()]) {
+        if self.queries >= QUERIES_MAX {
+            self.queries /= 2.0;
+            self.rows /= 2.0;
+            self.missed.iter_mut().for_each(|missed| *missed /= 2.0);
+        }
+        self.queries += 1.0;
+        self.missed.iter_mut().zip(missed).for_each(|(sum, missed)| *sum += missed);
+    }
+
+    fn curve(&self) -> RecallCurve {
+        let points = EFFORTS.iter().zip(self.missed);
+        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "some hundred")]
+        let (queries, live) = (self.queries as u32, (self.queries - self.rows) as u32);
+        RecallCurve {
+            k: Recalls::K,
+            among: Among::All,
+            queries,
+            live,
+            points: points.map(|(&effort, missed)| (effort, 1.0 - missed / self.queries)).collect(),
+            visits: Vec::new(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use vicinal_types::Stopped;
+
+    #[test]
+    fn as_many_rows_are_asked_for_while_their_number_doubles() {
+        let wanted = |rows: std::ops::Range<u32>| rows.filter(|row| Recalls::wants(*row)).count();
+        assert_eq!(wanted(0..1_024), 0);
+        assert_eq!([1_024..2_048, 4_096..8_192, 65_536..131_072].map(wanted), [256; 3]);
+    }
+
+    #[test]
+    fn later_queries_count_more_and_few_make_no_curve() {
+        let recalls = Recalls::default();
+        let truth = [0.0, 1.0].map(|key| Neighbor { row: 0, key });
+        // Finds nothing below an effort, then one that is as near as the last and the first.
+        let ask = |from: usize, count: usize| {
+            for _ in 0..count {
+                let search = |effort| Ok(if effort < from { Vec::new() } else { truth.to_vec() });
+                recalls.ask::<Stopped>(&truth, search).expect("nobody cancels");
+            }
+        };
+        ask(20, 127);
+        assert!(recalls.curve().is_none());
+        ask(20, 1);
+        let points = |at: usize| recalls.curve().as_ref().expect("a curve").points[at];
+        assert_eq!([0, 1, 2, 11].map(points), [(10, 0.0), (14, 0.0), (20, 1.0), (512, 1.0)]);
+        ask(14, 384 + 256);
+        assert_eq!(points(0), (10, 0.0));
+        assert!((0.8..0.9).contains(&points(1).1), "{:?}", points(1));
+    }
+}

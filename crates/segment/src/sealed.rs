@@ -1,0 +1,300 @@
+//! A sealed segment: a mapped file of rows that never changes, the indexes over
+//! it, and which of its rows are deleted.
+
+mod format;
+mod index;
+mod residence;
+mod scalar_indexes;
+mod stored_index;
+
+pub use format::{Dropped, SegmentPart, dropped, write_segment};
+pub use index::{BuiltIndex, Claim, FilterHistory, IndexRef, LearnedCurves, PartialIndex, Worth};
+pub use scalar_indexes::ScalarIndexes;
+pub use stored_index::StoredIndex;
+
+use crate::columns::{self, IdRef, id_is};
+use crate::memory::Retained;
+use crate::rows::{ColumnSizes, Rows};
+use arrow_array::cast::AsArray;
+use arrow_array::types::Int64Type;
+use arrow_array::{Array as _, ArrayRef};
+use arrow_buffer::ScalarBuffer;
+use serde::{Deserialize, Serialize};
+use std::ops::RangeInclusive;
+use std::path::Path;
+use std::sync::{Arc, OnceLock};
+use vicinal_exec::{Home, Pools};
+use vicinal_planner::{Hardness, IndexChoice};
+use vicinal_scalar::ScalarIndex;
+use vicinal_storage::{Disk, SectionFile};
+use vicinal_types::{
+    Bitmap, ColumnId, Error, IndexParams, IndexSpec, Result, Schema, SegmentId, VectorProfile,
+};
+
+/// The rows of a sealed segment.
+#[derive(Debug)]
+pub struct SegmentFile {
+    /// The segment's number in its shard.
+    pub id: SegmentId,
+    /// The rows.
+    pub rows: Rows,
+    ids: IdIndex,
+    /// The smallest and largest integer id: most lookups of new ids end here.
+    id_range: Option<RangeInclusive<i64>>,
+    /// The size of the file.
+    pub file_bytes: u64,
+    /// Of these, bytes of each column.
+    column_bytes: Vec<(ColumnId, u64)>,
+    /// The sizes of the columns.
+    pub sizes: ColumnSizes,
+    home: OnceLock<Home>,
+}
+
+/// From ids to rows: hashes in order, and the row of each.
+#[derive(Debug)]
+pub(crate) struct IdIndex {
+    pub(crate) hashes: ScalarBuffer<u64>,
+    pub(crate) rows: ScalarBuffer<u32>,
+}
+
+/// The index that was chosen for a vector column of a segment, and from what.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ColumnChoice {
+    /// The vector column.
+    pub column: ColumnId,
+    /// The declaration that it follows.
+    #[serde(with = "StoredIndex")]
+    pub spec: IndexSpec,
+    /// Statistics of the vectors.
+    pub profile: VectorProfile,
+    /// How hard a sample of them was to search, if that was measured.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hardness: Option<Hardness>,
+    /// The index and the reasons for it.
+    pub choice: IndexChoice,
+}
+
+/// What a search sees of a sealed segment.
+#[derive(Clone, Debug)]
+pub struct SealedView {
+    /// The rows.
+    pub file: Arc<SegmentFile>,
+    /// At most one for each vector column, perhaps interim; a column without is scanned.
+    pub indexes: Vec<Arc<BuiltIndex>>,
+    /// Those of scalar columns; a column without is read.
+    pub scalar_indexes: Arc<ScalarIndexes>,
+    /// The indexes that its vector columns should have.
+    pub choices: Arc<[ColumnChoice]>,
+    /// The rows that are not deleted, if any is.
+    pub live: Option<Arc<Bitmap>>,
+    /// The number of deleted rows.
+    pub deleted_count: u32,
+    /// The segment in memory, while its graphs stand in for indexes to be built.
+    pub retained: Option<Retained>,
+}
+
+impl SegmentFile {
+    /// Maps a segment file and checks all of it.
+    ///
+    /// # Errors
+    /// `Corrupt` naming the file and what is wrong with it.
+    pub fn open(
+        disk: &dyn Disk,
+        path: &Path,
+        file: u64,
+        id: SegmentId,
+        schema: &Schema,
+    ) -> Result<Self> {
+        let file = SectionFile::open(disk, path, file).map_err(Error::from)?;
+        let (rows, ids) = format::read_segment(&file, schema)?;
+        let numbers = rows.ids.as_primitive_opt::<Int64Type>().map(|ids| ids.values());
+        let id_range = numbers.and_then(|ids| Some(*ids.iter().min()?..=*ids.iter().max()?));
+        let (file_bytes, column_bytes) = (file.bytes_len(), format::column_bytes(&file));
+        let (sizes, home) = (ColumnSizes::of(&rows), OnceLock::new());
+        Ok(Self { id, rows, ids, id_range, file_bytes, column_bytes, sizes, home })
+    }
+
+    /// The NUMA node that it lies on and is searched by: the one that had the least to
+    /// hold when this was first asked.
+    pub fn node(&self, pools: &Pools) -> usize {
+        if pools.node_count() == 1 {
+            return 0;
+        }
+        self.home.get_or_init(|| pools.place(self.file_bytes)).node()
+    }
+
+    /// Bytes of columns that the schema has not any more.
+    pub fn dropped_bytes(&self, schema: &Schema) -> u64 {
+        let is_there = |id: ColumnId| schema.columns().iter().any(|column| column.id == id);
+        let dropped = self.column_bytes.iter().filter(|(id, _)| !is_there(*id));
+        dropped.map(|(_, bytes)| bytes).sum()
+    }
+
+    /// Bytes of the scalar column that has the most.
+    pub fn largest_scalar_bytes(&self, schema: &Schema) -> u64 {
+        let is_scalar = |id: ColumnId| schema.scalars().any(|(column, ..)| column.id == id);
+        let scalars = self.column_bytes.iter().filter(|(id, _)| is_scalar(*id));
+        scalars.map(|(_, bytes)| *bytes).max().unwrap_or(0)
+    }
+
+    /// The rows of an id, deleted ones included: an id has one row here, but
+    /// several ids may share a hash.
+    #[inline]
+    pub fn find(&self, hash: u64, id: IdRef<'_>) -> Option<u32> {
+        if let (IdRef::Int(id), Some(range)) = (id, &self.id_range)
+            && !range.contains(&id)
+        {
+            return None;
+        }
+        let first = self.first_at_or_after(hash);
+        let same = self.ids.hashes[first..].iter().take_while(|found| **found == hash).count();
+        let rows = &self.ids.rows[first..first + same];
+        rows.iter().copied().find(|row| id_is(&self.rows.ids, *row as usize, id))
+    }
+
+    /// Hashes and rows from the first hash that is not below `hash`, ascending.
+    pub fn by_hash_from(&self, hash: u64) -> impl Iterator<Item = (u64, u32)> + '_ {
+        let first = self.first_at_or_after(hash);
+        let hashes = self.ids.hashes[first..].iter().copied();
+        hashes.zip(self.ids.rows[first..].iter().copied())
+    }
+
+    /// Hashes are spread evenly, so the place is guessed from the value, and a
+    /// few steps that double lead to it; then binary search.
+    fn first_at_or_after(&self, hash: u64) -> usize {
+        let hashes = &self.ids.hashes[..];
+        let len = hashes.len();
+        let guess = (u128::from(hash) * len as u128) >> 64;
+        let guess = usize::try_from(guess).expect("below the length");
+        let (mut low, mut high, mut step) = (guess, guess, 8);
+        while low > 0 && hashes[low] >= hash {
+            low = low.saturating_sub(step);
+            step *= 2;
+        }
+        step = 8;
+        while high < len && hashes[high] < hash {
+            high = (high + step).min(len);
+            step *= 2;
+        }
+        low + hashes[low..high].partition_point(|found| *found < hash)
+    }
+}
+
+impl SealedView {
+    /// Whether the row was not deleted.
+    #[inline]
+    pub fn is_live(&self, row: u32) -> bool {
+        self.live.as_ref().is_none_or(|live| live.contains(row))
+    }
+
+    /// Rows that are not deleted.
+    #[inline]
+    pub fn live_count(&self) -> u64 {
+        u64::from(self.file.rows.len() - self.deleted_count)
+    }
+
+    /// Bytes of its rows' file and its indexes'.
+    pub fn file_bytes(&self) -> u64 {
+        let vectors = self.indexes.iter().map(|index| index.file_bytes).sum::<u64>();
+        self.file.file_bytes + vectors + self.scalar_indexes.file_bytes
+    }
+
+    /// Bytes of a file of the rows that live and of some that are deleted, but for the padding
+    /// of its sections. Texts and arrays count by their lengths: those that are left may be the
+    /// long ones.
+    pub fn merged_bytes(&self, deleted: &[u32], schema: &Schema) -> u64 {
+        let rows = &self.file.rows;
+        let count = self.live_count() + deleted.len() as u64;
+        let of_array = |array: &ArrayRef| match (&self.live, array.data_type().primitive_width()) {
+            (_, Some(width)) => count * width as u64,
+            (None, None) => columns::values_bytes(array, 0..array.len()) as u64,
+            (Some(live), None) => {
+                let copied = live.iter().chain(deleted.iter().copied());
+                copied.map(|row| columns::value_bytes(array, row as usize) as u64).sum()
+            }
+        };
+        let vectors = rows.vectors.iter().map(|(_, part)| {
+            count * (part.vectors.vector_type().row_bytes() + size_of::<f32>()) as u64
+        });
+        let declared = schema.scalars().map(|(column, scalar, _)| match rows.scalars(column.id) {
+            Some(array) => of_array(array),
+            None => {
+                let default = columns::constant(scalar, column.default.as_ref(), 1);
+                count * columns::value_bytes(&default, 0) as u64
+            }
+        });
+        let columns = vectors.chain(declared).sum::<u64>();
+        columns + of_array(&rows.ids) + count * format::ROW_BYTES
+    }
+
+    /// Deletes a live row.
+    pub fn delete(&mut self, row: u32) {
+        let rows = self.file.rows.len() as usize;
+        let live = self.live.get_or_insert_with(|| Arc::new(Bitmap::full(rows)));
+        let was_live = Arc::make_mut(live).remove(row);
+        assert!(was_live, "row {row} of segment {} is deleted twice", self.file.id);
+        self.deleted_count += 1;
+        if let Some(retained) = &mut self.retained {
+            retained.delete(row);
+        }
+    }
+
+    /// Forgets what led to its rows until it had its indexes.
+    pub fn forget_interims(&mut self) {
+        self.retained = None;
+        self.indexes.retain(|index| !index.is_interim);
+    }
+
+    /// Whether anything in memory leads to its rows until it has its indexes.
+    pub fn has_interims(&self) -> bool {
+        self.retained.is_some() || self.indexes.iter().any(|index| index.is_interim)
+    }
+
+    /// Bytes of copies of its indexes in faster memory.
+    pub fn copied_bytes(&self) -> u64 {
+        self.indexes.iter().map(|index| index.copied_bytes()).sum()
+    }
+
+    /// Bytes of what leads to its rows until it has its indexes: rows that stayed in memory,
+    /// codes and lists.
+    pub fn interim_bytes(&self) -> u64 {
+        let rows = self.retained.as_ref().map_or(0, |retained| retained.bytes() as u64);
+        let codes = self.file.rows.vectors.iter().map(|(_, part)| part.codes.bytes() as u64);
+        let lists = self.indexes.iter().map(|index| index.interim_bytes());
+        rows + codes.chain(lists).sum::<u64>()
+    }
+
+    /// The index of a scalar column, if it has one.
+    pub fn scalar_index(&self, column: ColumnId) -> Option<&ScalarIndex> {
+        self.scalar_indexes.index(column)
+    }
+
+    /// The index that was chosen for a vector column.
+    pub fn choice(&self, column: ColumnId) -> Option<&ColumnChoice> {
+        self.choices.iter().find(|choice| choice.column == column)
+    }
+
+    /// What the index over a vector column is, and whether it is to stay.
+    pub fn index_name(&self, column: ColumnId) -> String {
+        let index = self.index(column);
+        let params = index.map_or(IndexParams::Flat, |index| index.index().params().with_seed(0));
+        match index {
+            Some(index) if index.is_interim => {
+                format!("{params} in memory, until its own is built")
+            }
+            Some(_) | None => params.to_string(),
+        }
+    }
+
+    /// The index over a vector column, if it is built, or what leads to its rows until then.
+    #[inline]
+    pub fn index(&self, column: ColumnId) -> Option<&BuiltIndex> {
+        self.shared_index(column).map(Arc::as_ref)
+    }
+
+    /// The same, to be kept.
+    #[inline]
+    pub fn shared_index(&self, column: ColumnId) -> Option<&Arc<BuiltIndex>> {
+        self.indexes.iter().find(|index| index.column == column)
+    }
+}

@@ -1,0 +1,61 @@
+//! The form in which the parameters of an index are stored.
+
+use serde::{Deserialize, Serialize};
+use vicinal_types::{
+    IndexCodes, IndexEngine, IndexKind, IndexLayout, IndexObjective, IndexSpec, RecallTarget,
+};
+
+/// The parameters of an index, by their stored names.
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "IndexSpec", default)]
+pub struct StoredIndex {
+    kind: IndexKind,
+    engine: IndexEngine,
+    objective: IndexObjective,
+    min_recall: RecallTarget,
+    memory_budget: u64,
+    codes: IndexCodes,
+    layout: IndexLayout,
+    m: u32,
+    ef_construction: u32,
+    lists: u32,
+    pq_bits: u32,
+    pq_subvectors: u32,
+    flat_below_rows: u64,
+}
+
+/// Of parameters that a document does not have.
+impl Default for StoredIndex {
+    fn default() -> Self {
+        let IndexSpec {
+            kind,
+            engine,
+            objective,
+            min_recall,
+            memory_budget,
+            codes,
+            layout,
+            m,
+            ef_construction,
+            lists,
+            pq_bits,
+            pq_subvectors,
+            flat_below_rows,
+        } = IndexSpec::default();
+        Self {
+            kind,
+            engine,
+            objective,
+            min_recall,
+            memory_budget,
+            codes,
+            layout,
+            m,
+            ef_construction,
+            lists,
+            pq_bits,
+            pq_subvectors,
+            flat_below_rows,
+        }
+    }
+}
