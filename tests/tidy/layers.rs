@@ -23,10 +23,17 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("cluster", &["types", "storage"]),
     ("segment", &["types", "distance", "storage", "exec", "filter", "index", "scalar", "planner"]),
     (
+        "shard",
+        &[
+            "types", "distance", "storage", "exec", "filter", "index", "scalar", "planner",
+            "cluster", "segment",
+        ],
+    ),
+    (
         "engine",
         &[
             "types", "distance", "storage", "exec", "filter", "index", "scalar", "planner",
-            "machine", "cluster", "segment",
+            "machine", "cluster", "segment", "shard",
         ],
     ),
     (

@@ -20,11 +20,8 @@ pub(crate) use reopen::Reopening;
 pub(crate) use schemas::{ColumnDrops, changes};
 pub(crate) use state::{CatalogueCommand, CatalogueOutcome, Restored, State};
 
-use crate::background::Background;
-use crate::command::{decode_text, format};
 use crate::options::EngineOptions;
 use crate::request::Collection;
-use crate::shard::{Settings, Shard, ShardOptions, install};
 use arc_swap::ArcSwap;
 use groups::shard_log;
 use names::Names;
@@ -35,6 +32,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use vicinal_cluster::{Committed, GroupStart, Node};
+use vicinal_shard::command::{decode_text, format};
+use vicinal_shard::{Background, Settings, Shard, ShardOptions, install};
 use vicinal_storage::{Disk, LogPosition, ManifestStore};
 use vicinal_types::{
     Clock, CollectionId, CollectionSpec, ColumnId, ErrorKind, GroupId, IndexSpec, Result,

@@ -1,9 +1,6 @@
 //! The engine: opening and closing, and what its parts find one another by.
 
-use crate::background::Background;
 use crate::catalogue::{Catalogue, Group, StoredCatalogue};
-use crate::command::{CommandClock, CommandTime};
-use crate::devices::Devices;
 use crate::opening::{self, GROUPS_DIRECTORY, replay, start_node, start_pools, take_directory};
 use crate::options::EngineOptions;
 use crate::profile::Profiler;
@@ -19,6 +16,8 @@ use vicinal_planner::MachineProfile;
 use vicinal_segment::{
     AnswerMemory, AnswerRoom, Answers, FilterCache, GroupTexts, Pressure, Scratches,
 };
+use vicinal_shard::command::{CommandClock, CommandTime};
+use vicinal_shard::{Background, Devices};
 use vicinal_storage::DirLock;
 use vicinal_types::Result;
 

@@ -44,48 +44,36 @@
 //! ```
 
 mod aggregate;
-mod background;
-mod calls;
+mod blocking;
 mod catalogue;
-mod command;
 mod cursor;
-mod declare;
-mod describe;
-mod devices;
-mod disk_room;
-mod document;
+mod declarations;
+mod descriptions;
 mod engine;
 mod explanation;
-mod findings;
-mod first;
 mod handle;
 mod opening;
 mod options;
 mod profile;
 mod quotas;
-mod reading;
+mod reads;
 mod release;
 mod request;
 mod rows;
 mod search;
 mod settling;
-mod shard;
 mod snapshot;
+mod top_n;
 mod trial;
 mod upkeep;
-mod validate;
 mod verify;
-mod write;
-mod writing;
+mod writes;
 
 pub use aggregate::{Aggregate, Aggregated, Figure, Function, Group, GroupColumn, GroupOrder};
-pub use devices::{DeviceFigures, DeviceOptions};
-pub use document::check_document;
 pub use engine::Engine;
 pub use explanation::{
     Analysis, Explain, ExplainedSegment, Explanation, Placement, SegmentAnalysis, WayRun,
 };
-pub use findings::{FileRole, VerifiedFile};
 pub use handle::CollectionHandle;
 pub use options::{Compaction, EngineOptions};
 pub use profile::{calibrate, machine_figures};
@@ -95,7 +83,6 @@ pub use request::{
     SearchReport, SegmentDescription, SegmentIndexDescription, SegmentState, Stats, Summary,
     ValueSpread,
 };
-pub use shard::{RecallDrift, Space};
 pub use snapshot::{Pinned, PinnedFile, RestoreAs, SnapshotCollection, StagedFile, Staging};
 pub use trial::{Trial, TrialFigures, TrialReport, TrialRequest, TrialState};
 pub use verify::{Verification, give_up_damaged, verify};
@@ -107,4 +94,8 @@ pub use vicinal_planner::{
     Candidate, Cost, Grounds, IndexForecast, Prediction, QueryMix, Recall, SearchPlan, Way,
 };
 pub use vicinal_segment::{AnswerMemory, MemoryOptions, Pressure};
-pub use write::{Missing, Selection, Update, UpsertCondition, Write, WriteOutcome};
+pub use vicinal_shard::document::check_document;
+pub use vicinal_shard::{
+    DeviceFigures, DeviceOptions, FileRole, Missing, RecallDrift, Selection, Space, Update,
+    UpsertCondition, VerifiedFile, Write, WriteOutcome,
+};

@@ -1,9 +1,6 @@
 //! What an engine starts, and how what its log holds is applied.
 
-use crate::background::{Background, BackgroundOptions};
 use crate::catalogue::{Catalogue, Group};
-use crate::devices::Devices;
-use crate::disk_room::DiskRoom;
 use crate::options::EngineOptions;
 use std::path::Path;
 use std::sync::Arc;
@@ -11,6 +8,7 @@ use std::time::Duration;
 use vicinal_cluster::{GroupStart, Node, NodeOptions};
 use vicinal_exec::{Admission, PoolOptions, Pools};
 use vicinal_segment::MemoryBudget;
+use vicinal_shard::{Background, BackgroundOptions, Devices, DiskRoom};
 use vicinal_storage::{DirLock, Identity, Log, LogOptions, startup_probe};
 use vicinal_types::{Error, GroupId, NodeId, Result};
 

@@ -1,6 +1,5 @@
 //! How an engine is set up.
 
-use crate::devices::DeviceOptions;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,6 +7,7 @@ use vicinal_exec::Topology;
 use vicinal_index::{Accelerator, ScratchOptions};
 use vicinal_planner::MachineProfile;
 use vicinal_segment::MemoryOptions;
+use vicinal_shard::DeviceOptions;
 use vicinal_storage::Disk;
 use vicinal_types::{Clock, Quotas, limits};
 

@@ -1,6 +1,5 @@
 //! How fast this machine is: what searches are planned with.
 
-use crate::background::{Background, WorkBytes};
 use crate::options::EngineOptions;
 use crate::verify::check_directory;
 use arc_swap::ArcSwap;
@@ -12,6 +11,7 @@ use vicinal_machine::{
     Loaded, MACHINE_FILE, Machine, Measured, Setup, load, measure, store, working_bytes,
 };
 use vicinal_planner::MachineProfile;
+use vicinal_shard::{Background, WorkBytes};
 use vicinal_storage::Disk;
 use vicinal_types::{Cancel, Clock, Error, Result};
 

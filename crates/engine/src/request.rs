@@ -1,12 +1,11 @@
 //! What the engine is asked and what it answers.
 
-use crate::devices::DeviceFigures;
-use crate::shard::{RecallDrift, Space};
 use vicinal_exec::{AdmissionStats, NodeStats};
 use vicinal_filter::RowFilter;
 use vicinal_index::ScratchStats;
 use vicinal_planner::{IndexForecast, QueryMix, Recall};
 use vicinal_segment::AnswerMemory;
+use vicinal_shard::{DeviceFigures, RecallDrift, Space};
 use vicinal_types::{
     CollectionId, CollectionSpec, Effort, Ids, Nearer, Result, RowBatch, ScalarValue, SegmentId,
     ShardId, VectorInput, VectorProfile,

@@ -1,17 +1,15 @@
 //! Reading rows by id and walking over all of them.
 
-mod ordered;
+mod order;
 
 use crate::catalogue::LiveCollection;
-use crate::command::living;
 use crate::cursor::{self, decode_id, encode_id, id_of};
 use crate::engine::Engine;
-use crate::first::First;
 use crate::handle::CollectionHandle;
-use crate::reading::Reading;
+use crate::reads::Reading;
 use crate::request::{Count, Done, Get, Page, Scroll};
-use crate::validate;
-use ordered::{Order, Stops};
+use crate::top_n::TopN;
+use order::{Order, Stops};
 use std::sync::Arc;
 use vicinal_filter::RowFilter;
 use vicinal_segment::columns::{IdRef, id_ref};
@@ -19,6 +17,8 @@ use vicinal_segment::{
     AnswerRoom, CompiledFilter, FilterKey, SegmentView, Source, Stage, Wanted, ask_disk, fetch,
     source,
 };
+use vicinal_shard::command::living;
+use vicinal_shard::validate;
 use vicinal_types::{Cancel, Error, Result, RowId, limits};
 
 /// Rows that are passed over between two looks at the deadline.
@@ -211,7 +211,7 @@ fn next_stops(
     limit: usize,
     cancel: &Cancel,
 ) -> Result<Vec<Stop>> {
-    let mut first = FirstStops { stops: First::new(limit), after };
+    let mut first = FirstStops { stops: TopN::new(limit), after };
     for (segment, segment_view) in reading.view.segments.iter().enumerate() {
         let passing = reading.passing(segment_view, cancel)?;
         let passes = |row| passing.rows.as_ref().is_none_or(|rows| rows.contains(row));
@@ -249,7 +249,7 @@ fn next_stops(
 
 /// The first stops behind one.
 struct FirstStops<'a> {
-    stops: First<Stop>,
+    stops: TopN<Stop>,
     after: Option<&'a (u64, RowId)>,
 }
 

@@ -1,11 +1,11 @@
 //! Waiting until a collection's rows are in files, indexed and merged.
 
 use crate::handle::CollectionHandle;
-use crate::shard::Shard;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_planner::Writes;
 use vicinal_segment::SegmentView;
+use vicinal_shard::Shard;
 use vicinal_types::{Cancel, Error, Result};
 
 /// Somebody waits for a flush or a merge, which take milliseconds or minutes: the pauses

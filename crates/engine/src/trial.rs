@@ -9,7 +9,6 @@ use crate::catalogue::check_engines;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use crate::request::ApplyMode;
-use crate::shard::{Shadow, Shard, params_of};
 use parking_lot::Mutex;
 use replay::{Queries, Replay};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -17,6 +16,7 @@ use std::sync::Arc;
 use vicinal_index::Progress;
 use vicinal_planner::{Figures, Wishes};
 use vicinal_segment::SealedView;
+use vicinal_shard::{Shadow, Shard, params_of};
 use vicinal_types::{
     Cancel, ColumnId, Error, IndexObjective, IndexParams, IndexSpec, Result, VectorType,
 };

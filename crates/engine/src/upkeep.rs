@@ -6,15 +6,14 @@ mod ticker;
 pub(crate) use expiry::{LongPast, purge_command};
 pub(crate) use ticker::Ticker;
 
-use crate::background::Background;
 use crate::catalogue::{Catalogue, Group, LiveCollection};
-use crate::command::CommandClock;
 use crate::quotas::Holding;
-use crate::shard::Shard;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use vicinal_cluster::Node;
 use vicinal_segment::{Answers, FilterCache, MemoryBudget, Pressure, Scratches, SegmentView, View};
+use vicinal_shard::command::CommandClock;
+use vicinal_shard::{Background, Shard};
 
 /// Growing segments below this are not sealed early: their files would be many.
 const SEALED_EARLY_MIN: u64 = 1 << 20;

@@ -1,19 +1,18 @@
 //! Looking at a data directory without a server: every checksum, and what files say
 //! of each other. Nothing is changed.
 
-mod give_up;
+mod damage;
 
-pub use give_up::give_up_damaged;
+pub use damage::give_up_damaged;
 
 use crate::catalogue::{CatalogueCommand, State};
-use crate::command::{decode_text, format};
-use crate::findings::{FileRole, Findings, VerifiedFile, check_log_tail, unlisted};
 use crate::opening::GROUPS_DIRECTORY;
 use crate::release;
-use crate::shard::ShardFiles;
 use std::path::Path;
 use std::sync::Arc;
 use vicinal_machine::{Loaded, MACHINE_FILE, Machine, load};
+use vicinal_shard::command::{decode_text, format};
+use vicinal_shard::{FileRole, Findings, ShardFiles, VerifiedFile, check_log_tail, unlisted};
 use vicinal_storage::{Disk, IDENTITY_FILE, Identity, LogInspection, LogPosition};
 use vicinal_types::{Error, GroupId, Result};
 

@@ -3,7 +3,6 @@
 mod cache;
 
 pub use cache::{FilterCache, FilterKey};
-use cache::{Kept, Part};
 
 use crate::columns;
 use crate::fetch::{Source, by_block, fetch_scalars};
@@ -12,6 +11,7 @@ use crate::rows::Rows;
 use crate::sealed::{FilterHistory, PartialIndex, SealedView};
 use crate::view::{SegmentView, View};
 use arrow_array::{Array as _, ArrayRef};
+use cache::{Kept, Part};
 use std::fmt;
 use std::sync::Arc;
 use vicinal_filter::{Begun, ColumnRef, Columns, EvaluateError, Filter, Leaf, RowFilter, Test};

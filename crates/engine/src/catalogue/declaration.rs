@@ -4,13 +4,13 @@
 //! in a stored document it may be of a later version. So an index parameter may get another
 //! name, or go: the old name is then an `alias` here, or is not read any more.
 
-use crate::document::Later;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 use vicinal_segment::StoredIndex;
+use vicinal_shard::document::Later;
 use vicinal_types::{
     CollectionSpec, Column, ColumnId, IdType, IndexSpec, Schema, SegmentLimits, Ttl,
 };

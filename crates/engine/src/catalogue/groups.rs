@@ -2,11 +2,10 @@
 
 use super::Catalogue;
 use super::state::CatalogueOutcome;
-use crate::command::format;
-use crate::shard::{Shard, ShardLog};
-use crate::write::WriteOutcome;
 use std::sync::Arc;
 use vicinal_cluster::{Committed, Node, StateMachine};
+use vicinal_shard::command::format;
+use vicinal_shard::{Shard, ShardLog, WriteOutcome};
 use vicinal_storage::LogPosition;
 use vicinal_types::{ErrorKind, GroupId, Result};
 

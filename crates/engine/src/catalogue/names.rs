@@ -4,9 +4,9 @@ use super::reopen::is_passing;
 use super::state::SharedEntry;
 use super::{OpenedShard, database_name};
 use crate::request::Collection;
-use crate::shard::Shard;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
+use vicinal_shard::Shard;
 use vicinal_types::{CollectionId, DatabaseId, Error, GroupId, Result};
 
 /// A collection with what requests need of it.

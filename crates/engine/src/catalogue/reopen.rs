@@ -5,10 +5,10 @@
 //! sees it sees everything that was acknowledged.
 
 use super::{Catalogue, OpenedShard};
-use crate::shard::Shard;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use vicinal_shard::Shard;
 use vicinal_types::{CollectionId, ErrorKind, GroupId};
 
 /// Between two attempts at one shard.

@@ -9,12 +9,12 @@ pub(crate) use restore::Restored;
 use super::database_name;
 use super::declaration::{self, StoredSpec};
 use super::schemas::{ColumnDrops, declared_schema, with_column, without_column};
-use crate::document::{self, Later};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::path::Path;
 use std::sync::Arc;
+use vicinal_shard::document::{self, Later};
 use vicinal_storage::LogPosition;
 use vicinal_types::{
     CollectionId, CollectionSpec, Column, ColumnId, DatabaseId, Error, GroupId, RequestId, Result,

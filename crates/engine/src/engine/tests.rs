@@ -3,7 +3,6 @@
 use super::Engine;
 use crate::catalogue::{CatalogueCommand, ColumnDrops, Outcome, Restored};
 use crate::options::EngineOptions;
-use crate::write::{Missing, Selection, Update, UpsertCondition, Write, WriteOutcome};
 use arrow_array::cast::AsArray as _;
 use arrow_array::{ArrayRef, Int64Array, StringArray};
 use std::collections::BTreeMap;
@@ -12,6 +11,7 @@ use std::sync::{Arc, mpsc};
 use std::time::Duration;
 use vicinal_cluster::ProposeError;
 use vicinal_filter::{Expression, Parameters, RowFilter, Value};
+use vicinal_shard::{Missing, Selection, Update, UpsertCondition, Write, WriteOutcome};
 use vicinal_storage::{Disk as _, FileDisk, LogPosition, SimDisk};
 use vicinal_types::{
     Cancel, Clock as _, CollectionSpec, Column, ColumnId, ElementType, GroupId, IdType, Ids,
@@ -298,7 +298,7 @@ fn commands_after_a_start_are_later_than_those_before() {
     let schema = Schema::new(IdType::Int64, columns).expect("a right schema");
     let spec = CollectionSpec::new("c", schema);
     engine.create_collection("", spec, None).expect("a right declaration");
-    let delete = crate::write::Write::Delete(Ids::Int(vec![1]));
+    let delete = vicinal_shard::Write::Delete(Ids::Int(vec![1]));
     engine.write_blocking("", "c", delete, None).expect("a delete");
     engine.flush("", "c", false, &Cancel::never()).expect("a flush");
     engine.close();

@@ -2,9 +2,9 @@
 //! they are accepted until they are applied or have failed.
 
 use super::{Holding, Meter};
-use crate::shard::Deletions;
 use std::sync::Arc;
 use std::time::Duration;
+use vicinal_shard::Deletions;
 use vicinal_types::{Error, Result};
 
 /// When a write may come again for which there is room as soon as others are applied: a few

@@ -8,7 +8,6 @@
 use super::placed::{Found, Placed, Unit};
 use super::portions::Portion;
 use super::{Part, Prepared};
-use crate::devices::{Devices, Job, Offer, Probes};
 use crate::request::{Done, SearchAnswer};
 use std::ops::Range;
 use std::slice::from_ref;
@@ -18,6 +17,7 @@ use vicinal_exec::{Permit, Units};
 use vicinal_index::{Candidates, Index, KeyRange, settle};
 use vicinal_planner::SearchPlan;
 use vicinal_segment::{Candidate, SealedView, SegmentView, VectorPart};
+use vicinal_shard::{Devices, Job, Offer, Probes};
 
 /// What takes the CPU less is not worth the way to a device.
 const GIVEN_NANOS_MIN: u64 = 100_000;

@@ -18,8 +18,8 @@ mod cursor;
 use super::portions::Portion;
 use super::{Prepared, Wish};
 use crate::cursor::id_of;
-use crate::first::First;
 use crate::request::{Collection, QueryHits, Search};
+use crate::top_n::TopN;
 use cursor::{After, Cursor};
 use rayon::prelude::*;
 use std::cmp::Ordering;
@@ -247,7 +247,7 @@ impl Prepared {
         at: usize,
         paging: &Paging,
     ) -> Result<(Vec<Stop<'_>>, u64), Stopped> {
-        let mut first = First::new(paging.rows + 1);
+        let mut first = TopN::new(paging.rows + 1);
         let distances = self.each_row(query, at, |Candidate { key, segment, row }, place| {
             if first.end().is_some_and(|end: &Stop<'_>| key > end.key) {
                 return;

@@ -7,10 +7,10 @@ use crate::catalogue::{
 use crate::engine::Engine;
 use crate::quotas::{Coming, Holding, Share};
 use crate::request::Collection;
-use crate::shard::{check_staged, staged_names};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use vicinal_shard::{check_staged, staged_names};
 use vicinal_storage::{Disk, DiskFile};
 use vicinal_types::{CollectionId, Error, ErrorKind, Result};
 

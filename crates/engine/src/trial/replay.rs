@@ -1,7 +1,6 @@
 //! Asking two indexes of the same segments the same queries, in turns.
 
 use super::TrialFigures;
-use crate::shard::{Shadow, Shard, params_of};
 use rayon::ThreadPool;
 use rayon::prelude::*;
 use std::sync::Arc;
@@ -9,6 +8,7 @@ use std::time::Duration;
 use vicinal_index::{Found, Index, Progress, Scratch, Search, SearchError, Vectors, mirrored};
 use vicinal_planner::EffortUnit;
 use vicinal_segment::{BuiltIndex, CompiledFilter, SealedView};
+use vicinal_shard::{Shadow, Shard, params_of};
 use vicinal_types::{
     Bitmap, Cancel, Clock, ColumnId, Error, IndexParams, Result, VectorType, limits,
 };

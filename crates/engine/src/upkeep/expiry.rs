@@ -11,13 +11,13 @@
 
 use super::Upkeep;
 use crate::catalogue::{LiveCollection, Outcome};
-use crate::command::{self, CommandClock, Header, expired};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use vicinal_segment::CompiledFilter;
+use vicinal_shard::command::{self, CommandClock, Header, expired};
 use vicinal_types::{Cancel, Clock, GroupId, Result};
 
 /// Between two looks for expired rows of a collection: what they take comes back a

@@ -1,0 +1,140 @@
+//! Going on without what is damaged, where there is no undamaged copy of it.
+
+use super::{check_catalogue, check_directory, check_log};
+use crate::catalogue::State;
+use crate::opening::GROUPS_DIRECTORY;
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+use vicinal_shard::{Findings, ShardFiles, applied, unlisted};
+use vicinal_storage::{Disk, LogInspection, LogPosition, ManifestStore, Salvage};
+use vicinal_types::{Error, ErrorKind, GroupId, Result};
+
+/// Where damaged files are kept that were given up.
+const GIVEN_UP_DIRECTORY: &str = "given-up";
+
+/// Takes damaged parts of the log, and damaged segments of collections, out of a data directory
+/// that no server uses, so that it starts and these take writes again. Tells what is lost, a line
+/// for each, also where an error ends it. The damaged files are kept in its folder `given-up`.
+///
+/// # Errors
+/// `Unavailable` if there is no such directory, or a server uses it; `Corrupt` if the catalogue
+/// is damaged, in its files or in the log, without which nobody knows what the rest is.
+pub fn give_up_damaged(
+    disk: &Arc<dyn Disk>,
+    directory: &Path,
+    tell: &mut dyn FnMut(String),
+) -> Result<()> {
+    check_directory(&**disk, directory)?;
+    let _lock = disk.lock(directory)?;
+    let aside = directory.join(GIVEN_UP_DIRECTORY);
+    let entries = give_up_log(disk, directory, &aside, tell)?;
+    let outcome = give_up_collections(disk, directory, &aside, &entries, tell);
+    outcome.inspect_err(|_| tell_groups(&entries, tell))
+}
+
+/// The log is whole, but for entries that are named here.
+fn give_up_collections(
+    disk: &Arc<dyn Disk>,
+    directory: &Path,
+    aside: &Path,
+    entries: &BTreeMap<GroupId, Vec<u64>>,
+    tell: &mut dyn FnMut(String),
+) -> Result<()> {
+    let groups = directory.join(GROUPS_DIRECTORY);
+    let mut findings = Findings { disk: Arc::clone(disk), files: Vec::new() };
+    let log = check_log(&mut findings, &directory.join("log"))?;
+    let state =
+        check_catalogue(&mut findings, &groups.join(GroupId::CATALOGUE.to_string()), log.as_ref())?;
+    let damaged = findings.files.iter().find_map(|file| Some((&file.path, file.problem.as_ref()?)));
+    if let Some((path, problem)) = damaged {
+        return Err(Error::corrupt(format!(
+            "{} is damaged, and without it nobody knows what else there is: {problem}; restore a snapshot",
+            path.display()
+        )));
+    }
+    for (id, entry) in state.iter().flat_map(State::collections) {
+        let name = &entry.spec.name;
+        if let Some(indexes) = entries.get(&entry.group) {
+            tell(format!(
+                "collection `{name}`: the writes of log entries {} are lost; later ones count as if these had never been made",
+                listed(indexes)
+            ));
+        }
+        let dir = groups.join(entry.group.to_string());
+        let (group, schema, log) = (entry.group, &entry.spec.schema, log.as_ref());
+        let files = ShardFiles { group, collection: id, dir: &dir, schema, log };
+        if findings.has_manifest(&dir)? {
+            let lost = files.give_up_damaged(disk, aside)?;
+            lost.into_iter().for_each(|line| tell(format!("collection `{name}`: {line}")));
+        }
+    }
+    Ok(())
+}
+
+/// Who tries again after an error finds a whole log, and is not told any more.
+fn tell_groups(entries: &BTreeMap<GroupId, Vec<u64>>, tell: &mut dyn FnMut(String)) {
+    for (group, indexes) in entries {
+        tell(format!("the writes of log entries {} of group {group} are lost", listed(indexes)));
+    }
+}
+
+/// Writes the log anew without what is damaged of it, if anything is, with a line for each
+/// damaged place; the entries that are lost.
+fn give_up_log(
+    disk: &Arc<dyn Disk>,
+    directory: &Path,
+    aside: &Path,
+    tell: &mut dyn FnMut(String),
+) -> Result<BTreeMap<GroupId, Vec<u64>>> {
+    let dir = directory.join("log");
+    match LogInspection::open(disk, &dir) {
+        Err(error) if error.kind() == ErrorKind::Corrupt => {}
+        opened => return opened.map(|_| Default::default()).map_err(Error::from),
+    }
+    let salvage = Salvage::read(disk, &dir, &positions(disk, &directory.join(GROUPS_DIRECTORY))?)?;
+    let lost = salvage.lost();
+    if let Some(indexes) = lost.get(&GroupId::CATALOGUE) {
+        return Err(Error::corrupt(format!(
+            "the log in {} has lost entries {} of the catalogue, and without them nobody knows which collections there are; restore a snapshot",
+            dir.display(),
+            listed(indexes)
+        )));
+    }
+    for damage in salvage.damage() {
+        let (path, bytes) = (damage.path.display(), &damage.bytes);
+        tell(format!(
+            "bytes {} to {} of log file {path}: {}; if it hit a write that is not named here, that was the newest of its collection",
+            bytes.start, bytes.end, damage.reason
+        ));
+    }
+    salvage.write(aside).inspect_err(|_| tell_groups(&lost, tell))?;
+    Ok(lost)
+}
+
+/// Up to where the files of each group hold its writes. One whose manifest is damaged is left
+/// out: nothing in the log is old for it.
+fn positions(disk: &Arc<dyn Disk>, groups: &Path) -> Result<BTreeMap<GroupId, LogPosition>> {
+    let mut positions = BTreeMap::new();
+    for name in disk.list(groups).map_err(|error| unlisted(groups, &error))? {
+        let Ok(group) = name.parse().map(GroupId) else { continue };
+        let dir = groups.join(&name);
+        let newest = ManifestStore::inspect(Arc::clone(disk), &dir)?.pop();
+        let Some(body) = newest.and_then(|newest| newest.body.ok()) else { continue };
+        let position = match group {
+            GroupId::CATALOGUE => State::decode(&body, &dir).map(|state| state.applied()),
+            _ => applied(&body, &dir),
+        };
+        positions.extend(position.ok().map(|position| (group, position)));
+    }
+    Ok(positions)
+}
+
+/// Numbers in words, those that follow each other as a range.
+fn listed(indexes: &[u64]) -> String {
+    let ranges = indexes.chunk_by(|a, b| a + 1 == *b).map(|range| match range {
+        [first, .., last] => format!("{first} to {last}"),
+        one => one.iter().map(u64::to_string).collect(),
+    });
+    ranges.collect::<Vec<_>>().join(", ")
+}

@@ -1,0 +1,346 @@
+//! The workers and budgets of background work: flushes, index builds and merges.
+
+use crate::devices::Devices;
+use crate::disk_room::{DiskRoom, DiskShare};
+use arc_swap::ArcSwap;
+use parking_lot::Mutex;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use vicinal_exec::{GROW_NICE, Pools, Workers};
+use vicinal_planner::{MachineProfile, estimate_build_bytes, estimate_file_bytes};
+use vicinal_segment::{HotMemory, MemoryBudget};
+use vicinal_types::{Error, IndexParams, Result, VectorType};
+
+/// The part of all memory that index builds and merges take together.
+const MEMORY_PART: u64 = 4;
+
+/// Collections that may build an index beside the queue at once.
+const SIDE_BUILDS: usize = 3;
+
+/// Where an index is built.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Lane {
+    /// In turn, on the pool of builds.
+    Queue,
+    /// On threads of its own, because another collection has the queue. One for each shard.
+    Side,
+}
+
+/// Memory and disk for index builds and merges that run side by side.
+pub struct WorkBudget {
+    limit: u64,
+    /// Guards what is taken of the memory. Rank: a leaf.
+    taken: Mutex<u64>,
+    memory: Arc<MemoryBudget>,
+    disk: Arc<DiskRoom>,
+}
+
+/// What a job takes, estimated.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct WorkBytes {
+    /// Bytes of memory while it runs.
+    pub memory: u64,
+    /// Bytes of the files that it writes.
+    pub disk: u64,
+    /// Bytes of files that go when these are there.
+    pub(crate) given_back: u64,
+}
+
+impl WorkBytes {
+    /// What building an index over so many rows takes.
+    pub(crate) fn of_index(rows: u64, vector: VectorType, params: &IndexParams) -> Self {
+        Self {
+            memory: estimate_build_bytes(rows, vector, params),
+            disk: estimate_file_bytes(rows, vector, params),
+            given_back: 0,
+        }
+    }
+
+    /// Work that writes no files.
+    pub fn of_memory(bytes: u64) -> Self {
+        Self { memory: bytes, ..Self::default() }
+    }
+}
+
+/// A part of the budget, given back with it.
+pub struct WorkShare {
+    budget: Arc<WorkBudget>,
+    bytes: u64,
+    _disk: DiskShare,
+}
+
+/// The settings and shared resources of [`Background`].
+pub struct BackgroundOptions {
+    /// Threads that write segment files.
+    pub flush_workers: usize,
+    /// Index builds that run at once. As many merges may run.
+    pub build_workers: usize,
+    /// Jobs of each kind that may wait.
+    pub jobs_waiting_max: usize,
+    /// Memory for copies of indexes.
+    pub hot_index_bytes: u64,
+    /// Memory for partial indexes.
+    pub partial_index_bytes: u64,
+    /// The machine's speed, until it is measured.
+    pub machine: MachineProfile,
+    /// The threads that builds run on.
+    pub pools: Arc<Pools>,
+    /// The node's memory.
+    pub budget: Arc<MemoryBudget>,
+    /// The node's disk space.
+    pub disk_room: Arc<DiskRoom>,
+    /// GPUs that builds may use.
+    pub devices: Option<Arc<Devices>>,
+}
+
+/// The workers of a node, and what they need of the rest of it.
+pub struct Background {
+    flushers: Workers,
+    builders: Workers,
+    side_builders: Workers,
+    mergers: Workers,
+    growers: Workers,
+    scalar_builders: Workers,
+    work: Arc<WorkBudget>,
+    pools: Arc<Pools>,
+    hot_memory: Arc<HotMemory>,
+    partial_memory: Arc<HotMemory>,
+    budget: Arc<MemoryBudget>,
+    /// Bytes that searches keep busy of the indexes that were chosen of all shards.
+    index_bytes: AtomicU64,
+    machine: ArcSwap<MachineProfile>,
+    devices: Option<Arc<Devices>>,
+}
+
+impl Background {
+    /// Starts the options' threads for flushes, those that run index builds on the build
+    /// pool and as many that merge segments there, one that inserts into graphs, and one that builds indexes of scalar columns: they take less than a
+    /// second and do not wait for the others.
+    ///
+    /// # Errors
+    /// `Exhausted` if the operating system gives no thread.
+    pub fn new(options: BackgroundOptions) -> Result<Self> {
+        let failed = |error: std::io::Error| {
+            Error::exhausted("no thread could be started for maintenance").caused_by(error)
+        };
+        let BackgroundOptions { pools, budget, .. } = options;
+        let (workers, heavy_workers) = (options.flush_workers, options.build_workers);
+        let queue_max = options.jobs_waiting_max;
+        Ok(Self {
+            flushers: Workers::new("flush", workers, queue_max).map_err(failed)?,
+            builders: Workers::new("build", heavy_workers, queue_max).map_err(failed)?,
+            side_builders: Workers::new("beside", SIDE_BUILDS, queue_max).map_err(failed)?,
+            mergers: Workers::new("merge", heavy_workers, queue_max).map_err(failed)?,
+            growers: Workers::nice("grow", GROW_NICE, 1, queue_max).map_err(failed)?,
+            scalar_builders: Workers::new("scalar", 1, queue_max).map_err(failed)?,
+            work: WorkBudget::new(Arc::clone(&budget), options.disk_room),
+            pools,
+            hot_memory: HotMemory::new(options.hot_index_bytes, Arc::clone(&budget)),
+            partial_memory: HotMemory::new(options.partial_index_bytes, Arc::clone(&budget)),
+            budget,
+            index_bytes: AtomicU64::new(0),
+            machine: ArcSwap::from_pointee(options.machine),
+            devices: options.devices,
+        })
+    }
+
+    /// The devices that builds may ask, if there are any.
+    pub fn devices(&self) -> Option<&Arc<Devices>> {
+        self.devices.as_ref()
+    }
+
+    /// The workers that write segment files.
+    pub(crate) fn flushers(&self) -> &Workers {
+        &self.flushers
+    }
+
+    /// The worker that runs index builds.
+    pub(crate) fn builders(&self) -> &Workers {
+        &self.builders
+    }
+
+    /// Where a shard's next build goes, given the lane of those that it has under way. None: it
+    /// asks again later.
+    pub(crate) fn lane(&self, under_way: Option<Lane>) -> Option<Lane> {
+        match under_way {
+            Some(Lane::Side) => None,
+            None if jobs(&self.builders) > 0 => Some(Lane::Side),
+            Some(Lane::Queue) | None => Some(Lane::Queue),
+        }
+    }
+
+    /// Has a build run, if there is room for it; says whether.
+    pub(crate) fn start_build(
+        &self,
+        lane: Lane,
+        work: WorkBytes,
+        build: impl FnOnce(&rayon::ThreadPool) + Send + 'static,
+    ) -> bool {
+        let (workers, share) = match lane {
+            Lane::Queue => (&self.builders, self.work.take(work)),
+            Lane::Side if jobs(&self.side_builders) < SIDE_BUILDS => {
+                (&self.side_builders, self.work.take_beside(work))
+            }
+            Lane::Side => (&self.side_builders, self.work.take(work)),
+        };
+        let (Some(share), pools) = (share, Arc::clone(&self.pools)) else { return false };
+        let job = move || {
+            let own = (lane == Lane::Side).then(|| pools.another_build()).transpose();
+            let own =
+                own.inspect_err(|error| tracing::warn!("builds share their threads: {error}"));
+            build(own.ok().flatten().as_ref().unwrap_or(pools.build()));
+            drop(share);
+        };
+        workers.submit(job).is_ok()
+    }
+
+    /// The workers that merge segments.
+    pub(crate) fn mergers(&self) -> &Workers {
+        &self.mergers
+    }
+
+    /// The worker that makes what searches go by until there is an index: codes, lists, and
+    /// graphs over segments in memory.
+    pub(crate) fn growers(&self) -> &Workers {
+        &self.growers
+    }
+
+    /// The worker that builds indexes of scalar columns.
+    pub(crate) fn scalar_builders(&self) -> &Workers {
+        &self.scalar_builders
+    }
+
+    /// What index builds and merges may take together.
+    pub fn work(&self) -> &Arc<WorkBudget> {
+        &self.work
+    }
+
+    /// The pools.
+    pub fn pools(&self) -> &Arc<Pools> {
+        &self.pools
+    }
+
+    /// Where copies of indexes lie.
+    pub fn hot_memory(&self) -> &Arc<HotMemory> {
+        &self.hot_memory
+    }
+
+    /// Where indexes of the rows alone lie that pass usual filters.
+    pub fn partial_memory(&self) -> &Arc<HotMemory> {
+        &self.partial_memory
+    }
+
+    /// Refuses a job that would not fit, even alone.
+    ///
+    /// # Errors
+    /// `Exhausted` with the figures of what is too little.
+    pub fn check_job(&self, what: &str, work: WorkBytes) -> Result<()> {
+        self.budget.check_job(what, work.memory)?;
+        self.disk_room().check_job(what, work.disk, work.given_back)
+    }
+
+    /// The room on the disk.
+    pub fn disk_room(&self) -> &Arc<DiskRoom> {
+        &self.work.disk
+    }
+
+    /// The account of memory.
+    pub fn budget(&self) -> &Arc<MemoryBudget> {
+        &self.budget
+    }
+
+    /// Memory that a job would have if no other ran and copies of indexes made room.
+    pub(crate) fn job_room(&self) -> u64 {
+        self.budget.room_without(self.hot_memory.used() + self.work.taken())
+    }
+
+    /// Bytes that searches keep busy of the indexes of all shards, as of the last count.
+    pub fn index_bytes(&self) -> u64 {
+        self.index_bytes.load(Ordering::Relaxed)
+    }
+
+    /// Counts what was chosen since.
+    pub(crate) fn add_index_bytes(&self, bytes: u64) {
+        self.index_bytes.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    /// Takes a new count of these.
+    pub fn set_index_bytes(&self, bytes: u64) {
+        self.index_bytes.store(bytes, Ordering::Relaxed);
+    }
+
+    /// How fast this machine is, by which indexes are chosen.
+    pub(crate) fn machine(&self) -> Arc<MachineProfile> {
+        self.machine.load_full()
+    }
+
+    /// Takes what was measured.
+    pub fn set_machine(&self, machine: Arc<MachineProfile>) {
+        self.machine.store(machine);
+    }
+
+    /// Ends the workers after the jobs they have begun.
+    pub fn stop(&self) {
+        self.devices.iter().for_each(|devices| devices.stop());
+        self.flushers.stop();
+        self.builders.stop();
+        self.side_builders.stop();
+        self.mergers.stop();
+        self.growers.stop();
+        self.scalar_builders.stop();
+    }
+}
+
+fn jobs(workers: &Workers) -> usize {
+    workers.queued() + workers.running()
+}
+
+impl WorkBudget {
+    fn new(memory: Arc<MemoryBudget>, disk: Arc<DiskRoom>) -> Arc<Self> {
+        let (limit, taken) = (memory.limit() / MEMORY_PART, Mutex::new(0));
+        Arc::new(Self { limit, taken, memory, disk })
+    }
+
+    /// A share of so many bytes, if there is room. Work that is alone has it whatever
+    /// its part of the memory is, as long as writes would not be refused for it; work that
+    /// takes none never waits for any.
+    pub fn take(self: &Arc<Self>, work: WorkBytes) -> Option<WorkShare> {
+        self.take_within(work, self.limit)
+    }
+
+    /// The same for work that must not wait for the others. If it is small, it goes beyond their
+    /// part of the memory, as long as writes would not be refused for it.
+    pub(crate) fn take_beside(self: &Arc<Self>, work: WorkBytes) -> Option<WorkShare> {
+        let is_small = work.memory <= self.limit / (SIDE_BUILDS as u64 + 1);
+        self.take_within(work, if is_small { u64::MAX } else { self.limit })
+    }
+
+    fn take_within(self: &Arc<Self>, work: WorkBytes, limit: u64) -> Option<WorkShare> {
+        let bytes = work.memory;
+        let mut taken = self.taken.lock();
+        let is_alone = *taken == 0;
+        let is_too_much = !is_alone && *taken + bytes > limit;
+        if bytes > 0 && (is_too_much || !self.memory.has_room(bytes)) {
+            if is_alone {
+                self.memory.want(bytes);
+            }
+            return None;
+        }
+        let disk = self.disk.take(work.disk, work.given_back)?;
+        *taken += bytes;
+        self.memory.add(bytes);
+        Some(WorkShare { budget: Arc::clone(self), bytes, _disk: disk })
+    }
+
+    /// Bytes of memory that work takes or waits with for its turn.
+    pub fn taken(&self) -> u64 {
+        *self.taken.lock()
+    }
+}
+
+impl Drop for WorkShare {
+    fn drop(&mut self) {
+        *self.budget.taken.lock() -= self.bytes;
+        self.budget.memory.release(self.bytes);
+    }
+}

@@ -1,0 +1,340 @@
+//! Devices that hold rows: what they have of them, and the batches that run there.
+//!
+//! Each has a thread that runs one batch after another, and one that gives queries back
+//! which should not wait any more. Another thread copies rows to them. No thread that
+//! searches ever waits for a device. Builds of indexes ask them for what they do faster.
+
+mod builds;
+mod lane;
+mod lists;
+mod residence;
+
+pub use lane::{Answer, Job};
+pub use lists::Probes;
+
+use lane::{Gathered, Lane, Returned, nanos};
+use parking_lot::{Condvar, Mutex, MutexGuard};
+use residence::{Held, Residence};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::thread::JoinHandle;
+use std::time::Duration;
+use vicinal_exec::Admission;
+use vicinal_index::{Accelerator, AcceleratorError, Batch, Candidates, DeviceState, Vectors};
+use vicinal_planner::Line;
+use vicinal_segment::SegmentFile;
+use vicinal_types::{Bitmap, Clock, ColumnId, Error, Result, VectorType, limits};
+
+/// Between two looks at which rows should be on a device.
+const ROUND: Duration = Duration::from_millis(250);
+
+/// Queries that are tried when rows are on a device: one, and as many as make a batch.
+const TRIED_QUERIES: usize = 64;
+
+/// Closing waits so long for a batch that runs; a device that hangs is left alone.
+const CLOSE_MAX: Duration = Duration::from_secs(5);
+
+/// How searches share devices.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct DeviceOptions {
+    /// How long the first query of a batch waits for others over the same rows.
+    pub gather: Duration,
+    /// Queries of a batch, as long as no single request has more.
+    pub batch_queries_max: usize,
+    /// Queries that wait for one device; the CPU searches for others.
+    pub queries_waiting_max: usize,
+}
+
+/// A device and its queue.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DeviceFigures {
+    /// What it is and holds.
+    pub state: DeviceState,
+    /// Queries that wait for it.
+    pub queries_waiting: u64,
+}
+
+/// Where and when a device would be done.
+#[derive(Clone, Debug)]
+pub struct Offer {
+    /// The number of the device.
+    pub lane: usize,
+    /// The predicted time by the number of queries.
+    pub pace: Line,
+    /// What it would look through; none: all rows.
+    pub probes: Option<Probes>,
+    /// From now on.
+    pub nanos: f64,
+}
+
+/// The devices of a node.
+pub struct Devices {
+    accelerator: Arc<dyn Accelerator>,
+    clock: Arc<dyn Clock>,
+    /// What searches wait for that the CPU does.
+    admission: Admission,
+    /// One for each device.
+    lanes: Vec<Lane>,
+    residence: Residence,
+    /// Whether one has kept a build waiting for too long: none is asked for more of that.
+    hangs: AtomicBool,
+    /// Guards whether to end. Rank: a leaf.
+    is_stopping: Mutex<bool>,
+    stopped: Condvar,
+    threads: Mutex<Vec<JoinHandle<()>>>,
+}
+
+impl Default for DeviceOptions {
+    fn default() -> Self {
+        Self {
+            gather: Duration::from_micros(100),
+            batch_queries_max: 1_024,
+            queries_waiting_max: limits::QUERIES_MAX,
+        }
+    }
+}
+
+impl Devices {
+    /// Starts the threads.
+    ///
+    /// # Errors
+    /// `Exhausted` if the operating system gives no thread.
+    pub fn start(
+        accelerator: Arc<dyn Accelerator>,
+        options: DeviceOptions,
+        clock: Arc<dyn Clock>,
+        admission: Admission,
+    ) -> Result<Arc<Self>> {
+        let count = accelerator.devices().len();
+        let devices = Arc::new(Self {
+            accelerator,
+            lanes: (0..count).map(|_| Lane::new(options, Arc::clone(&clock))).collect(),
+            clock,
+            admission,
+            residence: Residence::default(),
+            hangs: AtomicBool::new(false),
+            is_stopping: Mutex::new(false),
+            stopped: Condvar::new(),
+            threads: Mutex::default(),
+        });
+        let started = (0..count).try_for_each(|lane| {
+            devices.spawn(format!("gpu-{lane}"), move |devices| devices.run(lane))?;
+            devices.spawn(format!("gpu-watch-{lane}"), move |devices| devices.lanes[lane].watch())
+        });
+        started.and_then(|()| devices.spawn("gpu-load".to_owned(), Self::load)).map_err(
+            |error| {
+                devices.stop();
+                Error::exhausted("no thread could be started for a device").caused_by(error)
+            },
+        )?;
+        Ok(devices)
+    }
+
+    fn spawn(
+        self: &Arc<Self>,
+        name: String,
+        run: impl FnOnce(&Self) + Send + 'static,
+    ) -> std::io::Result<()> {
+        let devices = Arc::clone(self);
+        let thread = std::thread::Builder::new().name(name).spawn(move || run(&devices))?;
+        self.threads.lock().push(thread);
+        Ok(())
+    }
+
+    /// Gives back what waits and ends the threads, but for one whose device hangs.
+    pub fn stop(&self) {
+        *self.is_stopping.lock() = true;
+        self.stopped.notify_all();
+        self.lanes.iter().for_each(Lane::close);
+        let latest = self.clock.now() + CLOSE_MAX;
+        for thread in self.threads.lock().drain(..) {
+            while !thread.is_finished() && self.clock.now() < latest {
+                std::thread::park_timeout(Duration::from_millis(1));
+            }
+            if !thread.is_finished() {
+                tracing::error!("a device does not answer: its thread is left behind");
+            } else if thread.join().is_err() {
+                tracing::error!("a thread of a device ended with a panic");
+            }
+        }
+    }
+
+    /// How many there are.
+    pub fn count(&self) -> usize {
+        self.lanes.len()
+    }
+
+    /// What they are, hold and have waiting.
+    pub fn figures(&self) -> Vec<DeviceFigures> {
+        let states = self.accelerator.devices().into_iter();
+        let waiting = self.lanes.iter().map(|lane| lane.queries_waiting() as u64);
+        let figures = states.zip(waiting);
+        figures.map(|(state, queries_waiting)| DeviceFigures { state, queries_waiting }).collect()
+    }
+
+    /// Whether rows of a type can be searched for so many neighbours.
+    pub fn takes(&self, vector: VectorType, k: usize) -> bool {
+        self.accelerator.takes(vector, k)
+    }
+
+    /// What searches that wait for the CPU or run there are predicted to take.
+    pub fn cpu_nanos(&self) -> f64 {
+        self.admission.stats().nanos as f64
+    }
+
+    /// When a device would be done with so many queries over a column that would take the
+    /// CPU so long, by the lists that the CPU would probe or over all rows; none if no device
+    /// has these. They are copied to one in the background, if that is asked often enough.
+    pub fn offer(
+        &self,
+        place: (&Arc<SegmentFile>, ColumnId),
+        (allowed, probes): (Option<&Arc<Bitmap>>, Option<Probes>),
+        queries: usize,
+        cpu_nanos: f64,
+    ) -> Option<Offer> {
+        let bytes = |rows: &Vectors| self.accelerator.bytes(rows);
+        let held = self.residence.ask(place, (cpu_nanos, probes.as_ref()), bytes)?;
+        let (pace, probes) = held.soonest(probes, queries);
+        let (rows, lane) = (&held.rows, held.lane);
+        let nanos =
+            self.lanes[lane].nanos_until_done((rows, allowed, probes.as_ref()), pace, queries);
+        Some(Offer { lane, pace, probes, nanos })
+    }
+
+    /// Has a device do a job; gives it back at once if too many wait.
+    pub fn push(&self, lane: usize, job: Job) {
+        self.lanes[lane].push(job);
+    }
+
+    /// Runs the batches of a device.
+    fn run(&self, lane: usize) {
+        let lane = &self.lanes[lane];
+        while let Some(gathered) = lane.next() {
+            let found = self.search(&gathered);
+            let jobs = lane.end();
+            match found {
+                Ok(found) => {
+                    let mut found = found.into_iter();
+                    for (job, count) in jobs.into_iter().zip(gathered.counts()) {
+                        let of_job = found.by_ref().take(count).collect();
+                        if let Some(job) = job {
+                            (job.answer)(Some(of_job));
+                        }
+                    }
+                }
+                Err(error) => {
+                    // Rows may have been given up for others meanwhile.
+                    if error != AcceleratorError::NotResident {
+                        metrics::counter!("vicinal_gpu_failures_total").increment(1);
+                        tracing::error!(%error, "the CPU searches instead");
+                    }
+                    self.residence.distrust(&gathered.rows);
+                    self.accelerator.evict(&gathered.rows);
+                    jobs.into_iter().flatten().for_each(|job| job.give_back(Returned::Failed));
+                }
+            }
+        }
+    }
+
+    fn search(&self, gathered: &Gathered) -> Result<Vec<Candidates>, AcceleratorError> {
+        let (queries, allowed) = (gathered.queries(), gathered.allowed.as_deref());
+        let count = queries.len() / gathered.rows.vector_type().row_bytes();
+        let batch = Batch { queries: &queries, k: gathered.k, allowed };
+        let found = guarded(|| match &gathered.probes {
+            None => self.accelerator.search(&gathered.rows, &batch),
+            Some(probes) => self.search_lists(&gathered.rows, &batch, probes),
+        })?;
+        if found.len() != count {
+            let reason = format!("{} answers to {count} queries", found.len());
+            return Err(AcceleratorError::Failed { device: "of the node".to_owned(), reason });
+        }
+        metrics::counter!("vicinal_gpu_batches_total").increment(1);
+        metrics::counter!("vicinal_gpu_queries_total").increment(count as u64);
+        let listed = if gathered.probes.is_some() { count as u64 } else { 0 };
+        metrics::counter!("vicinal_gpu_list_queries_total").increment(listed);
+        Ok(found)
+    }
+
+    /// Copies rows to devices and gives them up, round by round.
+    fn load(&self) {
+        let mut is_stopping = self.is_stopping.lock();
+        while !*is_stopping {
+            if self.stopped.wait_for(&mut is_stopping, ROUND).timed_out() {
+                MutexGuard::unlocked(&mut is_stopping, || {
+                    self.round();
+                    self.round_of_lists();
+                });
+            }
+        }
+    }
+
+    fn round(&self) {
+        let gone = self.residence.round(|rows| self.accelerator.home(rows));
+        gone.iter().for_each(|rows| self.accelerator.evict(rows));
+        while !*self.is_stopping.lock() {
+            let free = self.accelerator.devices().into_iter().map(|device| {
+                let free = device.budget_bytes.saturating_sub(device.used_bytes);
+                (!device.is_lost).then_some(free)
+            });
+            let free: Vec<_> = free.collect();
+            let Some((key, rows, given_up)) = self.residence.next(&free) else { return };
+            given_up.iter().for_each(|rows| self.accelerator.evict(rows));
+            let held = guarded(|| self.hold(&rows)).inspect_err(|error| {
+                metrics::counter!("vicinal_gpu_failures_total").increment(1);
+                tracing::warn!(%error, "rows stay off the devices for now");
+                self.accelerator.evict(&rows);
+            });
+            self.residence.loaded(key, held.ok());
+        }
+    }
+
+    /// Copies lists beside rows, as far as there is room.
+    fn round_of_lists(&self) {
+        while !*self.is_stopping.lock() {
+            let Some((key, rows, index)) = self.residence.next_lists() else { return };
+            match guarded(|| self.hold_lists(&rows, &index)) {
+                Ok(pace) => self.residence.listed(key, &index, pace),
+                Err(error) => tracing::debug!(%error, "lists stay off the devices"),
+            }
+        }
+    }
+
+    /// Copies rows to a device and searches them there, which has the kernels for them
+    /// compiled before anybody waits, and says what a batch takes.
+    fn hold(&self, rows: &Vectors) -> Result<Held, AcceleratorError> {
+        self.accelerator.load(rows)?;
+        let lane = self.accelerator.home(rows).ok_or(AcceleratorError::NotResident)?;
+        let row_bytes = rows.vector_type().row_bytes();
+        let timed = |queries: usize| {
+            let queries = &rows.bytes()[..queries * row_bytes];
+            let batch = Batch { queries, k: 10, allowed: None };
+            self.timed(|| self.accelerator.search(rows, &batch).map(drop))
+        };
+        let many = TRIED_QUERIES.min(rows.len() as usize);
+        let (one, all) = (timed(1.min(many))?, timed(many)?);
+        let unit_nanos = (all - one).max(0.0) / many.max(2) as f64;
+        let pace = Line { base_nanos: (one - unit_nanos).max(0.0), unit_nanos };
+        tracing::debug!(lane, rows = rows.len(), ?pace, "rows are on a device");
+        Ok(Held { rows: rows.clone(), lane, pace, lists: None })
+    }
+
+    /// What a search takes the second time.
+    fn timed(
+        &self,
+        search: impl Fn() -> Result<(), AcceleratorError>,
+    ) -> Result<f64, AcceleratorError> {
+        search()?;
+        let start = self.clock.now();
+        search()?;
+        Ok(nanos(self.clock.now().saturating_duration_since(start)))
+    }
+}
+
+/// Makes an error of a panic: drivers' libraries may lack a call.
+fn guarded<T, E: From<AcceleratorError>>(work: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
+    catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|_| {
+        let (device, reason) = ("of the node".to_owned(), "its driver panicked".to_owned());
+        Err(AcceleratorError::Failed { device, reason }.into())
+    })
+}

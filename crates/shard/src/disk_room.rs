@@ -1,0 +1,236 @@
+//! How much room the data directory's disk has, and who gives way before it is full.
+//!
+//! Rows and deletions in memory are files to come, so their bytes count as taken: else they could
+//! not be sealed on a full disk, and the log could not forget them. Beside these there are three
+//! marks, all from `disk_reserve_bytes`:
+//! * From twice the reserve on writes wait, the less is free the longer.
+//! * Below the reserve writes are refused, and what is in memory is sealed early.
+//! * Files that are made in the background, by merges and index builds, leave half of it. Merges
+//!   that give back more than they write leave an eighth.
+//!
+//! What is left then is the log's: while it cannot be written, every write waits.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+use vicinal_segment::delay;
+use vicinal_storage::Disk;
+use vicinal_types::{Error, Result};
+
+/// When a write that the disk has no room for may succeed: merges take about so long.
+const RETRY_AFTER: Duration = Duration::from_secs(5);
+
+/// The room on a disk.
+pub struct DiskRoom {
+    disk: Arc<dyn Disk>,
+    directory: PathBuf,
+    reserve: u64,
+    /// Free bytes as of the last look.
+    available: AtomicU64,
+    /// Bytes of files that are being made.
+    promised: AtomicU64,
+    /// Bytes of rows and deletions in memory, which the next flushes write.
+    unsealed: AtomicU64,
+}
+
+/// Room for a file that is being made.
+pub struct DiskShare {
+    room: Arc<DiskRoom>,
+    bytes: u64,
+}
+
+impl DiskRoom {
+    /// Watches the disk of a directory. Writes leave `reserve` bytes free.
+    pub fn new(disk: Arc<dyn Disk>, directory: PathBuf, reserve: u64) -> Arc<Self> {
+        let room = Self {
+            disk,
+            directory,
+            reserve,
+            available: AtomicU64::new(u64::MAX),
+            promised: AtomicU64::new(0),
+            unsealed: AtomicU64::new(0),
+        };
+        Arc::new(room)
+    }
+
+    /// Asks the disk anew. One that cannot say what is free is not refused for that.
+    pub fn look(&self) {
+        if let Ok(bytes) = self.disk.available_bytes(&self.directory) {
+            self.available.store(bytes, Ordering::Relaxed);
+            if bytes > self.needed()
+                && let Err(error) = self.disk.keep_room()
+            {
+                tracing::debug!("no room is kept for when the disk is full: {error}");
+            }
+        }
+    }
+
+    /// Takes a new count of the bytes of rows and deletions in memory.
+    pub fn set_unsealed(&self, bytes: u64) {
+        self.unsealed.store(bytes, Ordering::Relaxed);
+    }
+
+    /// What must be free for writes.
+    fn needed(&self) -> u64 {
+        let unsealed = if self.reserve == 0 { 0 } else { self.unsealed.load(Ordering::Relaxed) };
+        self.reserve.saturating_add(unsealed)
+    }
+
+    /// Refuses what adds data while the disk is nearly full; reads go on, and so does what
+    /// makes room.
+    ///
+    /// # Errors
+    /// `Exhausted` with the figures.
+    pub fn check_write(&self) -> Result<()> {
+        let (available, needed) = (self.available.load(Ordering::Relaxed), self.needed());
+        if available >= needed {
+            return Ok(());
+        }
+        let dir = self.directory.display();
+        Err(Error::exhausted(format!(
+            "the disk of {dir} has {available} bytes free, writes need {needed}; free some or lower storage.disk_reserve_bytes; reads, deletes and drops go on"
+        ))
+        .retry_after(RETRY_AFTER))
+    }
+
+    /// What a write should wait for: nothing while twice the reserve is free.
+    pub fn write_delay(&self) -> Duration {
+        let available = self.available.load(Ordering::Relaxed);
+        let from = self.needed().saturating_add(self.reserve);
+        delay(from.saturating_sub(available), self.reserve)
+    }
+
+    /// Room for a file of so many bytes that gives back so many, if there is. While it is
+    /// written it counts twice, as promised and as no longer free: others wait rather than fill
+    /// the disk.
+    pub fn take(self: &Arc<Self>, bytes: u64, given_back: u64) -> Option<DiskShare> {
+        let room = self.room(bytes, given_back);
+        let fits = |all: &u64| bytes == 0 || *all <= room;
+        let promise = |promised: u64| promised.checked_add(bytes).filter(fits);
+        self.promised.fetch_update(Ordering::Relaxed, Ordering::Relaxed, promise).ok()?;
+        Some(DiskShare { room: Arc::clone(self), bytes })
+    }
+
+    /// Refuses a job whose file has no room, even alone.
+    ///
+    /// # Errors
+    /// `Exhausted` with the figures.
+    pub fn check_job(&self, what: &str, bytes: u64, given_back: u64) -> Result<()> {
+        if self.has_room(bytes, given_back) {
+            return Ok(());
+        }
+        Err(Error::exhausted(format!(
+            "{what} writes about {bytes} bytes, and the disk of {} has room for {} beside the part of storage.disk_reserve_bytes that stays free; free some",
+            self.directory.display(),
+            self.room(bytes, given_back)
+        )))
+    }
+
+    /// Refuses to begin a file of rows in memory that has no room: a part of it would take the
+    /// last bytes, which are the log's.
+    ///
+    /// # Errors
+    /// `Exhausted` with the figures.
+    pub(crate) fn check_flush(&self, bytes: u64) -> Result<()> {
+        let available = self.available.load(Ordering::Relaxed);
+        if self.reserve == 0 || bytes <= available {
+            return Ok(());
+        }
+        let dir = self.directory.display();
+        Err(Error::exhausted(format!(
+            "rows in memory take {bytes} bytes, and the disk of {dir} has {available} free"
+        )))
+    }
+
+    /// Whether a file of so many bytes has room, if no others are made. Nothing always has.
+    pub fn has_room(&self, bytes: u64, given_back: u64) -> bool {
+        bytes <= self.room(bytes, given_back)
+    }
+
+    /// Free bytes that a file made in the background may take.
+    fn room(&self, bytes: u64, given_back: u64) -> u64 {
+        let left = if given_back > bytes {
+            self.reserve / 8
+        } else {
+            self.reserve / 2 + self.unsealed.load(Ordering::Relaxed)
+        };
+        self.available.load(Ordering::Relaxed).saturating_sub(left)
+    }
+}
+
+impl Drop for DiskShare {
+    fn drop(&mut self) {
+        // The file is there by now, most likely, and the next look is still to come.
+        let less = |available: u64| match available {
+            u64::MAX => None,
+            bytes => Some(bytes.saturating_sub(self.bytes)),
+        };
+        let available = &self.room.available;
+        let _unknown = available.fetch_update(Ordering::Relaxed, Ordering::Relaxed, less);
+        self.room.promised.fetch_sub(self.bytes, Ordering::Relaxed);
+    }
+}
+
+impl std::fmt::Debug for DiskShare {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("DiskShare").field("bytes", &self.bytes).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use vicinal_storage::SimDisk;
+
+    /// A disk with so many bytes free, of which 1,000 are the reserve.
+    fn room(free: u64) -> (SimDisk, Arc<DiskRoom>) {
+        let disk = SimDisk::new(1);
+        disk.create_dir_all("data".as_ref()).expect("an empty disk");
+        disk.set_capacity(Some(free));
+        let room = DiskRoom::new(Arc::new(disk.clone()), "data".into(), 1_000);
+        assert!(room.take(u64::MAX / 2, 0).is_some(), "nobody asked the disk yet");
+        room.look();
+        (disk, room)
+    }
+
+    #[test]
+    fn the_fuller_the_slower_until_writes_are_refused() {
+        let delays = [5_000, 2_000, 1_500, 1_000].map(|free| room(free).1.write_delay());
+        assert_eq!(delays, [0, 0, 500, 1_000].map(Duration::from_millis));
+        room(1_000).1.check_write().expect("the reserve itself");
+        let error = room(999).1.check_write().expect_err("below it");
+        assert!(error.to_string().contains("999 bytes free, writes need 1000"), "{error}");
+        assert_eq!(error.retry_hint(), Some(RETRY_AFTER));
+    }
+
+    #[test]
+    fn files_made_in_the_background_leave_half_of_the_reserve() {
+        let (disk, room) = room(3_000);
+        let first = room.take(1_500, 0).expect("of 2,500");
+        assert!(room.take(1_001, 0).is_none(), "the rest is promised");
+        drop(first);
+        assert!(room.take(1_001, 0).is_none(), "the file is there until somebody looks");
+        disk.set_capacity(Some(2_000));
+        room.look();
+        let error = room.check_job("a merge", 1_501, 1_501).expect_err("too much").to_string();
+        assert!(error.contains("a merge writes about 1501 bytes"), "{error}");
+        assert!(error.contains("has room for 1500"), "{error}");
+        assert!(room.check_job("a merge", 1_501, 1_600).is_ok(), "it gives back more");
+        assert!(room.take(1_500, 0).is_some());
+    }
+
+    #[test]
+    fn rows_in_memory_have_room_for_their_files() {
+        let (_, room) = room(3_000);
+        room.set_unsealed(1_500);
+        room.check_write().expect("2,500 are needed");
+        assert_eq!(room.write_delay(), Duration::from_millis(500));
+        room.set_unsealed(2_001);
+        let error = room.check_write().expect_err("3,001 are needed").to_string();
+        assert!(error.contains("3000 bytes free, writes need 3001"), "{error}");
+        assert!(room.check_flush(3_000).is_ok() && room.check_flush(3_001).is_err());
+        assert!(room.take(500, 0).is_none() && room.take(499, 0).is_some());
+        assert!(room.has_room(2_370, 2_400), "a merge makes room for them");
+    }
+}

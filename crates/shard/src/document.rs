@@ -1,0 +1,108 @@
+//! Documents: what is stored as JSON, and read by programs of other versions too.
+//!
+//! These are the catalogue and the manifests of shards and of snapshots. A later version may
+//! add to them in two ways:
+//! * A field that older programs may ignore is just there. They keep it when they write the
+//!   document again: [`Later`] holds what they do not know, at each level that may get fields.
+//! * What they must not ignore is a feature. The document names it in `needs`, beside its
+//!   `version`: `[{"feature": "sparse vectors", "since": "0.3.0"}]`. Both are read before
+//!   everything else, so that a program without the feature can say which one has it.
+
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use std::collections::BTreeMap;
+use vicinal_types::{Error, Result};
+
+/// The version of the documents that this program writes, and the highest that it reads.
+pub const VERSION: u32 = 1;
+
+/// The features that this program has, of those that documents may need.
+const FEATURES: [&str; 0] = [];
+
+/// Fields that this program does not know, by their names.
+pub type Later = BTreeMap<String, serde_json::Value>;
+
+/// What is read of a document before everything else.
+#[derive(Deserialize)]
+struct Head {
+    /// Documents inside of others have none.
+    #[serde(default)]
+    version: u32,
+    #[serde(default)]
+    needs: Vec<Need>,
+}
+
+#[derive(Deserialize)]
+struct Need {
+    /// In words.
+    feature: String,
+    /// The first version of Vicinal that has it.
+    since: String,
+}
+
+/// Reads a document; `name` is for errors: `the catalogue in data/groups/0`.
+///
+/// # Errors
+/// `Corrupt` for what no program writes, `Invalid` for what a later one wrote.
+pub fn decode<T: DeserializeOwned>(name: &str, bytes: &[u8]) -> Result<T> {
+    check_document(name, bytes)?;
+    serde_json::from_slice(bytes).map_err(|error| unreadable(name, error))
+}
+
+/// Checks that this program can read a document, whatever else is in it.
+///
+/// # Errors
+/// `Invalid` naming the version that can, `Corrupt` if it is no document at all.
+pub fn check_document(name: &str, bytes: &[u8]) -> Result<()> {
+    let head: Head = serde_json::from_slice(bytes).map_err(|error| unreadable(name, error))?;
+    let missing = head.needs.iter().filter(|need| !FEATURES.contains(&need.feature.as_str()));
+    let missing: Vec<String> = missing
+        .map(|Need { feature, since }| {
+            format!("{feature}, which Vicinal has since version {since}")
+        })
+        .collect();
+    if !missing.is_empty() {
+        let (missing, own) = (missing.join(", and "), env!("CARGO_PKG_VERSION"));
+        return Err(Error::invalid(format!(
+            "{name} needs {missing}; this is version {own}, which leaves it as it is: start a later one"
+        )));
+    }
+    if head.version > VERSION {
+        let found = head.version;
+        return Err(Error::invalid(format!(
+            "{name} has version {found}, this program reads version {VERSION}; start the program that wrote it"
+        )));
+    }
+    Ok(())
+}
+
+fn unreadable(name: &str, error: serde_json::Error) -> Error {
+    Error::corrupt(format!("{name} cannot be read")).caused_by(error)
+}
+
+/// Whether a number says nothing: documents leave it out, as those of version 0.1.0 do.
+pub fn is_zero(number: &u64) -> bool {
+    *number == 0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use vicinal_types::ErrorKind;
+
+    #[test]
+    fn a_later_document_is_refused_with_the_version_that_reads_it() {
+        let check = |document: &str, kind, expected: &str| {
+            let error = check_document("the catalogue", document.as_bytes()).expect_err(expected);
+            assert_eq!(error.kind(), kind, "{error}");
+            assert!(error.to_string().contains(expected), "{error}");
+        };
+        // Everything else may have any form.
+        const NEEDS: &str = r#"{"needs":[{"feature":"shards","since":"0.4.0","level":7},{"feature":"sparse vectors","since":"0.3.0"}],"collections":7,"version":2}"#;
+        let expected = "the catalogue needs shards, which Vicinal has since version 0.4.0, and sparse vectors, which Vicinal has since version 0.3.0; this is version";
+        check(NEEDS, ErrorKind::Invalid, expected);
+        check(r#"{"version":9}"#, ErrorKind::Invalid, "version 9, this program reads version 1");
+        check("{", ErrorKind::Corrupt, "the catalogue cannot be read");
+        check_document("the catalogue", br#"{"version":1,"needs":[]}"#).expect("it needs nothing");
+    }
+}

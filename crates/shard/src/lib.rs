@@ -1,0 +1,32 @@
+//! One shard of a collection: its writes, files, merges and index builds.
+//!
+//! A [`Write`] is validated and encoded as a [`command`]. [`Shard::apply`] applies committed
+//! commands and publishes a new view. [`Background`] workers flush, merge and index the segments.
+//!
+//! This crate knows no names of collections, no quotas and no Raft node.
+//!
+//! # Invariants
+//! * Applying a command always yields an outcome, the same on every replica.
+//! * An id has at most one live row in any view.
+//! * Every file that the manifest names is durable. Any other file is a leftover.
+
+mod background;
+pub mod command;
+mod devices;
+mod disk_room;
+pub mod document;
+mod findings;
+mod shard;
+pub mod validate;
+mod write;
+
+pub use background::{Background, BackgroundOptions, WorkBudget, WorkBytes, WorkShare};
+pub use devices::{Answer, DeviceFigures, DeviceOptions, Devices, Job, Offer, Probes};
+pub use disk_room::{DiskRoom, DiskShare};
+pub use findings::{FileRole, Findings, VerifiedFile, check_log_tail, unlisted};
+pub use shard::{
+    Applied, AskedFor, Build, Deletions, PinnedShard, RecallDrift, RecordedQuery, RowPlace,
+    Settings, Shadow, Shard, ShardFiles, ShardLog, ShardOptions, Space, applied, check_staged,
+    install, params_of, staged_names,
+};
+pub use write::{Missing, Selection, Update, UpsertCondition, Write, WriteOutcome};

@@ -1,0 +1,338 @@
+//! One shard: its segments, what writes do to them, and what searches see.
+//!
+//! A write is applied under the state lock and then published as a new [`View`];
+//! a search takes the view that is there and needs no lock. Files are written
+//! and read outside of the state lock.
+
+mod files;
+mod indexes;
+mod merge;
+mod open;
+mod recall;
+mod write;
+
+pub use files::{PinnedShard, ShardFiles, Space, applied, check_staged, install, staged_names};
+pub use indexes::{Build, Shadow, params_of};
+pub use recall::{AskedFor, RecallDrift, RecordedQuery};
+pub use write::{Applied, Deletions, RowPlace};
+
+use crate::background::Background;
+use arc_swap::ArcSwap;
+use files::Manifest;
+use parking_lot::{Mutex, RwLock};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
+use vicinal_segment::{SegmentView, View, WAY_OUT};
+use vicinal_storage::{Disk, LogPosition};
+use vicinal_types::{
+    Cancel, Clock, CollectionId, Column, ColumnId, ColumnType, Error, GroupId, IndexSpec, Result,
+    ScalarType, ScalarValue, Schema, SegmentLimits,
+};
+use write::State;
+
+/// Segments waiting for their files above which writes are refused: a disk that
+/// is slower than the writers must not fill the memory.
+const FROZEN_SEGMENTS_MAX: usize = 8;
+
+/// Segments that may wait for their files before writes are slowed down.
+const FROZEN_SEGMENTS_EASY: usize = 2;
+
+/// What writes wait for each time the number of waiting segments doubles it: the
+/// last step before refusal is 3.2 s, in which any disk writes a segment.
+const WRITE_DELAY: Duration = Duration::from_millis(50);
+
+const _: () = assert!(FROZEN_SEGMENTS_EASY < FROZEN_SEGMENTS_MAX, "slow down before refusing");
+
+/// After a failed flush or build the next attempt waits this long: each writes a
+/// whole file or takes minutes of CPU.
+const RETRY_PAUSE: Duration = Duration::from_secs(5);
+
+/// What of a collection's declaration may change while it lives.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Settings {
+    /// At least as new as that of any write that is applied, see
+    /// `Catalogue::reconcile`.
+    pub schema: Arc<Schema>,
+    /// Scalar columns that the schema had.
+    pub dropped: Vec<Column>,
+    /// When segments are sealed and merged.
+    pub segments: SegmentLimits,
+    /// The declared index of each vector column.
+    pub indexes: BTreeMap<ColumnId, IndexSpec>,
+}
+
+impl Settings {
+    /// The scalar columns that there are, each with its type, and those that were and may be
+    /// large in a file: with a default of some length, which older rows have.
+    fn scalars(&self) -> impl Iterator<Item = (&Column, ScalarType)> {
+        let dropped =
+            self.dropped.iter().filter_map(|column| match (column.kind, &column.default) {
+                (
+                    ColumnType::Scalar { scalar, .. },
+                    Some(ScalarValue::Text(_) | ScalarValue::Array(_)),
+                ) => Some((column, scalar)),
+                (ColumnType::Scalar { .. } | ColumnType::Vector(_), _) => None,
+            });
+        self.schema.scalars().map(|(column, scalar, _)| (column, scalar)).chain(dropped)
+    }
+}
+
+/// The log, as far as a shard knows it. A flush ends on a background thread, where there is no
+/// caller to return a position to.
+pub struct ShardLog {
+    /// Called when the shard's files hold every write up to a position.
+    pub on_durable: Box<dyn Fn(LogPosition) + Send + Sync>,
+    /// Whether the log has dropped the entries up to a position.
+    #[cfg(feature = "seeded-bugs")]
+    pub is_purged: Box<dyn Fn(LogPosition) -> bool + Send + Sync>,
+}
+
+/// What a shard is made of from the start.
+pub struct ShardOptions {
+    /// The shard's Raft group.
+    pub group: GroupId,
+    /// The collection.
+    pub collection: CollectionId,
+    /// The collection's current declaration.
+    pub settings: Settings,
+    /// The file system.
+    pub disk: Arc<dyn Disk>,
+    /// The shard's folder.
+    pub dir: PathBuf,
+    /// The source of time.
+    pub clock: Arc<dyn Clock>,
+    /// The node's workers and budgets.
+    pub background: Weak<Background>,
+    /// Hears how far the shard is durable.
+    pub log: ShardLog,
+}
+
+/// A shard of a collection on this node.
+pub struct Shard {
+    /// The shard's Raft group.
+    pub group: GroupId,
+    collection: CollectionId,
+    settings: ArcSwap<Settings>,
+    disk: Arc<dyn Disk>,
+    dir: PathBuf,
+    clock: Arc<dyn Clock>,
+    background: Weak<Background>,
+    log: ShardLog,
+    /// Held while what is sealed changes, rank 0: by a flush from what it takes
+    /// of the state to what it puts back, by a merge while it puts its segment in
+    /// place of others. A flush's tombstones are of the segments that it saw.
+    sealing: Mutex<()>,
+    /// Guards the manifest and its file, rank 1: held while a manifest is
+    /// written, never while the state is locked.
+    manifest: Mutex<Manifest>,
+    /// Guards segments and id maps, rank 2: never held across IO.
+    state: RwLock<State>,
+    view: ArcSwap<View>,
+    /// Those of the state.
+    deletions: Deletions,
+    /// The last applied command's place in the order of times.
+    applied_micros: AtomicU64,
+    /// A flush of this shard is queued or runs; there is one at a time.
+    is_flushing: AtomicBool,
+    /// Whether a job that copies indexes is on its way.
+    is_copying: AtomicBool,
+    /// Queries that users asked lately.
+    recorded: recall::Recorded,
+    /// When they are asked again.
+    learning: recall::Learning,
+    /// Queries and writes, by what they ask for.
+    counted: indexes::Counted,
+    /// Whether indexes are being chosen anew.
+    choosing: indexes::Choosing,
+    /// Whether a job that inserts rows into graphs is on its way.
+    is_growing: AtomicBool,
+    /// The growing segment at the last look. Rank: a leaf.
+    seen_growing: Mutex<indexes::Seen>,
+    /// When and why the last flush failed; cleared by one that succeeds. Rank: a leaf.
+    flush_failure: Mutex<Option<(Instant, String)>>,
+    /// Columns of segments whose index is queued or being built.
+    builds: Mutex<indexes::Builds>,
+    /// Merges that are queued or run, and files that merges replaced. Ranks: leaves.
+    merges: Mutex<merge::Merges>,
+    retired: Mutex<Vec<files::Retired>>,
+    /// Segments whose scalar indexes are. Rank: a leaf.
+    scalar_builds: Mutex<indexes::ScalarBuilds>,
+    /// Set when the shard is dropped or the node stops: builds end early.
+    cancel: Cancel,
+}
+
+impl Shard {
+    /// What searches see now.
+    pub fn view(&self) -> Arc<View> {
+        self.view.load_full()
+    }
+
+    /// The last applied command's place in the order of times.
+    pub fn applied_micros(&self) -> u64 {
+        self.applied_micros.load(Ordering::Acquire)
+    }
+
+    /// Rows that are not deleted.
+    pub fn live_count(&self) -> u64 {
+        self.view.load().live_count()
+    }
+
+    /// Counts rows that are deleted and not replaced.
+    pub fn deletions(&self) -> &Deletions {
+        &self.deletions
+    }
+
+    /// The settings in force.
+    pub fn settings(&self) -> Arc<Settings> {
+        self.settings.load_full()
+    }
+
+    /// Takes new settings; the next maintenance round builds what they ask for.
+    pub fn set_settings(&self, settings: Settings) {
+        self.settings.store(Arc::new(settings));
+    }
+
+    /// Ends builds early; the shard goes away.
+    pub fn stop(&self) {
+        self.cancel.cancel();
+    }
+
+    /// Why writes cannot be taken now, if so.
+    ///
+    /// # Errors
+    /// `Corrupt` when a segment is damaged, `Exhausted` when segments wait for
+    /// their files.
+    pub fn check_writable(&self) -> Result<()> {
+        let view = self.view.load();
+        if let Some(reason) = view.damage() {
+            return Err(Error::corrupt(format!(
+                "writes are refused while a segment is damaged, since its ids are unknown: {reason}; {WAY_OUT}"
+            )));
+        }
+        let frozen = view.frozen_count();
+        if frozen < FROZEN_SEGMENTS_MAX {
+            return Ok(());
+        }
+        let failure = self.flush_failure();
+        let reason =
+            failure.map_or(String::new(), |failure| format!(": the last flush failed, {failure}"));
+        Err(Error::exhausted(format!(
+            "{frozen} full segments wait for their files, the limit is {FROZEN_SEGMENTS_MAX}{reason}; retry in a second"
+        ))
+        .retry_after(Duration::from_secs(1)))
+    }
+
+    /// How long a write should wait: nothing while few segments wait for their
+    /// files, then twice as long for each more, up to where writes are refused.
+    pub fn write_delay(&self) -> Duration {
+        let frozen = self.view.load().frozen_count();
+        let beyond = frozen.min(FROZEN_SEGMENTS_MAX).saturating_sub(FROZEN_SEGMENTS_EASY);
+        if beyond == 0 { Duration::ZERO } else { WRITE_DELAY * (1 << beyond) }
+    }
+
+    /// Freezes the growing segment if it is older than its limit; says whether
+    /// there is something to flush.
+    pub fn freeze_if_due(&self) -> bool {
+        let interval = Duration::from_secs(self.settings().segments.max_interval_s);
+        let now = self.clock.now();
+        let is_due = |state: &State| {
+            state.first_change.is_some_and(|first| now.saturating_duration_since(first) >= interval)
+        };
+        if is_due(&self.state.read()) {
+            let mut state = self.state.write();
+            if is_due(&state) {
+                state.freeze();
+                self.publish(&mut state);
+            }
+        }
+        self.has_frozen()
+    }
+
+    /// Freezes what is growing now, whatever its size.
+    pub fn freeze(&self) {
+        let mut state = self.state.write();
+        if state.first_change.is_some() {
+            state.freeze();
+            self.publish(&mut state);
+        }
+    }
+
+    /// Whether frozen segments get their files. Not while one is damaged: what deleted rows
+    /// of it must stay in the log, for when it is whole again.
+    pub fn is_flushed(&self) -> bool {
+        self.view.load().damaged.is_empty()
+    }
+
+    /// Whether a frozen segment waits for its file.
+    pub fn has_frozen(&self) -> bool {
+        self.view.load().frozen_count() > 0
+    }
+
+    /// Forgets an earlier failure: the next flush is tried at once, and if it
+    /// fails, that is news.
+    pub fn forget_flush_failure(&self) {
+        *self.flush_failure.lock() = None;
+    }
+
+    /// Why the last flush failed, if it did.
+    pub fn flush_failure(&self) -> Option<String> {
+        self.flush_failure.lock().as_ref().map(|(_, reason)| reason.clone())
+    }
+
+    /// Bytes of the maps from ids to rows, and of tombstones, request ids and remembered
+    /// queries.
+    pub fn map_bytes(&self) -> (usize, usize) {
+        let state = self.state.read();
+        (state.id_map_bytes(), state.history_bytes() + self.recorded_bytes())
+    }
+
+    /// Bytes of rows in the segment that takes rows.
+    pub fn growing_bytes(&self) -> u64 {
+        match self.view.load().segments.last() {
+            Some(SegmentView::Memory(growing)) => growing.bytes() as u64,
+            Some(SegmentView::Sealed(_)) | None => 0,
+        }
+    }
+
+    /// Bytes that the next flushes write: of rows that no file has but the log, and of deletions
+    /// and request ids, whose files are written anew.
+    pub fn unsealed_bytes(&self) -> u64 {
+        let history = self.state.read().history_bytes() as u64;
+        let of_segment = |segment: &SegmentView| match segment {
+            SegmentView::Memory(memory) => memory.row_bytes() as u64,
+            SegmentView::Sealed(_) => 0,
+        };
+        history + self.view.load().segments.iter().map(of_segment).sum::<u64>()
+    }
+
+    /// Whether the files of its segments are in memory instead of mapped.
+    pub fn reads_files_whole(&self) -> bool {
+        self.disk.holds_files()
+    }
+
+    /// Gives the copy of one index back, if there is any.
+    pub fn give_back_copy(&self) -> bool {
+        let view = self.view.load();
+        let sealed = view.segments.iter().filter_map(|segment| match segment {
+            SegmentView::Sealed(sealed) => Some(sealed),
+            SegmentView::Memory(_) => None,
+        });
+        let mut indexes = sealed.flat_map(|sealed| &sealed.indexes);
+        let copied = indexes.find(|index| index.copied_bytes() > 0);
+        copied.inspect(|index| index.give_back_copy()).is_some()
+    }
+
+    /// Bytes of commands that only the log holds.
+    pub fn log_bytes(&self) -> u64 {
+        self.state.read().log_bytes()
+    }
+
+    /// Lets searches see the state; called with the state locked.
+    fn publish(&self, state: &mut State) {
+        state.published += 1;
+        self.view.store(Arc::new(state.view()));
+    }
+}

@@ -1,0 +1,25 @@
+//! The files of a shard and the manifest that names them.
+
+mod damage;
+mod flush;
+mod id_range;
+mod load;
+mod manifest;
+mod pins;
+mod restore;
+#[cfg(feature = "seeded-bugs")]
+mod seeded_bugs;
+mod space;
+mod verification;
+
+pub(crate) use id_range::IdRange;
+pub(crate) use load::{open_index, open_state, remove_leftovers};
+pub use manifest::applied;
+pub(crate) use manifest::{
+    Body, FileKind, IndexEntry, Manifest, SegmentEntry, TombstonesEntry, file_path,
+};
+pub use pins::PinnedShard;
+pub use restore::{check_staged, install, staged_names};
+pub(crate) use space::Retired;
+pub use space::Space;
+pub use verification::ShardFiles;

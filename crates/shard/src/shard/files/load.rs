@@ -1,0 +1,203 @@
+//! Loading the files that a manifest names, and removing the others.
+
+use super::manifest::{Body, FileKind, SegmentEntry, file_path};
+use crate::shard::write::{RequestWindow, SealedState, State};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use vicinal_index::Index;
+use vicinal_segment::{
+    BuiltIndex, ScalarIndexes, SealedView, SegmentFile, VectorPart, read_tombstones,
+};
+use vicinal_storage::{Disk, SectionFile, advise_scattered};
+use vicinal_types::{Error, ErrorKind, Result};
+
+pub(crate) fn open_state(
+    disk: &dyn Disk,
+    dir: &Path,
+    schema: &vicinal_types::Schema,
+    body: &mut Body,
+) -> State {
+    let mut sealed = Vec::new();
+    let mut damaged = Vec::new();
+    for entry in &mut body.segments {
+        match open_segment(disk, dir, schema, entry) {
+            Ok(segment) => sealed.push(segment),
+            Err(error) => {
+                let reason = entry.loss(&error);
+                tracing::error!(directory = %dir.display(), "{reason}");
+                damaged.push(reason);
+            }
+        }
+    }
+    let requests = open_requests(disk, dir, body).unwrap_or_else(|error| {
+        damaged.push(format!("the outcomes of recent requests are missing: {error}"));
+        RequestWindow::default()
+    });
+    State::new(sealed, damaged, requests, body.applied(), body.next_segment)
+}
+
+/// The outcomes of recent requests. Rows are whole without them, so a damaged file is said
+/// and left behind.
+///
+/// # Errors
+/// If the disk fails in a way that may pass.
+fn open_requests(disk: &dyn Disk, dir: &Path, body: &mut Body) -> Result<RequestWindow> {
+    let Some(file) = body.requests_file else { return Ok(RequestWindow::default()) };
+    let path = file_path(dir, FileKind::Requests, file);
+    let read = RequestWindow::read(disk, &path, file);
+    if let Err(error) = &read
+        && is_damage(disk, std::slice::from_ref(&path), error)
+    {
+        tracing::error!(
+            directory = %dir.display(),
+            "writes that were answered before this start are done again if they are repeated with their request ids, since the outcomes of recent requests are missing: {error}"
+        );
+        body.requests_file = None;
+        return Ok(RequestWindow::default());
+    }
+    read
+}
+
+pub(crate) fn open_segment(
+    disk: &dyn Disk,
+    dir: &Path,
+    schema: &vicinal_types::Schema,
+    entry: &mut SegmentEntry,
+) -> Result<SealedState> {
+    let path = file_path(dir, FileKind::Rows, entry.file);
+    let sealed = SegmentFile::open(disk, &path, entry.file, entry.id, schema)?;
+    if sealed.rows.len() != entry.rows {
+        let (found, expected) = (sealed.rows.len(), entry.rows);
+        let path = path.display();
+        return Err(Error::corrupt(format!("{path} has {found} rows instead of {expected}")));
+    }
+    let tombstones = match &entry.tombstones {
+        Some(entry) => {
+            let path = file_path(dir, FileKind::Tombstones, entry.file);
+            read_tombstones(disk, &path, entry.file, sealed.rows.len())?
+        }
+        None => Vec::new(),
+    };
+    let indexes = open_indexes(disk, dir, &sealed, entry);
+    let scalar_indexes = open_scalar_indexes(disk, dir, &sealed, schema, entry);
+    let mut view = SealedView {
+        file: Arc::new(sealed),
+        indexes,
+        scalar_indexes,
+        choices: entry.choices.as_slice().into(),
+        live: None,
+        deleted_count: 0,
+        retained: None,
+    };
+    for tombstone in &tombstones {
+        if !view.is_live(tombstone.row) {
+            let row = tombstone.row;
+            return Err(Error::corrupt(format!(
+                "row {row} of {} has two tombstones",
+                path.display()
+            )));
+        }
+        view.delete(tombstone.row);
+    }
+    Ok(SealedState { view, tombstones })
+}
+
+/// The indexes of a segment. A damaged one is no loss: the segment is scanned
+/// until it is rebuilt.
+fn open_indexes(
+    disk: &dyn Disk,
+    dir: &Path,
+    sealed: &SegmentFile,
+    entry: &mut SegmentEntry,
+) -> Vec<Arc<BuiltIndex>> {
+    let mut indexes = Vec::new();
+    entry.indexes.retain(|index| {
+        let path = file_path(dir, FileKind::Index, index.file);
+        // The column was dropped: its index goes with the segment.
+        let Some(part) = sealed.rows.vectors(index.column) else { return true };
+        let opened = open_index(disk, &path, index.file, part);
+        let (column, measured) = (index.column, (index.curves(), index.learned()));
+        match opened {
+            Ok((index, file_bytes)) => {
+                indexes.push(Arc::new(BuiltIndex::new(column, index, measured, file_bytes)));
+                true
+            }
+            Err(error) => {
+                tracing::warn!("index file {} is rebuilt: {error}", path.display());
+                false
+            }
+        }
+    });
+    indexes
+}
+
+/// The indexes of a segment's scalar columns. A damaged file is no loss: the columns are
+/// read until it is rebuilt.
+fn open_scalar_indexes(
+    disk: &dyn Disk,
+    dir: &Path,
+    sealed: &SegmentFile,
+    schema: &vicinal_types::Schema,
+    entry: &mut SegmentEntry,
+) -> Arc<ScalarIndexes> {
+    let Some(file) = entry.scalar_indexes else { return Arc::default() };
+    let path = file_path(dir, FileKind::ScalarIndexes, file);
+    let opened = ScalarIndexes::open(disk, &path, file, &sealed.rows, schema);
+    Arc::new(opened.unwrap_or_else(|error| {
+        tracing::warn!("the scalar indexes in {} are rebuilt: {error}", path.display());
+        entry.scalar_indexes = None;
+        ScalarIndexes::default()
+    }))
+}
+
+/// Opens an index file over the vectors it was built for.
+///
+/// # Errors
+/// `Corrupt` naming what is wrong with it.
+pub(crate) fn open_index(
+    disk: &dyn Disk,
+    path: &Path,
+    file: u64,
+    part: &VectorPart,
+) -> Result<(Index, u64)> {
+    let file = SectionFile::open(disk, path, file).map_err(Error::from)?;
+    let mut read = |kind: u32| {
+        let section = file.section(kind).map_err(Error::from)?;
+        Ok((section.version, section.bytes))
+    };
+    let index = Index::open(&mut read, &part.vectors).map_err(Error::from)?;
+    if let Some(Err(error)) = index.scattered().map(|bytes| advise_scattered(bytes)) {
+        tracing::warn!("reads of {} take more than their pages: {error}", path.display());
+    }
+    Ok((index, file.bytes_len()))
+}
+
+/// Removes files that no manifest names: a crash came between writing them and
+/// naming them, or between naming their successors and removing them. What cannot
+/// be removed harms nobody and is tried again at the next start.
+pub(crate) fn remove_leftovers(disk: &dyn Disk, dir: &Path, body: &Body) {
+    #[cfg(feature = "seeded-bugs")]
+    if vicinal_storage::Bug::LeftoversKept.is_on(disk) {
+        return;
+    }
+    let named = body.file_names();
+    let names = disk.list(dir).unwrap_or_else(|error| {
+        tracing::warn!("leftovers in {} are not looked for: {error}", dir.display());
+        Vec::new()
+    });
+    for name in names {
+        if !name.starts_with("MANIFEST") && !named.contains(&name) {
+            let path = dir.join(name);
+            if let Err(error) = disk.remove(&path) {
+                tracing::warn!("leftover {} stays for now: {error}", path.display());
+            }
+        }
+    }
+}
+
+/// Whether files are damaged or gone. If they are there and could not be read, the disk may have
+/// a bad moment, or somebody else may be allowed to.
+pub(crate) fn is_damage(disk: &dyn Disk, paths: &[PathBuf], error: &Error) -> bool {
+    let is_missing = |path: &PathBuf| disk.exists(path).is_ok_and(|exists| !exists);
+    error.kind() == ErrorKind::Corrupt || paths.iter().any(is_missing)
+}

@@ -1,0 +1,74 @@
+//! Bugs of a flush on purpose, see [`Bug`].
+
+use super::manifest::{Body, SegmentEntry};
+use crate::shard::Shard;
+use std::path::PathBuf;
+use vicinal_segment::{SealedView, Tombstone};
+use vicinal_storage::{Bug, LogPosition};
+use vicinal_types::SegmentId;
+
+impl Shard {
+    /// A manifest that says too little or too much.
+    pub(crate) fn misname(&self, body: &mut Body, before: &Body) {
+        let bug = self.disk.bug();
+        if bug == Some(Bug::TombstonesForgotten) {
+            for entry in &mut body.segments {
+                let old = before.segments.iter().find(|old| old.id == entry.id);
+                entry.tombstones = old.and_then(|old| old.tombstones);
+            }
+        }
+        if bug == Some(Bug::RequestsForgotten) {
+            body.requests_file = before.requests_file;
+        }
+        if bug == Some(Bug::AppliedTooFar) {
+            let at = body.applied();
+            body.set_applied(LogPosition { index: at.index + 1, ..at });
+        }
+    }
+
+    /// A merge that takes deleted rows for live ones.
+    pub(crate) fn without_tombstones(
+        &self,
+        mut inputs: Vec<(SealedView, Vec<Tombstone>)>,
+    ) -> Vec<(SealedView, Vec<Tombstone>)> {
+        if self.disk.bug() == Some(Bug::MergeDropsTombstones) {
+            inputs.iter_mut().for_each(|(_, deleted)| deleted.clear());
+        }
+        inputs
+    }
+
+    /// And forgets that they are deleted.
+    pub(crate) fn miscarry(&self, mut carried: Vec<Tombstone>) -> Vec<Tombstone> {
+        if self.disk.bug() == Some(Bug::MergeDropsTombstones) {
+            carried.clear();
+        }
+        carried
+    }
+
+    /// A merge whose inputs stay named.
+    pub(crate) fn misreplace(
+        &self,
+        body: &mut Body,
+        mut old: Vec<SegmentEntry>,
+        is_input: impl Fn(SegmentId) -> bool,
+    ) {
+        if self.disk.bug() == Some(Bug::MergeKeepsOld) {
+            old.retain(|entry| is_input(entry.id));
+            body.segments.extend(old);
+        }
+    }
+
+    /// What comes behind the manifest, done before it.
+    pub(crate) fn misorder(&self, at: LogPosition, obsolete: &[PathBuf]) {
+        let bug = self.disk.bug();
+        if bug == Some(Bug::RemoveBeforeManifest) {
+            self.remove_files(obsolete);
+        }
+        if bug == Some(Bug::PurgeBeforeManifest) {
+            (self.log.on_durable)(at);
+            while !(self.log.is_purged)(at) && self.cancel.check().is_ok() {
+                std::thread::yield_now();
+            }
+        }
+    }
+}

@@ -1,0 +1,427 @@
+//! Giving sealed segments the indexes that they should have.
+
+use super::origin::Origin;
+use crate::background::{Background, Lane, WorkBytes};
+use crate::shard::Shard;
+use crate::shard::files::{FileKind, IndexEntry, file_path, open_index};
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Instant;
+use vicinal_index::{Calibration, Index, Known, Progress, Vectors, calibrate};
+use vicinal_planner::{Learned, shortfall};
+use vicinal_segment::{BuiltIndex, SealedView, SegmentFile, SegmentView};
+use vicinal_storage::SectionWriter;
+use vicinal_types::{Among, Cancel, ColumnId, Error, IndexParams, Result, SegmentId, VectorType};
+
+/// Neighbours that calibration asks for first of all.
+const CALIBRATION_K: u32 = 10;
+/// Rows that calibration takes as queries: enough for a standard error of half a
+/// percent at recall 0.95, a second or two of one core's time.
+const CALIBRATION_SAMPLES: u32 = 256;
+
+/// What is measured of an index: a few neighbours among all rows, many, and a few where
+/// filters leave some of the rows. Half as many queries do for these: between two shares
+/// both tell.
+const CALIBRATION: [Calibration; 13] = {
+    const K: usize = CALIBRATION_K as usize;
+    const SAMPLES: usize = CALIBRATION_SAMPLES as usize;
+    const fn among(among: Among) -> Calibration {
+        Calibration { k: K, among, queries: SAMPLES / 2 }
+    }
+    [
+        Calibration { k: K, among: Among::All, queries: SAMPLES },
+        Calibration { k: 100, among: Among::All, queries: 64 },
+        Calibration { k: 1_000, among: Among::All, queries: 16 },
+        among(Among::Strewn(90)),
+        among(Among::Strewn(50)),
+        among(Among::Strewn(25)),
+        among(Among::Strewn(12)),
+        among(Among::Strewn(3)),
+        among(Among::Clumps(90)),
+        among(Among::Clumps(50)),
+        among(Among::Clumps(25)),
+        among(Among::Clumps(12)),
+        among(Among::Clumps(3)),
+    ]
+};
+
+/// Indexes that are queued or being built, by segment and column.
+pub(crate) type Builds = BTreeMap<(SegmentId, ColumnId), Arc<Build>>;
+
+/// An index on its way.
+#[derive(Debug)]
+pub struct Build {
+    params: IndexParams,
+    progress: Progress,
+    is_running: AtomicBool,
+    lane: Lane,
+    /// When it failed, if it did; it is tried again after a while. Rank: a leaf.
+    failed_at: Mutex<Option<Instant>>,
+    /// Bytes that the build takes, estimated.
+    bytes: u64,
+    /// Stops with the shard, or when nobody needs the index any more.
+    cancel: Cancel,
+}
+
+impl Build {
+    /// What is being built.
+    pub fn name(&self) -> String {
+        self.params.to_string()
+    }
+
+    /// How far it is, 0 to 1.
+    pub fn progress(&self) -> f64 {
+        let total = self.progress.total();
+        if total == 0 { 0.0 } else { self.progress.done() as f64 / total as f64 }
+    }
+
+    /// Bytes that it takes in memory now.
+    pub fn bytes(&self) -> u64 {
+        if self.is_running.load(Ordering::Relaxed) { self.bytes } else { 0 }
+    }
+}
+
+impl Shard {
+    /// The vector columns of a sealed segment that have another index than was chosen.
+    pub(crate) fn missing_indexes(&self, view: &SealedView) -> Vec<(ColumnId, IndexParams)> {
+        let settings = self.settings();
+        let wanted = settings.schema.vectors().filter_map(|(column, _)| {
+            let params = view.choice(column.id)?.choice.params;
+            (params_of(view.index(column.id)) != params).then_some((column.id, params))
+        });
+        wanted.collect()
+    }
+
+    /// Whether all vector columns of a segment have the indexes that are declared.
+    pub(crate) fn has_vector_indexes(&self, view: &SealedView) -> bool {
+        self.has_choices(view) && self.missing_indexes(view).is_empty()
+    }
+
+    /// Whether a segment has all indexes that it should have.
+    pub fn is_indexed(&self, view: &SealedView) -> bool {
+        self.has_vector_indexes(view) && self.has_scalar_indexes(view)
+    }
+
+    /// What is queued or being built for a column of a segment.
+    pub fn build_of(&self, segment: SegmentId, column: ColumnId) -> Option<Arc<Build>> {
+        let build = self.builds.lock().get(&(segment, column)).cloned();
+        build.filter(|build| build.failed_at.lock().is_none())
+    }
+
+    /// Stops the builds of segments that a merge is to replace: it would begin later, for
+    /// indexes that nobody keeps.
+    pub(crate) fn stop_builds(&self, segments: &[SegmentId]) {
+        let builds = self.builds.lock();
+        let of_segments = builds.iter().filter(|((of, _), _)| segments.contains(of));
+        of_segments.for_each(|(_, build)| build.cancel.cancel());
+    }
+
+    /// Bytes that running builds take.
+    pub fn build_bytes(&self) -> u64 {
+        let builds: u64 = self.builds.lock().values().map(|build| build.bytes()).sum();
+        builds + self.merge_bytes()
+    }
+
+    /// Queues the builds of all missing indexes that are not queued yet.
+    pub fn request_builds(self: &Arc<Self>) {
+        self.request_scalar_indexes();
+        self.request_choices();
+        let Some(background) = self.background.upgrade() else {
+            return;
+        };
+        for segment in &self.view().segments {
+            let SegmentView::Sealed(view) = segment else {
+                continue;
+            };
+            if self.is_merging(view.file.id) {
+                continue;
+            }
+            if !self.has_choices(view) {
+                continue;
+            }
+            for (column, params) in self.missing_indexes(view) {
+                self.request_build(&background, view, column, params);
+            }
+        }
+    }
+
+    /// Has indexes copied to faster memory in the background, as far as there is
+    /// room.
+    pub fn request_copies(self: &Arc<Self>) {
+        let Some(background) = self.background.upgrade() else {
+            return;
+        };
+        let memory = Arc::clone(background.hot_memory());
+        let wanted: Vec<_> = self
+            .view()
+            .segments
+            .iter()
+            .filter_map(|segment| match segment {
+                SegmentView::Sealed(view) => Some(view.clone()),
+                SegmentView::Memory(_) => None,
+            })
+            .filter(|view| view.indexes.iter().any(|built| built.wants_copy(&memory)))
+            .collect();
+        if wanted.is_empty() || self.is_copying.swap(true, Ordering::AcqRel) {
+            return;
+        }
+        let shard = Arc::clone(self);
+        let pools = Arc::clone(background.pools());
+        let submitted = background.flushers().submit(move || {
+            for view in wanted {
+                let built = view.indexes.iter().filter(|built| built.wants_copy(&memory));
+                // Memory is of the node whose thread touches it first.
+                pools.on_node(view.file.node(&pools), || {
+                    built.for_each(|built| built.copy_to(&memory, &view.file, &*shard.clock));
+                });
+            }
+            shard.is_copying.store(false, Ordering::Release);
+        });
+        if submitted.is_err() {
+            self.is_copying.store(false, Ordering::Release);
+        }
+    }
+
+    fn request_build(
+        self: &Arc<Self>,
+        background: &Arc<Background>,
+        view: &SealedView,
+        column: ColumnId,
+        params: IndexParams,
+    ) {
+        let key = (view.file.id, column);
+        let mut builds = self.builds.lock();
+        if let Some(known) = builds.get(&key) {
+            let failed_at = *known.failed_at.lock();
+            if failed_at.is_none() || self.is_soon_after(failed_at) {
+                return;
+            }
+        }
+        let Some(part) = view.file.rows.vectors(column) else { return };
+        let kind = part.vectors.vector_type();
+        let rows = u64::from(view.file.rows.len());
+        let work = WorkBytes::of_index(rows, kind, &params);
+        let under_way = builds.values().find(|build| build.failed_at.lock().is_none());
+        let Some(lane) = background.lane(under_way.map(|build| build.lane)) else { return };
+        let progress = Progress::default();
+        let build = Arc::new(Build {
+            params,
+            progress,
+            is_running: AtomicBool::new(false),
+            lane,
+            failed_at: Mutex::default(),
+            bytes: work.memory,
+            cancel: self.cancel.part(),
+        });
+        let (shard, view, job) = (Arc::clone(self), view.clone(), Arc::clone(&build));
+        let run = move |pool: &rayon::ThreadPool| shard.run_build(&view, column, &job, pool);
+        if background.start_build(lane, work, run) {
+            builds.insert(key, build);
+        }
+    }
+
+    /// Why a build cannot begin for want of memory or disk, if so.
+    pub fn build_waits(
+        &self,
+        sealed: &SegmentFile,
+        kind: VectorType,
+        params: &IndexParams,
+    ) -> Option<String> {
+        let work = WorkBytes::of_index(sealed.rows.len().into(), kind, params);
+        let what = format!("building {params}");
+        let refused = self.background.upgrade()?.check_job(&what, work).err()?;
+        Some(refused.to_string())
+    }
+
+    fn run_build(
+        self: &Arc<Self>,
+        view: &SealedView,
+        column: ColumnId,
+        build: &Build,
+        pool: &rayon::ThreadPool,
+    ) {
+        build.is_running.store(true, Ordering::Relaxed);
+        if self.is_merging(view.file.id) || build.cancel.check().is_err() {
+            // The merge makes an index of its own.
+            self.builds.lock().remove(&(view.file.id, column));
+            return;
+        }
+        let started = self.clock.now();
+        // A panic of the build would leave it "running" for ever.
+        let build_it = AssertUnwindSafe(|| self.build(view, column, build, pool));
+        let outcome = catch_unwind(build_it)
+            .unwrap_or_else(|_| Err(Error::internal("the index build ended with a panic")));
+        let seconds = self.clock.now().saturating_duration_since(started).as_secs_f64();
+        build.is_running.store(false, Ordering::Relaxed);
+        let is_stopped = build.cancel.check().is_err();
+        match &outcome {
+            Err(_) if !is_stopped => *build.failed_at.lock() = Some(self.clock.now()),
+            Ok(()) | Err(_) => drop(self.builds.lock().remove(&(view.file.id, column))),
+        }
+        match outcome {
+            Ok(()) => {
+                metrics::histogram!("vicinal_index_build_seconds").record(seconds);
+                metrics::counter!("vicinal_index_builds_total").increment(1);
+                let (segment, rows) = (view.file.id, view.file.rows.len());
+                tracing::info!(group = %self.group, %segment, rows, seconds, "built {}", build.name());
+            }
+            Err(_) if is_stopped => {}
+            Err(error) => {
+                metrics::counter!("vicinal_index_build_failures_total").increment(1);
+                tracing::warn!(group = %self.group, "an index build failed and is tried again: {error}");
+            }
+        }
+    }
+
+    fn build(
+        &self,
+        view: &SealedView,
+        column: ColumnId,
+        build: &Build,
+        pool: &rayon::ThreadPool,
+    ) -> Result<()> {
+        let params = build.params;
+        if params == IndexParams::Flat {
+            return self.install_index(view.file.id, column, None);
+        }
+        let (progress, cancel) = (&build.progress, &build.cancel);
+        let rows: Vec<u32> = (0..view.file.rows.len()).collect();
+        let origin = Vec::from_iter(Origin::new(view, column, &rows, 0));
+        let column_of = (column, &origin[..]);
+        let built = self.write_index(&view.file, column_of, &params, progress, cancel, pool)?;
+        let Some((file, built)) = built else { return Ok(()) };
+        let installed = self.install_index(view.file.id, column, Some((file, built)));
+        if installed.is_err() && self.check_manifest().is_ok() {
+            self.remove_files(&[file_path(&self.dir, FileKind::Index, file)]);
+        }
+        installed
+    }
+
+    /// Builds and measures an index, and makes its file durable; nothing if the
+    /// column was dropped. Graphs that rows were in before make it quicker.
+    pub(crate) fn write_index(
+        &self,
+        sealed: &SegmentFile,
+        (column, origins): (ColumnId, &[Origin<'_>]),
+        params: &IndexParams,
+        progress: &Progress,
+        cancel: &Cancel,
+        pool: &rayon::ThreadPool,
+    ) -> Result<Option<(u64, BuiltIndex)>> {
+        self.check_manifest()?;
+        let Some(part) = sealed.rows.vectors(column) else {
+            return Ok(None);
+        };
+        let seed = self.group.0 << 32 | sealed.id.0;
+        let params = params.with_seed(seed);
+        let index = self.make_index(&params, (&part.vectors, origins), pool, progress, cancel)?;
+        // Measuring takes as long as leaving rows out of a graph.
+        let known = match origins {
+            [origin] => origin.measured(&params, part.vectors.len()),
+            _ => None,
+        };
+        let curves = match known {
+            Some(known) => known.to_vec(),
+            None => calibrate(&index, &part.vectors, pool, &CALIBRATION, seed, cancel)?,
+        };
+        let spec = self.index_spec(column);
+        if let Some(reached) = curves.first().and_then(|curve| shortfall(&curve.points, &spec)) {
+            metrics::counter!("vicinal_index_recall_shortfalls_total").increment(1);
+            let wanted = spec.min_recall.get();
+            tracing::warn!(group = %self.group, segment = %sealed.id, "{params} reaches recall {reached:.3} where min_recall is {wanted}: searches that ask for more compare every row, unless another index does better");
+        }
+        let file = self.take_file();
+        let path = file_path(&self.dir, FileKind::Index, file);
+        let mut writer = SectionWriter::create(Arc::clone(&self.disk), &path, file)?;
+        for (kind, version, bytes) in index.sections() {
+            writer.section(kind, version, &bytes)?;
+        }
+        writer.finish()?;
+        drop(index);
+        let opened = open_index(&*self.disk, &path, file, part);
+        let (index, file_bytes) = opened.inspect_err(|_| self.remove_files(&[path]))?;
+        Ok(Some((file, BuiltIndex::new(column, index, (curves, Learned::default()), file_bytes))))
+    }
+
+    /// Builds an index in memory. It begins with the graphs that its rows were in, or a
+    /// device begins it, if there is one with room.
+    pub(crate) fn make_index(
+        &self,
+        params: &IndexParams,
+        (vectors, origins): (&Vectors, &[Origin<'_>]),
+        pool: &rayon::ThreadPool,
+        progress: &Progress,
+        cancel: &Cancel,
+    ) -> Result<Index> {
+        let formers = origins.iter().filter_map(Origin::former).collect();
+        let mut known = Known::of(formers, params, vectors.len());
+        let is_of_graphs = u64::from(matches!(known, Known::Formers(_)));
+        metrics::counter!("vicinal_index_builds_of_graphs_total").increment(is_of_graphs);
+        let background = self.background.upgrade();
+        let devices = background.and_then(|background| background.devices().cloned());
+        if let (Known::Nothing, Some(devices)) = (&known, devices) {
+            known = devices.known(params, vectors, pool, cancel)?;
+        }
+        Ok(Index::build_knowing(params, (vectors, known), pool, progress, cancel)?)
+    }
+
+    /// Names the index in the manifest, then lets searches see it; `None` takes
+    /// the column's index away.
+    pub(crate) fn install_index(
+        &self,
+        segment: SegmentId,
+        column: ColumnId,
+        built: Option<(u64, BuiltIndex)>,
+    ) -> Result<()> {
+        let mut manifest = self.manifest.lock();
+        let mut body = manifest.body.clone();
+        let Some(entry) = body.segment(segment) else {
+            // A merge has put another in its place, with an index of its own.
+            let unused = built.map(|(file, _)| file_path(&self.dir, FileKind::Index, file));
+            drop(manifest);
+            self.remove_files(unused.as_slice());
+            return Ok(());
+        };
+        let replaced = entry.indexes.iter().filter(|index| index.column == column);
+        let obsolete: Vec<_> =
+            replaced.map(|index| file_path(&self.dir, FileKind::Index, index.file)).collect();
+        entry.indexes.retain(|index| index.column != column);
+        if let Some((file, built)) = &built {
+            entry.indexes.push(IndexEntry::new(column, *file, &built.curves));
+        }
+        manifest.store.commit(&body.encode())?;
+        manifest.body = body;
+        drop(manifest);
+        let mut state = self.state.write();
+        for sealed in state.sealed.iter_mut().filter(|sealed| sealed.view.file.id == segment) {
+            sealed.view.indexes.retain(|index| index.column != column);
+        }
+        if let Some((_, built)) = built {
+            let built = Arc::new(built);
+            for sealed in state.sealed.iter_mut().filter(|sealed| sealed.view.file.id == segment) {
+                sealed.view.indexes.push(Arc::clone(&built));
+                if let Some(part) = sealed.view.file.rows.vectors(column) {
+                    part.codes.clear();
+                }
+            }
+        }
+        for sealed in state.sealed.iter_mut().filter(|sealed| sealed.view.file.id == segment) {
+            if self.missing_indexes(&sealed.view).is_empty() {
+                sealed.view.forget_interims();
+            }
+        }
+        self.publish(&mut state);
+        drop(state);
+        self.remove_files(&obsolete);
+        Ok(())
+    }
+}
+
+/// What a column's index is, as the planner names it; a scan if there is none to stay.
+pub fn params_of(built: Option<&BuiltIndex>) -> IndexParams {
+    let to_stay = built.filter(|built| !built.is_interim);
+    to_stay.map_or(IndexParams::Flat, |built| built.index().params().with_seed(0))
+}

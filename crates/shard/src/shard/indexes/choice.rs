@@ -1,0 +1,402 @@
+//! Which index each vector column of a sealed segment should have.
+//!
+//! That is decided right after a segment is sealed, when segments are merged and when a
+//! declaration changes, and kept in the manifest until the next of these: what a forecast
+//! makes of another day's searches is no reason to build an index anew. A graph that turns out
+//! not to reach the declared recall is one.
+
+use super::build::params_of;
+use crate::background::WorkBytes;
+use crate::shard::Shard;
+use parking_lot::Mutex;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Instant;
+use vicinal_index::{Vectors, profile, sample_curves};
+use vicinal_planner::{
+    Hardness, IndexChoice, QueryMix, SAMPLE_ROWS, SegmentFacts, choose_instead, shortfall,
+    weigh_indexes,
+};
+use vicinal_segment::{ColumnChoice, SealedView, SegmentFile, SegmentView};
+use vicinal_types::{
+    ColumnId, Effort, Error, IndexParams, IndexSpec, Result, SegmentId, VectorType,
+};
+
+/// One query in so many is counted, for all of them.
+const COUNTED_ONE_IN: u64 = 16;
+
+/// The part of the memory that indexes take, all together, whose declarations do not say.
+const MEMORY_PERCENT: u64 = 60;
+
+/// The part of the memory that building one index may take at most, and at least even where
+/// less is free at the moment.
+const BUILD_PART: u64 = 2;
+const BUILD_PART_MIN: u64 = 4;
+
+/// Choices for new segments and changed declarations.
+#[derive(Debug, Default)]
+pub(crate) struct Choosing {
+    is_running: AtomicBool,
+    /// When and why that failed, if it did the last time. Rank: a leaf.
+    failure: Mutex<Option<(Instant, String)>>,
+}
+
+/// What a shard was asked for.
+#[derive(Debug, Default)]
+pub(crate) struct Counted {
+    seen: AtomicU64,
+    /// Rank: a leaf.
+    mix: Mutex<QueryMix>,
+}
+
+impl Counted {
+    /// Goes on from what a manifest says.
+    pub(crate) fn new(mix: QueryMix) -> Self {
+        Self { seen: AtomicU64::default(), mix: Mutex::new(mix) }
+    }
+}
+
+impl Shard {
+    /// What it was asked for until now; what is long ago counts little.
+    pub fn queries(&self) -> QueryMix {
+        *self.counted.mix.lock()
+    }
+
+    /// Counts a search of so many queries.
+    pub fn count_queries(&self, queries: u64, k: usize, effort: Effort, is_filtered: bool) {
+        if !self.counted.seen.fetch_add(1, Ordering::Relaxed).is_multiple_of(COUNTED_ONE_IN) {
+            return;
+        }
+        let queries = queries * COUNTED_ONE_IN;
+        let recall = match effort {
+            Effort::MinRecall(recall) => Some(f64::from(recall) * 1e6),
+            Effort::Exact | Effort::Candidates(_) => None,
+        };
+        #[expect(
+            clippy::cast_possible_truncation,
+            clippy::cast_sign_loss,
+            reason = "a recall is between 0 and 1"
+        )]
+        let more = QueryMix {
+            searches: queries,
+            filtered: if is_filtered { queries } else { 0 },
+            neighbors: queries * k as u64,
+            for_recall: recall.map_or(0, |_| queries),
+            recall_millionths: recall.map_or(0, |recall| queries * recall as u64),
+            ..QueryMix::default()
+        };
+        self.counted.mix.lock().add(&more);
+    }
+
+    /// Counts rows that were written, and rows that are gone or have others in their place.
+    pub(crate) fn count_writes(&self, written: u64, replaced: u64) {
+        self.counted.mix.lock().add(&QueryMix { written, replaced, ..QueryMix::default() });
+    }
+
+    /// Looks at the vectors of a merged segment, which comes in the place of others, and
+    /// chooses its indexes: some tenths of a second.
+    pub(crate) fn choose_indexes(
+        &self,
+        sealed: &SegmentFile,
+        replaced: &[SegmentId],
+    ) -> Result<Vec<ColumnChoice>> {
+        let settings = self.settings();
+        let columns = settings.schema.vectors().filter_map(|(column, kind)| {
+            let part = sealed.rows.vectors(column.id)?;
+            let (column, spec) = (column.id, self.index_spec(column.id));
+            let memory = self.memory_left(column, &spec, &|of| !replaced.contains(&of.file.id));
+            let facts =
+                SegmentFacts { memory, ..SegmentFacts::new(sealed.rows.len().into(), kind) };
+            Some(self.choose(column, spec, &part.vectors, facts))
+        });
+        columns.collect()
+    }
+
+    /// Finds out about the vectors what the facts lack, and chooses.
+    fn choose(
+        &self,
+        column: ColumnId,
+        spec: IndexSpec,
+        vectors: &Vectors,
+        facts: SegmentFacts<'_>,
+    ) -> Result<ColumnChoice> {
+        let profile = facts.profile.map_or_else(|| profile(vectors, &self.cancel), |of| Ok(*of))?;
+        let mut facts = SegmentFacts { profile: Some(&profile), ..facts };
+        // Without memory for the sample the forecasts have to do.
+        if facts.hardness.is_none()
+            && let Some(indexes) = Hardness::to_measure(&facts, &spec)
+            && let Some(background) = self.background.upgrade()
+            && let largest = WorkBytes::of_index(SAMPLE_ROWS.into(), facts.vector, &indexes[0])
+            && let Some(_share) =
+                background.work().take_beside(WorkBytes::of_memory(2 * largest.memory))
+        {
+            let pool = background.pools().grow();
+            let curves = sample_curves(vectors, SAMPLE_ROWS, indexes, pool, &self.cancel)?;
+            facts.hardness = Some(Hardness::of(&facts, &curves));
+        }
+        let choice = self.on_this_node(facts, |facts| weigh_indexes(facts, &spec));
+        Ok(ColumnChoice { column, spec, profile, hardness: facts.hardness, choice })
+    }
+
+    /// What a column's index is declared to be.
+    pub(crate) fn index_spec(&self, column: ColumnId) -> IndexSpec {
+        self.settings().indexes.get(&column).copied().unwrap_or_default()
+    }
+
+    /// What would be chosen for so many rows of a column, of which nothing more is known, in the
+    /// place of some segments.
+    pub(crate) fn foresee(
+        &self,
+        (column, kind): (ColumnId, VectorType),
+        rows: u64,
+        replaced: &[SegmentId],
+    ) -> IndexParams {
+        let spec = self.index_spec(column);
+        let memory = self.memory_left(column, &spec, &|of| !replaced.contains(&of.file.id));
+        let facts = SegmentFacts { memory, ..SegmentFacts::new(rows, kind) };
+        self.on_this_node(facts, |facts| weigh_indexes(facts, &spec)).params
+    }
+
+    /// What a segment would get if this were declared of one of its columns.
+    pub fn would_have(
+        &self,
+        view: &SealedView,
+        (column, kind): (ColumnId, VectorType),
+        spec: &IndexSpec,
+    ) -> IndexParams {
+        let known = view.choice(column);
+        if let Some(known) = known.filter(|known| known.spec == *spec) {
+            return known.choice.params;
+        }
+        let memory = self.memory_share(view, column, spec);
+        let facts = SegmentFacts { memory, ..facts_of(view, column, kind) };
+        self.on_this_node(facts, |facts| weigh_indexes(facts, spec)).params
+    }
+
+    /// Asks the planner with the facts of a segment and those of this shard and its machine.
+    fn on_this_node<T>(
+        &self,
+        facts: SegmentFacts<'_>,
+        ask: impl FnOnce(&SegmentFacts<'_>) -> T,
+    ) -> T {
+        let facts = SegmentFacts { queries: self.queries(), ..facts };
+        let Some(node) = self.background.upgrade() else { return ask(&facts) };
+        let limit = node.budget().limit();
+        ask(&SegmentFacts {
+            machine: &node.machine(),
+            cores: node.pools().search_threads(),
+            build_memory: Some(node.job_room().clamp(limit / BUILD_PART_MIN, limit / BUILD_PART)),
+            ..facts
+        })
+    }
+
+    /// The index to build next, if the chosen one is built and falls short of the declared recall.
+    fn replacement(&self, view: &SealedView, chosen: &ColumnChoice) -> Option<IndexChoice> {
+        let ColumnChoice { column, spec, choice, .. } = chosen;
+        let built = view.index(*column).filter(|built| params_of(Some(built)) == choice.params)?;
+        let reached = shortfall(built.calibration(), spec)?;
+        let kind = view.file.rows.vectors(*column)?.vectors.vector_type();
+        let memory = self.memory_left(*column, spec, &|of| of.file.id != view.file.id);
+        let facts = SegmentFacts { memory, ..facts_of(view, *column, kind) };
+        self.on_this_node(facts, |facts| choose_instead(facts, spec, reached))
+    }
+
+    /// What the indexes of a column's other segments leave of its memory budget. Without one
+    /// it is what all other indexes leave of a part of the memory that there is: what searches
+    /// touch all over must stay there.
+    fn memory_left(
+        &self,
+        column: ColumnId,
+        spec: &IndexSpec,
+        counts: &dyn Fn(&SealedView) -> bool,
+    ) -> Option<u64> {
+        let view = self.view();
+        let taken = |counts: &dyn Fn(&SealedView) -> bool| -> u64 {
+            let counted = sealed(&view.segments).filter(|of| counts(of));
+            counted.filter_map(|of| busy_bytes(of.choice(column)?)).sum()
+        };
+        let budget = match spec.memory_budget {
+            0 => {
+                let background = self.background.upgrade()?;
+                let others = background.index_bytes().saturating_sub(taken(&|_| true));
+                let all = background.budget().limit() / 100 * MEMORY_PERCENT;
+                all.saturating_sub(others)
+            }
+            declared => declared,
+        };
+        Some(budget.saturating_sub(taken(counts)))
+    }
+
+    /// Bytes that searches keep busy of the indexes that were chosen, of all columns.
+    pub fn index_bytes(&self) -> u64 {
+        let view = self.view();
+        let choices = sealed(&view.segments).flat_map(|of| of.choices.iter());
+        choices.filter_map(busy_bytes).sum()
+    }
+
+    /// The part of a column's memory budget that a segment has whose index is chosen anew:
+    /// by its rows, among all of which that is so.
+    fn memory_share(&self, of: &SealedView, column: ColumnId, spec: &IndexSpec) -> Option<u64> {
+        let is_chosen = |of: &SealedView| of.choice(column).is_some_and(|of| of.spec == *spec);
+        let left = self.memory_left(column, spec, &is_chosen)?;
+        let view = self.view();
+        let others = sealed(&view.segments).filter(|of| !is_chosen(of));
+        let rows: u64 = others.map(|of| u64::from(of.file.rows.len())).sum();
+        let part = f64::from(of.file.rows.len()) / rows.max(1) as f64;
+        #[expect(
+            clippy::cast_possible_truncation,
+            clippy::cast_sign_loss,
+            reason = "a part of a number of bytes"
+        )]
+        Some((left as f64 * part.min(1.0)) as u64)
+    }
+
+    /// Whether the indexes of a segment were chosen as they are declared now, and are to stay.
+    pub fn has_choices(&self, view: &SealedView) -> bool {
+        let settings = self.settings();
+        let mut columns = settings.schema.vectors().map(|(column, _)| column.id);
+        columns.all(|column| {
+            let choice = view.choice(column);
+            view.file.rows.vectors(column).is_none()
+                || choice.is_some_and(|choice| {
+                    choice.spec == self.index_spec(column)
+                        && self.replacement(view, choice).is_none()
+                })
+        })
+    }
+
+    /// Has the indexes chosen of all segments that are new, or whose declaration changed.
+    pub(crate) fn request_choices(self: &Arc<Self>) {
+        let view = self.view();
+        if sealed(&view.segments).all(|of| self.has_choices(of) || self.is_merging(of.file.id)) {
+            return;
+        }
+        let Some(background) = self.background.upgrade() else { return };
+        let Choosing { is_running, failure } = &self.choosing;
+        let failed_at = failure.lock().as_ref().map(|(at, _)| *at);
+        if self.is_soon_after(failed_at) || is_running.swap(true, Ordering::AcqRel) {
+            return;
+        }
+        let shard = Arc::clone(self);
+        if background.scalar_builders().submit(move || shard.run_choices()).is_err() {
+            is_running.store(false, Ordering::Release);
+        }
+    }
+
+    /// Says why indexes were not chosen, if that failed the last time.
+    ///
+    /// # Errors
+    /// `Unavailable`; it is tried again after a while.
+    pub fn check_choices(&self) -> Result<()> {
+        match &*self.choosing.failure.lock() {
+            None => Ok(()),
+            Some((_, reason)) => Err(Error::unavailable(format!(
+                "the indexes of new segments could not be chosen, which is tried again: {reason}"
+            ))),
+        }
+    }
+
+    /// Forgets an earlier failure: it is tried again at once.
+    pub fn forget_choices_failure(&self) {
+        *self.choosing.failure.lock() = None;
+    }
+
+    fn run_choices(self: &Arc<Self>) {
+        // A panic would leave it "running" for ever.
+        let outcome = catch_unwind(AssertUnwindSafe(|| self.choose_again()))
+            .unwrap_or_else(|_| Err(Error::internal("choosing indexes ended with a panic")));
+        let failure = outcome.as_ref().err().map(|error| (self.clock.now(), error.to_string()));
+        *self.choosing.failure.lock() = failure;
+        self.choosing.is_running.store(false, Ordering::Release);
+        match outcome {
+            Ok(()) => self.request_builds(),
+            Err(error) if self.cancel.check().is_ok() => {
+                tracing::warn!(group = %self.group, "indexes were not chosen, which is tried again: {error}");
+            }
+            Err(_) => {}
+        }
+    }
+
+    /// Chooses what is not chosen as it is declared, and keeps it in the manifest.
+    fn choose_again(&self) -> Result<()> {
+        self.check_manifest()?;
+        let view = self.view();
+        let mut chosen = Vec::new();
+        for of in sealed(&view.segments).filter(|of| !self.has_choices(of)) {
+            self.cancel.check()?;
+            chosen.push((of.file.id, self.choices_again(of)?));
+        }
+        let mut manifest = self.manifest.lock();
+        let mut body = manifest.body.clone();
+        body.queries = self.queries();
+        for (segment, choices) in &chosen {
+            // One that was merged away meanwhile needs nothing.
+            if let Some(entry) = body.segment(*segment) {
+                entry.choices.clone_from(choices);
+            }
+        }
+        manifest.store.commit(&body.encode())?;
+        manifest.body = body;
+        drop(manifest);
+        if let Some(background) = self.background.upgrade() {
+            // Counted at once, for whoever chooses next.
+            let choices = chosen.iter().flat_map(|(_, choices)| choices);
+            background.add_index_bytes(choices.filter_map(busy_bytes).sum());
+        }
+        let mut state = self.state.write();
+        for (segment, choices) in chosen {
+            let Some(at) = state.sealed_at(segment) else { continue };
+            let view = &mut state.sealed[at].view;
+            view.choices = choices.into();
+            if self.missing_indexes(view).is_empty() {
+                view.forget_interims();
+            }
+        }
+        self.publish(&mut state);
+        Ok(())
+    }
+
+    fn choices_again(&self, view: &SealedView) -> Result<Vec<ColumnChoice>> {
+        let settings = self.settings();
+        let mut choices = Vec::new();
+        for (column, kind) in settings.schema.vectors() {
+            let Some(part) = view.file.rows.vectors(column.id) else { continue };
+            let (column, spec) = (column.id, self.index_spec(column.id));
+            let known = view.choice(column);
+            if let Some(known) = known.filter(|known| known.spec == spec) {
+                let choice = self.replacement(view, known).unwrap_or_else(|| known.choice.clone());
+                choices.push(ColumnChoice { choice, ..*known });
+                continue;
+            }
+            let memory = self.memory_share(view, column, &spec);
+            let facts = SegmentFacts { memory, ..facts_of(view, column, kind) };
+            choices.push(self.choose(column, spec, &part.vectors, facts)?);
+        }
+        Ok(choices)
+    }
+}
+
+/// What is known of a segment's column already.
+fn facts_of(view: &SealedView, column: ColumnId, kind: VectorType) -> SegmentFacts<'_> {
+    let (known, built) =
+        (view.choice(column), view.index(column).filter(|built| !built.is_interim));
+    SegmentFacts {
+        profile: known.map(|known| &known.profile),
+        hardness: known.and_then(|known| known.hardness),
+        built: built.map(|built| params_of(Some(built))),
+        ..SegmentFacts::new(view.file.rows.len().into(), kind)
+    }
+}
+
+/// Bytes that searches keep busy of an index that was chosen.
+fn busy_bytes(chosen: &ColumnChoice) -> Option<u64> {
+    Some(chosen.choice.forecasts.first()?.memory_bytes)
+}
+
+fn sealed(segments: &[SegmentView]) -> impl Iterator<Item = &SealedView> {
+    segments.iter().filter_map(|segment| match segment {
+        SegmentView::Sealed(sealed) => Some(sealed),
+        SegmentView::Memory(_) => None,
+    })
+}

@@ -1,0 +1,241 @@
+//! Graphs over segments in memory, which follow the writes a little behind.
+
+use crate::shard::Shard;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use vicinal_index::Scratch;
+use vicinal_planner::{INTERIM_ROWS_MIN, choose_growing, choose_interim};
+use vicinal_segment::{GrowingGraph, MemoryView, Pressure, SegmentView, VectorPart, View};
+use vicinal_types::{ElementType, Result, SegmentId, limits};
+
+/// Rows between two looks at whether a segment still grows.
+const ROWS_PER_LOOK: u32 = 64;
+
+/// Rows by which a segment may have grown since the last look for a graph to be begun:
+/// one that is filled within seconds, as by an import, is sealed before a graph of it
+/// would be of use.
+const GROWTH_MAX: u32 = 8_192;
+
+/// Rows that a graph lacks from which the segment is sealed instead of waiting for it.
+const BURST_ROWS_MIN: u64 = 2 * INTERIM_ROWS_MIN;
+
+/// Looks in a row, a second in all, at which few rows had come, after which a burst is over.
+const BURST_LOOKS: u32 = 4;
+
+/// Rows of a part of a segment that are scanned from which it is coded: fewer are soon put
+/// together with others, or in a graph.
+const CODED_ROWS_MIN: usize = 4_096;
+
+/// Dimensions from which codes rule out most rows.
+const CODED_DIM_MIN: usize = 64;
+
+/// Rows that a graph has room for at most; those beyond are scanned.
+const GRAPH_ROWS_MAX: u64 = 1 << 20;
+
+impl Shard {
+    /// Begins graphs over the growing segment where they pay, and has the rows that
+    /// came since inserted.
+    pub fn request_growth(self: &Arc<Self>) {
+        let Some(background) = self.background.upgrade() else {
+            return;
+        };
+        if background.budget().pressure() != Pressure::Calm {
+            return self.give_back_interims();
+        }
+        let view = self.view();
+        let memory = || view.segments.iter().filter_map(in_memory);
+        let is_behind = |of: &MemoryView| of.graphs.iter().any(|graph| graph.missing(of) > 0);
+        let growing = memory().next_back();
+        let slow_looks = growing.map_or(0, |growing| self.slow_looks(growing));
+        let is_burst = growing.is_some_and(|growing| self.lacks_most(growing));
+        if is_burst && slow_looks >= BURST_LOOKS {
+            self.freeze();
+            return self.request_flush();
+        }
+        let lacks_graphs = |growing: &MemoryView| !self.missing_graphs(growing).is_empty();
+        let is_new = slow_looks > 0 && !is_burst && growing.is_some_and(lacks_graphs);
+        let is_idle = !is_new
+            && !memory().any(is_behind)
+            && self.uncoded(&view).is_empty()
+            && self.unlisted(&view).is_none();
+        if is_idle || self.is_growing.swap(true, Ordering::AcqRel) {
+            return;
+        }
+        let shard = Arc::clone(self);
+        let submitted = background.growers().submit(move || {
+            shard.code_rows();
+            shard.list_rows();
+            if is_new && let Err(error) = shard.begin_graphs() {
+                tracing::warn!(group = %shard.group, "a growing segment stays without a graph: {error}");
+            }
+            shard.insert_rows();
+            shard.is_growing.store(false, Ordering::Release);
+        });
+        if submitted.is_err() {
+            self.is_growing.store(false, Ordering::Release);
+        }
+    }
+
+    /// Forgets what is in memory of sealed segments: these are scanned until they have
+    /// their index.
+    fn give_back_interims(&self) {
+        let is_held = |segment: &SegmentView| match segment {
+            SegmentView::Sealed(sealed) => sealed.has_interims(),
+            SegmentView::Memory(_) => false,
+        };
+        if self.view().segments.iter().any(is_held) {
+            let mut state = self.state.write();
+            state.sealed.iter_mut().for_each(|sealed| sealed.view.forget_interims());
+            self.publish(&mut state);
+        }
+    }
+
+    /// Looks in a row at which the growing segment had not grown too fast for a graph.
+    fn slow_looks(&self, growing: &MemoryView) -> u32 {
+        let mut seen = self.seen_growing.lock();
+        if seen.segment != growing.id {
+            *seen = Seen { segment: growing.id, ..Seen::default() };
+        }
+        let grown = growing.row_count - seen.rows;
+        seen.rows = growing.row_count;
+        seen.slow_looks = if grown <= GROWTH_MAX { seen.slow_looks + 1 } else { 0 };
+        seen.slow_looks
+    }
+
+    /// Whether so many rows came at once that the segment is better sealed: lists lead to the
+    /// rows of a file sooner than a graph that takes one row after another.
+    fn lacks_most(&self, growing: &MemoryView) -> bool {
+        let settings = self.settings();
+        settings.schema.vectors().any(|(column, kind)| {
+            let spec = settings.indexes.get(&column.id).copied().unwrap_or_default();
+            let inserted = growing.graph(column.id).map_or(0, GrowingGraph::inserted);
+            let lacking = u64::from(growing.row_count.saturating_sub(inserted));
+            lacking >= BURST_ROWS_MIN && choose_interim(lacking, kind, &spec).is_some()
+        })
+    }
+
+    fn missing_graphs(&self, growing: &MemoryView) -> Vec<GraphWish> {
+        let settings = self.settings();
+        let wishes = settings.schema.vectors().filter_map(|(column, kind)| {
+            let spec = settings.indexes.get(&column.id).copied().unwrap_or_default();
+            let params = choose_growing(u64::from(growing.row_count), &spec)?;
+            growing.graph(column.id).is_none().then_some((column.id, kind, params))
+        });
+        wishes.collect()
+    }
+
+    fn begin_graphs(&self) -> Result<()> {
+        let view = self.view();
+        let Some(growing) = view.segments.iter().filter_map(in_memory).next_back() else {
+            return Ok(());
+        };
+        let rows = self.settings().segments.max_rows + limits::WRITE_ROWS_MAX as u64;
+        let capacity = u32::try_from(rows.min(GRAPH_ROWS_MAX)).unwrap_or(u32::MAX);
+        for (column, kind, params) in self.missing_graphs(growing) {
+            let graph = GrowingGraph::new(column, params, kind, (growing, capacity))?;
+            let graph = Arc::new(graph);
+            let mut state = self.state.write();
+            // Sealed meanwhile: its file gets an index.
+            if state.growing().view.id == growing.id {
+                state.growing().view.graphs.push(graph);
+                self.publish(&mut state);
+            }
+        }
+        Ok(())
+    }
+
+    /// Inserts what the graphs lack. A segment that was frozen is finished if most of
+    /// it is there, else left alone: its index will be there first.
+    fn insert_rows(&self) {
+        let (view, mut scratch) = (self.view(), Scratch::default());
+        for memory in view.segments.iter().filter_map(in_memory) {
+            for graph in &memory.graphs {
+                for row in 0..graph.missing(memory) {
+                    let is_look = row % ROWS_PER_LOOK == 0;
+                    if is_look {
+                        if self.cancel.check().is_err() || self.is_lost(memory.id, graph) {
+                            break;
+                        }
+                        self.code_rows();
+                    }
+                    if graph.ask_next(memory, &mut scratch, &self.cancel).is_err() {
+                        break;
+                    }
+                    if let Err(error) = graph.insert_next(memory) {
+                        tracing::warn!(group = %self.group, "a growing graph lacks rows: {error}");
+                        break;
+                    }
+                }
+            }
+        }
+    }
+
+    /// Codes what searches would have to read, which takes a hundredth of the time that a
+    /// graph takes.
+    fn code_rows(&self) {
+        for part in self.uncoded(&self.view()) {
+            if let Err(error) = part.code(&self.cancel)
+                && self.cancel.check().is_ok()
+            {
+                tracing::warn!(group = %self.group, "rows are scanned without codes: {error}");
+            }
+        }
+    }
+
+    /// Vectors without codes that no index leads to.
+    fn uncoded(&self, view: &View) -> Vec<VectorPart> {
+        let settings = self.settings();
+        let mut uncoded = Vec::new();
+        for (column, kind) in settings.schema.vectors() {
+            let spec = settings.indexes.get(&column.id).copied().unwrap_or_default();
+            let wants = |rows| choose_growing(rows, &spec).is_some();
+            if kind.element() == ElementType::Binary || kind.dim() < CODED_DIM_MIN {
+                continue;
+            }
+            for segment in &view.segments {
+                match segment {
+                    SegmentView::Sealed(sealed) => {
+                        let is_scanned =
+                            sealed.index(column.id).is_none() && wants(sealed.live_count());
+                        let part = sealed.file.rows.vectors(column.id);
+                        uncoded.extend(part.filter(|_| is_scanned).cloned());
+                    }
+                    SegmentView::Memory(memory) if wants(memory.live_count()) => {
+                        let inserted = memory.graph(column.id).map_or(0, GrowingGraph::inserted);
+                        let scanned = memory.stretches(column.id, inserted..u32::MAX);
+                        let scanned = scanned.filter(|some| some.rows.len() >= CODED_ROWS_MIN);
+                        uncoded.extend(scanned.map(|some| some.part.clone()));
+                    }
+                    SegmentView::Memory(_) => {}
+                }
+            }
+        }
+        uncoded.retain(|part| part.codes.load().is_none());
+        uncoded
+    }
+
+    fn is_lost(&self, segment: SegmentId, graph: &GrowingGraph) -> bool {
+        let view = self.view();
+        let now = view.segments.iter().filter_map(in_memory).find(|of| of.id == segment);
+        now.is_none_or(|of| of.is_frozen && graph.missing(of) > of.row_count / 8)
+    }
+}
+
+/// The growing segment as it was looked at last.
+#[derive(Debug, Default)]
+pub(crate) struct Seen {
+    segment: SegmentId,
+    rows: u32,
+    /// Looks up to then between which few rows had come.
+    slow_looks: u32,
+}
+
+/// A graph to be begun.
+type GraphWish = (vicinal_types::ColumnId, vicinal_types::VectorType, vicinal_index::HnswParams);
+
+fn in_memory(segment: &SegmentView) -> Option<&MemoryView> {
+    match segment {
+        SegmentView::Memory(memory) => Some(memory),
+        SegmentView::Sealed(_) => None,
+    }
+}

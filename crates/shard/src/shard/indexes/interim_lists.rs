@@ -1,0 +1,103 @@
+//! Lists that lead to the rows of a sealed segment until its index is built.
+//!
+//! A graph over some hundred thousand rows takes half a minute of two cores, and lists a tenth
+//! of that. They stay in memory, and no manifest names them.
+
+use crate::background::WorkBytes;
+use crate::shard::Shard;
+use std::sync::Arc;
+use vicinal_index::{Calibration, Progress, calibrate};
+use vicinal_planner::{choose_interim, estimate_build_bytes};
+use vicinal_segment::{BuiltIndex, SealedView, SegmentView, View};
+use vicinal_types::{Among, ColumnId, IndexParams, IvfParams, Result, SegmentId};
+
+/// What is measured of them: enough to search by for half a minute.
+const CALIBRATION: [Calibration; 1] = [Calibration { k: 10, among: Among::All, queries: 128 }];
+
+/// Lists to be made.
+pub(crate) struct ListWish {
+    view: SealedView,
+    column: ColumnId,
+    params: IvfParams,
+}
+
+impl Shard {
+    /// The largest segment whose rows nothing leads to yet, and that is not to be scanned.
+    pub(crate) fn unlisted(&self, view: &View) -> Option<ListWish> {
+        let settings = self.settings();
+        let wishes = view.segments.iter().flat_map(|segment| {
+            let sealed = match segment {
+                SegmentView::Sealed(sealed) if sealed.retained.is_none() => Some(sealed),
+                SegmentView::Sealed(_) | SegmentView::Memory(_) => None,
+            };
+            let columns = sealed.into_iter().flat_map(|_| settings.schema.vectors());
+            columns.filter_map(move |(column, kind)| {
+                let sealed = sealed?;
+                let spec = self.index_spec(column.id);
+                let params = choose_interim(sealed.live_count(), kind, &spec)?;
+                let is_wanted = self.waits_for_index(sealed, column.id);
+                is_wanted.then(|| ListWish { view: sealed.clone(), column: column.id, params })
+            })
+        });
+        wishes.max_by_key(|wish| wish.view.live_count())
+    }
+
+    /// Whether a column is scanned that is to have an index. A merge takes as long as a build.
+    fn waits_for_index(&self, sealed: &SealedView, column: ColumnId) -> bool {
+        let chosen = sealed.choice(column).map(|chosen| chosen.choice.params);
+        sealed.index(column).is_none()
+            && chosen != Some(IndexParams::Flat)
+            && sealed.file.rows.vectors(column).is_some()
+    }
+
+    /// Makes the lists of one segment: others wait for their codes meanwhile.
+    pub(crate) fn list_rows(&self) {
+        let Some(wish) = self.unlisted(&self.view()) else { return };
+        if let Err(error) = self.make_lists(&wish)
+            && self.cancel.check().is_ok()
+        {
+            tracing::warn!(group = %self.group, "rows are scanned until their index is built: {error}");
+        }
+    }
+
+    fn make_lists(&self, wish: &ListWish) -> Result<()> {
+        let ListWish { view, column, params } = wish;
+        let Some(background) = self.background.upgrade() else { return Ok(()) };
+        let Some(part) = view.file.rows.vectors(*column) else { return Ok(()) };
+        let (params, rows) = (IndexParams::Ivf(*params), u64::from(view.file.rows.len()));
+        let bytes = estimate_build_bytes(rows, part.vectors.vector_type(), &params);
+        // Without room it is asked for again.
+        let Some(_share) = background.work().take(WorkBytes::of_memory(bytes)) else {
+            return Ok(());
+        };
+        let (pools, cancel, started) = (background.pools(), &self.cancel, self.clock.now());
+        let pool = pools.grow();
+        let progress = Progress::default();
+        let index = self.make_index(&params, (&part.vectors, &[]), pool, &progress, cancel)?;
+        let seed = view.file.id.0;
+        let curves = calibrate(&index, &part.vectors, pool, &CALIBRATION, seed, cancel)?;
+        let built = BuiltIndex::interim(*column, index, curves);
+        if self.install_lists(view.file.id, built) {
+            let seconds = self.clock.now().saturating_duration_since(started).as_secs_f64();
+            let segment = view.file.id;
+            tracing::info!(group = %self.group, %segment, rows, seconds, "made lists until the index is built");
+        }
+        Ok(())
+    }
+
+    /// Lets searches go by lists, unless the index was there first, or a merge.
+    fn install_lists(&self, segment: SegmentId, built: BuiltIndex) -> bool {
+        let mut state = self.state.write();
+        let Some(at) = state.sealed_at(segment) else { return false };
+        let view = &mut state.sealed[at].view;
+        if !self.waits_for_index(view, built.column) {
+            return false;
+        }
+        if let Some(part) = view.file.rows.vectors(built.column) {
+            part.codes.clear();
+        }
+        view.indexes.push(Arc::new(built));
+        self.publish(&mut state);
+        true
+    }
+}

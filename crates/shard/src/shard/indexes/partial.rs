@@ -1,0 +1,137 @@
+//! Building indexes of the rows alone that pass a usual filter.
+
+use super::origin::Origin;
+use crate::background::{Background, WorkBytes};
+use crate::shard::Shard;
+use std::sync::Arc;
+use vicinal_index::{Calibration, Progress, Scratch, Vectors, calibrate};
+use vicinal_planner::estimate_build_bytes;
+use vicinal_segment::{
+    BuiltIndex, Claim, CompiledFilter, FilterHistory, PartialIndex, SealedView, SegmentView,
+};
+use vicinal_types::{Among, ColumnId, Result};
+
+/// What is measured of them: enough to search by until users' queries have taught more.
+const CALIBRATION: [Calibration; 1] = [Calibration { k: 10, among: Among::All, queries: 128 }];
+
+/// An index to be built.
+struct Wish {
+    view: SealedView,
+    /// The segment's own index of the column, whose links it begins with.
+    built: Arc<BuiltIndex>,
+    filter: Arc<CompiledFilter>,
+    found: Arc<FilterHistory>,
+    _claim: Claim,
+}
+
+impl Shard {
+    /// Has an index built of the rows alone of a segment that pass a filter, if there is room.
+    /// It has the place of the segment's own index for searches by this filter.
+    pub fn request_partial_index(
+        self: &Arc<Self>,
+        view: &SealedView,
+        column: ColumnId,
+        (filter, found): (&Arc<CompiledFilter>, &Arc<FilterHistory>),
+    ) {
+        let (Some(background), Some(built)) =
+            (self.background.upgrade(), view.shared_index(column))
+        else {
+            return;
+        };
+        if self.is_merging(view.file.id) {
+            return;
+        }
+        let Some(part) = view.file.rows.vectors(column) else { return };
+        let (rows, params) = (found.rows().count() as u64, built.index().params());
+        let (kind, all) = (part.vectors.vector_type(), u64::from(view.file.rows.len()));
+        let of_index = built.index().hot_bytes() as u64 / all.max(1) * rows;
+        if !background.partial_memory().has_room(of_index + rows * kind.row_bytes() as u64) {
+            return;
+        }
+        let bytes = estimate_build_bytes(rows, kind, &params);
+        let Some(claim) = found.claim() else { return };
+        if built.partial.get(found).is_some_and(|partial| partial.suits(view)) {
+            return;
+        }
+        // Without room it is asked for again, when more was spent.
+        let Some(share) = background.work().take(WorkBytes::of_memory(bytes)) else { return };
+        let wish = Wish {
+            view: view.clone(),
+            built: Arc::clone(built),
+            filter: Arc::clone(filter),
+            found: Arc::clone(found),
+            _claim: claim,
+        };
+        let (shard, of_job) = (Arc::clone(self), Arc::clone(&background));
+        let submitted = background.builders().submit(move || {
+            if let Err(error) = shard.make_partial_index(&wish, &of_job)
+                && shard.cancel.check().is_ok()
+            {
+                tracing::warn!(group = %shard.group, "a usual filter has no index of its own: {error}");
+            }
+            drop(share);
+        });
+        if let Err(error) = submitted {
+            tracing::debug!(group = %self.group, "a usual filter waits for its index: {error}");
+        }
+    }
+
+    fn make_partial_index(&self, wish: &Wish, background: &Background) -> Result<()> {
+        let Wish { view, built, filter, found, .. } = wish;
+        let Some(part) = view.file.rows.vectors(built.column) else { return Ok(()) };
+        let (started, pools) = (self.clock.now(), background.pools());
+        let mut own = found.rows().clone();
+        if let Some(live) = &view.live {
+            own.intersect(live);
+        }
+        let rows: Vec<u32> = own.iter().collect();
+        let bytes: Vec<u8> = rows.iter().flat_map(|row| part.vectors.row(*row)).copied().collect();
+        let vectors = Vectors::new(part.vectors.vector_type(), bytes.into())?;
+        let origin = Vec::from_iter(Origin::new(view, built.column, &rows, 0));
+        let (params, progress, cancel) =
+            (built.index().params(), Progress::default(), &self.cancel);
+        let index =
+            self.make_index(&params, (&vectors, &origin), pools.build(), &progress, cancel)?;
+        let seed = view.file.id.0;
+        let curves = calibrate(&index, &vectors, pools.build(), &CALIBRATION, seed, cancel)?;
+        let beside = vectors.bytes().len() + size_of_val(&rows[..]) + own.len() / 8;
+        let memory = background.partial_memory();
+        // Memory is of the node whose thread touches it first.
+        let copy = pools.on_node(view.file.node(pools), || {
+            let mut copy = memory.copy(&index, beside)?;
+            copy.measure_ahead(&vectors, &*self.clock);
+            Some(copy)
+        });
+        drop(index);
+        let Some(copy) = copy else { return Ok(()) };
+        let index = PartialIndex::new(copy, vectors, (own, view.deleted_count), curves);
+        let asked = self.recorded.queries(true).by(built.column, filter);
+        let queries: Vec<u8> = asked.iter().flat_map(|query| &query.vector).copied().collect();
+        index.learn(&queries, &mut Scratch::default(), cancel)?;
+        let seconds = self.clock.now().saturating_duration_since(started).as_secs_f64();
+        let (segment, rows) = (view.file.id, index.len());
+        tracing::info!(group = %self.group, %segment, rows, seconds, "built an index for a usual filter");
+        metrics::counter!("vicinal_partial_index_builds_total").increment(1);
+        built.partial.put(found, index);
+        found.begin_spending();
+        Ok(())
+    }
+
+    /// Looks how much of its segments' files is in memory.
+    pub fn look_for_pages(&self) {
+        for segment in &self.view().segments {
+            if let SegmentView::Sealed(sealed) = segment {
+                sealed.look_for_pages();
+            }
+        }
+    }
+
+    /// Lets go of indexes of the rows that pass filters by which nobody searches any more.
+    pub fn tidy_partial_indexes(&self) {
+        for segment in &self.view().segments {
+            if let SegmentView::Sealed(sealed) = segment {
+                sealed.indexes.iter().for_each(|built| built.partial.tidy());
+            }
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! Indexes beside the live ones, that no search and no manifest knows.
+
+use crate::background::WorkBytes;
+use crate::shard::Shard;
+use crate::shard::files::{FileKind, file_path};
+use std::sync::Arc;
+use std::time::Duration;
+use vicinal_index::Progress;
+use vicinal_segment::{BuiltIndex, SealedView, SegmentView};
+use vicinal_types::{Cancel, ColumnId, IndexParams, Result, VectorType};
+
+/// Segments that an index is tried on, at most.
+const SEGMENTS_MAX: usize = 4;
+
+/// Between two looks whether there is room for a build.
+const MEMORY_POLL: Duration = Duration::from_millis(50);
+
+/// An index of a sealed segment with a file of its own, which goes with it. After a crash
+/// no manifest names the file, so that the next start removes it.
+pub struct Shadow {
+    shard: Arc<Shard>,
+    segment: SealedView,
+    column: ColumnId,
+    /// The file's number and the index; none once it was adopted.
+    built: Option<(u64, BuiltIndex)>,
+}
+
+impl Shard {
+    /// For work that ends early when the shard goes away.
+    pub fn part_of_life(&self) -> Cancel {
+        self.cancel.part()
+    }
+
+    /// The largest sealed segments with a column, until they have half of all sealed rows.
+    pub fn largest_segments(&self, column: ColumnId) -> Vec<SealedView> {
+        let view = self.view();
+        let sealed = view.segments.iter().filter_map(|segment| match segment {
+            SegmentView::Sealed(sealed) => Some(sealed.clone()),
+            SegmentView::Memory(_) => None,
+        });
+        let mut sealed: Vec<_> =
+            sealed.filter(|view| view.file.rows.vectors(column).is_some()).collect();
+        sealed.sort_by_key(|view| std::cmp::Reverse(view.live_count()));
+        let half = sealed.iter().map(SealedView::live_count).sum::<u64>().div_ceil(2);
+        let (mut count, mut rows) = (0, 0);
+        while rows < half && count < SEGMENTS_MAX.min(sealed.len()) {
+            rows += sealed[count].live_count();
+            count += 1;
+        }
+        sealed.truncate(count);
+        sealed
+    }
+
+    /// Builds an index beside the live one: on the threads of builds, within their memory.
+    ///
+    /// # Errors
+    /// `Exhausted` if it takes more memory or disk than there may be, `Cancelled` when `cancel` says
+    /// so, or why the build failed.
+    pub fn build_shadow(
+        self: &Arc<Self>,
+        segment: &SealedView,
+        (column, kind): (ColumnId, VectorType),
+        params: &IndexParams,
+        (progress, cancel): (&Progress, &Cancel),
+    ) -> Result<Option<Shadow>> {
+        let Some(background) = self.background.upgrade() else { return Ok(None) };
+        let work = WorkBytes::of_index(segment.file.rows.len().into(), kind, params);
+        let share = loop {
+            cancel.check()?;
+            if let Some(share) = background.work().take(work) {
+                break share;
+            }
+            background.check_job(&format!("building {params}"), work)?;
+            std::thread::park_timeout(MEMORY_POLL);
+        };
+        let pool = background.pools().build();
+        let built = self.write_index(&segment.file, (column, &[]), params, progress, cancel, pool);
+        drop(share);
+        let Some((file, built)) = built? else { return Ok(None) };
+        built.copy_to(background.hot_memory(), &segment.file, &*self.clock);
+        let (shard, segment) = (Arc::clone(self), segment.clone());
+        Ok(Some(Shadow { shard, segment, column, built: Some((file, built)) }))
+    }
+}
+
+impl Shadow {
+    /// The index.
+    pub fn built(&self) -> &BuiltIndex {
+        &self.built.as_ref().expect("it is there until it is adopted").1
+    }
+
+    /// Makes it the segment's index, in place of a build of the same.
+    pub fn adopt(mut self) -> Result<()> {
+        let built = self.built.take().expect("it is adopted once");
+        let (id, file) = (self.segment.file.id, built.0);
+        self.shard.stop_builds(&[id]);
+        let installed = self.shard.install_index(id, self.column, Some(built));
+        if installed.is_err() && self.shard.check_manifest().is_ok() {
+            self.remove(file);
+        }
+        installed
+    }
+
+    fn remove(&self, file: u64) {
+        self.shard.remove_files(&[file_path(&self.shard.dir, FileKind::Index, file)]);
+    }
+}
+
+impl Drop for Shadow {
+    fn drop(&mut self) {
+        if let Some((file, _)) = &self.built {
+            self.remove(*file);
+        }
+    }
+}

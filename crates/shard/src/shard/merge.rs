@@ -1,0 +1,435 @@
+//! Merging sealed segments: the rows that live in several, or in one with many
+//! deleted rows, go into a new segment, which takes their place.
+//!
+//! The order of the steps is what makes a crash harmless at each of them:
+//! 1. the new segment's file and those of its indexes are written and made durable,
+//!    under names nobody refers to, and the rows in them are checked;
+//! 2. so are the tombstones of rows that were deleted meanwhile;
+//! 3. one manifest names them all, and no longer what they replace;
+//! 4. searches see the new segment in place of the old ones;
+//! 5. the old files are removed; searches that still read them keep their maps.
+//!
+//! A row is left out only if the write that deleted it is in the manifest's files.
+//! After a crash the log's tail is applied again, and must find every row that it
+//! found the first time: what was deleted later is copied with its tombstone. So it is
+//! with columns that were dropped and that writes of that tail read.
+//!
+//! Vectors and scalars are copied as they are stored. A graph keeps the links of those that
+//! are merged, and only the rows of smaller ones are searched for in the larger. Codes are
+//! made anew: a vertex's record has codes of its neighbours relative to itself, and with
+//! other neighbours few of them stay what they were.
+
+mod install;
+mod output;
+
+use super::Shard;
+use super::write::SealedState;
+use crate::background::{Background, WorkBytes, WorkShare};
+use output::Input;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use vicinal_planner::{
+    DELETED_ONE_IN, Merge, MergeReason, SegmentFigures, SegmentTarget, Writes, choose_merge,
+};
+use vicinal_segment::{ColumnSizes, SealedView, SegmentView};
+use vicinal_types::{Cancel, Error, Result, SegmentId, limits};
+
+/// What a segment should have at least before it is left alone, whatever its
+/// collection seals at: smaller ones cost searches more than merges cost. Bytes are a
+/// part of the machine's memory, of which building an index takes several times those of
+/// its rows.
+const TARGET_ROWS: u64 = 1 << 20;
+const TARGET_BYTES_MIN: u64 = 512 << 20;
+const TARGET_BYTES_MAX: u64 = 4 << 30;
+const TARGET_MEMORY_PART: u64 = 16;
+
+/// How long nobody must have written for all that fits together to be merged.
+const QUIET: Duration = Duration::from_secs(20);
+
+/// Merges that are queued or run.
+#[derive(Debug, Default)]
+pub(super) struct Merges {
+    planned: Vec<Planned>,
+    /// The last write that was there at a look, and when it was seen first.
+    last_write: Option<(u64, Instant)>,
+    /// When one failed, if the last did.
+    failed_at: Option<Instant>,
+}
+
+#[derive(Debug)]
+struct Planned {
+    merge: Merge,
+    is_running: bool,
+    /// Rows that it copies; 0 until it runs.
+    rows: u64,
+    /// Bytes of memory that it takes, estimated.
+    bytes: u64,
+    /// Stops with the shard, or when too many of the rows are deleted meanwhile.
+    cancel: Cancel,
+}
+
+/// What merges are there.
+#[derive(Clone, Debug, Default)]
+pub(super) struct MergePlan {
+    /// Segments being merged, by merge.
+    pub(super) running: Vec<Vec<SegmentId>>,
+    /// Segments that will be.
+    pub(super) queued: Vec<Vec<SegmentId>>,
+}
+
+/// Which deletions, of rows and of columns, a decision counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Deletions {
+    /// Those that the manifest's files hold: a merge leaves these out.
+    Durable,
+    All,
+}
+
+impl Shard {
+    /// Queues every merge that is worth its work and has room in the budget. Where
+    /// only deletions that are not in files yet make one worth it, these are flushed.
+    pub fn request_merges(self: &Arc<Self>, writes: Writes) {
+        let Some(background) = self.background.upgrade() else {
+            return;
+        };
+        let failed_at = self.merges.lock().failed_at;
+        let is_stopped = self.cancel.check().is_err() || self.view().damage().is_some();
+        if is_stopped || self.is_soon_after(failed_at) {
+            return;
+        }
+        self.stop_obsolete_merges();
+        while let Some(merge) = self.next_merge(Deletions::Durable, writes) {
+            // Those that are being written anew are joined with the others, all at once.
+            let is_join = writes == Writes::Quiet && merge.reason == MergeReason::Small;
+            if is_join && self.is_rewriting() {
+                return;
+            }
+            if !self.queue_merge(&background, merge) {
+                return;
+            }
+        }
+        if self.next_merge(Deletions::All, writes).is_some() && !self.has_frozen() {
+            self.freeze();
+            self.request_flush();
+        }
+    }
+
+    /// Whether the collection is written to; to be asked now and then.
+    pub fn writes(&self) -> Writes {
+        let (now, applied) = (self.clock.now(), self.state.read().applied.index);
+        let mut merges = self.merges.lock();
+        match merges.last_write {
+            Some((last, since)) if last == applied => {
+                let is_quiet = now.saturating_duration_since(since) >= QUIET;
+                if is_quiet { Writes::Quiet } else { Writes::Going }
+            }
+            Some(_) | None => {
+                merges.last_write = Some((applied, now));
+                Writes::Going
+            }
+        }
+    }
+
+    /// Whether merges run, are queued, or should be if there are no more writes.
+    ///
+    /// # Errors
+    /// `Exhausted` with the figures if all that should be have no room on the disk or in memory.
+    pub fn has_merges(&self) -> Result<bool> {
+        let is_planned = !self.merges.lock().planned.is_empty();
+        if is_planned || self.next_merge(Deletions::All, Writes::Quiet).is_some() {
+            return Ok(true);
+        }
+        let figures = self.figures(Deletions::All);
+        let merge = choose_merge(&figures, self.segment_target(), Writes::Quiet);
+        let (Some(merge), Some(background)) = (merge, self.background.upgrade()) else {
+            return Ok(false);
+        };
+        let cost = self.merge_cost(&merge.segments, Deletions::All);
+        let what = format!("merging segments {}", names(&merge.segments));
+        background.check_job(&what, cost).map(|()| true)
+    }
+
+    /// Whether merges are planned that only leave out what is deleted.
+    fn is_rewriting(&self) -> bool {
+        let merges = self.merges.lock();
+        merges.planned.iter().any(|planned| planned.merge.reason != MergeReason::Small)
+    }
+
+    /// Why the last merge failed a moment ago, if it did.
+    pub fn is_merge_failing(&self) -> bool {
+        self.merges.lock().failed_at.is_some()
+    }
+
+    /// Whether a segment is about to be replaced.
+    pub(super) fn is_merging(&self, segment: SegmentId) -> bool {
+        self.merges.lock().planned.iter().any(|planned| planned.merge.segments.contains(&segment))
+    }
+
+    /// Bytes of memory that running merges take.
+    pub(super) fn merge_bytes(&self) -> u64 {
+        let merges = self.merges.lock();
+        merges
+            .planned
+            .iter()
+            .filter(|planned| planned.is_running)
+            .map(|planned| planned.bytes)
+            .sum()
+    }
+
+    /// Merges that run, are queued, or would be if there were room for them and no more
+    /// writes.
+    pub(super) fn merge_plan(&self) -> MergePlan {
+        let mut plan = MergePlan::default();
+        for planned in &self.merges.lock().planned {
+            let list = if planned.is_running { &mut plan.running } else { &mut plan.queued };
+            list.push(planned.merge.segments.clone());
+        }
+        let mut figures = self.figures(Deletions::All);
+        while let Some(merge) = choose_merge(&figures, self.segment_target(), Writes::Quiet) {
+            figures.retain(|segment| !merge.segments.contains(&segment.id));
+            plan.queued.push(merge.segments);
+        }
+        plan
+    }
+
+    /// The next merge that the disk and the memory have room for: where one does not fit, those
+    /// without its largest segment may.
+    fn next_merge(&self, deletions: Deletions, writes: Writes) -> Option<Merge> {
+        let background = self.background.upgrade()?;
+        let (mut figures, target) = (self.figures(deletions), self.segment_target());
+        loop {
+            let merge = choose_merge(&figures, target, writes)?;
+            let cost = self.merge_cost(&merge.segments, deletions);
+            let fits = cost.memory <= background.job_room();
+            if fits && background.disk_room().has_room(cost.disk, cost.given_back) {
+                return Some(merge);
+            }
+            let merged = figures.iter().filter(|of| merge.segments.contains(&of.id));
+            let largest = merged.max_by_key(|of| of.live_bytes())?.id;
+            figures.retain(|of| of.id != largest);
+        }
+    }
+
+    fn segment_target(&self) -> SegmentTarget {
+        let declared = self.settings().segments;
+        let memory = self.background.upgrade().map_or(0, |of| of.budget().limit());
+        let bytes = (memory / TARGET_MEMORY_PART).clamp(TARGET_BYTES_MIN, TARGET_BYTES_MAX);
+        SegmentTarget {
+            rows: TARGET_ROWS.max(declared.max_rows).min(limits::SEGMENT_ROWS_MAX as u64 / 2),
+            bytes: bytes.max(declared.max_bytes),
+        }
+    }
+
+    /// Stops merges whose outcome would have so many deleted rows, in files by now, that
+    /// another merge followed. What is left to copy shrinks each time, so merging ends.
+    fn stop_obsolete_merges(&self) {
+        let state = self.state.read();
+        let kept = |id: &SegmentId| {
+            let of = &state.sealed[state.sealed_at(*id)?];
+            let deleted = of.tombstones_up_to(state.durable).len() as u64;
+            Some(u64::from(of.view.file.rows.len()).saturating_sub(deleted))
+        };
+        for planned in self.merges.lock().planned.iter().filter(|planned| planned.is_running) {
+            let left: u64 = planned.merge.segments.iter().filter_map(kept).sum();
+            let deleted = planned.rows.saturating_sub(left);
+            if deleted * DELETED_ONE_IN > planned.rows {
+                planned.cancel.cancel();
+            }
+        }
+    }
+
+    /// Segments that may be merged. Those whose index is still to be built are left
+    /// alone: their rows would be scanned until the merge is done. But where so many are
+    /// deleted that a merge will follow anyway, it is done at once; and where so many were
+    /// deleted since the last flush, after the next.
+    fn figures(&self, deletions: Deletions) -> Vec<SegmentFigures> {
+        let view = self.view();
+        let is_ready = |segment: &SegmentView| match segment {
+            SegmentView::Sealed(sealed) => {
+                let rows = u64::from(sealed.file.rows.len());
+                let is_heavy = u64::from(sealed.deleted_count) * DELETED_ONE_IN > rows;
+                let is_ready = is_heavy || self.has_vector_indexes(sealed);
+                (is_ready && !self.is_merging(sealed.file.id)).then_some(sealed.file.id)
+            }
+            SegmentView::Memory(_) => None,
+        };
+        let ready: Vec<_> = view.segments.iter().filter_map(is_ready).collect();
+        let schema = &self.settings().schema;
+        let state = self.state.read();
+        // Writes of the log's tail read columns that were dropped since, which a merge leaves
+        // out.
+        if deletions == Deletions::Durable && !state.may_drop_columns(schema) {
+            return Vec::new();
+        }
+        let scalars = || schema.scalars().map(|(column, scalar, _)| (column, scalar));
+        let sealed = state.sealed.iter().filter(|of| ready.contains(&of.view.file.id));
+        let durable = |of: &SealedState| of.tombstones_up_to(state.durable).len() as u64;
+        let is_due = |of: &&SealedState| {
+            let since = of.tombstones.len() as u64 - durable(of);
+            let rows = u64::from(of.view.file.rows.len());
+            deletions == Deletions::All || since * DELETED_ONE_IN <= rows
+        };
+        let figures = sealed.filter(is_due).map(|of| SegmentFigures {
+            id: of.view.file.id,
+            rows: u64::from(of.view.file.rows.len()),
+            deleted_rows: match deletions {
+                Deletions::Durable => durable(of),
+                Deletions::All => of.tombstones.len() as u64,
+            },
+            bytes: of.view.file.file_bytes,
+            column_bytes: ColumnSizes::largest(&[&of.view.file.sizes], scalars()),
+            dropped_bytes: of.view.file.dropped_bytes(schema),
+        });
+        figures.collect()
+    }
+
+    /// Says whether there was room for it.
+    fn queue_merge(self: &Arc<Self>, background: &Arc<Background>, merge: Merge) -> bool {
+        let work = self.merge_cost(&merge.segments, Deletions::Durable);
+        let Some(share) = background.work().take(work) else { return false };
+        let segments = merge.segments.clone();
+        let cancel = self.cancel.part();
+        let (bytes, cancel_it) = (work.memory, cancel.clone());
+        let planned = Planned { merge, is_running: false, bytes, rows: 0, cancel: cancel_it };
+        self.merges.lock().planned.push(planned);
+        self.stop_builds(&segments);
+        let (shard, of_job) = (Arc::clone(self), segments.clone());
+        let pools = Arc::clone(background.pools());
+        let job = move || shard.run_merge(&of_job, &cancel, pools.merge(), share);
+        let submitted = background.mergers().submit(job);
+        if submitted.is_err() {
+            self.forget_merge(&segments);
+        }
+        submitted.is_ok()
+    }
+
+    /// What merging them takes, estimated: memory for building indexes, disk for these and
+    /// the rows that are copied. Where none is, nothing is written.
+    fn merge_cost(&self, segments: &[SegmentId], deletions: Deletions) -> WorkBytes {
+        let schema = &self.settings().schema;
+        let (mut rows, mut cost) = (0, WorkBytes::default());
+        for (view, deleted) in self.copied(segments, deletions) {
+            rows += view.live_count() + deleted.len() as u64;
+            cost.disk += view.merged_bytes(&deleted, schema);
+            cost.given_back += view.file_bytes();
+        }
+        if rows == 0 {
+            return cost;
+        }
+        for (column, kind) in schema.vectors() {
+            let params = self.foresee((column.id, kind), rows, segments);
+            let of_index = WorkBytes::of_index(rows, kind, &params);
+            cost.memory += of_index.memory;
+            cost.disk += of_index.disk;
+        }
+        cost
+    }
+
+    /// Segments, and which of their deleted rows a merge copies all the same.
+    fn copied(&self, segments: &[SegmentId], deletions: Deletions) -> Vec<(SealedView, Vec<u32>)> {
+        let state = self.state.read();
+        let of_segment = |id: &SegmentId| {
+            let of = &state.sealed[state.sealed_at(*id)?];
+            let left_out = match deletions {
+                Deletions::Durable => of.tombstones_up_to(state.durable).len(),
+                Deletions::All => of.tombstones.len(),
+            };
+            let copied = of.tombstones[left_out..].iter().map(|tombstone| tombstone.row);
+            Some((of.view.clone(), copied.collect()))
+        };
+        segments.iter().filter_map(of_segment).collect()
+    }
+
+    fn forget_merge(&self, segments: &[SegmentId]) {
+        self.merges.lock().planned.retain(|planned| planned.merge.segments != segments);
+    }
+
+    fn run_merge(
+        self: &Arc<Self>,
+        segments: &[SegmentId],
+        cancel: &Cancel,
+        pool: &rayon::ThreadPool,
+        share: WorkShare,
+    ) {
+        let started = self.clock.now();
+        let names = names(segments);
+        tracing::debug!(group = %self.group, "merging segments {names}");
+        // A panic would leave the segments "merging" for ever.
+        let merge = catch_unwind(AssertUnwindSafe(|| self.merge(segments, cancel, pool)));
+        let outcome =
+            merge.unwrap_or_else(|_| Err(Error::internal("the merge ended with a panic")));
+        let now = self.clock.now();
+        let seconds = now.saturating_duration_since(started).as_secs_f64();
+        drop(share);
+        let has_failed = outcome.is_err() && cancel.check().is_ok();
+        self.merges.lock().failed_at = has_failed.then_some(now);
+        self.forget_merge(segments);
+        match outcome {
+            Ok(written) => {
+                metrics::histogram!("vicinal_compaction_seconds").record(seconds);
+                metrics::counter!("vicinal_compactions_total").increment(1);
+                tracing::info!(group = %self.group, seconds, "merged segments {names} into {written} bytes");
+            }
+            Err(_) if cancel.check().is_err() => {
+                tracing::debug!(group = %self.group, "stopped merging segments {names}");
+            }
+            Err(error) => {
+                metrics::counter!("vicinal_compaction_failures_total").increment(1);
+                tracing::error!(group = %self.group, "a merge was dropped and is tried again: {error}");
+            }
+        }
+    }
+
+    /// Merges the segments, if all of them are still there; the bytes written.
+    fn merge(
+        &self,
+        segments: &[SegmentId],
+        cancel: &Cancel,
+        pool: &rayon::ThreadPool,
+    ) -> Result<u64> {
+        cancel.check()?;
+        self.check_manifest()?;
+        let Some(inputs) = self.inputs(segments) else { return Ok(0) };
+        let rows: usize = inputs.iter().map(Input::kept_count).sum();
+        for planned in &mut self.merges.lock().planned {
+            if planned.merge.segments == segments {
+                (planned.is_running, planned.rows) = (true, rows as u64);
+            }
+        }
+        let mut files: Vec<PathBuf> = Vec::new();
+        let written = pool.install(|| self.write_output(&inputs, cancel, pool, &mut files));
+        let installed = written.and_then(|output| {
+            let bytes = output.as_ref().map_or(0, output::Output::bytes);
+            self.install_merge(&inputs, output, &mut files).map(|()| bytes)
+        });
+        // Unless the manifest may name them by now, they go.
+        if installed.is_err() && self.check_manifest().is_ok() {
+            self.remove_files(&files);
+        }
+        let bytes = installed?;
+        let read = inputs.iter().map(Input::bytes).sum();
+        metrics::counter!("vicinal_compaction_read_bytes_total").increment(read);
+        metrics::counter!("vicinal_compaction_written_bytes_total").increment(bytes);
+        Ok(bytes)
+    }
+
+    /// The segments with the rows that the new one will have.
+    fn inputs(&self, segments: &[SegmentId]) -> Option<Vec<Input>> {
+        let state = self.state.read();
+        let inputs = segments.iter().map(|id| {
+            let sealed = &state.sealed[state.sealed_at(*id)?];
+            Some((sealed.view.clone(), sealed.tombstones_up_to(state.durable).to_vec()))
+        });
+        let inputs: Vec<_> = inputs.collect::<Option<_>>()?;
+        #[cfg(feature = "seeded-bugs")]
+        let inputs = self.without_tombstones(inputs);
+        drop(state);
+        Some(inputs.into_iter().map(|(view, deleted)| Input::new(view, &deleted)).collect())
+    }
+}
+
+fn names(segments: &[SegmentId]) -> String {
+    segments.iter().map(SegmentId::to_string).collect::<Vec<_>>().join(", ")
+}

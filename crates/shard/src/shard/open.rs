@@ -1,0 +1,72 @@
+//! Opening a shard: its manifest, its sealed segments, no leftovers.
+
+use super::files::{Body, Manifest, open_state, remove_leftovers};
+use super::indexes::{Choosing, Counted, build};
+use super::{Shard, ShardOptions};
+use arc_swap::ArcSwap;
+use parking_lot::{Mutex, RwLock};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64};
+use vicinal_storage::{LogPosition, ManifestStore};
+use vicinal_types::{Cancel, Error, Result};
+
+impl Shard {
+    /// Opens the shard in its directory, which may be empty, and says up to
+    /// where its state is durable there: the log's tail comes on top.
+    ///
+    /// # Errors
+    /// If the manifest cannot be read. A damaged segment is no error here: the
+    /// others serve, and reads say what is missing.
+    pub fn open(options: ShardOptions) -> Result<(Arc<Self>, LogPosition)> {
+        let ShardOptions { group, collection, settings, disk, dir, clock, background, log } =
+            options;
+        let (store, document) = ManifestStore::open(Arc::clone(&disk), &dir)?;
+        let body = match document {
+            Some(document) => Body::decode(&document, &dir)?,
+            None => Body::empty(collection),
+        };
+        if body.collection != collection {
+            let (dir, found) = (dir.display(), body.collection);
+            return Err(Error::corrupt(format!(
+                "directory {dir} holds collection {found} instead of {collection}; restore it from a copy"
+            )));
+        }
+        remove_leftovers(&*disk, &dir, &body);
+        let (applied, applied_micros) = (body.applied(), body.applied_micros);
+        let mut manifest = Manifest { store, body };
+        let counted = Counted::new(manifest.body.queries);
+        let state = open_state(&*disk, &dir, &settings.schema, &mut manifest.body);
+        let cancel = Cancel::new(Arc::clone(&clock), None);
+        let shard = Self {
+            group,
+            collection,
+            settings: ArcSwap::from_pointee(settings),
+            disk,
+            dir,
+            clock,
+            background,
+            log,
+            sealing: Mutex::default(),
+            manifest: Mutex::new(manifest),
+            view: ArcSwap::from_pointee(state.view()),
+            deletions: state.deletions.clone(),
+            state: RwLock::new(state),
+            applied_micros: AtomicU64::new(applied_micros),
+            is_flushing: AtomicBool::new(false),
+            is_copying: AtomicBool::new(false),
+            recorded: super::recall::Recorded::default(),
+            learning: super::recall::Learning::default(),
+            counted,
+            choosing: Choosing::default(),
+            is_growing: AtomicBool::new(false),
+            seen_growing: Mutex::default(),
+            flush_failure: Mutex::default(),
+            builds: Mutex::new(build::Builds::default()),
+            merges: Mutex::default(),
+            retired: Mutex::default(),
+            scalar_builds: Mutex::default(),
+            cancel,
+        };
+        Ok((Arc::new(shard), applied))
+    }
+}

@@ -1,0 +1,352 @@
+//! How much searches find, by the queries that are really asked.
+//!
+//! The rows of a segment stand in for queries when its index is measured. Users' queries
+//! may be unlike them, so those that are remembered are asked again of every index, also of
+//! one that is built later, when there is time: exactly, and with every effort that was
+//! measured. What is learned so is searched with from then on, and goes into the manifest now
+//! and then. Queries by a filter that is often searched by are asked among the rows that pass
+//! it, and what they teach holds for that filter alone.
+
+mod queries;
+
+pub(crate) use queries::Recorded;
+pub use queries::{AskedFor, RecordedQuery};
+
+use super::Shard;
+use parking_lot::Mutex;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+use vicinal_index::{Neighbor, Scratch, Search, SearchError, Vectors, recall_of, truths};
+use vicinal_planner::EffortUnit;
+use vicinal_segment::{
+    BuiltIndex, FilterHistory, GrowingGraph, MemoryView, Recalls, SealedView, SegmentView, View,
+};
+use vicinal_types::{Bitmap, ColumnId, Error, Result, SegmentId};
+
+/// How long queries are asked again before others may use the thread.
+const LEARN_FOR: Duration = Duration::from_millis(40);
+
+/// Queries whose true neighbours are found together, which takes a part of what it takes one by
+/// one.
+const TOGETHER: usize = 16;
+
+/// The part of one thread's time that learning has at most, one in so many: until an index
+/// was asked so many queries, and when only news are to be learned.
+const SHARES: [(f64, u32); 2] = [(256.0, 5), (1_024.0, 20)];
+const SHARE_LATER: u32 = 100;
+
+/// The same of queries by one filter.
+const SHARES_FILTERED: [(f64, u32); 2] = [(128.0, 5), (512.0, 20)];
+
+/// Queries of an index that were learned from when this is stored first; each time it
+/// has doubled, or grown by the largest of these, it is stored again.
+const STORED_MIN: f64 = 32.0;
+const STORED_MORE_MAX: f64 = 256.0;
+
+/// When a shard's queries are asked again.
+#[derive(Debug, Default)]
+pub(super) struct Learning {
+    /// Whether a job that asks some is on its way.
+    is_running: AtomicBool,
+    /// Until then others have the time: for queries among all rows, and for those by filters.
+    /// Rank: leaves.
+    pauses: [Mutex<Option<Instant>>; 2],
+}
+
+/// Queries that are to be asked again of one index.
+struct Lesson<'a> {
+    /// Asked of the same rows.
+    queries: Vec<Arc<RecordedQuery>>,
+    /// The first one's, by which indexes know what they were asked.
+    number: u64,
+    learner: Learner<'a>,
+}
+
+/// What learns from queries.
+#[derive(Clone, Copy)]
+enum Learner<'a> {
+    Built(&'a SealedView, &'a Arc<BuiltIndex>),
+    Growing(&'a MemoryView, &'a GrowingGraph),
+}
+
+impl<'a> Learner<'a> {
+    fn column(self) -> ColumnId {
+        match self {
+            Self::Built(_, built) => built.column,
+            Self::Growing(_, graph) => graph.column,
+        }
+    }
+
+    /// The number of the first query that it was not asked, of those by filters or of the
+    /// others. Of graphs that grow only these are asked.
+    fn next_query(self, is_filtered: bool) -> Option<&'a AtomicU64> {
+        match self {
+            Self::Built(_, built) if is_filtered => Some(&built.next_filtered),
+            Self::Built(_, built) => Some(&built.next_query),
+            Self::Growing(_, graph) => (!is_filtered).then_some(&graph.next_query),
+        }
+    }
+}
+
+/// The indexes that can learn from queries.
+fn learners(segment: &SegmentView) -> impl Iterator<Item = Learner<'_>> {
+    let (sealed, memory) = match segment {
+        SegmentView::Sealed(sealed) => (Some(sealed), None),
+        SegmentView::Memory(memory) => (None, Some(memory)),
+    };
+    let built = sealed.into_iter().flat_map(|sealed| {
+        let measured = sealed.indexes.iter().filter(|built| built.measured().is_some());
+        measured.map(move |built| Learner::Built(sealed, built))
+    });
+    let growing = memory.into_iter().flat_map(|memory| {
+        let large = memory.graphs.iter().filter(|graph| graph.can_learn());
+        large.map(move |graph| Learner::Growing(memory, graph))
+    });
+    built.chain(growing)
+}
+
+impl Shard {
+    /// Has some of the queries that are remembered asked again, at a priority below searches,
+    /// which gain by it; to be called now and then.
+    pub fn request_recall(self: &Arc<Self>) {
+        let view = self.view();
+        let is_due = |is_filtered: &bool| {
+            let pause = *self.learning.pauses[usize::from(*is_filtered)].lock();
+            let is_over = pause.is_none_or(|end| self.clock.now() >= end);
+            is_over && self.next_lesson(&view, *is_filtered).is_some()
+        };
+        let due: Vec<_> = [false, true].into_iter().filter(is_due).collect();
+        if due.is_empty() || self.learning.is_running.swap(true, Ordering::AcqRel) {
+            return;
+        }
+        let submitted = self.background.upgrade().is_some_and(|background| {
+            let shard = Arc::clone(self);
+            let job = move || {
+                let learn = || due.iter().for_each(|of| shard.learn_for(LEARN_FOR, *of));
+                // A panic would leave it "running" for ever; the worker tells of it.
+                let outcome = catch_unwind(AssertUnwindSafe(learn));
+                shard.learning.is_running.store(false, Ordering::Release);
+                outcome.unwrap_or_else(|panic| resume_unwind(panic));
+            };
+            background.growers().submit(job).is_ok()
+        });
+        if !submitted {
+            self.learning.is_running.store(false, Ordering::Release);
+        }
+    }
+
+    /// Queries among all rows, or by a filter, for the index that is farthest behind, if one is.
+    fn next_lesson<'a>(&self, view: &'a View, is_filtered: bool) -> Option<Lesson<'a>> {
+        let queries = self.recorded.queries(is_filtered);
+        let learners = view.segments.iter().flat_map(learners);
+        let lessons = learners.filter_map(|learner| {
+            let from = learner.next_query(is_filtered)?.load(Ordering::Relaxed);
+            Some((queries.next(learner.column(), from)?, learner))
+        });
+        let (number, learner) = lessons.min_by_key(|(number, _)| *number)?;
+        let queries = queries.alike(learner.column(), number, TOGETHER);
+        Some(Lesson { queries, number, learner })
+    }
+
+    /// Asks queries again until so much time has gone by, one at least, and says when to go on.
+    fn learn_for(&self, time: Duration, is_filtered: bool) {
+        let (began, view, mut scratch) = (self.clock.now(), self.view(), Scratch::default());
+        let spent = || self.clock.now().saturating_duration_since(began);
+        let mut share = SHARE_LATER;
+        while let Some(lesson) = self.next_lesson(&view, is_filtered) {
+            // Those that fail are not asked again and again.
+            if let Some(next) = lesson.learner.next_query(is_filtered) {
+                next.store(lesson.number + lesson.queries.len() as u64, Ordering::Relaxed);
+            }
+            match self.learn(&lesson, &mut scratch) {
+                Ok(needed) => share = needed,
+                Err(error) => {
+                    if self.cancel.check().is_ok() {
+                        tracing::warn!(group = %self.group, "queries were not asked again: {error}");
+                    }
+                    break;
+                }
+            }
+            if spent() >= time {
+                break;
+            }
+        }
+        let pause = self.clock.now().checked_add(spent() * (share - 1));
+        *self.learning.pauses[usize::from(is_filtered)].lock() = pause;
+    }
+
+    /// Asks queries again. How many times what that takes should pass until the next: the
+    /// fewer the learner was asked, the less.
+    fn learn(&self, lesson: &Lesson<'_>, scratch: &mut Scratch) -> Result<u32> {
+        let Lesson { queries, learner, .. } = lesson;
+        match *learner {
+            Learner::Growing(memory, graph) => {
+                let is_new = graph.asked_curve().is_none();
+                for query in queries {
+                    graph.ask(memory, &query.vector, scratch, &self.cancel)?;
+                }
+                Ok(if is_new { SHARES[0].1 } else { SHARE_LATER })
+            }
+            Learner::Built(sealed, built) => {
+                let Some(part) = sealed.file.rows.vectors(built.column) else {
+                    return Ok(SHARE_LATER);
+                };
+                let filter = queries.first().and_then(|query| query.filter.as_ref());
+                let learned = match filter {
+                    Some(filter) => {
+                        let passing = filter.passing_of_sealed(sealed, &self.cancel)?;
+                        self.learn_among(queries, (built, &part.vectors), passing, scratch)?
+                    }
+                    None => self.learn_of(queries, (built, &part.vectors), scratch)?,
+                };
+                metrics::counter!("vicinal_recall_samples_total").increment(queries.len() as u64);
+                Ok(learned)
+            }
+        }
+    }
+
+    /// Asks queries again among the rows that pass their filter.
+    fn learn_among(
+        &self,
+        queries: &[Arc<RecordedQuery>],
+        (built, vectors): (&Arc<BuiltIndex>, &Vectors),
+        (passing, found): (Arc<Bitmap>, Option<Arc<FilterHistory>>),
+        scratch: &mut Scratch,
+    ) -> Result<u32> {
+        let index = built.index();
+        if let Some(partial) = found.as_ref().and_then(|found| built.partial.get(found)) {
+            let queries: Vec<u8> =
+                queries.iter().flat_map(|query| &query.vector).copied().collect();
+            let asked = partial.learn(&queries, scratch, &self.cancel).map_err(search_error)?;
+            return Ok(share(SHARES_FILTERED, asked.into()));
+        }
+        // The efforts that are tried are those of graphs.
+        let is_graph = EffortUnit::of(&index.params()) == EffortUnit::Candidates;
+        let Some(found) = found.filter(|_| is_graph) else { return Ok(SHARE_LATER) };
+        if passing.count() < Recalls::ROWS_MIN as usize {
+            return Ok(SHARE_LATER);
+        }
+        let (recalls, known) = (found.recalls(built.column, index.params()), found.known(built));
+        let (allowed_count, known) = (Some(passing.count()), known.as_deref());
+        let truths = self.truths(queries, vectors, Recalls::K, Some(&passing))?;
+        for (query, truth) in queries.iter().zip(&truths) {
+            let asked = recalls.ask(truth, |effort| {
+                let search = Search::new(Recalls::K as usize, effort);
+                let search = Search { allowed: Some(&passing), allowed_count, known, ..search };
+                let found = index.search(vectors, &query.vector, &search, scratch, &self.cancel);
+                found.map(|found| found.neighbors)
+            });
+            asked.map_err(search_error)?;
+        }
+        Ok(share(SHARES_FILTERED, recalls.queries().into()))
+    }
+
+    /// Asks queries again among all rows.
+    fn learn_of(
+        &self,
+        queries: &[Arc<RecordedQuery>],
+        (built, vectors): (&BuiltIndex, &Vectors),
+        scratch: &mut Scratch,
+    ) -> Result<u32> {
+        let Some(measured) = built.measured() else { return Ok(SHARE_LATER) };
+        let mut is_due = false;
+        let truths = self.truths(queries, vectors, measured.k, None)?;
+        for (query, truth) in queries.iter().zip(&truths) {
+            let asked = (&query.vector[..], &truth[..]);
+            let recalls =
+                recall_of(&built.index(), vectors, asked, measured, scratch, &self.cancel);
+            let (learned, stored) = built.learn(recalls.map_err(search_error)?);
+            let due = stored + stored.clamp(STORED_MIN, STORED_MORE_MAX);
+            is_due = learned.queries >= due || learned.queries < stored;
+        }
+        if is_due {
+            self.store_learned()?;
+        }
+        Ok(share(SHARES, built.learned().queries))
+    }
+
+    /// How far users' queries miss more than was measured, of each index that knows.
+    pub fn drifts(&self) -> Vec<RecallDrift> {
+        let (view, settings) = (self.view(), self.settings());
+        let sealed = view.segments.iter().filter_map(|segment| match segment {
+            SegmentView::Sealed(sealed) => Some(sealed),
+            SegmentView::Memory(_) => None,
+        });
+        let drift = |sealed: &SealedView, built: &BuiltIndex| {
+            let mut columns = settings.schema.vectors();
+            let (column, _) = columns.find(|(column, _)| column.id == built.column)?;
+            let target = f32::from(self.index_spec(built.column).min_recall);
+            let drift = built.learned().drift(built.measured()?, target)?;
+            Some(RecallDrift { segment: sealed.file.id, column: column.name.clone(), drift })
+        };
+        sealed
+            .flat_map(|sealed| sealed.indexes.iter().filter_map(move |built| drift(sealed, built)))
+            .collect()
+    }
+
+    /// The true neighbours of each query.
+    fn truths(
+        &self,
+        queries: &[Arc<RecordedQuery>],
+        vectors: &Vectors,
+        k: u32,
+        allowed: Option<&Bitmap>,
+    ) -> Result<Vec<Vec<Neighbor>>> {
+        let queries: Vec<u8> = queries.iter().flat_map(|query| &query.vector).copied().collect();
+        Ok(truths(vectors, &queries, k as usize, allowed, &self.cancel)?)
+    }
+
+    /// Puts what was learned of all indexes into the manifest.
+    fn store_learned(&self) -> Result<()> {
+        self.check_manifest()?;
+        let view = self.view();
+        let sealed = view.segments.iter().filter_map(|segment| match segment {
+            SegmentView::Sealed(sealed) => Some(sealed),
+            SegmentView::Memory(_) => None,
+        });
+        let mut manifest = self.manifest.lock();
+        let mut body = manifest.body.clone();
+        let mut stored = Vec::new();
+        for sealed in sealed {
+            // One that was merged away meanwhile needs nothing.
+            let Some(entry) = body.segment(sealed.file.id) else { continue };
+            for built in &sealed.indexes {
+                let learned = built.learned();
+                let of_column = entry.indexes.iter_mut().filter(|of| of.column == built.column);
+                of_column.for_each(|index| index.learn(&learned));
+                stored.push((built, learned.queries));
+            }
+        }
+        manifest.store.commit(&body.encode())?;
+        manifest.body = body;
+        drop(manifest);
+        stored.into_iter().for_each(|(built, queries)| built.learned_is_stored(queries));
+        Ok(())
+    }
+}
+
+/// How many times what it takes to ask a query passes until the next, after so many.
+fn share(shares: [(f64, u32); 2], asked: f64) -> u32 {
+    let share = shares.into_iter().find(|(queries, _)| asked < *queries);
+    share.map_or(SHARE_LATER, |(_, share)| share)
+}
+
+fn search_error(error: SearchError) -> Error {
+    match error {
+        SearchError::Stopped(stopped) => Error::from(stopped),
+        SearchError::Engine(error) => Error::internal(error.to_string()),
+    }
+}
+
+/// How far users' queries of an index miss more than rows of it did when it was measured.
+#[derive(Clone, Debug, PartialEq)]
+pub struct RecallDrift {
+    /// The segment.
+    pub segment: SegmentId,
+    /// The vector column.
+    pub column: String,
+    /// More of their neighbours, 0 to 1, with the effort that rows needed; below 0: less.
+    pub drift: f64,
+}

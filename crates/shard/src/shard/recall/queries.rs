@@ -1,0 +1,278 @@
+//! Queries that users asked lately.
+//!
+//! They are asked again, to learn how much searches find, and indexes are tried with them.
+//! They stay in memory, and a restart forgets them.
+
+use crate::shard::Shard;
+use parking_lot::Mutex;
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use vicinal_segment::{CompiledFilter, Worth};
+use vicinal_types::ColumnId;
+
+/// Queries that are kept: enough to tell recall 0.99 from 0.992.
+const KEPT_MAX: usize = 1_024;
+
+/// Bytes of their vectors, so that a node may have thousands of shards.
+const KEPT_BYTES_MAX: usize = 512 * 1024;
+
+/// Queries that are all looked at. They may be few different ones, asked over and over.
+const LOOKED_AT_FIRST: u64 = 4 * KEPT_MAX as u64;
+
+/// After these, one query in so many is looked at.
+const LOOKED_AT_ONE_IN: u64 = 64;
+
+/// The queries of a shard.
+#[derive(Debug, Default)]
+pub(crate) struct Recorded {
+    /// Those among all rows.
+    plain: Queries,
+    /// Those by filters that are often searched by.
+    filtered: Queries,
+}
+
+/// Queries of one kind, each of them once.
+#[derive(Debug, Default)]
+pub(crate) struct Queries {
+    seen: AtomicU64,
+    /// Rank: a leaf.
+    kept: Mutex<Kept>,
+}
+
+#[derive(Debug, Default)]
+struct Kept {
+    /// Oldest first, numbered one after the other.
+    queries: VecDeque<Arc<RecordedQuery>>,
+    /// The number of the oldest.
+    first: u64,
+}
+
+/// A query.
+#[derive(Debug)]
+pub struct RecordedQuery {
+    /// The vector column.
+    pub column: ColumnId,
+    /// Neighbours that were asked for.
+    pub k: usize,
+    /// What the rows had to pass.
+    pub filter: Option<Arc<CompiledFilter>>,
+    /// As vectors are stored.
+    pub vector: Vec<u8>,
+}
+
+/// What is asked: a column, so many neighbours, and what they have to pass.
+pub type AskedFor<'a> = (ColumnId, usize, Option<&'a Arc<CompiledFilter>>);
+
+impl RecordedQuery {
+    fn is(&self, asked: AskedFor<'_>, vector: &[u8]) -> bool {
+        self.vector == vector && self.is_of(asked)
+    }
+
+    /// Whether it is asked of the same rows and column as another one.
+    pub fn is_alike(&self, other: &Self) -> bool {
+        self.is_of((other.column, other.k, other.filter.as_ref()))
+    }
+
+    fn is_of(&self, (column, _, filter): AskedFor<'_>) -> bool {
+        let is_same_filter = || match (&self.filter, filter) {
+            (None, None) => true,
+            (Some(own), Some(other)) => own.is_same(other),
+            (None, Some(_)) | (Some(_), None) => false,
+        };
+        self.column == column && is_same_filter()
+    }
+}
+
+impl Recorded {
+    /// Those by filters, or the others.
+    pub(crate) fn queries(&self, is_filtered: bool) -> &Queries {
+        if is_filtered { &self.filtered } else { &self.plain }
+    }
+}
+
+impl Queries {
+    /// Takes in the first queries and then one now and then, unless all are worth it, whether
+    /// they come alone or in batches; `vectors` are of `row_bytes` each.
+    fn add(&self, asked: AskedFor<'_>, worth: Worth, vectors: &[u8], row_bytes: usize) {
+        let vectors = vectors.chunks_exact(row_bytes);
+        let seen = self.seen.fetch_add(vectors.len() as u64, Ordering::Relaxed);
+        for (number, vector) in (seen..).zip(vectors) {
+            if worth == Worth::Everything || number < LOOKED_AT_FIRST || is_drawn(number) {
+                self.kept.lock().add(asked, vector);
+            }
+        }
+    }
+
+    /// The number of the first query of a column from a number on.
+    pub(crate) fn next(&self, column: ColumnId, from: u64) -> Option<u64> {
+        let kept = self.kept.lock();
+        let next = kept.from(from).find(|(_, query)| query.column == column);
+        next.map(|(number, _)| number)
+    }
+
+    /// The first query of a column from a number on, and those behind it that are asked of the
+    /// same column with the same filter, `most` at most. None if it was dropped meanwhile.
+    pub(crate) fn alike(
+        &self,
+        column: ColumnId,
+        from: u64,
+        most: usize,
+    ) -> Vec<Arc<RecordedQuery>> {
+        let kept = self.kept.lock();
+        let queries = kept.from(from).map(|(_, query)| query);
+        let mut queries = queries.skip_while(|query| query.column != column);
+        let Some(first) = queries.next() else { return Vec::new() };
+        let others = queries.take_while(|query| query.is_alike(first)).take(most - 1);
+        std::iter::once(first).chain(others).cloned().collect()
+    }
+
+    /// Those of a column by a filter.
+    pub(crate) fn by(
+        &self,
+        column: ColumnId,
+        filter: &Arc<CompiledFilter>,
+    ) -> Vec<Arc<RecordedQuery>> {
+        let kept = self.kept.lock();
+        let is_it = |query: &&Arc<RecordedQuery>| query.is_of((column, query.k, Some(filter)));
+        kept.queries.iter().filter(is_it).cloned().collect()
+    }
+
+    fn of(&self, column: ColumnId) -> Vec<Arc<RecordedQuery>> {
+        let kept = self.kept.lock();
+        kept.queries.iter().filter(|query| query.column == column).cloned().collect()
+    }
+
+    fn bytes(&self) -> usize {
+        self.kept.lock().queries.iter().map(|query| query.vector.capacity()).sum()
+    }
+}
+
+impl Kept {
+    /// The queries from a number on, with their numbers.
+    fn from(&self, number: u64) -> impl Iterator<Item = (u64, &Arc<RecordedQuery>)> {
+        let skipped = usize::try_from(number.saturating_sub(self.first)).unwrap_or(usize::MAX);
+        (self.first..).zip(&self.queries).skip(skipped)
+    }
+
+    /// Takes a query in, in place of the oldest if there are enough, unless it is here.
+    fn add(&mut self, asked: AskedFor<'_>, vector: &[u8]) {
+        if self.queries.iter().any(|query| query.is(asked, vector)) {
+            return;
+        }
+        let most = (KEPT_BYTES_MAX / vector.len().max(1)).clamp(1, KEPT_MAX);
+        while self.queries.len() >= most {
+            self.queries.pop_front();
+            self.first += 1;
+        }
+        let ((column, k, filter), vector) = (asked, vector.to_vec());
+        let query = RecordedQuery { column, k, filter: filter.cloned(), vector };
+        self.queries.push_back(Arc::new(query));
+    }
+}
+
+impl Shard {
+    /// Remembers queries, each of `row_bytes`, or some of them: of searches for a recall.
+    pub fn record(&self, asked: AskedFor<'_>, worth: Worth, vectors: &[u8], row_bytes: usize) {
+        self.recorded.queries(asked.2.is_some()).add(asked, worth, vectors, row_bytes);
+    }
+
+    /// What was asked of a column lately: among all rows, then by filters that are often
+    /// searched by, those of each one after another.
+    pub fn recorded(&self, column: ColumnId) -> Vec<Arc<RecordedQuery>> {
+        let mut recorded = self.recorded.plain.of(column);
+        let mut filtered = self.recorded.filtered.of(column);
+        while let Some(first) = filtered.first().cloned() {
+            recorded.extend(filtered.extract_if(.., |query| query.is_alike(&first)));
+        }
+        recorded
+    }
+
+    /// Bytes of the queries that are remembered.
+    pub(crate) fn recorded_bytes(&self) -> usize {
+        self.recorded.plain.bytes() + self.recorded.filtered.bytes()
+    }
+}
+
+/// Whether a query is one of those that are looked at later on. Not each 64th: queries may come
+/// in a circle, of which that would be the same few again and again.
+fn is_drawn(number: u64) -> bool {
+    // 2^64 over the golden ratio spreads numbers evenly.
+    number.wrapping_mul(0x9E37_79B9_7F4A_7C15) < u64::MAX / LOOKED_AT_ONE_IN
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const COLUMN: ColumnId = ColumnId(1);
+
+    /// Asks queries that are their numbers, in one batch.
+    fn ask(recorded: &Queries, numbers: std::ops::Range<u64>) {
+        let vectors: Vec<u8> = numbers.flat_map(u64::to_le_bytes).collect();
+        recorded.add((COLUMN, 10, None), Worth::Sample, &vectors, 8);
+    }
+
+    fn kept(recorded: &Queries) -> Vec<u64> {
+        let number = |query: &Arc<RecordedQuery>| {
+            u64::from_le_bytes(query.vector[..].try_into().expect("a number"))
+        };
+        recorded.of(COLUMN).iter().map(number).collect()
+    }
+
+    #[test]
+    fn the_first_queries_are_kept_and_then_some_in_place_of_the_oldest() {
+        let recorded = Queries::default();
+        ask(&recorded, 0..100);
+        (100..1_024).for_each(|number| ask(&recorded, number..number + 1));
+        assert_eq!(kept(&recorded), Vec::from_iter(0..1_024));
+        ask(&recorded, 1_024..LOOKED_AT_FIRST);
+        assert_eq!(kept(&recorded), Vec::from_iter(3_072..4_096));
+        // In a circle of a thousand each comes by.
+        let before = kept(&recorded);
+        (0..100).for_each(|_| ask(&recorded, 10_000..11_000));
+        let drawn = kept(&recorded).iter().filter(|number| !before.contains(number)).count();
+        assert!((600..=1_000).contains(&drawn), "{drawn}");
+        assert!(recorded.of(ColumnId(2)).is_empty());
+        recorded.add((ColumnId(2), 10, None), Worth::Everything, &[1; 80], 8);
+        recorded.add((ColumnId(2), 10, None), Worth::Everything, &[2; 8], 8);
+        assert_eq!(recorded.of(ColumnId(2)).len(), 2);
+    }
+
+    #[test]
+    fn what_is_asked_over_and_over_is_kept_once() {
+        let recorded = Queries::default();
+        (0..100).for_each(|_| ask(&recorded, 0..3));
+        assert_eq!(kept(&recorded), [0, 1, 2]);
+    }
+
+    #[test]
+    fn queries_are_gone_through_by_number() {
+        let recorded = Queries::default();
+        let next = |from| recorded.next(COLUMN, from);
+        assert_eq!(next(0), None);
+        ask(&recorded, 0..2);
+        recorded.add((ColumnId(2), 10, None), Worth::Sample, &[0; 8], 8);
+        ask(&recorded, 2..3);
+        assert_eq!(
+            [0, 1, 2, 3, 4, u64::MAX].map(next),
+            [Some(0), Some(1), Some(3), Some(3), None, None]
+        );
+        let alike = |column, from, most| recorded.alike(ColumnId(column), from, most).len();
+        assert_eq!([0, 2, 3, 4].map(|from| alike(1, from, 9)), [2, 1, 1, 0]);
+        assert_eq!([alike(1, 0, 1), alike(2, 0, 9)], [1, 1], "of that column alone");
+        ask(&recorded, 3..1_028);
+        assert_eq!([0, 5, 1_028, 1_029].map(next), [Some(5), Some(5), Some(1_028), None]);
+    }
+
+    #[test]
+    fn long_vectors_are_fewer() {
+        let (recorded, bytes) = (Queries::default(), 128 * 1024);
+        let vector = |number: u8| vec![number; bytes];
+        (0..200).for_each(|number| {
+            recorded.add((COLUMN, 1, None), Worth::Sample, &vector(number), bytes)
+        });
+        assert_eq!(recorded.of(COLUMN).len(), 4);
+        assert!(recorded.bytes() <= KEPT_BYTES_MAX);
+    }
+}

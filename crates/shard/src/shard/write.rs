@@ -1,0 +1,15 @@
+//! The write side of a shard: its state, and how commands change it.
+
+mod apply;
+mod deletions;
+mod live_rows;
+mod lookup;
+mod requests;
+mod state;
+mod update;
+
+pub use deletions::Deletions;
+pub use live_rows::Applied;
+pub use lookup::RowPlace;
+pub(crate) use requests::{Remembered, RequestWindow};
+pub(crate) use state::{SealedState, State};
