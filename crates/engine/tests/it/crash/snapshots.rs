@@ -1,6 +1,6 @@
 //! Snapshots of a script: held in the engine, kept outside of its disk, brought back.
 
-use crate::snapshot::{Kept, keep, restore};
+use crate::segments::snapshot::{Kept, keep, restore};
 use std::collections::BTreeMap;
 use vicinal_engine::{Engine, Pinned, RestoreAs};
 use vicinal_types::{Cancel, Result};

@@ -2,7 +2,7 @@
 
 use super::data::{self, NAME, delete_where, filter, spec, write};
 use crate::fixture::{open, options};
-use crate::power::fail_power;
+use crate::segments::power::fail_power;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;

@@ -5,7 +5,7 @@ use super::{
     groups, hits, kind, metric, nearest, passing, put, questions, sealed, search, some_rows,
 };
 use crate::fixture::{DIM, NAME, delete, flush, insert, open, rows, upsert, vector};
-use crate::snapshot::{named, restore, take};
+use crate::segments::snapshot::{named, restore, take};
 use proptest::prelude::*;
 use vicinal_engine::{ApplyMode, Engine, RestoreAs, Search, Write};
 use vicinal_storage::SimDisk;

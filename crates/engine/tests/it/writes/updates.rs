@@ -2,7 +2,7 @@
 
 use crate::fixture::{DIM, NAME, delete, flush, insert, nearest, open, range, rows, spec, upsert};
 use crate::fixture::{engine, vector};
-use crate::power::fail_power;
+use crate::segments::power::fail_power;
 use arrow_array::cast::AsArray as _;
 use arrow_array::types::Int64Type;
 use arrow_array::{Array as _, ArrayRef, Int64Array, StringArray};

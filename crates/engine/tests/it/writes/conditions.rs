@@ -4,7 +4,7 @@
 use crate::fixture::{
     NAME, contents, delete, engine, flush, insert, open, range, rows, spec, upsert,
 };
-use crate::power::fail_power;
+use crate::segments::power::fail_power;
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 use vicinal_engine::{

@@ -1,7 +1,7 @@
 //! Indexes tried beside the live ones: the better one stays, and nothing else does.
 
-use crate::explain::filtered;
 use crate::fixture::{NAME, flush, insert, nearest, open, range, spec};
+use crate::searches::explain::filtered;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;

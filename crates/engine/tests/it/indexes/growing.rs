@@ -1,8 +1,8 @@
 //! Graphs over growing segments: what was written is found at once, by less work than
 //! a scan, also while the segment is sealed and its index built.
 
-use crate::explain::explain;
 use crate::fixture::{NAME, delete, flush, insert, open, range, spec, upsert, vector};
+use crate::searches::explain::explain;
 use vicinal_engine::{Engine, GroupHits, Search, SearchAnswer, SearchPlan};
 use vicinal_storage::SimDisk;
 use vicinal_types::{Cancel, Effort, Ids, IndexKind, IndexSpec, Metric, VectorInput};

@@ -3,7 +3,7 @@
 //! jumps, too.
 
 use crate::fixture::{NAME, contents, delete, flush, nearest, options, range, rows, spec};
-use crate::power::fail_power;
+use crate::segments::power::fail_power;
 use arrow_array::{ArrayRef, Int64Array};
 use proptest::prelude::*;
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! The recall that answers promise, of searches that take more rows than were planned at first.
 
-use crate::explain::{two_segments, two_segments_with};
 use crate::fixture::{NAME, vector};
+use crate::searches::explain::{two_segments, two_segments_with};
 use std::collections::BTreeSet;
 use vicinal_engine::{Engine, GroupHits, Search, SearchAnswer};
 use vicinal_planner::Grounds;

@@ -1,7 +1,7 @@
 //! Usual filters get an index of the rows alone that pass them, which finds what is there.
 
-use crate::explain::{explain, filtered, two_segments};
 use crate::fixture::{NAME, delete, range, vector};
+use crate::searches::explain::{explain, filtered, two_segments};
 use std::time::Duration;
 use vicinal_engine::{Engine, Search, Way};
 use vicinal_types::{Cancel, Clock, Effort, Ids, SystemClock, VectorInput};

@@ -3,7 +3,7 @@
 use crate::fixture::{
     NAME, contents, delete, flush, insert, nearest, options, range, spec, upsert,
 };
-use crate::snapshot;
+use crate::segments::snapshot;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_engine::{

@@ -1,7 +1,7 @@
 //! Segments that the system took out of memory.
 
-use crate::explain::{explain, filtered};
 use crate::fixture::{NAME, insert, options, range, spec, vector};
+use crate::searches::explain::{explain, filtered};
 use bytes::Bytes;
 use std::io;
 use std::path::Path;

@@ -1,7 +1,7 @@
 //! Rows that no index leads to yet: found by their codes, of which most rule a row out.
 
-use crate::explain::explain;
 use crate::fixture::{NAME, flush, open};
+use crate::searches::explain::explain;
 use std::ops::Range;
 use vicinal_engine::{Engine, Recall, Search, SearchAnswer, Write};
 use vicinal_storage::SimDisk;

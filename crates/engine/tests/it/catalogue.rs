@@ -1,0 +1,8 @@
+//! The catalogue: collections, their names and their columns.
+
+mod collections;
+pub(crate) mod columns;
+mod defaults;
+mod documents;
+mod names;
+mod reopening;

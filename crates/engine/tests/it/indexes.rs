@@ -1,0 +1,9 @@
+//! Indexes: how they are chosen, built and measured.
+
+mod choices;
+mod growing;
+mod learning;
+mod partial_index;
+mod promises;
+mod scalar_indexes;
+mod trials;

@@ -1,0 +1,7 @@
+//! Memory, disk, quotas and the speed of the machine.
+
+mod budgets;
+mod cold_data;
+mod full_disk;
+mod profile;
+mod quotas;
