@@ -6,15 +6,12 @@ mod tally;
 
 use crate::handle::CollectionHandle;
 use crate::request::Done;
-use arrow_array::ArrayRef;
+use crate::scalar_column::Scalar;
 use groups::Groups;
-use std::borrow::Cow;
 use tally::Tally;
 use vicinal_filter::{RowFilter, TimeUnit};
-use vicinal_segment::{GroupTexts, Passing, Rows, SegmentView, columns};
-use vicinal_types::{
-    Cancel, Column, ColumnType, Error, Result, ScalarType, ScalarValue, Schema, limits,
-};
+use vicinal_segment::{GroupTexts, Passing, Rows, SegmentView};
+use vicinal_types::{Cancel, Error, Result, ScalarValue, Schema, limits};
 
 /// Rows that are looked at together, column by column: their groups and values stay
 /// in the first cache.
@@ -140,8 +137,8 @@ impl CollectionHandle {
             Err(error) => return done(Err(error)),
         };
         let nanos = asked.nanos(reading.view.live_count());
-        let texts = self.engine.group_texts(limits::GROUP_BYTES_MAX);
-        self.engine.read((reading, nanos), cancel, done, move |reading, cancel| {
+        let texts = self.engine.resources().group_texts(limits::GROUP_BYTES_MAX);
+        self.engine.read(reading, nanos, cancel, done, move |reading, cancel| {
             let schema = &reading.live.info.spec.schema;
             let mut pass = Pass::new(schema, &asked, texts, cancel)?;
             for segment in &reading.view.segments {
@@ -182,35 +179,6 @@ impl Aggregate {
     }
 }
 
-/// The scalar column of that name.
-///
-/// # Errors
-/// `Invalid` with the names that there are.
-pub(crate) fn scalar_column<'a>(
-    schema: &'a Schema,
-    name: &str,
-) -> Result<(&'a Column, ScalarType)> {
-    let known = schema.column(name).map(|column| (column, column.kind));
-    let Some((column, ColumnType::Scalar { scalar, .. })) = known else {
-        let known: Vec<_> = schema.scalars().map(|(column, ..)| column.name.as_str()).collect();
-        let known = known.join("`, `");
-        return Err(Error::invalid(format!(
-            "there is no scalar column `{name}`; there are `{known}`"
-        )));
-    };
-    Ok((column, scalar))
-}
-
-/// The column that rows are grouped by.
-///
-/// # Errors
-/// `Invalid` if there is no such column, or its values are no keys.
-pub(crate) fn group_column<'a>(schema: &'a Schema, name: &str) -> Result<(&'a Column, ScalarType)> {
-    let by = Scalar::named(schema, name)?;
-    keys::check(by, None)?;
-    Ok((by.column, by.scalar))
-}
-
 /// A pass over the rows.
 struct Pass<'a> {
     groups: Groups<'a>,
@@ -224,32 +192,6 @@ struct Pass<'a> {
     group_of: Vec<u32>,
     texts: GroupTexts,
     cancel: &'a Cancel,
-}
-
-/// A scalar column that is read.
-#[derive(Clone, Copy)]
-struct Scalar<'a> {
-    column: &'a Column,
-    scalar: ScalarType,
-}
-
-impl<'a> Scalar<'a> {
-    fn named(schema: &'a Schema, name: &str) -> Result<Self> {
-        let (column, scalar) = scalar_column(schema, name)?;
-        Ok(Self { column, scalar })
-    }
-
-    /// The values of some rows: an array, and where in it they are.
-    fn values<'b>(&self, rows: &Rows, batch: &'b [u32]) -> (ArrayRef, Cow<'b, [u32]>) {
-        match rows.scalars(self.column.id) {
-            Some(array) => (array.clone(), Cow::Borrowed(batch)),
-            // The rows are older than the column: one value stands for all of them.
-            None => {
-                let value = columns::constant(self.scalar, self.column.default.as_ref(), 1);
-                (value, Cow::Owned(vec![0; batch.len()]))
-            }
-        }
-    }
 }
 
 impl<'a> Pass<'a> {

@@ -69,7 +69,7 @@ impl Engine {
         let mut collections: Vec<_> = names.all().map(|live| collection_stats(live)).collect();
         collections.sort_by(|a, b| (&a.database, &a.collection).cmp(&(&b.database, &b.collection)));
         let log = self.node().log_stats();
-        let scratch = self.scratches().stats();
+        let scratch = self.resources().scratches.stats();
         let budget = self.upkeep().budget();
         Stats {
             collections,
@@ -84,7 +84,7 @@ impl Engine {
                 syncs: log.syncs,
                 failure: self.failure(),
             },
-            admission: self.admission().stats() + self.read_admission().stats(),
+            admission: self.queues().stats(),
             nodes: self.pools().node_stats(),
             devices: self.devices().map_or_else(Vec::new, |devices| devices.figures()),
         }

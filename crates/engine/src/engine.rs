@@ -3,19 +3,18 @@
 use crate::catalogue::{Catalogue, Group, StoredCatalogue};
 use crate::opening::{self, GROUPS_DIRECTORY, replay, start_node, start_pools, take_directory};
 use crate::options::EngineOptions;
-use crate::profile::Profiler;
+use crate::queues::Queues;
 use crate::quotas::QuotaBook;
 use crate::release;
-use crate::search::WaitingScans;
+use crate::resources::Resources;
+use crate::search::{Dispatcher, WaitingScans};
 use crate::upkeep::{LongPast, Ticker, Upkeep};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use vicinal_cluster::Node;
-use vicinal_exec::{Admission, Pools};
+use vicinal_exec::Pools;
 use vicinal_planner::MachineProfile;
-use vicinal_segment::{
-    AnswerMemory, AnswerRoom, Answers, FilterCache, GroupTexts, Pressure, Scratches,
-};
+use vicinal_segment::Pressure;
 use vicinal_shard::command::{CommandClock, CommandTime};
 use vicinal_shard::{Background, Devices};
 use vicinal_storage::DirLock;
@@ -32,17 +31,13 @@ struct Inner {
     node: Node<Group>,
     catalogue: Arc<Catalogue>,
     background: Arc<Background>,
-    pools: Arc<Pools>,
-    scratches: Arc<Scratches>,
-    admission: Admission,
-    /// Of reads that are no searches.
-    read_admission: Admission,
+    resources: Arc<Resources>,
+    queues: Queues,
     waiting_scans: Arc<WaitingScans>,
 
     ticker: Ticker,
     upkeep: Arc<Upkeep>,
-    quotas: Arc<QuotaBook>,
-    profiler: Arc<Profiler>,
+
     is_closed: AtomicBool,
     _lock: DirLock,
 }
@@ -66,9 +61,9 @@ impl Engine {
         let EngineOptions { disk, directory, clock, .. } = options.clone();
         let (lock, identity) = take_directory(&options)?;
         let pools = Arc::new(start_pools(&options)?);
-        let scratches = Scratches::new(options.scratch, &pools);
-        let (admission, read_admission) = opening::admissions(&options, &pools);
-        let background = opening::start_background(&options, &pools, &admission)?;
+        let queues = Queues::new(Arc::clone(&pools), options.searches_waiting_max);
+        let background = opening::start_background(&options, &pools, &queues.searches)?;
+        let resources = Arc::new(Resources::new(&options, &background));
         let (stored, node) = StoredCatalogue::read(disk, directory.join(GROUPS_DIRECTORY))
             .and_then(|stored| Ok((stored, start_node(&options, identity.node_id)?)))
             .inspect_err(|_| background.stop())?;
@@ -77,32 +72,25 @@ impl Engine {
         let upkeep = Arc::new(Upkeep {
             catalogue: Arc::clone(&catalogue),
             node: node.clone(),
-            scratches: Arc::clone(&scratches),
+            resources: Arc::clone(&resources),
             background: Arc::clone(&background),
-            filter_cache: Arc::new(FilterCache::new(options.filter_cache_bytes)),
+
             times: CommandClock::new(Arc::clone(&clock)),
             long_past: LongPast::new(Arc::clone(&clock)),
-            answers: Arc::new(Answers::new(Arc::clone(background.budget()))),
-            group_texts: Arc::default(),
         });
         let ticker = replay(&node, &catalogue)
             .and_then(|()| Ticker::start(Arc::clone(&upkeep), &options))
             .inspect_err(|_| stop(&catalogue, &node, &background))?;
-        let quotas = QuotaBook::new(&options.quotas, pools.search_threads(), clock);
         let inner = Inner {
-            admission,
-            read_admission,
-            profiler: Profiler::new(options.machine),
             options,
             node,
             catalogue,
             background,
-            pools,
-            scratches,
+            resources,
+            queues,
             waiting_scans: Arc::default(),
             ticker,
             upkeep,
-            quotas: Arc::new(quotas),
             is_closed: AtomicBool::new(false),
             _lock: lock,
         };
@@ -155,35 +143,28 @@ impl Engine {
         &self.inner.upkeep
     }
 
-    /// For the rows of one answer.
-    pub(crate) fn room(&self) -> AnswerRoom {
-        let memory = AnswerMemory::new(Arc::clone(&self.inner.upkeep.answers));
-        AnswerRoom::new(self.options().answer_bytes_max, memory)
+    pub(crate) fn resources(&self) -> &Arc<Resources> {
+        &self.inner.resources
     }
 
-    /// For the texts of one search's or aggregation's groups, `max` bytes of them.
-    pub(crate) fn group_texts(&self, max: usize) -> GroupTexts {
-        GroupTexts::new(Arc::clone(&self.inner.upkeep.group_texts), max)
+    pub(crate) fn queues(&self) -> &Queues {
+        &self.inner.queues
+    }
+
+    pub(crate) fn dispatcher(&self) -> Dispatcher<'_> {
+        Dispatcher {
+            queues: self.queues(),
+            scans: &self.inner.waiting_scans,
+            devices: self.devices(),
+        }
     }
 
     pub(crate) fn quotas(&self) -> &Arc<QuotaBook> {
-        &self.inner.quotas
+        &self.inner.resources.quotas
     }
 
     pub(crate) fn node(&self) -> &Node<Group> {
         &self.inner.node
-    }
-
-    pub(crate) fn admission(&self) -> &Admission {
-        &self.inner.admission
-    }
-
-    pub(crate) fn read_admission(&self) -> &Admission {
-        &self.inner.read_admission
-    }
-
-    pub(crate) fn waiting_scans(&self) -> &Arc<WaitingScans> {
-        &self.inner.waiting_scans
     }
 
     pub(crate) fn devices(&self) -> Option<&Arc<Devices>> {
@@ -191,24 +172,11 @@ impl Engine {
     }
 
     pub(crate) fn pools(&self) -> &Pools {
-        &self.inner.pools
-    }
-
-    pub(crate) fn filter_cache(&self) -> &Arc<FilterCache> {
-        &self.inner.upkeep.filter_cache
+        &self.inner.resources.pools
     }
 
     pub(crate) fn background(&self) -> &Arc<Background> {
         &self.inner.background
-    }
-
-    pub(crate) fn scratches(&self) -> &Arc<Scratches> {
-        &self.inner.scratches
-    }
-
-    /// The time on the clock, in microseconds since 1970.
-    pub(crate) fn now_micros(&self) -> u64 {
-        self.inner.options.clock.unix_micros()
     }
 
     /// The times of a command for a group that has applied commands up to `applied_micros`.
@@ -225,12 +193,12 @@ impl Engine {
     /// `Unavailable` if the figures cannot be read, `Exhausted` if the operating system
     /// gives no thread. The engine goes on as before.
     pub fn profile_machine(&self) -> Result<()> {
-        self.inner.profiler.load_or_measure(self.options(), self.background())
+        self.inner.resources.profiler.load_or_measure(self.options(), self.background())
     }
 
     /// What searches are planned with.
     pub fn machine_profile(&self) -> Arc<MachineProfile> {
-        self.inner.profiler.profile()
+        self.inner.resources.profiler.profile()
     }
 }
 
@@ -239,7 +207,7 @@ impl Inner {
         if self.is_closed.swap(true, Ordering::AcqRel) {
             return;
         }
-        self.profiler.stop();
+        self.resources.profiler.stop();
         self.ticker.stop();
         if let Some(devices) = self.background.devices() {
             devices.stop();

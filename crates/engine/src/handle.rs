@@ -2,11 +2,13 @@
 
 use crate::catalogue::LiveCollection;
 use crate::engine::Engine;
-use crate::request::Collection;
+use crate::explanation::{Explain, Explanation};
+use crate::request::{Collection, Done, Search, SearchAnswer};
+use crate::search::Request;
 use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
-use vicinal_types::{Error, Result};
+use vicinal_types::{Cancel, Error, Result};
 
 /// A collection that was found by its name. Whatever becomes of the name, everything that is
 /// done with a handle is done with this collection, and is refused once it is dropped.
@@ -42,6 +44,39 @@ impl CollectionHandle {
     /// What it was when it was found.
     pub fn info(&self) -> &Arc<Collection> {
         &self.info
+    }
+
+    /// Finds the nearest rows of each query vector. A cheap search runs before this returns, and
+    /// others run on the search pool.
+    pub fn search(&self, search: Search, cancel: Cancel, done: Done<SearchAnswer>) {
+        match self.request(search, cancel) {
+            Ok(request) => self.engine.dispatcher().start(request, done),
+            Err(error) => done(Err(error)),
+        }
+    }
+
+    /// Says how a search would go, and how it went if it is also run. The filter is always
+    /// evaluated, because plans depend on the rows that pass.
+    pub fn explain(
+        &self,
+        search: Search,
+        explain: Explain,
+        cancel: Cancel,
+        done: Done<Explanation>,
+    ) {
+        if search.cursor.is_some() {
+            return done(Err(Error::invalid(
+                "a walk in pages cannot be explained; leave out `cursor` and ask for the rows of a page",
+            )));
+        }
+        match self.request(search, cancel) {
+            Ok(request) => request.submit_explained(explain, self.engine.queues(), done),
+            Err(error) => done(Err(error)),
+        }
+    }
+
+    fn request(&self, search: Search, cancel: Cancel) -> Result<Request> {
+        Request::new(Arc::clone(self.engine.resources()), self.live()?, search, cancel)
     }
 
     /// Whether it is still there.

@@ -35,17 +35,6 @@ pub(crate) fn take_directory(options: &EngineOptions) -> Result<(DirLock, Identi
     Ok((lock, identity))
 }
 
-/// The queues before the pools of searches and of other reads.
-pub(crate) fn admissions(options: &EngineOptions, pools: &Pools) -> (Admission, Admission) {
-    let threads = pools.search_threads();
-    let threads_u32 = u32::try_from(threads).unwrap_or(u32::MAX);
-    let waiting_max = options.searches_waiting_max.saturating_mul(threads_u32);
-    (
-        Admission::new(waiting_max, threads, pools.node_count()),
-        Admission::new(waiting_max, threads, 1),
-    )
-}
-
 /// The devices that searches may use, if there are any.
 fn start_devices(options: &EngineOptions, admission: &Admission) -> Result<Option<Arc<Devices>>> {
     let start = |accelerator| {

@@ -3,8 +3,8 @@
 use crate::catalogue::LiveCollection;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
+use crate::queues::{EVALUATE_NANOS_MAX, Pool, Ticket};
 use crate::request::Done;
-use crate::search::{EVALUATE_NANOS_MAX, Pool};
 use std::sync::{Arc, mpsc};
 use vicinal_filter::RowFilter;
 use vicinal_segment::{CompiledFilter, Passing, SealedView, SegmentView, View};
@@ -58,7 +58,7 @@ impl CollectionHandle {
     pub(crate) fn reading(&self, filter: Option<&RowFilter>, partial_ok: bool) -> Result<Reading> {
         let live = self.live()?;
         self.engine.quotas().admit_cpu(&live.info)?;
-        let filter = self.engine.compile(&live, filter)?;
+        let filter = self.engine.resources().compile(&live, filter)?;
         let view = live.shard()?.view();
         if !partial_ok {
             view.check_whole()?;
@@ -72,7 +72,8 @@ impl Engine {
     /// pool of such reads when it is its database's turn.
     pub(crate) fn read<T: 'static>(
         &self,
-        (reading, nanos): (Reading, u64),
+        reading: Reading,
+        nanos: u64,
         cancel: Cancel,
         done: Done<T>,
         work: impl FnOnce(&Reading, &Cancel) -> Result<T> + Send + 'static,
@@ -80,15 +81,15 @@ impl Engine {
         let filter_nanos = reading.filter_nanos();
         let nanos = nanos.saturating_add(filter_nanos);
         let (quotas, collection) = (Arc::clone(self.quotas()), Arc::clone(&reading.live.info));
-        let caller = cancel.clone();
+        let ticket = Ticket { collection, nanos, pool: Pool::Read, cancel: cancel.clone() };
         let run = move || {
             cancel.check()?;
             quotas.charged(&reading.live.info, 1, || work(&reading, &cancel))
         };
-        if filter_nanos <= EVALUATE_NANOS_MAX && nanos <= self.inline_nanos_max() {
+        if filter_nanos <= EVALUATE_NANOS_MAX && nanos <= self.resources().inline_nanos_max() {
             return done(run());
         }
-        self.on_pool((&collection, nanos, Pool::Read), &caller, done, move |permit, done| {
+        self.queues().submit(ticket, done, move |permit, done| {
             let answer = run();
             drop(permit);
             done(answer);

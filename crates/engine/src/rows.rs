@@ -2,22 +2,14 @@
 
 mod order;
 
-use crate::catalogue::LiveCollection;
 use crate::cursor::{self, decode_id, encode_id, id_of};
-use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use crate::reads::Reading;
 use crate::request::{Count, Done, Get, Page, Scroll};
 use crate::top_n::TopN;
 use order::{Order, Stops};
-use std::sync::Arc;
-use vicinal_filter::RowFilter;
 use vicinal_segment::columns::{IdRef, id_ref};
-use vicinal_segment::{
-    AnswerRoom, CompiledFilter, FilterKey, SegmentView, Source, Stage, Wanted, ask_disk, fetch,
-    source,
-};
-use vicinal_shard::command::living;
+use vicinal_segment::{AnswerRoom, SegmentView, Source, Stage, Wanted, ask_disk, fetch, source};
 use vicinal_shard::validate;
 use vicinal_types::{Cancel, Error, Result, RowId, limits};
 
@@ -57,13 +49,13 @@ impl CollectionHandle {
         }
         let sources = places.iter().map(|place| source(&view, place.segment, place.row));
         let mut sources: Vec<_> = sources.collect();
-        if let Some(living) = self.engine.compile(&live, None)? {
+        if let Some(living) = self.engine.resources().compile(&live, None)? {
             let passing = living.passing_sources(&sources)?;
             let living = (0..).zip(sources).filter(|(at, _)| passing.contains(*at));
             sources = living.map(|(_, source)| source).collect();
         }
         ask_disk(&wanted, sources.iter().copied(), Stage::Places);
-        let room = self.engine.room();
+        let room = self.engine.resources().room();
         room.take(sources.iter().map(|source| wanted.size(*source)));
         let memory = room.check()?;
         ask_disk(&wanted, sources.iter().copied(), Stage::Contents);
@@ -78,7 +70,7 @@ impl CollectionHandle {
             Ok(reading) => reading,
             Err(error) => return done(Err(error)),
         };
-        self.engine.read((reading, 0), cancel, done, Reading::count);
+        self.engine.read(reading, 0, cancel, done, Reading::count);
     }
 
     /// Reads the page of a walk over all rows that pass a filter. It begins at the cursor,
@@ -100,37 +92,10 @@ impl CollectionHandle {
         let nanos = walk_nanos(&reading, &scroll);
         let bytes_max = self.engine.options().answer_bytes_max;
         let bytes_max = scroll.bytes_max.unwrap_or(bytes_max).min(bytes_max);
-        let room = self.engine.room().unbounded();
-        self.engine.read((reading, nanos), cancel, done, move |reading, cancel| {
+        let room = self.engine.resources().room().unbounded();
+        self.engine.read(reading, nanos, cancel, done, move |reading, cancel| {
             page(reading, &scroll, (bytes_max, &room), cancel)
         });
-    }
-}
-
-impl Engine {
-    /// What a read may find, as it fits the collection now: what passes the filter, if
-    /// there is one, and has not expired; none: everything.
-    ///
-    /// # Errors
-    /// `Invalid` with the place in the filter's text.
-    pub(crate) fn compile(
-        &self,
-        live: &LiveCollection,
-        filter: Option<&RowFilter>,
-    ) -> Result<Option<CompiledFilter>> {
-        let (now, info) = (self.now_micros(), &live.info);
-        let group = live.shard()?.group;
-        let compile = |filter: &RowFilter| {
-            let asked = FilterKey::new(group, info.schema_version, filter, now);
-            let compiled = CompiledFilter::new(&info.spec.schema, filter, now)?;
-            Ok::<_, Error>(compiled.cached(Arc::clone(self.filter_cache()), asked))
-        };
-        let filter = filter.map(compile).transpose()?;
-        let living = living(&info.spec, now).as_ref().map(compile).transpose()?;
-        Ok(match (filter, living) {
-            (Some(filter), Some(living)) => Some(filter.and(living)),
-            (filter, living) => filter.or(living),
-        })
     }
 }
 

@@ -8,10 +8,11 @@ pub(crate) use ticker::Ticker;
 
 use crate::catalogue::{Catalogue, Group, LiveCollection};
 use crate::quotas::Holding;
+use crate::resources::Resources;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use vicinal_cluster::Node;
-use vicinal_segment::{Answers, FilterCache, MemoryBudget, Pressure, Scratches, SegmentView, View};
+use vicinal_segment::{MemoryBudget, Pressure, SegmentView, View};
 use vicinal_shard::command::CommandClock;
 use vicinal_shard::{Background, Shard};
 
@@ -22,14 +23,11 @@ const SEALED_EARLY_MIN: u64 = 1 << 20;
 pub(crate) struct Upkeep {
     pub(crate) catalogue: Arc<Catalogue>,
     pub(crate) node: Node<Group>,
-    pub(crate) scratches: Arc<Scratches>,
+    pub(crate) resources: Arc<Resources>,
     pub(crate) background: Arc<Background>,
-    pub(crate) filter_cache: Arc<FilterCache>,
+
     pub(crate) times: CommandClock,
     pub(crate) long_past: LongPast,
-    pub(crate) answers: Arc<Answers>,
-    /// Bytes of texts of groups, of searches and aggregations that run.
-    pub(crate) group_texts: Arc<AtomicU64>,
 }
 
 impl Upkeep {
@@ -52,10 +50,10 @@ impl Upkeep {
             ("index builds and merges", self.background.work().taken()),
             ("index copies in large pages", self.background.hot_memory().used()),
             ("indexes of usual filters", self.background.partial_memory().used()),
-            ("filter cache", self.filter_cache.bytes()),
-            ("free search buffers", self.scratches.stats().free_bytes),
-            ("answers on their way", self.answers.bytes()),
-            ("texts of groups", self.group_texts.load(Ordering::Relaxed)),
+            ("filter cache", self.resources.filter_cache.bytes()),
+            ("free search buffers", self.resources.scratches.stats().free_bytes),
+            ("answers on their way", self.resources.answers.bytes()),
+            ("texts of groups", self.resources.group_texts.load(Ordering::Relaxed)),
             ("log cache and index", log_memory as u64),
             ("writes on their way", waiting as u64),
         ];
@@ -69,7 +67,7 @@ impl Upkeep {
 
     /// Counts everything anew, and lets go of what can be spared if it is too much.
     pub(crate) fn round(&self) {
-        self.filter_cache.tidy();
+        self.resources.filter_cache.tidy();
         self.catalogue.shards().iter().for_each(|shard| shard.tidy_partial_indexes());
         self.seal_for_the_disk();
         let used = self.components().into_iter().map(|(_, bytes)| bytes).sum();
@@ -82,7 +80,7 @@ impl Upkeep {
             }
             return;
         }
-        self.filter_cache.clear();
+        self.resources.filter_cache.clear();
         if !shards.iter().any(|shard| shard.give_back_copy()) {
             metrics::counter!("vicinal_memory_pressure_rounds_total").increment(1);
         }

@@ -10,7 +10,7 @@ use crate::columns::{self, IdRef, id_ref};
 use crate::rows::Rows;
 use crate::scratches::Candidate;
 use crate::vectors;
-use crate::view::{SegmentView, View};
+use crate::view::View;
 use arrow_array::ArrayRef;
 use std::cmp::Ordering;
 use std::sync::OnceLock;
@@ -70,13 +70,7 @@ pub type Source<'a> = (&'a Rows, u32);
 /// The block of rows that holds a row of a view's segment.
 #[inline]
 pub fn source(view: &View, segment: usize, row: u32) -> Source<'_> {
-    match &view.segments[segment] {
-        SegmentView::Sealed(sealed) => (&sealed.file.rows, row),
-        SegmentView::Memory(memory) => {
-            let (chunk, row) = memory.locate(row);
-            (&chunk.rows, row)
-        }
-    }
+    view.segments[segment].locate(row)
 }
 
 /// Borrows the id of a row.

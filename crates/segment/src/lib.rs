@@ -20,6 +20,7 @@ mod recalls;
 mod rows;
 mod scratches;
 mod sealed;
+mod search;
 mod tombstones;
 pub mod vectors;
 mod view;
@@ -37,11 +38,11 @@ pub use index_copies::{HotIndex, HotMemory};
 pub use memory::{Chunk, GrowingGraph, MemorySegment, MemoryView, PlacedChunk, Retained};
 pub use recalls::{AskedCurve, Recalls};
 pub use rows::{Codes, ColumnSizes, Rows, Run, Stretch, VectorPart, Versions};
-pub use scratches::{Candidate, Scratches, Worker};
+pub use scratches::{Buffers, Candidate, Portion, Scratches, Worker};
 pub use sealed::{
-    BuiltIndex, Claim, ColumnChoice, Dropped, FilterHistory, IndexRef, LearnedCurves, PartialIndex,
-    ScalarIndexes, SealedView, SegmentFile, SegmentPart, StoredIndex, Worth, dropped,
-    write_segment,
+    BuiltIndex, Claim, ColumnChoice, Dropped, FilterHistory, IndexRef, PartialIndex, ScalarIndexes,
+    SealedView, SegmentFile, SegmentPart, StoredIndex, Worth, dropped, write_segment,
 };
+pub use search::{Question, SegmentPlan, Shortfall, Target};
 pub use tombstones::{Tombstone, read_tombstones, write_tombstones};
 pub use view::{SegmentView, View, WAY_OUT};

@@ -5,6 +5,7 @@
 
 use parking_lot::Mutex;
 use std::cell::RefCell;
+use std::ops::Range;
 use std::sync::Arc;
 use thread_local::ThreadLocal;
 use vicinal_exec::Pools;
@@ -19,23 +20,38 @@ pub struct Scratches {
     counters: Mutex<Vec<Arc<ScratchCounters>>>,
 }
 
-/// What searches of one thread use.
+/// The memory that one thread reuses from search to search.
 #[derive(Default)]
 pub struct Worker {
+    /// For the search of one segment.
+    pub buffers: Buffers,
+    /// The rows found in all segments so far.
+    pub candidates: Vec<Candidate>,
+    /// The segments in the order in which they are searched.
+    pub portions: Vec<Portion>,
+}
+
+/// The memory for the search of one segment.
+#[derive(Default)]
+pub struct Buffers {
     /// For indexes.
     pub scratch: Scratch,
     /// For scans.
-    pub top: TopK,
-    /// What a scan found.
+    pub(crate) top: TopK,
+    /// The rows found for the current query.
     pub found: Vec<Neighbor>,
-    /// What was found in the segments so far.
-    pub candidates: Vec<Candidate>,
-    /// Which segment is searched when.
-    pub order: Vec<usize>,
-    /// Whether what was found in the segments so far counts when the next is searched.
-    pub competes: bool,
-    /// What searches of segments did, ever.
+    /// Whether a walk may stop early because earlier segments had nearer rows.
+    pub(crate) competes: bool,
+    /// The work done since this was last reset.
     pub work: Work,
+}
+
+impl Buffers {
+    /// Starts a query whose rows from one segment shorten the walks through the next.
+    pub fn compete(&mut self) {
+        self.competes = true;
+        self.scratch.forget_rivals();
+    }
 }
 
 /// A row found in a segment, by its key: smaller is nearer.
@@ -66,11 +82,14 @@ impl Scratches {
         let worker = self.workers.get_or(|| {
             let scratch = Scratch::new(self.options);
             self.counters.lock().push(Arc::clone(scratch.counters()));
-            RefCell::new(Worker { scratch, ..Worker::default() })
+            RefCell::new(Worker {
+                buffers: Buffers { scratch, ..Buffers::default() },
+                ..Worker::default()
+            })
         });
         let mut worker = worker.borrow_mut();
         worker.candidates.clear();
-        worker.competes = false;
+        worker.buffers.competes = false;
         let done = work(&mut worker);
         // A search of many segments for many rows takes more than is worth keeping.
         let kept = self.options.bytes_max / size_of::<Candidate>();
@@ -84,5 +103,21 @@ impl Scratches {
     /// What the pools of all threads did.
     pub fn stats(&self) -> ScratchStats {
         self.counters.lock().iter().map(|counters| counters.stats()).sum()
+    }
+}
+
+/// What one thread does of a search.
+#[derive(Clone, Debug)]
+pub struct Portion {
+    /// The segment's position in the view.
+    pub segment: usize,
+    /// Rows to compare with, one by one; `None`: the segment as it was planned.
+    pub rows: Option<Range<u32>>,
+}
+
+impl Portion {
+    /// All of a segment.
+    pub fn whole(segment: usize) -> Self {
+        Self { segment, rows: None }
     }
 }

@@ -8,7 +8,8 @@ mod scalar_indexes;
 mod stored_index;
 
 pub use format::{Dropped, SegmentPart, dropped, write_segment};
-pub use index::{BuiltIndex, Claim, FilterHistory, IndexRef, LearnedCurves, PartialIndex, Worth};
+pub(crate) use index::LearnedCurves;
+pub use index::{BuiltIndex, Claim, FilterHistory, IndexRef, PartialIndex, Worth};
 pub use scalar_indexes::ScalarIndexes;
 pub use stored_index::StoredIndex;
 

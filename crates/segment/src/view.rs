@@ -1,8 +1,11 @@
 //! What a search sees: all segments of a shard at one moment.
 
+use crate::columns::id_ref;
 use crate::memory::MemoryView;
+use crate::rows::Rows;
 use crate::sealed::SealedView;
-use vicinal_types::{Error, Result};
+use std::cmp::Ordering;
+use vicinal_types::{Error, Result, SegmentId};
 
 /// What can be done where a segment is damaged. Its files are left where they are: the
 /// next start tries them again, perhaps with a copy of them in their place.
@@ -65,6 +68,35 @@ impl View {
 }
 
 impl SegmentView {
+    /// The segment's number in its shard.
+    pub fn id(&self) -> SegmentId {
+        match self {
+            Self::Memory(memory) => memory.id,
+            Self::Sealed(sealed) => sealed.file.id,
+        }
+    }
+
+    /// The block that holds a row, and the row's position in it.
+    #[inline]
+    pub(crate) fn locate(&self, row: u32) -> (&Rows, u32) {
+        match self {
+            Self::Sealed(sealed) => (&sealed.file.rows, row),
+            Self::Memory(memory) => {
+                let (chunk, row) = memory.locate(row);
+                (&chunk.rows, row)
+            }
+        }
+    }
+
+    /// The order of two rows by their ids, which decides between equally near rows.
+    pub fn id_order(&self, a: u32, b: u32) -> Ordering {
+        let id = |row| {
+            let (rows, row) = self.locate(row);
+            id_ref(&rows.ids, row as usize)
+        };
+        id(a).cmp(&id(b))
+    }
+
     /// Rows that are not deleted.
     #[inline]
     pub fn live_count(&self) -> u64 {

@@ -1,7 +1,8 @@
 //! From the values of a column to numbers, one for each that is different.
 
+use super::GroupColumn;
 use super::tally::{ints, texts};
-use super::{GroupColumn, Scalar};
+use crate::scalar_column::{Scalar, check_key};
 use arrow_array::cast::AsArray as _;
 use arrow_array::{Array as _, ArrayRef};
 use std::cmp::Ordering;
@@ -32,7 +33,7 @@ impl<'a> KeyColumn<'a> {
         let (by, unit) = (Scalar::named(schema, &key.column)?, key.unit);
         // Rows with an array are of the groups of its items.
         let item = by.scalar.item().map_or(by.scalar, ArrayItem::scalar);
-        check(Scalar { scalar: item, ..by }, unit)?;
+        check_key(Scalar { scalar: item, ..by }, unit)?;
         Ok(Self {
             by,
             unit,
@@ -208,37 +209,6 @@ impl<'a> KeyColumn<'a> {
         }
         self.keys.push(key);
         u32::try_from(count).map_err(|_| Error::internal("group numbers have 32 bits"))
-    }
-}
-
-/// Whether the values of a column are keys of groups.
-pub(super) fn check(Scalar { column, scalar }: Scalar<'_>, unit: Option<TimeUnit>) -> Result<()> {
-    let name = &column.name;
-    match scalar {
-        ScalarType::Timestamp => Ok(()),
-        ScalarType::Bool
-        | ScalarType::Int8
-        | ScalarType::Int16
-        | ScalarType::Int32
-        | ScalarType::Int64
-        | ScalarType::String
-            if unit.is_none() =>
-        {
-            Ok(())
-        }
-        ScalarType::Bool
-        | ScalarType::Int8
-        | ScalarType::Int16
-        | ScalarType::Int32
-        | ScalarType::Int64
-        | ScalarType::String => Err(Error::invalid(format!(
-            "column `{name}` holds {scalar} values; stretches of time are those of a timestamp column"
-        ))),
-        ScalarType::Float32 | ScalarType::Float64 | ScalarType::Json | ScalarType::Array(_) => {
-            Err(Error::invalid(format!(
-                "column `{name}` holds {scalar} values; groups are those of bools, integers, timestamps and strings"
-            )))
-        }
     }
 }
 

@@ -5,9 +5,9 @@
 //! written between two pages: those that stay as they are come once.
 
 use super::Frame;
-use crate::aggregate::scalar_column;
 use crate::cursor::{self, decode_id, encode_id, id_of};
 use crate::request::{Direction, OrderBy};
+use crate::scalar_column::scalar_column;
 use crate::top_n::TopN;
 use arrow_array::cast::AsArray as _;
 use arrow_array::types::{Float32Type, Float64Type, Int8Type, Int16Type, Int32Type, Int64Type};

@@ -1,33 +1,32 @@
 //! Searches that say how they go: every way through every segment with its predicted cost,
 //! and of a search that is run what it really took.
 
-use super::pooled::{Pool, UNKNOWN_NANOS_MIN};
-use super::portions::Portion;
-use super::{Asked, Part, Prepared, Wish};
+mod comparison;
+
+use super::threads::Threads;
+use super::{Kind, Plan, Request};
 use crate::explanation::{
     Analysis, Explain, ExplainedSegment, Explanation, Placement, SegmentAnalysis,
 };
-use crate::handle::CollectionHandle;
-use crate::request::{Done, Search, SegmentState};
-use rayon::prelude::*;
+use crate::queues::Queues;
+use crate::request::{Done, SegmentState};
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::slice::from_mut;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use vicinal_distance::{Comparer, kernels};
 use vicinal_index::Work;
 use vicinal_planner::Cost;
-use vicinal_segment::{Candidate, SegmentView, Wanted, Worker};
+use vicinal_segment::{Candidate, Portion, SegmentPlan, SegmentView, Worker};
 use vicinal_storage::pages_read_by_thread;
-use vicinal_types::{Cancel, Clock, Error, Result, SegmentId, ShardId, Stopped};
+use vicinal_types::{Clock, Error, Result, ShardId, Stopped};
 
 /// What a search is explained with.
 pub(super) struct Explaining {
     pub(super) clock: Arc<dyn Clock>,
     /// What it takes a thread of the pool to begin.
     hand_off_nanos: u64,
-    /// What a search may take that runs where it is asked for.
-    inline_nanos_max: u64,
+
     explain: Explain,
 }
 
@@ -59,66 +58,38 @@ fn nanos(time: Duration) -> u64 {
     u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)
 }
 
-impl CollectionHandle {
-    /// Says how a search goes, and how it went if it is to be run. The filter is evaluated in
-    /// any case, since plans go by the rows that pass.
-    pub fn explain(
-        &self,
-        search: Search,
+impl Request {
+    /// Explains the search on the pool.
+    pub(crate) fn submit_explained(
+        mut self,
         explain: Explain,
-        cancel: Cancel,
+        queues: &Queues,
         done: Done<Explanation>,
     ) {
-        let mut asked = match self.ask_explained(search, cancel) {
-            Ok(asked) => asked,
-            Err(error) => return done(Err(error)),
-        };
-        if let Explain::Batch(queries) = explain
-            && asked.grouping.is_none()
-        {
-            asked.cost.queries = queries.clamp(1, asked.together_max) as f64;
+        if let queries @ 2.. = self.query_count() {
+            return done(Err(Error::invalid(format!(
+                "{queries} queries cannot be explained; ask for one"
+            ))));
         }
-        let engine = &self.engine;
-        let (clock, machine) = (Arc::clone(&engine.options().clock), engine.machine_profile());
+        let (resources, collection) = (Arc::clone(&self.resources), Arc::clone(&self.live.info));
+        if let (Explain::Batch(queries), Kind::Nearest) = (explain, &self.kind) {
+            self.question.cost.queries = queries.clamp(1, resources.together_max) as f64;
+        }
         #[expect(
             clippy::cast_possible_truncation,
             clippy::cast_sign_loss,
             reason = "some microseconds"
         )]
-        let hand_off_nanos = machine.hand_off_nanos as u64;
-        let inline_nanos_max = engine.inline_nanos_max();
-        let explaining = Explaining { clock, hand_off_nanos, inline_nanos_max, explain };
-        let (quotas, live) = (Arc::clone(&asked.quotas), Arc::clone(&asked.live));
-        let nanos = asked.evaluation_nanos().max(UNKNOWN_NANOS_MIN);
-        let place = (&*live.info, nanos, Pool::Search(None));
-        let info = Arc::clone(&live.info);
-        let cancel = asked.cancel.clone();
-        engine.on_pool(place, &cancel, done, move |permit, done| {
-            let explained = quotas.charged(&info, 1, || asked.explain(&explaining));
+        let hand_off_nanos = resources.profiler.profile().hand_off_nanos as u64;
+        let explaining =
+            Explaining { clock: Arc::clone(&resources.clock), hand_off_nanos, explain };
+        queues.submit(self.unplanned_ticket(self.evaluation_nanos()), done, move |permit, done| {
+            let explained = resources.quotas.charged(&collection, 1, || self.explain(&explaining));
             drop(permit);
             done(explained);
         });
     }
 
-    fn ask_explained(&self, search: Search, cancel: Cancel) -> Result<Asked> {
-        if search.cursor.is_some() {
-            return Err(Error::invalid(
-                "a walk in pages cannot be explained; leave out `cursor` and ask for the rows of a page",
-            ));
-        }
-        let asked = self.ask(search, cancel)?;
-        let (count, row_bytes) = (asked.queries.len(), asked.kind.row_bytes());
-        if count > row_bytes {
-            let queries = count / row_bytes;
-            return Err(Error::invalid(format!(
-                "{queries} queries cannot be explained; ask for one"
-            )));
-        }
-        Ok(asked)
-    }
-}
-
-impl Asked {
     fn explain(self, explaining: &Explaining) -> Result<Explanation> {
         let start = explaining.clock.now();
         let mut analysis = Analysis::default();
@@ -135,7 +106,7 @@ impl Asked {
             let (shard, state, index) = self.named(segment)?;
             segments.push(ExplainedSegment {
                 shard,
-                segment: segment_id(segment),
+                segment: segment.id(),
                 state,
                 rows: segment.live_count(),
                 passing: passing.count,
@@ -152,28 +123,27 @@ impl Asked {
         parts.iter().for_each(|(way, _)| predicted += way.cost);
         let slowest = parts.iter().map(|(way, _)| way.cost.latency_nanos).max().unwrap_or(0);
         let columns_nanos = self.columns_nanos();
-        let nanos = (predicted.latency_nanos.saturating_add(columns_nanos), predicted.nanos);
-        let placement = self.placement(evaluation_nanos, nanos, explaining.inline_nanos_max);
+        let estimated_nanos = predicted.latency_nanos.saturating_add(columns_nanos);
+        let parts = parts.into_iter().map(|(way, passing)| SegmentPlan::new(&way, passing));
+        let mut plan = Plan { estimated_nanos, parts: parts.collect(), request: self };
+        let placement = plan.placement(evaluation_nanos);
         let searched = latency(placement, predicted, slowest, explaining.hand_off_nanos);
         let latency_nanos = searched.saturating_add(evaluation_nanos).saturating_add(columns_nanos);
-        let vector_column = self.column_name();
-        let parts = parts.iter().map(|(way, passing)| Part::new(way, passing.clone())).collect();
-        let mut prepared =
-            Prepared { estimated_nanos: predicted.latency_nanos, parts, asked: self };
+
         let mut explanation = Explanation {
-            vector_column,
-            k: prepared.k,
-            effort: prepared.search.effort,
+            vector_column: plan.column_name(),
+            k: plan.k,
+            effort: plan.search.effort,
             segments,
             predicted,
             latency_nanos,
             filter_nanos: evaluation_nanos,
             placement,
-            recall: prepared.recall(),
+            recall: plan.recall(),
             analysis: None,
         };
         if let Explain::Analyze | Explain::Compare(_) = explaining.explain {
-            prepared.run_explained(explaining, start, analysis, &mut explanation)?;
+            plan.run_explained(explaining, start, analysis, &mut explanation)?;
         }
         Ok(explanation)
     }
@@ -224,14 +194,7 @@ fn latency(placement: Placement, all: Cost, slowest: u64, hand_off_nanos: u64) -
     }
 }
 
-fn segment_id(segment: &SegmentView) -> SegmentId {
-    match segment {
-        SegmentView::Memory(memory) => memory.id,
-        SegmentView::Sealed(sealed) => sealed.file.id,
-    }
-}
-
-impl Prepared {
+impl Plan {
     /// Runs what is to be run, and keeps what that took since the start.
     fn run_explained(
         &mut self,
@@ -245,7 +208,7 @@ impl Prepared {
         explanation.recall = self.recall();
         explanation.analysis = Some(analysis);
         if let Explain::Compare(rounds) = explaining.explain
-            && self.grouping.is_none()
+            && let Kind::Nearest = self.kind
         {
             self.compare(explaining, rounds.max(1), &mut explanation.segments)?;
         }
@@ -259,15 +222,15 @@ impl Prepared {
         explanation: &mut Explanation,
         analysis: &mut Analysis,
     ) -> Result<()> {
-        let schema = &self.live.info.spec.schema;
-        let wish = Wish {
-            wanted: Wanted::new(schema, &self.search.columns)?,
-            comparer: Comparer::new(self.kind, kernels()),
+        let output = self.output()?;
+        let threads = match explanation.placement {
+            Placement::Spread(_) => Threads::Pool,
+            Placement::Inline | Placement::Pool => Threads::One,
         };
-        let spread = matches!(explanation.placement, Placement::Spread(_));
         let query = &self.queries[..];
-        if self.grouping.is_some() {
-            let (found, nanos) = explaining.timed(|| self.run_query(query, &wish, spread));
+        if let Kind::Groups(grouping) = &self.kind {
+            let (found, nanos) =
+                explaining.timed(|| self.run_grouped(query, grouping, &output, threads));
             let (hits, distances) = found?;
             self.room.check()?;
             analysis.search_nanos = nanos;
@@ -275,12 +238,12 @@ impl Prepared {
             analysis.hits = hits.scores.len() as u64;
             return Ok(());
         }
-        let (found, nanos) = explaining.timed(|| self.measured(query, explaining, spread));
+        let (found, nanos) = explaining.timed(|| self.measured(query, explaining, threads));
         analysis.search_nanos = nanos;
         let (mut candidates, parts) = found?;
         let (_, nanos) = explaining.timed(|| self.keep_nearest(&mut candidates));
         analysis.merge_nanos = nanos;
-        let (hits, nanos) = explaining.timed(|| self.hits(&wish, &candidates));
+        let (hits, nanos) = explaining.timed(|| self.hits(&output, &candidates));
         self.room.check()?;
         analysis.columns_nanos = nanos;
         analysis.hits = hits.scores.len() as u64;
@@ -322,32 +285,25 @@ impl Prepared {
         &self,
         query: &[u8],
         explaining: &Explaining,
-        spread: bool,
+        threads: Threads,
     ) -> Result<(Vec<Candidate>, Vec<Measured>), Stopped> {
-        if spread {
-            let run = |portion: &Portion| {
-                self.scratches.with(|worker| {
-                    let (_, part) = self.measured_portion(query, portion, explaining, worker)?;
-                    Ok((worker.candidates.clone(), part))
-                })
-            };
-            let portions: Vec<_> =
-                (0..self.parts.len()).flat_map(|at| self.portions(at, 1)).collect();
-            let found = portions.par_iter().map(run).collect::<Result<Vec<_>, Stopped>>()?;
-            let (candidates, parts): (Vec<_>, Vec<_>) = found.into_iter().unzip();
-            return Ok((candidates.concat(), parts));
+        let run = |portions: &[Portion]| {
+            self.resources.scratches.with(|worker| {
+                self.begin_query(portions, &mut worker.buffers);
+                let measure = |portion| self.measured_portion(query, portion, explaining, worker);
+                let parts = portions.iter().map(measure).collect::<Result<Vec<_>, Stopped>>()?;
+                Ok((worker.candidates.clone(), parts))
+            })
+        };
+        if threads == Threads::One {
+            let mut segments = Vec::new();
+            self.list_segments(&mut segments);
+            return run(&segments);
         }
-        self.scratches.with(|worker| {
-            let mut parts = Vec::with_capacity(self.parts.len());
-            self.each_segment_in_turn(worker, |at, worker| {
-                let portion = Portion::whole(at);
-                let (distances, part) =
-                    self.measured_portion(query, &portion, explaining, worker)?;
-                parts.push(part);
-                Ok(distances)
-            })?;
-            Ok((worker.candidates.clone(), parts))
-        })
+        let portions = self.all_portions();
+        let found = threads.map(portions.len(), |at| run(&portions[at..=at]))?;
+        let (candidates, parts): (Vec<_>, Vec<_>) = found.into_iter().unzip();
+        Ok((candidates.concat(), parts.into_iter().flatten().collect()))
     }
 
     fn measured_portion(
@@ -356,19 +312,19 @@ impl Prepared {
         portion: &Portion,
         explaining: &Explaining,
         worker: &mut Worker,
-    ) -> Result<(u64, Measured), Stopped> {
+    ) -> Result<Measured, Stopped> {
         let before = worker.candidates.len();
-        worker.work = Work::default();
+        worker.buffers.work = Work::default();
         let (start, pages) = (explaining.clock.now(), pages_read_by_thread());
-        let distances = self.run_portion(query, portion, self.k, worker)?;
-        let part = Measured {
+        let found = from_mut(&mut worker.candidates);
+        self.search_portion(self.target(portion), query, found, &mut worker.buffers)?;
+        Ok(Measured {
             segment: portion.segment,
             time: start..explaining.clock.now(),
-            work: worker.work,
+            work: worker.buffers.work,
             pages: pages_read_by_thread() - pages,
             found: (worker.candidates.len() - before) as u64,
             thread: std::thread::current().name().unwrap_or_default().to_owned(),
-        };
-        Ok((distances, part))
+        })
     }
 }

@@ -15,17 +15,17 @@
 
 mod cursor;
 
-use super::portions::Portion;
-use super::{Prepared, Wish};
+use super::Plan;
+use super::answer::Output;
+use super::threads::Threads;
 use crate::cursor::id_of;
 use crate::request::{Collection, QueryHits, Search};
 use crate::top_n::TopN;
 use cursor::{After, Cursor};
-use rayon::prelude::*;
 use std::cmp::Ordering;
 use vicinal_planner::{Recall, SearchPlan};
 use vicinal_segment::columns::{IdRef, id_ref};
-use vicinal_segment::{Candidate, Worker, source};
+use vicinal_segment::{Candidate, SegmentPlan, Worker, source};
 use vicinal_types::{ColumnId, Error, Result, Stopped, VectorType};
 
 /// Rows that an index is asked for beyond a page: some are as near as the last of the page
@@ -81,7 +81,8 @@ impl Paging {
     /// `Invalid` for a cursor of another walk, or what makes no pages.
     pub(super) fn new(
         collection: &Collection,
-        (column, kind): (ColumnId, VectorType),
+        column: ColumnId,
+        kind: VectorType,
         search: &Search,
         queries: &[u8],
     ) -> Result<Option<Self>> {
@@ -135,24 +136,18 @@ impl Paging {
     }
 }
 
-impl Prepared {
+impl Plan {
     /// The page, and the distances computed.
     pub(super) fn run_page(
         &self,
         query: &[u8],
         paging: &Paging,
-        wish: &Wish<'_>,
-        spread: bool,
+        output: &Output<'_>,
+        threads: Threads,
     ) -> Result<(QueryHits, u64)> {
-        let segments = 0..self.view.segments.len();
-        let run = |at| self.scratches.with(|worker| self.page_of(query, at, paging, worker));
-        let found: Vec<_> = if spread {
-            segments.into_par_iter().map(run).collect::<Result<_, Stopped>>()?
-        } else {
-            segments.map(run).collect::<Result<_, Stopped>>()?
-        };
-        let distances = found.iter().map(|(_, distances)| distances).sum();
-        let mut stops: Vec<Stop<'_>> = found.into_iter().flat_map(|(stops, _)| stops).collect();
+        let run =
+            |at| self.resources.scratches.with(|worker| self.page_of(query, at, paging, worker));
+        let (mut stops, distances) = threads.gather(self.parts.len(), run)?;
         stops.sort_unstable();
         let has_more = stops.len() > paging.rows;
         stops.truncate(paging.rows);
@@ -166,7 +161,7 @@ impl Prepared {
             let (question, key, id) = (paging.question, last.key, last.id);
             Cursor { question, key, seen, recall, id }.encode()
         });
-        Ok((QueryHits { next, ..self.hits(wish, &candidates) }, distances))
+        Ok((QueryHits { next, ..self.hits(output, &candidates) }, distances))
     }
 
     /// The first rows of a segment behind the last page, a page and one at most, and the
@@ -185,8 +180,8 @@ impl Prepared {
             SearchPlan::Index { .. } => {
                 for k in [self.k, GROWTH * self.k] {
                     worker.candidates.clear();
-                    distances += self.run_portion(query, &Portion::whole(at), k, worker)?;
-                    if let Some(stops) = self.settled(query, (at, k), paging, worker) {
+                    distances += self.search_segment(query, at, k, worker)?;
+                    if let Some(stops) = self.settled(query, &self.parts[at], k, paging, worker) {
                         return Ok((stops, distances));
                     }
                 }
@@ -201,11 +196,12 @@ impl Prepared {
     fn settled(
         &self,
         query: &[u8],
-        (at, k): (usize, usize),
+        part: &SegmentPlan,
+        k: usize,
         paging: &Paging,
         worker: &mut Worker,
     ) -> Option<Vec<Stop<'_>>> {
-        let (part, found) = (&self.parts[at], &mut worker.candidates);
+        let found = &mut worker.candidates;
         let k = part.k_of(k);
         let is_all = found.len() as u64 >= part.passing.count;
         if !is_all && found.len() < k {

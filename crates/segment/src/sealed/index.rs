@@ -5,7 +5,7 @@ mod lessons;
 mod partial;
 
 pub use filter_history::{Claim, FilterHistory, Worth};
-pub use lessons::LearnedCurves;
+pub(crate) use lessons::LearnedCurves;
 pub use partial::PartialIndex;
 
 use super::SegmentFile;

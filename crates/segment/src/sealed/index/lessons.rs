@@ -8,7 +8,7 @@ use vicinal_types::RecallCurve;
 
 /// The curves as users' queries made them, of an index that there is and that they were
 /// asked of.
-pub type LearnedCurves = Option<Guard<Option<Arc<Vec<RecallCurve>>>>>;
+pub(crate) type LearnedCurves = Option<Guard<Option<Arc<Vec<RecallCurve>>>>>;
 
 /// What was learned since the index was built, and what follows from it.
 #[derive(Debug)]

@@ -8,28 +8,26 @@
 //! groups that are not full. Where a scan is planned anyhow, and after some rounds, all
 //! rows that can still count are compared: that ends it, whatever the data.
 
-mod gathered;
+mod found;
 mod scan;
 
-use super::partial::Missed;
-use super::recall::Farther;
-use super::{Asked, Part, Prepared, Wish};
-use crate::aggregate::group_column;
+use super::Plan;
+use super::answer::Output;
+use super::threads::Threads;
 use crate::request::{QueryHits, Search};
+use crate::scalar_column::group_column;
 use arrow_array::cast::AsArray as _;
 use arrow_array::types::{Int8Type, Int16Type, Int32Type, Int64Type};
 use arrow_array::{Array as _, ArrayRef};
-use gathered::Gathered;
+use found::Gathered;
 use std::sync::Arc;
 use vicinal_filter::{Expression, Node, Operator, Parameters, RowFilter, Value};
 use vicinal_index::KeyRange;
 use vicinal_planner::SearchPlan;
 use vicinal_segment::{
-    AnswerMemory, AnswerRoom, Candidate, CompiledFilter, GroupTexts, Passing, Source, columns,
+    CompiledFilter, GroupTexts, Passing, Question, SegmentPlan, Source, columns,
 };
-use vicinal_types::{
-    Column, Error, Result, ScalarType, ScalarValue, Schema, Stopped, VectorInput, limits,
-};
+use vicinal_types::{Column, Error, Result, ScalarType, ScalarValue, Schema, VectorInput, limits};
 
 /// Rows that are asked for at first, at least.
 const FIRST_MIN: usize = 32;
@@ -208,23 +206,23 @@ impl GroupKey<'_> {
     }
 }
 
-impl Prepared {
+impl Plan {
     /// The nearest rows of the nearest groups, and the distances computed.
     pub(super) fn run_grouped(
         &self,
         query: &[u8],
         grouping: &Grouping,
-        wish: &Wish<'_>,
-        spread: bool,
+        output: &Output<'_>,
+        threads: Threads,
     ) -> Result<(QueryHits, u64)> {
         let mut gathered = Gathered::new(grouping, &self.view);
-        let distances = self.gather(query, &mut gathered, spread)?;
+        let distances = self.gather(query, &mut gathered, threads)?;
         let (candidates, groups) = gathered.finish()?;
-        let hits = self.hits(wish, &candidates);
+        let hits = self.hits(output, &candidates);
         Ok((QueryHits { groups, ..hits }, distances))
     }
 
-    fn gather(&self, query: &[u8], gathered: &mut Gathered<'_>, spread: bool) -> Result<u64> {
+    fn gather(&self, query: &[u8], gathered: &mut Gathered<'_>, threads: Threads) -> Result<u64> {
         let mut distances = 0;
         let mut next: Option<Self> = None;
         // Whether that has no rows but those of groups that are not full.
@@ -234,14 +232,14 @@ impl Prepared {
             if search.is_scan() {
                 break;
             }
-            let (found, computed) = search.nearest_of(query, spread)?;
+            let (found, computed) = search.nearest(query, threads)?;
             distances += computed;
             if round > 0 {
-                self.went_farther(search.recall_so_far());
+                self.shortfall.went_farther(search.recall_so_far());
             }
             let came = found.len();
             gathered.add(&found);
-            let is_all = came as u64 >= search.passing();
+            let is_all = came as u64 >= search.passing_rows();
             let is_all_within = self.keys != KeyRange::ALL && came < search.k;
             if is_all || is_all_within || gathered.is_done() {
                 return Ok(distances);
@@ -256,7 +254,7 @@ impl Prepared {
         }
         if !gathered.is_closed() {
             let rest = next.as_ref().unwrap_or(self);
-            let (found, computed) = rest.scan_for_groups(query, gathered, spread)?;
+            let (found, computed) = rest.scan_for_groups(query, gathered, threads)?;
             distances += computed;
             gathered.add(&found);
             gathered.close();
@@ -266,7 +264,7 @@ impl Prepared {
                 Some(rest) if is_narrow => rest,
                 Some(_) | None => self.narrowed(gathered, self.k)?,
             };
-            let (found, computed) = rest.scan_for_rows(query, gathered, spread)?;
+            let (found, computed) = rest.scan_for_rows(query, gathered, threads)?;
             distances += computed;
             gathered.add(&found);
         }
@@ -282,18 +280,8 @@ impl Prepared {
     }
 
     /// How many rows can be found.
-    fn passing(&self) -> u64 {
+    fn passing_rows(&self) -> u64 {
         self.parts.iter().map(|part| part.passing.count).sum()
-    }
-
-    fn nearest_of(&self, query: &[u8], spread: bool) -> Result<(Vec<Candidate>, u64), Stopped> {
-        if spread {
-            return self.nearest_spread(query);
-        }
-        self.scratches.with(|worker| {
-            let distances = self.nearest(query, worker)?;
-            Ok((worker.candidates.clone(), distances))
-        })
     }
 
     /// The same search for more rows.
@@ -328,33 +316,13 @@ impl Prepared {
     /// The same search for `k` rows among others.
     fn round(&self, k: usize, filter: Option<Arc<CompiledFilter>>, rows: Vec<Passing>) -> Self {
         let queries = VectorInput::Floats(Vec::new());
-        let asked = Asked {
-            live: Arc::clone(&self.live),
-            view: Arc::clone(&self.view),
-            search: Search { effort: self.search.effort, ..Search::new(queries, k) },
-            filter,
-            grouping: None,
-            paging: None,
-            column: self.column,
-            kind: self.kind,
-            cost: self.cost,
-            k,
-            keys: self.keys,
-            queries: self.queries.clone(),
-            scratches: Arc::clone(&self.scratches),
-            pools: Arc::clone(&self.pools),
-            quotas: Arc::clone(&self.quotas),
-            together_max: self.together_max,
-            cancel: self.cancel.clone(),
-            missed: Missed::default(),
-            farther: Farther::default(),
-            // It finds rows and answers nobody.
-            room: AnswerRoom::new(0, AnswerMemory::default()),
-        };
+        let search = Search { effort: self.effort, ..Search::new(queries, k) };
+        let request =
+            self.derived(search, Question { k, filter, ..self.again() }, self.queries.clone());
         let part = |(segment, passing): (_, Passing)| {
-            Part::new(&asked.candidates(segment, &passing).best(), passing)
+            SegmentPlan::new(&request.candidates(segment, &passing).best(), passing)
         };
         let parts = self.view.segments.iter().zip(rows).map(part).collect();
-        Self { asked, parts, estimated_nanos: 0 }
+        Self { request, parts, estimated_nanos: 0 }
     }
 }

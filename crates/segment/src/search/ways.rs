@@ -1,17 +1,20 @@
 //! The ways through a segment, as the planner sees it.
 
-use super::{Asked, Part};
+use super::{Question, SegmentPlan};
+use crate::filters::Passing;
+use crate::memory::GrowingGraph;
+use crate::recalls::AskedCurve;
+use crate::sealed::{BuiltIndex, LearnedCurves, PartialIndex, SealedView};
+use crate::view::SegmentView;
 use arc_swap::Guard;
-use vicinal_index::KeyRange;
 use vicinal_planner::{
-    Calibration, Candidates, DiskReads, EffortUnit, Indexed, RowCost, SearchPlan, Segment,
-    plan_search,
+    Calibration, Candidates, DiskReads, EffortUnit, Indexed, RowCost, SearchPlan, Segment, Way,
+    partial_index_after, plan_search,
 };
-use vicinal_segment::{
-    AskedCurve, BuiltIndex, GrowingGraph, LearnedCurves, Passing, Recalls, SealedView, SegmentView,
-    Worth,
-};
-use vicinal_types::{Density, Effort, IndexParams};
+use vicinal_types::{Density, Effort, IndexParams, Result};
+
+/// Any graph promises so much, with some effort.
+const RECALL_EASY: f32 = 0.98;
 
 /// What users' queries taught about the index of a segment.
 pub(super) struct Taught {
@@ -20,52 +23,26 @@ pub(super) struct Taught {
     filtered: AskedCurve,
 }
 
-impl Asked {
-    /// Counts the search, and keeps a query now and then, to be asked again when there is
-    /// time: of those for a recall among all rows.
-    pub(super) fn keep_sample(&self) {
-        if let Ok(shard) = self.live.shard() {
-            let queries = self.query_count() as u64;
-            shard.count_queries(queries, self.k, self.search.effort, self.search.filter.is_some());
-        }
-        if self.filter.is_none()
-            && self.is_plain()
-            && let Ok(shard) = self.live.shard()
-        {
-            let asked = (self.column, self.k, None);
-            shard.record(asked, Worth::Sample, &self.queries, self.kind.row_bytes());
-        }
-    }
+impl Question {
+    /// The rows of a segment that may be found, and what leads to them.
+    pub fn passing(&self, segment: &SegmentView) -> Result<Passing> {
+        let Some(filter) = &self.filter else { return Ok(Passing::live(segment)) };
+        let mut passing = filter.passing(segment, &self.cancel)?;
+        if let (SegmentView::Sealed(sealed), Some(found)) = (segment, &passing.found) {
+            let partial = sealed.index(self.column).and_then(|built| built.partial.get(found));
+            let partial = partial.filter(|partial| partial.suits(sealed));
 
-    /// Whether it is one of those that are asked again when there is time: for a recall, among
-    /// all rows but for a filter.
-    fn is_plain(&self) -> bool {
-        self.grouping.is_none()
-            && self.paging.is_none()
-            && self.keys == KeyRange::ALL
-            && matches!(self.search.effort, Effort::MinRecall(_))
-    }
-
-    /// Keeps a query now and then of those by a filter that is often searched by.
-    pub(super) fn keep_filtered_sample(&self, parts: &[Part]) {
-        let large = parts.iter().filter(|part| part.passing.count >= Recalls::ROWS_MIN.into());
-        let found = large.filter_map(|part| part.passing.found.as_ref());
-        if let Some(filter) = &self.filter
-            && self.is_plain()
-            && let Some(worth @ (Worth::Sample | Worth::Everything)) =
-                found.map(|found| found.count()).max()
-            && let Ok(shard) = self.live.shard()
-        {
-            let asked = (self.column, self.k, Some(filter));
-            shard.record(asked, worth, &self.queries, self.kind.row_bytes());
+            passing.partial =
+                partial.filter(|partial| self.is_promised(partial, segment, passing.count));
         }
+        Ok(passing)
     }
 
     /// Every way through a segment of which these rows pass.
-    pub(super) fn candidates(&self, segment: &SegmentView, passing: &Passing) -> Candidates {
+    pub fn candidates(&self, segment: &SegmentView, passing: &Passing) -> Candidates {
         if let Some(partial) = &passing.partial {
             let asked = partial.asked_curve();
-            return self.partial_ways(segment.live_count(), passing.count, partial.indexed(&asked));
+            return self.partial_ways(segment, passing.count, partial.indexed(&asked));
         }
         let (taught, asked);
         let graph = self.memory_of(segment).and_then(|memory| memory.graph(self.column));
@@ -82,41 +59,53 @@ impl Asked {
         };
         let k = index.as_ref().map_or(self.k, |index| self.first_k(index.unit()));
         let is_coded = self.is_coded(segment);
-        let counts = (segment.live_count(), passing.density);
+        let (rows, passing) = (segment.live_count(), passing.density);
         let row = match segment {
             SegmentView::Sealed(sealed) => self.cost_in(sealed),
             SegmentView::Memory(_) => self.cost,
         };
-        self.ways(counts, index, (k, is_coded), row)
+        self.ways(k, Segment { rows, passing, index, row, is_coded })
     }
 
-    /// What reading the answer's columns from the disk takes: a page for each value, as long as
-    /// the columns have so many.
-    pub(super) fn columns_nanos(&self) -> u64 {
-        let (mut part, mut pages) = (0.0_f32, 0);
-        for segment in &self.view.segments {
-            if let SegmentView::Sealed(sealed) = segment
-                && let Some(rows) = sealed.file.rows.vectors(self.column)
-                && rows.vectors.on_disk().part() > 0.0
-            {
-                part = part.max(rows.vectors.on_disk().part());
-                let vectors = sealed.file.rows.vectors.iter();
-                let vectors: usize = vectors.map(|(_, part)| part.vectors.bytes().len()).sum();
-                pages += sealed.file.file_bytes.saturating_sub(vectors as u64) / 4_096;
-            }
+    /// Whether an index of few rows leads to nearly all neighbours, if these are asked for: of
+    /// the segment's own more may be known.
+    fn is_promised(&self, partial: &PartialIndex, segment: &SegmentView, passing: u64) -> bool {
+        if !matches!(self.effort, Effort::MinRecall(recall) if recall > RECALL_EASY) {
+            return true;
         }
-        if pages == 0 {
-            return 0;
-        }
-        let names = &self.search.columns;
-        let are_all = names.iter().any(|name| name.starts_with('*'));
-        let columns =
-            if are_all { self.live.info.spec.schema.columns().len() } else { names.len() };
-        let values = (self.query_count() * self.search.k * (1 + columns)) as f64;
-        let read = values.min(pages as f64) * f64::from(part);
-        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it saturates")]
-        let nanos = (read * self.cost.disk.together_page_nanos) as u64;
-        nanos
+        let asked = partial.asked_curve();
+        let ways = self.partial_ways(segment, passing, partial.indexed(&asked));
+        ways.all().iter().any(|way| way.way == Way::PartialIndex && way.predicted.is_some())
+    }
+
+    /// The ways to rows that have an index of their own.
+    pub(super) fn partial_ways(
+        &self,
+        segment: &SegmentView,
+        passing: u64,
+        indexed: Indexed<'_>,
+    ) -> Candidates {
+        let k = self.first_k(indexed.unit());
+        let rows = segment.live_count();
+        let (passing, index) = (Density::strewn(passing, rows), Some(indexed));
+        self.ways(k, Segment { rows, passing, index, row: self.cost, is_coded: false })
+            .by_partial_index()
+    }
+
+    /// Whether searches that have taken so long pay an index of the rows alone that pass.
+    pub fn pays_partial_index(&self, sealed: &SealedView, part: &SegmentPlan, spent: u64) -> bool {
+        let taught = self.taught_of(sealed, &part.passing);
+        // Others cannot hand on what they know of these rows.
+        let is_graph = |built: &&BuiltIndex| {
+            !built.is_interim && matches!(built.index().params(), IndexParams::Graph(_))
+        };
+        let indexed = sealed.index(self.column).filter(is_graph);
+        let Some(indexed) = indexed.and_then(|_| self.file_indexed(sealed, &taught)) else {
+            return false;
+        };
+        let (asked, index) = ((self.effort, self.k), (&indexed, part.passing.count));
+        let after = partial_index_after(asked, part.nanos, index, (self.vector, self.cost));
+        after.is_some_and(|after| spent >= after)
     }
 
     /// What comparing with a row of a segment in a file takes, and reading its index.
@@ -145,18 +134,11 @@ impl Asked {
 
     /// Every way to the nearest `k` of those of a segment's rows that pass, which may have
     /// codes.
-    pub(super) fn ways(
-        &self,
-        (rows, passing): (u64, Density),
-        index: Option<Indexed<'_>>,
-        (k, is_coded): (usize, bool),
-        row: RowCost,
-    ) -> Candidates {
+    pub(super) fn ways(&self, k: usize, mut segment: Segment<'_>) -> Candidates {
         // Exact as well, and rows that are too near take no room.
         let is_near = self.keys.least > f32::NEG_INFINITY;
-        let index = index.filter(|index| index.unit() != EffortUnit::Nothing || !is_near);
-        let segment = Segment { rows, passing, index, row, is_coded };
-        plan_search(self.search.effort, k, &segment)
+        segment.index.take_if(|index| index.unit() == EffortUnit::Nothing && is_near);
+        plan_search(self.effort, k, &segment)
     }
 
     /// How `k` rows of a segment with an index are found, that are more than was planned for.
@@ -167,9 +149,10 @@ impl Asked {
         k: usize,
         row: RowCost,
     ) -> SearchPlan {
-        let counts = (indexed.rows, Density::strewn(passing, indexed.rows));
-        let found = self.ways(counts, Some(*indexed), (k, false), row).best();
-        self.went_farther(found.recall);
+        let (rows, index) = (indexed.rows, Some(*indexed));
+        let passing = Density::strewn(passing, rows);
+        let found = self.ways(k, Segment { rows, passing, index, row, is_coded: false }).best();
+        self.shortfall.went_farther(found.recall);
         found.plan
     }
 

@@ -1,16 +1,20 @@
 //! Searching segments in memory: by their graph, and what that lacks by a scan.
 
+use super::scans::Scan;
 use super::ways::memory_indexed;
-use super::{Asked, Prepared};
+use super::{Question, Target};
+use crate::columns::id_ref;
+use crate::memory::{MemoryView, Retained};
+use crate::scratches::Buffers;
+use crate::sealed::SealedView;
+use crate::view::SegmentView;
 use vicinal_index::{Neighbor, Search as IndexSearch, Work};
-use vicinal_planner::{EffortUnit, SearchPlan};
-use vicinal_segment::columns::id_ref;
-use vicinal_segment::{MemoryView, Retained, SealedView, SegmentView, Worker};
-use vicinal_types::{Bitmap, Stopped};
+use vicinal_planner::EffortUnit;
+use vicinal_types::{Bitmap, Result, Stopped};
 
-impl Asked {
+impl Question {
     /// The segment in memory with a graph, if that is what is searched.
-    pub(super) fn memory_of<'a>(&self, segment: &'a SegmentView) -> Option<&'a MemoryView> {
+    pub(crate) fn memory_of<'a>(&self, segment: &'a SegmentView) -> Option<&'a MemoryView> {
         let memory = match segment {
             SegmentView::Memory(memory) => memory,
             SegmentView::Sealed(sealed) => &*self.retained(sealed)?.memory,
@@ -20,26 +24,24 @@ impl Asked {
 
     /// A sealed segment as it is still in memory, if it is to be searched there. Not
     /// under a filter, which says what passes by the rows of the file.
-    pub(super) fn retained<'a>(&self, sealed: &'a SealedView) -> Option<&'a Retained> {
+    pub fn retained<'a>(&self, sealed: &'a SealedView) -> Option<&'a Retained> {
         let retained = sealed.retained.as_ref().filter(|_| self.filter.is_none())?;
         let is_used =
             sealed.index(self.column).is_none() && retained.memory.graph(self.column).is_some();
         is_used.then_some(retained)
     }
-}
 
-impl Prepared {
     /// Adds the nearest rows of a segment in memory to what was found: `k` of those
     /// in its graph and `k` of the others.
-    pub(super) fn search_memory(
+    pub(crate) fn search_memory(
         &self,
         query: &[u8],
         memory: &MemoryView,
         allowed: Option<&Bitmap>,
-        (plan, k): (SearchPlan, usize),
-        worker: &mut Worker,
+        target: Target<'_>,
+        buffers: &mut Buffers,
     ) -> Result<u64, Stopped> {
-        let &mut Worker { ref mut scratch, ref mut top, ref mut found, competes, .. } = worker;
+        let &mut Buffers { ref mut scratch, ref mut top, ref mut found, competes, .. } = buffers;
         let mut work = Work::default();
         let mut scanned_from = 0;
         if let Some(graph) = memory.graph(self.column) {
@@ -55,9 +57,9 @@ impl Prepared {
                 self.choose(&memory_indexed(graph, &asked, rows()), passing(), wanted, self.cost)
             };
             let nearest =
-                self.widen(EffortUnit::Candidates, (plan, k), replan, |wanted, effort| {
+                self.widen(EffortUnit::Candidates, target, replan, |wanted, effort| {
                     let (partial_ok, search) =
-                        (self.takes_partial(), IndexSearch::new(wanted, effort));
+                        (self.takes_partial, IndexSearch::new(wanted, effort));
                     let search = IndexSearch { allowed, competes, partial_ok, ..search };
                     graph.search(memory, visible, query, &search, scratch, &self.cancel).map(Some)
                 })?;
@@ -66,44 +68,43 @@ impl Prepared {
                 work += nearest.work;
                 scratch.give_back(nearest.neighbors);
                 if work.is_cut {
-                    worker.work += work;
+                    buffers.work += work;
                     return Err(Stopped::Deadline);
                 }
                 scanned_from = visible;
             }
         }
-        top.reset_among(k, self.keys);
+        top.reset_among(target.k, self.keys);
         let id = |row| {
             let (chunk, row) = memory.locate(row);
             id_ref(&chunk.rows.ids, row as usize)
         };
         let order = |a, b| id(a).cmp(&id(b));
         let mut scanned = memory.stretches(self.column, scanned_from..memory.row_count);
-        let outcome = scanned.try_for_each(|some| {
-            self.scan_some(query, (&some, allowed), (k, &mut *top, &order), scratch, &mut work)
-        });
+        let mut scan = Scan { query, allowed, k: target.k, order: &order, top, work: &mut work };
+        let outcome = scanned.try_for_each(|some| self.scan_some(&some, &mut scan, scratch));
         top.settle(&order);
         let of_graph = found.len();
         top.drain_into(found);
         if competes {
             scratch.add_rivals(&found[of_graph..]);
         }
-        worker.work += work;
+        buffers.work += work;
         outcome.map(|()| work.distances)
     }
 
     /// [`search_memory`](Self::search_memory) of a sealed segment; rows are its own.
-    pub(super) fn search_interim(
+    pub(crate) fn search_retained(
         &self,
         query: &[u8],
         retained: &Retained,
-        plan: (SearchPlan, usize),
-        worker: &mut Worker,
+        target: Target<'_>,
+        buffers: &mut Buffers,
     ) -> Result<u64, Stopped> {
         let live = retained.live.as_deref();
-        let outcome = self.search_memory(query, &retained.memory, live, plan, worker);
+        let outcome = self.search_memory(query, &retained.memory, live, target, buffers);
         // Rows that were not sealed were deleted before, so none of them is found.
-        worker.found.retain_mut(|Neighbor { row, .. }| {
+        buffers.found.retain_mut(|Neighbor { row, .. }| {
             let sealed = retained.sealed_row(*row);
             *row = sealed.unwrap_or(*row);
             sealed.is_some()

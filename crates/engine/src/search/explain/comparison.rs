@@ -1,13 +1,13 @@
 //! Every way through the segments of a search that is explained, run in turns.
 
-use super::explain::Explaining;
-use super::{Part, Prepared};
+use super::Explaining;
 use crate::explanation::{ExplainedSegment, WayRun};
+use crate::search::Plan;
 use std::mem::replace;
 use std::time::Duration;
 use vicinal_planner::SearchPlan;
-use vicinal_segment::SegmentView;
-use vicinal_types::Stopped;
+use vicinal_segment::{SegmentPlan, SegmentView};
+use vicinal_types::{Result, Stopped};
 
 /// No round begins after so long: the first may take what the dearest ways take.
 const ROUNDS_FOR: Duration = Duration::from_secs(1);
@@ -24,7 +24,7 @@ struct Runs {
     keys: Vec<f32>,
 }
 
-impl Prepared {
+impl Plan {
     /// Runs every way through every segment so many times, one after the other, so that what
     /// disturbs the machine for a while disturbs all; each segment as if there were no others.
     pub(super) fn compare(
@@ -62,15 +62,15 @@ impl Prepared {
         run: &mut Runs,
     ) -> Result<(), Stopped> {
         let Some(predicted) = &segment.ways[run.way].predicted else { return Ok(()) };
-        let part = Part::new(predicted, self.parts[at].passing.clone());
+        let part = SegmentPlan::new(predicted, self.parts[at].passing.clone());
         let planned = replace(&mut self.parts[at], part);
-        let outcome = self.scratches.with(|worker| {
-            worker.scratch.forget_rivals();
+        let outcome = self.resources.scratches.with(|worker| {
             for other in self.others(at, run.nanos.len(), predicted.cost.nanos) {
-                self.run_segment(other, at, worker)?;
+                self.search_segment(other, at, self.k, worker)?;
                 worker.candidates.clear();
             }
-            let (outcome, nanos) = explaining.timed(|| self.run_segment(&self.queries, at, worker));
+            let (outcome, nanos) =
+                explaining.timed(|| self.search_segment(&self.queries, at, self.k, worker));
             run.nanos.push(nanos);
             run.keys.clear();
             run.keys.extend(worker.candidates.iter().map(|found| found.key));
@@ -79,9 +79,7 @@ impl Prepared {
         self.parts[at] = planned;
         outcome.map(|_| ())
     }
-}
 
-impl Prepared {
     /// Some rows of a segment in a file, others in each round, if a way takes so little.
     fn others(&self, at: usize, round: usize, nanos: u64) -> impl Iterator<Item = &[u8]> {
         let vectors = match &self.view.segments[at] {

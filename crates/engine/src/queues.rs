@@ -1,0 +1,114 @@
+//! The queues in front of the thread pools, and the limit for work that skips them.
+
+use crate::request::{Collection, Done};
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::time::Duration;
+use vicinal_exec::{Admission, AdmissionStats, Permit, Pools};
+use vicinal_types::Cancel;
+
+/// A search that should take no longer than so many hand-offs to another thread runs where
+/// it is asked for.
+const INLINE_HAND_OFFS: f64 = 10.0;
+
+/// Bounds of that time: below them the answer's way back to the caller costs more than
+/// was measured, above them other requests wait too long for the thread.
+const INLINE_NANOS: RangeInclusive<f64> = 500_000.0..=1_000_000.0;
+
+/// A filter that takes less is evaluated where the search is asked for.
+pub(crate) const EVALUATE_NANOS_MAX: u64 = 100_000;
+
+/// Who runs a read that takes long.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Pool {
+    /// Threads that search: of a NUMA node, the next one if none is named.
+    Search(Option<usize>),
+    /// Those of other reads.
+    Read,
+}
+
+/// The same by what a hand-off takes.
+#[expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "a million at most, and positive"
+)]
+pub(crate) fn inline_nanos_max(hand_off_nanos: f64) -> u64 {
+    let nanos = INLINE_HAND_OFFS * hand_off_nanos;
+    nanos.clamp(*INLINE_NANOS.start(), *INLINE_NANOS.end()) as u64
+}
+
+/// A search or read that needs a thread of a pool.
+pub(crate) struct Ticket {
+    /// Its database decides when it has its turn.
+    pub(crate) collection: Arc<Collection>,
+    /// The predicted thread time.
+    pub(crate) nanos: u64,
+    pub(crate) pool: Pool,
+    pub(crate) cancel: Cancel,
+}
+
+/// One fair queue for searches and one for other reads.
+pub(crate) struct Queues {
+    pools: Arc<Pools>,
+    pub(crate) searches: Admission,
+    reads: Admission,
+}
+
+impl Queues {
+    /// `waiting_max` bounds the predicted time that may wait for each thread.
+    pub(crate) fn new(pools: Arc<Pools>, waiting_max: Duration) -> Self {
+        let threads = pools.search_threads();
+        let waiting_max = waiting_max.saturating_mul(u32::try_from(threads).unwrap_or(u32::MAX));
+        let searches = Admission::new(waiting_max, threads, pools.node_count());
+        Self { pools, searches, reads: Admission::new(waiting_max, threads, 1) }
+    }
+
+    /// The figures of both queues together.
+    pub(crate) fn stats(&self) -> AdmissionStats {
+        self.searches.stats() + self.reads.stats()
+    }
+
+    /// Calls `run` on a pool when it is the database's turn. If the queue is full or the request
+    /// expires first, `done` gets the error instead.
+    pub(crate) fn submit<T: 'static>(
+        &self,
+        ticket: Ticket,
+        done: Done<T>,
+        run: impl FnOnce(Permit, Done<T>) + Send + 'static,
+    ) {
+        let Ticket { collection, nanos, pool, cancel } = ticket;
+        let (admission, lane) = match pool {
+            Pool::Search(node) => {
+                (self.searches.clone(), node.unwrap_or_else(|| self.pools.next_node()))
+            }
+            Pool::Read => (self.reads.clone(), 0),
+        };
+        match admission.enter(&collection.database, Duration::from_nanos(nanos)) {
+            Err(overloaded) => done(Err(overloaded.into())),
+            Ok(permit) => {
+                admission.queue(lane, permit, cancel, move |turn| match turn {
+                    Ok(permit) => run(permit, done),
+                    Err(stopped) => done(Err(stopped.into())),
+                });
+                let turn = move || admission.run_next(lane);
+                match pool {
+                    Pool::Search(_) => self.pools.spawn_search_on(lane, turn),
+                    Pool::Read => self.pools.spawn_read(turn),
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_takes_less_than_ten_hand_offs_runs_where_it_is_asked_for() {
+        assert_eq!(inline_nanos_max(80_000.0), 800_000);
+        assert_eq!(inline_nanos_max(1_000.0), 500_000, "the way back costs as well");
+        assert_eq!(inline_nanos_max(9e9), 1_000_000, "others wait for the thread");
+    }
+}

@@ -1,0 +1,94 @@
+//! The threads, caches and limits that all searches and reads of a node share.
+
+use crate::catalogue::LiveCollection;
+use crate::options::EngineOptions;
+use crate::profile::Profiler;
+use crate::queues::inline_nanos_max;
+use crate::quotas::QuotaBook;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use vicinal_exec::Pools;
+use vicinal_filter::RowFilter;
+use vicinal_segment::{
+    AnswerMemory, AnswerRoom, Answers, CompiledFilter, FilterCache, FilterKey, GroupTexts,
+    Scratches,
+};
+use vicinal_shard::Background;
+use vicinal_shard::command::living;
+use vicinal_types::{Clock, Error, Result};
+
+/// A request holds this for as long as it runs.
+pub(crate) struct Resources {
+    pub(crate) pools: Arc<Pools>,
+    pub(crate) scratches: Arc<Scratches>,
+    pub(crate) quotas: Arc<QuotaBook>,
+    pub(crate) profiler: Arc<Profiler>,
+    pub(crate) filter_cache: Arc<FilterCache>,
+    pub(crate) answers: Arc<Answers>,
+    /// Bytes of group keys that running searches and aggregations hold.
+    pub(crate) group_texts: Arc<AtomicU64>,
+    pub(crate) clock: Arc<dyn Clock>,
+    /// The most queries that share one pass over the rows.
+    pub(crate) together_max: usize,
+    answer_bytes_max: usize,
+}
+
+impl Resources {
+    pub(crate) fn new(options: &EngineOptions, background: &Background) -> Self {
+        let (pools, clock) = (Arc::clone(background.pools()), Arc::clone(&options.clock));
+        let quotas = QuotaBook::new(&options.quotas, pools.search_threads(), Arc::clone(&clock));
+        Self {
+            scratches: Scratches::new(options.scratch, &pools),
+            pools,
+            quotas: Arc::new(quotas),
+            profiler: Profiler::new(options.machine),
+            filter_cache: Arc::new(FilterCache::new(options.filter_cache_bytes)),
+            answers: Arc::new(Answers::new(Arc::clone(background.budget()))),
+            group_texts: Arc::default(),
+            clock,
+            together_max: options.queries_together_max.max(1),
+            answer_bytes_max: options.answer_bytes_max,
+        }
+    }
+
+    /// For the rows of one answer.
+    pub(crate) fn room(&self) -> AnswerRoom {
+        let memory = AnswerMemory::new(Arc::clone(&self.answers));
+        AnswerRoom::new(self.answer_bytes_max, memory)
+    }
+
+    /// For the texts of one search's or aggregation's groups, `max` bytes of them.
+    pub(crate) fn group_texts(&self, max: usize) -> GroupTexts {
+        GroupTexts::new(Arc::clone(&self.group_texts), max)
+    }
+
+    /// What a read may find, as it fits the collection now: what passes the filter, if
+    /// there is one, and has not expired; none: everything.
+    ///
+    /// # Errors
+    /// `Invalid` with the place in the filter's text.
+    pub(crate) fn compile(
+        &self,
+        live: &LiveCollection,
+        filter: Option<&RowFilter>,
+    ) -> Result<Option<CompiledFilter>> {
+        let (now, info) = (self.clock.unix_micros(), &live.info);
+        let group = live.shard()?.group;
+        let compile = |filter: &RowFilter| {
+            let asked = FilterKey::new(group, info.schema_version, filter, now);
+            let compiled = CompiledFilter::new(&info.spec.schema, filter, now)?;
+            Ok::<_, Error>(compiled.cached(Arc::clone(&self.filter_cache), asked))
+        };
+        let filter = filter.map(compile).transpose()?;
+        let living = living(&info.spec, now).as_ref().map(compile).transpose()?;
+        Ok(match (filter, living) {
+            (Some(filter), Some(living)) => Some(filter.and(living)),
+            (filter, living) => filter.or(living),
+        })
+    }
+
+    /// What a search or another read may take that runs where it is asked for.
+    pub(crate) fn inline_nanos_max(&self) -> u64 {
+        inline_nanos_max(self.profiler.profile().hand_off_nanos)
+    }
+}

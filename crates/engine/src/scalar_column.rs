@@ -1,0 +1,96 @@
+//! Finding a scalar column by name, to order, group or aggregate by it.
+
+use arrow_array::ArrayRef;
+use std::borrow::Cow;
+use vicinal_filter::TimeUnit;
+use vicinal_segment::{Rows, columns};
+use vicinal_types::{Column, ColumnType, Error, Result, ScalarType, Schema};
+
+/// A scalar column that is read.
+#[derive(Clone, Copy)]
+pub(crate) struct Scalar<'a> {
+    pub(crate) column: &'a Column,
+    pub(crate) scalar: ScalarType,
+}
+
+impl<'a> Scalar<'a> {
+    pub(crate) fn named(schema: &'a Schema, name: &str) -> Result<Self> {
+        let (column, scalar) = scalar_column(schema, name)?;
+        Ok(Self { column, scalar })
+    }
+
+    /// The values of some rows: an array, and where in it they are.
+    pub(crate) fn values<'b>(&self, rows: &Rows, batch: &'b [u32]) -> (ArrayRef, Cow<'b, [u32]>) {
+        match rows.scalars(self.column.id) {
+            Some(array) => (array.clone(), Cow::Borrowed(batch)),
+            // The rows are older than the column: one value stands for all of them.
+            None => {
+                let value = columns::constant(self.scalar, self.column.default.as_ref(), 1);
+                (value, Cow::Owned(vec![0; batch.len()]))
+            }
+        }
+    }
+}
+
+/// The scalar column of that name.
+///
+/// # Errors
+/// `Invalid` with the names that there are.
+pub(crate) fn scalar_column<'a>(
+    schema: &'a Schema,
+    name: &str,
+) -> Result<(&'a Column, ScalarType)> {
+    let known = schema.column(name).map(|column| (column, column.kind));
+    let Some((column, ColumnType::Scalar { scalar, .. })) = known else {
+        let known: Vec<_> = schema.scalars().map(|(column, ..)| column.name.as_str()).collect();
+        let known = known.join("`, `");
+        return Err(Error::invalid(format!(
+            "there is no scalar column `{name}`; there are `{known}`"
+        )));
+    };
+    Ok((column, scalar))
+}
+
+/// The column that rows are grouped by.
+///
+/// # Errors
+/// `Invalid` if there is no such column, or its values are no keys.
+pub(crate) fn group_column<'a>(schema: &'a Schema, name: &str) -> Result<(&'a Column, ScalarType)> {
+    let by = Scalar::named(schema, name)?;
+    check_key(by, None)?;
+    Ok((by.column, by.scalar))
+}
+
+/// Whether the values of a column are keys of groups.
+pub(crate) fn check_key(
+    Scalar { column, scalar }: Scalar<'_>,
+    unit: Option<TimeUnit>,
+) -> Result<()> {
+    let name = &column.name;
+    match scalar {
+        ScalarType::Timestamp => Ok(()),
+        ScalarType::Bool
+        | ScalarType::Int8
+        | ScalarType::Int16
+        | ScalarType::Int32
+        | ScalarType::Int64
+        | ScalarType::String
+            if unit.is_none() =>
+        {
+            Ok(())
+        }
+        ScalarType::Bool
+        | ScalarType::Int8
+        | ScalarType::Int16
+        | ScalarType::Int32
+        | ScalarType::Int64
+        | ScalarType::String => Err(Error::invalid(format!(
+            "column `{name}` holds {scalar} values; stretches of time are those of a timestamp column"
+        ))),
+        ScalarType::Float32 | ScalarType::Float64 | ScalarType::Json | ScalarType::Array(_) => {
+            Err(Error::invalid(format!(
+                "column `{name}` holds {scalar} values; groups are those of bools, integers, timestamps and strings"
+            )))
+        }
+    }
+}

@@ -1,0 +1,129 @@
+//! From the rows found to the answer: their order, their columns, and the report.
+//!
+//! Groups, pages and radii may need more rows than planned. Each further round gets the effort for
+//! its number of rows, and the answer reports the weakest recall. A page is assumed to miss no
+//! larger share of its own rows; measured, it misses less (`vicinal bench recall --form pages`).
+//! An inner radius drops the rows that are easiest to find, so the recall of the rest is unknown.
+
+use super::{Kind, Plan};
+use crate::request::{QueryHits, SearchAnswer, SearchReport};
+use vicinal_distance::{Comparer, kernels};
+use vicinal_planner::{Recall, SearchPlan};
+use vicinal_segment::{Candidate, Stage, Wanted, ask_disk, by_distance, fetch, source};
+use vicinal_types::{Nearer, Result};
+
+/// Rows of several portions that are kept for a query before the nearest are chosen, in times
+/// of what it wants.
+const CANDIDATES_KEPT: usize = 4;
+
+/// How the rows of an answer are read and scored.
+pub(super) struct Output<'a> {
+    wanted: Wanted<'a>,
+    comparer: Comparer,
+}
+
+impl Plan {
+    pub(super) fn output(&self) -> Result<Output<'_>> {
+        let wanted = Wanted::new(&self.live.info.spec.schema, &self.search.columns)?;
+        Ok(Output { wanted, comparer: Comparer::new(self.vector, kernels()) })
+    }
+
+    /// Leaves the nearest behind the offset, in order.
+    pub(super) fn keep_nearest(&self, candidates: &mut Vec<Candidate>) {
+        self.keep_first(candidates);
+        candidates.drain(..self.search.offset.min(candidates.len()));
+    }
+
+    /// Bounds the rows that a query collects from many portions.
+    pub(super) fn trim(&self, candidates: &mut Vec<Candidate>) {
+        if candidates.len() > CANDIDATES_KEPT * self.k {
+            self.keep_first(candidates);
+        }
+    }
+
+    /// Leaves the `k` nearest, in order.
+    pub(super) fn keep_first(&self, candidates: &mut Vec<Candidate>) {
+        candidates.sort_unstable_by(by_distance(&self.view));
+        candidates.truncate(self.k);
+    }
+
+    /// The rows of a query's answer; none if there is no room for them, which whoever puts
+    /// the answers together looks at.
+    pub(super) fn hits(&self, output: &Output<'_>, candidates: &[Candidate]) -> QueryHits {
+        let source_of = |found: &Candidate| source(&self.view, found.segment, found.row);
+        ask_disk(&output.wanted, candidates.iter().map(source_of), Stage::Places);
+        let sizes = candidates.iter().map(|found| output.wanted.size(source_of(found)));
+        let candidates = if self.room.take(sizes) { candidates } else { &[] };
+        let sources = candidates.iter().map(source_of);
+        ask_disk(&output.wanted, sources.clone(), Stage::Contents);
+        let scores = candidates.iter().map(|found| output.comparer.score(found.key)).collect();
+        let rows = fetch(&self.live.info.spec.schema, &output.wanted, sources);
+        QueryHits { rows, scores, groups: Vec::new(), next: None }
+    }
+
+    /// Puts the hits of all queries together.
+    ///
+    /// # Errors
+    /// `Exhausted` if there was no room for their rows.
+    pub(super) fn answer(&self, results: Vec<QueryHits>, distances: u64) -> Result<SearchAnswer> {
+        let memory = self.room.check()?;
+        let (nearer, report) = (Nearer::of(self.vector.metric()), self.report(distances));
+        Ok(SearchAnswer { results, nearer, report, missing: self.missing(), memory })
+    }
+
+    /// What the search looked at.
+    fn report(&self, distances: u64) -> SearchReport {
+        let scanned = self.parts.iter().filter(|part| part.plan == SearchPlan::Scan).count();
+        SearchReport {
+            segments: count_u32(self.parts.len()),
+            scanned_segments: count_u32(scanned),
+            distances,
+            passing_rows: self.parts.iter().map(|part| part.passing.count).sum(),
+            recall: self.recall(),
+        }
+    }
+
+    /// What the answer is without, a line for each segment.
+    fn missing(&self) -> Vec<String> {
+        let (missed, count) = (self.shortfall.missed(), self.query_count());
+        let line = |(at, queries): (&usize, &usize)| {
+            let segment = &self.view.segments[*at];
+            let id = segment.id();
+            let rows = segment.live_count();
+            let of = if count == 1 {
+                "the query".to_owned()
+            } else {
+                format!("{} of {count} queries", queries.min(&count))
+            };
+            format!(
+                "segment {id}: the deadline came before {of} had been compared with all of its {rows} rows; allow more time or ask for less"
+            )
+        };
+        // One in memory that nobody has written to lacks nothing.
+        let has_rows = |(at, _): &(&usize, &usize)| self.view.segments[**at].live_count() > 0;
+        missed.iter().filter(has_rows).map(line).collect()
+    }
+
+    /// The recall to expect of the answer, of a page of all pages up to it; nothing is known
+    /// where the deadline left something out, files are damaged, or an index was asked for rows
+    /// beyond an inner radius.
+    pub(super) fn recall(&self) -> Option<Recall> {
+        let is_whole = self.shortfall.missed().is_empty() && self.view.damaged.is_empty();
+        let before = match &self.kind {
+            Kind::Page(paging) => paging.recall(),
+            Kind::Nearest | Kind::Groups(_) => Some(Recall::EXACT),
+        };
+        let recall = self.recall_so_far().weaker(before.filter(|_| is_whole)?);
+        (self.search.inner_radius.is_none() || recall == Recall::EXACT).then_some(recall)
+    }
+
+    /// That of the segments as they are planned, and of what went farther by now.
+    pub(super) fn recall_so_far(&self) -> Recall {
+        let parts = self.parts.iter().map(|part| (part.passing.count, part.recall));
+        self.shortfall.recall(Recall::of_segments(parts))
+    }
+}
+
+fn count_u32(count: usize) -> u32 {
+    u32::try_from(count).unwrap_or(u32::MAX)
+}

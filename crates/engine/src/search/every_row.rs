@@ -1,0 +1,56 @@
+//! Comparing a query with every row of a segment, for groups and pages.
+
+use super::Plan;
+use vicinal_segment::{Candidate, Rows, SegmentView, Source};
+use vicinal_types::{Result, Stopped};
+
+/// Rows that are compared together; between them, it is looked whether anybody waits.
+const BLOCK_ROWS: usize = 512;
+
+impl Plan {
+    /// Shows each row of a segment that passes and has a key that is wanted; the distances
+    /// computed.
+    pub(super) fn each_row<'a>(
+        &'a self,
+        query: &[u8],
+        at: usize,
+        mut show: impl FnMut(Candidate, Source<'a>),
+    ) -> Result<u64, Stopped> {
+        let blocks: Vec<(&Rows, u32)> = match &self.view.segments[at] {
+            SegmentView::Sealed(sealed) => {
+                self.count_search(at);
+                vec![(&sealed.file.rows, 0)]
+            }
+            SegmentView::Memory(memory) => {
+                memory.chunks.iter().map(|placed| (&placed.chunk.rows, placed.first_row)).collect()
+            }
+        };
+        let passing = self.parts[at].passing.rows.as_deref();
+        let (mut batch, mut keys) = (Vec::with_capacity(BLOCK_ROWS), [0.0; BLOCK_ROWS]);
+        let mut distances = 0;
+        for (rows, first_row) in blocks {
+            // Rows written after the column was dropped have no part in this search.
+            let Some(part) = rows.vectors(self.column) else { continue };
+            let passes =
+                |row: &u32| passing.is_none_or(|passing| passing.contains(first_row + row));
+            let mut left = (0..rows.len()).filter(passes);
+            loop {
+                self.cancel.check()?;
+                batch.clear();
+                batch.extend(left.by_ref().take(BLOCK_ROWS));
+                if batch.is_empty() {
+                    break;
+                }
+                let keys = &mut keys[..batch.len()];
+                part.vectors.comparer().keys_at(query, part.vectors.bytes(), &batch, keys);
+                distances += batch.len() as u64;
+                for (&row, &key) in batch.iter().zip(&*keys) {
+                    if self.keys.contains(key) {
+                        show(Candidate { key, segment: at, row: first_row + row }, (rows, row));
+                    }
+                }
+            }
+        }
+        Ok(distances)
+    }
+}

@@ -1,0 +1,97 @@
+//! Planning a search: the rows that pass in each segment, and the cheapest way to them.
+
+use super::threads::Threads;
+use super::{Plan, Request};
+use vicinal_planner::{Prediction, SearchPlan};
+use vicinal_segment::{Passing, SegmentPlan, SegmentView};
+use vicinal_types::{Error, ErrorKind, Result, Stopped};
+
+impl Request {
+    /// About how long it takes to find the rows that pass.
+    pub(super) fn evaluation_nanos(&self) -> u64 {
+        self.filter.as_ref().map_or(0, |filter| filter.estimated_nanos(&self.view))
+    }
+
+    /// Evaluates the filter and plans each segment.
+    pub(super) fn plan(self, threads: Threads) -> Result<Plan> {
+        let parts = threads.map(self.view.segments.len(), |at| self.plan_segment(at))?;
+        self.keep_filtered_sample(&parts);
+        self.weigh_partial_indexes(&parts);
+        let per_query: u64 = parts.iter().map(|part| part.nanos).sum();
+        let searching = per_query.saturating_mul(self.query_count() as u64);
+        let estimated_nanos = searching.saturating_add(self.columns_nanos());
+        Ok(Plan { request: self, parts, estimated_nanos })
+    }
+
+    fn plan_segment(&self, at: usize) -> Result<SegmentPlan> {
+        let segment = &self.view.segments[at];
+        match self.cancel.check().map_err(Error::from).and_then(|()| self.passing(segment)) {
+            Ok(passing) => {
+                Ok(SegmentPlan::new(&self.candidates(segment, &passing).best(), passing))
+            }
+            Err(error) if error.kind() == ErrorKind::Deadline => {
+                self.forgo(Stopped::Deadline, at, self.query_count())?;
+                Ok(SegmentPlan::new(&Prediction::SKIPPED, Passing::default()))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// What reading the answer's columns from the disk takes: a page for each value, as long as
+    /// the columns have so many.
+    pub(super) fn columns_nanos(&self) -> u64 {
+        let (mut part, mut pages) = (0.0_f32, 0);
+        for segment in &self.view.segments {
+            if let SegmentView::Sealed(sealed) = segment
+                && let Some(rows) = sealed.file.rows.vectors(self.column)
+                && rows.vectors.on_disk().part() > 0.0
+            {
+                part = part.max(rows.vectors.on_disk().part());
+                let vectors = sealed.file.rows.vectors.iter();
+                let vectors: usize = vectors.map(|(_, part)| part.vectors.bytes().len()).sum();
+                pages += sealed.file.file_bytes.saturating_sub(vectors as u64) / 4_096;
+            }
+        }
+        if pages == 0 {
+            return 0;
+        }
+        let names = &self.search.columns;
+        let are_all = names.iter().any(|name| name.starts_with('*'));
+        let columns =
+            if are_all { self.live.info.spec.schema.columns().len() } else { names.len() };
+        let values = (self.query_count() * self.search.k * (1 + columns)) as f64;
+        let read = values.min(pages as f64) * f64::from(part);
+        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it saturates")]
+        let nanos = (read * self.cost.disk.together_page_nanos) as u64;
+        nanos
+    }
+}
+
+impl Plan {
+    /// What is predicted of the work that several threads may share: of one query what it
+    /// computes, of several all, since their waits for the disk need not follow each other.
+    pub(super) fn shared_nanos(&self) -> u64 {
+        match self.query_count() {
+            1 => self.parts.iter().map(|part| part.computing_nanos).sum(),
+            _ => self.estimated_nanos,
+        }
+    }
+
+    /// Whether most of its time goes into comparing with the rows of files one by one.
+    pub(super) fn is_mostly_scanned(&self) -> bool {
+        let scanned = (0..self.parts.len()).filter(|at| self.scanned_rows(*at).is_some());
+        let nanos: u64 = scanned.map(|at| self.parts[at].nanos).sum();
+        let all: u64 = self.parts.iter().map(|part| part.nanos).sum();
+        nanos > all / 8 * 7
+    }
+
+    /// How many rows a segment's file has, if the query is compared with them one by one.
+    pub(super) fn scanned_rows(&self, at: usize) -> Option<u32> {
+        let (part, SegmentView::Sealed(sealed)) = (&self.parts[at], &self.view.segments[at]) else {
+            return None;
+        };
+        let column = sealed.file.rows.vectors(self.column)?;
+        let is_scan = part.plan == SearchPlan::Scan && self.retained(sealed).is_none();
+        (is_scan && !self.goes_by_codes(column)).then(|| column.vectors.len())
+    }
+}

@@ -1,0 +1,183 @@
+//! Checking a search against its collection and the limits.
+
+use super::groups::Grouping;
+use super::pages::Paging;
+use super::{Kind, Request};
+use crate::catalogue::LiveCollection;
+use crate::request::Search;
+use crate::resources::Resources;
+use std::sync::Arc;
+use vicinal_index::KeyRange;
+use vicinal_planner::RowCost;
+use vicinal_segment::{Question, Shortfall, Wanted, vectors};
+use vicinal_types::{Cancel, Error, Metric, Nearer, Result, VectorInput, VectorType, limits};
+
+impl Request {
+    /// Checks a search, takes a view of the segments and compiles the filter.
+    ///
+    /// # Errors
+    /// `Invalid` for the search, `Exhausted` for a quota, `Corrupt` if a segment is damaged.
+    pub(crate) fn new(
+        resources: Arc<Resources>,
+        live: Arc<LiveCollection>,
+        mut search: Search,
+        cancel: Cancel,
+    ) -> Result<Self> {
+        resources.quotas.admit_cpu(&live.info)?;
+        let schema = &live.info.spec.schema;
+        let (column, vector) = schema.vector_column(&search.vector_column)?;
+        Wanted::new(schema, &search.columns)?;
+        search.effort.check()?;
+        let grouping =
+            Grouping::new(schema, &search, || resources.group_texts(limits::MESSAGE_BYTES_MAX))?;
+        let count = checked_query_count(&column.name, vector, &search)?;
+        let queries = vectors::encode(&column.name, vector, count, &search.queries)?.bytes;
+        let view = live.shard()?.view();
+        if !search.partial_ok {
+            view.check_whole()?;
+        }
+        let filter = resources.compile(&live, search.filter.as_ref())?.map(Arc::new);
+        let paging = Paging::new(&live.info, column.id, vector, &search, &queries)?;
+        let kind = grouping.map(Kind::Groups).or(paging.map(Kind::Page)).unwrap_or(Kind::Nearest);
+        let mut question = Question {
+            column: column.id,
+            vector,
+            k: search.k + search.offset,
+            keys: keys_of(&search, vector.metric())?,
+            effort: search.effort,
+            cost: RowCost { queries: 1.0, ..resources.profiler.profile().row_cost(vector) },
+            filter,
+            passed_over: None,
+            takes_partial: false,
+            cancel,
+            shortfall: Shortfall::default(),
+        };
+        match &kind {
+            Kind::Nearest => {
+                question.cost.queries = count.min(resources.together_max) as f64;
+                question.takes_partial = search.partial_ok;
+            }
+            // The grouping applies the offset itself, to groups.
+            Kind::Groups(grouping) => (question.k, search.offset) = (grouping.first_rows(), 0),
+            Kind::Page(paging) => {
+                question.k = paging.rows_of_an_index();
+                question.keys.least = question.keys.least.max(paging.least());
+                question.passed_over = Some(paging.passed_over(view.segments.len()));
+            }
+        }
+        Ok(Self { room: resources.room(), resources, live, view, search, kind, question, queries })
+    }
+}
+
+/// How many query vectors there are, within the limits.
+fn checked_query_count(column: &str, kind: VectorType, search: &Search) -> Result<usize> {
+    let (k, k_max) = (search.k, limits::K_MAX);
+    if k == 0 || k > k_max {
+        return Err(Error::invalid(format!("k {k} is not between 1 and {k_max}")));
+    }
+    let offset = search.offset;
+    if offset > k_max - k {
+        return Err(Error::invalid(format!(
+            "offset {offset} and k {k} are together more than the limit of {k_max}"
+        )));
+    }
+    let (len, unit) = match &search.queries {
+        VectorInput::Packed { element, bytes } => (bytes.len(), element.row_bytes(kind.dim())),
+        VectorInput::Floats(floats) => (floats.len(), kind.dim()),
+    };
+    if len == 0 || !len.is_multiple_of(unit) {
+        let (dim, what) = match &search.queries {
+            VectorInput::Packed { .. } => (unit, "bytes"),
+            VectorInput::Floats(_) => (unit, "floats"),
+        };
+        return Err(Error::invalid(format!(
+            "a query vector of column `{column}` has {dim} {what} ({} dimensions), {len} were sent",
+            kind.dim()
+        )));
+    }
+    let (count, max) = (len / unit, limits::QUERIES_MAX);
+    if count > max {
+        return Err(Error::invalid(format!(
+            "{count} queries are more than the limit of {max}; split them"
+        )));
+    }
+    let k = (k + offset) * search.group_by.as_ref().map_or(1, |groups| groups.size);
+    let (hits, hits_max) = (count * k, limits::HITS_MAX);
+    if hits > hits_max {
+        return Err(Error::invalid(format!(
+            "{count} queries for {k} rows each, offset included, want {hits} rows, the limit is {hits_max}; split them"
+        )));
+    }
+    Ok(count)
+}
+
+/// The keys that a search wants.
+///
+/// # Errors
+/// `Invalid` for bounds that are no numbers, or between which nothing is.
+pub(super) fn keys_of(search: &Search, metric: Metric) -> Result<KeyRange> {
+    let nearer = Nearer::of(metric);
+    let key = |name: &str, score: f32| {
+        if !score.is_finite() {
+            return Err(Error::invalid(format!("{name} {score} is no finite number")));
+        }
+        Ok(match nearer {
+            Nearer::Lower => score,
+            Nearer::Higher => -score,
+        })
+    };
+    let most = search.radius.map(|radius| key("radius", radius)).transpose()?;
+    let least = search.inner_radius.map(|radius| key("inner_radius", radius)).transpose()?;
+    if let (Some(radius), Some(inner), Some(most), Some(least)) =
+        (search.radius, search.inner_radius, most, least)
+        && least >= most
+    {
+        let rule = match nearer {
+            Nearer::Lower => "at least inner_radius and below radius",
+            Nearer::Higher => "above radius and at most inner_radius",
+        };
+        return Err(Error::invalid(format!(
+            "no score of {metric} is {rule} for radius {radius} and inner_radius {inner}"
+        )));
+    }
+    Ok(KeyRange {
+        least: least.unwrap_or(f32::NEG_INFINITY),
+        most: most.map_or(f32::INFINITY, f32::next_down),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use vicinal_types::VectorInput;
+
+    fn search(radius: Option<f32>, inner_radius: Option<f32>) -> Search {
+        let search = Search::new(VectorInput::Floats(vec![0.0]), 1);
+        Search { radius, inner_radius, ..search }
+    }
+
+    #[test]
+    fn the_radius_is_outside_and_the_inner_radius_inside() {
+        let keys = |metric, radius, inner| keys_of(&search(radius, inner), metric).expect("bounds");
+        let lower = keys(Metric::L2, Some(2.0), Some(0.5));
+        assert_eq!([0.4, 0.5, 1.9, 2.0].map(|key| lower.contains(key)), [false, true, true, false]);
+        let higher = keys(Metric::Cosine, Some(0.2), Some(0.8));
+        let score = |score: f32| higher.contains(-score);
+        assert_eq!([0.9, 0.8, 0.3, 0.2].map(score), [false, true, true, false]);
+        assert!(!keys(Metric::L2, Some(0.0), None).contains(0.0));
+        assert!(!keys(Metric::InnerProduct, Some(0.0), None).contains(-0.0));
+        assert_eq!(keys(Metric::L2, None, None), KeyRange::ALL);
+    }
+
+    #[test]
+    fn bounds_that_nothing_is_between_are_refused() {
+        let refused = |metric, radius, inner, expected: &str| {
+            let error = keys_of(&search(radius, inner), metric).expect_err("wrong bounds");
+            assert!(error.to_string().contains(expected), "{error}");
+        };
+        refused(Metric::L2, Some(1.0), Some(1.0), "radius 1 and inner_radius 1");
+        refused(Metric::Cosine, Some(0.8), Some(0.2), "above radius");
+        refused(Metric::L2, Some(f32::NAN), None, "radius NaN");
+        refused(Metric::L2, None, Some(f32::INFINITY), "inner_radius inf");
+    }
+}

@@ -1,0 +1,58 @@
+//! Whether a step of a search runs on one thread or on the whole pool.
+
+use rayon::prelude::*;
+use vicinal_types::{Result, Stopped};
+
+/// A search of one query that should take longer is spread over the pool.
+const SPREAD_NANOS_MIN: u64 = 1_000_000;
+
+/// The threads that a step may use.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Threads {
+    /// The calling thread.
+    One,
+    /// All threads of the caller's pool.
+    Pool,
+}
+
+impl Threads {
+    /// The threads for work that is predicted to take `nanos`.
+    pub(super) fn for_work(nanos: u64) -> Self {
+        if nanos >= SPREAD_NANOS_MIN { Self::Pool } else { Self::One }
+    }
+
+    pub(super) fn count(self) -> usize {
+        match self {
+            Self::One => 1,
+            Self::Pool => rayon::current_num_threads(),
+        }
+    }
+
+    /// Calls `step` for each number below `count`, and returns the results in order.
+    pub(super) fn map<T: Send, E: Send>(
+        self,
+        count: usize,
+        step: impl Fn(usize) -> Result<T, E> + Sync,
+    ) -> Result<Vec<T>, E> {
+        if self == Self::Pool {
+            return (0..count).into_par_iter().map(&step).collect();
+        }
+        // Collecting results would grow the list step by step.
+        let mut results = Vec::with_capacity(count);
+        for at in 0..count {
+            results.push(step(at)?);
+        }
+        Ok(results)
+    }
+
+    /// Like [`map`](Self::map), but joins the rows and adds up the distances computed.
+    pub(super) fn gather<T: Send>(
+        self,
+        count: usize,
+        step: impl Fn(usize) -> Result<(Vec<T>, u64), Stopped> + Sync,
+    ) -> Result<(Vec<T>, u64), Stopped> {
+        let found = self.map(count, step)?;
+        let distances = found.iter().map(|(_, distances)| distances).sum();
+        Ok((found.into_iter().flat_map(|(rows, _)| rows).collect(), distances))
+    }
+}
