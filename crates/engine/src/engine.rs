@@ -1,29 +1,22 @@
 //! The engine: opening and closing, and what its parts find one another by.
 
-use crate::catalogue::Catalogue;
-use crate::command::{CommandClock, CommandTime};
-use crate::devices::Devices;
-use crate::expiry::LongPast;
-use crate::fetch::Room;
-use crate::filtering::FilterCache;
-use crate::hot::HotMemory;
-use crate::machine::Machine;
-use crate::maintenance::Maintenance;
-use crate::memory::{Account, AnswerMemory, Answers, GroupTexts, MemoryBudget, Pressure};
-use crate::opening::{
-    self, GROUPS_DIRECTORY, held_bytes, replay, start_node, start_pools, take_directory,
-};
+use crate::catalogue::{Catalogue, Group, StoredCatalogue};
+use crate::opening::{self, GROUPS_DIRECTORY, replay, start_node, start_pools, take_directory};
 use crate::options::EngineOptions;
-use crate::profile::Profiler;
+use crate::queues::Queues;
 use crate::quotas::QuotaBook;
 use crate::release;
-use crate::scratches::Scratches;
-use crate::search::WaitingScans;
-use crate::ticker::Ticker;
+use crate::resources::Resources;
+use crate::search::{Dispatcher, WaitingScans};
+use crate::upkeep::{LongPast, Ticker, Upkeep};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use vicinal_cluster::Node;
-use vicinal_exec::{Admission, Pools};
+use vicinal_exec::Pools;
+use vicinal_planner::MachineProfile;
+use vicinal_segment::Pressure;
+use vicinal_shard::command::{CommandClock, CommandTime};
+use vicinal_shard::{Background, Devices};
 use vicinal_storage::DirLock;
 use vicinal_types::Result;
 
@@ -35,20 +28,16 @@ pub struct Engine {
 
 struct Inner {
     options: EngineOptions,
-    node: Node<Machine>,
+    node: Node<Group>,
     catalogue: Arc<Catalogue>,
-    maintenance: Arc<Maintenance>,
-    pools: Arc<Pools>,
-    scratches: Arc<Scratches>,
-    admission: Admission,
-    /// Of reads that are no searches.
-    read_admission: Admission,
+    background: Arc<Background>,
+    resources: Arc<Resources>,
+    queues: Queues,
     waiting_scans: Arc<WaitingScans>,
-    devices: Option<Arc<Devices>>,
+
     ticker: Ticker,
-    account: Arc<Account>,
-    quotas: Arc<QuotaBook>,
-    profiler: Arc<Profiler>,
+    upkeep: Arc<Upkeep>,
+
     is_closed: AtomicBool,
     _lock: DirLock,
 }
@@ -72,56 +61,36 @@ impl Engine {
         let EngineOptions { disk, directory, clock, .. } = options.clone();
         let (lock, identity) = take_directory(&options)?;
         let pools = Arc::new(start_pools(&options)?);
-        let scratches = Scratches::new(options.scratch, &pools);
-        let budget = Arc::new(MemoryBudget::new(&options.memory));
-        budget.add_source("files read whole", Box::new(held_bytes(Arc::clone(&disk))));
-        let hot = HotMemory::new(options.hot_index_bytes, Arc::clone(&budget));
-        let maintenance = Arc::new(Maintenance::new(&options, Arc::clone(&pools), hot, budget)?);
-        let groups = directory.join(GROUPS_DIRECTORY);
+        let queues = Queues::new(Arc::clone(&pools), options.searches_waiting_max);
+        let background = opening::start_background(&options, &pools, &queues.searches)?;
+        let resources = Arc::new(Resources::new(&options, &background));
+        let (stored, node) = StoredCatalogue::read(disk, directory.join(GROUPS_DIRECTORY))
+            .and_then(|stored| Ok((stored, start_node(&options, identity.node_id)?)))
+            .inspect_err(|_| background.stop())?;
         let catalogue =
-            Catalogue::open(Arc::clone(&disk), groups, Arc::clone(&clock), &maintenance);
-        let catalogue = Arc::new(catalogue.inspect_err(|_| maintenance.stop())?);
-        let node = start_node(&options, identity.node_id)
-            .inspect_err(|_| stop(&catalogue, None, &maintenance))?;
-        maintenance.set_node(node.clone());
-        let account = Arc::new(Account {
+            Arc::new(Catalogue::new(stored, &options, node.clone(), Arc::clone(&background)));
+        let upkeep = Arc::new(Upkeep {
             catalogue: Arc::clone(&catalogue),
             node: node.clone(),
-            scratches: Arc::clone(&scratches),
-            maintenance: Arc::clone(&maintenance),
-            filter_cache: Arc::new(FilterCache::new(options.filter_cache_bytes)),
+            resources: Arc::clone(&resources),
+            background: Arc::clone(&background),
+
             times: CommandClock::new(Arc::clone(&clock)),
             long_past: LongPast::new(Arc::clone(&clock)),
-            answers: Arc::new(Answers::new(Arc::clone(maintenance.budget()))),
-            group_texts: Arc::default(),
         });
         let ticker = replay(&node, &catalogue)
-            .and_then(|()| Ticker::start(Arc::clone(&account), &options))
-            .inspect_err(|_| stop(&catalogue, Some(&node), &maintenance))?;
-        let quotas = QuotaBook::new(&options.quotas, pools.search_threads(), clock);
-        let (admission, read_admission) = opening::admissions(&options, &pools);
-        let devices = opening::start_devices(&options, &admission).inspect_err(|_| {
-            ticker.stop();
-            stop(&catalogue, Some(&node), &maintenance);
-        })?;
-        if let Some(devices) = &devices {
-            maintenance.set_devices(Arc::clone(devices));
-        }
+            .and_then(|()| Ticker::start(Arc::clone(&upkeep), &options))
+            .inspect_err(|_| stop(&catalogue, &node, &background))?;
         let inner = Inner {
-            admission,
-            read_admission,
-            devices,
-            profiler: Profiler::new(options.machine),
             options,
             node,
             catalogue,
-            maintenance,
-            pools,
-            scratches,
+            background,
+            resources,
+            queues,
             waiting_scans: Arc::default(),
             ticker,
-            account,
-            quotas: Arc::new(quotas),
+            upkeep,
             is_closed: AtomicBool::new(false),
             _lock: lock,
         };
@@ -141,7 +110,7 @@ impl Engine {
 
     /// How full memory is.
     pub fn memory_pressure(&self) -> Pressure {
-        self.inner.maintenance.budget().pressure()
+        self.inner.background.budget().pressure()
     }
 
     /// Counts what somebody else in the process holds as this engine's memory.
@@ -150,12 +119,12 @@ impl Engine {
         name: &'static str,
         bytes: impl Fn() -> u64 + Send + Sync + 'static,
     ) {
-        self.inner.maintenance.budget().add_source(name, Box::new(bytes));
+        self.inner.background.budget().add_source(name, Box::new(bytes));
     }
 
     /// Counts as this engine's memory what the process has beyond all that is counted.
     pub fn count_process_memory(&self, bytes: impl Fn() -> u64 + Send + Sync + 'static) {
-        self.inner.maintenance.budget().set_process(Box::new(bytes));
+        self.inner.background.budget().set_process(Box::new(bytes));
     }
 
     pub(crate) fn options(&self) -> &EngineOptions {
@@ -170,73 +139,66 @@ impl Engine {
         &self.inner.catalogue
     }
 
-    pub(crate) fn account(&self) -> &Account {
-        &self.inner.account
+    pub(crate) fn upkeep(&self) -> &Upkeep {
+        &self.inner.upkeep
     }
 
-    /// For the rows of one answer.
-    pub(crate) fn room(&self) -> Room {
-        let memory = AnswerMemory::new(Arc::clone(&self.inner.account.answers));
-        Room::new(self.options().answer_bytes_max, memory)
+    pub(crate) fn resources(&self) -> &Arc<Resources> {
+        &self.inner.resources
     }
 
-    /// For the texts of one search's or aggregation's groups, `max` bytes of them.
-    pub(crate) fn group_texts(&self, max: usize) -> GroupTexts {
-        GroupTexts::new(Arc::clone(&self.inner.account.group_texts), max)
+    pub(crate) fn queues(&self) -> &Queues {
+        &self.inner.queues
+    }
+
+    pub(crate) fn dispatcher(&self) -> Dispatcher<'_> {
+        Dispatcher {
+            queues: self.queues(),
+            scans: &self.inner.waiting_scans,
+            devices: self.devices(),
+        }
     }
 
     pub(crate) fn quotas(&self) -> &Arc<QuotaBook> {
-        &self.inner.quotas
+        &self.inner.resources.quotas
     }
 
-    pub(crate) fn node(&self) -> &Node<Machine> {
+    pub(crate) fn node(&self) -> &Node<Group> {
         &self.inner.node
     }
 
-    pub(crate) fn admission(&self) -> &Admission {
-        &self.inner.admission
-    }
-
-    pub(crate) fn read_admission(&self) -> &Admission {
-        &self.inner.read_admission
-    }
-
-    pub(crate) fn waiting_scans(&self) -> &Arc<WaitingScans> {
-        &self.inner.waiting_scans
-    }
-
     pub(crate) fn devices(&self) -> Option<&Arc<Devices>> {
-        self.inner.devices.as_ref()
+        self.inner.background.devices()
     }
 
     pub(crate) fn pools(&self) -> &Pools {
-        &self.inner.pools
+        &self.inner.resources.pools
     }
 
-    pub(crate) fn filter_cache(&self) -> &Arc<FilterCache> {
-        &self.inner.account.filter_cache
-    }
-
-    pub(crate) fn maintenance(&self) -> &Arc<Maintenance> {
-        &self.inner.maintenance
-    }
-
-    pub(crate) fn profiler(&self) -> &Arc<Profiler> {
-        &self.inner.profiler
-    }
-
-    pub(crate) fn scratches(&self) -> &Arc<Scratches> {
-        &self.inner.scratches
-    }
-
-    /// The time on the clock, in microseconds since 1970.
-    pub(crate) fn now_micros(&self) -> u64 {
-        self.inner.options.clock.unix_micros()
+    pub(crate) fn background(&self) -> &Arc<Background> {
+        &self.inner.background
     }
 
     /// The times of a command for a group that has applied commands up to `applied_micros`.
     pub(crate) fn command_time(&self, applied_micros: u64) -> CommandTime {
-        self.inner.account.times.next(applied_micros)
+        self.inner.upkeep.times.next(applied_micros)
+    }
+
+    /// Plans searches by how fast this machine is from now on: by the figures in the
+    /// data directory, or if it has none that are this machine's, and undisturbed, by
+    /// those that a thread of low priority measures in about a second. Until then, and
+    /// without this call, they are those of a typical machine.
+    ///
+    /// # Errors
+    /// `Unavailable` if the figures cannot be read, `Exhausted` if the operating system
+    /// gives no thread. The engine goes on as before.
+    pub fn profile_machine(&self) -> Result<()> {
+        self.inner.resources.profiler.load_or_measure(self.options(), self.background())
+    }
+
+    /// What searches are planned with.
+    pub fn machine_profile(&self) -> Arc<MachineProfile> {
+        self.inner.resources.profiler.profile()
     }
 }
 
@@ -245,12 +207,12 @@ impl Inner {
         if self.is_closed.swap(true, Ordering::AcqRel) {
             return;
         }
-        self.profiler.stop();
+        self.resources.profiler.stop();
         self.ticker.stop();
-        if let Some(devices) = &self.devices {
+        if let Some(devices) = self.background.devices() {
             devices.stop();
         }
-        stop(&self.catalogue, Some(&self.node), &self.maintenance);
+        stop(&self.catalogue, &self.node, &self.background);
     }
 }
 
@@ -262,12 +224,13 @@ impl Drop for Inner {
 
 /// Ends what writes, also of an engine that did not open: nothing of it may touch the
 /// directory when somebody else opens it.
-fn stop(catalogue: &Catalogue, node: Option<&Node<Machine>>, maintenance: &Maintenance) {
+fn stop(catalogue: &Catalogue, node: &Node<Group>, background: &Background) {
     for shard in catalogue.shards() {
         shard.stop();
     }
-    if let Some(node) = node {
-        node.stop();
-    }
-    maintenance.stop();
+    node.stop();
+    background.stop();
 }
+
+#[cfg(test)]
+mod tests;

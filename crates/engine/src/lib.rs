@@ -44,74 +44,61 @@
 //! ```
 
 mod aggregate;
-mod attached;
-mod calls;
+mod blocking;
 mod catalogue;
-mod columns;
-mod command;
 mod cursor;
-mod declare;
-mod describe;
-mod devices;
-mod disk_room;
-mod document;
+mod declarations;
+mod descriptions;
 mod engine;
-mod expiry;
 mod explanation;
-mod fetch;
-mod filtering;
-mod first;
 mod handle;
-mod hot;
-mod machine;
-mod maintenance;
-mod memory;
 mod opening;
 mod options;
 mod profile;
+mod queues;
 mod quotas;
-mod reading;
+mod reads;
 mod release;
 mod request;
+mod resources;
 mod rows;
-mod scratches;
+mod scalar_column;
 mod search;
-mod segment;
 mod settling;
-mod shard;
 mod snapshot;
-mod ticker;
+mod top_n;
 mod trial;
-mod validate;
-mod vectors;
+mod upkeep;
 mod verify;
-mod writing;
+mod writes;
 
 pub use aggregate::{Aggregate, Aggregated, Figure, Function, Group, GroupColumn, GroupOrder};
-pub use devices::{DeviceFigures, DeviceOptions};
-pub use document::check_document;
 pub use engine::Engine;
 pub use explanation::{
     Analysis, Explain, ExplainedSegment, Explanation, Placement, SegmentAnalysis, WayRun,
 };
 pub use handle::CollectionHandle;
-pub use memory::{AnswerMemory, MemoryOptions, Pressure};
 pub use options::{Compaction, EngineOptions};
 pub use profile::{calibrate, machine_figures};
 pub use request::{
     Applied, ApplyMode, Change, Collection, CollectionStats, Count, Description, Direction, Done,
-    Get, GroupHits, HitGroup, LogFigures, Missing, OrderBy, Page, QueryHits, RecallDrift,
-    RowFilter, Scroll, Search, SearchAnswer, SearchReport, SegmentDescription,
-    SegmentIndexDescription, SegmentState, Selection, Stats, Summary, Update, UpsertCondition,
-    ValueSpread, Write, WriteOutcome,
+    Get, GroupHits, HitGroup, LogFigures, OrderBy, Page, QueryHits, Scroll, Search, SearchAnswer,
+    SearchReport, SegmentDescription, SegmentIndexDescription, SegmentState, Stats, Summary,
+    ValueSpread,
 };
-pub use shard::Space;
 pub use snapshot::{Pinned, PinnedFile, RestoreAs, SnapshotCollection, StagedFile, Staging};
 pub use trial::{Trial, TrialFigures, TrialReport, TrialRequest, TrialState};
-pub use verify::{FileRole, Verification, VerifiedFile, give_up_damaged, verify};
+pub use verify::{Verification, give_up_damaged, verify};
 pub use vicinal_exec::{AdmissionStats, NodeStats, Topology};
+pub use vicinal_filter::RowFilter;
 pub use vicinal_index::{DeviceState, Work};
 pub use vicinal_machine::Measured;
 pub use vicinal_planner::{
     Candidate, Cost, Grounds, IndexForecast, Prediction, QueryMix, Recall, SearchPlan, Way,
+};
+pub use vicinal_segment::{AnswerMemory, MemoryOptions, Pressure};
+pub use vicinal_shard::document::check_document;
+pub use vicinal_shard::{
+    DeviceFigures, DeviceOptions, FileRole, Missing, RecallDrift, Selection, Space, Update,
+    UpsertCondition, VerifiedFile, Write, WriteOutcome,
 };

@@ -1,0 +1,122 @@
+//! Every way through the segments of a search that is explained, run in turns.
+
+use super::Explaining;
+use crate::explanation::{ExplainedSegment, WayRun};
+use crate::search::Plan;
+use std::mem::replace;
+use std::time::Duration;
+use vicinal_planner::SearchPlan;
+use vicinal_segment::{SegmentPlan, SegmentView};
+use vicinal_types::{Result, Stopped};
+
+/// No round begins after so long: the first may take what the dearest ways take.
+const ROUNDS_FOR: Duration = Duration::from_secs(1);
+
+/// Searches for other rows before one that is timed: a server's searches follow each other, and
+/// find in the caches what all of them read. Those that take long read more than these hold.
+const WARM_UPS: usize = 8;
+const WARMED_NANOS_MAX: u64 = 1_000_000;
+
+/// What the rounds of one way took, and the keys that it found.
+struct Runs {
+    way: usize,
+    nanos: Vec<u64>,
+    keys: Vec<f32>,
+}
+
+impl Plan {
+    /// Runs every way through every segment so many times, one after the other, so that what
+    /// disturbs the machine for a while disturbs all; each segment as if there were no others.
+    pub(super) fn compare(
+        &mut self,
+        explaining: &Explaining,
+        rounds: usize,
+        segments: &mut [ExplainedSegment],
+    ) -> Result<(), Stopped> {
+        let nanos_max = ROUNDS_FOR.as_nanos() / segments.len().max(1) as u128;
+        for (at, segment) in segments.iter_mut().enumerate() {
+            let ways = segment.ways.iter().enumerate();
+            let ways = ways.filter(|(_, way)| way.predicted.is_some());
+            let run = |(way, _)| Runs { way, nanos: Vec::new(), keys: Vec::new() };
+            let mut runs: Vec<_> = ways.map(run).collect();
+            let start = explaining.clock.now();
+            for round in 0..rounds {
+                if round > 0 && u128::from(explaining.since(start)) > nanos_max {
+                    break;
+                }
+                for run in &mut runs {
+                    self.run_way(explaining, at, segment, run)?;
+                }
+            }
+            segment.runs = told(segment, runs);
+        }
+        Ok(())
+    }
+
+    /// Goes one way through a segment once.
+    fn run_way(
+        &mut self,
+        explaining: &Explaining,
+        at: usize,
+        segment: &ExplainedSegment,
+        run: &mut Runs,
+    ) -> Result<(), Stopped> {
+        let Some(predicted) = &segment.ways[run.way].predicted else { return Ok(()) };
+        let part = SegmentPlan::new(predicted, self.parts[at].passing.clone());
+        let planned = replace(&mut self.parts[at], part);
+        let outcome = self.resources.scratches.with(|worker| {
+            for other in self.others(at, run.nanos.len(), predicted.cost.nanos) {
+                self.search_segment(other, at, self.k, worker)?;
+                worker.candidates.clear();
+            }
+            let (outcome, nanos) =
+                explaining.timed(|| self.search_segment(&self.queries, at, self.k, worker));
+            run.nanos.push(nanos);
+            run.keys.clear();
+            run.keys.extend(worker.candidates.iter().map(|found| found.key));
+            outcome
+        });
+        self.parts[at] = planned;
+        outcome.map(|_| ())
+    }
+
+    /// Some rows of a segment in a file, others in each round, if a way takes so little.
+    fn others(&self, at: usize, round: usize, nanos: u64) -> impl Iterator<Item = &[u8]> {
+        let vectors = match &self.view.segments[at] {
+            SegmentView::Sealed(sealed) if nanos <= WARMED_NANOS_MAX => {
+                let part = sealed.file.rows.vectors(self.column);
+                part.map(|part| &part.vectors).filter(|vectors| !vectors.is_empty())
+            }
+            SegmentView::Sealed(_) | SegmentView::Memory(_) => None,
+        };
+        let numbers = round * WARM_UPS..(round + 1) * WARM_UPS;
+        vectors.into_iter().flat_map(move |vectors| {
+            numbers.clone().map(|number| {
+                // Far from each other, whatever order rows came in.
+                let row = (number as u64 + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+                let row = u32::try_from(row % u64::from(vectors.len())).unwrap_or(0);
+                vectors.row(row)
+            })
+        })
+    }
+}
+
+/// What the runs say of each way: the median of their times, and how much of what an exact
+/// way found this one did.
+fn told(segment: &ExplainedSegment, runs: Vec<Runs>) -> Vec<Option<WayRun>> {
+    let is_exact = |run: &&Runs| {
+        let plan = segment.ways[run.way].predicted.map(|way| way.plan);
+        matches!(plan, Some(SearchPlan::Scan | SearchPlan::Skip))
+    };
+    let exact = runs.iter().find(is_exact).map(|run| run.keys.clone()).unwrap_or_default();
+    let farthest = exact.iter().copied().fold(f32::NEG_INFINITY, f32::max);
+    let mut all = vec![None; segment.ways.len()];
+    for Runs { way, mut nanos, keys } in runs {
+        nanos.sort_unstable();
+        let Some(&median) = nanos.get(nanos.len() / 2) else { continue };
+        let right = keys.iter().filter(|key| **key <= farthest).count().min(exact.len());
+        let recall = if exact.is_empty() { 1.0 } else { right as f32 / exact.len() as f32 };
+        all[way] = Some(WayRun { nanos: median, rounds: nanos.len(), recall });
+    }
+    all
+}

@@ -1,0 +1,147 @@
+//! The periodic care of a node: counting its memory, and making room when memory or disk run low.
+
+mod expiry;
+mod ticker;
+
+pub(crate) use expiry::{LongPast, purge_command};
+pub(crate) use ticker::Ticker;
+
+use crate::catalogue::{Catalogue, Group, LiveCollection};
+use crate::quotas::Holding;
+use crate::resources::Resources;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use vicinal_cluster::Node;
+use vicinal_segment::{MemoryBudget, Pressure, SegmentView, View};
+use vicinal_shard::command::CommandClock;
+use vicinal_shard::{Background, Shard};
+
+/// Growing segments below this are not sealed early: their files would be many.
+const SEALED_EARLY_MIN: u64 = 1 << 20;
+
+/// Everybody who holds memory, and whom jobs ask for more.
+pub(crate) struct Upkeep {
+    pub(crate) catalogue: Arc<Catalogue>,
+    pub(crate) node: Node<Group>,
+    pub(crate) resources: Arc<Resources>,
+    pub(crate) background: Arc<Background>,
+
+    pub(crate) times: CommandClock,
+    pub(crate) long_past: LongPast,
+}
+
+impl Upkeep {
+    /// Bytes by component.
+    pub(crate) fn components(&self) -> Vec<(&'static str, u64)> {
+        let log = self.node.log_stats();
+        let (_, waiting) = self.node.waiting();
+        let mut sums = [0_u64; 3];
+        for shard in self.catalogue.shards() {
+            let (id_maps, history) = shard.map_bytes();
+            let of_shard = [growing_bytes(&shard.view()), id_maps as u64, history as u64];
+            sums.iter_mut().zip(of_shard).for_each(|(sum, bytes)| *sum += bytes);
+        }
+        let [growing, id_maps, history] = sums;
+        let log_memory = log.cache_bytes + log.index_bytes + log.gathered_bytes;
+        let mut components = vec![
+            ("growing segments", growing),
+            ("id maps", id_maps),
+            ("tombstones and request ids", history),
+            ("index builds and merges", self.background.work().taken()),
+            ("index copies in large pages", self.background.hot_memory().used()),
+            ("indexes of usual filters", self.background.partial_memory().used()),
+            ("filter cache", self.resources.filter_cache.bytes()),
+            ("free search buffers", self.resources.scratches.stats().free_bytes),
+            ("answers on their way", self.resources.answers.bytes()),
+            ("texts of groups", self.resources.group_texts.load(Ordering::Relaxed)),
+            ("log cache and index", log_memory as u64),
+            ("writes on their way", waiting as u64),
+        ];
+        components.extend(self.budget().others());
+        // Builds, answers and clients take more than anybody counts, and the system ends a
+        // process for what it has.
+        let counted = components.iter().map(|(_, bytes)| bytes).sum();
+        components.push(("everything else", self.budget().uncounted(counted)));
+        components
+    }
+
+    /// Counts everything anew, and lets go of what can be spared if it is too much.
+    pub(crate) fn round(&self) {
+        self.resources.filter_cache.tidy();
+        self.catalogue.shards().iter().for_each(|shard| shard.tidy_partial_indexes());
+        self.seal_for_the_disk();
+        let used = self.components().into_iter().map(|(_, bytes)| bytes).sum();
+        self.budget().set_counted(used);
+        let shards = self.catalogue.shards();
+        self.background.set_index_bytes(shards.iter().map(|shard| shard.index_bytes()).sum());
+        if self.budget().pressure() == Pressure::Calm {
+            if self.budget().is_wanted() {
+                shards.iter().any(|shard| shard.give_back_copy());
+            }
+            return;
+        }
+        self.resources.filter_cache.clear();
+        if !shards.iter().any(|shard| shard.give_back_copy()) {
+            metrics::counter!("vicinal_memory_pressure_rounds_total").increment(1);
+        }
+        seal_largest(&shards);
+    }
+
+    /// Where the disk has no room for writes, what is in memory goes into files: these take
+    /// less than the log that is kept for it.
+    fn seal_for_the_disk(&self) {
+        let (shards, room) = (self.catalogue.shards(), self.background.disk_room());
+        room.set_unsealed(shards.iter().map(|shard| shard.unsealed_bytes()).sum());
+        if room.check_write().is_err() {
+            seal_largest(&shards);
+        }
+    }
+
+    /// The account's sum and marks.
+    pub(crate) fn budget(&self) -> &MemoryBudget {
+        self.background.budget()
+    }
+}
+
+/// Seals the growing segment that has the most, unless that is little.
+fn seal_largest(shards: &[Arc<Shard>]) {
+    let growing = |shard: &Arc<Shard>| shard.growing_bytes();
+    let largest = shards.iter().filter(|shard| !shard.has_frozen()).max_by_key(|of| growing(of));
+    if let Some(shard) = largest.filter(|shard| growing(shard) >= SEALED_EARLY_MIN) {
+        shard.freeze();
+        shard.request_flush();
+    }
+}
+
+/// What a collection holds.
+pub(crate) fn holding(live: &LiveCollection) -> Holding {
+    let Ok(shard) = &live.shard else { return Holding::default() };
+    let view = shard.view();
+    let (id_maps, history) = shard.map_bytes();
+    let sealed = view.segments.iter().filter_map(|segment| match segment {
+        SegmentView::Sealed(sealed) => Some((sealed.file_bytes(), sealed.copied_bytes())),
+        SegmentView::Memory(_) => None,
+    });
+    let (disk_bytes, copies) =
+        sealed.fold((0, 0), |(disk, copies), (file, copy)| (disk + file, copies + copy));
+    let read_whole = if shard.reads_files_whole() { disk_bytes } else { 0 };
+    let maps = (id_maps + history) as u64;
+    let memory_bytes = growing_bytes(&view) + maps + shard.build_bytes() + copies + read_whole;
+    let in_memory = view.segments.iter().map(|segment| match segment {
+        SegmentView::Memory(memory) => memory.bytes() as u64,
+        SegmentView::Sealed(_) => 0,
+    });
+    // They are about to become files.
+    let disk_bytes = disk_bytes + in_memory.sum::<u64>();
+    Holding { rows: view.live_count(), memory_bytes, disk_bytes }
+}
+
+/// Bytes of rows and graphs of segments in memory, and of what leads to those of sealed ones
+/// until they have their index.
+fn growing_bytes(view: &View) -> u64 {
+    let of_segment = |segment: &SegmentView| match segment {
+        SegmentView::Memory(memory) => memory.bytes() as u64,
+        SegmentView::Sealed(sealed) => sealed.interim_bytes(),
+    };
+    view.segments.iter().map(of_segment).sum()
+}

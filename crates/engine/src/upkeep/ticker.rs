@@ -1,0 +1,108 @@
+//! The thread that looks after what is due: segments to freeze, flushes, builds and
+//! merges to queue, shards to open that could not be opened, expired rows, a log that grows too long, free disk space.
+
+use super::Upkeep;
+use super::expiry::Purges;
+use crate::catalogue::Reopening;
+use crate::options::{Compaction, EngineOptions};
+use parking_lot::{Condvar, Mutex, MutexGuard};
+use std::sync::Arc;
+use std::thread::JoinHandle;
+use std::time::Duration;
+use vicinal_types::{Error, Result};
+
+/// Between two looks. Intervals of segments are whole seconds.
+const PERIOD: Duration = Duration::from_millis(250);
+
+/// Between two looks at which pages of files are in memory, at least,
+const LOOKS_APART: Duration = Duration::from_secs(1);
+
+/// at most,
+const LOOKS_APART_MAX: Duration = Duration::from_secs(10);
+
+/// and between these so many times as long as one takes.
+const LOOK_ONE_IN: u32 = 100;
+
+/// The thread.
+pub(crate) struct Ticker {
+    shared: Arc<Shared>,
+    thread: Mutex<Option<JoinHandle<()>>>,
+}
+
+struct Shared {
+    /// Guards whether to end. Rank: a leaf.
+    is_stopping: Mutex<bool>,
+    changed: Condvar,
+}
+
+impl Ticker {
+    /// Starts the thread.
+    ///
+    /// # Errors
+    /// `Exhausted` if the operating system gives no thread.
+    pub(crate) fn start(upkeep: Arc<Upkeep>, options: &EngineOptions) -> Result<Self> {
+        let shared = Arc::new(Shared { is_stopping: Mutex::new(false), changed: Condvar::new() });
+        upkeep.background.disk_room().look();
+        upkeep.catalogue.look_for_pages();
+        let (of_thread, options) = (Arc::clone(&shared), options.clone());
+        let builder = std::thread::Builder::new().name("ticker".into());
+        let thread = builder.spawn(move || of_thread.run(&upkeep, &options));
+        let thread = thread.map_err(|error| {
+            Error::exhausted("no thread could be started for the ticker").caused_by(error)
+        })?;
+        Ok(Self { shared, thread: Mutex::new(Some(thread)) })
+    }
+
+    /// Ends the thread.
+    pub(crate) fn stop(&self) {
+        *self.shared.is_stopping.lock() = true;
+        self.shared.changed.notify_all();
+        if let Some(thread) = self.thread.lock().take()
+            && thread.join().is_err()
+        {
+            tracing::error!("the ticker ended with a panic");
+        }
+    }
+}
+
+impl Shared {
+    fn run(&self, upkeep: &Upkeep, options: &EngineOptions) {
+        let catalogue = &upkeep.catalogue;
+        let (mut purges, mut reopening) = (Purges::default(), Reopening::default());
+        let mut next_look = options.clock.now() + LOOKS_APART;
+        let mut is_stopping = self.is_stopping.lock();
+        // Looked at before the first wait, too: the end may come before the start.
+        while !*is_stopping {
+            if !self.changed.wait_for(&mut is_stopping, PERIOD).timed_out() {
+                continue;
+            }
+            MutexGuard::unlocked(&mut is_stopping, || {
+                catalogue.shorten_log(options.log_max_bytes);
+                catalogue.save_rest();
+                for shard in catalogue.shards() {
+                    if shard.freeze_if_due() {
+                        shard.request_flush();
+                    }
+                    shard.request_builds();
+                    shard.request_copies();
+                    shard.request_growth();
+                    shard.request_recall();
+                    if options.compaction == Compaction::Automatic {
+                        shard.request_merges(shard.writes());
+                    }
+                }
+                let now = options.clock.now();
+                catalogue.reopen(&mut reopening, now);
+                purges.round(now, upkeep);
+                upkeep.round();
+                if options.clock.now() >= next_look {
+                    let began = options.clock.now();
+                    catalogue.look_for_pages();
+                    let took = options.clock.now().saturating_duration_since(began);
+                    next_look = began + (took * LOOK_ONE_IN).clamp(LOOKS_APART, LOOKS_APART_MAX);
+                }
+                upkeep.background.disk_room().look();
+            });
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! Searching segments in memory: by their graph, and what that lacks by a scan.
+
+use super::scans::Scan;
+use super::ways::memory_indexed;
+use super::{Question, Target};
+use crate::columns::id_ref;
+use crate::memory::{MemoryView, Retained};
+use crate::scratches::Buffers;
+use crate::sealed::SealedView;
+use crate::view::SegmentView;
+use vicinal_index::{Neighbor, Search as IndexSearch, Work};
+use vicinal_planner::EffortUnit;
+use vicinal_types::{Bitmap, Result, Stopped};
+
+impl Question {
+    /// The segment in memory with a graph, if that is what is searched.
+    pub(crate) fn memory_of<'a>(&self, segment: &'a SegmentView) -> Option<&'a MemoryView> {
+        let memory = match segment {
+            SegmentView::Memory(memory) => memory,
+            SegmentView::Sealed(sealed) => &*self.retained(sealed)?.memory,
+        };
+        memory.graph(self.column).map(|_| memory)
+    }
+
+    /// A sealed segment as it is still in memory, if it is to be searched there. Not
+    /// under a filter, which says what passes by the rows of the file.
+    pub fn retained<'a>(&self, sealed: &'a SealedView) -> Option<&'a Retained> {
+        let retained = sealed.retained.as_ref().filter(|_| self.filter.is_none())?;
+        let is_used =
+            sealed.index(self.column).is_none() && retained.memory.graph(self.column).is_some();
+        is_used.then_some(retained)
+    }
+
+    /// Adds the nearest rows of a segment in memory to what was found: `k` of those
+    /// in its graph and `k` of the others.
+    pub(crate) fn search_memory(
+        &self,
+        query: &[u8],
+        memory: &MemoryView,
+        allowed: Option<&Bitmap>,
+        target: Target<'_>,
+        buffers: &mut Buffers,
+    ) -> Result<u64, Stopped> {
+        let &mut Buffers { ref mut scratch, ref mut top, ref mut found, competes, .. } = buffers;
+        let mut work = Work::default();
+        let mut scanned_from = 0;
+        if let Some(graph) = memory.graph(self.column) {
+            let visible = graph.inserted().min(memory.row_count);
+            let passing = || allowed.map_or(memory.row_count.into(), |rows| rows.count() as u64);
+            // Without a filter those that pass are those that live.
+            let rows = || match &self.filter {
+                None => passing(),
+                Some(_) => memory.live_count(),
+            };
+            let replan = |wanted| {
+                let asked = graph.asked_curve();
+                self.choose(&memory_indexed(graph, &asked, rows()), passing(), wanted, self.cost)
+            };
+            let nearest =
+                self.widen(EffortUnit::Candidates, target, replan, |wanted, effort| {
+                    let (partial_ok, search) =
+                        (self.takes_partial, IndexSearch::new(wanted, effort));
+                    let search = IndexSearch { allowed, competes, partial_ok, ..search };
+                    graph.search(memory, visible, query, &search, scratch, &self.cancel).map(Some)
+                })?;
+            if let Some(nearest) = nearest {
+                found.extend_from_slice(&nearest.neighbors);
+                work += nearest.work;
+                scratch.give_back(nearest.neighbors);
+                if work.is_cut {
+                    buffers.work += work;
+                    return Err(Stopped::Deadline);
+                }
+                scanned_from = visible;
+            }
+        }
+        top.reset_among(target.k, self.keys);
+        let id = |row| {
+            let (chunk, row) = memory.locate(row);
+            id_ref(&chunk.rows.ids, row as usize)
+        };
+        let order = |a, b| id(a).cmp(&id(b));
+        let mut scanned = memory.stretches(self.column, scanned_from..memory.row_count);
+        let mut scan = Scan { query, allowed, k: target.k, order: &order, top, work: &mut work };
+        let outcome = scanned.try_for_each(|some| self.scan_some(&some, &mut scan, scratch));
+        top.settle(&order);
+        let of_graph = found.len();
+        top.drain_into(found);
+        if competes {
+            scratch.add_rivals(&found[of_graph..]);
+        }
+        buffers.work += work;
+        outcome.map(|()| work.distances)
+    }
+
+    /// [`search_memory`](Self::search_memory) of a sealed segment; rows are its own.
+    pub(crate) fn search_retained(
+        &self,
+        query: &[u8],
+        retained: &Retained,
+        target: Target<'_>,
+        buffers: &mut Buffers,
+    ) -> Result<u64, Stopped> {
+        let live = retained.live.as_deref();
+        let outcome = self.search_memory(query, &retained.memory, live, target, buffers);
+        // Rows that were not sealed were deleted before, so none of them is found.
+        buffers.found.retain_mut(|Neighbor { row, .. }| {
+            let sealed = retained.sealed_row(*row);
+            *row = sealed.unwrap_or(*row);
+            sealed.is_some()
+        });
+        outcome
+    }
+}

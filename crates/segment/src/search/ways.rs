@@ -1,0 +1,197 @@
+//! The ways through a segment, as the planner sees it.
+
+use super::{Question, SegmentPlan};
+use crate::filters::Passing;
+use crate::memory::GrowingGraph;
+use crate::recalls::AskedCurve;
+use crate::sealed::{BuiltIndex, LearnedCurves, PartialIndex, SealedView};
+use crate::view::SegmentView;
+use arc_swap::Guard;
+use vicinal_planner::{
+    Calibration, Candidates, DiskReads, EffortUnit, Indexed, RowCost, SearchPlan, Segment, Way,
+    partial_index_after, plan_search,
+};
+use vicinal_types::{Density, Effort, IndexParams, Result};
+
+/// Any graph promises so much, with some effort.
+const RECALL_EASY: f32 = 0.98;
+
+/// What users' queries taught about the index of a segment.
+pub(super) struct Taught {
+    curves: LearnedCurves,
+    /// The same of searches by the filter at hand.
+    filtered: AskedCurve,
+}
+
+impl Question {
+    /// The rows of a segment that may be found, and what leads to them.
+    pub fn passing(&self, segment: &SegmentView) -> Result<Passing> {
+        let Some(filter) = &self.filter else { return Ok(Passing::live(segment)) };
+        let mut passing = filter.passing(segment, &self.cancel)?;
+        if let (SegmentView::Sealed(sealed), Some(found)) = (segment, &passing.found) {
+            let partial = sealed.index(self.column).and_then(|built| built.partial.get(found));
+            let partial = partial.filter(|partial| partial.suits(sealed));
+
+            passing.partial =
+                partial.filter(|partial| self.is_promised(partial, segment, passing.count));
+        }
+        Ok(passing)
+    }
+
+    /// Every way through a segment of which these rows pass.
+    pub fn candidates(&self, segment: &SegmentView, passing: &Passing) -> Candidates {
+        if let Some(partial) = &passing.partial {
+            let asked = partial.asked_curve();
+            return self.partial_ways(segment, passing.count, partial.indexed(&asked));
+        }
+        let (taught, asked);
+        let graph = self.memory_of(segment).and_then(|memory| memory.graph(self.column));
+        let index = match (graph, segment) {
+            (Some(graph), _) => {
+                asked = graph.asked_curve();
+                Some(memory_indexed(graph, &asked, segment.live_count()))
+            }
+            (None, SegmentView::Sealed(sealed)) => {
+                taught = self.taught_of(sealed, passing);
+                self.file_indexed(sealed, &taught)
+            }
+            (None, SegmentView::Memory(_)) => None,
+        };
+        let k = index.as_ref().map_or(self.k, |index| self.first_k(index.unit()));
+        let is_coded = self.is_coded(segment);
+        let (rows, passing) = (segment.live_count(), passing.density);
+        let row = match segment {
+            SegmentView::Sealed(sealed) => self.cost_in(sealed),
+            SegmentView::Memory(_) => self.cost,
+        };
+        self.ways(k, Segment { rows, passing, index, row, is_coded })
+    }
+
+    /// Whether an index of few rows leads to nearly all neighbours, if these are asked for: of
+    /// the segment's own more may be known.
+    fn is_promised(&self, partial: &PartialIndex, segment: &SegmentView, passing: u64) -> bool {
+        if !matches!(self.effort, Effort::MinRecall(recall) if recall > RECALL_EASY) {
+            return true;
+        }
+        let asked = partial.asked_curve();
+        let ways = self.partial_ways(segment, passing, partial.indexed(&asked));
+        ways.all().iter().any(|way| way.way == Way::PartialIndex && way.predicted.is_some())
+    }
+
+    /// The ways to rows that have an index of their own.
+    pub(super) fn partial_ways(
+        &self,
+        segment: &SegmentView,
+        passing: u64,
+        indexed: Indexed<'_>,
+    ) -> Candidates {
+        let k = self.first_k(indexed.unit());
+        let rows = segment.live_count();
+        let (passing, index) = (Density::strewn(passing, rows), Some(indexed));
+        self.ways(k, Segment { rows, passing, index, row: self.cost, is_coded: false })
+            .by_partial_index()
+    }
+
+    /// Whether searches that have taken so long pay an index of the rows alone that pass.
+    pub fn pays_partial_index(&self, sealed: &SealedView, part: &SegmentPlan, spent: u64) -> bool {
+        let taught = self.taught_of(sealed, &part.passing);
+        // Others cannot hand on what they know of these rows.
+        let is_graph = |built: &&BuiltIndex| {
+            !built.is_interim && matches!(built.index().params(), IndexParams::Graph(_))
+        };
+        let indexed = sealed.index(self.column).filter(is_graph);
+        let Some(indexed) = indexed.and_then(|_| self.file_indexed(sealed, &taught)) else {
+            return false;
+        };
+        let (asked, index) = ((self.effort, self.k), (&indexed, part.passing.count));
+        let after = partial_index_after(asked, part.nanos, index, (self.vector, self.cost));
+        after.is_some_and(|after| spent >= after)
+    }
+
+    /// What comparing with a row of a segment in a file takes, and reading its index.
+    pub(super) fn cost_in(&self, sealed: &SealedView) -> RowCost {
+        let rows = sealed.file.rows.vectors(self.column);
+        let index = sealed.index(self.column).map_or(0.0, BuiltIndex::part_on_disk);
+        let rows = rows.map_or(0.0, |part| part.vectors.on_disk().part());
+        let (rows, index, wanted) = (rows.into(), index.into(), self.k as f64);
+        let disk = DiskReads { rows, index, wanted, ..self.cost.disk };
+        RowCost { disk, ..self.cost }
+    }
+
+    /// Whether codes rule out rows of a segment that is scanned.
+    fn is_coded(&self, segment: &SegmentView) -> bool {
+        match segment {
+            SegmentView::Sealed(sealed) => {
+                let part = sealed.file.rows.vectors(self.column);
+                part.is_some_and(|part| part.has_useful_codes())
+            }
+            SegmentView::Memory(memory) => {
+                let mut parts = memory.stretches(self.column, 0..memory.row_count);
+                parts.any(|some| some.part.has_useful_codes())
+            }
+        }
+    }
+
+    /// Every way to the nearest `k` of those of a segment's rows that pass, which may have
+    /// codes.
+    pub(super) fn ways(&self, k: usize, mut segment: Segment<'_>) -> Candidates {
+        // Exact as well, and rows that are too near take no room.
+        let is_near = self.keys.least > f32::NEG_INFINITY;
+        segment.index.take_if(|index| index.unit() == EffortUnit::Nothing && is_near);
+        plan_search(self.effort, k, &segment)
+    }
+
+    /// How `k` rows of a segment with an index are found, that are more than was planned for.
+    pub(super) fn choose(
+        &self,
+        indexed: &Indexed<'_>,
+        passing: u64,
+        k: usize,
+        row: RowCost,
+    ) -> SearchPlan {
+        let (rows, index) = (indexed.rows, Some(*indexed));
+        let passing = Density::strewn(passing, rows);
+        let found = self.ways(k, Segment { rows, passing, index, row, is_coded: false }).best();
+        self.shortfall.went_farther(found.recall);
+        found.plan
+    }
+
+    /// What the planner looks at of a sealed segment with an index.
+    pub(super) fn file_indexed<'a>(
+        &self,
+        sealed: &'a SealedView,
+        taught: &'a Taught,
+    ) -> Option<Indexed<'a>> {
+        let built = sealed.index(self.column)?;
+        let learned = taught.curves.as_ref().and_then(|learned| learned.as_deref());
+        let curves = learned.unwrap_or(&built.curves);
+        let calibration = curves.first().map(Calibration::of);
+        let (rows, params) = (sealed.live_count(), built.index().params());
+        let has_codes = matches!(params, IndexParams::Graph(_));
+        let filtered = taught.filtered.as_deref().map(Calibration::of);
+        Some(Indexed { rows, params, has_codes, calibration, curves, filtered })
+    }
+
+    /// What users' queries taught about a segment's index, of which these rows pass.
+    pub(super) fn taught_of(&self, sealed: &SealedView, passing: &Passing) -> Taught {
+        let built = sealed.index(self.column);
+        let filtered = passing.found.as_ref().zip(built);
+        let filtered =
+            filtered.map(|(found, built)| found.curve(self.column, built.index().params()));
+        Taught {
+            curves: built.map(BuiltIndex::learned_curves),
+            filtered: filtered.unwrap_or_else(|| Guard::from_inner(None)),
+        }
+    }
+}
+
+/// What the planner looks at of a segment in memory with a graph, of so many rows that
+/// live.
+pub(super) fn memory_indexed<'a>(
+    graph: &GrowingGraph,
+    asked: &'a AskedCurve,
+    rows: u64,
+) -> Indexed<'a> {
+    let (params, calibration) = (graph.params(), graph.calibration(asked));
+    Indexed { rows, params, has_codes: false, calibration, curves: &[], filtered: None }
+}
