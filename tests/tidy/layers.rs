@@ -37,9 +37,15 @@ const LAYERS: &[(&str, &[&str])] = &[
     ),
     ("gpu", &["types", "distance", "storage", "index"]),
     ("client", &["api", "types"]),
+    ("files", &["types", "filter", "client"]),
+    ("terminal", &["types", "filter", "client", "files"]),
+    ("bench", &["types", "storage", "index", "gpu", "planner", "client", "files", "terminal"]),
     (
         "vicinal",
-        &["types", "distance", "storage", "filter", "index", "gpu", "planner", "server", "client"],
+        &[
+            "types", "distance", "storage", "filter", "index", "planner", "server", "client",
+            "files", "terminal", "bench",
+        ],
     ),
     // Tests of several crates, in folders of tests/.
     ("fuzz", &["types", "storage", "filter", "index", "scalar", "engine"]),
@@ -50,7 +56,8 @@ const LAYERS: &[(&str, &[&str])] = &[
 /// Arrows that only tests have, besides those above.
 const TEST_LAYERS: &[(&str, &[&str])] = &[
     ("server", &["client"]),
-    ("vicinal", &["api", "engine", "exec", "machine", "cluster", "kernels"]),
+    ("vicinal", &["api", "engine", "exec", "machine", "cluster"]),
+    ("bench", &["kernels"]),
 ];
 
 /// The package in tests/, which may use everything.

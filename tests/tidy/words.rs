@@ -6,8 +6,15 @@ use crate::offence::Offence;
 use crate::source::{closing, mask, tokens};
 
 /// Where `async` may stand: the edge of the process.
-const ASYNC_HOMES: [&str; 5] =
-    ["crates/api/", "crates/client/", "crates/server/", "crates/vicinal/", "tests/"];
+const ASYNC_HOMES: [&str; 7] = [
+    "crates/api/",
+    "crates/client/",
+    "crates/server/",
+    "crates/terminal/",
+    "crates/bench/",
+    "crates/vicinal/",
+    "tests/",
+];
 
 /// Where `unsafe` may stand; ARCHITECTURE.md's invariant 10.
 const UNSAFE_HOMES: [&str; 5] = [

@@ -1,8 +1,8 @@
 //! The commands and their help.
 
 use crate::commands::{
-    aggregate, apply, bench, calibrate, count, delete, demo, describe, drop, explain, flush, get,
-    health, import, list, machine, scroll, search, serve, snapshot, stats, tune, update, verify,
+    aggregate, apply, calibrate, count, delete, demo, describe, drop, explain, flush, get, health,
+    import, list, machine, scroll, search, serve, snapshot, stats, tune, update, verify,
 };
 use crate::failure::Failure;
 
@@ -117,8 +117,8 @@ enum Command {
     Tune(tune::Args),
 
     /// Measure an index in process, or a server under load.
-    #[command(after_help = bench::EXAMPLES)]
-    Bench(bench::Args),
+    #[command(after_help = vicinal_bench::EXAMPLES)]
+    Bench(vicinal_bench::Args),
 }
 
 impl Cli {
@@ -147,7 +147,7 @@ impl Cli {
             Command::Machine(args) => machine::run(&args),
             Command::Calibrate(args) => calibrate::run(&args),
             Command::Tune(args) => tune::run(&args),
-            Command::Bench(args) => bench::run(&args),
+            Command::Bench(args) => vicinal_bench::run(&args, vicinal_server::held_bytes),
         }
     }
 }

@@ -2,7 +2,6 @@
 
 pub(crate) mod aggregate;
 pub(crate) mod apply;
-pub(crate) mod bench;
 pub(crate) mod calibrate;
 pub(crate) mod count;
 pub(crate) mod delete;

@@ -9,19 +9,15 @@ mod cli;
 mod commands;
 
 mod collection_file;
-mod connection;
-mod failure;
 mod filter;
-mod indexing;
 mod moment;
-mod output;
 mod reading;
 mod recall;
-mod source;
 
 use clap::Parser as _;
 use failure::Failure;
 use std::process::ExitCode;
+use vicinal_terminal::{connection, failure, indexing, output};
 
 fn main() -> ExitCode {
     match cli::Cli::parse().run() {

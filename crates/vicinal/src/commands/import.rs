@@ -5,18 +5,21 @@ mod declare;
 mod ids;
 mod insertion;
 mod load;
+mod options;
 mod repeats;
 
-pub(crate) use load::{Loaded, Options, Upsert, load};
+pub(crate) use load::{Loaded, load};
+pub(crate) use options::{Options, Upsert};
 
 use crate::connection::{Target, block_on};
 use crate::failure::Failure;
 use crate::filter::ConditionArgs;
 use crate::output;
-use crate::source::Source;
 use serde_json::json;
 use std::path::PathBuf;
 use vicinal_client::{ElementType, Metric};
+use vicinal_files::Source;
+use vicinal_terminal::flags::{parse_element, parse_metric};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -166,25 +169,4 @@ fn print(loaded: &Loaded, as_json: bool) -> Result<(), Failure> {
         line.push_str(&format!("  indexed_s {seconds:.2}"));
     }
     output::line(line)
-}
-
-/// A metric by its name.
-pub(crate) fn parse_metric(text: &str) -> Result<Metric, String> {
-    let known =
-        [Metric::L2, Metric::InnerProduct, Metric::Cosine, Metric::Hamming, Metric::Jaccard];
-    let found = known.into_iter().find(|metric| metric.name() == text);
-    found.ok_or_else(|| "it is l2, ip, cosine, hamming or jaccard".to_owned())
-}
-
-/// An element type that a file's numbers go into.
-pub(crate) fn parse_element(text: &str) -> Result<ElementType, String> {
-    let known = [
-        ElementType::F32,
-        ElementType::F16,
-        ElementType::Bf16,
-        ElementType::U8,
-        ElementType::Binary,
-    ];
-    let found = known.into_iter().find(|element| element.name() == text);
-    found.ok_or_else(|| "it is f32, f16, bf16, u8 or binary".to_owned())
 }

@@ -7,14 +7,12 @@ use crate::filter::FilterArgs;
 use crate::output::{self, Align, Grid};
 use crate::reading::{ReadArgs, print_missing};
 use crate::recall;
-use crate::source::npy;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use vicinal_client::proto::CollectionSpec;
-use vicinal_client::{
-    Collection, Effort, Found, HitGroup, Hits, One, Search, Value as Cell, Vectors,
-};
+use vicinal_client::{Collection, Found, HitGroup, Hits, One, Search, Value as Cell, Vectors};
+use vicinal_files::npy;
+use vicinal_terminal::flags::{EffortArgs, vector_column};
 use vicinal_types::limits::K_MAX;
 
 /// Rows of a page: few pages, each far below what a message may have.
@@ -81,7 +79,7 @@ pub(crate) struct Asked {
     filter: FilterArgs,
 
     #[command(flatten)]
-    how: How,
+    how: EffortArgs,
 
     /// Allow an answer from the server's result cache, if it has one.
     #[arg(long)]
@@ -139,34 +137,6 @@ struct Bounds {
     /// Only rows whose score is at least this, or at most under ip and cosine.
     #[arg(long, value_name = "SCORE", allow_negative_numbers = true)]
     inner_radius: Option<f32>,
-}
-
-/// How hard to try: at most one of the three.
-#[derive(Clone, Copy, Debug, clap::Args)]
-#[group(multiple = false)]
-pub(crate) struct How {
-    /// Candidates that indexes keep.
-    #[arg(long, value_name = "N")]
-    pub(crate) effort: Option<u32>,
-
-    /// Mean recall that the server chooses the effort for; if nothing is said, what the column declares, or 0.95.
-    #[arg(long, value_name = "RECALL")]
-    pub(crate) min_recall: Option<f32>,
-
-    /// Compare with every row.
-    #[arg(long)]
-    pub(crate) exact: bool,
-}
-
-impl How {
-    /// What was named, if anything.
-    pub(crate) fn effort(self) -> Option<Effort> {
-        match (self.effort, self.min_recall) {
-            (Some(effort), _) => Some(Effort::Candidates(effort as usize)),
-            (None, Some(recall)) => Some(Effort::MinRecall(recall)),
-            (None, None) => self.exact.then_some(Effort::Exact),
-        }
-    }
 }
 
 impl Asked {
@@ -277,20 +247,6 @@ async fn query(collection: &Collection, args: &Asked) -> Result<Vectors, Failure
                 format!("id {id} is not in what can be read of `{name}`: {missing}")
             }
         })
-    })
-}
-
-/// The vector column of that name, or the only one.
-pub(crate) fn vector_column<'a>(spec: &'a CollectionSpec, name: &str) -> Result<&'a str, Failure> {
-    let found = match (name, &spec.vectors[..]) {
-        ("", [only]) => Some(only),
-        ("", _) => None,
-        (name, columns) => columns.iter().find(|column| column.name == name),
-    };
-    found.map(|column| column.name.as_str()).ok_or_else(|| {
-        let names: Vec<_> = spec.vectors.iter().map(|column| column.name.as_str()).collect();
-        let (name, names) = (&spec.name, names.join("`, `"));
-        Failure::new(format!("say --vector-column: collection `{name}` has `{names}`"))
     })
 }
 

@@ -7,9 +7,6 @@ mod settings;
 mod trials;
 
 use crate::collection_file::{CollectionFile, index_section};
-use crate::commands::bench::ann::data::Data;
-use crate::commands::bench::ann::plot::Figure;
-use crate::commands::import::{parse_element, parse_metric};
 use crate::connection::{Connection, block_on};
 use crate::failure::Failure;
 use crate::output;
@@ -20,10 +17,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 use trials::{Bench, Trial};
+use vicinal_bench::Data;
+use vicinal_bench::Figure;
 use vicinal_client::{
     ElementType, IndexObjective, IndexSpec, Metric, VectorType, index_spec, proto, vector_type,
 };
 use vicinal_planner::{Budget, Tuner, are_equal};
+use vicinal_terminal::flags::{parse_element, parse_metric};
 use vicinal_types::{Cancel, Clock as _, SystemClock};
 
 pub(crate) const EXAMPLES: &str = "\

@@ -1,9 +1,9 @@
 //! Recall and latency, as a client sees them.
 
 use super::words::Words;
-use crate::commands::bench::{Latencies, Percentiles};
 use crate::failure::Failure;
 use std::collections::BTreeSet;
+use vicinal_bench::{Latencies, Percentiles};
 use vicinal_client::{Collection, Hits};
 use vicinal_types::{Clock as _, SystemClock};
 
@@ -27,7 +27,7 @@ pub(super) struct Measured {
 pub(super) async fn measure(collection: &Collection, words: &Words) -> Result<Measured, Failure> {
     let queries = QUERIES.min(words.len());
     let rows = || (0..queries).map(|query| query * words.len() / queries);
-    let mut latencies = Latencies::new();
+    let mut latencies = Latencies::default();
     let mut recall = 0.0;
     for round in 0..ROUNDS {
         for row in rows() {

@@ -1,8 +1,8 @@
 //! The rows of the demo's file that are searched for.
 
 use crate::failure::Failure;
-use crate::source::Source;
 use vicinal_client::{RowId, Rows, Vectors};
+use vicinal_files::Source;
 
 /// Rows read at once.
 const CHUNK_ROWS: usize = 4_096;

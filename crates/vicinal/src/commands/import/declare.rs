@@ -2,13 +2,13 @@
 
 use crate::failure::Failure;
 use crate::output;
-use crate::source::{self, Columns, Layout, VectorLayout};
 use std::collections::{BTreeMap, BTreeSet};
 use vicinal_client::proto::{self, DescribeCollectionResponse};
 use vicinal_client::{
     Client, Code, CollectionSpec, ElementType, IdType, Metric, Rows, ScalarType, VectorType,
     scalar_type, vector_type,
 };
+use vicinal_files::{Columns, Layout, VectorLayout};
 
 /// How the columns of a file go into those of a collection.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -37,7 +37,8 @@ impl Mapping {
         let mut mapped = Rows::new(ids);
         for (name, vectors) in vectors {
             let (column, kind) = &self.vectors[&name];
-            mapped = mapped.vectors(column, source::convert(&name, &vectors, kind.element())?);
+            mapped =
+                mapped.vectors(column, vicinal_files::convert(&name, &vectors, kind.element())?);
         }
         for (name, scalars) in scalars {
             mapped = mapped.column(name, scalars);

@@ -1,12 +1,12 @@
 //! Which ids the rows of a file get: those of a column, or else their numbers.
 
-use super::load::Options;
+use super::options::Options;
 use super::repeats;
 use crate::failure::Failure;
 use crate::output;
-use crate::source::Source;
 use vicinal_client::proto::{self, DescribeCollectionResponse};
 use vicinal_client::{Collection, IdType, RowId, Value};
+use vicinal_files::Source;
 
 /// What other programs call the column of ids: MongoDB and Elasticsearch, Milvus, many tables,
 /// those of documents, and pandas for an index without a name.

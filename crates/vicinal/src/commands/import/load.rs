@@ -4,15 +4,13 @@ use super::comparison::Stored;
 use super::declare::{Before, Mapping, describe, prepare};
 use super::ids;
 use super::insertion::{Added, Insertion};
+use super::options::{Options, Upsert};
 use crate::failure::Failure;
-use crate::source::Source;
 use crate::{indexing, output};
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
-use vicinal_client::{
-    Client, Collection, ElementType, Filter, FlushUntil, Metric, OnExisting, Rows, Writer,
-    WriterOptions,
-};
+use vicinal_client::{Client, Collection, FlushUntil, OnExisting, Rows, Writer, WriterOptions};
+use vicinal_files::Source;
 use vicinal_types::{Clock as _, SystemClock, limits};
 
 /// Bytes of a batch: large enough that the log's sync is shared by thousands of
@@ -21,39 +19,6 @@ const BATCH_BYTES: usize = 2 << 20;
 
 /// Chunks that the reader is ahead of the writer.
 const READ_AHEAD: usize = 2;
-
-/// How to load.
-#[derive(Clone, Debug)]
-pub(crate) struct Options {
-    /// None: rows whose ids exist stay as they are.
-    pub(crate) upsert: Option<Upsert>,
-    /// For a collection that is made.
-    pub(crate) metric: Option<Metric>,
-    /// For a collection that is made.
-    pub(crate) element: Option<ElementType>,
-    /// The column that the ids are taken from; none: `id`, or one with a usual name, or else
-    /// they are row numbers.
-    pub(crate) id: Option<String>,
-    /// Columns of the file that are not loaded.
-    pub(crate) leave_out: Vec<String>,
-    /// None: what makes [`BATCH_BYTES`].
-    pub(crate) batch_rows: Option<usize>,
-    pub(crate) in_flight: usize,
-    /// None: all rows of the file.
-    pub(crate) rows_max: Option<u64>,
-    /// Rows a second; none: as fast as it goes.
-    pub(crate) rate: Option<u32>,
-    pub(crate) wait_indexed: bool,
-}
-
-/// Which rows take the place of others.
-#[derive(Clone, Debug)]
-pub(crate) struct Upsert {
-    /// What the row that is there must pass; none: any does.
-    pub(crate) condition: Option<Filter>,
-    /// Whether rows whose ids are new are left out.
-    pub(crate) existing_only: bool,
-}
 
 /// What was loaded, and how long it took.
 #[derive(Clone, Copy, Debug, Default)]

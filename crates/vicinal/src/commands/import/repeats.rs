@@ -1,8 +1,8 @@
 //! Ids that come twice in a file, found in memory that does not grow with it.
 
-use crate::source::{Source, SourceError};
 use std::collections::{HashMap, HashSet};
 use vicinal_client::{Ids, RowId};
+use vicinal_files::{Source, SourceError};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Hashes that are held at once, 64 MiB of them: a file with more ids is read several times.

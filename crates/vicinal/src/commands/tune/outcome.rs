@@ -3,12 +3,12 @@
 
 use super::settings::Settings;
 use super::trials::Trial;
-use crate::commands::bench::ann::plot::Figure;
-use crate::commands::bench::curve::Curve;
 use crate::failure::Failure;
 use crate::output::{self, Align, Grid};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
+use vicinal_bench::Curve;
+use vicinal_bench::Figure;
 use vicinal_client::{IndexObjective, IndexSpec};
 use vicinal_planner::{Figures, Wishes, front};
 

@@ -1,14 +1,14 @@
 //! Rows and queries to try indexes on: of a file, or of a collection on a server.
 
 use super::settings::Settings;
-use crate::commands::bench::ann::data::{Data, stored};
 use crate::failure::Failure;
 use crate::output;
-use crate::source::npy::Matrix;
-use crate::source::{Columns, Source, VectorLayout};
 use bytes::{Bytes, BytesMut};
 use std::path::Path;
+use vicinal_bench::{Data, stored};
 use vicinal_client::{Collection, ElementType, Metric, VectorType, proto};
+use vicinal_files::npy::Matrix;
+use vicinal_files::{Columns, Source, VectorLayout};
 use vicinal_index::Vectors;
 
 /// Rows read at once.

@@ -1,11 +1,11 @@
 //! Building indexes and measuring them, each in turns with the one that is declared.
 
 use super::settings::Settings;
-use crate::commands::bench::ann::data::Data;
-use crate::commands::bench::ann::passes::{Searched, Segment};
-use crate::commands::bench::curve::{Curve, Point};
 use crate::failure::Failure;
 use std::rc::Rc;
+use vicinal_bench::Data;
+use vicinal_bench::{Curve, Point};
+use vicinal_bench::{Searched, Segment};
 use vicinal_client::IndexSpec;
 use vicinal_index::{Index, IndexError, IndexParams, Progress};
 use vicinal_planner::{EffortUnit, Figures, choose_index};

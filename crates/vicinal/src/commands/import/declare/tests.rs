@@ -1,8 +1,8 @@
 //! Files become collections, and go into those that are there, or are refused.
 
 use super::*;
-use crate::source::ScalarLayout;
 use vicinal_client::Ids;
+use vicinal_files::ScalarLayout;
 
 fn layout(element: ElementType) -> Layout {
     let scalar = |name: &str, nullable| ScalarLayout {

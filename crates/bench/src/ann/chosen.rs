@@ -1,0 +1,137 @@
+//! The efforts that a server would take for the recalls asked for, held against the fastest of
+//! all that was measured.
+
+use super::passes::{Searched, Segment};
+use super::report::Line;
+use vicinal_index::{
+    Calibration, Index, IndexParams, Progress, Scratch, SearchError, Vectors, calibrate, recall_of,
+    truths,
+};
+use vicinal_planner::{Indexed, Learned, MachineProfile, SearchPlan, plan_search};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output::{self, Align, Grid};
+use vicinal_types::{Among, Cancel, Density, Effort, RecallCurve};
+
+/// What a server measures of an index among all rows.
+const CALIBRATION: [Calibration; 3] = [
+    Calibration { k: 10, among: Among::All, queries: 256 },
+    Calibration { k: 100, among: Among::All, queries: 64 },
+    Calibration { k: 1_000, among: Among::All, queries: 16 },
+];
+
+/// An index with what a server would know of it.
+pub(super) struct Known<'a> {
+    segment: &'a Segment,
+    curves: Vec<RecallCurve>,
+}
+
+impl<'a> Known<'a> {
+    /// Measures recall by effort, with rows as queries and with some that users may have asked.
+    pub(super) fn measure(
+        segment: &'a Segment,
+        asked: &Vectors,
+        pool: &rayon::ThreadPool,
+    ) -> Result<Self, Failure> {
+        let Segment { vectors, index, .. } = segment;
+        let (never, failure) =
+            (Cancel::never(), |error: SearchError| Failure::new(error.to_string()));
+        let mut curves =
+            calibrate(index, vectors, pool, &CALIBRATION, 1, &never).map_err(failure)?;
+        if let Some(first) = curves.first() {
+            let (mut scratch, mut learned) = (Scratch::default(), Learned::default());
+            let truths = truths(vectors, asked.bytes(), first.k as usize, None, &never);
+            let truths = truths.map_err(|stopped| failure(stopped.into()))?;
+            for (query, truth) in (0..).zip(&truths) {
+                let asked = (asked.row(query), &truth[..]);
+                let recalls = recall_of(index, vectors, asked, first, &mut scratch, &never);
+                let (recalls, visited) = recalls.map_err(failure)?;
+                learned.add(&recalls, visited);
+            }
+            curves = learned.curves(&curves);
+        }
+        Ok(Self { segment, curves })
+    }
+
+    /// How a server would find `k` rows with a mean recall.
+    pub(super) fn plan(&self, k: usize, min_recall: f32) -> SearchPlan {
+        let Segment { vectors, index, .. } = self.segment;
+        let (rows, params) = (u64::from(vectors.len()), index.params());
+        let indexed = Indexed {
+            rows,
+            params,
+            has_codes: matches!(params, IndexParams::Graph(_)),
+            calibration: self.curves.first().map(vicinal_planner::Calibration::of),
+            curves: &self.curves,
+            filtered: None,
+        };
+        let segment = vicinal_planner::Segment {
+            rows,
+            passing: Density::strewn(rows, rows),
+            index: Some(indexed),
+            row: MachineProfile::TYPICAL.row_cost(vectors.vector_type()),
+            is_coded: false,
+        };
+        plan_search(Effort::MinRecall(min_recall), k, &segment).best().plan
+    }
+}
+
+/// Searches a segment as planned; the effort, 0 of a scan, and what it gave.
+pub(super) fn search(
+    searched: &Searched<'_>,
+    (k, plan): (usize, SearchPlan),
+    pool: &rayon::ThreadPool,
+) -> Result<(usize, super::Measured), Failure> {
+    if let SearchPlan::Index { effort } = plan {
+        return Ok((effort, searched.measure(k, effort, pool)?));
+    }
+    let Segment { vectors, allowed, .. } = &searched.segments[0];
+    let flat = [Segment {
+        vectors: vectors.clone(),
+        allowed: allowed.clone(),
+        known: None,
+        index: flat(vectors, pool)?,
+    }];
+    let scanned = Searched { segments: &flat, ..*searched };
+    Ok((0, scanned.measure(k, k, pool)?))
+}
+
+fn flat(vectors: &Vectors, pool: &rayon::ThreadPool) -> Result<Index, Failure> {
+    let built =
+        Index::build(&IndexParams::Flat, vectors, pool, &Progress::default(), &Cancel::never());
+    built.map_err(|error| Failure::new(error.to_string()))
+}
+
+/// Prints what was chosen for each recall beside the fastest that reaches it.
+pub(super) fn print(lines: &[Line]) -> Result<(), Failure> {
+    let mut grid = Grid::new(&[
+        ("asked", Align::Right),
+        ("index", Align::Left),
+        ("effort", Align::Right),
+        ("recall", Align::Right),
+        ("queries/s", Align::Right),
+        ("of the fastest", Align::Right),
+        ("which is", Align::Left),
+    ]);
+    for line in lines {
+        let Some(asked) = line.min_recall else { continue };
+        let fastest = fastest(lines, f64::from(asked));
+        let name = |line: &Line| format!("{} {}", line.index, line.params).trim().to_owned();
+        let effort =
+            |line: &Line| line.ef.or(line.nprobe).map_or("scan".to_owned(), |of| of.to_string());
+        grid.row(vec![
+            format!("{asked:.2}"),
+            name(line),
+            effort(line),
+            format!("{:.4}", line.recall),
+            output::rate(line.qps),
+            fastest.map_or("–".to_owned(), |of| format!("{:.0} %", 100.0 * line.qps / of.qps)),
+            fastest.map_or(String::new(), |of| format!("{}, effort {}", name(of), effort(of))),
+        ]);
+    }
+    grid.print()
+}
+
+/// The fastest that reaches a recall, of all that was measured.
+fn fastest(lines: &[Line], recall: f64) -> Option<&Line> {
+    lines.iter().filter(|line| line.recall >= recall).max_by(|a, b| a.qps.total_cmp(&b.qps))
+}

@@ -1,0 +1,27 @@
+//! The benchmarks behind `vicinal bench`: indexes in process, and servers under load.
+//!
+//! [`run`] is the command. The other items let `vicinal tune` and `vicinal demo` measure in the
+//! same way.
+
+#![forbid(unsafe_code)]
+
+mod command;
+
+mod ann;
+mod filtered;
+mod gpu;
+mod load;
+mod plans;
+mod profile;
+mod recall;
+mod table;
+
+mod curve;
+mod hits;
+mod latency;
+mod truth;
+
+pub use ann::{Data, Figure, HeldBytes, Measured, Searched, Segment, stored};
+pub use command::{Args, EXAMPLES, run};
+pub use curve::{Curve, Point, Task};
+pub use latency::{Latencies, Percentiles};

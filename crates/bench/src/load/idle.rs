@@ -1,0 +1,48 @@
+//! Connections that ask nothing while others do.
+
+use super::connect;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use vicinal_client::{Client, Collection};
+use vicinal_terminal::connection::Target;
+use vicinal_terminal::failure::Failure;
+
+/// Files that the process opens besides its connections.
+const OTHER_FILES: u64 = 64;
+
+/// Connections that are held open.
+pub(super) struct Idle {
+    connections: Vec<Collection>,
+}
+
+impl Idle {
+    /// Opens so many, besides those of `clients`.
+    pub(super) async fn open(target: &Target, count: u32, clients: u32) -> Result<Self, Failure> {
+        allow_files(u64::from(count) + u64::from(clients) + OTHER_FILES)?;
+        Ok(Self { connections: connect(target, count).await? })
+    }
+
+    /// How many of them the server still has: all that are open but those of `clients`
+    /// and the observer's own.
+    pub(super) async fn held(&self, observer: &Client, clients: u32) -> Result<u64, Failure> {
+        let others = u64::from(clients) + 1;
+        let open = observer.stats().await?.connections.saturating_sub(others);
+        Ok(open.min(self.connections.len() as u64))
+    }
+}
+
+/// Lets the process open so many files, if it may.
+fn allow_files(needed: u64) -> Result<(), Failure> {
+    let limit = getrlimit(Resource::Nofile);
+    if limit.current.is_none_or(|current| current >= needed) {
+        return Ok(());
+    }
+    let raised = Rlimit { current: limit.maximum, maximum: limit.maximum };
+    let is_enough = limit.maximum.is_none_or(|maximum| maximum >= needed);
+    if is_enough && setrlimit(Resource::Nofile, raised).is_ok() {
+        return Ok(());
+    }
+    let most = limit.maximum.unwrap_or(u64::MAX);
+    Err(Failure::new(format!(
+        "so many connections take {needed} open files, and this process may have {most}; raise the limit with ulimit -n, or lower --idle"
+    )))
+}
