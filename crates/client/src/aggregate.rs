@@ -38,8 +38,16 @@ pub struct Group {
     values: Vec<proto::Value>,
 }
 
+impl Collection {
+    /// Computes figures of groups of rows: counts, least and greatest values, sums and
+    /// means.
+    pub fn aggregate(&self) -> Aggregate {
+        Aggregate::new(self.clone())
+    }
+}
+
 impl Aggregate {
-    pub(crate) fn new(collection: Collection) -> Self {
+    fn new(collection: Collection) -> Self {
         Self { collection, filter: None, message: proto::AggregateRequest::default() }
     }
 

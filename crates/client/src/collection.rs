@@ -1,15 +1,11 @@
 //! One collection's rows and state, and the catalogue around it.
 
-use crate::aggregate::Aggregate;
 use crate::connect::Client;
 use crate::convert;
 use crate::error::Result;
 use crate::filter::Filter;
-use crate::rows::{Rows, Vectors};
-use crate::scroll::Scroll;
-use crate::search::{Many, One, Search};
+use crate::rows::Rows;
 use crate::spec::{CollectionSpec, ColumnSpec};
-use crate::writer::{Writer, WriterOptions};
 use vicinal_api::v1 as proto;
 use vicinal_types::Ids;
 
@@ -211,14 +207,6 @@ impl Collection {
             .await
     }
 
-    /// Adds rows, replacing whole rows of the same id.
-    ///
-    /// # Errors
-    /// `INVALID_ARGUMENT` naming the row and the column that is wrong.
-    pub async fn upsert(&self, rows: Rows) -> Result<proto::UpsertResponse> {
-        self.upsert_rows(rows, None, false).await
-    }
-
     /// Deletes rows by id; ids that do not exist are no error.
     ///
     /// # Errors
@@ -360,32 +348,6 @@ impl Collection {
             })
             .await?;
         Ok(Partial { value: answer.rows, missing_rows: answer.missing_rows })
-    }
-
-    /// Computes figures of groups of rows: counts, least and greatest values, sums and
-    /// means.
-    pub fn aggregate(&self) -> Aggregate {
-        Aggregate::new(self.clone())
-    }
-
-    /// Walks over all rows, page by page.
-    pub fn scroll(&self) -> Scroll {
-        Scroll::new(self.clone())
-    }
-
-    /// Finds the rows nearest to one vector.
-    pub fn search(&self, vector: impl Into<Vectors>) -> Search<One> {
-        Search::new(self.clone(), vector.into())
-    }
-
-    /// Finds the rows nearest to each of many vectors, in one call.
-    pub fn search_batch(&self, vectors: impl Into<Vectors>) -> Search<Many> {
-        Search::new(self.clone(), vectors.into())
-    }
-
-    /// Gathers rows into batches and keeps several of them in flight.
-    pub fn writer(&self, options: WriterOptions) -> Writer {
-        Writer::new(self.clone(), options)
     }
 
     /// Seals what is growing; returns the number of sealed segments. Waits as

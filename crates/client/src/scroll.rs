@@ -31,8 +31,15 @@ pub struct Scroll {
     missing_rows: Vec<String>,
 }
 
+impl Collection {
+    /// Walks over all rows, page by page.
+    pub fn scroll(&self) -> Scroll {
+        Scroll::new(self.clone())
+    }
+}
+
 impl Scroll {
-    pub(crate) fn new(collection: Collection) -> Self {
+    fn new(collection: Collection) -> Self {
         let (columns, cursor) = (Vec::new(), Some(Vec::new()));
         Self {
             collection,

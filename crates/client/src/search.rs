@@ -105,8 +105,20 @@ pub struct Found<H> {
 /// Rows wanted by a search that does not say.
 const K_DEFAULT: u32 = 10;
 
+impl Collection {
+    /// Finds the rows nearest to one vector.
+    pub fn search(&self, vector: impl Into<Vectors>) -> Search<One> {
+        Search::new(self.clone(), vector.into())
+    }
+
+    /// Finds the rows nearest to each of many vectors, in one call.
+    pub fn search_batch(&self, vectors: impl Into<Vectors>) -> Search<Many> {
+        Search::new(self.clone(), vectors.into())
+    }
+}
+
 impl<Queries> Search<Queries> {
-    pub(crate) fn new(collection: Collection, vectors: Vectors) -> Self {
+    fn new(collection: Collection, vectors: Vectors) -> Self {
         Self {
             collection,
             vector_column: String::new(),

@@ -16,6 +16,14 @@ pub struct UpsertIf {
 }
 
 impl Collection {
+    /// Adds rows, replacing whole rows of the same id.
+    ///
+    /// # Errors
+    /// `INVALID_ARGUMENT` naming the row and the column that is wrong.
+    pub async fn upsert(&self, rows: Rows) -> Result<proto::UpsertResponse> {
+        self.upsert_rows(rows, None, false).await
+    }
+
     /// Adds rows, and replaces those of the same ids which pass a condition as they are
     /// when the write is applied; rows that are left out are named in the answer. So a
     /// row that was read is replaced only if nobody changed it since:

@@ -89,8 +89,15 @@ impl WriterOptions {
     }
 }
 
+impl Collection {
+    /// Gathers rows into batches and keeps several of them in flight.
+    pub fn writer(&self, options: WriterOptions) -> Writer {
+        Writer::new(self.clone(), options)
+    }
+}
+
 impl Writer {
-    pub(crate) fn new(collection: Collection, options: WriterOptions) -> Self {
+    fn new(collection: Collection, options: WriterOptions) -> Self {
         Self {
             collection,
             options,

@@ -4,6 +4,7 @@
 //! that it says exactly what [`Config::default`] says.
 
 mod check;
+mod error;
 mod gpu;
 mod load;
 mod origins;
@@ -11,8 +12,8 @@ mod origins;
 #[cfg(test)]
 mod tests;
 
+pub use error::ConfigError;
 pub use gpu::{GpuConfig, GpuUse};
-pub use load::ConfigError;
 pub use origins::Loaded;
 
 use serde::{Deserialize, Serialize};

@@ -6,6 +6,7 @@
 mod connection;
 
 use crate::config::{Config, duration_ms};
+use crate::connections::Connections;
 use crate::gate::Gate;
 use connection::Connection;
 use hyper::server::conn::http2;
@@ -16,7 +17,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 /// HTTP/2 window of one stream: a batch of rows arrives without waiting for the reader.
@@ -44,24 +45,6 @@ const QUIET_LOOK: Duration = Duration::from_millis(100);
 /// Looks without any request after which connections are closed: peers that live
 /// have hung up by then.
 const QUIET_LOOKS: u32 = 10;
-
-/// Connections of the port, with room for so many.
-pub(crate) struct Connections {
-    free: Arc<Semaphore>,
-    max: usize,
-}
-
-impl Connections {
-    /// None yet.
-    pub(crate) fn new(max: usize) -> Self {
-        Self { free: Arc::new(Semaphore::new(max)), max }
-    }
-
-    /// How many are open.
-    pub(crate) fn open(&self) -> usize {
-        self.max.saturating_sub(self.free.available_permits())
-    }
-}
 
 /// Serves the port until told to stop, then finishes what is in flight.
 pub(crate) struct Edge {
@@ -146,11 +129,7 @@ impl Edge {
     }
 
     fn open(&self, stream: TcpStream, stop: &watch::Receiver<bool>, tasks: &mut JoinSet<()>) {
-        let Ok(permit) = Arc::clone(&self.connections.free).try_acquire_owned() else {
-            let max = self.connections.max;
-            tracing::warn!(max, "a connection was refused: limits.max_connections are open");
-            return;
-        };
+        let Some(permit) = self.connections.enter() else { return };
         if let Err(error) = stream.set_nodelay(true) {
             tracing::debug!(%error, "a connection was gone before it was served");
             return;

@@ -4,17 +4,14 @@
 //! A panic in a handler ends here as INTERNAL; the connection and all other
 //! requests go on.
 
-mod body;
-mod call;
 mod timeout;
 
-use body::{Budget, Charge, Held, Metered};
-use call::Context;
-pub(crate) use call::{Call, CancelOnDrop};
-
-use crate::grpc::{Dispatch, Rpc};
+use crate::body::{Budget, Charge, Held, Metered, Request, Response};
+use crate::call::Context;
+use crate::grpc::Dispatch;
 use crate::metrics::Requests;
-use crate::status::{code_name, is_ours, too_long};
+use crate::rpc::Rpc;
+use crate::status::{code_name, is_ours, panic_text, too_long};
 use http::HeaderValue;
 use http::header::HeaderName;
 use hyper::body::Incoming;
@@ -30,12 +27,6 @@ use tokio::sync::Semaphore;
 use tonic::{Code, Status};
 use tracing::{Instrument as _, field};
 use vicinal_types::Clock;
-
-/// A request as hyper hands it over, its body counted.
-pub(crate) type Request = http::Request<Metered<Incoming>>;
-
-/// An answer as tonic makes it.
-pub(crate) type Response = http::Response<tonic::body::Body>;
 
 /// An answer that keeps its request's place among those in flight until it is sent.
 type HeldResponse = http::Response<Held<Option<Arc<Context>>>>;
@@ -227,12 +218,6 @@ impl<F: Future + Unpin> Future for CatchPanic<F> {
             Err(panic) => Poll::Ready(Err(panic)),
         }
     }
-}
-
-/// What a panic said.
-pub(crate) fn panic_text(panic: &(dyn Any + Send)) -> &str {
-    let text = panic.downcast_ref::<&str>().copied();
-    text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no text")
 }
 
 #[cfg(test)]

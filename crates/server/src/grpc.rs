@@ -8,13 +8,14 @@ mod search;
 mod snapshots;
 mod trials;
 
-pub(crate) use dispatch::{Dispatch, Rpc, SERVICES};
+pub(crate) use dispatch::{Dispatch, SERVICES};
 pub(crate) use trials::RunningTrials;
 
 use crate::cache::ResultCache;
-use crate::edge::Connections;
-use crate::gate::{Call, CancelOnDrop, panic_text};
+use crate::call::{Call, CancelOnDrop};
+use crate::connections::Connections;
 use crate::snapshots::Snapshots;
+use crate::status::panic_text;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;

@@ -21,8 +21,11 @@
 //! ```
 
 mod allocator;
+mod body;
 mod cache;
+mod call;
 mod config;
+mod connections;
 mod convert;
 mod edge;
 mod gate;
@@ -32,8 +35,10 @@ mod http;
 mod logs;
 mod metrics;
 mod process;
+mod rpc;
 mod server;
 mod snapshots;
+mod start_error;
 mod status;
 mod yaml;
 
@@ -44,7 +49,8 @@ pub use config::{
     StorageConfig,
 };
 pub use gpu::{FoundGpu, NoGpus, find_gpus};
-pub use server::{Running, Server, StartError, check, run};
+pub use server::{Running, Server, check, run};
+pub use start_error::StartError;
 pub use vicinal_engine::{
     FileRole, Measured, Verification, VerifiedFile, calibrate, give_up_damaged, machine_figures,
     verify,

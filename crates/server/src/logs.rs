@@ -1,7 +1,7 @@
 //! Log lines on standard error, for people or for machines.
 
 use crate::config::{LogConfig, LogFormat};
-use crate::server::StartError;
+use crate::start_error::StartError;
 use std::io::IsTerminal as _;
 use tracing::Subscriber;
 use tracing_subscriber::filter::Targets;

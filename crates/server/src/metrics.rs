@@ -6,7 +6,7 @@ mod requests;
 pub(crate) use gauges::gauges;
 pub(crate) use requests::Requests;
 
-use crate::server::StartError;
+use crate::start_error::StartError;
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use std::sync::OnceLock;
 use std::time::Duration;

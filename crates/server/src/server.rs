@@ -2,13 +2,15 @@
 
 use crate::cache::ResultCache;
 use crate::config::{Config, ConfigError, duration_ms};
-use crate::edge::{Connections, Edge};
+use crate::connections::Connections;
+use crate::edge::Edge;
 use crate::gate::{Gate, GateLimits};
 use crate::gpu;
 use crate::grpc::{Api, Dispatch, Node, RunningTrials, SERVICES};
 use crate::http::{self, Observer, Phase};
 use crate::metrics::{self, Requests};
 use crate::snapshots::{self, Snapshots};
+use crate::start_error::StartError;
 use crate::{allocator, logs, process};
 use std::hash::{BuildHasher as _, RandomState};
 use std::net::SocketAddr;
@@ -27,47 +29,6 @@ use vicinal_types::{Clock, Error, SystemClock};
 
 /// How long blocking calls may keep a stopped process from exiting.
 const LEFTOVERS_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// Why a server does not start, in one line.
-#[derive(Debug, thiserror::Error)]
-pub enum StartError {
-    /// A setting is wrong.
-    #[error(transparent)]
-    Config(#[from] ConfigError),
-    /// A port cannot be had.
-    #[error("cannot listen on {address} ({key}): {source}")]
-    Listen {
-        /// The setting.
-        key: &'static str,
-        /// Its value.
-        address: SocketAddr,
-        /// What the operating system says.
-        source: std::io::Error,
-    },
-    /// The data directory cannot be opened.
-    #[error("cannot open the data directory {directory}: {source}")]
-    Open {
-        /// The directory.
-        directory: String,
-        /// Why.
-        source: Error,
-    },
-    /// Threads or signal handlers cannot be had.
-    #[error("cannot start the runtime: {0}")]
-    Runtime(std::io::Error),
-    /// Logs cannot be written.
-    #[error("cannot start logging: {0}")]
-    Logs(String),
-    /// The environment asks for an instruction set that cannot be had.
-    #[error(transparent)]
-    Isa(#[from] vicinal_distance::SelectError),
-    /// Another recorder is installed in this process.
-    #[error("metrics of this process are recorded by somebody else")]
-    Metrics,
-    /// The descriptors of the API cannot be served.
-    #[error("cannot serve reflection: {0}")]
-    Reflection(#[from] reflection::Error),
-}
 
 /// A server that has not started.
 pub struct Server;

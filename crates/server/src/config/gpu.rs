@@ -1,7 +1,7 @@
 //! The settings of GPUs.
 
 use super::check::within;
-use super::load::ConfigError;
+use super::error::ConfigError;
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 use vicinal_engine::DeviceOptions;

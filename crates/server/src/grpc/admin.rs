@@ -1,7 +1,7 @@
 //! Looking at the node from outside.
 
 use super::{Api, Node};
-use crate::gate::Call;
+use crate::call::Call;
 use crate::process;
 use crate::{convert, status};
 use tonic::{Request, Response, Status};

@@ -1,8 +1,8 @@
 //! Declaring collections and looking at them.
 
 use super::{Api, write_error};
+use crate::call::Call;
 use crate::convert;
-use crate::gate::Call;
 use crate::status::status;
 use tonic::{Request, Response, Status};
 use vicinal_api::v1;

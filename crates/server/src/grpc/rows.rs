@@ -1,8 +1,8 @@
 //! Writing rows and reading them back.
 
 use super::{Api, missing_rows, write_error};
+use crate::call::Call;
 use crate::convert;
-use crate::gate::Call;
 use crate::status::status;
 use tonic::{Request, Response, Status};
 use vicinal_api::v1;

@@ -2,8 +2,8 @@
 
 use super::{Api, missing_rows};
 use crate::cache::CacheKey;
+use crate::call::{Call, CancelOnDrop};
 use crate::convert::{self, SearchIn};
-use crate::gate::{Call, CancelOnDrop};
 use crate::status::status;
 use std::time::{Duration, Instant};
 use tonic::{Request, Response, Status};

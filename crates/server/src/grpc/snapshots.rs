@@ -1,8 +1,8 @@
 //! Copying collections away, and bringing them back.
 
 use super::{Api, shutting_down};
+use crate::call::Call;
 use crate::convert;
-use crate::gate::Call;
 use crate::snapshots::Job;
 use crate::status::status;
 use std::pin::pin;

@@ -1,8 +1,8 @@
 //! Trying indexes: trials run on tokio's threads for what blocks, and are asked after.
 
 use super::Api;
+use crate::call::Call;
 use crate::convert;
-use crate::gate::Call;
 use crate::status::status;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;

@@ -1,6 +1,6 @@
 //! Requests by RPC and collection.
 
-use crate::grpc::Rpc;
+use crate::rpc::Rpc;
 use crate::status::code_name;
 use metrics::{Counter, Histogram, counter, describe_counter, describe_histogram, histogram};
 use parking_lot::RwLock;

@@ -23,6 +23,9 @@ pub(super) const PART_BYTES: usize = 8 * 1024 * 1024;
 /// Parts that S3 takes of one file: one of more than 80 GB has larger ones.
 const PARTS_MAX: usize = 10_000;
 
+/// Files under way at once: one is read while another is written.
+pub(super) const FILES_AT_ONCE: usize = 4;
+
 /// Parts of one file under way at once.
 pub(super) const PARTS_AT_ONCE: usize = 4;
 

@@ -3,7 +3,7 @@
 use super::blocking;
 use super::format::{FileHash, ManifestFile};
 use super::job::Job;
-use super::store::{PART_BYTES, Store};
+use super::store::{FILES_AT_ONCE, PART_BYTES, Store};
 use bytes::Bytes;
 use sha2::{Digest as _, Sha256};
 use std::sync::Arc;
@@ -11,9 +11,6 @@ use tokio::task::JoinSet;
 use tracing::Instrument as _;
 use vicinal_engine::{PinnedFile, StagedFile};
 use vicinal_types::{Error, ErrorKind, Result};
-
-/// Files under way at once: one is read while another is written.
-pub(super) const FILES_AT_ONCE: usize = 4;
 
 /// Runs work for every item, some at once, and gives the outcomes in the order
 /// of the items. After a failure nothing new is begun, and what is under way is

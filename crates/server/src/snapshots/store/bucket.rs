@@ -1,7 +1,6 @@
 //! Buckets that speak S3: how long they may take, and why they fail.
 
-use super::{Opened, PART_BYTES, PARTS_AT_ONCE};
-use crate::snapshots::transfer::FILES_AT_ONCE;
+use super::{FILES_AT_ONCE, Opened, PART_BYTES, PARTS_AT_ONCE};
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
 use object_store::client::{HttpError, HttpErrorKind};
 use object_store::{ClientConfigKey, ObjectStore};

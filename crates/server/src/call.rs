@@ -1,6 +1,6 @@
 //! One request inside the gate: its deadline, its collection, its place.
 
-use super::body::Charge;
+use crate::body::Charge;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 use tokio::sync::OwnedSemaphorePermit;
@@ -22,7 +22,7 @@ pub(crate) struct Context {
 
 impl Context {
     /// A request that came at `start`.
-    pub(super) fn new(
+    pub(crate) fn new(
         start: Instant,
         timeout: Option<Duration>,
         permit: Option<OwnedSemaphorePermit>,
@@ -40,7 +40,7 @@ impl Context {
 
     /// The collection it turned out to be about; names that do not exist never
     /// get here, so they make no metrics.
-    pub(super) fn collection(&self) -> Option<&Arc<Collection>> {
+    pub(crate) fn collection(&self) -> Option<&Arc<Collection>> {
         self.collection.get()
     }
 }

@@ -6,6 +6,7 @@
 
 use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
+use hyper::body::Incoming;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -13,6 +14,12 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::time::Sleep;
 use tonic::Status;
+
+/// A request as hyper hands it over, its body counted.
+pub(crate) type Request = http::Request<Metered<Incoming>>;
+
+/// An answer as tonic makes it.
+pub(crate) type Response = http::Response<tonic::body::Body>;
 
 /// Bytes of request messages in memory, and how many there may be.
 pub(crate) struct Budget {

@@ -1,0 +1,32 @@
+//! Counts the open connections of the gRPC port.
+
+use std::sync::Arc;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+/// Connections of the port, with room for so many.
+pub(crate) struct Connections {
+    free: Arc<Semaphore>,
+    max: usize,
+}
+
+impl Connections {
+    /// None yet.
+    pub(crate) fn new(max: usize) -> Self {
+        Self { free: Arc::new(Semaphore::new(max)), max }
+    }
+
+    /// Takes a place for a new connection. If there is none, it logs a warning.
+    pub(crate) fn enter(&self) -> Option<OwnedSemaphorePermit> {
+        let permit = Arc::clone(&self.free).try_acquire_owned().ok();
+        if permit.is_none() {
+            let max = self.max;
+            tracing::warn!(max, "a connection was refused: limits.max_connections are open");
+        }
+        permit
+    }
+
+    /// How many are open.
+    pub(crate) fn open(&self) -> usize {
+        self.max.saturating_sub(self.free.available_permits())
+    }
+}

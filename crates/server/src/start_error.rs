@@ -1,0 +1,47 @@
+//! Reasons why a server does not start.
+
+use crate::config::ConfigError;
+use std::net::SocketAddr;
+use tonic_reflection::server as reflection;
+use vicinal_types::Error;
+
+/// Why a server does not start, in one line.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    /// A setting is wrong.
+    #[error(transparent)]
+    Config(#[from] ConfigError),
+    /// A port cannot be had.
+    #[error("cannot listen on {address} ({key}): {source}")]
+    Listen {
+        /// The setting.
+        key: &'static str,
+        /// Its value.
+        address: SocketAddr,
+        /// What the operating system says.
+        source: std::io::Error,
+    },
+    /// The data directory cannot be opened.
+    #[error("cannot open the data directory {directory}: {source}")]
+    Open {
+        /// The directory.
+        directory: String,
+        /// Why.
+        source: Error,
+    },
+    /// Threads or signal handlers cannot be had.
+    #[error("cannot start the runtime: {0}")]
+    Runtime(std::io::Error),
+    /// Logs cannot be written.
+    #[error("cannot start logging: {0}")]
+    Logs(String),
+    /// The environment asks for an instruction set that cannot be had.
+    #[error(transparent)]
+    Isa(#[from] vicinal_distance::SelectError),
+    /// Another recorder is installed in this process.
+    #[error("metrics of this process are recorded by somebody else")]
+    Metrics,
+    /// The descriptors of the API cannot be served.
+    #[error("cannot serve reflection: {0}")]
+    Reflection(#[from] reflection::Error),
+}
