@@ -12,7 +12,14 @@ pub struct UpsertIf {
     collection: Collection,
     rows: Rows,
     condition: Filter,
-    existing_only: bool,
+    new_ids: NewIds,
+}
+
+/// How an upsert treats ids that have no row yet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum NewIds {
+    Inserted,
+    LeftOut,
 }
 
 impl Collection {
@@ -21,7 +28,7 @@ impl Collection {
     /// # Errors
     /// `INVALID_ARGUMENT` naming the row and the column that is wrong.
     pub async fn upsert(&self, rows: Rows) -> Result<proto::UpsertResponse> {
-        self.upsert_rows(rows, None, false).await
+        self.upsert_rows(rows, None, NewIds::Inserted).await
     }
 
     /// Adds rows, and replaces those of the same ids which pass a condition as they are
@@ -30,14 +37,14 @@ impl Collection {
     /// `collection.upsert_if(rows, Filter::new("version = {v}").parameter("v", 3)).send()`.
     pub fn upsert_if(&self, rows: Rows, condition: impl Into<Filter>) -> UpsertIf {
         let (collection, condition) = (self.clone(), condition.into());
-        UpsertIf { collection, rows, condition, existing_only: false }
+        UpsertIf { collection, rows, condition, new_ids: NewIds::Inserted }
     }
 
     pub(crate) async fn upsert_rows(
         &self,
         rows: Rows,
         condition: Option<Filter>,
-        existing_only: bool,
+        new_ids: NewIds,
     ) -> Result<proto::UpsertResponse> {
         rows.check()?;
         let message = proto::UpsertRequest {
@@ -46,7 +53,7 @@ impl Collection {
             rows: Some(rows.into_message()),
             options: self.client().write_options(),
             condition: condition.map(Filter::into_message),
-            existing_only,
+            existing_only: new_ids == NewIds::LeftOut,
         };
         self.client()
             .call(message, |request| {
@@ -61,7 +68,7 @@ impl UpsertIf {
     /// Leaves rows out, too, whose ids are new.
     #[must_use]
     pub fn existing_only(self) -> Self {
-        Self { existing_only: true, ..self }
+        Self { new_ids: NewIds::LeftOut, ..self }
     }
 
     /// Sends the rows.
@@ -70,6 +77,6 @@ impl UpsertIf {
     /// `INVALID_ARGUMENT` naming the row and the column that is wrong, or with the place
     /// in the condition that is.
     pub async fn send(self) -> Result<proto::UpsertResponse> {
-        self.collection.upsert_rows(self.rows, Some(self.condition), self.existing_only).await
+        self.collection.upsert_rows(self.rows, Some(self.condition), self.new_ids).await
     }
 }

@@ -4,6 +4,7 @@ use crate::collection::Collection;
 use crate::error::{Error, Result};
 use crate::filter::Filter;
 use crate::rows::Rows;
+use crate::upsert::NewIds;
 use tokio::task::{JoinError, JoinSet};
 use vicinal_types::limits;
 
@@ -54,7 +55,7 @@ pub struct Writer {
     collection: Collection,
     options: WriterOptions,
     condition: Option<Filter>,
-    existing_only: bool,
+    new_ids: NewIds,
     /// Less than a batch.
     waiting: Option<Rows>,
     flying: JoinSet<Result<Written>>,
@@ -102,7 +103,7 @@ impl Writer {
             collection,
             options,
             condition: None,
-            existing_only: false,
+            new_ids: NewIds::Inserted,
             waiting: None,
             flying: JoinSet::new(),
             written: Written::default(),
@@ -122,7 +123,7 @@ impl Writer {
     #[must_use]
     pub fn existing_only(mut self) -> Self {
         self.options.on_existing = OnExisting::Replace;
-        self.existing_only = true;
+        self.new_ids = NewIds::LeftOut;
         self
     }
 
@@ -189,12 +190,12 @@ impl Writer {
             }
         }
         let collection = self.collection.clone();
-        let (on_existing, existing_only) = (self.options.on_existing, self.existing_only);
+        let (on_existing, new_ids) = (self.options.on_existing, self.new_ids);
         let condition = self.condition.clone();
         self.flying.spawn(async move {
             match on_existing {
                 OnExisting::Keep => insert(&collection, rows).await,
-                OnExisting::Replace => upsert(&collection, rows, condition, existing_only).await,
+                OnExisting::Replace => upsert(&collection, rows, condition, new_ids).await,
             }
         });
         Ok(())
@@ -228,10 +229,10 @@ async fn upsert(
     collection: &Collection,
     rows: Rows,
     condition: Option<Filter>,
-    existing_only: bool,
+    new_ids: NewIds,
 ) -> Result<Written> {
     let count = rows.len() as u64;
-    let answer = collection.upsert_rows(rows, condition, existing_only).await?;
+    let answer = collection.upsert_rows(rows, condition, new_ids).await?;
     Ok(Written {
         rows: count,
         inserted: answer.inserted,

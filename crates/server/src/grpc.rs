@@ -14,11 +14,13 @@ pub(crate) use trials::RunningTrials;
 use crate::cache::ResultCache;
 use crate::call::{Call, CancelOnDrop};
 use crate::connections::Connections;
+use crate::convert;
 use crate::snapshots::Snapshots;
 use crate::status::panic_text;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
+use vicinal_api::v1;
 use vicinal_engine::{CollectionHandle, Done, Engine};
 use vicinal_types::{Cancel, Clock, Error, IndexSpec, Result, SegmentLimits};
 
@@ -122,8 +124,11 @@ impl Node {
 }
 
 /// What an answer is without, for those who asked for one all the same.
-fn missing_rows(collection: &CollectionHandle, is_asked: bool) -> Result<Vec<String>> {
-    if is_asked { collection.missing_rows() } else { Ok(Vec::new()) }
+fn missing_rows(
+    collection: &CollectionHandle,
+    options: Option<&v1::ReadOptions>,
+) -> Result<Vec<String>> {
+    if convert::partial_ok_in(options) { collection.missing_rows() } else { Ok(Vec::new()) }
 }
 
 /// What a caller hears whose work was dropped on the way down.

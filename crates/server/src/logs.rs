@@ -12,18 +12,25 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 /// What turns events into lines.
 type Lines = Box<dyn Subscriber + Send + Sync>;
 
+/// Whether text lines are coloured.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Colours {
+    On,
+    Off,
+}
+
 /// Starts logging for the whole process.
 ///
 /// # Errors
 /// [`StartError::Logs`] if the filter is none, or logging was started before.
 pub(crate) fn start(config: &LogConfig) -> Result<(), StartError> {
-    let colours = std::io::stderr().is_terminal();
+    let colours = if std::io::stderr().is_terminal() { Colours::On } else { Colours::Off };
     let lines = lines(config, std::io::stderr, colours)?;
     lines.try_init().map_err(|error| StartError::Logs(error.to_string()))
 }
 
 /// Lines written to `writer`; those inside a request carry its span's fields.
-fn lines<W>(config: &LogConfig, writer: W, colours: bool) -> Result<Lines, StartError>
+fn lines<W>(config: &LogConfig, writer: W, colours: Colours) -> Result<Lines, StartError>
 where
     W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
 {
@@ -32,7 +39,9 @@ where
     let lines = tracing_subscriber::fmt::layer().with_writer(writer);
     let filtered = tracing_subscriber::registry().with(filter);
     Ok(match config.format {
-        LogFormat::Text => Box::new(filtered.with(lines.with_ansi(colours).with_target(false))),
+        LogFormat::Text => {
+            Box::new(filtered.with(lines.with_ansi(colours == Colours::On).with_target(false)))
+        }
         LogFormat::Json => {
             Box::new(filtered.with(lines.json().flatten_event(true).with_span_list(false)))
         }
@@ -64,7 +73,7 @@ mod tests {
         let sink = Sink::default();
         let writer = sink.clone();
         let config = LogConfig { level: level.to_owned(), format };
-        let lines = lines(&config, move || writer.clone(), false).expect("a right filter");
+        let lines = lines(&config, move || writer.clone(), Colours::Off).expect("a right filter");
         tracing::subscriber::with_default(lines, || {
             tracing::info!("outside");
             let span = tracing::error_span!("request", request_id = "00ff", rpc = "Rows.Get");

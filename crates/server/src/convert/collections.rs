@@ -65,7 +65,11 @@ fn spec_out(spec: &CollectionSpec) -> v1::CollectionSpec {
         name: spec.name.clone(),
         id_type: id_type_out(spec.schema.id_type()).into(),
         vectors: spec.schema.vectors().map(vector).collect(),
-        columns: spec.schema.scalars().map(scalar_column_out).collect(),
+        columns: spec
+            .schema
+            .scalars()
+            .map(|(column, scalar, _)| scalar_column_out(column, scalar))
+            .collect(),
         segments: Some(v1::SegmentLimits {
             max_rows: spec.segments.max_rows,
             max_bytes: spec.segments.max_bytes,

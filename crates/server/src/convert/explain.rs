@@ -50,7 +50,8 @@ fn segment_out(segment: ExplainedSegment) -> v1::SegmentPlan {
     let ways = segment.ways.iter().zip(runs).enumerate();
     let ways = ways.map(|(at, (way, run))| v1::PlanCandidate {
         run: run.map(run_out),
-        ..way_out(way, at == chosen)
+        chosen: at == chosen,
+        ..way_out(way)
     });
     v1::SegmentPlan {
         shard: segment.shard.0,
@@ -65,7 +66,7 @@ fn segment_out(segment: ExplainedSegment) -> v1::SegmentPlan {
     }
 }
 
-fn way_out(candidate: &Candidate, chosen: bool) -> v1::PlanCandidate {
+fn way_out(candidate: &Candidate) -> v1::PlanCandidate {
     let way = match candidate.way {
         Way::Skip => v1::PlanWay::Skip,
         Way::Index => v1::PlanWay::Index,
@@ -80,7 +81,7 @@ fn way_out(candidate: &Candidate, chosen: bool) -> v1::PlanCandidate {
     });
     v1::PlanCandidate {
         way: way.into(),
-        chosen,
+        chosen: false,
         effort,
         predicted: candidate.predicted.map(|predicted| cost_out(predicted.cost)),
         recall: candidate.predicted.map(|predicted| recall_out(predicted.recall)),

@@ -28,11 +28,10 @@ pub(crate) fn upsert_in(
     collection: &Collection,
     rows: Option<v1::RowBatch>,
     condition: Option<v1::Filter>,
-    existing_only: bool,
+    missing: Missing,
 ) -> Result<Write> {
     let rows = rows_in(collection, rows)?;
     let filter = condition.map(filter_in).transpose()?;
-    let missing = if existing_only { Missing::LeaveOut } else { Missing::Insert };
     Ok(match (filter, missing) {
         (None, Missing::Insert) => Write::Upsert(rows),
         (filter, missing) => Write::UpsertIf(rows, UpsertCondition { filter, missing }),

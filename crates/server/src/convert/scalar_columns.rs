@@ -2,7 +2,9 @@
 
 use vicinal_api::v1;
 use vicinal_api::v1::value::Kind;
-use vicinal_types::{Column, ColumnId, ColumnIndex, Error, Result, ScalarType, ScalarValue};
+use vicinal_types::{
+    Column, ColumnId, ColumnIndex, ColumnType, Error, Result, ScalarType, ScalarValue,
+};
 
 /// Parses a column that a collection is to get; the catalogue numbers it.
 pub(crate) fn new_column_in(column: Option<v1::ScalarColumn>) -> Result<Column> {
@@ -12,8 +14,8 @@ pub(crate) fn new_column_in(column: Option<v1::ScalarColumn>) -> Result<Column> 
 
 /// Parses the declaration of a scalar column.
 pub(super) fn scalar_column_in(id: ColumnId, column: v1::ScalarColumn) -> Result<Column> {
+    let scalar = scalar_in(&column)?;
     let name = column.name;
-    let scalar = scalar_in(&name, column.r#type, column.is_array)?;
     let default = match column.default_value {
         None => None,
         Some(value) => {
@@ -51,9 +53,7 @@ fn index_out(index: ColumnIndex) -> v1::ColumnIndex {
 }
 
 /// The declaration of a scalar column.
-pub(super) fn scalar_column_out(
-    (column, scalar, nullable): (&Column, ScalarType, bool),
-) -> v1::ScalarColumn {
+pub(super) fn scalar_column_out(column: &Column, scalar: ScalarType) -> v1::ScalarColumn {
     let (single, is_array) = match scalar.item() {
         Some(item) => (item.scalar(), true),
         None => (scalar, false),
@@ -61,14 +61,15 @@ pub(super) fn scalar_column_out(
     v1::ScalarColumn {
         name: column.name.clone(),
         r#type: scalar_out(single).into(),
-        nullable,
+        nullable: matches!(column.kind, ColumnType::Scalar { nullable: true, .. }),
         is_array,
         default_value: column.default.clone().map(value_out),
         index: index_out(column.index).into(),
     }
 }
 
-fn scalar_in(column: &str, number: i32, is_array: bool) -> Result<ScalarType> {
+fn scalar_in(declared: &v1::ScalarColumn) -> Result<ScalarType> {
+    let (column, number) = (&declared.name, declared.r#type);
     let scalar = match v1::ScalarType::try_from(number) {
         Ok(v1::ScalarType::Bool) => ScalarType::Bool,
         Ok(v1::ScalarType::Int8) => ScalarType::Int8,
@@ -87,7 +88,7 @@ fn scalar_in(column: &str, number: i32, is_array: bool) -> Result<ScalarType> {
         }
         Err(_) => return Err(Error::invalid(format!("{number} is no ScalarType; use 1 to 10"))),
     };
-    if !is_array {
+    if !declared.is_array {
         return Ok(scalar);
     }
     scalar.array().ok_or_else(|| {

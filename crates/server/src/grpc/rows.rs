@@ -7,7 +7,7 @@ use crate::status::status;
 use tonic::{Request, Response, Status};
 use vicinal_api::v1;
 use vicinal_api::v1::rows_server::Rows;
-use vicinal_engine::{Collection, Count, Engine, Get, Scroll, Write, WriteOutcome};
+use vicinal_engine::{Collection, Count, Engine, Get, Missing, Scroll, Write, WriteOutcome};
 use vicinal_types::{Cancel, Error, Result, limits};
 
 /// Rows of a page when the request names no number.
@@ -63,9 +63,10 @@ impl Api {
         let (call, request) = Call::open(request)?;
         let place = Place { database: request.database, collection: request.collection };
         let (rows, condition) = (request.rows, request.condition);
+        let missing = if request.existing_only { Missing::LeaveOut } else { Missing::Insert };
         let outcome = self
             .write(&call, &place, request.options.as_ref(), |collection| {
-                convert::upsert_in(collection, rows, condition, request.existing_only)
+                convert::upsert_in(collection, rows, condition, missing)
             })
             .await?;
         Ok(v1::UpsertResponse {
@@ -123,7 +124,7 @@ impl Api {
         let get = Get { ids, columns, partial_ok: convert::partial_ok_in(options) };
         let found = collection.get(&get, cancel.cancel())?;
         call.keep(found.memory);
-        let missing_rows = missing_rows(&collection, get.partial_ok)?;
+        let missing_rows = missing_rows(&collection, options)?;
         let rows = Some(convert::rows_out(&collection, found.rows)?);
         self.0.fits(v1::GetResponse { rows, missing_rows })
     }
@@ -136,7 +137,7 @@ impl Api {
         let collection = call.collection(&self.0.engine, &request.database, &request.collection)?;
         let partial_ok = convert::partial_ok_in(options);
         let filter = request.filter.map(convert::filter_in).transpose()?;
-        let missing_rows = missing_rows(&collection, partial_ok)?;
+        let missing_rows = missing_rows(&collection, options)?;
         let asked = Count { filter, partial_ok };
         let count = self.0.called_back(&call, &cancel, |done| {
             collection.count(&asked, cancel.cancel().clone(), done);
@@ -167,7 +168,7 @@ impl Api {
             order_by: order_by.map(convert::order_by_in).transpose()?,
             partial_ok: convert::partial_ok_in(options),
         };
-        let missing_rows = missing_rows(&collection, scroll.partial_ok)?;
+        let missing_rows = missing_rows(&collection, options)?;
         let page = self.0.called_back(&call, &cancel, |done| {
             collection.scroll(scroll, cancel.cancel().clone(), done);
         });
@@ -186,8 +187,8 @@ impl Api {
         convert::consistency_in(options)?;
         let cancel = self.0.cancel(&call, options.map_or(0, |options| options.timeout_ms));
         let collection = call.collection(&self.0.engine, &request.database, &request.collection)?;
+        let missing_rows = missing_rows(&collection, options)?;
         let asked = convert::aggregate_in(request)?;
-        let missing_rows = missing_rows(&collection, asked.partial_ok)?;
         let answer = self.0.called_back(&call, &cancel, |done| {
             collection.aggregate(asked, cancel.cancel().clone(), done);
         });

@@ -1,6 +1,6 @@
 //! Finding the nearest rows.
 
-use super::{Api, missing_rows};
+use super::Api;
 use crate::cache::CacheKey;
 use crate::call::{Call, CancelOnDrop};
 use crate::convert::{self, SearchIn};
@@ -66,7 +66,7 @@ impl Api {
             }
             Some(_) | None => None,
         };
-        let mut missing_rows = missing_rows(collection, asked.search.partial_ok)?;
+        let mut missing_rows = missing_rows(collection, &asked.search)?;
         let start = self.0.clock.now();
         let mut answer: SearchAnswer = self
             .0
@@ -112,7 +112,7 @@ impl Api {
             }
             Some(_) | None => false,
         };
-        let missing_rows = missing_rows(&collection, asked.search.partial_ok)?;
+        let missing_rows = missing_rows(&collection, &asked.search)?;
         let explanation: Explanation = self
             .0
             .called_back(&call, &cancel, |done| {
@@ -127,6 +127,11 @@ impl Api {
     fn since(&self, start: Instant) -> Duration {
         self.0.clock.now().saturating_duration_since(start)
     }
+}
+
+/// The damaged segments that a search leaves out, if it accepts a partial answer.
+fn missing_rows(collection: &CollectionHandle, search: &Search) -> Result<Vec<String>> {
+    if search.partial_ok { collection.missing_rows() } else { Ok(Vec::new()) }
 }
 
 /// Until when the engine searches: where an answer of what was found is welcome, it ends

@@ -62,14 +62,10 @@ impl Api {
         Ok(v1::StartTrialResponse {})
     }
 
-    fn trial(&self, call: &Call, (database, name): (&str, &str)) -> Result<Arc<Trial>> {
-        let collection = call.collection(&self.0.engine, database, name)?;
-        self.0.trials.get(collection.id, name)
-    }
-
     fn get_trial(&self, request: Request<v1::GetTrialRequest>) -> Result<v1::GetTrialResponse> {
         let (call, request) = Call::open(request)?;
-        let trial = self.trial(&call, (&request.database, &request.collection))?;
+        let collection = call.collection(&self.0.engine, &request.database, &request.collection)?;
+        let trial = self.0.trials.get(collection.id, &request.collection)?;
         Ok(v1::GetTrialResponse { trial: Some(convert::trial_out(&trial)) })
     }
 
@@ -78,7 +74,8 @@ impl Api {
         request: Request<v1::CancelTrialRequest>,
     ) -> Result<v1::CancelTrialResponse> {
         let (call, request) = Call::open(request)?;
-        self.trial(&call, (&request.database, &request.collection))?.cancel();
+        let collection = call.collection(&self.0.engine, &request.database, &request.collection)?;
+        self.0.trials.get(collection.id, &request.collection)?.cancel();
         Ok(v1::CancelTrialResponse {})
     }
 }

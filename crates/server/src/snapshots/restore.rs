@@ -8,7 +8,7 @@ use super::transfer::{fetch, for_each};
 use super::{Snapshots, blocking, id_in};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use vicinal_engine::{Engine, RestoreAs, Staging};
+use vicinal_engine::{RestoreAs, Staging};
 use vicinal_types::{CollectionId, Error, Result};
 
 /// What to bring back, and under which name.
@@ -99,24 +99,18 @@ impl Snapshots {
         let name = wanted.to.collection.clone().unwrap_or(collection.spec.name);
         let database = wanted.to.database.clone().unwrap_or(collection.database);
         let aliases = if wanted.aliases { aliases } else { Vec::new() };
-        let place = (database.clone(), name.clone());
+        let (home, target) = (database.clone(), name.clone());
         let id = blocking(move || {
             let id = staging.install()?;
-            set_aliases(&engine, &place, &aliases)?;
+            for alias in &aliases {
+                engine.set_alias(&home, alias, &target, None)?;
+            }
             Ok(id)
         })
         .await?;
         tracing::info!(collection = name, bytes, "restored from a snapshot");
         Ok(Restored { id, database, collection: name, rows: collection.rows, bytes })
     }
-}
-
-fn set_aliases(
-    engine: &Engine,
-    (database, name): &(String, String),
-    aliases: &[String],
-) -> Result<()> {
-    aliases.iter().try_for_each(|alias| engine.set_alias(database, alias, name, None).map(|_| ()))
 }
 
 /// The collections of a snapshot that are asked for.

@@ -44,7 +44,7 @@ fn columns_of_every_type_come_back_with_their_defaults() {
         let column = Column { default: Some(value), ..column };
         for index in ColumnIndex::ALL.into_iter().filter(|index| index.takes(scalar)) {
             let column = Column { index, ..column.clone() };
-            let message = scalar_column_out((&column, scalar, true));
+            let message = scalar_column_out(&column, scalar);
             assert_eq!(new_column_in(Some(message)).expect("what we say we understand"), column);
         }
     }
