@@ -4,6 +4,7 @@
 //! the tests here run the rules over the tree and list all offenders with a word
 //! on how to mend them.
 
+mod circles;
 mod documents;
 mod layers;
 mod modules;
@@ -75,6 +76,11 @@ fn every_file_is_referenced_by_a_mod() {
     let roots = layers::target_roots(&layers::metadata());
     let files: Vec<_> = tree.files().filter(|(path, _)| path.ends_with(".rs")).collect();
     assert_none(modules::unreferenced(&roots, &files));
+}
+
+#[test]
+fn modules_form_no_circle() {
+    assert_none(circles::circles(Tree::read().files()));
 }
 
 #[test]
