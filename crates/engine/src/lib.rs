@@ -8,11 +8,8 @@
 //! It is not a server: it knows no network and no protobuf, and nothing in it is
 //! async. Answers that take time come through a callback.
 //!
-//! # Invariants
-//! * Sealed segments never change; deletions are new files in a new manifest.
-//! * Applying a command always yields an outcome, the same on every replica.
-//! * An id has at most one live row in any view that a search can take.
-//! * What a manifest names is durable; what it does not name is a leftover.
+//! The crate `vicinal_shard` applies the writes and owns the files. The crate `vicinal_segment`
+//! searches and reads one segment. This crate adds names, quotas, and requests over all segments.
 //!
 //! # Example
 //! ```

@@ -9,12 +9,22 @@
 //! * **shard**: a range of id-hash slots of a collection; one Raft group each.
 //! * **segment**: a part of a shard's rows, *growing* in memory or *sealed* in a
 //!   file that never changes.
+//! * **frozen**: a full segment in memory that waits for its file.
+//! * **retained**: a sealed segment that also stays in memory until its file has an index.
+//! * **view**: all segments of a shard at one moment. It never changes.
 //! * **row**: a primary id, its vectors and its scalar columns.
 //! * **tombstone**: the mark that a row of a segment was deleted or replaced.
 //! * **version**: where a write stands in its shard's history, see [`Version`].
 //! * **effort**: how many candidates an approximate index keeps while it
 //!   searches (`ef` of HNSW), or how many lists it probes (`nprobe` of IVF): more
 //!   effort, more recall, more time.
+//! * **curve**: the measured recall of an index at each effort.
+//! * **interim index**: a quickly built index that serves until the chosen one is ready.
+//! * **partial index**: an index of only the rows that pass a frequent filter.
+//! * **landmark**: a vertex at which a walk through a graph may start.
+//! * **rivals**: rows found in other segments, which let a walk stop early.
+//! * **home**: the NUMA node whose threads search a segment.
+//! * **lane**: one of several queues side by side, such as that of one GPU.
 //!
 //! # Example
 //! ```
