@@ -1,6 +1,6 @@
 //! A filter as a request gives it, before it is checked against a schema.
 
-use crate::tree::Expression;
+use crate::expression::Expression;
 use crate::value::Parameters;
 
 /// Which rows: a condition as it was written, and the values of its parameters.
