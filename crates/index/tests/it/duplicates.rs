@@ -19,7 +19,8 @@ fn with_copies() -> Vec<f32> {
 #[test]
 fn a_thousand_copies_hide_nothing() {
     let vectors = store(l2(16), &with_copies());
-    let index = build(&vectors, 12, 64, 2);
+    // With two threads, the graph and its recall would depend on their timing.
+    let index = build(&vectors, 12, 64, 1);
     let queries = store(l2(16), &clustered(ROWS + 50, DIM, 20, 3)[ROWS * DIM..]);
     let recall = mean_recall(&index, &vectors, &queries, 10, 64, None);
     assert!(recall >= 0.97, "{recall}");
