@@ -68,12 +68,8 @@ pub(crate) fn index_effort(
     let filtered = indexed.filtered.filter(|_| is_masked);
     let among = match filtered {
         Some(filtered) => Some(Near::one(filtered, unit, k)),
-        None if is_masked => {
-            let some = Near::some(indexed.curves, share, unit, k);
-            some.map(
-                |near| if indexed.has_codes { near.coded(indexed.rows, passing) } else { near },
-            )
-        }
+        None if is_masked => Near::some(indexed.curves, share, unit, k)
+            .map(|near| if indexed.has_codes { near.coded(indexed.rows, passing) } else { near }),
         None => None,
     };
     let scope = match (filtered, among) {
