@@ -123,6 +123,8 @@ pub use operand::ColumnRef;
 pub use pattern::{Like, Regex};
 pub use plan::{Leaf, Set, Test};
 pub use row_filter::RowFilter;
-pub use time::{TimeUnit, parse_timestamp, print_timestamp};
+pub use time::{
+    DateOrder, TimeUnit, TimestampError, parse_timestamp, parse_timestamp_in, print_timestamp,
+};
 pub use tree::{Grammar, Node, NodeKind, Operator};
 pub use value::{Parameters, Value};

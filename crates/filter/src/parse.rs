@@ -236,18 +236,21 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// `timestamp'…'`, `timestamp(…)` or `interval'…'`, if the word begins one.
+    /// `timestamp'…'`, `date'…'`, `timestamp(…)` or `interval'…'`, if the word begins one.
     fn time(&mut self, word: &str, span: &Span) -> Result<bool, FilterError> {
         let is_timestamp = word.eq_ignore_ascii_case("timestamp");
-        if !is_timestamp && !word.eq_ignore_ascii_case("interval") {
+        let is_moment = is_timestamp || word.eq_ignore_ascii_case("date");
+        if !is_moment && !word.eq_ignore_ascii_case("interval") {
             return Ok(false);
         }
         if let Token::Text(text) = self.peek().clone() {
             let (_, text_span) = self.next();
-            let parsed = if is_timestamp {
-                time::parse_timestamp(&text).map(Value::Timestamp)
+            let parsed = if is_moment {
+                time::parse_timestamp(&text)
+                    .map(Value::Timestamp)
+                    .map_err(|error| error.to_string())
             } else {
-                time::parse_interval(&text).map(Value::Interval)
+                time::parse_interval(&text).map(Value::Interval).map_err(str::to_owned)
             };
             match parsed {
                 Ok(value) => self.push(NodeKind::Value(value), span.start..text_span.end),

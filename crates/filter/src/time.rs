@@ -2,6 +2,10 @@
 //!
 //! The calendar is the proleptic Gregorian one, in UTC, without leap seconds.
 
+mod dates;
+
+pub use dates::{DateOrder, TimestampError};
+
 /// Microseconds of a second.
 const SECOND: i64 = 1_000_000;
 const MINUTE: i64 = 60 * SECOND;
@@ -140,13 +144,29 @@ pub fn print_timestamp(micros: i64) -> Option<String> {
     Some(format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}{fraction}Z"))
 }
 
+/// Reads a timestamp: in ISO's spelling, or like `31.01.2026`, `2026/01/31` and `31 Jan 2026 9:05`.
+///
+/// # Errors
+/// The fault, or both readings of a date like `01/02/2026`.
+pub fn parse_timestamp(text: &str) -> Result<i64, TimestampError> {
+    parse_timestamp_in(text, None)
+}
+
+/// The same, where the order of day and month may be known.
+///
+/// # Errors
+/// As [`parse_timestamp`].
+pub fn parse_timestamp_in(text: &str, order: Option<DateOrder>) -> Result<i64, TimestampError> {
+    parse_iso(text).or_else(|fault| {
+        let iso = dates::respelled(text, order).ok_or(TimestampError::Wrong(fault))??;
+        parse_iso(&iso).map_err(TimestampError::Wrong)
+    })
+}
+
 /// A timestamp from `2026-01-31`, or that with `T12:00`, `T12:00:00` or up to six
 /// digits of a second's fraction, and `Z` (the default) or an offset such as
 /// `+02:00`; a space may stand for the `T`.
-///
-/// # Errors
-/// The sentence that says what is wrong.
-pub fn parse_timestamp(text: &str) -> Result<i64, &'static str> {
+fn parse_iso(text: &str) -> Result<i64, &'static str> {
     const SHAPE: &str = "a timestamp is written 2026-01-31, 2026-01-31T12:00:00Z or \
                          2026-01-31T12:00:00.5+02:00";
     let mut reader = Reader { rest: text.trim() };

@@ -109,6 +109,8 @@ impl<'a> Lexer<'a> {
         let second = rest[first.len_utf8()..].chars().next().unwrap_or(' ');
         match first {
             '\'' | '"' => self.string(first),
+            '‘' | '’' | '‚' => self.typographic_string(first, ['‘', '’']),
+            '“' | '”' | '„' => self.typographic_string(first, ['“', '”']),
             'r' | 'R' if matches!(second, '\'' | '"') => self.raw_string(second),
             '`' => Ok(Token::Quoted(self.enclosed('`', "a name")?)),
             '{' => self.parameter(),
@@ -172,6 +174,21 @@ impl<'a> Lexer<'a> {
         };
         self.at += len + 3;
         Ok(Token::Text(inner[..len].to_owned()))
+    }
+
+    /// A string whose quotes a word processor has replaced. It has no escapes.
+    fn typographic_string(
+        &mut self,
+        open: char,
+        close: [char; 2],
+    ) -> Result<Token<'a>, FilterError> {
+        let start = self.at;
+        let parts = self.rest()[open.len_utf8()..].split_once(close);
+        self.at = self.text.len() - parts.map_or(0, |(_, behind)| behind.len());
+        match parts {
+            Some((content, _)) => Ok(Token::Text(content.to_owned())),
+            None => self.fail(start, format!("the string is not closed with {}", close[1])),
+        }
     }
 
     fn string(&mut self, quote: char) -> Result<Token<'a>, FilterError> {

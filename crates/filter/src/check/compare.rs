@@ -82,7 +82,7 @@ impl<'a> Checker<'a> {
         }
         match time::parse_timestamp(text) {
             Ok(micros) => Ok(Operand::Constant(Value::Timestamp(micros))),
-            Err(what) => self.fail(node.span.clone(), what),
+            Err(what) => self.fail(node.span.clone(), what.to_string()),
         }
     }
 

@@ -158,8 +158,7 @@ impl<'a> Checker<'a> {
         for (value, span) in values {
             let found = value.kind();
             let is_kept = items.push(value, kind, scalar).map_err(|reason| {
-                let what = reason
-                    .map_or_else(|| format!("{found} is not comparable with {of}"), str::to_owned);
+                let what = reason.unwrap_or_else(|| format!("{found} is not comparable with {of}"));
                 FilterError::new(self.text, span, what)
             })?;
             items.has_impossible |= !is_kept;
@@ -176,18 +175,20 @@ impl Items {
         value: Value,
         kind: Kind,
         scalar: Option<ScalarType>,
-    ) -> Result<bool, Option<&'static str>> {
+    ) -> Result<bool, Option<String>> {
         let constants = &mut self.constants;
         match (value, kind) {
             (Value::Bool(value), Kind::Bool | Kind::Json) => constants.bools.push(value),
             (Value::Text(value), Kind::Text | Kind::Json) => constants.texts.push(value),
             (Value::Text(value), Kind::Timestamp) => {
-                constants.ints.push(time::parse_timestamp(&value).map_err(Some)?);
+                constants
+                    .ints
+                    .push(time::parse_timestamp(&value).map_err(|error| Some(error.to_string()))?);
             }
             (Value::Timestamp(value), Kind::Timestamp)
             | (Value::Interval(value), Kind::Interval) => constants.ints.push(value),
             (Value::Float(value), _) if !value.is_finite() => {
-                return Err(Some("floats are finite numbers"));
+                return Err(Some("floats are finite numbers".to_owned()));
             }
             (Value::Float(value), Kind::Float) if scalar.is_some() => {
                 constants.floats.push(scalar.map_or(value, |scalar| stored(scalar, value)));

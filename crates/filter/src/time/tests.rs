@@ -20,11 +20,44 @@ fn timestamps_are_read_and_printed() {
 }
 
 #[test]
+fn dates_are_read_as_people_write_them() {
+    let check = |texts: &[&str], iso: &str| {
+        for text in texts {
+            assert_eq!(parse_timestamp(text), Ok(parse_iso(iso).unwrap()), "{text}");
+        }
+    };
+    check(
+        &["31.01.2024", "31.1.2024", "2024/01/31", "2024-1-31", "31/01/2024", "1/31/2024"],
+        "2024-01-31",
+    );
+    check(&["01.02.2024", "1 Feb 2024", "February 1, 2024", "01-FEB-2024"], "2024-02-01");
+    check(&["31.01.2024 21:05", "1/31/2024 9:05 PM", "2024-01-31 23:05:00+02"], "2024-01-31T21:05");
+    check(
+        &["2024-01-31 12:05 AM", "2024-01-31 00:05 UTC", "2024-01-31T05:35+0530"],
+        "2024-01-31T00:05",
+    );
+}
+
+#[test]
+fn a_date_with_two_readings_is_refused_with_both() {
+    let error = parse_timestamp("01/02/2024").unwrap_err().to_string();
+    assert!(error.contains("2024-02-01 or 2024-01-02"), "{error}");
+    let read = |order| parse_timestamp_in("01/02/2024", Some(order));
+    assert_eq!(read(DateOrder::DayFirst), parse_timestamp("2024-02-01"));
+    assert_eq!(read(DateOrder::MonthFirst), parse_timestamp("2024-01-02"));
+}
+
+#[test]
 fn wrong_timestamps_are_refused() {
     for text in [
         "",
         "2026",
-        "2026-1-1",
+        "31.01.26",
+        "31.02.2026",
+        "13/13/2026",
+        "1 2 2026",
+        "2026-01-01 13:00 PM",
+        "2026-01-01 12:00 CET",
         "2026-02-29",
         "2026-13-01",
         "2026-00-01",
