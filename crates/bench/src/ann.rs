@@ -1,30 +1,31 @@
 //! `vicinal bench ann`: indexes in process.
 
-mod chosen;
-mod cold;
+mod cold_search;
 mod data;
+mod index_files;
 mod mask;
+mod memory;
 mod parameters;
 mod passes;
+mod planned_effort;
 mod plot;
 mod report;
-mod resident;
-mod saved;
 
-use crate::curve::{self, Curve, Point, Task};
-use chosen::Known;
+use crate::curve::{self, Curve, Point, Workload};
 pub(super) use data::hold_out;
-pub use data::{Data, stored};
-pub(super) use mask::order;
+pub use data::{Dataset, stored};
+pub(super) use mask::{Spread, order};
+pub use memory::HeldBytes;
+use memory::Resident;
 use parameters::NamedIndex;
-pub use passes::{Measured, Searched, Segment};
+pub use passes::{Measurement, Searcher, Segment};
+use planned_effort::RecallCurves;
 pub use plot::Figure;
 use report::Line;
-pub use resident::HeldBytes;
-use resident::Resident;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use vicinal_client::{ElementType, Metric};
+use vicinal_files::Format;
 use vicinal_index::{Index, IndexParams, Progress, Vectors, profile, sample_curves};
 use vicinal_planner::{EffortUnit, Hardness, IndexForecast, SAMPLE_ROWS, SegmentFacts};
 use vicinal_terminal::failure::Failure;
@@ -58,11 +59,19 @@ const LISTS: [usize; 8] = [1, 2, 4, 8, 16, 32, 64, 128];
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The rows: .npy of u8, f16 or f32; for --element binary u8 of eight bits each.
+    /// The file of rows, in any format that `vicinal import` reads.
     #[arg(long, value_name = "FILE")]
     base: PathBuf,
 
-    /// The queries: .npy like that of the rows.
+    /// The column of the rows, if several hold vectors.
+    #[arg(long, value_name = "NAME")]
+    column: Option<String>,
+
+    /// The format of the files of rows and queries, if it is not found out.
+    #[arg(long)]
+    format: Option<Format>,
+
+    /// The file of queries.
     #[arg(long, value_name = "FILE")]
     query: Option<PathBuf>,
 
@@ -70,7 +79,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "N", conflicts_with_all = ["query", "truth"])]
     hold_out: Option<usize>,
 
-    /// The true neighbours of each query, nearest first: .npy of i32. Without it they are computed.
+    /// The true neighbours of each query, nearest first, in a file. Without it they are computed.
     #[arg(long, value_name = "FILE")]
     truth: Option<PathBuf>,
 
@@ -141,7 +150,7 @@ pub(crate) struct Args {
     build_threads: usize,
 
     /// How the rows are stored.
-    #[arg(long, value_parser = parse_element, default_value = "f32", value_name = "f32|f16|bf16|u8|binary")]
+    #[arg(long, value_parser = parse_element, default_value = "f32", value_name = "f32|f16|bf16|i8|u8|binary")]
     element: ElementType,
 
     /// Keep built indexes in this directory.
@@ -197,7 +206,7 @@ pub(crate) fn run(args: &Args, held: HeldBytes) -> Result<(), Failure> {
     }
     let mut others = curve::read(&args.compare)?;
     let build_pool = pool(args.build_threads)?;
-    let data = Data::read(args, &build_pool)?;
+    let data = Dataset::read(args, &build_pool)?;
     let (rows, kind) = (data.vectors.len(), data.vectors.vector_type());
     let indexes = resolve(&args.index, &data.vectors, &build_pool)?;
     if let Some(params) =
@@ -219,11 +228,11 @@ pub(crate) fn run(args: &Args, held: HeldBytes) -> Result<(), Failure> {
         report::print_lines(&lines, args.k)?;
         if !args.min_recall.is_empty() {
             output::line("")?;
-            chosen::print(&lines)?;
+            planned_effort::print(&lines)?;
         }
     }
     let mut curves = Vec::new();
-    let task = Task { data: title(args), queries: queries_name(args) };
+    let task = Workload { data: title(args), queries: queries_name(args) };
     let curve_points = lines.iter().filter(|line| line.min_recall.is_none());
     for Line { index, params, recall, qps, .. } in curve_points {
         let (name, params, task) = (index.clone(), params.clone(), task.clone());
@@ -293,7 +302,7 @@ struct Process<'a> {
 /// Measures one index at every effort.
 fn measure(
     args: &Args,
-    data: &Data,
+    data: &Dataset,
     IndexForecast { params, searches_per_s, .. }: IndexForecast,
     Process { build_pool, search_pool, held }: Process<'_>,
     lines: &mut Vec<Line>,
@@ -308,7 +317,7 @@ fn measure(
     }
     let unit = EffortUnit::of(&params);
     let (passes, batch, apart) = (args.passes, args.batch, args.apart);
-    let searched = Searched { segments: &segments, apart, data, passes, batch };
+    let searched = Searcher { segments: &segments, apart, data, passes, batch };
     for effort in efforts(args, unit) {
         let measured = if args.cold {
             searched.measure_cold(args.k, effort)?
@@ -316,7 +325,12 @@ fn measure(
             searched.measure(args.k, effort, search_pool)?
         };
         let grown = Resident::now(held)?.since(before);
-        let line = line(args, data, (&segments, built), effort, (measured, grown));
+        let line = line(
+            args,
+            data,
+            Built { segments: &segments, took: built },
+            Run { effort, measured, grown },
+        );
         let line = Line { forecast_qps: Some(searches_per_s), ..line };
         if args.json {
             output::json(&line)?;
@@ -329,14 +343,19 @@ fn measure(
     if args.min_recall.is_empty() {
         return Ok(());
     }
-    let known = Known::measure(&segments[0], &data.taught, build_pool)?;
+    let known = RecallCurves::measure(&segments[0], &data.taught, build_pool)?;
     for &asked in &args.min_recall {
         #[expect(clippy::cast_possible_truncation, reason = "recalls are asked for as such floats")]
         let asked = asked as f32;
         let plan = known.plan(args.k, asked);
-        let (effort, measured) = chosen::search(&searched, (args.k, plan), search_pool)?;
+        let (effort, measured) = planned_effort::search(&searched, args.k, plan, search_pool)?;
         let grown = Resident::now(held)?.since(before);
-        let line = line(args, data, (&segments, built), effort, (measured, grown));
+        let line = line(
+            args,
+            data,
+            Built { segments: &segments, took: built },
+            Run { effort, measured, grown },
+        );
         let line = Line { min_recall: Some(asked), ..line };
         if args.json {
             output::json(&line)?;
@@ -359,12 +378,24 @@ fn efforts(args: &Args, unit: EffortUnit) -> Vec<usize> {
     }
 }
 
+/// The indexes of all segments, and the time of their builds.
+struct Built<'a> {
+    segments: &'a [Segment],
+    took: Duration,
+}
+
+/// The searches at one effort.
+struct Run {
+    effort: usize,
+    measured: Measurement,
+    grown: Resident,
+}
+
 fn line(
     args: &Args,
-    data: &Data,
-    (segments, built): (&[Segment], Duration),
-    effort: usize,
-    (measured, grown): (Measured, Resident),
+    data: &Dataset,
+    Built { segments, took: built }: Built<'_>,
+    Run { effort, measured, grown }: Run,
 ) -> Line {
     let (params, kind) = (segments[0].index.params(), data.vectors.vector_type());
     let text = params.to_string();
@@ -431,9 +462,9 @@ fn build(
 ) -> Result<(Index, Duration), Failure> {
     // FLAT is nothing to keep.
     let is_kept = params != IndexParams::Flat && (args.save.is_some() || args.load.is_some());
-    let number = if is_kept { saved::fingerprint(&params, vectors) } else { 0 };
+    let number = if is_kept { index_files::fingerprint(&params, vectors) } else { 0 };
     if let Some(dir) = args.load.as_ref().filter(|_| is_kept) {
-        if let Some(loaded) = saved::load(dir, number, &params, vectors)? {
+        if let Some(loaded) = index_files::load(dir, number, &params, vectors)? {
             return Ok(loaded);
         }
         output::note(format_args!("{}: {params} is not there and is built", dir.display()));
@@ -444,8 +475,8 @@ fn build(
         .map_err(|error| Failure::new(format!("{params}: {error}")))?;
     let built = SystemClock.now().saturating_duration_since(started);
     if let Some(dir) = args.save.as_ref().filter(|_| is_kept) {
-        saved::save(dir, number, &params, (&index, built))?;
-        if let Some(saved) = args.cold.then(|| saved::load(dir, number, &params, vectors)) {
+        index_files::save(dir, number, &params, &index, built)?;
+        if let Some(saved) = args.cold.then(|| index_files::load(dir, number, &params, vectors)) {
             return saved?.ok_or_else(|| Failure::file(dir, "what was saved is gone"));
         }
     }

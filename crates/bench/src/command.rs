@@ -19,11 +19,11 @@ Examples:
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
-    which: Which,
+    which: Benchmark,
 }
 
 #[derive(Debug, clap::Subcommand)]
-enum Which {
+enum Benchmark {
     /// Build one index in process; recall and queries per second by effort.
     #[command(after_help = ann::EXAMPLES)]
     Ann(ann::Args),
@@ -60,13 +60,13 @@ enum Which {
 /// Runs the benchmark that the arguments name.
 pub fn run(args: &Args, held: ann::HeldBytes) -> Result<(), Failure> {
     match &args.which {
-        Which::Ann(args) => ann::run(args, held),
-        Which::Load(args) => load::run(args),
-        Which::Filtered(args) => filtered::run(args),
-        Which::Gpu(args) => gpu::run(args),
-        Which::Profile(args) => profile::run(args),
-        Which::Plans(args) => plans::run(args),
-        Which::Recall(args) => recall::run(args),
-        Which::Table(args) => table::run(args),
+        Benchmark::Ann(args) => ann::run(args, held),
+        Benchmark::Load(args) => load::run(args),
+        Benchmark::Filtered(args) => filtered::run(args),
+        Benchmark::Gpu(args) => gpu::run(args),
+        Benchmark::Profile(args) => profile::run(args),
+        Benchmark::Plans(args) => plans::run(args),
+        Benchmark::Recall(args) => recall::run(args),
+        Benchmark::Table(args) => table::run(args),
     }
 }

@@ -41,7 +41,7 @@ pub struct Point {
 
 /// What was searched for what; empty where a line does not say it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Task {
+pub struct Workload {
     /// `sift1m`.
     pub data: String,
     /// Which of the data's sets of queries.
@@ -52,7 +52,7 @@ pub struct Task {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Curve {
     /// The data and the queries.
-    pub task: Task,
+    pub task: Workload,
     /// `HNSW`, `hnswlib`.
     pub name: String,
     /// `m=16 ef_construction=128`.
@@ -67,7 +67,7 @@ pub struct Curve {
     pub points: Vec<Point>,
 }
 
-impl Task {
+impl Workload {
     /// Whether the two may be about the same: what one does not say is no
     /// contradiction.
     pub(crate) fn agrees(&self, other: &Self) -> bool {
@@ -178,7 +178,7 @@ fn add_builds(curves: &mut [Curve], builds: &[Curve]) {
 fn described(lib: &str, fields: &Map<String, Value>) -> Curve {
     let text = |name: &str| fields.get(name).and_then(Value::as_str).unwrap_or_default();
     let number = |name: &str| fields.get(name).and_then(Value::as_f64);
-    let task = Task { data: text("data").to_owned(), queries: text("queries").to_owned() };
+    let task = Workload { data: text("data").to_owned(), queries: text("queries").to_owned() };
     let (build_s, mem_mb) = (number("build_s"), number("mem_mb"));
     let curve = Curve { task, build_s, mem_mb, ..Curve::default() };
     if !text("index").is_empty() {
@@ -274,8 +274,9 @@ mod tests {
 
     #[test]
     fn only_what_two_tasks_say_can_contradict() {
-        let task = |data: &str, queries: &str| Task { data: data.into(), queries: queries.into() };
-        let check = |a: Task, b: Task, expected| {
+        let task =
+            |data: &str, queries: &str| Workload { data: data.into(), queries: queries.into() };
+        let check = |a: Workload, b: Workload, expected| {
             assert_eq!((a.agrees(&b), b.agrees(&a)), (expected, expected), "{a:?} {b:?}");
         };
         check(task("sift1m", "held"), task("sift1m", "held"), true);

@@ -3,7 +3,7 @@
 mod plot;
 
 use crate::load::{Load, Pacing, Queries, Tally, connect, drive};
-use crate::truth::Truth;
+use crate::truth::{Question, Truth};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -32,7 +32,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     target: Target,
 
-    /// The queries: .npy of u8, f16 or f32.
+    /// The file of queries, in any format that `vicinal import` reads.
     #[arg(long, value_name = "FILE")]
     query: PathBuf,
 
@@ -92,7 +92,7 @@ struct Line {
 }
 
 /// A filter while it is measured.
-struct Measured {
+struct FilterRun {
     name: String,
     text: String,
     passing_rows: u64,
@@ -101,7 +101,7 @@ struct Measured {
     elapsed: Duration,
 }
 
-impl Measured {
+impl FilterRun {
     fn filter(&self) -> Option<Filter> {
         (!self.text.is_empty()).then(|| Filter::new(&self.text))
     }
@@ -153,7 +153,7 @@ async fn measure(args: &Args, filters: Vec<(String, String)>) -> Result<Vec<Line
     let mut measured = Vec::new();
     for (name, text) in filters {
         output::note(format_args!("{name}: asking what is true"));
-        measured.push(prepare(args, &observer, &queries, (name, text)).await?);
+        measured.push(prepare(args, &observer, &queries, NamedFilter { name, text }).await?);
     }
     let clients = connect(&args.target, args.clients).await?;
     for round in 1..=args.rounds {
@@ -163,24 +163,35 @@ async fn measure(args: &Args, filters: Vec<(String, String)>) -> Result<Vec<Line
         }
     }
     let rows = measured.first().map_or(0, |unfiltered| unfiltered.passing_rows);
-    let unfiltered = measured.first().map_or(0.0, Measured::qps);
+    let unfiltered = measured.first().map_or(0.0, FilterRun::qps);
     Ok(measured.iter().map(|filter| line(args, filter, rows, unfiltered)).collect())
+}
+
+/// A line of the file of filters.
+struct NamedFilter {
+    name: String,
+    text: String,
 }
 
 async fn prepare(
     args: &Args,
     observer: &Collection,
     queries: &Queries,
-    (name, text): (String, String),
-) -> Result<Measured, Failure> {
+    NamedFilter { name, text }: NamedFilter,
+) -> Result<FilterRun, Failure> {
     let filter = (!text.is_empty()).then(|| Filter::new(&text));
     let passing_rows = match filter.clone() {
         None => observer.count().await?,
         Some(filter) => observer.count_where(filter).await?,
     };
-    let truth = Truth::ask(observer, queries, filter, (args.k, &args.vector_column)).await?;
+    let truth = Truth::ask(
+        observer,
+        queries,
+        Question { filter, k: args.k, vector_column: &args.vector_column },
+    )
+    .await?;
     let (tally, elapsed) = (Tally::new(queries.len()), Duration::ZERO);
-    Ok(Measured { name, text, passing_rows, truth, tally, elapsed })
+    Ok(FilterRun { name, text, passing_rows, truth, tally, elapsed })
 }
 
 /// One round of one filter.
@@ -188,7 +199,7 @@ async fn load(
     args: &Args,
     clients: &[Collection],
     queries: &Arc<Queries>,
-    filter: &mut Measured,
+    filter: &mut FilterRun,
 ) -> Result<(), Failure> {
     let started = SystemClock.now();
     let lasts = Duration::from_secs_f64(args.seconds / f64::from(args.rounds));
@@ -205,7 +216,7 @@ async fn load(
     Ok(())
 }
 
-fn line(args: &Args, filter: &Measured, rows: u64, unfiltered: f64) -> Line {
+fn line(args: &Args, filter: &FilterRun, rows: u64, unfiltered: f64) -> Line {
     let latency = filter.tally.percentiles();
     let qps = filter.qps();
     Line {

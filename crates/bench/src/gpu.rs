@@ -134,23 +134,23 @@ fn measure<D: Device>(device: D, args: &Args, scale: &Scale) -> Result<(), Failu
     }
     let (mut timed, mut listed) = (Vec::new(), Vec::new());
     for (seed, size) in (1..).zip(&args.sets) {
-        let set = timing::set(&devices, *size, (args, scale), seed)?;
+        let set = timing::set(&devices, *size, args, scale, seed)?;
         if is_table {
             timing::print(&set)?;
         }
         timed.extend(set.timed.iter().map(|timed| timed.json(&set)));
     }
     for size in &args.lists {
-        let set = lists::set(&devices, *size, (args, scale))?;
+        let set = lists::set(&devices, *size, args, scale)?;
         if is_table {
             lists::print(&set)?;
         }
-        listed.extend(set.iter().map(lists::Timed::json));
+        listed.extend(set.iter().map(lists::Timing::json));
     }
     if is_table {
         return Ok(());
     }
-    let checks: Vec<_> = checked.iter().map(check::Checked::json).collect();
+    let checks: Vec<_> = checked.iter().map(check::Check::json).collect();
     output::json(&json!({"device": name, "checks": checks, "timings": timed, "lists": listed}))
 }
 

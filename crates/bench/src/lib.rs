@@ -19,9 +19,10 @@ mod table;
 mod curve;
 mod hits;
 mod latency;
+mod position;
 mod truth;
 
-pub use ann::{Data, Figure, HeldBytes, Measured, Searched, Segment, stored};
+pub use ann::{Dataset, Figure, HeldBytes, Measurement, Searcher, Segment, stored};
 pub use command::{Args, EXAMPLES, run};
-pub use curve::{Curve, Point, Task};
+pub use curve::{Curve, Point, Workload};
 pub use latency::{Latencies, Percentiles};

@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 use vicinal_client::{Client, Code, Collection, Effort, Filter, Retry};
-use vicinal_files::npy;
+use vicinal_files::{Matrix, Role, VectorFile};
 use vicinal_terminal::connection::{Target, block_on};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::flags::EffortArgs;
@@ -41,11 +41,11 @@ pub(crate) struct Args {
     #[command(flatten)]
     target: Target,
 
-    /// The queries: .npy of u8, f16 or f32.
+    /// The file of queries, in any format that `vicinal import` reads.
     #[arg(long, value_name = "FILE")]
     query: PathBuf,
 
-    /// The true neighbours of each query, as ids: .npy of i32. Without it there is no recall.
+    /// The true neighbours of each query, as ids, in a file. Without it there is no recall.
     #[arg(long, value_name = "FILE")]
     truth: Option<PathBuf>,
 
@@ -127,7 +127,8 @@ async fn measure(args: &Args) -> Result<Report, Failure> {
     let described = observer.collection(&args.target.collection).describe().await?;
     let spec = described.spec.unwrap_or_default();
     let queries = Queries::read(&args.query, &spec, &args.vector_column)?;
-    let truth = args.truth.as_deref().map(npy::read_i32).transpose()?;
+    let read = |path| VectorFile::open(path, Role::Neighbors, None)?.read_integers();
+    let truth = args.truth.as_deref().map(read).transpose()?;
     if let (Some(truth), Some(path)) = (&truth, &args.truth) {
         queries.check_truth(path, truth, args.k)?;
     }
@@ -227,7 +228,7 @@ async fn send_until_the_end(client: Collection, load: Arc<Load>) -> Outcome {
 fn report(
     args: &Args,
     tally: &Tally,
-    truth: Option<&npy::Matrix<i32>>,
+    truth: Option<&Matrix<i32>>,
     elapsed: Duration,
     cpu_us: u64,
 ) -> Report {

@@ -27,7 +27,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     target: Target,
 
-    /// The queries: .npy of u8, f16 or f32.
+    /// The file of queries, in any format that `vicinal import` reads.
     #[arg(long, value_name = "FILE")]
     query: PathBuf,
 

@@ -4,7 +4,7 @@ use crate::ann::stored;
 use serde_json::{Value, json};
 use std::path::PathBuf;
 use vicinal_client::{ElementType, Metric};
-use vicinal_files::npy;
+use vicinal_files::{Role, VectorFile};
 use vicinal_index::profile;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::flags::{parse_element, parse_metric};
@@ -23,7 +23,7 @@ are parts of a row's squared length around the mean of all.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The rows: .npy of u8, f16 or f32; for --element binary u8 of eight bits each.
+    /// The file of rows, in any format that `vicinal import` reads.
     #[arg(long, value_name = "FILE")]
     base: PathBuf,
 
@@ -32,7 +32,7 @@ pub(crate) struct Args {
     metric: Metric,
 
     /// How the rows are stored.
-    #[arg(long, value_parser = parse_element, default_value = "f32", value_name = "f32|f16|bf16|u8|binary")]
+    #[arg(long, value_parser = parse_element, default_value = "f32", value_name = "f32|f16|bf16|i8|u8|binary")]
     element: ElementType,
 
     /// Print JSON.
@@ -41,7 +41,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args) -> Result<(), Failure> {
-    let base = npy::read_f32(&args.base)?;
+    let base = VectorFile::open(&args.base, Role::Rows, None)?.read()?;
     let vectors = stored(&args.base, &base, args.element, args.metric)?;
     drop(base);
     let found = profile(&vectors, &Cancel::never());

@@ -6,7 +6,7 @@ mod forms;
 mod summary;
 
 use cells::Cell;
-use data::Data;
+use data::RecallData;
 use forms::Form;
 use std::path::{Path, PathBuf};
 use vicinal_client::{ElementType, Metric};
@@ -45,7 +45,7 @@ pub(crate) struct Args {
     #[arg(long)]
     keep: bool,
 
-    /// The rows: .npy, .fvecs, .bvecs or .parquet.
+    /// The file of rows, in any format that `vicinal import` reads.
     #[arg(long, value_name = "FILE")]
     base: PathBuf,
 
@@ -53,7 +53,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "ROWS")]
     limit: Option<usize>,
 
-    /// Queries: .npy of u8, f16 or f32; may be given several times.
+    /// A file of queries; may be given several times.
     #[arg(long, value_name = "FILE")]
     query: Vec<PathBuf>,
 
@@ -74,7 +74,7 @@ pub(crate) struct Args {
     metric: Metric,
 
     /// What vectors are stored as.
-    #[arg(long, value_parser = parse_element, default_value = "f32", value_name = "f32|f16|bf16|u8")]
+    #[arg(long, value_parser = parse_element, default_value = "f32", value_name = "f32|f16|bf16|i8|u8")]
     element: ElementType,
 
     /// Neighbours wanted.
@@ -82,7 +82,13 @@ pub(crate) struct Args {
     k: Vec<u32>,
 
     /// How rows are asked for.
-    #[arg(long, value_delimiter = ',', default_value = "nearest", value_name = "FORM,…")]
+    #[arg(
+        long,
+        value_delimiter = ',',
+        ignore_case = true,
+        default_value = "nearest",
+        value_name = "FORM,…"
+    )]
     form: Vec<Form>,
 
     /// Mean recalls asked for.
@@ -112,7 +118,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     for path in &args.with {
         earlier.extend(read(path)?);
     }
-    let data = Data::read(args)?;
+    let data = RecallData::read(args)?;
     let cells = block_on(measured(args, &data))?;
     if args.json {
         cells.iter().try_for_each(output::json)?;
@@ -145,7 +151,7 @@ fn read(path: &Path) -> Result<Vec<Cell>, Failure> {
 }
 
 /// Makes the collection, measures, and drops it whatever came of that.
-async fn measured(args: &Args, data: &Data) -> Result<Vec<Cell>, Failure> {
+async fn measured(args: &Args, data: &RecallData) -> Result<Vec<Cell>, Failure> {
     let client = args.connection.connect().await?;
     let collection = data.load(&client, &args.collection).await?;
     let cells = cells::measure(args, data, &collection).await;

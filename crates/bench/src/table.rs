@@ -1,6 +1,6 @@
 //! `vicinal bench table`: one table of what was measured in several runs.
 
-use crate::curve::{self, Curve, Task, fastest};
+use crate::curve::{self, Curve, Workload, fastest};
 use std::path::PathBuf;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
@@ -77,8 +77,8 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
 }
 
 /// What was searched for what, in the order of the files.
-fn tasks(curves: &[Curve]) -> Vec<&Task> {
-    let mut tasks: Vec<&Task> = Vec::new();
+fn tasks(curves: &[Curve]) -> Vec<&Workload> {
+    let mut tasks: Vec<&Workload> = Vec::new();
     for curve in curves {
         if !tasks.contains(&&curve.task) {
             tasks.push(&curve.task);
@@ -88,7 +88,7 @@ fn tasks(curves: &[Curve]) -> Vec<&Task> {
 }
 
 /// The native index, the best of all others, and the others, fastest first.
-fn rows(curves: &[Curve], task: &Task, recalls: &[f64]) -> Vec<Row> {
+fn rows(curves: &[Curve], task: &Workload, recalls: &[f64]) -> Vec<Row> {
     let mut of_task: Vec<_> = curves.iter().filter(|curve| curve.task == *task).collect();
     let native = of_task.iter().position(|curve| curve.is_native());
     let native = native.map(|at| of_task.remove(at));
@@ -130,7 +130,7 @@ mod tests {
     use crate::curve::Point;
 
     fn curve(data: &str, name: &str, points: &[(f64, f64)]) -> Curve {
-        let task = Task { data: data.into(), queries: "held".into() };
+        let task = Workload { data: data.into(), queries: "held".into() };
         let points = points.iter().map(|(recall, qps)| Point { recall: *recall, qps: *qps });
         Curve { task, name: name.into(), points: points.collect(), ..Curve::default() }
     }

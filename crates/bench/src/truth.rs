@@ -16,13 +16,19 @@ pub(super) struct Truth {
     nearer: Nearer,
 }
 
+/// The search whose exact answers are wanted.
+pub(crate) struct Question<'a> {
+    pub(crate) filter: Option<Filter>,
+    pub(crate) k: u32,
+    pub(crate) vector_column: &'a str,
+}
+
 impl Truth {
     /// Asks the server for the exact answer to every query.
     pub(super) async fn ask(
         collection: &Collection,
         queries: &Queries,
-        filter: Option<Filter>,
-        (k, vector_column): (u32, &str),
+        Question { filter, k, vector_column }: Question<'_>,
     ) -> Result<Self, Failure> {
         let mut truth = Self { scores: Vec::new(), nearer: Nearer::Lower };
         for first in (0..queries.len()).step_by(QUERIES_PER_CALL) {

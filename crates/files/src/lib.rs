@@ -1,10 +1,40 @@
 //! Reads vectors and rows from the files that other programs write.
+//!
+//! An import takes four steps:
+//!
+//! 1. [`Source::open`] finds the files and their formats.
+//! 2. [`Source::survey`] reads them once to learn the types of their columns.
+//! 3. A [`Layout`] says which column goes where, in a new collection or an existing one.
+//! 4. A [`Reader`] converts the rows chunk by chunk, and sets bad rows apart.
+//!
+//! [`VectorFile`] is the short way for commands that only need vectors. Values typed on the command
+//! line go through the same parsers as values in files: [`parse_vector`] and [`parse_value`].
+//!
+//! No step holds a whole file in memory. Nothing here prints or talks to a server.
 
 #![forbid(unsafe_code)]
 
-#[expect(missing_docs, reason = "fields and accessors that their names explain")]
+mod error;
+mod names;
+mod options;
+mod values;
+
+mod formats;
+mod input;
+mod profile;
 mod source;
 
-pub use source::{
-    Columns, IdChunks, Layout, ScalarLayout, Source, SourceError, VectorLayout, convert, npy,
-};
+mod layout;
+mod matrix;
+mod reader;
+mod repeats;
+
+pub use error::{BadRow, FileError, Place};
+pub use layout::{Choices, IdSource, Layout, Purpose, ScalarColumn, VectorChoice, VectorColumn};
+pub use matrix::{Matrix, Role, VectorFile};
+pub use options::{Decimal, Format, ReadOptions};
+pub use reader::{Batch, Chunk, ChunkSize, Reader};
+pub use repeats::Repeats;
+pub use source::Source;
+pub use values::{moment, parse_value, parse_vector, scalars};
+pub use vicinal_filter::DateOrder;

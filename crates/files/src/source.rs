@@ -1,306 +1,287 @@
-//! Files of vectors, read in chunks and never whole.
+//! All files of one command as a single table.
 
-mod joined;
-pub mod npy;
-mod parquet;
-mod vecs;
+mod columns;
+mod sequence;
+mod survey;
 
-#[cfg(test)]
-mod tests;
+pub(crate) use columns::{Column, Side};
 
-use bytes::Bytes;
-use half::f16;
+use crate::error::{BadRow, FileError, Place, Result};
+use crate::input::{Input, paths};
+use crate::options::ReadOptions;
+use crate::values::cell::{Cell, object};
+use columns::Columns;
+use sequence::Sequence;
+use std::collections::HashSet;
+use std::io::Read;
 use std::path::{Path, PathBuf};
-use vicinal_client::{ElementType, IdType, Ids, Rows, ScalarType, Vectors};
+use vicinal_types::{Metric, RowId};
 
-/// Why a file cannot be imported.
-#[derive(Debug, thiserror::Error)]
-pub enum SourceError {
-    #[error("cannot read {}: {source}", path.display())]
-    Io { path: PathBuf, source: std::io::Error },
-    #[error("{}: the ending says neither .parquet, .npy, .fvecs nor .bvecs; convert or rename the file", path.display())]
-    Ending { path: PathBuf },
-    #[error("{}: {reason}", path.display())]
-    Format { path: PathBuf, reason: String },
-    #[error(
-        "column `{column}` of the file has {from} elements, which do not go into a column of {to}; import into f32, f16 or bf16, bytes of eight bits into binary"
-    )]
-    Element { column: String, from: ElementType, to: ElementType },
-}
-
-impl SourceError {
-    fn io(path: &Path) -> impl Fn(std::io::Error) -> Self + '_ {
-        move |source| Self::Io { path: path.to_owned(), source }
-    }
-
-    fn format(path: &Path, reason: impl Into<String>) -> Self {
-        Self::Format { path: path.to_owned(), reason: reason.into() }
-    }
-}
-
-/// What a file holds.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Layout {
-    pub rows: u64,
-    pub id_type: IdType,
-    /// The column that the ids are from; none: row numbers are the ids.
-    pub id_column: Option<String>,
-    /// Vectors: lists of f16, f32, f64 or u8 with equally many in every row.
-    pub vectors: Vec<VectorLayout>,
-    /// Such lists of different lengths, with that of the first.
-    pub uneven: Vec<VectorLayout>,
-    /// What scalar columns can hold; among it all lists, as arrays.
-    pub scalars: Vec<ScalarLayout>,
-    /// Columns that cannot be imported, each with the reason.
-    pub skipped: Vec<(String, String)>,
-}
-
-/// A vector column of a file.
-#[derive(Clone, Debug, PartialEq)]
-pub struct VectorLayout {
-    pub name: String,
-    pub dim: u32,
-    /// As the file has it; 64-bit floats count as [`ElementType::F32`].
-    pub element: ElementType,
-}
-
-/// A scalar column of a file.
-#[derive(Clone, Debug, PartialEq)]
-pub struct ScalarLayout {
-    pub name: String,
-    pub scalar: ScalarType,
-    pub nullable: bool,
-}
-
-/// Columns that are read, and as what.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Columns {
-    pub vectors: Vec<VectorLayout>,
-    pub scalars: Vec<(String, ScalarType)>,
-}
-
-/// An open file, and the row to be read next.
-pub enum Source {
-    Npy(npy::NpyRows),
-    Vecs(vecs::VecsRows),
-    Parquet(parquet::ParquetRows),
-    Joined(Box<joined::JoinedRows>),
-}
-
-/// The ids of a file, chunk by chunk.
-pub type IdChunks = Box<dyn Iterator<Item = Result<Ids, SourceError>>>;
-
-impl Layout {
-    /// The same without some columns.
-    ///
-    /// # Errors
-    /// The first name that no column has.
-    pub fn without(&self, names: &[String]) -> Result<Self, String> {
-        let mut rest = self.clone();
-        for name in names {
-            let count = |of: &Self| {
-                of.vectors.len() + of.uneven.len() + of.scalars.len() + of.skipped.len()
-            };
-            let before = count(&rest);
-            rest.vectors.retain(|column| column.name != *name);
-            rest.uneven.retain(|column| column.name != *name);
-            rest.scalars.retain(|column| column.name != *name);
-            rest.skipped.retain(|(column, _)| column != name);
-            if before == count(&rest) {
-                return Err(name.clone());
-            }
-        }
-        Ok(rest)
-    }
-
-    /// Every column, as what it is where no collection says.
-    pub fn columns(&self) -> Columns {
-        let scalars = self.scalars_beside(&self.vectors);
-        let scalars = scalars.map(|scalar| (scalar.name.clone(), scalar.scalar)).collect();
-        Columns { vectors: self.vectors.clone(), scalars }
-    }
-
-    /// The scalar columns, where these are read as vectors.
-    pub fn scalars_beside(&self, vectors: &[VectorLayout]) -> impl Iterator<Item = &ScalarLayout> {
-        let is_vector = |name: &str| vectors.iter().any(|vector| vector.name == name);
-        self.scalars.iter().filter(move |scalar| !is_vector(&scalar.name))
-    }
-}
-
-impl ScalarLayout {
-    /// The type of ids that the values can be.
-    pub fn id_type(&self) -> Option<IdType> {
-        match self.scalar {
-            ScalarType::Int8 | ScalarType::Int16 | ScalarType::Int32 | ScalarType::Int64 => {
-                Some(IdType::Int64)
-            }
-            ScalarType::String => Some(IdType::String),
-            ScalarType::Bool
-            | ScalarType::Float32
-            | ScalarType::Float64
-            | ScalarType::Timestamp
-            | ScalarType::Json
-            | ScalarType::Array(_) => None,
-        }
-    }
-}
-
-impl VectorLayout {
-    /// Dimensions in a column of `to`: bytes are eight bits of binary vectors each.
-    pub fn dim_in(&self, to: ElementType) -> u32 {
-        let is_packed = (self.element, to) == (ElementType::U8, ElementType::Binary);
-        if is_packed { self.dim.saturating_mul(8) } else { self.dim }
-    }
+/// Files whose rows follow each other. They can be read several times.
+pub struct Source {
+    pub(crate) options: ReadOptions,
+    pub(crate) columns: Columns,
+    main: Sequence,
+    /// The files with the ids and scalar columns, if these are not the main ones.
+    beside: Option<Sequence>,
+    /// Rows that the current pass has given, and may give.
+    rows_read: u64,
+    rows_max: u64,
+    /// None: not known before the end.
+    rows: Option<u64>,
+    first_malformed: Option<BadRow>,
+    progress: Box<dyn Fn(u64) + Send>,
 }
 
 impl Source {
-    /// Opens a file by its ending.
-    pub fn open(path: &Path) -> Result<Self, SourceError> {
-        let ending = path.extension().and_then(|ending| ending.to_str()).unwrap_or_default();
-        match ending {
-            "npy" => Ok(Self::Npy(npy::NpyRows::open(path)?)),
-            "fvecs" => Ok(Self::Vecs(vecs::VecsRows::open(path, ElementType::F32)?)),
-            "bvecs" => Ok(Self::Vecs(vecs::VecsRows::open(path, ElementType::U8)?)),
-            "parquet" => {
-                let file = std::fs::File::open(path).map_err(SourceError::io(path))?;
-                Ok(Self::Parquet(parquet::ParquetRows::open(path, file)?.with_vectors()?))
+    /// Opens files, folders and patterns in the given order. `-` is standard input.
+    ///
+    /// # Errors
+    /// The first file that is missing or of no known format.
+    pub fn open(paths: &[PathBuf], options: ReadOptions) -> Result<Self> {
+        let mut notes = Vec::new();
+        let inputs = inputs(paths, &mut notes)?;
+        Self::new(inputs, notes, options)
+    }
+
+    /// Reads a stream as if it came through a pipe. The name is for messages.
+    ///
+    /// # Errors
+    /// As [`open`](Self::open).
+    pub fn of_stream(
+        name: &Path,
+        stream: Box<dyn Read + Send>,
+        options: ReadOptions,
+    ) -> Result<Self> {
+        let input =
+            Input::of_stream(name, stream).map_err(|error| FileError::from(error).of(name))?;
+        Self::new(vec![input], Vec::new(), options)
+    }
+
+    fn new(files: Vec<Input>, mut notes: Vec<String>, options: ReadOptions) -> Result<Self> {
+        let mut columns = Columns::new(options.renames.clone());
+        let mut main = Sequence::open(files, Side::Main, &mut columns, &options)?;
+        let mut beside = None;
+        if let Some(path) = &options.columns_from {
+            let files = inputs(std::slice::from_ref(path), &mut notes)?;
+            let options = ReadOptions { format: None, ..options.clone() };
+            let files = Sequence::open(files, Side::Beside, &mut columns, &options)?;
+            if let (Some(found), Some(wanted)) = (files.header.rows, main.header.rows)
+                && found != wanted
+            {
+                return Err(FileError(format!(
+                    "it has {found} rows, the file of vectors has {wanted}"
+                ))
+                .of(path));
             }
-            _ => Err(SourceError::Ending { path: path.to_owned() }),
+            beside = Some(files);
+        }
+        main.header.notes.splice(..0, notes);
+        let (rows, progress) = (main.header.rows, Box::new(|_| {}));
+        Ok(Self {
+            options,
+            columns,
+            main,
+            beside,
+            rows_read: 0,
+            rows_max: 0,
+            rows,
+            first_malformed: None,
+            progress,
+        })
+    }
+
+    /// Adds to [`ReadOptions::whole`], before the survey.
+    pub fn keep_whole(&mut self, names: Vec<String>) {
+        let is_split = |name: &String| {
+            self.column_names().any(|column| column.starts_with(&format!("{name}.")))
+        };
+        if names.iter().any(is_split) {
+            self.columns = Columns::new(self.options.renames.clone());
+        }
+        self.options.whole.extend(names);
+    }
+
+    /// Whether the options give it other columns than the files have.
+    pub fn is_reshaped(&self) -> bool {
+        self.beside.is_some() || !self.options.renames.is_empty()
+    }
+
+    /// Has every pass report the number of its rows now and then.
+    pub fn report_to(&mut self, progress: Box<dyn Fn(u64) + Send>) {
+        self.progress = progress;
+    }
+
+    /// The rows that will be read, bad ones included. A pipe may leave that open.
+    pub fn rows(&self) -> Option<u64> {
+        self.rows.into_iter().chain(self.options.rows_max).min()
+    }
+
+    /// The names of all files.
+    pub fn paths(&self) -> impl Iterator<Item = &Path> {
+        self.sequences().flat_map(|sequence| &sequence.files).map(|file| &*file.input.name)
+    }
+
+    /// The names of the columns seen so far.
+    pub fn column_names(&self) -> impl Iterator<Item = &str> {
+        self.columns.all.iter().map(|column| &*column.field.name)
+    }
+
+    /// The YAML of the collection that the first file was exported from.
+    pub fn declaration(&self) -> Option<&str> {
+        self.main.header.declaration.as_deref()
+    }
+
+    /// Whether the ids would come from Parquet.
+    pub fn is_parquet(&self) -> bool {
+        self.beside.as_ref().unwrap_or(&self.main).files.iter().all(|file| file.is_parquet())
+    }
+
+    /// The first row that the survey could not cut into values.
+    pub fn first_malformed(&self) -> Option<&BadRow> {
+        self.first_malformed.as_ref()
+    }
+
+    /// Guesses and omissions so far, each once.
+    pub fn notes(&self) -> Vec<String> {
+        let mut seen = HashSet::new();
+        let notes = self.sequences().flat_map(Sequence::notes);
+        notes.filter(|note| seen.insert(*note)).cloned().collect()
+    }
+
+    pub(crate) fn metric(&self) -> Option<Metric> {
+        self.main.header.metric
+    }
+
+    /// The files that ids and scalar columns come from.
+    pub(crate) fn scalar_side(&self) -> Side {
+        if self.beside.is_some() { Side::Beside } else { Side::Main }
+    }
+
+    pub(crate) fn has_pipe(&self) -> bool {
+        self.sequences().flat_map(|sequence| &sequence.files).any(|file| file.input.is_pipe())
+    }
+
+    /// Makes room for a column that only later rows of a pipe may have.
+    pub(crate) fn expect_column(&mut self, name: &str) -> Option<usize> {
+        let side = self.scalar_side();
+        let may_grow =
+            self.sequences().flat_map(|sequence| &sequence.files).any(|file| file.may_grow());
+        (may_grow && self.rows.is_none()).then(|| self.columns.expect(name, side))
+    }
+
+    /// An error about the files as a whole.
+    pub(crate) fn error(&self, reason: impl std::fmt::Display) -> FileError {
+        let first = self.main.files[0].input.name.display();
+        match self.main.files.len() {
+            1 => FileError(format!("{first}: {reason}")),
+            count => FileError(format!("{first} and {} more: {reason}", count - 1)),
         }
     }
 
-    /// Opens a Parquet file that is in memory; `name` is for messages.
-    pub fn parquet(name: &str, bytes: Bytes) -> Result<Self, SourceError> {
-        let rows = parquet::ParquetRows::open(Path::new(name), bytes)?;
-        Ok(Self::Parquet(rows.with_vectors()?))
+    fn sequences(&self) -> impl Iterator<Item = &Sequence> {
+        std::iter::once(&self.main).chain(&self.beside)
     }
 
-    /// These vectors with the ids and scalar columns of a Parquet file.
-    pub fn with_columns_of(self, path: &Path) -> Result<Self, SourceError> {
-        Ok(Self::Joined(Box::new(joined::JoinedRows::open(self, path)?)))
+    /// Begins a pass over some columns of the first rows.
+    fn rewind(&mut self, wanted: &[usize], rows_max: u64) {
+        self.columns.select(wanted);
+        self.main.rewind();
+        self.beside.iter_mut().for_each(Sequence::rewind);
+        (self.rows_read, self.rows_max) = (0, rows_max);
     }
 
-    pub fn layout(&self) -> &Layout {
-        match self {
-            Self::Npy(rows) => rows.layout(),
-            Self::Vecs(rows) => rows.layout(),
-            Self::Parquet(rows) => rows.layout(),
-            Self::Joined(rows) => rows.layout(),
+    /// Begins a pass that others may follow. Of a pipe it sees only the first rows.
+    pub(crate) fn begin_pass(&mut self, wanted: &[usize]) {
+        self.rewind(
+            wanted,
+            self.surveyed_rows_max().min(self.options.rows_max.unwrap_or(u64::MAX)),
+        );
+    }
+
+    /// Begins the pass that reads all rows.
+    pub(crate) fn begin_last_pass(&mut self, wanted: &[usize]) {
+        self.rewind(wanted, self.options.rows_max.unwrap_or(u64::MAX));
+        self.sequences()
+            .flat_map(|sequence| &sequence.files)
+            .for_each(|file| file.input.begin_last_pass());
+    }
+
+    /// Moves to the next row; false at the end of the pass.
+    pub(crate) fn advance(&mut self) -> Result<bool> {
+        if self.rows_read == self.rows_max {
+            return Ok(false);
         }
-    }
-
-    /// The file, for messages; of two that with the ids.
-    pub fn path(&self) -> &Path {
-        match self {
-            Self::Npy(rows) => rows.path(),
-            Self::Vecs(rows) => rows.path(),
-            Self::Parquet(rows) => rows.path(),
-            Self::Joined(rows) => rows.path(),
+        let has_row = self.main.advance(&mut self.columns, &self.options)?;
+        if let Some(beside) = &mut self.beside
+            && beside.advance(&mut self.columns, &self.options)? != has_row
+        {
+            let (rows, more) = (self.rows_read, if has_row { "fewer" } else { "more" });
+            let reason = format!(
+                "it has {more} rows than the file of vectors: one of them ends after {rows}; both need the same rows in the same order"
+            );
+            return Err(FileError(reason).of(&beside.files[0].input.name));
         }
+        self.rows_read += u64::from(has_row);
+        if !has_row {
+            self.rows = Some(self.rows_read);
+        } else if self.rows_read.is_multiple_of(1_024) {
+            (self.progress)(self.rows_read);
+        }
+        Ok(has_row)
     }
 
-    /// Takes the ids from another column; to be said before the first rows are read.
-    pub fn take_ids_from(&mut self, column: &str) -> Result<(), SourceError> {
-        match self {
-            Self::Npy(_) | Self::Vecs(_) => {
-                let reason = format!(
-                    "it has no column `{column}`, nor any; name a .parquet file that has it with --columns"
-                );
-                Err(SourceError::format(self.path(), reason))
+    /// The number of the current row among those of all files, from 0.
+    pub(crate) fn row_number(&self) -> u64 {
+        self.rows_read - 1
+    }
+
+    fn sequence(&self, side: Side) -> &Sequence {
+        self.beside.as_ref().filter(|_| side == Side::Beside).unwrap_or(&self.main)
+    }
+
+    /// A value of the current row, which must not be [malformed](Self::malformed).
+    pub(crate) fn cell(&self, column: usize) -> Cell<'_> {
+        self.sequence(self.columns.all[column].side).cell(column)
+    }
+
+    pub(crate) fn place(&self, side: Side) -> Place {
+        self.sequence(side).place()
+    }
+
+    /// The current row, if it cannot be cut into values.
+    pub(crate) fn malformed(&self) -> Option<BadRow> {
+        let fault = |side| Some((side, self.sequence(side).text_row()?.fault.clone()?));
+        let (side, reason) = fault(Side::Main).or_else(|| fault(Side::Beside))?;
+        Some(self.bad_row(side, None, reason))
+    }
+
+    /// The current row as a bad one.
+    pub(crate) fn bad_row(&self, side: Side, id: Option<RowId>, reason: String) -> BadRow {
+        let content = match self.sequence(side).text_row() {
+            Some(row) => row.text.trim_end_matches(['\r', '\n']).to_owned(),
+            None => {
+                let columns =
+                    self.columns.all.iter().enumerate().filter(|(_, column)| column.is_wanted);
+                let cells = columns.map(|(at, column)| (&column.field.name, self.cell(at)));
+                object(cells.filter(|(_, cell)| !matches!(cell, Cell::Broken(_)))).to_json()
             }
-            Self::Parquet(rows) => rows.take_ids_from(column),
-            Self::Joined(rows) => rows.take_ids_from(column),
-        }
-    }
-
-    /// What a column has as ids, from the first row on, whatever was read before.
-    pub fn ids_of(&self, column: &str) -> Result<IdChunks, SourceError> {
-        match self {
-            Self::Npy(_) | Self::Vecs(_) => Ok(Box::new(std::iter::empty())),
-            Self::Parquet(rows) => Ok(Box::new(rows.ids_of(column)?)),
-            Self::Joined(rows) => Ok(Box::new(rows.ids_of(column)?)),
-        }
-    }
-
-    /// Reads no other columns than these; to be said before the first rows are read.
-    pub fn read_only(&mut self, columns: Columns) {
-        match self {
-            // They have one column.
-            Self::Npy(_) | Self::Vecs(_) => {}
-            Self::Parquet(rows) => rows.read_only(columns),
-            Self::Joined(rows) => rows.read_only(columns),
-        }
-    }
-
-    /// The next rows, at most `rows_max`; none at the end.
-    pub fn next_rows(&mut self, rows_max: usize) -> Result<Option<Rows>, SourceError> {
-        match self {
-            Self::Npy(rows) => rows.next_rows(rows_max),
-            Self::Vecs(rows) => rows.next_rows(rows_max),
-            Self::Parquet(rows) => rows.next_rows(rows_max),
-            Self::Joined(rows) => rows.next_rows(rows_max),
-        }
+        };
+        BadRow { place: self.place(side), id, reason, content }
     }
 }
 
-/// What a file of nothing but vectors holds: row numbers are the ids.
-fn vectors_only(rows: u64, dim: u32, element: ElementType) -> Layout {
-    Layout {
-        rows,
-        id_type: IdType::Int64,
-        id_column: None,
-        vectors: vec![VectorLayout { name: "vector".into(), dim, element }],
-        uneven: Vec::new(),
-        scalars: Vec::new(),
-        skipped: Vec::new(),
-    }
-}
-
-/// Rows of such a file, numbered from `first`.
-fn numbered(first: u64, count: usize, element: ElementType, bytes: Vec<u8>) -> Rows {
-    let first = first.cast_signed();
-    let ids: Vec<i64> = (first..).take(count).collect();
-    Rows::new(ids).vectors("vector", Vectors::packed(element, bytes))
-}
-
-/// The vectors as a column of `to` takes them: as they are if the types agree,
-/// as 32-bit floats if it rounds those, bytes as eight bits each.
-pub fn convert(column: &str, vectors: &Vectors, to: ElementType) -> Result<Vectors, SourceError> {
-    let from = vectors.element().unwrap_or(to);
-    let rounds = matches!(to, ElementType::F32 | ElementType::F16 | ElementType::Bf16);
-    match from {
-        _ if from == to => Ok(vectors.clone()),
-        ElementType::F32 if rounds => Ok(vectors.clone()),
-        ElementType::U8 if to == ElementType::Binary => {
-            Ok(Vectors::packed(to, vectors.bytes().clone()))
-        }
-        ElementType::U8 | ElementType::F16 if rounds => {
-            let packed = Bytes::from(widen(from, vectors.bytes()));
-            Ok(Vectors::packed(ElementType::F32, packed))
-        }
-        ElementType::F32
-        | ElementType::F16
-        | ElementType::Bf16
-        | ElementType::I8
-        | ElementType::U8
-        | ElementType::Binary => Err(SourceError::Element { column: column.to_owned(), from, to }),
-    }
-}
-
-/// Bytes or half floats as 32-bit floats.
-fn widen(from: ElementType, bytes: &[u8]) -> Vec<u8> {
-    let mut wide = Vec::new();
-    if from == ElementType::U8 {
-        wide.resize(bytes.len() * 4, 0);
-        for (to, byte) in wide.as_chunks_mut::<4>().0.iter_mut().zip(bytes) {
-            *to = f32::from(*byte).to_le_bytes();
-        }
-    } else {
-        let halves = bytes.as_chunks::<2>().0;
-        wide.resize(halves.len() * 4, 0);
-        for (to, half) in wide.as_chunks_mut::<4>().0.iter_mut().zip(halves) {
-            *to = f16::from_le_bytes(*half).to_f32().to_le_bytes();
+fn inputs(paths: &[PathBuf], notes: &mut Vec<String>) -> Result<Vec<Input>> {
+    let mut inputs = Vec::new();
+    for path in paths {
+        for file in paths::expand(path, notes).map_err(|error| error.of(path))? {
+            let input = Input::open(&file);
+            inputs.push(
+                input.map_err(|error| {
+                    FileError(format!("cannot read {}: {error}", file.display()))
+                })?,
+            );
         }
     }
-    wide
+    Ok(inputs)
 }

@@ -53,8 +53,8 @@ impl From<vicinal_types::Error> for Failure {
     }
 }
 
-impl From<vicinal_files::SourceError> for Failure {
-    fn from(error: vicinal_files::SourceError) -> Self {
+impl From<vicinal_files::FileError> for Failure {
+    fn from(error: vicinal_files::FileError) -> Self {
         Self::Message(error.to_string())
     }
 }

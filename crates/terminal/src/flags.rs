@@ -1,7 +1,7 @@
 //! Flags and flag values that several commands share.
 
 use crate::failure::Failure;
-use vicinal_client::proto::CollectionSpec;
+use vicinal_client::proto::{CollectionSpec, IdType};
 use vicinal_client::{Effort, ElementType, Metric};
 
 /// How hard to try: at most one of the three.
@@ -46,23 +46,54 @@ pub fn vector_column<'a>(spec: &'a CollectionSpec, name: &str) -> Result<&'a str
     })
 }
 
-/// A metric by its name.
+/// A metric by its name here or in other databases, in any letter case.
 pub fn parse_metric(text: &str) -> Result<Metric, String> {
-    let known =
-        [Metric::L2, Metric::InnerProduct, Metric::Cosine, Metric::Hamming, Metric::Jaccard];
-    let found = known.into_iter().find(|metric| metric.name() == text);
-    found.ok_or_else(|| "it is l2, ip, cosine, hamming or jaccard".to_owned())
+    match text.to_ascii_lowercase().replace(['_', '-', ' '], "").as_str() {
+        "l2" | "euclid" | "euclidean" => Ok(Metric::L2),
+        "ip" | "dot" | "dotproduct" | "innerproduct" => Ok(Metric::InnerProduct),
+        "cosine" | "cos" | "angular" => Ok(Metric::Cosine),
+        "hamming" => Ok(Metric::Hamming),
+        "jaccard" => Ok(Metric::Jaccard),
+        _ => Err("it is l2, ip, cosine, hamming or jaccard".to_owned()),
+    }
 }
 
-/// An element type that a file's numbers go into.
+/// An element type by its name here or in NumPy, in any letter case.
 pub fn parse_element(text: &str) -> Result<ElementType, String> {
-    let known = [
-        ElementType::F32,
-        ElementType::F16,
-        ElementType::Bf16,
-        ElementType::U8,
-        ElementType::Binary,
-    ];
-    let found = known.into_iter().find(|element| element.name() == text);
-    found.ok_or_else(|| "it is f32, f16, bf16, u8 or binary".to_owned())
+    match text.trim().to_ascii_lowercase().as_str() {
+        "f32" | "fp32" | "float32" | "float" => Ok(ElementType::F32),
+        "f16" | "fp16" | "float16" | "half" => Ok(ElementType::F16),
+        "bf16" | "bfloat16" => Ok(ElementType::Bf16),
+        "i8" | "int8" => Ok(ElementType::I8),
+        "u8" | "uint8" => Ok(ElementType::U8),
+        "binary" | "bit" => Ok(ElementType::Binary),
+        _ => Err("it is f32, f16, bf16, i8, u8 or binary".to_owned()),
+    }
+}
+
+/// One name of a list like `title, price`.
+pub fn parse_name(text: &str) -> Result<String, std::convert::Infallible> {
+    Ok(text.trim().to_owned())
+}
+
+/// Cuts arguments like `101,102` and `[101, 102]` into single ids.
+///
+/// A string id may itself hold commas and spaces, so only lists of uuids are cut.
+pub fn split_ids(arguments: &[String], spec: &CollectionSpec) -> Vec<String> {
+    let is_uuid = |id: &&str| {
+        id.len() == 36 && id.chars().all(|letter| letter == '-' || letter.is_ascii_hexdigit())
+    };
+    let mut ids = Vec::new();
+    for argument in arguments {
+        let parts =
+            argument.split(|letter: char| ",;[]".contains(letter) || letter.is_whitespace());
+        let parts: Vec<_> = parts.filter(|part| !part.is_empty()).collect();
+        if spec.id_type() != IdType::String || parts.len() > 1 && parts.iter().all(is_uuid) {
+            ids.extend(parts.into_iter().map(String::from));
+        } else {
+            ids.push(argument.clone());
+        }
+    }
+    // An update without ids would mean all rows.
+    if ids.is_empty() { arguments.to_vec() } else { ids }
 }

@@ -13,6 +13,22 @@ use vicinal_filter::print_timestamp;
 /// The width that texts are cut to where there is no terminal.
 const WIDTH_ELSEWHERE: usize = 120;
 
+/// Whether a result is printed for people or for programs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Form {
+    /// Lines and tables.
+    Text,
+    /// JSON.
+    Json,
+}
+
+/// From the flag `--json`.
+impl From<bool> for Form {
+    fn from(is_json: bool) -> Self {
+        if is_json { Self::Json } else { Self::Text }
+    }
+}
+
 /// Prints a line to standard output.
 pub fn line(text: impl std::fmt::Display) -> Result<(), Failure> {
     match writeln!(std::io::stdout(), "{text}") {
@@ -125,6 +141,18 @@ pub fn bar(total: u64, what: &str) -> ProgressBar {
         ProgressStyle::with_template(&template).expect("the template has only known keys"),
     );
     bar.enable_steady_tick(Duration::from_millis(200));
+    bar
+}
+
+/// A [`bar`] over rows, or a plain count of them where their total is not known.
+pub fn rows_bar(total: Option<u64>, what: &str) -> ProgressBar {
+    let bar = bar(total.unwrap_or(u64::MAX), what);
+    if total.is_none() {
+        let template = format!("{what} {{spinner}} {{human_pos}} rows  {{elapsed}}");
+        bar.set_style(
+            ProgressStyle::with_template(&template).expect("the template has only known keys"),
+        );
+    }
     bar
 }
 

@@ -2,7 +2,7 @@
 
 use crate::commands::{
     aggregate, apply, calibrate, count, delete, demo, describe, drop, explain, flush, get, health,
-    import, list, machine, scroll, search, serve, snapshot, stats, tune, update, verify,
+    import, inspect, list, machine, scroll, search, serve, snapshot, stats, tune, update, verify,
 };
 use crate::failure::Failure;
 
@@ -36,9 +36,13 @@ enum Command {
     #[command(after_help = apply::EXAMPLES)]
     Apply(apply::Args),
 
-    /// Load a file of vectors: .parquet, .npy, .fvecs or .bvecs.
+    /// Load files into a collection: Parquet, CSV, JSON, NumPy and others.
     #[command(after_help = import::EXAMPLES)]
     Import(import::Args),
+
+    /// Show the columns and bad rows that an import would find in files. It needs no server.
+    #[command(after_help = inspect::EXAMPLES)]
+    Inspect(inspect::Args),
 
     /// Find the rows nearest to a vector.
     #[command(after_help = search::EXAMPLES)]
@@ -128,6 +132,7 @@ impl Cli {
             Command::Demo(args) => demo::run(&args),
             Command::Apply(args) => apply::run(&args),
             Command::Import(args) => import::run(&args),
+            Command::Inspect(args) => inspect::run(&args),
             Command::Search(args) => search::run(&args),
             Command::Explain(args) => explain::run(&args),
             Command::Get(args) => get::run(&args),

@@ -3,13 +3,13 @@
 pub(crate) mod index_section;
 
 use crate::failure::Failure;
-use crate::moment;
 use serde::Deserialize;
 use std::path::Path;
 use vicinal_client::{
     ArrayItem, CollectionSpec, ColumnIndex, ColumnSpec, ElementType, IdType, IndexSpec, Metric,
     ScalarType, ScalarValue, SegmentLimits, VectorType,
 };
+use vicinal_files::moment;
 use vicinal_server::{parse_yaml, yaml_text};
 
 /// A declared collection; configs/collection.yaml shows every key.

@@ -13,6 +13,7 @@ pub(crate) mod flush;
 pub(crate) mod get;
 pub(crate) mod health;
 pub(crate) mod import;
+pub(crate) mod inspect;
 pub(crate) mod list;
 pub(crate) mod machine;
 pub(crate) mod scroll;

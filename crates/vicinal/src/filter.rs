@@ -1,7 +1,7 @@
 //! Filters on the command line.
 
 use crate::failure::Failure;
-use vicinal_client::{Filter, FilterValue};
+use vicinal_client::{Filter, FilterValue, ScalarType, ScalarValue};
 
 /// Which rows.
 #[derive(Clone, Debug, clap::Args)]
@@ -26,9 +26,9 @@ impl FilterArgs {
 /// What a row must pass that is there, for another to take its place.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct ConditionArgs {
-    /// With --upsert: replace only rows that pass as they are then, for example
-    /// `version < {v}`; new ids are added.
-    #[arg(long = "if", value_name = "TEXT", requires = "upsert")]
+    /// With --upsert or --update: change an existing row only if it passes this filter, for
+    /// example `version < {v}`.
+    #[arg(long = "if", value_name = "TEXT", requires = "overwriting")]
     condition: Option<String>,
 
     /// The value of a `{name}` in --if: a number, `true`, a JSON list, or else a string;
@@ -64,6 +64,12 @@ fn parse(text: Option<&str>, parameters: &[String]) -> Result<Option<Filter>, Fa
 fn value_of(text: &str) -> Result<FilterValue, &'static str> {
     match serde_json::from_str(text) {
         Ok(value) => value_of_json(value),
+        Err(_) if ["True", "False"].contains(&text) || text.starts_with("['") => {
+            match vicinal_files::parse_value(text, ScalarType::Json) {
+                Ok(Some(ScalarValue::Text(json))) => value_of(&json),
+                Ok(_) | Err(_) => Ok(FilterValue::from(text)),
+            }
+        }
         Err(_) => Ok(FilterValue::from(text)),
     }
 }
@@ -97,6 +103,8 @@ mod tests {
         check("12", 12.into());
         check("-0.5", (-0.5).into());
         check("true", true.into());
+        check("True", true.into());
+        check("['a', 'b']", vec!["a", "b"].into());
         check("noun.food", "noun.food".into());
         check("\"12\"", "12".into());
         check("", "".into());

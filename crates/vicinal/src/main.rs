@@ -9,8 +9,8 @@ mod cli;
 mod commands;
 
 mod collection_file;
+mod file_flags;
 mod filter;
-mod moment;
 mod reading;
 mod recall;
 

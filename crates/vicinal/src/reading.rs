@@ -60,8 +60,8 @@ impl ReadArgs {
 
 /// Says behind an answer which rows it is without: a line for each damaged segment, or one of
 /// JSON for all.
-pub(crate) fn print_missing(missing_rows: &[String], as_json: bool) -> Result<(), Failure> {
-    if as_json && !missing_rows.is_empty() {
+pub(crate) fn print_missing(missing_rows: &[String], form: output::Form) -> Result<(), Failure> {
+    if form == output::Form::Json && !missing_rows.is_empty() {
         return output::json(&json!({ "missing_rows": missing_rows }));
     }
     missing_rows.iter().try_for_each(|missing| output::line(format_args!("incomplete: {missing}")))

@@ -1,13 +1,13 @@
 //! What is searched, for what, and what would be right.
 
 use super::Args;
-use super::mask::{mask, scattered};
+use super::mask::{Spread, mask, scattered};
 use bytes::Bytes;
 use half::{bf16, f16};
 use rayon::prelude::*;
 use std::path::Path;
 use vicinal_client::{ElementType, Metric, VectorType};
-use vicinal_files::npy::{self, Matrix};
+use vicinal_files::{Matrix, Role, VectorFile};
 use vicinal_index::{TopK, Vectors};
 use vicinal_terminal::failure::Failure;
 use vicinal_types::Bitmap;
@@ -20,7 +20,7 @@ const BLOCK_BYTES: usize = 128 * 1024;
 const QUERIES_TOGETHER: usize = 32;
 
 /// Rows, queries, and the keys of each query's true neighbours.
-pub struct Data {
+pub struct Dataset {
     /// The rows.
     pub vectors: Vectors,
     /// The rows that may be found; `None`: all.
@@ -33,16 +33,17 @@ pub struct Data {
     pub(super) taught: Vectors,
 }
 
-impl Data {
+impl Dataset {
     /// Reads what the flags name.
     pub(crate) fn read(args: &Args, pool: &rayon::ThreadPool) -> Result<Self, Failure> {
-        let mut base = npy::read_f32(&args.base)?;
-        if let Some(limit) = args.limit.filter(|limit| *limit < base.rows) {
-            base.values.truncate(limit * base.dim);
-            base.rows = limit;
-        }
+        let base = VectorFile::open(
+            &args.base,
+            args.column.as_deref().map_or(Role::Rows, Role::Column),
+            args.format,
+        )?;
+        let mut base = base.read_some(args.limit.unwrap_or(usize::MAX), &mut |_| true)?;
         let (query_path, mut queries) = match (&args.query, args.hold_out) {
-            (Some(path), _) => (path, npy::read_f32(path)?),
+            (Some(path), _) => (path, VectorFile::open(path, Role::Queries, args.format)?.read()?),
             (None, Some(count)) => (&args.base, hold_out(&mut base, count, &args.base)?),
             (None, None) => {
                 let ways = "--query FILE, or --hold-out N to take rows of the base";
@@ -69,24 +70,31 @@ impl Data {
         let taught = queries.take_some(args.teach);
         let taught = stored(query_path, &taught, args.element, args.metric)?;
         let queries = stored(query_path, &queries, args.element, args.metric)?;
-        let allowed = args.passing.map(|share| mask(&vectors, share, args.clumped));
+        let spread = if args.clumped { Spread::Clumped } else { Spread::Strewn };
+        let allowed = args.passing.map(|share| mask(&vectors, share, spread));
         let truth = match &args.truth {
             Some(path) => {
-                let mut truth = npy::read_i32(path)?;
+                let mut truth = VectorFile::open(path, Role::Neighbors, None)?.read_integers()?;
                 truth.take_some(args.teach.min(truth.rows));
                 check_truth(path, &truth, &vectors, &queries, args.k)?;
                 true_keys(&vectors, &queries, &truth, args.k)
             }
-            None => computed_truth((&vectors, allowed.as_ref()), &queries, args.k, pool),
+            None => computed_truth(
+                Candidates { vectors: &vectors, allowed: allowed.as_ref() },
+                &queries,
+                args.k,
+                pool,
+            ),
         };
         Ok(Self { vectors, allowed, queries, truth, taught })
     }
 }
 
-impl Data {
+impl Dataset {
     /// Rows and queries, with the true neighbours computed.
     pub fn new(vectors: Vectors, queries: Vectors, k: usize, pool: &rayon::ThreadPool) -> Self {
-        let truth = computed_truth((&vectors, None), &queries, k, pool);
+        let truth =
+            computed_truth(Candidates { vectors: &vectors, allowed: None }, &queries, k, pool);
         let none = Vectors::new(vectors.vector_type(), Bytes::new()).expect("whole rows: none");
         Self { vectors, allowed: None, queries, truth, taught: none }
     }
@@ -176,9 +184,16 @@ fn true_keys(vectors: &Vectors, queries: &Vectors, truth: &Matrix<i32>, k: usize
     (0..queries.len()).map(keys).collect()
 }
 
+/// Rows, and which of them may be found.
+#[derive(Clone, Copy)]
+struct Candidates<'a> {
+    vectors: &'a Vectors,
+    allowed: Option<&'a Bitmap>,
+}
+
 /// The same by comparing every query with every row, on all threads of the pool.
 fn computed_truth(
-    rows: (&Vectors, Option<&Bitmap>),
+    rows: Candidates<'_>,
     queries: &Vectors,
     k: usize,
     pool: &rayon::ThreadPool,
@@ -190,7 +205,7 @@ fn computed_truth(
 
 /// The `k` smallest keys of some queries.
 fn nearest(
-    (vectors, allowed): (&Vectors, Option<&Bitmap>),
+    Candidates { vectors, allowed }: Candidates<'_>,
     queries: &Vectors,
     some: &[u32],
     k: usize,
@@ -262,6 +277,10 @@ fn encode(
             {
                 #[expect(clippy::cast_possible_truncation, reason = "whole and in range")]
                 bytes.push(value as u8);
+            }
+            ElementType::I8 if value.fract() == 0.0 && (-128.0..=127.0).contains(&value) => {
+                #[expect(clippy::cast_possible_truncation, reason = "whole and in range")]
+                bytes.push((value as i8).cast_unsigned());
             }
             ElementType::U8 | ElementType::I8 | ElementType::Binary => {
                 return Err(Failure::file(path, format!("{value} does not fit into {element}")));

@@ -10,23 +10,32 @@ const CLUMPS: u32 = 64;
 /// Decides which rows pass, and which are held out as queries.
 const SEED: u64 = 0x5eed;
 
+/// Where the rows lie that pass.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Spread {
+    /// Anywhere.
+    Strewn,
+    /// Near each other.
+    Clumped,
+}
+
 /// About `share` of the rows, always the same ones: strewn over all, or whole clumps of
 /// rows that are near each other.
-pub(super) fn mask(vectors: &Vectors, share: f64, is_clumped: bool) -> Bitmap {
+pub(super) fn mask(vectors: &Vectors, share: f64, spread: Spread) -> Bitmap {
     let rows = vectors.len();
     let mut mask = Bitmap::new(rows as usize);
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a share")]
     let wanted = (f64::from(rows) * share).round() as usize;
-    order(vectors, is_clumped).iter().take(wanted).for_each(|row| {
+    order(vectors, spread).iter().take(wanted).for_each(|row| {
         mask.insert(*row);
     });
     mask
 }
 
 /// All rows in an order whose beginnings are such parts of them.
-pub(crate) fn order(vectors: &Vectors, is_clumped: bool) -> Vec<u32> {
+pub(crate) fn order(vectors: &Vectors, spread: Spread) -> Vec<u32> {
     let mut order: Vec<u32> = (0..vectors.len()).collect();
-    let clumps = if is_clumped { clumps(vectors) } else { Vec::new() };
+    let clumps = if spread == Spread::Clumped { clumps(vectors) } else { Vec::new() };
     let clump = |row: &u32| clumps.get(*row as usize).map_or(0, |clump| scattered(*clump));
     order.sort_by_cached_key(|row| (clump(row), scattered(u64::from(*row))));
     order

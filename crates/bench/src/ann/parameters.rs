@@ -34,7 +34,7 @@ impl NamedIndex {
 
 /// Reads a kind and its parameters: those of configs/collection.yaml.
 pub(super) fn parse(text: &str) -> Result<NamedIndex, String> {
-    let mut parts = text.split(',');
+    let mut parts = text.split(',').map(str::trim);
     let kind = parts.next().unwrap_or_default().to_ascii_uppercase();
     let mut fields = Map::from_iter([("kind".to_owned(), Value::from(kind))]);
     let mut seed = SEED;
@@ -50,7 +50,7 @@ pub(super) fn parse(text: &str) -> Result<NamedIndex, String> {
         let value = match (number, value.parse::<f64>()) {
             (Ok(number), _) => Value::from(number),
             (Err(_), Ok(number)) => Value::from(number),
-            (Err(_), Err(_)) => Value::from(value),
+            (Err(_), Err(_)) => Value::from(value.to_ascii_lowercase()),
         };
         fields.insert(key.to_owned(), value);
     }

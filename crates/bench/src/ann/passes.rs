@@ -1,6 +1,6 @@
 //! Timed passes over all queries.
 
-use super::data::Data;
+use super::data::Dataset;
 use crate::hits;
 use rayon::prelude::*;
 use std::time::Duration;
@@ -9,13 +9,13 @@ use vicinal_terminal::failure::Failure;
 use vicinal_types::{Bitmap, Cancel, Clock as _, SystemClock};
 
 /// Indexes with what they are searched for.
-pub struct Searched<'a> {
+pub struct Searcher<'a> {
     /// The segments, one after another all rows.
     pub segments: &'a [Segment],
     /// Whether each is searched as if there were no others.
     pub apart: bool,
     /// Rows, queries and truth.
-    pub data: &'a Data,
+    pub data: &'a Dataset,
     /// Passes over all queries; the best counts.
     pub passes: u32,
     /// Queries handed over together.
@@ -44,7 +44,7 @@ impl Segment {
 
 /// What an effort gives.
 #[derive(Clone, Copy, Debug)]
-pub struct Measured {
+pub struct Measurement {
     /// The mean over all queries.
     pub recall: f64,
     /// Queries a second.
@@ -78,8 +78,8 @@ impl Pass {
         self.pages += found.work.pages;
     }
 
-    pub(crate) fn measured(&self, queries: f64) -> Measured {
-        Measured {
+    pub(crate) fn measured(&self, queries: f64) -> Measurement {
+        Measurement {
             recall: self.recalls / queries,
             qps: queries / self.took.as_secs_f64().max(1e-9),
             distances: self.distances as f64 / queries,
@@ -90,14 +90,14 @@ impl Pass {
     }
 }
 
-impl Searched<'_> {
+impl Searcher<'_> {
     /// The best of some passes.
     pub fn measure(
         &self,
         k: usize,
         effort: usize,
         pool: &rayon::ThreadPool,
-    ) -> Result<Measured, Failure> {
+    ) -> Result<Measurement, Failure> {
         let search = Search::new(k, effort);
         let mut best: Option<Pass> = None;
         for _ in 0..self.passes {
@@ -150,7 +150,7 @@ impl Searched<'_> {
 
     /// Every query timed alone, on this thread: the sum of their times.
     fn pass_alone(&self, search: &Search<'_>) -> Result<Pass, SearchError> {
-        let Data { queries, truth, .. } = self.data;
+        let Dataset { queries, truth, .. } = self.data;
         let (mut scratch, cancel) = (Scratch::default(), Cancel::never());
         let mut pass = Pass::default();
         for (query, truth) in (0..queries.len()).zip(truth) {
@@ -166,7 +166,7 @@ impl Searched<'_> {
 
     /// Every batch of queries timed alone, on this thread: the sum of their times.
     fn pass_batched(&self, search: &Search<'_>) -> Result<Pass, SearchError> {
-        let Data { queries, truth, .. } = self.data;
+        let Dataset { queries, truth, .. } = self.data;
         let Some(segment) = self.segments.first() else {
             return Ok(Pass::default());
         };
@@ -189,7 +189,7 @@ impl Searched<'_> {
         search: &Search<'_>,
         pool: &rayon::ThreadPool,
     ) -> Result<Pass, SearchError> {
-        let Data { queries, truth, .. } = self.data;
+        let Dataset { queries, truth, .. } = self.data;
         let started = SystemClock.now();
         let found: Vec<_> = pool.install(|| {
             let searched = (0..queries.len()).into_par_iter().map_init(

@@ -9,7 +9,8 @@ mod axes;
 mod style;
 
 use crate::curve::{Curve, Point};
-use axes::{Across, Up};
+use crate::position::Position;
+use axes::{RateAxis, RecallAxis};
 use std::fmt::Write as _;
 use style::Style;
 use vicinal_client::VectorType;
@@ -47,7 +48,7 @@ pub struct Figure {
 }
 
 /// A curve as it is drawn.
-struct Drawn<'a> {
+struct StyledCurve<'a> {
     curve: &'a Curve,
     style: Style,
     qps: Option<f64>,
@@ -59,14 +60,14 @@ impl Figure {
         let drawn = styled(curves);
         let height = HEIGHT_MIN.max(TOP + BOTTOM + legend_height(&drawn));
         let (right, bottom) = (WIDTH - RIGHT, height - BOTTOM);
-        let across = Across::new(curves, LEFT, right);
-        let up = Up::new(curves, across.least(), TOP, bottom);
+        let across = RecallAxis::new(curves, LEFT, right);
+        let up = RateAxis::new(curves, across.least(), TOP, bottom);
         let mut svg = header(height, right, bottom);
         self.captions(&mut svg);
         axes::draw(&mut svg, &across, &up);
         let caption = format!("recall@{}", self.k);
         let (middle, below) = (f64::midpoint(LEFT, right), bottom + 48.0);
-        text(&mut svg, (middle, below), "axis", "middle", &caption);
+        text(&mut svg, Position { x: middle, y: below }, "axis", "middle", &caption);
         svg.push_str("<g clip-path=\"url(#plot)\">\n");
         // Ours last, so that they lie on top.
         for drawn in drawn.iter().rev() {
@@ -79,7 +80,7 @@ impl Figure {
     }
 
     fn captions(&self, svg: &mut String) {
-        text(svg, (LEFT, 38.0), "title", "start", &self.title);
+        text(svg, Position { x: LEFT, y: 38.0 }, "title", "start", &self.title);
         let threads = match self.threads {
             1 => "1 thread".to_owned(),
             threads => format!("{threads} threads"),
@@ -90,8 +91,8 @@ impl Figure {
             "{rows} × {dim} {element}, {metric} · queries one by one · {threads} · {}",
             processor()
         );
-        text(svg, (LEFT, 62.0), "subtitle", "start", &what);
-        text(svg, (LEFT - 60.0, TOP - 12.0), "axis", "start", "queries/s");
+        text(svg, Position { x: LEFT, y: 62.0 }, "subtitle", "start", &what);
+        text(svg, Position { x: LEFT - 60.0, y: TOP - 12.0 }, "axis", "start", "queries/s");
     }
 }
 
@@ -104,7 +105,7 @@ fn processor() -> String {
 }
 
 /// Ours first, then by speed.
-fn styled(curves: &[Curve]) -> Vec<Drawn<'_>> {
+fn styled(curves: &[Curve]) -> Vec<StyledCurve<'_>> {
     let speed = |curve: &Curve| {
         let last = curve.points.iter().map(|point| point.recall).fold(0.0, f64::max);
         curve.qps_at(LEGEND_RECALL.min(last)).unwrap_or(0.0)
@@ -115,9 +116,9 @@ fn styled(curves: &[Curve]) -> Vec<Drawn<'_>> {
     let mut drawn = Vec::new();
     for curve in sorted {
         let count = &mut counts[usize::from(curve.is_ours)];
-        let style = Style::new(curve.is_ours, *count);
+        let style = if curve.is_ours { Style::ours(*count) } else { Style::others(*count) };
         *count += 1;
-        drawn.push(Drawn { curve, style, qps: curve.qps_at(LEGEND_RECALL) });
+        drawn.push(StyledCurve { curve, style, qps: curve.qps_at(LEGEND_RECALL) });
     }
     drawn
 }
@@ -135,7 +136,7 @@ fn header(height: f64, right: f64, bottom: f64) -> String {
 }
 
 /// A line of text with a class and an anchor.
-fn text(svg: &mut String, (x, y): (f64, f64), class: &str, anchor: &str, content: &str) {
+fn text(svg: &mut String, Position { x, y }: Position, class: &str, anchor: &str, content: &str) {
     let content = content.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
     write_to(
         svg,
@@ -149,7 +150,7 @@ fn write_to(svg: &mut String, arguments: std::fmt::Arguments<'_>) {
     svg.write_fmt(arguments).expect("a string takes all text");
 }
 
-fn draw_curve(svg: &mut String, drawn: &Drawn<'_>, across: &Across, up: &Up) {
+fn draw_curve(svg: &mut String, drawn: &StyledCurve<'_>, across: &RecallAxis, up: &RateAxis) {
     let mut points = drawn.curve.points.clone();
     points.sort_by(|a, b| a.recall.total_cmp(&b.recall).then(b.qps.total_cmp(&a.qps)));
     let place = |point: &Point| (across.place(point.recall), up.place(point.qps));
@@ -163,24 +164,24 @@ fn draw_curve(svg: &mut String, drawn: &Drawn<'_>, across: &Across, up: &Up) {
             path.join(" ")
         ),
     );
-    for place in places {
-        drawn.style.marker(svg, place);
+    for (x, y) in places {
+        drawn.style.marker(svg, Position { x, y });
     }
 }
 
-fn legend_height(drawn: &[Drawn<'_>]) -> f64 {
+fn legend_height(drawn: &[StyledCurve<'_>]) -> f64 {
     drawn.len() as f64 * ENTRY + 2.0 * HEADING + 16.0
 }
 
-fn legend(svg: &mut String, drawn: &[Drawn<'_>], x: f64) {
+fn legend(svg: &mut String, drawn: &[StyledCurve<'_>], x: f64) {
     let mut y = TOP + 4.0;
     for (is_ours, heading) in [(true, "Vicinal"), (false, "Others")] {
         let of_group = || drawn.iter().filter(|drawn| drawn.curve.is_ours == is_ours);
         if of_group().next().is_none() {
             continue;
         }
-        text(svg, (x, y), "heading", "start", heading);
-        text(svg, (WIDTH - 24.0, y), "small", "end", "queries/s at 0.95");
+        text(svg, Position { x, y }, "heading", "start", heading);
+        text(svg, Position { x: WIDTH - 24.0, y }, "small", "end", "queries/s at 0.95");
         y += HEADING;
         for drawn in of_group() {
             let Style { color, width, dashes, .. } = drawn.style;
@@ -191,11 +192,17 @@ fn legend(svg: &mut String, drawn: &[Drawn<'_>], x: f64) {
                     "<line x1=\"{x}\" y1=\"{middle}\" x2=\"{end}\" y2=\"{middle}\" stroke=\"{color}\" stroke-width=\"{width}\" stroke-linecap=\"round\" stroke-dasharray=\"{dashes}\"/>\n"
                 ),
             );
-            drawn.style.marker(svg, (x + 17.0, middle));
-            text(svg, (x + 44.0, y), "name", "start", &drawn.curve.name);
-            text(svg, (x + 44.0, y + 14.0), "small", "start", &shortened(&drawn.curve.params));
+            drawn.style.marker(svg, Position { x: x + 17.0, y: middle });
+            text(svg, Position { x: x + 44.0, y }, "name", "start", &drawn.curve.name);
+            text(
+                svg,
+                Position { x: x + 44.0, y: y + 14.0 },
+                "small",
+                "start",
+                &shortened(&drawn.curve.params),
+            );
             let qps = drawn.qps.map_or_else(|| "–".to_owned(), grouped);
-            text(svg, (WIDTH - 24.0, y), "number", "end", &qps);
+            text(svg, Position { x: WIDTH - 24.0, y }, "number", "end", &qps);
             y += ENTRY;
         }
         y += 16.0;

@@ -2,6 +2,7 @@
 //! over that without a filter upwards, recall beside each point.
 
 use super::Line;
+use crate::position::Position;
 use std::fmt::Write as _;
 use vicinal_terminal::output;
 
@@ -37,15 +38,20 @@ pub(super) fn draw(lines: &[Line]) -> String {
     captions(&mut svg, lines);
     for tick in TICKS {
         let label = format!("{} %", tick * 100.0);
-        rule(&mut svg, (x(tick), TOP), (x(tick), bottom), "#e6e9ed");
-        text(&mut svg, (x(tick), bottom + 22.0), "middle", &label);
+        rule(
+            &mut svg,
+            Position { x: x(tick), y: TOP },
+            Position { x: x(tick), y: bottom },
+            "#e6e9ed",
+        );
+        text(&mut svg, Position { x: x(tick), y: bottom + 22.0 }, "middle", &label);
     }
     for tick in (0..=20).map(|tick| f64::from(tick) * 0.25).filter(|tick| *tick <= most) {
         let color = if tick == WANTED { "#d55e00" } else { "#e6e9ed" };
-        rule(&mut svg, (LEFT, y(tick)), (right, y(tick)), color);
-        text(&mut svg, (LEFT - 10.0, y(tick) + 4.0), "end", &format!("{tick:.2}"));
+        rule(&mut svg, Position { x: LEFT, y: y(tick) }, Position { x: right, y: y(tick) }, color);
+        text(&mut svg, Position { x: LEFT - 10.0, y: y(tick) + 4.0 }, "end", &format!("{tick:.2}"));
     }
-    let below = (f64::midpoint(LEFT, right), bottom + 48.0);
+    let below = Position { x: f64::midpoint(LEFT, right), y: bottom + 48.0 };
     text(&mut svg, below, "middle", "rows that pass");
     let mut points: Vec<_> = lines.iter().filter(|line| !line.filter.is_empty()).collect();
     points.sort_by(|a, b| a.selectivity.total_cmp(&b.selectivity));
@@ -60,7 +66,7 @@ pub(super) fn draw(lines: &[Line]) -> String {
         // Neighbours' labels stand above and below in turn.
         let offset = if at % 2 == 0 { -12.0 } else { 22.0 };
         let label = format!("{} ({:.3})", line.name, line.recall);
-        text(&mut svg, (x, y + offset), "middle", &label);
+        text(&mut svg, Position { x, y: y + offset }, "middle", &label);
     }
     svg.push_str("</svg>\n");
     svg
@@ -80,10 +86,15 @@ fn captions(svg: &mut String, lines: &[Line]) {
         "rate over that without a filter, {:.0} queries/s at recall {:.3} · {rows} rows · k {k} · {clients} clients over gRPC · (recall)",
         unfiltered.qps, unfiltered.recall
     );
-    text(svg, (LEFT, 58.0), "start", &what);
+    text(svg, Position { x: LEFT, y: 58.0 }, "start", &what);
 }
 
-fn rule(svg: &mut String, (x1, y1): (f64, f64), (x2, y2): (f64, f64), color: &str) {
+fn rule(
+    svg: &mut String,
+    Position { x: x1, y: y1 }: Position,
+    Position { x: x2, y: y2 }: Position,
+    color: &str,
+) {
     put(
         svg,
         format_args!(
@@ -92,7 +103,7 @@ fn rule(svg: &mut String, (x1, y1): (f64, f64), (x2, y2): (f64, f64), color: &st
     );
 }
 
-fn text(svg: &mut String, (x, y): (f64, f64), anchor: &str, content: &str) {
+fn text(svg: &mut String, Position { x, y }: Position, anchor: &str, content: &str) {
     let content = content.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
     put(
         svg,

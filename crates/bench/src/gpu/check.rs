@@ -15,7 +15,7 @@ const DIMS: [u32; 2] = [96, 131];
 const ERROR_MAX: f64 = 1e-5;
 
 /// What came out for one type of vectors.
-pub(super) struct Checked {
+pub(super) struct Check {
     element: ElementType,
     metric: Metric,
     queries: usize,
@@ -25,7 +25,7 @@ pub(super) struct Checked {
     error: f64,
 }
 
-impl Checked {
+impl Check {
     pub(super) fn json(&self) -> Value {
         json!({
             "element": self.element.name(),
@@ -41,13 +41,13 @@ impl Checked {
 ///
 /// # Errors
 /// If the device fails, one proven answer is not that of the CPU, or a key is wrong.
-pub(super) fn all<D: Device>(devices: &Devices<D>, scale: &Scale) -> Result<Vec<Checked>, Failure> {
+pub(super) fn all<D: Device>(devices: &Devices<D>, scale: &Scale) -> Result<Vec<Check>, Failure> {
     let mut all = Vec::new();
     let elements =
         [ElementType::F32, ElementType::F16, ElementType::Bf16, ElementType::I8, ElementType::U8];
     for element in elements {
         for metric in [Metric::L2, Metric::InnerProduct] {
-            all.push(one(devices, (element, metric), scale)?);
+            all.push(one(devices, element, metric, scale)?);
         }
     }
     Ok(all)
@@ -55,10 +55,11 @@ pub(super) fn all<D: Device>(devices: &Devices<D>, scale: &Scale) -> Result<Vec<
 
 fn one<D: Device>(
     devices: &Devices<D>,
-    (element, metric): (ElementType, Metric),
+    element: ElementType,
+    metric: Metric,
     scale: &Scale,
-) -> Result<Checked, Failure> {
-    let mut checked = Checked { element, metric, queries: 0, proven: 0, error: 0.0 };
+) -> Result<Check, Failure> {
+    let mut checked = Check { element, metric, queries: 0, proven: 0, error: 0.0 };
     for dim in DIMS {
         let kind = kind(dim, element, metric)?;
         let rows = random(kind, scale.rows, u64::from(dim))?;
@@ -168,7 +169,7 @@ fn proven(devices: &dyn Accelerator, rows: &Vectors, batch: &Batch<'_>) -> Resul
     Ok(proven)
 }
 
-pub(super) fn print(checked: &[Checked]) -> Result<(), Failure> {
+pub(super) fn print(checked: &[Check]) -> Result<(), Failure> {
     let mut grid = Grid::new(&[
         ("vectors", Align::Left),
         ("queries", Align::Right),

@@ -27,7 +27,7 @@ const LESS_MAX: f64 = 0.01;
 const CODES: [IvfCodes; 2] = [IvfCodes::None, IvfCodes::Rabitq { bits: 1 }];
 
 /// What a batch over lists took.
-pub(super) struct Timed {
+pub(super) struct Timing {
     size: Size,
     codes: IvfCodes,
     probes: usize,
@@ -37,7 +37,7 @@ pub(super) struct Timed {
     cpu_recall: f64,
 }
 
-impl Timed {
+impl Timing {
     fn queries_rate(&self) -> f64 {
         self.queries as f64 / self.took.as_secs_f64()
     }
@@ -89,14 +89,15 @@ struct Lists<'a, D: Device> {
 pub(super) fn set<D: Device>(
     devices: &Devices<D>,
     size: Size,
-    (args, scale): (&Args, &Scale),
-) -> Result<Vec<Timed>, Failure> {
+    args: &Args,
+    scale: &Scale,
+) -> Result<Vec<Timing>, Failure> {
     let kind = kind(size.dim, ElementType::F32, Metric::L2)?;
     let rows = clustered(kind, size.rows, 1)?;
     let most = args.batches.iter().copied().max().unwrap_or(1).max(scale.truths);
     let queries = clustered(kind, u32::try_from(most).map_err(failed)?, 2)?;
     devices.load(&rows).map_err(failed)?;
-    let exact = exact(devices, &rows, &queries, (scale.truths, args.k))?;
+    let exact = exact(devices, &rows, &queries, scale, args.k)?;
     let pool = rayon::ThreadPoolBuilder::new().build().map_err(failed)?;
     let mut timed = Vec::new();
     for codes in CODES {
@@ -114,7 +115,7 @@ pub(super) fn set<D: Device>(
             let (recall, cpu_recall) = lists.recalls(probes)?;
             for &queries in &args.batches {
                 let took = lists.time(probes, queries, args.passes)?;
-                timed.push(Timed { size, codes, probes, queries, took, recall, cpu_recall });
+                timed.push(Timing { size, codes, probes, queries, took, recall, cpu_recall });
             }
         }
     }
@@ -127,9 +128,10 @@ fn exact<D: Device>(
     devices: &Devices<D>,
     rows: &Vectors,
     queries: &Vectors,
-    (count, k): (usize, usize),
+    scale: &Scale,
+    k: usize,
 ) -> Result<Vec<Vec<Neighbor>>, Failure> {
-    let first = &queries.bytes()[..count * rows.vector_type().row_bytes()];
+    let first = &queries.bytes()[..scale.truths * rows.vector_type().row_bytes()];
     let batch = Batch { queries: first, k, allowed: None };
     let found = devices.search(rows, &batch).map_err(failed)?;
     let settled = (0..)
@@ -190,7 +192,7 @@ impl<D: Device> Lists<'_, D> {
     }
 }
 
-pub(super) fn print(timed: &[Timed]) -> Result<(), Failure> {
+pub(super) fn print(timed: &[Timing]) -> Result<(), Failure> {
     let names =
         ["rows × dims", "lists of", "probed", "batch", "ms", "queries/s", "recall", "CPU's"];
     let columns: Vec<_> = names.iter().map(|name| (*name, Align::Right)).collect();

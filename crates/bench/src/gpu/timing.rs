@@ -13,7 +13,7 @@ use vicinal_types::{Clock as _, ElementType, Metric, SystemClock};
 const READS: u32 = 20;
 
 /// What a batch took.
-pub(super) struct Timed {
+pub(super) struct Timing {
     queries: usize,
     took: Duration,
     /// Time of the device's kernels; nothing where it cannot tell.
@@ -23,14 +23,14 @@ pub(super) struct Timed {
 /// The batches of a set of rows, and what the device does at most.
 pub(super) struct Set {
     size: Size,
-    pub(super) timed: Vec<Timed>,
+    pub(super) timed: Vec<Timing>,
     /// Bytes a second where rows are read and no more.
     read_rate: f64,
     /// Multiplications and additions a second of the tensor cores where they do no more.
     multiply_rate: f64,
 }
 
-impl Timed {
+impl Timing {
     fn queries_rate(&self) -> f64 {
         self.queries as f64 / self.took.as_secs_f64()
     }
@@ -73,7 +73,8 @@ impl Timed {
 pub(super) fn set<D: Device>(
     devices: &Devices<D>,
     size: Size,
-    (args, scale): (&Args, &Scale),
+    args: &Args,
+    scale: &Scale,
     seed: u64,
 ) -> Result<Set, Failure> {
     let kind = kind(size.dim, ElementType::F32, Metric::L2)?;
@@ -95,7 +96,7 @@ pub(super) fn set<D: Device>(
         device.start_profile().map_err(failed)?;
         devices.search(&rows, &batch).map_err(failed)?;
         let kernels = device.end_profile().map_err(failed)?;
-        timed.push(Timed { queries, took, kernels });
+        timed.push(Timing { queries, took, kernels });
     }
     devices.evict(&rows);
     Ok(Set { size, timed, read_rate, multiply_rate })

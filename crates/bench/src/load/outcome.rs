@@ -5,7 +5,7 @@ use crate::hits;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use vicinal_client::{Code, Found, Hits, Ids, Nearer};
-use vicinal_files::npy::Matrix;
+use vicinal_files::Matrix;
 use vicinal_terminal::failure::Failure;
 
 /// What one client got.

@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::path::Path;
 use vicinal_client::proto::CollectionSpec;
 use vicinal_client::{ElementType, Vectors, vector_type};
-use vicinal_files::npy::{self, Matrix};
+use vicinal_files::{Matrix, Role, VectorFile};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::flags::vector_column;
 
@@ -19,7 +19,7 @@ pub(crate) struct Queries {
 impl Queries {
     /// Reads a file into what the collection's column takes with the least work.
     pub(crate) fn read(path: &Path, spec: &CollectionSpec, column: &str) -> Result<Self, Failure> {
-        Self::new(path, &npy::read_f32(path)?, spec, column)
+        Self::new(path, &VectorFile::open(path, Role::Queries, None)?.read()?, spec, column)
     }
 
     /// The same of queries that were read already; `path` is for messages.

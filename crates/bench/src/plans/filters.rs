@@ -81,9 +81,7 @@ impl Filters {
         }
         match (constant(&value), constant(&another)) {
             (Some(value_text), Some(another)) => {
-                let is_text = matches!(value, Value::Text(_));
-                let is_whole = matches!(value, Value::Int(_));
-                self.comparison(&column, (value_text, another), is_text, is_whole)
+                self.comparison(&column, [value_text, another], Some(&value))
             }
             _ => format!("{column} is null"),
         }
@@ -92,16 +90,17 @@ impl Filters {
     fn comparison(
         &mut self,
         column: &str,
-        (value, another): (String, String),
-        is_text: bool,
-        is_whole: bool,
+        [value, another]: [String; 2],
+        model: Option<&Value<'_>>,
     ) -> String {
         match self.dice.roll(8) {
             0 => format!("{column} = {value}"),
             1 => format!("{column} != {value}"),
             2 => format!("{column} in [{value}, {another}]"),
-            3 if is_text => format!("length({column}) > {}", 4 + self.dice.roll(20)),
-            3 if is_whole => {
+            3 if matches!(model, Some(Value::Text(_))) => {
+                format!("length({column}) > {}", 4 + self.dice.roll(20))
+            }
+            3 if matches!(model, Some(Value::Int(_))) => {
                 let modulus = 2 + self.dice.roll(9);
                 format!("{column} % {modulus} = {}", self.dice.roll(modulus))
             }
@@ -126,7 +125,7 @@ impl Filters {
             Ids::Str(ids) => ids.get(model.row).map(|id| quoted(id)),
         };
         match (id(model), id(other)) {
-            (Some(id), Some(other)) => self.comparison("id", (id, other), false, false),
+            (Some(id), Some(other)) => self.comparison("id", [id, other], None),
             _ => "id is null".to_owned(),
         }
     }

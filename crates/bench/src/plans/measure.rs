@@ -3,7 +3,7 @@
 use super::Args;
 use super::filters::{Dice, Filters, Model};
 use crate::load::Queries;
-use crate::truth::Truth;
+use crate::truth::{Question, Truth};
 use serde::Serialize;
 use vicinal_client::proto::{PlanCandidate, PlanWay, SegmentPlan};
 use vicinal_client::{Collection, Explain, Filter, Rows};
@@ -128,8 +128,9 @@ async fn recall(
     queries: &Queries,
     filter: Filter,
 ) -> Result<f64, Failure> {
-    let wanted = (args.k, &*args.vector_column);
-    let truth = Truth::ask(collection, queries, Some(filter.clone()), wanted).await?;
+    let question =
+        Question { filter: Some(filter.clone()), k: args.k, vector_column: &args.vector_column };
+    let truth = Truth::ask(collection, queries, question).await?;
     let search = collection.search_batch(queries.vectors(0..queries.len())).k(args.k);
     let search = search.vector_column(&args.vector_column).min_recall(args.min_recall);
     let found = search.filter(filter).send().await?;

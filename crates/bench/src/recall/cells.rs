@@ -1,10 +1,10 @@
 //! One cell after another: what was promised, and what was found.
 
 use super::Args;
-use super::data::{Data, PLACES, VECTOR};
-use super::forms::{Form, Wanted, expected};
+use super::data::{PLACES, RecallData, VECTOR};
+use super::forms::{Form, FormSearch, expected};
 use crate::load::Queries;
-use crate::truth::{QUERIES_PER_CALL, Truth};
+use crate::truth::{QUERIES_PER_CALL, Question, Truth};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use vicinal_client::proto::{ExpectedRecall, RecallGrounds};
@@ -85,7 +85,7 @@ fn filters(shares: &[f64]) -> Vec<Option<String>> {
 /// Measures all cells.
 pub(super) async fn measure(
     args: &Args,
-    data: &Data,
+    data: &RecallData,
     collection: &Collection,
 ) -> Result<Vec<Cell>, Failure> {
     let spec = collection.describe().await?.spec.unwrap_or_default();
@@ -127,20 +127,21 @@ async fn measure_some(
     let mut cells = Vec::new();
     for &form in &args.form {
         if form == Form::Nearest {
-            let wanted = (args.k.iter().copied().max().unwrap_or(1), VECTOR);
-            let truth = Truth::ask(collection, queries, filter.cloned(), wanted).await?;
+            let k = args.k.iter().copied().max().unwrap_or(1);
+            let question = Question { filter: filter.cloned(), k, vector_column: VECTOR };
+            let truth = Truth::ask(collection, queries, question).await?;
             for (k, min_recall) in each(&args.k, &args.min_recall) {
-                let asked = Asked { filter, k, min_recall };
+                let asked = NearestSearch { filter, k, min_recall };
                 let found = asked.measure(collection, queries, &truth).await?;
                 cells.push(Cell { k, min_recall, ..found });
             }
             continue;
         }
         for &k in &args.k {
-            let wanted = Wanted { form, k, filter };
+            let wanted = FormSearch { form, k, filter };
             let truth = wanted.truth(collection, queries).await?;
             for &min_recall in &args.min_recall {
-                let answers = wanted.measure(min_recall, collection, (queries, &truth)).await?;
+                let answers = wanted.measure(min_recall, collection, queries, &truth).await?;
                 let found = cell(&answers.recalls, &answers.told);
                 cells.push(Cell { k, min_recall, form: form.name().to_owned(), ..found });
             }
@@ -170,13 +171,13 @@ async fn teach(seconds: f64, collection: &Collection, queries: &Queries) -> Resu
 }
 
 /// What the searches of a cell ask for.
-struct Asked<'a> {
+struct NearestSearch<'a> {
     filter: Option<&'a Filter>,
     k: u32,
     min_recall: f32,
 }
 
-impl Asked<'_> {
+impl NearestSearch<'_> {
     /// Searches for all queries; the cell without its names.
     async fn measure(
         &self,
@@ -203,7 +204,7 @@ impl Asked<'_> {
 
 /// The mean of what was found and of what was told with each batch: the server may learn
 /// meanwhile.
-pub(super) fn cell(recalls: &[f64], told: &[ExpectedRecall]) -> Cell {
+fn cell(recalls: &[f64], told: &[ExpectedRecall]) -> Cell {
     let mean = |values: &mut dyn Iterator<Item = f64>, count: usize| {
         values.sum::<f64>() / count.max(1) as f64
     };

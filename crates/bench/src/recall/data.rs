@@ -1,14 +1,13 @@
 //! The rows, each with its place in two orders whose beginnings are filters, and queries.
 
 use super::Args;
-use crate::ann::{hold_out, order, stored};
-use std::path::{Path, PathBuf};
+use crate::ann::{Spread, hold_out, order, stored};
+use std::path::PathBuf;
 use vicinal_client::{
-    Client, Collection, CollectionSpec, ElementType, FlushUntil, Rows, ScalarType, Vectors as Sent,
+    Client, Collection, CollectionSpec, FlushUntil, Rows, ScalarType, Vectors as Sent,
     WriterOptions,
 };
-use vicinal_files::npy::{self, Matrix};
-use vicinal_files::{Columns, Source, convert};
+use vicinal_files::{Matrix, Role, VectorFile};
 use vicinal_index::Vectors;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::{indexing, output};
@@ -23,7 +22,7 @@ const ROWS_AT_ONCE: usize = 4_096;
 pub(super) const VECTOR: &str = "vector";
 
 /// Rows and queries.
-pub(super) struct Data {
+pub(super) struct RecallData {
     vectors: Vectors,
     /// By row, 0 to [`PLACES`]: rows below a value are strewn over all.
     strewn: Vec<i32>,
@@ -33,24 +32,25 @@ pub(super) struct Data {
     pub(super) sets: Vec<(PathBuf, Matrix<f32>)>,
 }
 
-impl Data {
+impl RecallData {
     /// Reads what the flags name.
     pub(super) fn read(args: &Args) -> Result<Self, Failure> {
-        let mut base = read_base(&args.base, args.limit.unwrap_or(usize::MAX))?;
+        let mut base = VectorFile::open(&args.base, Role::Rows, None)?
+            .read_some(args.limit.unwrap_or(usize::MAX), &mut |_| true)?;
         let mut sets = Vec::new();
         if let Some(count) = args.hold_out {
             sets.push((args.base.clone(), hold_out(&mut base, count, &args.base)?));
         }
         for path in &args.query {
-            sets.push((path.clone(), npy::read_f32(path)?));
+            sets.push((path.clone(), VectorFile::open(path, Role::Queries, None)?.read()?));
         }
         for (_, queries) in &mut sets {
             queries.rows = queries.rows.min(args.queries_max);
             queries.values.truncate(queries.rows * queries.dim);
         }
         let vectors = stored(&args.base, &base, args.element, args.metric)?;
-        let places = |is_clumped| places(&order(&vectors, is_clumped));
-        let (strewn, clump) = (places(false), places(true));
+        let places = |spread| places(&order(&vectors, spread));
+        let (strewn, clump) = (places(Spread::Strewn), places(Spread::Clumped));
         Ok(Self { vectors, strewn, clump, sets })
     }
 
@@ -79,26 +79,6 @@ impl Data {
         output::note(format_args!("{rows} rows are indexed"));
         Ok(collection)
     }
-}
-
-/// The first rows of a file of any kind, as floats.
-fn read_base(path: &Path, rows_max: usize) -> Result<Matrix<f32>, Failure> {
-    let mut source = Source::open(path)?;
-    let Some(column) = source.layout().vectors.first().cloned() else {
-        return Err(Failure::file(path, "it has no vectors"));
-    };
-    source.read_only(Columns { vectors: vec![column.clone()], scalars: Vec::new() });
-    let (mut rows, mut values) = (0, Vec::new());
-    while rows < rows_max
-        && let Some(read) = source.next_rows(ROWS_AT_ONCE.min(rows_max - rows))?
-    {
-        rows += read.len();
-        let Some(vectors) = read.vector_column(&column.name) else { break };
-        let floats = convert(&column.name, vectors, ElementType::F32)?;
-        let bytes = floats.bytes().as_chunks::<4>().0.iter();
-        values.extend(bytes.map(|bytes| f32::from_le_bytes(*bytes)));
-    }
-    Ok(Matrix { rows, dim: column.dim as usize, values })
 }
 
 /// The place of each row in an order, as a part of [`PLACES`].

@@ -30,14 +30,14 @@ const PAGES: u32 = 5;
 const BEYOND: u32 = 100;
 
 /// What a search asks for, but for its recall.
-pub(super) struct Wanted<'a> {
+pub(super) struct FormSearch<'a> {
     pub(super) form: Form,
     pub(super) k: u32,
     pub(super) filter: Option<&'a Filter>,
 }
 
 /// What is true of a query.
-pub(super) struct True {
+pub(super) struct QueryTruth {
     rows: HashSet<i64>,
     /// Of [`Form::Radius`].
     radius: Option<f32>,
@@ -61,13 +61,13 @@ impl Form {
     }
 }
 
-impl Wanted<'_> {
+impl FormSearch<'_> {
     /// What exact searches say of each query.
     pub(super) async fn truth(
         &self,
         collection: &Collection,
         queries: &Queries,
-    ) -> Result<Vec<True>, Failure> {
+    ) -> Result<Vec<QueryTruth>, Failure> {
         let mut truth = Vec::with_capacity(queries.len());
         for query in 0..queries.len() {
             let search = self.search(collection, queries, query).exact();
@@ -78,11 +78,11 @@ impl Wanted<'_> {
                     let radius = hits.scores.get(self.k as usize).copied();
                     let nearer = hits.scores.iter().take_while(|score| Some(**score) != radius);
                     let rows = ids(&hits)?.into_iter().take(nearer.count()).collect();
-                    True { rows, radius }
+                    QueryTruth { rows, radius }
                 }
                 Form::Nearest | Form::Groups | Form::Pages => {
                     let hits = search.send().await?.hits;
-                    True { rows: ids(&hits)?.into_iter().collect(), radius: None }
+                    QueryTruth { rows: ids(&hits)?.into_iter().collect(), radius: None }
                 }
             });
         }
@@ -94,7 +94,8 @@ impl Wanted<'_> {
         &self,
         min_recall: f32,
         collection: &Collection,
-        (queries, truth): (&Queries, &[True]),
+        queries: &Queries,
+        truth: &[QueryTruth],
     ) -> Result<Answers, Failure> {
         let (mut recalls, mut told) = (Vec::new(), Vec::new());
         for (query, truth) in truth.iter().enumerate().filter(|(_, truth)| !truth.rows.is_empty()) {

@@ -33,7 +33,7 @@ pub(crate) struct Args {
     figures: Vec<Figure>,
 
     /// Which groups come first: those with the most rows, or those with the least key.
-    #[arg(long, value_enum, default_value_t = Order::Count, value_name = "count|key", hide_possible_values = true)]
+    #[arg(long, value_enum, ignore_case = true, default_value_t = Order::Count, value_name = "count|key", hide_possible_values = true)]
     order: Order,
 
     /// Groups to show.
@@ -77,7 +77,8 @@ fn figure(text: &str) -> Result<Figure, String> {
     let wrong =
         || format!("{text:?} is not of the form FUNCTION:COLUMN, with count, min, max, sum or avg");
     let (name, column) = text.split_once(':').ok_or_else(wrong)?;
-    let function = match name {
+    let (name, column) = (name.trim().to_ascii_lowercase(), column.trim());
+    let function = match name.as_str() {
         "count" => Function::Count,
         "min" => Function::Min,
         "max" => Function::Max,
@@ -89,10 +90,11 @@ fn figure(text: &str) -> Result<Figure, String> {
 }
 
 fn key(text: &str) -> Result<Key, String> {
+    let text = text.trim();
     let Some((column, unit)) = text.split_once(':') else {
         return Ok(Key { column: text.to_owned(), unit: TimeUnit::Unspecified });
     };
-    let unit = match unit {
+    let unit = match unit.trim().to_ascii_lowercase().as_str() {
         "second" => TimeUnit::Second,
         "minute" => TimeUnit::Minute,
         "hour" => TimeUnit::Hour,
@@ -131,7 +133,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
             let spec = collection.describe().await?.spec.unwrap_or_default();
             print_table(args, &found, &spec)?
         }
-        print_missing(&found.missing_rows, args.json)
+        print_missing(&found.missing_rows, args.json.into())
     })
 }
 

@@ -30,5 +30,5 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     let disk: Arc<dyn Disk> = Arc::new(FileDisk);
     let measured = calibrate(&disk, &args.data_dir, Arc::new(SystemClock))?;
-    machine::show(&measured, args.json)
+    machine::show(&measured, args.json.into())
 }

@@ -40,6 +40,6 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
         } else {
             output::line(rows)?
         }
-        print_missing(&counted.missing_rows, args.json)
+        print_missing(&counted.missing_rows, args.json.into())
     })
 }

@@ -5,6 +5,7 @@ use crate::failure::Failure;
 use crate::filter::FilterArgs;
 use crate::output;
 use serde_json::json;
+use vicinal_terminal::flags::split_ids;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -40,7 +41,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
             Some(filter) => collection.delete_where(filter).await?,
             None => {
                 let spec = collection.describe().await?.spec.unwrap_or_default();
-                collection.delete(parse_ids(&args.ids, &spec)?).await?
+                collection.delete(parse_ids(&split_ids(&args.ids, &spec), &spec)?).await?
             }
         };
         let rows = answer.deleted;

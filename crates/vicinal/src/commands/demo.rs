@@ -7,12 +7,11 @@ use super::import::{self, Loaded};
 use crate::connection::block_on;
 use crate::failure::Failure;
 use crate::output::{self, Align, Grid};
-use bytes::Bytes;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tempfile::TempDir;
 use vicinal_client::{Client, Collection, Metric};
-use vicinal_files::Source;
+use vicinal_files::{Choices, ReadOptions, Source};
 use vicinal_server::{Config, Server};
 use vicinal_types::SystemClock;
 use words::Words;
@@ -48,7 +47,7 @@ pub(crate) struct Args {
     #[arg(long)]
     keep: bool,
 
-    /// Load this .parquet file instead of the built-in one.
+    /// Load this file instead of the built-in one.
     #[arg(long, value_name = "FILE")]
     data: Option<PathBuf>,
 }
@@ -91,7 +90,7 @@ async fn tell(directory: &Path, data: Option<&Path>, words: &Words) -> Result<()
 const NEXT: &str = "\
 Try next:
   vicinal serve                                     a server of your own
-  vicinal import -c words --metric cosine FILE      .parquet, .npy, .fvecs or .bvecs
+  vicinal import -c words --metric cosine FILE      Parquet, CSV, JSON, NumPy and others
   vicinal search -c words --id 1 -k 5
   vicinal describe -c words
   vicinal help";
@@ -112,26 +111,20 @@ fn config(directory: &Path) -> Result<Config, Failure> {
 
 fn open(data: Option<&Path>) -> Result<Source, Failure> {
     Ok(match data {
-        Some(path) => Source::open(path)?,
-        None => Source::parquet("wordnet10k.parquet", Bytes::from_static(WORDNET))?,
+        Some(path) => Source::open(&[path.to_owned()], ReadOptions::default())?,
+        None => Source::of_stream(
+            Path::new("wordnet10k.parquet"),
+            Box::new(WORDNET),
+            ReadOptions::default(),
+        )?,
     })
 }
 
 async fn show(address: &str, data: Option<&Path>, words: &Words) -> Result<(), Failure> {
     let client = Client::connect(address).await?;
-    let options = import::Options {
-        upsert: None,
-        metric: Some(Metric::Cosine),
-        element: None,
-        id: None,
-        leave_out: Vec::new(),
-        batch_rows: None,
-        in_flight: 4,
-        rows_max: None,
-        rate: None,
-        wait_indexed: true,
-    };
-    let loaded = import::load(&client, COLLECTION, open(data)?, options).await?;
+    let choices = Choices { metric: Some(Metric::Cosine), ..Choices::default() };
+    let options = import::Options { choices, wait_indexed: true, ..import::Options::default() };
+    let loaded = import::load(&client, COLLECTION, open(data)?, &options).await?;
     print_loaded(&loaded)?;
     let collection = client.collection(COLLECTION);
     for word in words.pick(&SEARCHED) {

@@ -44,7 +44,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
             return print_json(&described, &missing_rows);
         }
         print_tables(&described)?;
-        print_missing(&missing_rows, false)
+        print_missing(&missing_rows, output::Form::Text)
     })
 }
 

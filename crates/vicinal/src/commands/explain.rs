@@ -1,6 +1,6 @@
 //! `vicinal explain`.
 
-use super::search::Asked;
+use super::search::SearchArgs;
 use crate::connection::block_on;
 use crate::failure::Failure;
 use crate::output::{self, Align, Grid};
@@ -28,7 +28,7 @@ evaluated even without --analyze: what ways cost depends on how many rows pass."
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     #[command(flatten)]
-    asked: Asked,
+    search: SearchArgs,
 
     /// Run the search, too, and say what each part took.
     #[arg(long)]
@@ -49,8 +49,8 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     block_on(async {
-        let collection = args.asked.read.connect(&args.asked.target).await?;
-        let search = args.asked.search(&collection).await?;
+        let collection = args.search.read.connect(&args.search.target).await?;
+        let search = args.search.request(&collection).await?;
         let explain = match (args.compare, args.batch) {
             (Some(rounds), _) => Explain::Compare(rounds),
             (None, Some(queries)) => Explain::Batch(queries),
@@ -70,7 +70,7 @@ fn print(said: &ExplainResponse) -> Result<(), Failure> {
     if let Some(recall) = &said.recall {
         output::line(recall::told(recall))?;
     }
-    print_missing(&said.missing_rows, false)?;
+    print_missing(&said.missing_rows, output::Form::Text)?;
     for segment in &said.segments {
         output::line("")?;
         output::line(segment_line(segment))?;

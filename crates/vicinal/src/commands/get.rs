@@ -6,6 +6,7 @@ use crate::output::{self, Align, Grid};
 use crate::reading::{ReadArgs, print_missing};
 use serde_json::{Map, Value};
 use vicinal_client::{RowId, Rows};
+use vicinal_terminal::flags::{parse_name, split_ids};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -23,7 +24,7 @@ pub(crate) struct Args {
     ids: Vec<String>,
 
     /// Columns wanted; `*`: all scalar columns, `**`: vectors, too.
-    #[arg(long, value_delimiter = ',', default_value = "*", value_name = "NAMES")]
+    #[arg(long, value_delimiter = ',', value_parser = parse_name, default_value = "*", value_name = "NAMES")]
     columns: Vec<String>,
 
     #[command(flatten)]
@@ -38,17 +39,21 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     block_on(async {
         let collection = args.read.connect(&args.target).await?;
         let spec = collection.describe().await?.spec.unwrap_or_default();
-        let ids = parse_ids(&args.ids, &spec)?;
-        let columns: Vec<_> = args.columns.iter().map(String::as_str).collect();
+        let texts = split_ids(&args.ids, &spec);
+        let ids = parse_ids(&texts, &spec)?;
+        let columns: Vec<_> =
+            args.columns.iter().map(String::as_str).filter(|name| !name.is_empty()).collect();
         let got = collection.get_with(ids, &columns, args.read.options()).await?;
         let rows = got.value;
-        let missing = args.ids.len() - rows.len().min(args.ids.len());
-        print(&rows, args.json)?;
-        print_missing(&got.missing_rows, args.json)?;
+        let missing = texts.len() - rows.len().min(texts.len());
+        print(&rows, args.json.into())?;
+        print_missing(&got.missing_rows, args.json.into())?;
         if missing > 0 {
-            let (asked, name) = (args.ids.len(), collection.name());
+            let (asked, name) = (texts.len(), collection.name());
             let place = if got.missing_rows.is_empty() { "" } else { "what can be read of " };
-            let reason = format!("{missing} of {asked} ids are not in {place}`{name}`");
+            let has_comma = texts.iter().any(|id| id.contains(','));
+            let advice = if has_comma { "; separate string ids by spaces" } else { "" };
+            let reason = format!("{missing} of {asked} ids are not in {place}`{name}`{advice}");
             return Err(Failure::new(reason));
         }
         Ok(())
@@ -56,9 +61,9 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
 }
 
 /// Prints rows as lines of JSON or as a table.
-pub(super) fn print(rows: &Rows, as_json: bool) -> Result<(), Failure> {
+pub(super) fn print(rows: &Rows, form: output::Form) -> Result<(), Failure> {
     let names: Vec<_> = rows.column_names().map(String::from).collect();
-    if as_json {
+    if form == output::Form::Json {
         for row in 0..rows.len() {
             output::json(&row_json(rows, row))?;
         }

@@ -64,14 +64,14 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     if args.json {
         return output::json(&WithGpus { measured, gpus: gpus.json() });
     }
-    show(measured, false)?;
+    show(measured, output::Form::Text)?;
     output::line("")?;
     gpus.print()
 }
 
 /// Shows figures, as the file has them or as tables.
-pub(crate) fn show(measured: &Measured, is_json: bool) -> Result<(), Failure> {
-    if is_json {
+pub(crate) fn show(measured: &Measured, form: output::Form) -> Result<(), Failure> {
+    if form == output::Form::Json {
         return output::json(measured);
     }
     let (machine, percent) = (&measured.machine, measured.spread * 100.0);

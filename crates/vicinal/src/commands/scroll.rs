@@ -8,6 +8,7 @@ use crate::output;
 use crate::reading::{ReadArgs, print_missing};
 use std::collections::BTreeSet;
 use vicinal_client::proto::Direction;
+use vicinal_terminal::flags::parse_name;
 
 /// Rows that the server gives at once.
 const PAGE_ROWS_MAX: u32 = 16_384;
@@ -45,7 +46,7 @@ pub(crate) struct Args {
     read: ReadArgs,
 
     /// Columns wanted; `*`: all scalar columns, `**`: vectors, too.
-    #[arg(long, value_delimiter = ',', default_value = "*", value_name = "NAMES")]
+    #[arg(long, value_delimiter = ',', value_parser = parse_name, default_value = "*", value_name = "NAMES")]
     columns: Vec<String>,
 
     /// Print JSON: one line a row.
@@ -75,12 +76,12 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
             let page = pages.next_page().await?;
             missing.extend(pages.missing_rows().iter().cloned());
             let Some(rows) = page else { break };
-            print(&rows, args.json)?;
+            print(&rows, args.json.into())?;
             left = left.saturating_sub(u32::try_from(rows.len()).unwrap_or(u32::MAX));
         }
         if left == args.limit && missing.is_empty() {
             output::note("no row passes the filter, or there are none");
         }
-        print_missing(&missing.into_iter().collect::<Vec<_>>(), args.json)
+        print_missing(&missing.into_iter().collect::<Vec<_>>(), args.json.into())
     })
 }

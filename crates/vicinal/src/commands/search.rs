@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use vicinal_client::{Collection, Found, HitGroup, Hits, One, Search, Value as Cell, Vectors};
-use vicinal_files::npy;
-use vicinal_terminal::flags::{EffortArgs, vector_column};
+use vicinal_files::{Format, Role, VectorFile, parse_vector};
+use vicinal_terminal::flags::{EffortArgs, parse_name, vector_column};
 use vicinal_types::limits::K_MAX;
 
 /// Rows of a page: few pages, each far below what a message may have.
@@ -37,7 +37,7 @@ last line, { \"missing_rows\": [...] }.";
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     #[command(flatten)]
-    asked: Asked,
+    search: SearchArgs,
 
     /// Find all rows that pass and are within the bounds, read in pages.
     #[arg(long, conflicts_with_all = ["k", "offset", "group_by"])]
@@ -50,7 +50,7 @@ pub(crate) struct Args {
 
 /// A search, whatever is done with it.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Asked {
+pub(crate) struct SearchArgs {
     #[command(flatten)]
     pub(crate) target: Target,
 
@@ -60,6 +60,14 @@ pub(crate) struct Asked {
     /// Which row of the file, from 0.
     #[arg(long, default_value_t = 0, requires = "file", value_name = "N")]
     row: usize,
+
+    /// The column of the file, if several hold vectors.
+    #[arg(long, requires = "file", value_name = "NAME")]
+    column: Option<String>,
+
+    /// The format of the file, if it is not found out.
+    #[arg(long, requires = "file")]
+    format: Option<Format>,
 
     /// Rows wanted, or groups; more than 16,384 rows are read in pages.
     #[arg(short, long, default_value_t = 10)]
@@ -89,7 +97,7 @@ pub(crate) struct Asked {
     pub(crate) read: ReadArgs,
 
     /// Columns wanted with each hit; `*`: all scalar columns, `**`: vectors, too.
-    #[arg(long, value_delimiter = ',', default_value = "*", value_name = "NAMES")]
+    #[arg(long, value_delimiter = ',', value_parser = parse_name, default_value = "*", value_name = "NAMES")]
     columns: Vec<String>,
 
     /// The vector column, if there are several.
@@ -105,14 +113,17 @@ struct Query {
     #[arg(long, value_name = "ID", allow_hyphen_values = true)]
     id: Option<String>,
 
-    /// The vector itself.
-    #[arg(long, value_delimiter = ',', allow_hyphen_values = true, value_name = "X,Y,…")]
-    vector: Option<Vec<f32>>,
+    /// The vector itself: 0.1,0.2 or, in quotes, as programs print it: '[0.1, 0.2]'.
+    #[arg(long, value_parser = parse_vector, allow_hyphen_values = true, value_name = "X,Y,…")]
+    vector: Option<Vec<Numbers>>,
 
-    /// The vector in a row of this .npy file.
+    /// The vector in a row of this file, in any format that `vicinal import` reads.
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
 }
+
+/// One argument. clap would take a `Vec` for several.
+type Numbers = Vec<f32>;
 
 /// What groups rows.
 #[derive(Clone, Debug, clap::Args)]
@@ -139,9 +150,9 @@ struct Bounds {
     inner_radius: Option<f32>,
 }
 
-impl Asked {
+impl SearchArgs {
     /// The search, of a collection that is asked for the vector if need be.
-    pub(crate) async fn search(&self, collection: &Collection) -> Result<Search<One>, Failure> {
+    pub(crate) async fn request(&self, collection: &Collection) -> Result<Search<One>, Failure> {
         let vector = query(collection, self).await?;
         let columns = self.columns.iter().filter(|column| !column.is_empty()).cloned();
         let mut search = collection
@@ -173,11 +184,11 @@ impl Asked {
 
 pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     block_on(async {
-        let collection = args.asked.read.connect(&args.asked.target).await?;
-        let search = args.asked.search(&collection).await?;
-        let wanted = if args.all { usize::MAX } else { args.asked.k as usize };
+        let collection = args.search.read.connect(&args.search.target).await?;
+        let search = args.search.request(&collection).await?;
+        let wanted = if args.all { usize::MAX } else { args.search.k as usize };
         if wanted > K_MAX {
-            return walk(search, wanted, args.json).await;
+            return walk(search, wanted, args.json.into()).await;
         }
         let found = search.send().await?;
         if let Some(expected) = &found.report.recall {
@@ -192,44 +203,48 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
         } else {
             print_table(&[found], usize::MAX)?;
         }
-        print_missing(&missing_rows, args.json)
+        print_missing(&missing_rows, args.json.into())
     })
 }
 
 /// Prints the nearest rows, so many, page by page; a table once all are there.
-async fn walk(search: Search<One>, wanted: usize, as_json: bool) -> Result<(), Failure> {
+async fn walk(search: Search<One>, wanted: usize, form: output::Form) -> Result<(), Failure> {
     let mut pages = search.k(PAGE_ROWS).pages();
     let (mut left, mut all, mut missing_rows) = (wanted, Vec::new(), BTreeSet::new());
     while left > 0
         && let Some(found) = pages.next_page().await?
     {
-        if as_json {
+        if form == output::Form::Json {
             print_json(&found, left)?;
         }
         left -= found.hits.rows.len().min(left);
         missing_rows.extend(found.missing_rows.iter().cloned());
-        if !as_json {
+        if form == output::Form::Text {
             all.push(found);
         }
     }
-    if !as_json {
+    if form == output::Form::Text {
         print_table(&all, wanted)?;
     }
-    print_missing(&Vec::from_iter(missing_rows), as_json)
+    print_missing(&Vec::from_iter(missing_rows), form)
 }
 
-async fn query(collection: &Collection, args: &Asked) -> Result<Vectors, Failure> {
+async fn query(collection: &Collection, args: &SearchArgs) -> Result<Vectors, Failure> {
     if let Some(vector) = &args.query.vector {
-        return Ok(Vectors::from(vector));
+        return Ok(Vectors::from(vector.concat()));
     }
     if let Some(file) = &args.query.file {
-        let queries = npy::read_f32(file)?;
-        let (row, rows) = (args.row, queries.rows);
-        if row >= rows {
+        let role = args.column.as_deref().map_or(Role::Queries, Role::Column);
+        let (row, mut rows) = (args.row as u64, 0);
+        let query = VectorFile::open(file, role, args.format)?.read_some(1, &mut |at| {
+            rows += 1_u64;
+            at == row
+        })?;
+        if query.rows == 0 {
             let reason = format!("row {row} is not there; it has {rows} rows, counted from 0");
             return Err(Failure::file(file, reason));
         }
-        return Ok(Vectors::from(queries.row(row)));
+        return Ok(Vectors::from(query.values));
     }
     let Some(id) = &args.query.id else {
         return Err(Failure::new("say what to search for: --id, --vector or --file"));

@@ -11,17 +11,18 @@ use crate::connection::{Connection, block_on};
 use crate::failure::Failure;
 use crate::output;
 use outcome::Outcome;
-use sample::{Sample, Stored};
+use sample::{Sample, Storage};
 use settings::Settings;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 use trials::{Bench, Trial};
-use vicinal_bench::Data;
+use vicinal_bench::Dataset;
 use vicinal_bench::Figure;
 use vicinal_client::{
     ElementType, IndexObjective, IndexSpec, Metric, VectorType, index_spec, proto, vector_type,
 };
+use vicinal_files::{Format, Role, VectorFile};
 use vicinal_planner::{Budget, Tuner, are_equal};
 use vicinal_terminal::flags::{parse_element, parse_metric};
 use vicinal_types::{Cancel, Clock as _, SystemClock};
@@ -50,9 +51,13 @@ pub(crate) struct Args {
     #[arg(long, short = 'c', value_name = "NAME", required_unless_present = "file")]
     collection: Option<String>,
 
-    /// A file of vectors: .parquet, .npy, .fvecs or .bvecs.
+    /// A file, folder or pattern with vectors, in any format that `vicinal import` reads.
     #[arg(value_name = "FILE", conflicts_with = "collection")]
     file: Option<PathBuf>,
+
+    /// The format of the file, if it is not found out.
+    #[arg(long)]
+    format: Option<Format>,
 
     /// The vector column, where there are several.
     #[arg(long, value_name = "NAME")]
@@ -63,7 +68,7 @@ pub(crate) struct Args {
     metric: Option<Metric>,
 
     /// How a file's vectors are stored [default: as --write's file says, else as they are].
-    #[arg(long, value_parser = parse_element, value_name = "f32|f16|bf16|u8|binary", conflicts_with = "collection")]
+    #[arg(long, value_parser = parse_element, value_name = "f32|f16|bf16|i8|u8|binary", conflicts_with = "collection")]
     element: Option<ElementType>,
 
     /// Queries of users: a file like those of vectors [default: rows of the sample].
@@ -107,6 +112,14 @@ pub(crate) struct Args {
     json: bool,
 }
 
+/// The threads of the trials.
+struct Threads {
+    /// Those that build.
+    pool: rayon::ThreadPool,
+    /// How many search.
+    threads: usize,
+}
+
 /// What is tried: a sample, and the index that its column has.
 struct Subject {
     sample: Sample,
@@ -140,7 +153,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
         IndexObjective::Latency | IndexObjective::Memory => 1,
         IndexObjective::Throughput => pool.current_num_threads(),
     };
-    let outcome = explore(&data, &settings, subject.declared, (pool, threads))?;
+    let outcome = explore(&data, &settings, subject.declared, Threads { pool, threads })?;
     if args.json {
         output::json(&outcome.json())?;
     } else {
@@ -176,9 +189,8 @@ fn subject(args: &Args, settings: &Settings) -> Result<Subject, Failure> {
             let collection = args.connection.connect().await?.collection(&name);
             let described = collection.describe().await?;
             let (column, kind, declared) = column_of(&described, column)?;
-            let rows = settings.rows;
-            let sample =
-                Sample::of_collection(&collection, &described, (&column, kind), rows).await?;
+            let live = sample::LiveColumn { name: &column, kind, rows: described.rows };
+            let sample = Sample::of_collection(&collection, live, settings.rows).await?;
             Ok(Subject { sample, name, column, declared })
         })?;
         if let Some(file) = &file {
@@ -194,7 +206,8 @@ fn subject(args: &Args, settings: &Settings) -> Result<Subject, Failure> {
     };
     let metric = args.metric.or(kind.map(VectorType::metric)).unwrap_or(Metric::L2);
     let element = args.element.or(kind.map(VectorType::element));
-    let sample = Sample::of_file(path, column, Stored { element, metric }, settings.rows)?;
+    let vectors = VectorFile::open(path, column.map_or(Role::Rows, Role::Column), args.format)?;
+    let sample = Sample::of_file(path, vectors, Storage { element, metric }, settings.rows)?;
     let (column, name) = (name.to_owned(), path.file_stem().unwrap_or_default());
     Ok(Subject { sample, name: name.to_string_lossy().into_owned(), column, declared })
 }
@@ -223,10 +236,10 @@ fn column_of(
 /// Builds and measures indexes until the budget is spent, the declared one first, which is
 /// never stopped: the others are compared with it.
 fn explore(
-    data: &Data,
+    data: &Dataset,
     settings: &Settings,
     declared: IndexSpec,
-    (pool, threads): (rayon::ThreadPool, usize),
+    Threads { pool, threads }: Threads,
 ) -> Result<Outcome, Failure> {
     let (rows, kind) = (data.vectors.len(), data.vectors.vector_type());
     let space = settings.space(declared).map_err(Failure::new)?;

@@ -2,6 +2,7 @@
 
 use super::{text, write_to};
 use crate::curve::{Curve, Point};
+use crate::position::Position;
 
 /// Recalls that may have a tick.
 const RECALLS: [f64; 12] = [0.0, 0.3, 0.5, 0.7, 0.8, 0.9, 0.95, 0.98, 0.99, 0.995, 0.999, 1.0];
@@ -13,14 +14,14 @@ const LEAST_USEFUL: f64 = 0.8;
 const SOFTENING: f64 = 0.001;
 
 /// Recall, from left to right.
-pub(super) struct Across {
+pub(super) struct RecallAxis {
     least: f64,
     left: f64,
     right: f64,
 }
 
 /// Queries per second, from the bottom up.
-pub(super) struct Up {
+pub(super) struct RateAxis {
     least: f64,
     most: f64,
     top: f64,
@@ -31,7 +32,7 @@ fn stretched(recall: f64) -> f64 {
     -(1.0 + SOFTENING - recall.clamp(0.0, 1.0)).ln()
 }
 
-impl Across {
+impl RecallAxis {
     /// An axis from the lowest useful recall to 1.
     pub(super) fn new(curves: &[Curve], left: f64, right: f64) -> Self {
         let best = |curve: &Curve| points(curve).map(|point| point.recall).fold(0.0, f64::max);
@@ -54,7 +55,7 @@ impl Across {
     }
 }
 
-impl Up {
+impl RateAxis {
     /// An axis that holds every rate at a useful recall, with some air.
     pub(super) fn new(curves: &[Curve], least_recall: f64, top: f64, bottom: f64) -> Self {
         let seen = curves.iter().flat_map(points).filter(|point| point.recall >= least_recall);
@@ -104,7 +105,7 @@ fn short(qps: f64) -> String {
 }
 
 /// The grid with its labels.
-pub(super) fn draw(svg: &mut String, across: &Across, up: &Up) {
+pub(super) fn draw(svg: &mut String, across: &RecallAxis, up: &RateAxis) {
     let mut line = |(x1, y1): (f64, f64), (x2, y2): (f64, f64), color: &str| {
         write_to(
             svg,
@@ -125,11 +126,11 @@ pub(super) fn draw(svg: &mut String, across: &Across, up: &Up) {
     line((across.left, up.bottom), (across.right, up.bottom), "#8c959f");
     line((across.left, up.top), (across.left, up.bottom), "#8c959f");
     for tick in ticks() {
-        let place = (across.place(tick), up.bottom + 22.0);
+        let place = Position { x: across.place(tick), y: up.bottom + 22.0 };
         text(svg, place, "tick", "middle", &format!("{tick}"));
     }
     for tick in up.ticks() {
-        let place = (across.left - 10.0, up.place(tick) + 4.0);
+        let place = Position { x: across.left - 10.0, y: up.place(tick) + 4.0 };
         text(svg, place, "tick", "end", &short(tick));
     }
 }
@@ -157,11 +158,11 @@ mod tests {
             Point { recall: 1.0, qps: 30.0 },
         ];
         let curve = Curve { is_ours: true, points, ..Curve::default() };
-        let across = Across::new(std::slice::from_ref(&curve), 0.0, 100.0);
+        let across = RecallAxis::new(std::slice::from_ref(&curve), 0.0, 100.0);
         assert_eq!(across.least(), 0.8);
         assert!(across.place(0.4) < 0.0);
         assert_eq!((across.place(0.8), across.place(1.0).round()), (0.0, 100.0));
-        let up = Up::new(&[curve], across.least(), 0.0, 100.0);
+        let up = RateAxis::new(&[curve], across.least(), 0.0, 100.0);
         assert!(up.place(50_000.0) < 0.0, "it is not seen and takes no room");
         assert!(up.place(9_000.0) < up.place(30.0));
         assert_eq!(up.ticks().first(), Some(&50.0));

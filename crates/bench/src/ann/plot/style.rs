@@ -1,6 +1,7 @@
 //! Colours, dashes and markers, told apart by people who see fewer colours too.
 
 use super::write_to;
+use crate::position::Position;
 
 /// Fonts and greys.
 pub(super) const SHEET: &str = "\
@@ -40,12 +41,14 @@ pub(super) struct Style {
 }
 
 impl Style {
-    /// The look of the `number`-th of our curves, or of the others.
-    pub(super) fn new(is_ours: bool, number: usize) -> Self {
-        if is_ours {
-            let color = OURS[number % OURS.len()];
-            return Self { color, width: 2.6, dashes: "", shape: number, is_filled: true };
-        }
+    /// The look of the `number`-th of our curves.
+    pub(super) fn ours(number: usize) -> Self {
+        let color = OURS[number % OURS.len()];
+        Self { color, width: 2.6, dashes: "", shape: number, is_filled: true }
+    }
+
+    /// The look of the `number`-th of the other curves.
+    pub(super) fn others(number: usize) -> Self {
         Self {
             color: OTHERS[number % OTHERS.len()],
             width: 1.8,
@@ -56,7 +59,7 @@ impl Style {
     }
 
     /// A mark at a point.
-    pub(super) fn marker(&self, svg: &mut String, (x, y): (f64, f64)) {
+    pub(super) fn marker(&self, svg: &mut String, Position { x, y }: Position) {
         let color = self.color;
         let (fill, stroke) = if self.is_filled { (color, "#ffffff") } else { ("#ffffff", color) };
         let paint = format!("fill=\"{fill}\" stroke=\"{stroke}\" stroke-width=\"1.4\"");

@@ -1,11 +1,10 @@
 //! The rows of the demo's file that are searched for.
 
+use crate::commands::import::{BadRows, CHUNK, Options, lay_out};
+use crate::connection::block_on;
 use crate::failure::Failure;
 use vicinal_client::{RowId, Rows, Vectors};
-use vicinal_files::Source;
-
-/// Rows read at once.
-const CHUNK_ROWS: usize = 4_096;
+use vicinal_files::{Reader, Source};
 
 /// Words with their meanings and vectors.
 pub(super) struct Words {
@@ -16,7 +15,8 @@ pub(super) struct Words {
 impl Words {
     /// Reads the file; it is small.
     pub(super) fn read(mut source: Source) -> Result<Self, Failure> {
-        let layout = source.layout();
+        let options = Options::default();
+        let (layout, repeats) = block_on(lay_out(&mut source, None, &options))?;
         let column = layout.vectors.first().map(|vector| vector.name.clone()).unwrap_or_default();
         for needed in ["word", "gloss"] {
             if !layout.scalars.iter().any(|scalar| scalar.name == needed) {
@@ -25,10 +25,15 @@ impl Words {
             }
         }
         let mut all: Option<Rows> = None;
-        while let Some(rows) = source.next_rows(CHUNK_ROWS)? {
-            match &mut all {
-                Some(all) => all.append(rows)?,
-                None => all = Some(rows),
+        let mut bad = BadRows::new(&options.on_bad_row, &source)?;
+        let mut reader = Reader::new(source, layout, repeats);
+        while let Some(chunk) = reader.next_chunk(CHUNK)? {
+            bad.add(chunk.bad)?;
+            for batch in chunk.batches {
+                match &mut all {
+                    Some(all) => all.append(batch.rows)?,
+                    None => all = Some(batch.rows),
+                }
             }
         }
         let rows = all.ok_or_else(|| Failure::new("the demo's file has no rows"))?;

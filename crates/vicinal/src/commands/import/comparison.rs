@@ -5,12 +5,14 @@ use half::{bf16, f16};
 use vicinal_client::{Collection, ElementType, Ids, Metric, Rows, VectorType};
 
 /// The vector columns of a collection.
-pub(super) struct Stored {
+pub(super) struct StoredVectors {
     pub(super) collection: Collection,
     /// Their names and types.
     pub(super) columns: Vec<(String, VectorType)>,
     /// Rows that one answer may have.
     pub(super) rows_max: usize,
+    /// Rows of the collection before the import.
+    pub(super) rows_before: u64,
 }
 
 /// What became of rows that were looked for.
@@ -22,7 +24,7 @@ pub(super) struct Found {
     pub(super) others: Vec<usize>,
 }
 
-impl Stored {
+impl StoredVectors {
     /// Looks for the rows at some places, which are in order.
     pub(super) async fn find(&self, rows: &Rows, places: &[usize]) -> Result<Found, Failure> {
         let columns: Vec<_> = self.columns.iter().map(|(name, _)| name.as_str()).collect();
@@ -33,7 +35,14 @@ impl Stored {
             let mut at = 0;
             for &place in places {
                 if at < stored.len() && stored.ids().get(at) == rows.ids().get(place) {
-                    if !self.are_same((rows, place), (&stored, at)) {
+                    let is_same = |(name, kind): &(String, VectorType)| match (
+                        rows.vector(name, place),
+                        stored.vector(name, at),
+                    ) {
+                        (Some(given), Some(stored)) => is_stored_as(*kind, &given, &stored),
+                        (given, stored) => given == stored,
+                    };
+                    if !self.columns.iter().all(is_same) {
                         found.others.push(place);
                     }
                     at += 1;
@@ -42,16 +51,6 @@ impl Stored {
             found.there += at;
         }
         Ok(found)
-    }
-
-    fn are_same(&self, given: (&Rows, usize), stored: (&Rows, usize)) -> bool {
-        self.columns.iter().all(|(name, kind)| {
-            let vector = |(rows, at): (&Rows, usize)| rows.vector(name, at);
-            match (vector(given), vector(stored)) {
-                (Some(given), Some(stored)) => is_stored_as(*kind, &given, &stored),
-                (None, _) | (_, None) => false,
-            }
-        })
     }
 }
 

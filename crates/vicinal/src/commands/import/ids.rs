@@ -1,83 +1,151 @@
-//! Which ids the rows of a file get: those of a column, or else their numbers.
+//! Which ids the rows get: those of a column, or else their numbers.
 
-use super::options::Options;
-use super::repeats;
+use super::options::{Mode, Numbering, OnBadRow, Options};
 use crate::failure::Failure;
-use crate::output;
-use vicinal_client::proto::{self, DescribeCollectionResponse};
+use vicinal_client::proto::{self, Direction};
 use vicinal_client::{Collection, IdType, RowId, Value};
-use vicinal_files::Source;
+use vicinal_files::{IdSource, Purpose, Repeats, Source};
 
-/// What other programs call the column of ids: MongoDB and Elasticsearch, Milvus, many tables,
-/// those of documents, and pandas for an index without a name.
-const USUAL: [&str; 5] = ["_id", "pk", "ID", "doc_id", "__index_level_0__"];
-
-/// Chooses the column and makes sure that no id comes twice in it: of two rows with one id a
-/// collection would have one.
-pub(super) async fn choose(
-    source: &mut Source,
-    collection: &Collection,
-    described: Option<&DescribeCollectionResponse>,
-    options: &Options,
-) -> Result<(), Failure> {
-    if let Some(column) = &options.id {
-        source.take_ids_from(column)?;
-    }
-    let rows_max = options.rows_max.unwrap_or(u64::MAX);
-    if let Some(column) = source.layout().id_column.clone() {
-        return match repeats::find(source, &column, rows_max)? {
-            None => Ok(()),
-            Some(repeats::Repeat { id, rows: [first, second] }) => Err(Failure::file(
-                source.path(),
-                format_args!(
-                    "column `{column}` has the id {id} in the rows {first} and {second}, and a collection has one row of an id; remove one of them, or take the ids from another column (--id)"
-                ),
-            )),
-        };
-    }
-    for column in USUAL {
-        let is_left_out = options.leave_out.iter().any(|name| name == column);
-        if !is_left_out
-            && fits(source, column, collection, described).await?
-            // One with a row that has no id is none either.
-            && matches!(repeats::find(source, column, rows_max), Ok(None))
-        {
-            source.take_ids_from(column)?;
-            output::note(format_args!(
-                "ids are taken from column `{column}`; --id takes them from another"
-            ));
-            break;
-        }
-    }
-    Ok(())
+/// A collection that exists, as it was before the import.
+pub(crate) struct Existing {
+    pub(super) collection: Collection,
+    pub(super) spec: proto::CollectionSpec,
+    pub(super) rows: u64,
 }
 
-/// Whether a column of the file can be that of the ids in a collection. Files with such a column
-/// were also imported by row numbers: then the rows that are there have other ids than it says,
-/// and the import goes on as it began.
-async fn fits(
-    source: &Source,
-    column: &str,
-    collection: &Collection,
-    described: Option<&DescribeCollectionResponse>,
-) -> Result<bool, Failure> {
-    let scalar = source.layout().scalars.iter().find(|scalar| scalar.name == column);
-    let Some(id_type) = scalar.and_then(|scalar| scalar.id_type()) else { return Ok(false) };
-    let Some(described) = described else { return Ok(true) };
-    let Some(spec) = &described.spec else { return Ok(false) };
-    let has_strings = spec.id_type() == proto::IdType::String;
-    if has_strings || id_type == IdType::String {
-        return Ok(has_strings && id_type == IdType::String);
+/// The ids of an import.
+pub(super) struct ChosenIds {
+    pub(super) ids: IdSource,
+    pub(super) repeats: Repeats,
+    pub(super) notes: Vec<String>,
+}
+
+pub(super) fn purpose<'a>(existing: Option<&'a Existing>, options: &Options) -> Purpose<'a> {
+    match existing {
+        None => Purpose::Create,
+        Some(existing) if options.mode == Mode::Update => Purpose::Update(&existing.spec),
+        Some(existing) => Purpose::Insert(&existing.spec),
     }
-    if !spec.columns.iter().any(|known| known.name == column) {
-        return Ok(false);
+}
+
+/// Chooses the ids, and looks for ids that come twice: a collection would keep one of their rows.
+pub(super) async fn choose(
+    source: &mut Source,
+    existing: Option<&Existing>,
+    options: &Options,
+) -> Result<ChosenIds, Failure> {
+    let (purpose, mut notes) = (purpose(existing, options), Vec::new());
+    if let Some(ids) = IdSource::stated(source, &options.choices, purpose)? {
+        let repeats = Repeats::find(source, &ids)?;
+        if options.on_bad_row == OnBadRow::Stop
+            && let Some(refusal) = repeats.refusal(source, &ids)?
+        {
+            return Err(refusal.into());
+        }
+        if options.numbering.is_some() {
+            notes.push(
+                "the rows have ids, so they are not numbered; --leave-out id numbers them"
+                    .to_owned(),
+            );
+        }
+        return Ok(ChosenIds { ids, repeats, notes });
     }
-    let Some(rows) = collection.scroll().columns([column]).next_page().await? else {
-        return Ok(true);
-    };
-    let is_its_id = |row| match (rows.ids().get(row), rows.value(column, row)) {
-        (RowId::Int(id), Some(Value::Int(value))) => id == value,
-        _ => false,
-    };
-    Ok((0..rows.len()).all(is_its_id))
+    for ids in IdSource::guesses(source, &options.choices, purpose) {
+        let name = ids.name().unwrap_or_default().to_owned();
+        if ids.is_index() && options.numbering.is_some() {
+            continue;
+        }
+        let repeats = Repeats::find(source, &ids)?;
+        let obstacle = if repeats.refusal(source, &ids)?.is_some() {
+            "some of its values come twice"
+        } else if let Some(existing) = existing
+            && existing.has_other_ids(source, &ids).await?
+        {
+            "the rows of the collection seem to have others"
+        } else {
+            notes.push(format!("ids are taken from column `{name}`; --id takes them from another"));
+            return Ok(ChosenIds { ids, repeats, notes });
+        };
+        notes.push(format!(
+            "column `{name}` does not give the ids, as {obstacle}; --id {name} takes them from it"
+        ));
+    }
+    let first = first_number(existing, options).await?;
+    notes.extend(match options.mode {
+        Mode::Insert if options.numbering == Some(Numbering::Append) => Some(format!(
+            "to continue after an interruption, give --first-id {first} instead of --append"
+        )),
+        Mode::Insert => None,
+        Mode::Upsert { .. } => Some(format!(
+            "ids are row numbers, from {first}: rows are replaced that have these numbers"
+        )),
+        Mode::Update => Some(format!(
+            "ids are row numbers, from {first}: rows are updated that have these numbers"
+        )),
+    });
+    Ok(ChosenIds { ids: IdSource::Numbers(first), repeats: Repeats::default(), notes })
+}
+
+async fn first_number(existing: Option<&Existing>, options: &Options) -> Result<i64, Failure> {
+    if let Some(Existing { spec, .. }) =
+        existing.filter(|existing| existing.spec.id_type() == proto::IdType::String)
+    {
+        return Err(Failure::new(format!(
+            "collection `{}` has string ids, and no column of the file was found to give them; name one with --id",
+            spec.name
+        )));
+    }
+    match (options.numbering, existing) {
+        (Some(Numbering::From(first)), _) => Ok(first),
+        (Some(Numbering::Append), Some(existing)) => {
+            let next = existing
+                .first_id(Direction::Descending)
+                .await?
+                .map_or(Some(0), |last| last.checked_add(1));
+            next.ok_or_else(|| {
+                Failure::new("no int64 is left behind the greatest id; give --first-id")
+            })
+        }
+        // Row numbers that nobody asked for could put values into the wrong rows.
+        (None, _) if options.mode == Mode::Update => Err(Failure::new(
+            "--update needs the ids of the rows; name their column with --id, or give --first-id 0 if they are row numbers",
+        )),
+        (Some(Numbering::Append) | None, _) => Ok(0),
+    }
+}
+
+impl Existing {
+    /// The least or the greatest integer id.
+    async fn first_id(&self, direction: Direction) -> Result<Option<i64>, Failure> {
+        let mut pages = self.collection.scroll().order_by("id", direction).page_rows(1);
+        let first =
+            pages.next_page().await?.filter(|rows| !rows.is_empty()).map(|rows| rows.ids().get(0));
+        Ok(if let Some(RowId::Int(id)) = first { Some(id) } else { None })
+    }
+
+    /// Whether the rows got their ids in another way than from the guessed column. An import that
+    /// began with row numbers must go on with them.
+    async fn has_other_ids(&self, source: &Source, ids: &IdSource) -> Result<bool, Failure> {
+        let name = ids.name().unwrap_or_default();
+        if ids.id_type() == IdType::String {
+            return Ok(ids.is_index() && ids.has_integers(source));
+        }
+        if !ids.has_integers(source)
+            && (source.is_parquet() || self.spec.columns.iter().any(|column| column.name == name))
+        {
+            return Ok(true);
+        }
+        if !self.spec.columns.iter().any(|column| column.name == name) {
+            // Up to version 0.4, such a Parquet file was always imported by row numbers.
+            return Ok(source.is_parquet() && self.first_id(Direction::Ascending).await? == Some(0));
+        }
+        let Some(rows) = self.collection.scroll().columns([name]).next_page().await? else {
+            return Ok(false);
+        };
+        let is_its_id = |row| match rows.value(name, row) {
+            Some(Value::Null) | None => true,
+            Some(value) => value.to_string() == rows.ids().get(row).to_string(),
+        };
+        Ok(!(0..rows.len()).all(is_its_id))
+    }
 }

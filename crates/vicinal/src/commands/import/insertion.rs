@@ -1,24 +1,21 @@
 //! Adding the rows whose ids are new, several batches at a time, and comparing the others.
 
-use super::comparison::{Found, Stored};
+use super::comparison::{Found, StoredVectors};
 use crate::failure::Failure;
 use crate::output;
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tokio::task::JoinSet;
 use vicinal_client::{RowId, Rows};
-
-/// Said when the first rows are written whose ids are row numbers.
-const NUMBERED: &str = "ids are row numbers, from 0; --id COLUMN or --columns FILE gives others";
+use vicinal_files::{Batch, IdSource, Place};
 
 /// Rows that a message names.
 const NAMED_MAX: usize = 3;
 
 /// Rows on their way into a collection, where none replaces another.
 pub(super) struct Insertion {
-    stored: Arc<Stored>,
-    /// The file, if its row numbers are the ids: then none of them may be another row's.
-    numbered: Option<PathBuf>,
+    stored: Arc<StoredVectors>,
+    /// The first id, if the rows are numbered: then none of them may be another row's.
+    numbered: Option<i64>,
     /// Whether the collection has had all rows so far: then it is asked for the next ones
     /// before they are sent. Later the server sorts out what is there.
     is_resuming: bool,
@@ -36,16 +33,13 @@ pub(super) struct Added {
     /// Of these, rows that have other vectors there.
     pub(super) others: u64,
     /// The first of them, by their places in the file.
-    first_others: Vec<(u64, RowId)>,
+    first_others: Vec<(Place, RowId)>,
 }
 
 impl Insertion {
-    pub(super) fn new(
-        stored: Stored,
-        numbered: Option<PathBuf>,
-        is_resuming: bool,
-        in_flight: usize,
-    ) -> Self {
+    pub(super) fn new(stored: StoredVectors, ids: &IdSource, in_flight: usize) -> Self {
+        let numbered = if let IdSource::Numbers(first) = ids { Some(*first) } else { None };
+        let is_resuming = stored.rows_before > 0;
         let (stored, flying, added) = (Arc::new(stored), JoinSet::new(), Added::default());
         Self { stored, numbered, is_resuming, in_flight, flying, added }
     }
@@ -56,14 +50,8 @@ impl Insertion {
         self.is_resuming
     }
 
-    /// Rows that are done with.
-    pub(super) fn rows(&self) -> u64 {
-        self.added.inserted + self.added.already_there
-    }
-
-    /// Adds rows; waits while enough batches are in flight. `first` is the place of the first
-    /// row in the file.
-    pub(super) async fn push(&mut self, first: u64, rows: Rows) -> Result<(), Failure> {
+    /// Adds rows; waits while enough batches are in flight.
+    pub(super) async fn push(&mut self, Batch { rows, places }: Batch) -> Result<(), Failure> {
         self.land(self.in_flight - 1).await?;
         let stored = Arc::clone(&self.stored);
         let (is_resuming, is_numbered) = (self.is_resuming, self.numbered.is_some());
@@ -73,13 +61,13 @@ impl Insertion {
                 let found = stored.find(&rows, &(0..rows.len()).collect::<Vec<_>>()).await?;
                 let is_refused = is_numbered && !found.others.is_empty();
                 if is_refused || found.there == rows.len() {
-                    return Ok(Added::of(0, &found, first, &rows));
+                    return Ok(Added::of(0, &found, &places, &rows));
                 }
             }
-            insert(&stored, first, rows).await
+            insert(&stored, &places, rows).await
         });
         // Another file's row numbers show in the first batch: before a row of it is written.
-        if is_resuming && first == 0 { self.land(0).await } else { Ok(()) }
+        if is_resuming && self.added.already_there == 0 { self.land(0).await } else { Ok(()) }
     }
 
     /// Waits for every answer.
@@ -97,36 +85,37 @@ impl Insertion {
         {
             let stopped = |error| Failure::new(format!("writing stopped: {error}"));
             let added = outcome.map_err(stopped)??;
-            if self.numbered.is_some() && self.added.inserted == 0 && added.inserted > 0 {
-                output::note(NUMBERED);
+            if let Some(first) = self.numbered
+                && self.added.inserted == 0
+                && added.inserted > 0
+            {
+                output::note(format_args!(
+                    "ids are row numbers, from {first}; --id COLUMN or --columns FILE gives others"
+                ));
             }
             self.is_resuming &= added.inserted == 0;
             self.added.add(added);
         }
-        match &self.numbered {
-            Some(path) if self.added.others > 0 => Err(self.taken_number(path)),
-            Some(_) | None => Ok(()),
+        match self.added.first_others.first().filter(|_| self.numbered.is_some()) {
+            Some((place, id)) => Err(self.taken_number(place, id)),
+            None => Ok(()),
         }
     }
 
-    fn taken_number(&self, path: &Path) -> Failure {
-        let row = self.added.first_others.first().map_or(0, |(row, _)| *row);
+    fn taken_number(&self, place: &Place, id: &RowId) -> Failure {
         let name = self.stored.collection.name();
         let inserted = match self.added.inserted {
             0 => String::new(),
             inserted => format!("; {inserted} of its rows were added before this was found"),
         };
-        Failure::file(
-            path,
-            format_args!(
-                "row {row} is another than row {row} of collection `{name}`: without a column of ids the rows of every file are numbered from 0; name one (--id COLUMN, or --columns FILE), import into another collection, or replace rows with --upsert{inserted}"
-            ),
-        )
+        Failure::new(format!(
+            "{place} is another than row {id} of collection `{name}`: without a column of ids, each command numbers its rows anew; number them behind the others with --append, name their ids (--id COLUMN, or --columns FILE), or replace rows with --upsert{inserted}"
+        ))
     }
 }
 
 /// Sends rows, and compares those that are there.
-async fn insert(stored: &Stored, first: u64, rows: Rows) -> Result<Added, Failure> {
+async fn insert(stored: &StoredVectors, places: &[Place], rows: Rows) -> Result<Added, Failure> {
     // The comparison needs no more than this; the rest is gone with the request.
     let mut sent = Rows::new(rows.ids().clone());
     for (name, _) in &stored.columns {
@@ -138,18 +127,17 @@ async fn insert(stored: &Stored, first: u64, rows: Rows) -> Result<Added, Failur
     let there: Vec<_> = answer.already_exists.iter().map(|at| *at as usize).collect();
     let Found { others, .. } = stored.find(&sent, &there).await?;
     let found = Found { there: there.len(), others };
-    Ok(Added::of(answer.inserted, &found, first, &sent))
+    Ok(Added::of(answer.inserted, &found, places, &sent))
 }
 
 impl Added {
-    /// Of rows that begin at place `first` of the file.
-    fn of(inserted: u64, found: &Found, first: u64, rows: &Rows) -> Self {
+    fn of(inserted: u64, found: &Found, places: &[Place], rows: &Rows) -> Self {
         let others = found.others.iter().take(NAMED_MAX);
         Self {
             inserted,
             already_there: found.there as u64,
             others: found.others.len() as u64,
-            first_others: others.map(|at| (first + *at as u64, rows.ids().get(*at))).collect(),
+            first_others: others.map(|at| (places[*at].clone(), rows.ids().get(*at))).collect(),
         }
     }
 
@@ -158,7 +146,7 @@ impl Added {
         self.already_there += more.already_there;
         self.others += more.others;
         self.first_others.extend(more.first_others);
-        self.first_others.sort_unstable_by_key(|(row, _)| *row);
+        self.first_others.sort_unstable();
         self.first_others.truncate(NAMED_MAX);
     }
 
@@ -166,7 +154,7 @@ impl Added {
     /// is none.
     pub(super) fn others_kept(&self) -> Option<String> {
         let count = self.others;
-        let first = self.first_others.iter().map(|(row, id)| format!("{id} (row {row})"));
+        let first = self.first_others.iter().map(|(place, id)| format!("{id} (row {})", place.row));
         let first = first.collect::<Vec<_>>().join(", ");
         let more = if count > self.first_others.len() as u64 { ", …" } else { "" };
         (count > 0).then(|| {

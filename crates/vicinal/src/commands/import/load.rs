@@ -1,77 +1,80 @@
-//! Reading ahead, sending batches, skipping what is there.
+//! The course of an import: one thread reads ahead while batches are sent.
 
-use super::comparison::Stored;
-use super::declare::{Before, Mapping, describe, prepare};
-use super::ids;
-use super::insertion::{Added, Insertion};
-use super::options::{Options, Upsert};
+use super::bad_rows::BadRows;
+use super::ids::Existing;
+use super::options::{CHUNK, Mode, Options};
+use super::preparation::{existing, lay_out};
+use super::writing::{Destination, Loaded, Writing};
 use crate::failure::Failure;
 use crate::{indexing, output};
+use indicatif::ProgressBar;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
-use vicinal_client::{Client, Collection, FlushUntil, OnExisting, Rows, Writer, WriterOptions};
-use vicinal_files::Source;
+use vicinal_client::{Client, FlushUntil, vector_type};
+use vicinal_files::{Batch, Chunk, ChunkSize, FileError, Reader, Source};
 use vicinal_types::{Clock as _, SystemClock, limits};
-
-/// Bytes of a batch: large enough that the log's sync is shared by thousands of
-/// rows, small enough that several fit into the windows of a connection.
-const BATCH_BYTES: usize = 2 << 20;
 
 /// Chunks that the reader is ahead of the writer.
 const READ_AHEAD: usize = 2;
 
-/// What was loaded, and how long it took.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Loaded {
-    /// Rows that are new.
-    pub(crate) rows: u64,
-    /// Rows whose ids existed.
-    pub(crate) already_there: u64,
-    /// Of these, rows that have other vectors there.
-    pub(crate) other_vectors: u64,
-    /// Rows that replaced others.
-    pub(crate) replaced: u64,
-    /// Rows that an upsert's condition left out, or that were new to it.
-    pub(crate) left_out: u64,
-    /// From the first byte read to the last acknowledgement.
-    pub(crate) seconds: f64,
-    /// From the same start until everything was indexed, if that was waited for.
-    pub(crate) indexed_s: Option<f64>,
+/// The good rows of the files, from the thread that reads them.
+struct Feed {
+    chunks: mpsc::Receiver<Result<Chunk, FileError>>,
+    thread: std::thread::JoinHandle<Vec<String>>,
+    waiting: Vec<Batch>,
+    bad: BadRows,
 }
 
-impl Loaded {
-    pub(crate) fn rows_per_s(&self) -> f64 {
-        self.rows as f64 / self.seconds.max(1e-9)
-    }
-}
-
-/// Loads a file into a collection, which is made if it is not there.
+/// Loads files into a collection, which is created if it is not there.
 pub(crate) async fn load(
     client: &Client,
     name: &str,
     mut source: Source,
-    options: Options,
+    options: &Options,
 ) -> Result<Loaded, Failure> {
-    let wanted = (options.metric, options.element);
-    let collection = client.collection(name);
-    let described = describe(client, name).await?;
-    ids::choose(&mut source, &collection, described.as_ref(), &options).await?;
-    let layout = source.layout().without(&options.leave_out).map_err(|name| {
-        Failure::new(format!("the file has no column `{name}` that could be left out"))
-    })?;
-    let (mapping, before) = prepare(client, (name, described), &layout, wanted).await?;
-    source.read_only(mapping.columns.clone());
     let started = SystemClock.now();
-    let wait_indexed = options.wait_indexed;
-    let written = write(&collection, source, mapping, before == Before::Rows, options).await;
-    let mut loaded = written.map_err(|failure| match failure {
-        Failure::Message(message) if before == Before::Nothing => Failure::new(format!(
-            "{message}; collection `{name}` was made, drop it before an attempt with other columns"
+    let bad = BadRows::new(&options.on_bad_row, &source)?;
+    let existing = existing(client, name, &source, options).await?;
+    let bar = show_progress(&mut source);
+    let laid_out = lay_out(&mut source, existing.as_ref(), options).await;
+    bar.finish_and_clear();
+    let (layout, repeats) = laid_out?;
+    let (notes, total, size) =
+        (source.notes(), source.rows(), chunk_size(existing.as_ref(), options)?);
+    let mut feed = Feed::start(Reader::new(source, layout.clone(), repeats), size, bad)?;
+    // Files that fail in their first rows leave no collection behind.
+    if !feed.has_more().await?
+        && let Some(row) = feed.bad.first()
+    {
+        return Err(Failure::new(format!(
+            "all {} rows are bad; the first is {row}",
+            feed.bad.count()
+        )));
+    }
+    notes.iter().chain(&layout.notes).for_each(output::note);
+    if existing.is_none() {
+        client.create(layout.spec(name)).await?;
+    }
+    let (collection, rows) =
+        (client.collection(name), existing.as_ref().map_or(0, |existing| existing.rows));
+    let writing =
+        Writing::new(Destination { collection: collection.clone(), rows, size }, &layout, options);
+    let bar = output::rows_bar(total, "importing");
+    let written = write(&mut feed, writing, &bar, options.rate).await;
+    bar.finish_and_clear();
+    let mut loaded = written.map_err(|failure| match existing {
+        Some(_) => failure,
+        None => Failure::new(format!(
+            "{failure}; collection `{name}` was made, drop it before an attempt with other columns"
         )),
-        failure @ (Failure::Message(_) | Failure::NoDevice(_) | Failure::OutputClosed) => failure,
     })?;
-    loaded.seconds = seconds_since(started);
-    if wait_indexed {
+    let later_notes = feed
+        .thread
+        .join()
+        .map_err(|_| Failure::new("reading stopped before the end of the files"))?;
+    later_notes.iter().filter(|note| !notes.contains(note)).for_each(output::note);
+    (loaded.bad_rows, loaded.seconds) = (feed.bad.finish(), seconds_since(started));
+    if options.wait_indexed {
         collection.flush(FlushUntil::Sealed).await?;
         indexing::wait(&collection).await?;
         loaded.indexed_s = Some(seconds_since(started));
@@ -79,150 +82,99 @@ pub(crate) async fn load(
     Ok(loaded)
 }
 
+/// A bar that follows the passes over the files.
+pub(crate) fn show_progress(source: &mut Source) -> ProgressBar {
+    let bar = output::rows_bar(source.rows(), "reading");
+    let shown = bar.clone();
+    source.report_to(Box::new(move |rows| {
+        if !shown.is_finished() {
+            shown.set_position(rows);
+        }
+    }));
+    bar
+}
+
 fn seconds_since(started: Instant) -> f64 {
     SystemClock.now().saturating_duration_since(started).as_secs_f64()
 }
 
-/// Rows on their way: only new ones, or also such as replace others.
-enum Writing {
-    Insert(Insertion),
-    Upsert(Box<Writer>),
+fn chunk_size(existing: Option<&Existing>, options: &Options) -> Result<ChunkSize, Failure> {
+    // A number of rows that the user gives is only cut to what one command of the log may hold.
+    let mut size = options
+        .batch_rows
+        .map_or(CHUNK, |rows| ChunkSize { rows, bytes: limits::COMMAND_BYTES_MAX / 2 });
+    if let Some(existing) = existing.filter(|_| options.mode == Mode::Update) {
+        // The server writes updated rows anew, with all their vectors.
+        let row_bytes = existing
+            .spec
+            .vectors
+            .iter()
+            .map(|column| vector_type(column).map(|kind| kind.row_bytes()));
+        let row_bytes = row_bytes.sum::<Result<usize, _>>()?;
+        size.rows = size.rows.min((4 * size.bytes).div_ceil(row_bytes.max(1)));
+    }
+    Ok(size)
 }
 
-impl Writing {
-    fn is_resuming(&self) -> bool {
-        match self {
-            Self::Insert(insertion) => insertion.is_resuming(),
-            Self::Upsert(_) => false,
-        }
-    }
-
-    async fn push(&mut self, first: u64, rows: Rows) -> Result<(), Failure> {
-        match self {
-            Self::Insert(insertion) => insertion.push(first, rows).await,
-            Self::Upsert(writer) => Ok(writer.push(rows).await?),
-        }
-    }
-
-    fn rows(&self) -> u64 {
-        match self {
-            Self::Insert(insertion) => insertion.rows(),
-            Self::Upsert(writer) => writer.written().rows,
-        }
-    }
-
-    /// Waits for every answer; the outcome has no times yet.
-    async fn finish(self) -> Result<Loaded, Failure> {
-        match self {
-            Self::Insert(insertion) => {
-                let added = insertion.finish().await?;
-                if let Some(others) = added.others_kept() {
-                    output::note(others);
-                }
-                let Added { inserted: rows, already_there, others: other_vectors, .. } = added;
-                Ok(Loaded { rows, already_there, other_vectors, ..Loaded::default() })
-            }
-            Self::Upsert(writer) => {
-                let written = writer.finish().await?;
-                let (rows, already_there) = (written.inserted, written.already_there);
-                let (replaced, left_out) = (written.replaced, written.left_out);
-                Ok(Loaded { rows, already_there, replaced, left_out, ..Loaded::default() })
-            }
-        }
-    }
-}
-
-/// Sends every row that is not there; the outcome has no times yet.
+/// Sends all rows. The outcome has no times yet.
 async fn write(
-    collection: &Collection,
-    source: Source,
-    mapping: Mapping,
-    may_hold_rows: bool,
-    options: Options,
+    feed: &mut Feed,
+    mut writing: Writing,
+    bar: &ProgressBar,
+    rate: Option<u32>,
 ) -> Result<Loaded, Failure> {
-    let total = source.layout().rows.min(options.rows_max.unwrap_or(u64::MAX));
-    let batch_rows = options.batch_rows.unwrap_or_else(|| batch_rows(&mapping));
-    let is_numbered = source.layout().id_column.is_none();
-    let mut writing = if let Some(upsert) = options.upsert {
-        if is_numbered {
-            output::note("ids are row numbers, from 0: rows are replaced that have these numbers");
+    let (mut began, mut sent, mut paced) = (None, 0, 0);
+    loop {
+        if let Err(failure) = feed.has_more().await {
+            writing.finish().await?;
+            return Err(Failure::new(format!(
+                "{failure}; the first {} rows are done",
+                output::count(sent)
+            )));
         }
-        // Who asks for rows gets them, up to what a command of the log may hold.
-        let asked = options.batch_rows.map(|_| limits::COMMAND_BYTES_MAX / 2);
-        let batch = (batch_rows, asked.unwrap_or(BATCH_BYTES));
-        Writing::Upsert(Box::new(writer(collection, batch, options.in_flight, upsert)))
-    } else {
-        let (collection, columns) = (collection.clone(), mapping.stored());
-        let stored = Stored { collection, columns, rows_max: self::batch_rows(&mapping) };
-        let numbered = is_numbered.then(|| source.path().to_owned());
-        Writing::Insert(Insertion::new(stored, numbered, may_hold_rows, options.in_flight))
-    };
-    let bar = output::bar(total, "importing");
-    let (sender, mut chunks) = mpsc::channel(READ_AHEAD);
-    let reader =
-        tokio::task::spawn_blocking(move || read(source, &mapping, batch_rows, total, &sender));
-
-    let (mut began, mut read_rows, mut paced) = (None, 0_u64, 0_u64);
-    while let Some(chunk) = chunks.recv().await {
-        let rows: Rows = chunk;
-        let (first, count) = (read_rows, rows.len() as u64);
-        read_rows += count;
-        // What is there already is passed over as fast as it goes.
-        if let Some(rate) = options.rate.filter(|_| !writing.is_resuming()) {
+        let Some(batch) = feed.waiting.pop() else { return writing.finish().await };
+        let count = batch.rows.len() as u64;
+        // Rows that are there already are passed over at full speed.
+        if let Some(rate) = rate.filter(|_| !writing.is_resuming()) {
             let began = *began.get_or_insert_with(|| SystemClock.now());
             let due = began + Duration::from_secs_f64(paced as f64 / f64::from(rate));
             tokio::time::sleep_until(due.into()).await;
             paced += count;
         }
-        writing.push(first, rows).await?;
-        bar.set_position(writing.rows());
+        writing.push(batch).await?;
+        sent += count;
+        bar.set_position(sent + feed.bad.count());
     }
-    let read = reader.await.map_err(|error| Failure::new(format!("reading stopped: {error}")))?;
-    let written = writing.finish().await?;
-    read?;
-    bar.finish_and_clear();
-    Ok(written)
 }
 
-fn writer(
-    collection: &Collection,
-    (batch_rows, batch_bytes): (usize, usize),
-    in_flight: usize,
-    upsert: Upsert,
-) -> Writer {
-    let on_existing = OnExisting::Replace;
-    let options = WriterOptions { batch_rows, batch_bytes, in_flight, on_existing };
-    let mut writer = collection.writer(options);
-    if let Some(condition) = upsert.condition {
-        writer = writer.replace_if(condition);
-    }
-    if upsert.existing_only { writer.existing_only() } else { writer }
-}
-
-/// Reads chunk after chunk until the end, an error, or nobody listens any more.
-fn read(
-    mut source: Source,
-    mapping: &Mapping,
-    chunk_rows: usize,
-    total: u64,
-    sender: &mpsc::Sender<Rows>,
-) -> Result<(), Failure> {
-    let mut left = total;
-    while left > 0 {
-        let wanted = usize::try_from(left).unwrap_or(usize::MAX).min(chunk_rows);
-        let Some(rows) = source.next_rows(wanted)? else {
-            break;
+impl Feed {
+    /// The thread is none of the runtime's, so a failed import does not wait for an idle pipe.
+    fn start(mut reader: Reader, size: ChunkSize, bad: BadRows) -> Result<Self, Failure> {
+        let (sender, chunks) = mpsc::channel(READ_AHEAD);
+        let read = move || {
+            while let Some(chunk) = reader.next_chunk(size).transpose() {
+                let is_last = chunk.is_err();
+                if sender.blocking_send(chunk).is_err() || is_last {
+                    break;
+                }
+            }
+            reader.source().notes()
         };
-        left -= rows.len() as u64;
-        if sender.blocking_send(mapping.map(rows)?).is_err() {
-            break;
-        }
+        let thread = std::thread::Builder::new().name("reader".to_owned()).spawn(read);
+        let thread =
+            thread.map_err(|error| Failure::new(format!("cannot start threads: {error}")))?;
+        Ok(Self { chunks, thread, waiting: Vec::new(), bad })
     }
-    Ok(())
-}
 
-/// Rows whose vectors and ids make a batch; at most what one get may ask for.
-fn batch_rows(mapping: &Mapping) -> usize {
-    let row_bytes = mapping.row_bytes() + 8;
-    BATCH_BYTES.div_ceil(row_bytes).clamp(1, limits::FETCH_ROWS_MAX)
+    /// Waits until a batch is waiting; false at the end.
+    async fn has_more(&mut self) -> Result<bool, Failure> {
+        while self.waiting.is_empty()
+            && let Some(chunk) = self.chunks.recv().await
+        {
+            let chunk = chunk?;
+            self.bad.add(chunk.bad)?;
+            self.waiting = chunk.batches;
+        }
+        Ok(!self.waiting.is_empty())
+    }
 }

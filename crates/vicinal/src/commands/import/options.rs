@@ -1,36 +1,70 @@
 //! How an import is done.
 
-use vicinal_client::{ElementType, Filter, Metric};
+use std::path::PathBuf;
+use vicinal_client::Filter;
+use vicinal_files::{Choices, ChunkSize};
+use vicinal_types::limits;
+
+/// The usual batch. It is large enough for thousands of rows to share one sync of the log, and
+/// small enough for several to fit into the windows of a connection.
+pub(crate) const CHUNK: ChunkSize = ChunkSize { rows: limits::FETCH_ROWS_MAX, bytes: 2 << 20 };
 
 /// How to load.
 #[derive(Clone, Debug)]
 pub(crate) struct Options {
-    /// None: rows whose ids exist stay as they are.
-    pub(crate) upsert: Option<Upsert>,
-    /// For a collection that is made.
-    pub(crate) metric: Option<Metric>,
-    /// For a collection that is made.
-    pub(crate) element: Option<ElementType>,
-    /// The column that the ids are taken from; none: `id`, or one with a usual name, or else
-    /// they are row numbers.
-    pub(crate) id: Option<String>,
-    /// Columns of the file that are not loaded.
-    pub(crate) leave_out: Vec<String>,
-    /// None: as many as make 2 MiB.
+    pub(crate) mode: Mode,
+    /// An existing row must pass this to be replaced or updated.
+    pub(crate) condition: Option<Filter>,
+    pub(crate) choices: Choices,
+    /// None: from 0.
+    pub(crate) numbering: Option<Numbering>,
+    pub(crate) on_bad_row: OnBadRow,
+    /// None: as [`CHUNK`] says.
     pub(crate) batch_rows: Option<usize>,
     pub(crate) in_flight: usize,
-    /// None: all rows of the file.
-    pub(crate) rows_max: Option<u64>,
     /// Rows a second; none: as fast as it goes.
     pub(crate) rate: Option<u32>,
     pub(crate) wait_indexed: bool,
 }
 
-/// Which rows take the place of others.
-#[derive(Clone, Debug)]
-pub(crate) struct Upsert {
-    /// What the row that is there must pass; none: any does.
-    pub(crate) condition: Option<Filter>,
-    /// Whether rows whose ids are new are left out.
-    pub(crate) existing_only: bool,
+/// The effect on rows whose ids exist.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mode {
+    /// They stay as they are.
+    Insert,
+    /// They are replaced.
+    Upsert { existing_only: bool },
+    /// They get the file's columns.
+    Update,
+}
+
+/// Where the numbers of rows without ids begin.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Numbering {
+    From(i64),
+    /// Behind the greatest id of the collection.
+    Append,
+}
+
+/// The effect of a row that cannot be imported.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum OnBadRow {
+    Stop,
+    Skip { report: Option<PathBuf> },
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self {
+            mode: Mode::Insert,
+            condition: None,
+            choices: Choices::default(),
+            numbering: None,
+            on_bad_row: OnBadRow::Stop,
+            batch_rows: None,
+            in_flight: 4,
+            rate: None,
+            wait_indexed: false,
+        }
+    }
 }

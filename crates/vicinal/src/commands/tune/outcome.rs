@@ -212,13 +212,13 @@ impl Outcome {
 
 #[cfg(test)]
 mod tests {
-    use super::super::trials::Measured;
+    use super::super::trials::TrialPoint;
     use super::*;
     use vicinal_index::IndexParams;
 
     /// An index with a speed at recall 0.95, and a third of it at 0.99.
     fn trial(m: u32, speed: f64, bytes: u64) -> Trial {
-        let point = |effort, recall, speed| Measured { effort, recall, speed };
+        let point = |effort, recall, speed| TrialPoint { effort, recall, speed };
         Trial {
             spec: IndexSpec { m, ..IndexSpec::default() },
             params: IndexParams::Flat,

@@ -5,24 +5,27 @@ use crate::failure::Failure;
 use crate::output;
 use bytes::{Bytes, BytesMut};
 use std::path::Path;
-use vicinal_bench::{Data, stored};
-use vicinal_client::{Collection, ElementType, Metric, VectorType, proto};
-use vicinal_files::npy::Matrix;
-use vicinal_files::{Columns, Source, VectorLayout};
+use vicinal_bench::{Dataset, stored};
+use vicinal_client::{Collection, ElementType, Metric, VectorType};
+use vicinal_files::{Role, VectorFile};
 use vicinal_index::Vectors;
-
-/// Rows read at once.
-const CHUNK_ROWS: usize = 8_192;
 
 /// Rows below which nothing is to be learned: every index is as good as a scan.
 const ROWS_MIN: u32 = 256;
 
 /// How a column stores the vectors of a file.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Stored {
+pub(super) struct Storage {
     /// None: as the file does, but bytes as floats, like `vicinal import`.
     pub(super) element: Option<ElementType>,
     pub(super) metric: Metric,
+}
+
+/// A vector column on a server.
+pub(super) struct LiveColumn<'a> {
+    pub(super) name: &'a str,
+    pub(super) kind: VectorType,
+    pub(super) rows: u64,
 }
 
 /// Vectors of a column, some of all there are.
@@ -36,33 +39,19 @@ impl Sample {
     /// Rows of a file, strewn over all of it.
     pub(super) fn of_file(
         path: &Path,
-        column: Option<&str>,
-        to: Stored,
+        mut file: VectorFile,
+        to: Storage,
         rows_max: usize,
     ) -> Result<Self, Failure> {
-        let mut source = Source::open(path)?;
-        let all_rows = source.layout().rows;
-        let column = column_of(path, &source, column)?.clone();
-        source.read_only(Columns { vectors: vec![column.clone()], scalars: Vec::new() });
-        let VectorLayout { name, dim, element } = column;
-        let (dim, is_bytes) = (dim as usize, element == ElementType::U8);
-        let element = to.element.unwrap_or(if is_bytes { ElementType::F32 } else { element });
+        let all_rows = file.count()?;
+        let element = to.element.unwrap_or(file.element(to.metric));
         let wanted = all_rows.min(rows_max as u64);
         let bar = output::bar(all_rows, "reading");
-        let (mut values, mut row) = (Vec::new(), 0_u64);
-        while let Some(rows) = source.next_rows(CHUNK_ROWS)? {
-            let vectors = rows.vector_column(&name).and_then(|vectors| vectors.to_f32());
-            let vectors = vectors.ok_or_else(|| Failure::file(path, "a chunk has no vectors"))?;
-            for vector in vectors.chunks_exact(dim) {
-                if is_chosen(row, wanted, all_rows) {
-                    values.extend_from_slice(vector);
-                }
-                row += 1;
-            }
+        let matrix = file.read_some(rows_max, &mut |row| {
             bar.set_position(row);
-        }
+            is_chosen(row, wanted, all_rows)
+        })?;
         bar.finish_and_clear();
-        let matrix = Matrix { rows: values.len() / dim, dim, values };
         Ok(Self { vectors: stored(path, &matrix, element, to.metric)?, all_rows })
     }
 
@@ -70,11 +59,9 @@ impl Sample {
     /// rows are as good a sample as any.
     pub(super) async fn of_collection(
         collection: &Collection,
-        described: &proto::DescribeCollectionResponse,
-        (column, kind): (&str, VectorType),
+        LiveColumn { name: column, kind, rows: all_rows }: LiveColumn<'_>,
         rows_max: usize,
     ) -> Result<Self, Failure> {
-        let all_rows = described.rows;
         let wanted = usize::try_from(all_rows).unwrap_or(usize::MAX).min(rows_max);
         let bytes_max = wanted * kind.row_bytes();
         let bar = output::bar(wanted as u64, "reading");
@@ -108,7 +95,7 @@ impl Sample {
         path: Option<&Path>,
         settings: &Settings,
         pool: &rayon::ThreadPool,
-    ) -> Result<Data, Failure> {
+    ) -> Result<Dataset, Failure> {
         let (kind, rows) = (self.kind(), self.vectors.len());
         if rows < ROWS_MIN {
             return Err(Failure::new(format!(
@@ -117,8 +104,9 @@ impl Sample {
         }
         let (vectors, queries) = match path {
             Some(path) => {
-                let to = Stored { element: Some(kind.element()), metric: kind.metric() };
-                let queries = Self::of_file(path, None, to, settings.queries)?.vectors;
+                let to = Storage { element: Some(kind.element()), metric: kind.metric() };
+                let file = VectorFile::open(path, Role::Queries, None)?;
+                let queries = Self::of_file(path, file, to, settings.queries)?.vectors;
                 if queries.vector_type() != kind {
                     let (found, expected) = (queries.vector_type().dim(), kind.dim());
                     let reason = format!("queries have {found} dimensions, the rows {expected}");
@@ -132,7 +120,7 @@ impl Sample {
             let (k, rows) = (settings.k, vectors.len());
             return Err(Failure::new(format!("k {k} is more than the {rows} rows")));
         }
-        Ok(Data::new(vectors, queries, settings.k, pool))
+        Ok(Dataset::new(vectors, queries, settings.k, pool))
     }
 }
 
@@ -153,34 +141,6 @@ fn held_out(vectors: &Vectors, wanted: usize) -> (Vectors, Vectors) {
         Vectors::new(vectors.vector_type(), Bytes::from(bytes)).expect("whole rows")
     };
     (part(false), part(true))
-}
-
-/// The vector column of that name, or the only one.
-fn column_of<'a>(
-    path: &Path,
-    source: &'a Source,
-    name: Option<&str>,
-) -> Result<&'a VectorLayout, Failure> {
-    let columns = &source.layout().vectors;
-    let names = || columns.iter().map(|column| column.name.as_str()).collect::<Vec<_>>().join(", ");
-    let found = match name {
-        Some(name) => columns.iter().find(|column| column.name == name),
-        None if columns.len() == 1 => columns.first(),
-        None if columns.is_empty() => {
-            return Err(Failure::file(
-                path,
-                "no list column has equally many numbers in every row",
-            ));
-        }
-        None => {
-            let reason = format!("it has the vector columns {}; say which with --column", names());
-            return Err(Failure::file(path, reason));
-        }
-    };
-    found.ok_or_else(|| {
-        let name = name.unwrap_or_default();
-        Failure::file(path, format!("there is no vector column `{name}`, but {}", names()))
-    })
 }
 
 #[cfg(test)]

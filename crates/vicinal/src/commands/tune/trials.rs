@@ -3,9 +3,9 @@
 use super::settings::Settings;
 use crate::failure::Failure;
 use std::rc::Rc;
-use vicinal_bench::Data;
+use vicinal_bench::Dataset;
 use vicinal_bench::{Curve, Point};
-use vicinal_bench::{Searched, Segment};
+use vicinal_bench::{Searcher, Segment};
 use vicinal_client::IndexSpec;
 use vicinal_index::{Index, IndexError, IndexParams, Progress};
 use vicinal_planner::{EffortUnit, Figures, choose_index};
@@ -35,12 +35,12 @@ pub(super) struct Trial {
     /// Of the index and the rows.
     pub(super) bytes: u64,
     /// By ascending effort.
-    pub(super) points: Vec<Measured>,
+    pub(super) points: Vec<TrialPoint>,
 }
 
 /// What an effort gives.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Measured {
+pub(super) struct TrialPoint {
     pub(super) effort: usize,
     pub(super) recall: f64,
     /// Queries a second for each one that the reference answered meanwhile.
@@ -49,7 +49,7 @@ pub(super) struct Measured {
 
 /// Measures indexes on one sample.
 pub(super) struct Bench<'a> {
-    data: &'a Data,
+    data: &'a Dataset,
     settings: &'a Settings,
     build_pool: rayon::ThreadPool,
     search_pool: rayon::ThreadPool,
@@ -66,7 +66,7 @@ struct Reference {
 
 impl<'a> Bench<'a> {
     pub(super) fn new(
-        data: &'a Data,
+        data: &'a Dataset,
         settings: &'a Settings,
         build_pool: rayon::ThreadPool,
         search_threads: usize,
@@ -130,7 +130,7 @@ impl<'a> Bench<'a> {
         &mut self,
         segment: &[Segment],
         params: &IndexParams,
-    ) -> Result<Vec<Measured>, Failure> {
+    ) -> Result<Vec<TrialPoint>, Failure> {
         let enough = self.settings.min_recall().max(RECALL_ENOUGH);
         let mut points = Vec::new();
         for effort in self.efforts(params) {
@@ -143,7 +143,7 @@ impl<'a> Bench<'a> {
                 speeds.push(own / theirs);
                 self.reference.as_mut().expect("it was there").rates.push(theirs);
             }
-            points.push(Measured { effort, recall, speed: median(&mut speeds) });
+            points.push(TrialPoint { effort, recall, speed: median(&mut speeds) });
             if recall >= enough {
                 break;
             }
@@ -153,7 +153,7 @@ impl<'a> Bench<'a> {
 
     /// Recall and queries a second of one pass over all queries.
     fn pass(&self, segments: &[Segment], effort: usize) -> Result<(f64, f64), Failure> {
-        let searched = Searched { segments, apart: false, data: self.data, passes: 1, batch: 1 };
+        let searched = Searcher { segments, apart: false, data: self.data, passes: 1, batch: 1 };
         let measured = searched.measure(self.settings.k, effort, &self.search_pool)?;
         Ok((measured.recall, measured.qps))
     }
@@ -184,7 +184,7 @@ impl Trial {
     pub(super) fn curve(&self, rate: f64) -> Curve {
         let text = self.params.to_string();
         let (name, params) = text.split_once(' ').unwrap_or((&text, ""));
-        let point = |point: &Measured| Point { recall: point.recall, qps: point.speed * rate };
+        let point = |point: &TrialPoint| Point { recall: point.recall, qps: point.speed * rate };
         Curve {
             name: name.to_owned(),
             params: params.to_owned(),
@@ -198,7 +198,7 @@ impl Trial {
     /// What it comes to at every effort.
     pub(super) fn figures(&self, rate: f64) -> Vec<Figures> {
         let (bytes, build_s) = (self.bytes, self.build_s);
-        let figures = |point: &Measured| Figures {
+        let figures = |point: &TrialPoint| Figures {
             recall: point.recall,
             rate: point.speed * rate,
             bytes,
@@ -243,7 +243,7 @@ mod tests {
         let rows = Vectors::new(kind, Bytes::from_iter(0..=255)).expect("whole rows");
         let settings = Settings::read(None).expect("the defaults are right");
         let threads = || pool(1).expect("it starts");
-        let data = Data::new(rows.clone(), rows, 10, &threads());
+        let data = Dataset::new(rows.clone(), rows, 10, &threads());
         let mut bench = Bench::new(&data, &settings, threads(), 1).expect("it starts");
         let graph = IndexSpec { kind: IndexKind::Hnsw, ..IndexSpec::default() };
         let stopped = Cancel::never();

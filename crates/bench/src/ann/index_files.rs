@@ -36,7 +36,8 @@ pub(super) fn save(
     dir: &Path,
     number: u64,
     params: &IndexParams,
-    (index, built): (&Index, Duration),
+    index: &Index,
+    built: Duration,
 ) -> Result<(), Failure> {
     let disk = Arc::new(FileDisk);
     let path = path(dir, params, number);
@@ -107,7 +108,7 @@ mod tests {
         let load = |number, rows: &Vectors| load(dir.path(), number, &params, rows);
         assert!(load(number, &rows).expect("no file is no error").is_none());
         let built = Duration::from_millis(7);
-        save(dir.path(), number, &params, (&index, built)).expect("saved");
+        save(dir.path(), number, &params, &index, built).expect("saved");
         let (opened, took) = load(number, &rows).expect("read").expect("there");
         assert_eq!((opened.params(), took), (params, built));
         let search = |index: &Index| {

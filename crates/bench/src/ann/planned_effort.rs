@@ -1,7 +1,7 @@
 //! The efforts that a server would take for the recalls asked for, held against the fastest of
 //! all that was measured.
 
-use super::passes::{Searched, Segment};
+use super::passes::{Searcher, Segment};
 use super::report::Line;
 use vicinal_index::{
     Calibration, Index, IndexParams, Progress, Scratch, SearchError, Vectors, calibrate, recall_of,
@@ -20,12 +20,12 @@ const CALIBRATION: [Calibration; 3] = [
 ];
 
 /// An index with what a server would know of it.
-pub(super) struct Known<'a> {
+pub(super) struct RecallCurves<'a> {
     segment: &'a Segment,
     curves: Vec<RecallCurve>,
 }
 
-impl<'a> Known<'a> {
+impl<'a> RecallCurves<'a> {
     /// Measures recall by effort, with rows as queries and with some that users may have asked.
     pub(super) fn measure(
         segment: &'a Segment,
@@ -77,10 +77,11 @@ impl<'a> Known<'a> {
 
 /// Searches a segment as planned; the effort, 0 of a scan, and what it gave.
 pub(super) fn search(
-    searched: &Searched<'_>,
-    (k, plan): (usize, SearchPlan),
+    searched: &Searcher<'_>,
+    k: usize,
+    plan: SearchPlan,
     pool: &rayon::ThreadPool,
-) -> Result<(usize, super::Measured), Failure> {
+) -> Result<(usize, super::Measurement), Failure> {
     if let SearchPlan::Index { effort } = plan {
         return Ok((effort, searched.measure(k, effort, pool)?));
     }
@@ -91,7 +92,7 @@ pub(super) fn search(
         known: None,
         index: flat(vectors, pool)?,
     }];
-    let scanned = Searched { segments: &flat, ..*searched };
+    let scanned = Searcher { segments: &flat, ..*searched };
     Ok((0, scanned.measure(k, k, pool)?))
 }
 

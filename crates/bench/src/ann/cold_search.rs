@@ -1,18 +1,18 @@
 //! Searches of an index whose pages are on disk.
 
-use super::passes::{Measured, Pass, Searched, Segment};
+use super::passes::{Measurement, Pass, Searcher, Segment};
 use std::io;
 use vicinal_index::{Scratch, Search};
 use vicinal_storage::{page_out, resident_pages};
 use vicinal_terminal::failure::Failure;
 use vicinal_types::{Cancel, Clock as _, SystemClock};
 
-impl Searched<'_> {
+impl Searcher<'_> {
     /// One pass over all queries; before each, the pages that searches read here and
     /// there are taken out of memory, after it, those that came back are counted.
     ///
     /// All else (codes, the layers above the ground) stays: a server has it in memory.
-    pub(super) fn measure_cold(&self, k: usize, effort: usize) -> Result<Measured, Failure> {
+    pub(super) fn measure_cold(&self, k: usize, effort: usize) -> Result<Measurement, Failure> {
         let Some(Segment { vectors, index, .. }) = self.segments.first() else {
             return Err(Failure::new("--cold: there are no rows"));
         };
@@ -44,6 +44,6 @@ impl Searched<'_> {
             )));
         }
         let queries = f64::from(self.data.queries.len()).max(1.0);
-        Ok(Measured { pages_read: Some(read as f64 / queries), ..pass.measured(queries) })
+        Ok(Measurement { pages_read: Some(read as f64 / queries), ..pass.measured(queries) })
     }
 }

@@ -1,0 +1,203 @@
+//! Files of rectangular arrays. Arrays with equally many rows are the columns of one table.
+
+#[cfg(feature = "hdf5")]
+pub(super) mod hdf5;
+pub(super) mod npy;
+pub(super) mod npz;
+pub(super) mod vecs;
+
+use super::table::{Field, Header, Table};
+use crate::error::{FileError, Result, listed};
+use crate::names::suggests_vectors;
+use crate::options::ReadOptions;
+use crate::values::cell::Cell;
+use crate::values::packed::NumberType;
+use std::ops::Range;
+use vicinal_types::ScalarType;
+use vicinal_types::limits::DIM_MAX;
+
+/// Bytes of all arrays that are read at once.
+const BLOCK_BYTES: usize = 4 << 20;
+
+/// The arrays of ann-benchmarks. They are never columns of the same rows.
+const BENCHMARK_ARRAYS: [&str; 4] = ["train", "test", "neighbors", "distances"];
+
+/// Reads some rows of an array. The ranges follow each other from row 0 on.
+type ReadBlock = Box<dyn FnMut(Range<u64>) -> Result<Block> + Send>;
+
+/// One array of a file.
+struct Array {
+    name: String,
+    shape: Shape,
+    item: Item,
+    read: ReadBlock,
+}
+
+#[derive(Clone, Copy)]
+struct Shape {
+    rows: u64,
+    /// Numbers of a row; none if a row is a single value.
+    dim: Option<usize>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Item {
+    Number(NumberType),
+    Bool,
+    /// Strings of about so many bytes.
+    Text(usize),
+}
+
+enum Block {
+    Packed(Vec<u8>),
+    Cells(Vec<Cell<'static>>),
+}
+
+/// Arrays as rows.
+pub(super) struct ArrayTable {
+    header: Header,
+    arrays: Vec<Array>,
+    wanted: Vec<bool>,
+    blocks: Vec<Option<Block>>,
+    /// The rows that the blocks hold.
+    loaded: Range<u64>,
+    /// The current row, counted from the start of the blocks.
+    row: usize,
+}
+
+impl Shape {
+    fn new(sizes: &[u64]) -> Result<Self> {
+        match *sizes {
+            [rows] => Ok(Self { rows, dim: None }),
+            [rows, dim] | [rows, 1, dim] | [rows, dim, 1] => match u32::try_from(dim) {
+                Ok(dim @ 1..=DIM_MAX) => Ok(Self { rows, dim: Some(dim as usize) }),
+                Ok(_) | Err(_) => Err(FileError(format!(
+                    "its rows have {dim} dimensions, and vectors have 1 to {DIM_MAX}; check the format, and whether the array is transposed"
+                ))),
+            },
+            _ => Err(FileError(format!(
+                "the shape is {sizes:?}; reshape the array to rows × dimensions"
+            ))),
+        }
+    }
+}
+
+impl Item {
+    fn bytes(self) -> usize {
+        match self {
+            Self::Number(number) => number.bytes(),
+            Self::Bool => 1,
+            Self::Text(bytes) => bytes,
+        }
+    }
+}
+
+impl Array {
+    fn row_bytes(&self) -> usize {
+        self.item.bytes() * self.shape.dim.unwrap_or(1)
+    }
+
+    fn field(&self) -> Field {
+        let (scalar, element) = match (self.item, self.shape.dim) {
+            (Item::Number(number), Some(_)) => (number.scalar().array(), Some(number.element())),
+            (Item::Number(number), None) => (Some(number.scalar()), None),
+            (Item::Bool, _) => (Some(ScalarType::Bool), None),
+            (Item::Text(_), _) => (Some(ScalarType::String), None),
+        };
+        Field { scalar, element, is_nullable: false, ..Field::untyped(&self.name) }
+    }
+}
+
+fn row_count(rows: &Range<u64>) -> usize {
+    usize::try_from(rows.end - rows.start).expect("a block is small")
+}
+
+impl ArrayTable {
+    fn new(arrays: Vec<Array>, notes: Vec<String>) -> Self {
+        let fields = arrays.iter().map(Array::field).collect();
+        let header =
+            Header { fields, rows: Some(arrays[0].shape.rows), notes, ..Header::default() };
+        Self {
+            header,
+            wanted: vec![true; arrays.len()],
+            arrays,
+            blocks: Vec::new(),
+            loaded: 0..0,
+            row: 0,
+        }
+    }
+
+    /// The array that most likely holds the vectors, with the others of its length. `notes` name
+    /// the arrays that could not be opened.
+    fn choose(arrays: Vec<Array>, mut notes: Vec<String>, options: &ReadOptions) -> Result<Self> {
+        let named =
+            options.arrays.iter().find_map(|name| arrays.iter().find(|array| array.name == *name));
+        let likely = arrays.iter().max_by_key(|array| {
+            let Shape { rows, dim } = array.shape;
+            (dim.is_some(), array.name == "train", suggests_vectors(&array.name), rows)
+        });
+        let Some(main) =
+            named.or(likely).filter(|main| main.shape.dim.is_some() || notes.is_empty())
+        else {
+            notes.insert(0, "it has no array of rows × dimensions at its top level".to_owned());
+            return Err(FileError(notes.join("; ")));
+        };
+        let (name, rows) = (main.name.clone(), main.shape.rows);
+        let (columns, others): (Vec<_>, Vec<_>) = arrays.into_iter().partition(|array| {
+            array.name == name
+                || array.shape.rows == rows && !BENCHMARK_ARRAYS.contains(&&*array.name)
+        });
+        if !others.is_empty() {
+            let (name, others) = (listed([name]), listed(others.iter().map(|array| &array.name)));
+            notes.push(format!("the rows are those of array {name}; left out: {others}; --vector chooses another array"));
+        }
+        Ok(Self::new(columns, notes))
+    }
+}
+
+impl Table for ArrayTable {
+    fn header(&self) -> &Header {
+        &self.header
+    }
+
+    fn select(&mut self, wanted: &[bool]) {
+        self.wanted = wanted.to_vec();
+    }
+
+    fn advance(&mut self) -> Result<bool> {
+        self.row += 1;
+        if self.row < row_count(&self.loaded) {
+            return Ok(true);
+        }
+        let row_bytes = self.arrays.iter().map(|array| array.row_bytes() + size_of::<Cell<'_>>());
+        let end = self.loaded.end + BLOCK_BYTES.div_ceil(row_bytes.sum()) as u64;
+        (self.row, self.loaded) = (0, self.loaded.end..end.min(self.arrays[0].shape.rows));
+        if self.loaded.is_empty() {
+            return Ok(false);
+        }
+        self.blocks.clear();
+        for (array, is_wanted) in self.arrays.iter_mut().zip(&self.wanted) {
+            self.blocks.push(is_wanted.then(|| (array.read)(self.loaded.clone())).transpose()?);
+        }
+        Ok(true)
+    }
+
+    fn cell(&self, field: usize) -> Cell<'_> {
+        let array = &self.arrays[field];
+        let bytes = match &self.blocks[field] {
+            None => return Cell::Absent,
+            Some(Block::Cells(cells)) => return cells[self.row].clone(),
+            Some(Block::Packed(bytes)) => {
+                &bytes[self.row * array.row_bytes()..][..array.row_bytes()]
+            }
+        };
+        match array.item {
+            Item::Number(number) if array.shape.dim.is_some() => Cell::Numbers(number, bytes),
+            Item::Number(number) => Cell::number(number, bytes),
+            Item::Bool => Cell::Bool(bytes[0] != 0),
+            Item::Text(_) => Cell::Bytes(
+                &bytes[..bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)],
+            ),
+        }
+    }
+}

@@ -1,0 +1,185 @@
+//! Parquet and Arrow's own formats, which all come as batches of Arrow arrays.
+
+mod cells;
+mod int96;
+
+use super::table::{Field, Header, Table};
+use crate::error::{FileError, Result};
+use crate::input::Stream;
+use crate::names::suggests_vectors;
+use crate::options::ReadOptions;
+use crate::values::cell::{Cell, object};
+use arrow_array::cast::AsArray as _;
+use arrow_array::{Array as _, ArrayRef, RecordBatchReader};
+use arrow_ipc::reader::{FileReader, StreamReader};
+use arrow_schema::{DataType, Schema};
+use parquet::arrow::ProjectionMask;
+use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
+use std::fs::File;
+
+/// The key under which an export keeps the collection's YAML.
+const DECLARATION: &str = "vicinal.declaration";
+
+/// Decoded bytes of a batch from Parquet, about.
+const BATCH_BYTES: u64 = 4 << 20;
+
+/// Rows of such a batch. A dictionary can hide how long their strings are.
+const BATCH_ROWS_MAX: usize = 1_024;
+
+/// Batches as rows.
+#[derive(Default)]
+pub(super) struct ArrowTable {
+    header: Header,
+    /// For each field, its column in the file's schema and its part of that column.
+    parts: Vec<(usize, Part)>,
+    /// A Parquet file waits here until it is known which columns are wanted.
+    unopened: Option<ParquetRecordBatchReaderBuilder<File>>,
+    batches: Option<Box<dyn RecordBatchReader + Send>>,
+    /// The columns that batches have.
+    selected: Vec<usize>,
+    /// The current batch, by column of the schema.
+    arrays: Vec<Option<ArrayRef>>,
+    batch_rows: usize,
+    row: usize,
+}
+
+enum Part {
+    Whole,
+    /// Bytes of fixed length that must not be taken for a uuid.
+    Blob,
+    /// Vectors inside a struct.
+    Member(usize),
+    /// The other members of such a struct.
+    Members(Vec<usize>),
+}
+
+pub(super) fn parquet(file: File, options: &ReadOptions) -> Result<ArrowTable> {
+    let metadata = int96::metadata(&file).map_err(FileError::damaged)?;
+    let mut table = ArrowTable::new(metadata.schema(), options);
+    let footer = metadata.metadata().file_metadata();
+    let rows = u64::try_from(footer.num_rows()).map_err(FileError::damaged)?;
+    let pair =
+        footer.key_value_metadata().into_iter().flatten().find(|pair| pair.key == DECLARATION);
+    table.header.declaration = pair.and_then(|pair| pair.value.clone());
+    table.header.rows = Some(rows);
+    let chunks = metadata.metadata().row_groups().iter().flat_map(|group| group.columns());
+    let bytes =
+        chunks.map(|chunk| chunk.uncompressed_size().max(chunk.num_values().saturating_mul(8)));
+    let row_bytes = bytes.fold(0, i64::saturating_add).unsigned_abs() / rows.max(1);
+    let batch_rows = usize::try_from(BATCH_BYTES / row_bytes.max(1)).unwrap_or(1);
+    let builder = ParquetRecordBatchReaderBuilder::new_with_metadata(file, metadata);
+    table.unopened = Some(builder.with_batch_size(batch_rows.clamp(1, BATCH_ROWS_MAX)));
+    Ok(table)
+}
+
+pub(super) fn file(file: File, options: &ReadOptions) -> Result<ArrowTable> {
+    let reader = FileReader::try_new_buffered(file, None).map_err(FileError::damaged)?;
+    let table = ArrowTable::new(&reader.schema(), options);
+    Ok(ArrowTable { batches: Some(Box::new(reader)), ..table })
+}
+
+pub(super) fn stream(stream: Stream, options: &ReadOptions) -> Result<ArrowTable> {
+    let reader = StreamReader::try_new_buffered(stream, None).map_err(FileError::damaged)?;
+    let table = ArrowTable::new(&reader.schema(), options);
+    Ok(ArrowTable { batches: Some(Box::new(reader)), ..table })
+}
+
+impl ArrowTable {
+    fn new(schema: &Schema, options: &ReadOptions) -> Self {
+        let mut table = Self::default();
+        for (column, field) in schema.fields().iter().enumerate() {
+            for (field, part) in parts(field, options) {
+                table.header.fields.push(field);
+                table.parts.push((column, part));
+            }
+            table.selected.push(column);
+            table.arrays.push(None);
+        }
+        table
+    }
+}
+
+/// A column as one field, or as several if it is a struct with vectors in it.
+fn parts(column: &arrow_schema::Field, options: &ReadOptions) -> Vec<(Field, Part)> {
+    let (name, whole) = (column.name(), cells::field(column));
+    let is_vector = |name: &String| suggests_vectors(name) || options.arrays.contains(name);
+    if matches!(column.data_type(), DataType::FixedSizeBinary(_)) && is_vector(name) {
+        return vec![(whole, Part::Blob)];
+    }
+    let DataType::Struct(members) = column.data_type() else { return vec![(whole, Part::Whole)] };
+    // Values beside indices are a sparse vector, unless a `type` says otherwise, as in Spark.
+    let is_sparse = members.find("indices").is_some() && members.find("type").is_none();
+    let may_split = !is_sparse && !options.whole.contains(name);
+    let (mut parts, mut others) = (Vec::new(), Vec::new());
+    for (at, member) in members.iter().enumerate() {
+        let name = format!("{name}.{}", member.name());
+        let field = Field { name, is_nullable: true, ..cells::field(member) };
+        if may_split
+            && field.element.is_some()
+            && is_vector(&field.name)
+            && member.name() != "indices"
+        {
+            parts.push((field, Part::Member(at)));
+        } else {
+            others.push(at);
+        }
+    }
+    if !others.is_empty() {
+        parts.push((whole, Part::Members(others)));
+    }
+    parts
+}
+
+impl Table for ArrowTable {
+    fn header(&self) -> &Header {
+        &self.header
+    }
+
+    fn select(&mut self, wanted: &[bool]) {
+        if self.unopened.is_some() {
+            let parts = self.parts.iter().zip(wanted).filter(|(_, is_wanted)| **is_wanted);
+            self.selected = parts.map(|((column, _), _)| *column).collect();
+            self.selected.dedup();
+        }
+    }
+
+    fn advance(&mut self) -> Result<bool> {
+        self.row += 1;
+        while self.row >= self.batch_rows {
+            if let Some(builder) = self.unopened.take() {
+                let mask = ProjectionMask::roots(builder.parquet_schema(), self.selected.clone());
+                self.batches = Some(Box::new(
+                    builder.with_projection(mask).build().map_err(FileError::damaged)?,
+                ));
+            }
+            self.arrays.fill(None);
+            let Some(batch) = self.batches.as_mut().and_then(Iterator::next) else {
+                return Ok(false);
+            };
+            let batch = batch.map_err(FileError::damaged)?;
+            for (column, array) in self.selected.iter().zip(batch.columns()) {
+                self.arrays[*column] = Some(array.clone());
+            }
+            (self.row, self.batch_rows) = (0, batch.num_rows());
+        }
+        Ok(true)
+    }
+
+    fn cell(&self, field: usize) -> Cell<'_> {
+        let (column, part) = &self.parts[field];
+        let Some(array) = &self.arrays[*column] else { return Cell::Absent };
+        let member = |at: usize| cells::cell(array.as_struct().column(at).as_ref(), self.row);
+        match part {
+            Part::Whole => cells::cell(array.as_ref(), self.row),
+            Part::Blob | Part::Member(_) | Part::Members(_) if array.is_null(self.row) => {
+                Cell::Null
+            }
+            Part::Blob => Cell::Bytes(array.as_fixed_size_binary().value(self.row)),
+            Part::Member(at) => member(*at),
+            Part::Members(members) => {
+                let fields = array.as_struct().fields();
+                object(members.iter().map(|at| (fields[*at].name(), member(*at))))
+            }
+        }
+    }
+}

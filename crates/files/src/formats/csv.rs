@@ -1,0 +1,95 @@
+//! CSV and TSV.
+
+mod dialect;
+mod record;
+
+pub(super) use dialect::Dialect;
+
+use super::table::{Field, Header, Table};
+use crate::error::Result;
+use crate::input::text::{Text, TextRow};
+use crate::values::cell::Cell;
+use record::Record;
+
+/// Records as rows.
+pub(super) struct CsvTable {
+    header: Header,
+    dialect: Dialect,
+    text: Text,
+    record: Record,
+    row: TextRow,
+    has_told_of_spaces: bool,
+}
+
+impl CsvTable {
+    pub(super) fn open(mut text: Text, dialect: &Dialect) -> Result<Self> {
+        while text.window().len() < dialect.data_offset && text.fill()? {}
+        text.consume(dialect.data_offset.min(text.window().len()));
+        let fields = dialect.names.iter().map(Field::untyped).collect();
+        let header = Header { fields, notes: dialect.notes.clone(), ..Header::default() };
+        let (record, row) = Default::default();
+        Ok(Self { header, dialect: dialect.clone(), text, record, row, has_told_of_spaces: false })
+    }
+
+    /// Whether the record is no row: it is empty, closes a code block, or repeats the header, as
+    /// happens when files are joined.
+    fn is_filler(&self) -> bool {
+        let line = self.row.text.trim_start_matches('\u{feff}').trim_ascii();
+        self.record.is_blank() || ["", "```", "\u{1a}", &self.dialect.header_line].contains(&line)
+    }
+
+    fn fault(&self) -> Option<String> {
+        let (found, expected) = (self.record.spans.len(), self.dialect.names.len());
+        if let Some(fault) = self.record.fault {
+            return Some(fault.to_owned());
+        }
+        (found < self.dialect.fields_min || self.record.filled_len() > expected).then(|| {
+            let separator = char::from(self.dialect.syntax.separator);
+            format!("it has {found} fields, the table has {expected}; a value that holds {separator:?} or a line break needs quotes, and --separator names another separator")
+        })
+    }
+}
+
+impl Table for CsvTable {
+    fn header(&self) -> &Header {
+        &self.header
+    }
+
+    fn advance(&mut self) -> Result<bool> {
+        loop {
+            let window = self.text.window();
+            let len = self.record.split(window, self.dialect.syntax);
+            let may_go_on = len == window.len() || self.record.has_open_quote;
+            if may_go_on && self.text.fill()? {
+                continue;
+            }
+            if len == 0 {
+                return Ok(false);
+            }
+            self.text.take_row(len, &mut self.row);
+            if !self.is_filler() {
+                break;
+            }
+        }
+        self.row.fault = self.row.fault.take().or_else(|| self.fault());
+        if self.record.is_trimmed && !std::mem::replace(&mut self.has_told_of_spaces, true) {
+            self.header.notes.push(
+                "spaces around values without quotes are dropped; --keep-spaces keeps them"
+                    .to_owned(),
+            );
+        }
+        Ok(true)
+    }
+
+    fn cell(&self, field: usize) -> Cell<'_> {
+        let Some(span) = self.record.spans.get(field) else { return Cell::Null };
+        match span.content(&self.row.text[span.range.clone()], self.dialect.syntax) {
+            text if !span.is_quoted && (text.is_empty() || text == "\\N") => Cell::Null,
+            text => Cell::Field(text, self.dialect.decimal),
+        }
+    }
+
+    fn text_row(&self) -> Option<&TextRow> {
+        Some(&self.row)
+    }
+}

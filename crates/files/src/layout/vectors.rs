@@ -1,0 +1,333 @@
+//! Finds the vectors among the columns.
+
+use super::draft::{Draft, find, lookup};
+use super::{Purpose, VectorChoice, VectorColumn};
+use crate::error::{FileError, Result, listed, shown};
+use crate::names::{self, VECTOR, suggests_vectors};
+use crate::profile::Kind;
+use crate::source::{Column, Side};
+use crate::values::vector::{numbers_of, parse_vector};
+use vicinal_client::{proto, vector_type};
+use vicinal_types::{ElementType, Metric, VectorType};
+
+/// Vectors in the files.
+struct Candidate {
+    /// One column, or one for each number.
+    from: Vec<usize>,
+    /// The name that the user gave them.
+    name: Option<String>,
+}
+
+/// Chooses the vector columns and takes them out of the free ones.
+pub(super) fn choose(draft: &mut Draft<'_>) -> Result<Vec<VectorColumn>> {
+    let stated = draft.choices.vectors.iter().map(|choice| stated(draft, choice));
+    let mut candidates = stated.collect::<Result<Vec<_>>>()?;
+    if let Some(spec) = draft.purpose.spec() {
+        return for_existing(draft, spec, candidates);
+    }
+    if candidates.is_empty() {
+        candidates = guess(draft);
+        tell_guess(draft, &candidates);
+    }
+    if candidates.is_empty() {
+        return Err(none_found(draft));
+    }
+    if let (None, Some(metric)) = (draft.choices.metric, draft.source.metric()) {
+        draft
+            .notes
+            .push(format!("the metric is {metric}, as the file says; --metric gives another"));
+    }
+    let mut columns = Vec::new();
+    for candidate in candidates {
+        let kind = new_type(draft, &candidate)?;
+        let name = draft.take_name(&candidate.name(draft));
+        columns.push(candidate.place(draft, name, kind));
+    }
+    Ok(columns)
+}
+
+fn stated(draft: &Draft<'_>, choice: &VectorChoice) -> Result<Candidate> {
+    let find = |name| find(draft.source, name, Side::Main);
+    let is_column = lookup(draft.source, &choice.from, Side::Main).is_some();
+    let from: Vec<_> = match choice.from.split_once("..").filter(|_| !is_column) {
+        Some((first, last)) => {
+            (find(first)?..=find(last)?).filter(|at| draft.free.contains(at)).collect()
+        }
+        None => vec![find(&choice.from)?],
+    };
+    if from.is_empty() {
+        return Err(draft.source.error(format_args!(
+            "{} names no columns; name the left one first",
+            shown(&choice.from)
+        )));
+    }
+    Ok(Candidate { from, name: choice.name.clone() })
+}
+
+fn metric(draft: &Draft<'_>) -> Metric {
+    draft.choices.metric.or(draft.source.metric()).unwrap_or(Metric::L2)
+}
+
+/// The columns that look like vectors; else a series of columns; else the longest lists.
+fn guess(draft: &Draft<'_>) -> Vec<Candidate> {
+    let is_open = |at: &usize| {
+        let is_spoken_for = draft.types.contains_key(at)
+            || draft.id_column == Some(*at)
+            || draft.is_declared(draft.name(*at));
+        draft.column(*at).side == Side::Main && !is_spoken_for
+    };
+    let open = || draft.free.iter().copied().filter(is_open);
+    let is_full = |column: &Column| {
+        column.profile.nulls == 0
+            && column.profile.usual_length().is_some_and(|(_, share)| share == 1.0)
+    };
+    let sure = || open().map(|at| draft.column(at)).filter(|column| column.is_surely_vectors());
+    let (has_sure, has_full) = (sure().next().is_some(), sure().any(is_full));
+    let is_vectors = |at: &usize| {
+        let column = draft.column(*at);
+        if column.is_surely_vectors() {
+            return is_full(column) || !has_full;
+        }
+        // Lists that a file declares as floats or bytes, unless they are a trouble beside others.
+        let is_typed = column.field.element.is_some_and(|element| {
+            element == ElementType::U8 || column.profile.items.are_all(&[Kind::Float])
+        });
+        let has_no_direction = column.profile.has_zero_vector && metric(draft) == Metric::Cosine;
+        is_typed && is_full(column) && (!has_sure || has_full && !has_no_direction)
+    };
+    let mut found: Vec<_> = open().filter(is_vectors).map(|at| vec![at]).collect();
+    if found.is_empty() {
+        let length = |at: usize| {
+            let (column, (len, share)) =
+                (draft.column(at), draft.column(at).profile.usual_length()?);
+            (share > 0.5 && len > 1 && !column.is_blob()).then_some((len, vec![at]))
+        };
+        let series = draft.source.columns.series(open()).map(|series| (series.len(), series));
+        // A column that is named like vectors but holds none is a fault to report.
+        if faulty(draft).is_none() || series.is_some() {
+            found.extend(open().filter_map(length).chain(series).max().map(|(_, from)| from));
+        }
+    }
+    found.into_iter().map(|from| Candidate { from, name: None }).collect()
+}
+
+fn tell_guess(draft: &mut Draft<'_>, candidates: &[Candidate]) {
+    let is_obvious = |only: &Candidate| only.from.len() == 1 && draft.name(only.from[0]) == VECTOR;
+    if !matches!(candidates, [only] if is_obvious(only)) {
+        let names = listed(candidates.iter().map(|candidate| candidate.origin(draft)));
+        draft.notes.push(format!(
+            "vectors are taken from {names}; --vector takes them from other columns"
+        ));
+    }
+}
+
+/// A column that is meant to hold vectors, though its values are none.
+fn faulty<'a>(draft: &'a Draft<'_>) -> Option<&'a Column> {
+    draft.free.iter().map(|at| draft.column(*at)).find(|column| {
+        let is_list =
+            column.profile.examples.text.as_ref().is_none_or(|text| text.starts_with("`["));
+        suggests_vectors(&column.field.name)
+            && is_list
+            && column.profile.values.of(&crate::profile::NUMBERS) == 0
+    })
+}
+
+fn none_found(draft: &Draft<'_>) -> FileError {
+    if let Some(row) = draft.source.first_malformed() {
+        return FileError::new(row);
+    }
+    let uneven = || {
+        draft
+            .free
+            .iter()
+            .map(|at| draft.column(*at))
+            .find(|column| column.profile.lengths.len() > 1)
+    };
+    if let Some(column) = faulty(draft).or_else(uneven) {
+        return no_vectors_in(draft, column);
+    }
+    let names = listed(draft.free.iter().map(|at| draft.name(*at)));
+    draft.source.error(format_args!(
+        "no vectors were found among its columns: {names}; name them with --vector COLUMN, or with --vector FIRST..LAST if each number has a column"
+    ))
+}
+
+fn no_vectors_in(draft: &Draft<'_>, column: &Column) -> FileError {
+    let (name, profile) = (&column.field.name, &column.profile);
+    let example = profile.examples.text.as_deref().unwrap_or("a single number");
+    draft.source.error(if profile.lengths.len() > 1 {
+        format!("some rows of `{name}` have fewer numbers than others; --vector {name} --skip-bad takes those of the most common length")
+    } else if profile.values.total() == 0 {
+        format!("column `{name}` is empty; export the rows with their vectors")
+    } else if let (true, Err(reason)) = (example.contains("..."), parse_vector("...")) {
+        format!("column `{name}`: {reason}")
+    } else {
+        format!("column `{name}` has {example} instead of a vector like [0.1, 0.2]; name another with --vector")
+    })
+}
+
+fn new_type(draft: &Draft<'_>, candidate: &Candidate) -> Result<VectorType> {
+    let (metric, column) = (metric(draft), draft.column(candidate.from[0]));
+    let element = draft.choices.element.unwrap_or(match column.field.element {
+        _ if matches!(metric, Metric::Hamming | Metric::Jaccard) => ElementType::Binary,
+        Some(ElementType::F16) => ElementType::F16,
+        Some(ElementType::I8) if metric != Metric::Cosine => ElementType::I8,
+        // Unsigned bytes are how such files are packed, not how people want to search.
+        Some(_) | None => ElementType::F32,
+    });
+    let len = candidate.len(draft).ok_or_else(|| no_vectors_in(draft, column))?;
+    let dim = match element {
+        ElementType::Binary => len * 8,
+        ElementType::F32 | ElementType::F16 | ElementType::Bf16 if column.is_blob() => len / 4,
+        ElementType::F32
+        | ElementType::F16
+        | ElementType::Bf16
+        | ElementType::I8
+        | ElementType::U8 => len,
+    };
+    let kind = VectorType::new(dim.try_into().unwrap_or(u32::MAX), element, metric);
+    kind.map_err(|error| {
+        draft.source.error(format_args!("column `{}`: {error}", candidate.origin(draft)))
+    })
+}
+
+fn for_existing(
+    draft: &mut Draft<'_>,
+    spec: &proto::CollectionSpec,
+    mut stated: Vec<Candidate>,
+) -> Result<Vec<VectorColumn>> {
+    let is_update = matches!(draft.purpose, Purpose::Update(_));
+    for at in stated.iter().flat_map(|candidate| &candidate.from) {
+        draft.free.remove(at);
+    }
+    let (mut columns, mut missing) = (Vec::new(), None);
+    for column in &spec.vectors {
+        // An update must not overwrite vectors on a guess: a new model's may be meant for a column
+        // that is yet to be added.
+        let is_only = spec.vectors.len() == 1 && !is_update;
+        let is_for_it = |candidate: &Candidate| {
+            candidate.name(draft) == column.name || is_only && candidate.name.is_none()
+        };
+        let candidate = stated.iter().position(is_for_it).map(|at| stated.remove(at));
+        let candidate = candidate.or_else(|| by_name(draft, &column.name));
+        let kind = vector_type(column).map_err(FileError::new)?;
+        match candidate.or_else(|| is_only.then(|| only_one(draft, kind))?) {
+            Some(candidate) => {
+                check(draft, &candidate, kind)
+                    .map_err(|reason| FileError(format!("collection `{}` {reason}", spec.name)))?;
+                columns.push(candidate.place(draft, column.name.clone(), kind));
+            }
+            None if is_update => {}
+            None => missing = missing.or(Some(&column.name)),
+        }
+    }
+    let collection = &spec.name;
+    if let Some(unused) = stated.first() {
+        let (name, known) =
+            (unused.name(draft), listed(spec.vectors.iter().map(|column| &column.name)));
+        return Err(FileError(format!(
+            "collection `{collection}` has no vector column for `{name}`, only {known}; write --vector COLUMN=NAME"
+        )));
+    }
+    let Some(name) = missing else { return Ok(columns) };
+    let names = listed(draft.source.column_names());
+    Err(draft.source.error(format_args!(
+        "it has no vector column `{name}`, which collection `{collection}` needs, but {names}; name one with --vector COLUMN={name}, or set only the file's columns with --update"
+    )))
+}
+
+/// The column of this name, or the member of this name among a row's named vectors.
+fn by_name(draft: &Draft<'_>, name: &str) -> Option<Candidate> {
+    let has_vectors = |at: &usize| !draft.column(*at).profile.lengths.is_empty();
+    let is_member = |at: &usize| {
+        let found = draft.name(*at);
+        !draft.is_declared(found)
+            && found.split_once('.').is_some_and(|(outer, inner)| [outer, inner].contains(&name))
+    };
+    let same = draft.matching(name, Side::Main);
+    let members: Vec<_> =
+        draft.free.iter().copied().filter(has_vectors).filter(is_member).collect();
+    let member = members.first().copied().filter(|_| members.len() == 1);
+    same.filter(has_vectors).or(member).or(same).map(|at| Candidate { from: vec![at], name: None })
+}
+
+/// The vectors for a collection's only column, if there is no doubt about them.
+fn only_one(draft: &mut Draft<'_>, kind: VectorType) -> Option<Candidate> {
+    let mut candidates = guess(draft);
+    if candidates.len() > 1 {
+        candidates.retain(|candidate| candidate.len(draft) == Some(numbers_of(kind)));
+    }
+    tell_guess(draft, &candidates);
+    candidates.pop().filter(|_| candidates.is_empty())
+}
+
+/// A flag that contradicts the collection is a mistake, and so is a file without a fitting vector.
+fn check(draft: &Draft<'_>, candidate: &Candidate, kind: VectorType) -> Result<(), String> {
+    let other = "import into another collection";
+    if let Some(wanted) = draft.choices.metric.filter(|wanted| *wanted != kind.metric()) {
+        return Err(format!(
+            "exists with {}, not {wanted}; leave --metric out or {other}",
+            kind.metric()
+        ));
+    }
+    if let Some(wanted) = draft.choices.element.filter(|wanted| *wanted != kind.element()) {
+        return Err(format!(
+            "exists with {}, not {wanted}; leave --element out or {other}",
+            kind.element()
+        ));
+    }
+    let (column, wanted) = (draft.column(candidate.from[0]), numbers_of(kind));
+    let may_fit = column.is_blob() || column.profile.lengths.contains_key(&wanted);
+    match candidate.len(draft).filter(|len| *len != wanted && !may_fit) {
+        Some(len) => Err(format!(
+            "takes {wanted} numbers a vector, and `{}` of the file has {len} dimensions; {other}",
+            candidate.origin(draft)
+        )),
+        None => Ok(()),
+    }
+}
+
+impl Candidate {
+    /// The columns as `--vector` names them.
+    fn origin(&self, draft: &Draft<'_>) -> String {
+        match self.from[..] {
+            [first, .., last] => format!("{}..{}", draft.name(first), draft.name(last)),
+            _ => draft.name(self.from[0]).to_owned(),
+        }
+    }
+
+    fn name(&self, draft: &Draft<'_>) -> String {
+        let own = draft.name(self.from[0]);
+        let is_nameless = self.from.len() > 1 || own == "train" || names::is_made_up(own);
+        self.name.clone().unwrap_or_else(|| if is_nameless { VECTOR } else { own }.to_owned())
+    }
+
+    /// The usual count of numbers, or of a blob's bytes.
+    fn len(&self, draft: &Draft<'_>) -> Option<usize> {
+        match self.from[..] {
+            [only] => draft.column(only).profile.usual_length().map(|(len, _)| len),
+            _ => Some(self.from.len()),
+        }
+    }
+
+    fn place(self, draft: &mut Draft<'_>, name: String, kind: VectorType) -> VectorColumn {
+        let column = draft.column(self.from[0]);
+        let sent = match kind.element() {
+            ElementType::F16 if column.field.element == Some(ElementType::F16) => ElementType::F16,
+            ElementType::F32 | ElementType::F16 | ElementType::Bf16 => ElementType::F32,
+            bytes @ (ElementType::I8 | ElementType::U8 | ElementType::Binary) => bytes,
+        };
+        if column.is_blob() && draft.purpose.spec().is_none() {
+            let note = format!(
+                "the bytes of `{}` are read as {} little-endian {sent} elements",
+                column.field.name,
+                kind.dim()
+            );
+            draft.notes.push(note);
+        }
+        for at in &self.from {
+            draft.free.remove(at);
+        }
+        VectorColumn { name, kind, sent, from: self.from }
+    }
+}

@@ -1,0 +1,280 @@
+//! The kinds of values that a column has, and the type that follows from them.
+
+use crate::error::shown;
+use crate::values::cell::Cell;
+use crate::values::number::{self, NumberError};
+use crate::values::{literal, moment, scalar, vector};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use vicinal_filter::{DateOrder, TimestampError};
+use vicinal_types::limits::{ARRAY_ITEMS_MAX, STRING_BYTES_MAX};
+use vicinal_types::{IdType, ScalarType};
+
+/// The narrowest reading of one value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    Bool,
+    Int,
+    /// An integer that is written as a float.
+    Whole,
+    Float,
+    Moment,
+    /// Digits that are a name rather than an amount: `01234`, `+4930123`.
+    Code,
+    Text,
+    List,
+    Document,
+    Blob,
+}
+
+pub(crate) const NUMBERS: [Kind; 3] = [Kind::Int, Kind::Whole, Kind::Float];
+
+/// How many values there are of each kind.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Counts([u64; Kind::Blob as usize + 1]);
+
+/// The first value of each sort that the user should hear of, ready for a message.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Examples {
+    pub(crate) text: Option<String>,
+    /// A word like `NaN` or `n/a`.
+    pub(crate) missing: Option<String>,
+    /// A number with more digits than a 64-bit float holds.
+    pub(crate) rounded: Option<String>,
+    /// A number in a local spelling, and how it is read.
+    pub(crate) respelled: Option<String>,
+    /// A date that can only begin with its day.
+    pub(crate) day_first: Option<String>,
+    /// A date that can only begin with its month.
+    pub(crate) month_first: Option<String>,
+}
+
+/// A summary of the values of one column.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Profile {
+    pub(crate) nulls: u64,
+    pub(crate) values: Counts,
+    /// The items of all lists.
+    pub(crate) items: Counts,
+    /// How many values are vectors, by their length. Blobs count bytes.
+    pub(crate) lengths: BTreeMap<usize, u64>,
+    pub(crate) has_zero_vector: bool,
+    /// Whether a value is too large for a scalar column.
+    pub(crate) is_oversized: bool,
+    /// False only if all values are integers, each above the one before.
+    pub(crate) may_repeat: bool,
+    last_integer: Option<i64>,
+    pub(crate) examples: Examples,
+}
+
+impl Counts {
+    pub(crate) fn of(&self, kinds: &[Kind]) -> u64 {
+        kinds.iter().map(|kind| self.0[*kind as usize]).sum()
+    }
+
+    pub(crate) fn total(&self) -> u64 {
+        self.0.iter().sum()
+    }
+
+    /// Whether there are values, and all are of these kinds.
+    pub(crate) fn are_all(&self, kinds: &[Kind]) -> bool {
+        self.total() > 0 && self.of(kinds) == self.total()
+    }
+
+    fn scalar(&self) -> ScalarType {
+        let types: [(&[Kind], _); 5] = [
+            (&[Kind::Bool], ScalarType::Bool),
+            (&[Kind::Int], ScalarType::Int64),
+            (&NUMBERS, ScalarType::Float64),
+            (&[Kind::Moment], ScalarType::Timestamp),
+            (&[Kind::List, Kind::Document], ScalarType::Json),
+        ];
+        types
+            .iter()
+            .find(|(kinds, _)| self.are_all(kinds))
+            .map_or(ScalarType::String, |(_, scalar)| *scalar)
+    }
+}
+
+fn keep(example: &mut Option<String>, cell: &Cell<'_>) {
+    example.get_or_insert_with(|| shown(&cell.to_text()));
+}
+
+impl Profile {
+    pub(crate) fn add(&mut self, cell: &Cell<'_>) {
+        let kind = self.kind(cell);
+        if !self.may_repeat {
+            let integer = scalar::integer(cell).ok();
+            self.may_repeat = integer <= std::mem::replace(&mut self.last_integer, integer);
+        }
+        let Some(kind) = kind else {
+            self.nulls += 1;
+            return;
+        };
+        self.values.0[kind as usize] += 1;
+        self.is_oversized |= cell.as_str().is_some_and(|text| text.len() > STRING_BYTES_MAX);
+        if matches!(kind, Kind::Text | Kind::List | Kind::Document | Kind::Blob) {
+            keep(&mut self.examples.text, cell);
+            if let Some(len) = self.vector_len(cell, kind).filter(|len| *len > 0) {
+                *self.lengths.entry(len).or_default() += 1;
+            }
+        }
+    }
+
+    /// The type that holds all values.
+    pub(crate) fn scalar(&self) -> ScalarType {
+        if self.values.are_all(&[Kind::List]) && self.items.total() > 0 {
+            let item = self.items.scalar();
+            let is_mixed = self.items.of(&[Kind::List, Kind::Document]) > 0;
+            return item.array().filter(|_| !is_mixed).unwrap_or(ScalarType::Json);
+        }
+        self.values.scalar()
+    }
+
+    /// The type of ids that the values can be.
+    pub(crate) fn id_type(&self) -> Option<IdType> {
+        if self.values.are_all(&[Kind::Int, Kind::Whole]) {
+            return Some(IdType::Int64);
+        }
+        (!self.values.are_all(&[Kind::Bool, Kind::List, Kind::Document, Kind::Blob]))
+            .then_some(IdType::String)
+    }
+
+    /// The most common length of vectors, and the share of the values that have it.
+    pub(crate) fn usual_length(&self) -> Option<(usize, f64)> {
+        let (len, count) = self.lengths.iter().max_by_key(|(_, count)| **count)?;
+        Some((*len, *count as f64 / self.values.total() as f64))
+    }
+
+    /// The order of day and month, if some dates show it and none contradicts.
+    pub(crate) fn date_order(&self) -> Option<DateOrder> {
+        match (&self.examples.day_first, &self.examples.month_first) {
+            (Some(_), None) => Some(DateOrder::DayFirst),
+            (None, Some(_)) => Some(DateOrder::MonthFirst),
+            _ => None,
+        }
+    }
+
+    fn vector_len(&mut self, cell: &Cell<'_>, kind: Kind) -> Option<usize> {
+        match (cell, kind) {
+            (Cell::Numbers(number, bytes), _) => {
+                self.has_zero_vector |= bytes.iter().all(|byte| *byte == 0);
+                Some(bytes.len() / number.bytes())
+            }
+            (Cell::Bytes(bytes), Kind::Blob) => Some(bytes.len()),
+            (Cell::List(items), _) => {
+                items.iter().all(|item| scalar::float32(item).is_ok()).then_some(items.len())
+            }
+            _ => {
+                let text = cell.as_str().filter(|text| vector::may_be_vector(text))?;
+                vector::parse_vector(text).ok().map(|vector| vector.len())
+            }
+        }
+    }
+
+    /// None for a null.
+    fn kind(&mut self, cell: &Cell<'_>) -> Option<Kind> {
+        if cell.is_null() || matches!(cell, Cell::Field(..)) && cell.is_missing() {
+            if !matches!(cell, Cell::Null | Cell::Absent) && cell.as_str() != Some("") {
+                keep(&mut self.examples.missing, cell);
+            }
+            return None;
+        }
+        let of_float = |value| number::whole_float(value).map_or(Kind::Float, |_| Kind::Whole);
+        Some(match cell {
+            Cell::Absent | Cell::Null => return None,
+            Cell::Broken(reason) => {
+                self.examples.text.get_or_insert_with(|| shown(reason));
+                return None;
+            }
+            Cell::Bool(_) => Kind::Bool,
+            Cell::Int(value) => {
+                if value.unsigned_abs() > number::EXACT_MAX && self.examples.rounded.is_none() {
+                    self.number_kind(cell, &value.to_string());
+                }
+                Kind::Int
+            }
+            Cell::Float32(value) => of_float(f64::from(*value)),
+            Cell::Float64(value) => of_float(*value),
+            Cell::Timestamp(_) => Kind::Moment,
+            Cell::Digits(digits) => self.number_kind(cell, digits),
+            Cell::Text(text) => self.text_kind(text),
+            Cell::Field(text, _) => self.field_kind(cell, text.trim()),
+            Cell::Json(_) | Cell::List(_) => self.list_kind(cell).unwrap_or(Kind::Document),
+            Cell::Numbers(number, _) => {
+                self.items.0[if number.is_float() { Kind::Float } else { Kind::Int } as usize] += 1;
+                Kind::List
+            }
+            Cell::Bytes(bytes) if cell.as_str().is_some() && !bytes.contains(&0) => Kind::Text,
+            Cell::Bytes(_) => Kind::Blob,
+        })
+    }
+
+    fn field_kind(&mut self, cell: &Cell<'_>, text: &str) -> Kind {
+        if text.starts_with(['[', '{']) {
+            let other =
+                || if literal::document(text).is_ok() { Kind::Document } else { Kind::Text };
+            return self.list_kind(cell).unwrap_or_else(other);
+        }
+        match number::plain(text, cell.decimal()) {
+            Ok(plain) if matches!(plain.as_bytes(), [b'0', b'0'..=b'9', ..]) => Kind::Code,
+            Ok(plain) if plain.starts_with('+') && !plain.contains('.') => Kind::Code,
+            Ok(plain) => {
+                if matches!(plain, Cow::Owned(_)) {
+                    self.examples.respelled.get_or_insert_with(|| {
+                        format!("{} is read as {}", shown(text), shown(&plain))
+                    });
+                }
+                self.number_kind(cell, &plain)
+            }
+            Err(NumberError::Ambiguous) => Kind::Float,
+            // PostgreSQL writes t and f.
+            Err(_) if ["t", "f"].contains(&text) => Kind::Bool,
+            Err(_) if ["true", "false"].iter().any(|word| word.eq_ignore_ascii_case(text)) => {
+                Kind::Bool
+            }
+            Err(_) => self.text_kind(text),
+        }
+    }
+
+    fn number_kind(&mut self, cell: &Cell<'_>, plain: &str) -> Kind {
+        if self.examples.rounded.is_none() && number::loses_digits(plain) {
+            keep(&mut self.examples.rounded, cell);
+        }
+        match number::whole(plain) {
+            Some(_) if plain.contains('.') => Kind::Whole,
+            Some(_) => Kind::Int,
+            None => Kind::Float,
+        }
+    }
+
+    fn text_kind(&mut self, text: &str) -> Kind {
+        match moment::parse(text, None) {
+            Err(TimestampError::Wrong(_)) => return Kind::Text,
+            Ok(_) if text.bytes().take(3).any(|byte| b"/-".contains(&byte)) => {
+                if moment::parse(text, Some(DateOrder::MonthFirst)).is_err() {
+                    self.examples.day_first.get_or_insert_with(|| shown(text));
+                } else if moment::parse(text, Some(DateOrder::DayFirst)).is_err() {
+                    self.examples.month_first.get_or_insert_with(|| shown(text));
+                }
+            }
+            Ok(_) | Err(TimestampError::Ambiguous { .. }) => {}
+        }
+        Kind::Moment
+    }
+
+    /// None if the value is no list that an array could hold.
+    fn list_kind(&mut self, cell: &Cell<'_>) -> Option<Kind> {
+        let items = literal::items(cell).filter(|items| items.len() <= ARRAY_ITEMS_MAX)?;
+        // Only PostgreSQL leaves out the quotes around strings: `[citation needed]` is no list.
+        let needs_quotes = cell.as_str().is_some_and(|text| text.trim_start().starts_with('['));
+        for item in &items {
+            let kind = self.kind(item)?;
+            if kind == Kind::Text && needs_quotes && matches!(item, Cell::Field(..)) {
+                return None;
+            }
+            self.items.0[kind as usize] += 1;
+        }
+        Some(Kind::List)
+    }
+}

@@ -1,0 +1,277 @@
+//! The last pass: rows in the types of the collection, chunk by chunk.
+
+use crate::error::{BadRow, Place, Result};
+use crate::layout::{Layout, ScalarColumn, VectorColumn};
+use crate::repeats::Repeats;
+use crate::source::{Side, Source};
+use crate::values::cell::Cell;
+use crate::values::{scalar, scalars, vector};
+use std::collections::{BTreeMap, HashSet};
+use vicinal_client::{Rows, Vectors};
+use vicinal_types::{IdType, Ids, RowId, ScalarValue};
+
+/// Converts the rows of a source.
+pub struct Reader {
+    source: Source,
+    layout: Layout,
+    repeats: Repeats,
+    /// The ids so far among those that may repeat.
+    seen: HashSet<RowId>,
+    /// A pipe cannot be searched for repeats beforehand, so all ids of a chunk are kept.
+    seen_in_chunk: Option<HashSet<RowId>>,
+    /// The number of columns that the layout has considered.
+    known_columns: usize,
+    row: Row,
+}
+
+/// A chunk ends when it reaches one of these.
+#[derive(Clone, Copy, Debug)]
+pub struct ChunkSize {
+    /// Rows, bad ones included.
+    pub rows: usize,
+    /// Bytes, about.
+    pub bytes: usize,
+}
+
+/// Rows that follow each other in the files.
+#[derive(Debug, Default)]
+pub struct Chunk {
+    /// The good ones. Only an update has several batches: one for each set of columns.
+    pub batches: Vec<Batch>,
+    /// The others.
+    pub bad: Vec<BadRow>,
+}
+
+/// Rows for one request.
+#[derive(Debug)]
+pub struct Batch {
+    /// At least one.
+    pub rows: Rows,
+    /// Where each of them stands.
+    pub places: Vec<Place>,
+}
+
+/// The converted values of the current row.
+#[derive(Default)]
+struct Row {
+    /// The columns of the files that it does not set. Only an update has any.
+    unset: Vec<usize>,
+    vectors: Vec<Vec<f32>>,
+    scalars: Vec<Option<ScalarValue>>,
+}
+
+/// A batch in the making.
+struct Builder {
+    ids: Ids,
+    places: Vec<Place>,
+    vectors: Vec<Vec<u8>>,
+    scalars: Vec<Vec<Option<ScalarValue>>>,
+}
+
+/// A value that does not fit.
+pub(crate) struct Fault {
+    column: usize,
+    reason: String,
+}
+
+impl Reader {
+    /// Begins at the first row. Of rows with the same id, all but the first good one are bad.
+    pub fn new(mut source: Source, layout: Layout, repeats: Repeats) -> Self {
+        let vectors = layout.vectors.iter().flat_map(|vector| vector.from.iter().copied());
+        let scalars = layout.scalars.iter().map(|scalar| scalar.from);
+        source.begin_last_pass(
+            &vectors.chain(scalars).chain(layout.ids.column()).collect::<Vec<_>>(),
+        );
+        let row = Row { vectors: vec![Vec::new(); layout.vectors.len()], ..Row::default() };
+        let seen_in_chunk = source.has_pipe().then(HashSet::new);
+        let known_columns = source.columns.all.len();
+        Self { source, layout, repeats, seen: HashSet::new(), seen_in_chunk, known_columns, row }
+    }
+
+    /// The files.
+    pub fn source(&self) -> &Source {
+        &self.source
+    }
+
+    /// The next rows; none at the end.
+    ///
+    /// # Errors
+    /// A file that is damaged or cut off.
+    pub fn next_chunk(&mut self, size: ChunkSize) -> Result<Option<Chunk>> {
+        let (mut builders, mut bad) = (BTreeMap::new(), Vec::new());
+        let (mut rows, mut bytes, vector_bytes) = (0, 0, self.layout.vector_bytes());
+        self.seen_in_chunk.iter_mut().for_each(HashSet::clear);
+        while rows < size.rows && bytes < size.bytes && self.source.advance()? {
+            rows += 1;
+            match self.convert() {
+                Ok(id) => {
+                    let scalars =
+                        self.row.scalars.iter().map(|value| value.as_ref().map_or(8, value_bytes));
+                    let id_bytes = if let RowId::Str(id) = &id { id.len() } else { 8 };
+                    bytes += id_bytes + vector_bytes + scalars.sum::<usize>();
+                    let builder = builders
+                        .entry(self.row.unset.clone())
+                        .or_insert_with(|| Builder::new(&self.layout));
+                    builder.places.push(self.source.place(Side::Main));
+                    builder.push(id, &mut self.row, &self.layout);
+                }
+                Err(row) => {
+                    bytes += row.content.len() + row.reason.len();
+                    bad.push(row);
+                }
+            }
+        }
+        let batches =
+            builders.into_iter().map(|(unset, builder)| builder.finish(&unset, &self.layout));
+        Ok((rows > 0).then(|| Chunk { batches: batches.collect(), bad }))
+    }
+
+    fn convert(&mut self) -> Result<RowId, BadRow> {
+        if let Some(row) = self.source.malformed() {
+            return Err(row);
+        }
+        let side = self.source.scalar_side();
+        let id = self
+            .layout
+            .ids
+            .read(&self.source)
+            .map_err(|reason| self.source.bad_row(side, None, reason))?;
+        if let Err(fault) = self.convert_values() {
+            return Err(fault.bad_row(&self.source, Some(id)));
+        }
+        let seen = if self.repeats.may_repeat(&id) {
+            Some(&mut self.seen)
+        } else {
+            self.seen_in_chunk.as_mut()
+        };
+        let reason =
+            if self.row.unset.len() == self.layout.vectors.len() + self.layout.scalars.len() {
+                "it has no column to set"
+            } else if seen.is_some_and(|seen| !seen.insert(id.clone())) {
+                "an earlier row has the same id"
+            } else {
+                return Ok(id);
+            };
+        Err(self.source.bad_row(side, Some(id), reason.to_owned()))
+    }
+
+    fn convert_values(&mut self) -> Result<(), Fault> {
+        let Self { source, layout, row, .. } = self;
+        row.unset.clear();
+        row.scalars.clear();
+        let mut is_set = |column: usize| {
+            let is_unset = layout.is_update && source.cell(column) == Cell::Absent;
+            row.unset.extend(is_unset.then_some(column));
+            !is_unset
+        };
+        for (column, floats) in layout.vectors.iter().zip(&mut row.vectors) {
+            floats.clear();
+            if is_set(column.from[0]) {
+                read_vector(source, column, floats)?;
+            }
+        }
+        for column in &layout.scalars {
+            let value = if is_set(column.from) { read_scalar(source, column) } else { Ok(None) };
+            row.scalars.push(value.map_err(|reason| Fault { column: column.from, reason })?);
+        }
+        match (self.known_columns..source.columns.all.len()).find(|at| !source.cell(*at).is_null())
+        {
+            None => Ok(()),
+            Some(column) => {
+                let reason = "the first rows of the pipe did not have it; name it with --type or --leave-out";
+                Err(Fault { column, reason: reason.to_owned() })
+            }
+        }
+    }
+}
+
+/// Replaces the contents of `floats` by the checked vector of the current row.
+pub(crate) fn read_vector(
+    source: &Source,
+    column: &VectorColumn,
+    floats: &mut Vec<f32>,
+) -> Result<(), Fault> {
+    let fault = |column| move |reason| Fault { column, reason };
+    if let [only] = column.from[..] {
+        vector::floats(&source.cell(only), column.kind, floats).map_err(fault(only))?;
+    } else {
+        floats.clear();
+        for at in &column.from {
+            floats.push(scalar::float32(&source.cell(*at)).map_err(fault(*at))?);
+        }
+    }
+    vector::check(floats, column.kind).map_err(fault(column.from[0]))
+}
+
+fn read_scalar(source: &Source, column: &ScalarColumn) -> Result<Option<ScalarValue>, String> {
+    let cell = source.cell(column.from);
+    let value = if cell == Cell::Absent {
+        column.default.clone()
+    } else {
+        scalar::value(&cell, column.scalar, column.date_order)?
+    };
+    if value.is_none() && !column.is_nullable {
+        return Err("the value is missing, and the column takes no nulls".to_owned());
+    }
+    Ok(value)
+}
+
+fn value_bytes(value: &ScalarValue) -> usize {
+    match value {
+        ScalarValue::Bool(_) | ScalarValue::Int(_) | ScalarValue::Float(_) => 8,
+        ScalarValue::Text(text) => 4 + text.len(),
+        ScalarValue::Array(items) => 4 + items.iter().map(value_bytes).sum::<usize>(),
+    }
+}
+
+impl Fault {
+    pub(crate) fn bad_row(self, source: &Source, id: Option<RowId>) -> BadRow {
+        let column = &source.columns.all[self.column];
+        source.bad_row(column.side, id, format!("column `{}`: {}", column.field.name, self.reason))
+    }
+}
+
+impl Builder {
+    fn new(layout: &Layout) -> Self {
+        Self {
+            ids: match layout.ids.id_type() {
+                IdType::Int64 => Ids::Int(Vec::new()),
+                IdType::String => Ids::Str(Vec::new()),
+            },
+            places: Vec::new(),
+            vectors: vec![Vec::new(); layout.vectors.len()],
+            scalars: vec![Vec::new(); layout.scalars.len()],
+        }
+    }
+
+    fn push(&mut self, id: RowId, row: &mut Row, layout: &Layout) {
+        match (&mut self.ids, id) {
+            (Ids::Int(ids), RowId::Int(id)) => ids.push(id),
+            (Ids::Str(ids), RowId::Str(id)) => ids.push(id),
+            (_, id) => unreachable!("id {id} was not read in the layout's type"),
+        }
+        for ((bytes, floats), column) in
+            self.vectors.iter_mut().zip(&row.vectors).zip(&layout.vectors)
+        {
+            vector::encode(floats, column.sent, bytes);
+        }
+        for (values, value) in self.scalars.iter_mut().zip(row.scalars.drain(..)) {
+            values.push(value);
+        }
+    }
+
+    fn finish(self, unset: &[usize], layout: &Layout) -> Batch {
+        let mut rows = Rows::new(self.ids);
+        for (column, bytes) in layout.vectors.iter().zip(self.vectors) {
+            if !unset.contains(&column.from[0]) {
+                rows = rows.vectors(&column.name, Vectors::packed(column.sent, bytes));
+            }
+        }
+        for (column, values) in layout.scalars.iter().zip(self.scalars) {
+            if !unset.contains(&column.from) {
+                rows = rows.column(&column.name, scalars(column.scalar, values));
+            }
+        }
+        Batch { rows, places: self.places }
+    }
+}

@@ -1,0 +1,12 @@
+//! Single values: as files hold them, as people type them, and as columns take them.
+
+pub(crate) mod cell;
+pub(crate) mod literal;
+pub mod moment;
+pub(crate) mod number;
+pub(crate) mod packed;
+pub(crate) mod scalar;
+pub(crate) mod vector;
+
+pub use scalar::{parse_value, scalars};
+pub use vector::parse_vector;
