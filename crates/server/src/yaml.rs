@@ -84,12 +84,32 @@ fn reason(text: &str, error: &Error) -> String {
             message = format!("{place}: {message}");
         }
     }
+    if let Some(advice) = way_out(text, error) {
+        message = format!("{message}; {advice}");
+    }
     if let Some(line) = odd_space(text) {
         message.push_str(&format!(
             "; line {line} has a no-break space, which YAML does not take for a space: type it anew"
         ));
     }
     message
+}
+
+/// Advice for the faults whose message names only the symptom.
+fn way_out(text: &str, error: &Error) -> Option<&'static str> {
+    let lines = || text.trim_start_matches('\u{feff}').split(['\n', '\r']);
+    let is_empty = |line: &str| line.trim().is_empty() || line.trim().starts_with('#');
+    if lines().all(is_empty) {
+        Some("the file is empty or has only comments: begin with an example from configs/")
+    } else if lines().any(|line| line.starts_with("```")) {
+        Some("remove the lines with ```, which belong to Markdown")
+    } else if matches!(error, Error::SerdeMissingField { .. }) {
+        Some("add this key")
+    } else {
+        let has_tab =
+            |line: &str| !is_empty(line) && line.trim_start_matches(' ').starts_with('\t');
+        lines().any(has_tab).then_some("indent with spaces instead of tabs")
+    }
 }
 
 /// What people call a type of this program.
@@ -173,6 +193,8 @@ mod tests {
         };
         check("log:\n  level:\u{a0}debug\n", &["line 2 has a no-break space"]);
         check("log:\n\u{a0} level: debug\n", &["line 2 has a no-break space"]);
+        check("log:\n\tlevel: debug\n", &["line 2", "indent with spaces"]);
+        check("```yaml\nlog:\n  level: debug\n```\n", &["remove the lines with ```"]);
         check("log:\n  level:\n", &["line 2", "has no value"]);
         check("search:\n  threads: # all\n", &["line 2", "has no value"]);
         check("search:\n  threads: many\n", &["line 2", "a whole number from 0 on is expected"]);
