@@ -41,15 +41,16 @@ Examples:
   vicinal bench ann --base base.npy --query query.npy --metric l2 --index FLAT --batch 16
   vicinal bench ann --base base.npy --query query.npy --metric l2 --index HNSW --save built --load built --compare peers.jsonl --plot ann.svg
   vicinal bench ann --base base.npy --query query.npy --metric l2 --index HNSW,layout=paged --save built --load built --cold
+  vicinal bench ann --base sift.hdf5 --query sift.hdf5 --truth sift.hdf5 --metric l2
   vicinal bench ann --base bits.npy --query query.npy --metric jaccard --element binary
 
 --index takes a kind (AUTO, FLAT, IVF_FLAT, IVF_SQ8, IVF_PQ, IVF_RABITQ, SCANN, HNSW)
 and the parameters that configs/collection.yaml explains: m, ef_construction (or efc),
 codes, layout, lists, pq_bits (or bits), pq_subvectors (or subvectors), objective,
-engine, flat_below_rows; seed is that of the build.
+engine, flat_below_rows. `seed` sets the seed of the build.
 
-Recall counts rows that are no farther than the last true neighbour. Lines of --json
-are what --compare, --plot and `vicinal bench table` read.";
+Recall counts rows that are no farther than the last true neighbour. --compare and
+`vicinal bench table` read the lines that --json prints.";
 
 /// Candidates of a graph when no effort is named: those of the peers' script.
 const CANDIDATES: [usize; 9] = [16, 24, 32, 48, 64, 96, 128, 200, 320];
@@ -315,6 +316,7 @@ fn measure(
         let known = allowed.as_ref().and_then(|allowed| index.know(allowed));
         segments.push(Segment { vectors, allowed, known, index });
     }
+    let built = Built { segments: &segments, took: built };
     let unit = EffortUnit::of(&params);
     let (passes, batch, apart) = (args.passes, args.batch, args.apart);
     let searched = Searcher { segments: &segments, apart, data, passes, batch };
@@ -325,12 +327,7 @@ fn measure(
             searched.measure(args.k, effort, search_pool)?
         };
         let grown = Resident::now(held)?.since(before);
-        let line = line(
-            args,
-            data,
-            Built { segments: &segments, took: built },
-            Run { effort, measured, grown },
-        );
+        let line = line(args, data, built, Run { effort, measured, grown });
         let line = Line { forecast_qps: Some(searches_per_s), ..line };
         if args.json {
             output::json(&line)?;
@@ -350,12 +347,7 @@ fn measure(
         let plan = known.plan(args.k, asked);
         let (effort, measured) = planned_effort::search(&searched, args.k, plan, search_pool)?;
         let grown = Resident::now(held)?.since(before);
-        let line = line(
-            args,
-            data,
-            Built { segments: &segments, took: built },
-            Run { effort, measured, grown },
-        );
+        let line = line(args, data, built, Run { effort, measured, grown });
         let line = Line { min_recall: Some(asked), ..line };
         if args.json {
             output::json(&line)?;
@@ -379,6 +371,7 @@ fn efforts(args: &Args, unit: EffortUnit) -> Vec<usize> {
 }
 
 /// The indexes of all segments, and the time of their builds.
+#[derive(Clone, Copy)]
 struct Built<'a> {
     segments: &'a [Segment],
     took: Duration,

@@ -20,9 +20,9 @@ Examples:
   vicinal bench filtered -c words --query query.npy --filters filters.txt
   vicinal bench filtered -c words --query query.npy --filters filters.txt --clients 8 --seconds 5 --json --plot filtered.svg
 
-A line of the file of filters is a name, a space and the filter; lines that begin with
-# are passed over. Every round measures the search without a filter, too: the ratio is
-to that. What is true is asked of the server itself, by an exact search.";
+Each line of the file of filters has a name, a space and the filter. Lines that begin with #
+are skipped. Every round also measures the search without a filter, and ratios refer to that.
+Exact searches on the same server give the true neighbours.";
 
 /// The name of what is measured without a filter.
 const UNFILTERED: &str = "unfiltered";

@@ -22,18 +22,17 @@ Examples:
   vicinal bench gpu
   vicinal bench gpu --sets 1000000x128 --batches 1,16,1000 --json
 
-It makes random rows and holds what the first device finds against what this CPU finds: bit
-for bit where the device's bound proves an answer, and its keys against sums of 64 bits.
-Then it times exact searches of rows that lie on the device, and searches of the lists of an
-IVF index. `ms` is a whole batch with the queries' way there and the candidates' way back,
-comparing candidates on the CPU left out; `kernels` is what the device was at work. Rates are
-of the kernels: bytes of the rows, read once a batch, and products of 32-bit floats. Beside
-them stands which part they are of what this device does where it reads the same rows, or
-multiplies, and nothing else.
+The command makes random rows and compares the answers of the first device with those of the
+CPU. They must agree bit for bit where the device's error bound proves an answer. The device's
+distances are also compared with 64-bit sums.
 
-Each table is printed when its set is done.
+It then times exact searches and IVF searches of rows on the device. `ms` is a whole batch,
+with the copies in both directions but without comparing candidates on the CPU. `kernels` is
+the time that the device worked. The rates are those of the kernels: bytes of rows, read once
+a batch, and 32-bit products. Beside each is its share of the rate that this device reaches
+when it only reads or only multiplies.
 
-Exit code 3: there is no device.";
+Each table is printed when its set is done. Exit code 3 means that there is no device.";
 
 /// Rows and dimensions.
 #[derive(Clone, Copy, Debug)]

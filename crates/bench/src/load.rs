@@ -32,9 +32,9 @@ Examples:
   vicinal bench load --address 127.0.0.1:7878 -c words --query query.npy --clients 1
   vicinal bench load -c sift --query query.npy --clients 64 --idle 10000
 
-Without --rate every client sends its next query when it has the answer (closed
-loop). With --rate queries are due at a fixed rate, and their latency counts from
-the moment they are due, whoever makes them wait (open loop).";
+Without --rate, each client sends its next query when it has the answer (closed loop). With
+--rate, queries are due at a fixed rate (open loop). Latency then counts from the moment a
+query is due, even if it is sent later.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {

@@ -15,12 +15,11 @@ Examples:
   vicinal bench plans -c words --query query.npy
   vicinal bench plans -c words --query query.npy --filters 1000 --seed 7 --min-recall 0.99 --json
 
-Filters are made of the collection's columns and of values that its rows have: half of them
-of a row near the query, so that they go with what vectors are about, half of any row. For
-each one every way through every segment is run in turns (as by `vicinal explain --compare`),
-and some queries are searched for and held against the exact answers.
+The filters are made from the collection's columns and values. Half of them take their values
+from a row near the query, and half from any row. Timestamp and JSON columns are not used.
 
-Columns of timestamps and JSON take no part.";
+For each filter, every way to search each segment is run in turns, as `vicinal explain
+--compare` does. Some queries are also compared with their exact answers.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {

@@ -16,10 +16,12 @@ Examples:
   vicinal bench profile --base base.npy --metric cosine
   vicinal bench profile --base base.npy --metric l2 --element u8 --json
 
-It looks at up to 4,096 rows. Distances are Euclidean, of vectors as they are stored:
-at unit length for cosine. A low intrinsic dimension, a high contrast and clustering make
-an index find much for little; a contrast near 1 says that nothing is near. Code errors
-are parts of a row's squared length around the mean of all.";
+The command looks at up to 4,096 rows. Distances are Euclidean, between the vectors as they are
+stored: for cosine, at unit length.
+
+Indexes work well on vectors with a low intrinsic dimension, a high contrast and clusters. A
+contrast near 1 means that all rows are about equally far apart. Code errors are shares of a
+row's squared distance from the mean of all rows.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {

@@ -22,15 +22,15 @@ Examples:
   vicinal bench recall --base base.npy --query query.npy --metric l2 --with cells.jsonl
   vicinal bench recall --base base.npy --query query.npy --metric l2 --k 10,100 --form radius,groups,pages
 
-A cell is a file of queries, a number of neighbours, a share of the rows that pass a filter
-and a recall asked for; rows within a radius, those of groups and pages have cells of their own. Filters leave rows strewn over all, or whole clumps of rows near each
-other. The rows go into a collection made for this on the server, which is dropped at the
-end; what is true is asked of the same server, by exact searches.
+A cell combines a file of queries, a number of neighbours, a share of rows that pass a filter
+and a requested recall. Searches by radius, in groups and in pages have their own cells. A
+bound holds in a cell if the mean recall of its queries reaches it.
 
-A server learns from some of the queries, when it has time. With several files of these it learns
-of all of them together: measure those of another kind by a call of their own.
+The rows go into a temporary collection on the server. Filters select scattered rows, or clumps
+of nearby rows. Exact searches on the same server give the true neighbours.
 
-A bound holds in a cell if the mean recall of all its queries is not below it.";
+An idle server learns from the queries of all files together. So measure queries of another
+kind in a separate run.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {

@@ -10,14 +10,13 @@ Examples:
   vicinal bench table ours.jsonl
   vicinal bench table ours.jsonl faiss.jsonl peers.jsonl --at 0.9,0.95,0.99
 
-Reads the lines of `vicinal bench ann --json`, and those of other programs: one JSON
-object each with `lib`, `recall` and `qps`, and as far as they are known `data`,
-`queries`, `build_s` and `mem_mb`. An index at several efforts is a curve; between its
-points the logarithm of queries/s is taken for straight, beyond its last there is
-nothing.
+The command reads the lines of `vicinal bench ann --json`, and those of other programs. Each is
+a JSON object with `lib`, `recall` and `qps`, and optionally `data`, `queries`, `build_s` and
+`mem_mb`. The efforts of one index form a curve. Between its points, the logarithm of queries/s
+is interpolated. The curve ends at its last point.
 
-For each data and queries the first index of vicinal's own that the files name is what
-others are compared with: × tells how many times as fast it is.";
+For each data set and query set, the first of Vicinal's own indexes is the reference. The
+column × tells how many times as fast the reference is.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {

@@ -13,8 +13,8 @@ Examples:
   vicinal calibrate --data-dir data
   vicinal calibrate --data-dir /var/lib/vicinal --json
 
-It takes about a second. Measure when nothing else runs: the file MACHINE of the data
-directory is what the next server plans searches with.";
+This takes about a second. Run it on an idle machine. The result goes to the file MACHINE in
+the data directory, and the next server plans its searches with it.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {

@@ -21,9 +21,9 @@ Examples:
   vicinal explain -c words --id 42 --filter 'relations >= 5' --compare 9
   vicinal explain -c words --id 42 --exact --batch 64
 
-For each segment every way to its nearest rows with what it is predicted to cost, in the
-order in which they were weighed; `>` marks the cheapest, which is taken. A filter is
-evaluated even without --analyze: what ways cost depends on how many rows pass.";
+For each segment, the table lists every way to search it, with its predicted cost. `>` marks
+the cheapest, which is taken. The filter is evaluated even without --analyze, because the
+costs depend on how many rows pass.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {

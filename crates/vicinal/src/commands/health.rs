@@ -12,8 +12,8 @@ Examples:
   vicinal health
   vicinal health --http 127.0.0.1:7879 --timeout 1s
 
-It asks the HTTP port for /readyz, which is answered under any load, and while a start replays
-the log as well: then the server is not ready yet.";
+The command asks the HTTP port for /readyz. A server answers there under any load. While it
+replays its log after a start, it answers that it is not ready.";
 
 /// Bytes of an answer: a line and its headers.
 const ANSWER_BYTES_MAX: u64 = 64 * 1024;

@@ -15,14 +15,14 @@ pub(crate) const EXAMPLES: &str = "\
 Examples:
   vicinal machine --data-dir data
   vicinal machine --data-dir /var/lib/vicinal --json
-  vicinal machine --data-dir data --address 127.0.0.1:7878    what lies on its GPUs
+  vicinal machine --data-dir data --address 127.0.0.1:7878    the data on its GPUs
 
-Times are those of one core with nothing else to do. They are in the file MACHINE of the
-data directory, which a server writes within seconds of its first start, and after a
-change of CPU, cores or instruction set; `vicinal calibrate` measures them anew.
+The times are those of one idle core. They come from the file MACHINE in the data directory.
+A server writes it soon after its first start, and again when the CPU, the number of cores or
+the instruction set changes. `vicinal calibrate` measures again.
 
-GPUs are those that a server started here would use, by its `gpu` settings; or, with
---address, those that a server uses, and what they hold.";
+The GPUs are those that a server on this machine would use, given its `gpu` settings. With
+--address, they are those of a running server, with the data that they hold.";
 
 /// The dimensions that times are shown for.
 const DIMS: [u32; 4] = [64, 256, 768, 1536];

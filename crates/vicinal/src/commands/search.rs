@@ -28,11 +28,11 @@ Examples:
   vicinal search -c words --id 42 -k 100 --radius 0.4 --inner-radius 0.5
   vicinal search -c words --id 42 -k 10 --offset 10
   vicinal search -c words --id 42 -k 5 --group-by category --group-size 3
-  vicinal search -c words --id 42 --all --radius 0.5 --json        however many they are
-  vicinal search -c words --id 42 --timeout 50ms --partial-ok      what is found by then
+  vicinal search -c words --id 42 --all --radius 0.5 --json        every row within the radius
+  vicinal search -c words --id 42 --timeout 50ms --partial-ok      the rows found in that time
 
-What an answer is without follows it: as lines that begin with `without`, with --json as a
-last line, { \"missing_rows\": [...] }.";
+If rows are missing from an answer, lines that begin with `incomplete` follow it. With --json,
+the last line is then { \"missing_rows\": [...] }.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {

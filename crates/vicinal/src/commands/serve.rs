@@ -9,7 +9,7 @@ pub(crate) const EXAMPLES: &str = "\
 Examples:
   vicinal serve                                   defaults; data under ./data
   vicinal serve -c configs/vicinal.yaml
-  vicinal serve -c vicinal.yaml --check           is it right? all settings, and who set them
+  vicinal serve -c vicinal.yaml --check           check it; show each setting and its origin
   VICINAL_SERVER__ADDRESS=127.0.0.1:9000 vicinal serve";
 
 #[derive(Debug, clap::Args)]

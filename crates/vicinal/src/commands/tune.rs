@@ -35,12 +35,13 @@ Examples:
   vicinal tune -c words --trials 40 --min-recall 0.99 --write words.yaml
   vicinal tune -c words --settings configs/tune.yaml --json
   vicinal tune -c words --apply                          try the best beside the live index
-  vicinal tune -c words --last                           how that went; --cancel stops it
+  vicinal tune -c words --last                           show that trial; --cancel stops it
 
-Every index is built from the sample and searched in turns with the declared one. The
-table has those that no other beats. Nothing changes but the index's section in the file
-that --write names and, with --apply, the collection's index if the new one wins there, too:
-built beside the live one, with queries that users asked lately.";
+Each index is built from a sample and searched in turns with the declared one. The table lists
+the indexes that no other beats.
+
+--write changes only the index section of its file. --apply builds the best index beside the
+live one and compares both on recent queries. The collection switches only if the new one wins.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {

@@ -12,7 +12,7 @@ pub(crate) const EXAMPLES: &str = "\
 Examples:
   vicinal verify --data-dir data
   vicinal verify --data-dir /var/lib/vicinal --json
-  vicinal verify --data-dir data --give-up-damaged      without what is damaged";
+  vicinal verify --data-dir data --give-up-damaged      drop the damaged parts";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
