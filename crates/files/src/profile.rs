@@ -58,6 +58,7 @@ pub(crate) struct Profile {
     pub(crate) items: Counts,
     /// How many values are vectors, by their length. Blobs count bytes.
     pub(crate) lengths: BTreeMap<usize, u64>,
+    pub(crate) has_empty_text: bool,
     pub(crate) has_zero_vector: bool,
     /// Whether a value is too large for a scalar column.
     pub(crate) is_oversized: bool,
@@ -175,7 +176,9 @@ impl Profile {
     /// None for a null.
     fn kind(&mut self, cell: &Cell<'_>) -> Option<Kind> {
         if cell.is_null() || matches!(cell, Cell::Field(..)) && cell.is_missing() {
-            if !matches!(cell, Cell::Null | Cell::Absent) && cell.as_str() != Some("") {
+            if cell.as_str() == Some("") {
+                self.has_empty_text = true;
+            } else if !matches!(cell, Cell::Null | Cell::Absent) {
                 keep(&mut self.examples.missing, cell);
             }
             return None;

@@ -113,6 +113,11 @@ impl IdSource {
         self.column().is_none_or(|at| source.columns.all[at].id_type() == Some(IdType::Int64))
     }
 
+    /// Whether the ids may be no more than positions in a file: numbers, or a column without a name.
+    pub fn may_be_positions(&self) -> bool {
+        self.id_type() == IdType::Int64 && self.name().is_none_or(crate::names::is_made_up)
+    }
+
     /// The type of the ids.
     pub fn id_type(&self) -> IdType {
         if let Self::Column { id_type, .. } = self { *id_type } else { IdType::Int64 }

@@ -69,6 +69,7 @@ fn for_new(draft: &mut Draft<'_>) -> Vec<ScalarColumn> {
             from: at,
         });
     }
+    tell_types(draft, &columns);
     if !arrays.is_empty() {
         draft.notes.push(format!(
             "arrays, not vectors to search by: {}; --vector names the vectors",
@@ -78,11 +79,26 @@ fn for_new(draft: &mut Draft<'_>) -> Vec<ScalarColumn> {
     columns
 }
 
+/// Lists the types that neither the file nor the user has given.
+fn tell_types(draft: &mut Draft<'_>, columns: &[ScalarColumn]) {
+    let is_found =
+        |at: usize| draft.column(at).field.scalar.is_none() && !draft.types.contains_key(&at);
+    let found = columns.iter().filter(|column| is_found(column.from));
+    let types: Vec<_> = found.map(|column| format!("{}={}", column.name, column.scalar)).collect();
+    if !types.is_empty() {
+        draft.notes.push(format!(
+            "types are taken from the values: {}; --type gives others",
+            types.join(", ")
+        ));
+    }
+}
+
 /// Why a new collection cannot have a column.
 fn obstacle(draft: &Draft<'_>, at: usize) -> Option<String> {
     let column = draft.column(at);
     let (name, profile) = (&column.field.name, &column.profile);
     let is_empty = profile.values.total() == 0
+        && !profile.has_empty_text
         && profile.examples.missing.is_none()
         && profile.examples.text.is_none();
     Some(if column.side != draft.source.scalar_side() {

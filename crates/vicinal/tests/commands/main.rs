@@ -92,7 +92,7 @@ fn failures_are_one_line_and_end_with_1() {
     let nobody = "127.0.0.1:1";
     check(&["count", "-c", "a", "--address", nobody], "check that it runs (`vicinal serve`)");
     check(&["list", "--address", "nonsense"], "write host:port");
-    check(&["import", "-c", "a", "rows.csv"], "rows.csv: the ending says neither");
+    check(&["import", "-c", "a", "absent*.csv"], "no file has this name or matches this pattern");
     check(&["import", "-c", "a", "absent.npy"], "cannot read absent.npy");
     check(&["apply", "-f", "absent.yaml"], "absent.yaml: No such file");
     check(&["demo", "--data", "absent.parquet"], "cannot read absent.parquet");

@@ -2,6 +2,7 @@
 //! new ones in those of the file. Nothing is left out in silence.
 
 mod ids;
+mod texts;
 
 use crate::process::{Server, Setup, write_file};
 use arrow_array::{
@@ -157,20 +158,16 @@ fn what_does_not_go_into_a_declared_column_is_refused_by_name() {
         assert!(error.contains(expected), "{error} does not say {expected:?}");
     };
     let texts = || array(StringArray::from(vec!["a", "b", "c"]));
-    refused(
-        "small",
-        texts(),
-        "column `small` has string values in the file, and int8 in collection",
-    );
-    refused("tags", texts(), "has string values in the file, and array<string> in collection");
+    refused("small", texts(), "row 0, id 0: column `small`: `a` is not a number");
+    refused("tags", texts(), "column `tags`: `a` is not a list");
     let far = array(Int64Array::from(vec![1, 300, 2]));
-    refused("small", far, "column `small`, in the rows from 0: 300 is not between -128 and 127");
+    refused("small", far, "row 1, id 1: column `small`: 300 is not between -128 and 127");
     let holes = two(array(StringArray::from(vec![Some("a"), None])));
-    refused("tags", holes, "column `tags`, in the rows from 0: an item in row 0 is null");
+    refused("tags", holes, "row 0, id 0: column `tags`: an item is null");
     let uneven = lists(array(Float32Array::from(vec![1.0, 2.0, 3.0, 4.0, 5.0])), [2, 1, 2], false);
     let file = desk.file("uneven.parquet", parquet(vec![("v", uneven)]));
     let error = desk.server.fails(&["import", "-c", "things", &file]);
-    assert!(error.contains("row 1 has 1 dimensions, the first has 2"), "{error}");
+    assert!(error.contains("row 1, id 1: column `v`: the vector has 1 numbers"), "{error}");
     assert_eq!(desk.server.run(&["count", "-c", "things"]).trim(), "0");
 }
 
@@ -183,12 +180,12 @@ fn a_new_collection_has_arrays_and_what_is_left_out_is_said() {
         ("scores", ragged()),
         ("tags", two(array(StringArray::from(vec!["a", "b"])))),
         ("counts", lists(array(Int32Array::from(vec![1, 2, 3])), [1; 3], false)),
-        ("blob", array(BinaryArray::from(vec![&b"x"[..], b"y", b"z"]))),
+        ("blob", array(BinaryArray::from(vec![&b"\xff"[..], b"y", b"z"]))),
     ]);
     let file = desk.file("new.parquet", file);
     let said = desk.import("new", &file);
     let said: Vec<_> = said.lines().collect();
-    assert_eq!(said[0], "column `blob` of the file is left out: Binary is no type of a column");
+    assert_eq!(said[0], "column `blob` of the file is left out: it holds bytes that are not text");
     assert!(said[1].starts_with("arrays, not vectors to search by: `scores`"));
     assert!(said.len() == 3 && said[2].starts_with("ids are row numbers, from 0"));
     let described = desk.json(&["describe", "-c", "new"]).remove(0);
@@ -203,14 +200,14 @@ fn a_new_collection_has_arrays_and_what_is_left_out_is_said() {
 
     desk.declare();
     let said = desk.import("things", &file);
-    let left_out = "left out, as collection `things` has no such column: `counts`, `scores`";
-    assert!(said.contains(left_out) && said.contains("`blob`"), "{said}");
+    let left_out =
+        "left out, as collection `things` has no such column: `blob`, `counts`, `scores`";
+    assert!(said.contains(left_out), "{said}");
     let holes = two(array(StringArray::from(vec![Some("a"), None])));
     let file = desk.file("holes.parquet", parquet(vec![("v", vectors()), ("tags", holes)]));
     let error = desk.server.fails(&["import", "-c", "holes", &file]);
-    assert!(error.contains("an item in row 0 is null") && error.contains("--leave-out"), "{error}");
-    assert!(error.contains("collection `holes` was made"), "{error}");
-    desk.server.run(&["drop", "-c", "holes", "--yes"]);
+    assert!(error.contains("an item is null") && error.contains("--leave-out"), "{error}");
+    assert!(desk.server.fails(&["count", "-c", "holes"]).contains("`holes`"), "none was made");
     desk.server.run(&["import", "-c", "holes", "--leave-out", "tags", &file]);
     assert!(desk.json(&["get", "-c", "holes", "0"])[0].get("tags").is_none());
     let error = desk.server.fails(&["import", "-c", "holes", "--leave-out", "tag", &file]);

@@ -59,7 +59,7 @@ pub(super) async fn choose(
         let obstacle = if repeats.refusal(source, &ids)?.is_some() {
             "some of its values come twice"
         } else if let Some(existing) = existing
-            && existing.has_other_ids(source, &ids).await?
+            && existing.has_other_ids(source, &ids, options.mode).await?
         {
             "the rows of the collection seem to have others"
         } else {
@@ -125,7 +125,12 @@ impl Existing {
 
     /// Whether the rows got their ids in another way than from the guessed column. An import that
     /// began with row numbers must go on with them.
-    async fn has_other_ids(&self, source: &Source, ids: &IdSource) -> Result<bool, Failure> {
+    async fn has_other_ids(
+        &self,
+        source: &Source,
+        ids: &IdSource,
+        mode: Mode,
+    ) -> Result<bool, Failure> {
         let name = ids.name().unwrap_or_default();
         if ids.id_type() == IdType::String {
             return Ok(ids.is_index() && ids.has_integers(source));
@@ -137,7 +142,17 @@ impl Existing {
         }
         if !self.spec.columns.iter().any(|column| column.name == name) {
             // Up to version 0.4, such a Parquet file was always imported by row numbers.
-            return Ok(source.is_parquet() && self.first_id(Direction::Ascending).await? == Some(0));
+            let may_be_numbered = source.is_parquet()
+                && self.first_id(Direction::Ascending).await? == Some(0)
+                && self.first_id(Direction::Descending).await? == Some(self.rows.cast_signed() - 1);
+            // An insert compares the vectors and stops. A wrong guess here would overwrite rows.
+            if may_be_numbered && mode != Mode::Insert {
+                return Err(Failure::new(format!(
+                    "the ids of collection `{}` may be row numbers or values of `{name}`; say which with --leave-out {name} or --id {name}",
+                    self.spec.name
+                )));
+            }
+            return Ok(may_be_numbered);
         }
         let Some(rows) = self.collection.scroll().columns([name]).next_page().await? else {
             return Ok(false);

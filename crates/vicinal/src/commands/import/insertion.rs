@@ -14,8 +14,8 @@ const NAMED_MAX: usize = 3;
 /// Rows on their way into a collection, where none replaces another.
 pub(super) struct Insertion {
     stored: Arc<StoredVectors>,
-    /// The first id, if the rows are numbered: then none of them may be another row's.
-    numbered: Option<i64>,
+    /// If they are positions in a file, none of them may be another row's id.
+    ids: IdSource,
     /// Whether the collection has had all rows so far: then it is asked for the next ones
     /// before they are sent. Later the server sorts out what is there.
     is_resuming: bool,
@@ -38,10 +38,9 @@ pub(super) struct Added {
 
 impl Insertion {
     pub(super) fn new(stored: StoredVectors, ids: &IdSource, in_flight: usize) -> Self {
-        let numbered = if let IdSource::Numbers(first) = ids { Some(*first) } else { None };
         let is_resuming = stored.rows_before > 0;
         let (stored, flying, added) = (Arc::new(stored), JoinSet::new(), Added::default());
-        Self { stored, numbered, is_resuming, in_flight, flying, added }
+        Self { stored, ids: ids.clone(), is_resuming, in_flight, flying, added }
     }
 
     /// Whether the collection has had all rows so far, as after an interruption or when a file
@@ -54,7 +53,7 @@ impl Insertion {
     pub(super) async fn push(&mut self, Batch { rows, places }: Batch) -> Result<(), Failure> {
         self.land(self.in_flight - 1).await?;
         let stored = Arc::clone(&self.stored);
-        let (is_resuming, is_numbered) = (self.is_resuming, self.numbered.is_some());
+        let (is_resuming, is_numbered) = (self.is_resuming, self.ids.may_be_positions());
         self.flying.spawn(async move {
             if is_resuming {
                 // Rows that are there need not be sent.
@@ -79,13 +78,13 @@ impl Insertion {
     /// Waits until no more than some batches are in flight, and for all of them if a row number
     /// turned out to be the id of another row.
     async fn land(&mut self, left_max: usize) -> Result<(), Failure> {
-        let is_refused = |added: &Added| self.numbered.is_some() && added.others > 0;
+        let is_refused = |added: &Added| self.ids.may_be_positions() && added.others > 0;
         while (self.flying.len() > left_max || is_refused(&self.added))
             && let Some(outcome) = self.flying.join_next().await
         {
             let stopped = |error| Failure::new(format!("writing stopped: {error}"));
             let added = outcome.map_err(stopped)??;
-            if let Some(first) = self.numbered
+            if let IdSource::Numbers(first) = self.ids
                 && self.added.inserted == 0
                 && added.inserted > 0
             {
@@ -96,7 +95,7 @@ impl Insertion {
             self.is_resuming &= added.inserted == 0;
             self.added.add(added);
         }
-        match self.added.first_others.first().filter(|_| self.numbered.is_some()) {
+        match self.added.first_others.first().filter(|_| self.ids.may_be_positions()) {
             Some((place, id)) => Err(self.taken_number(place, id)),
             None => Ok(()),
         }

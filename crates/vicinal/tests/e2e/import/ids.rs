@@ -133,6 +133,21 @@ fn ids_are_taken_from_columns_of_other_names() {
     desk.server.stop();
 }
 
+#[test]
+fn ids_that_may_be_row_numbers_neither_hide_nor_overwrite_rows() {
+    let desk = Desk::new();
+    let first = desk.file("first.csv", ",vector\n0,[1 0]\n1,[2 0]\n");
+    let second = desk.file("second.csv", ",vector\n0,[3 0]\n");
+    assert_eq!(desk.loaded("indexed", &first, &[]), [2, 0, 0]);
+    let output = desk.server.command(&["import", "-c", "indexed", &second]).output().unwrap();
+    assert!(
+        !output.status.success() && String::from_utf8_lossy(&output.stderr).contains("--append")
+    );
+    assert_eq!(desk.loaded("indexed", &second, &["--append"]), [1, 0, 0]);
+    let keyed = desk.rows("keyed.parquet", vec![("pk", numbers([2, 1, 0])), ("vector", three(1))]);
+    assert!(desk.refused("indexed", &keyed, &["--upsert"]).contains("--leave-out pk or --id pk"));
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_file_that_was_imported_by_row_numbers_goes_on_so() {
     let desk = Desk::new();
