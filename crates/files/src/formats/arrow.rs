@@ -10,12 +10,13 @@ use crate::names::suggests_vectors;
 use crate::options::ReadOptions;
 use crate::values::cell::{Cell, object};
 use arrow_array::cast::AsArray as _;
-use arrow_array::{Array as _, ArrayRef, RecordBatchReader};
+use arrow_array::{Array as _, ArrayRef, RecordBatch, RecordBatchReader};
 use arrow_ipc::reader::{FileReader, StreamReader};
-use arrow_schema::{DataType, Schema};
+use arrow_schema::{ArrowError, DataType, Schema};
 use parquet::arrow::ProjectionMask;
 use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
 use std::fs::File;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// The key under which an export keeps the collection's YAML.
 const DECLARATION: &str = "vicinal.declaration";
@@ -54,7 +55,7 @@ enum Part {
 }
 
 pub(super) fn parquet(file: File, options: &ReadOptions) -> Result<ArrowTable> {
-    let metadata = int96::metadata(&file).map_err(FileError::damaged)?;
+    let metadata = guarded(|| int96::metadata(&file))?;
     let mut table = ArrowTable::new(metadata.schema(), options);
     let footer = metadata.metadata().file_metadata();
     let rows = u64::try_from(footer.num_rows()).map_err(FileError::damaged)?;
@@ -73,13 +74,13 @@ pub(super) fn parquet(file: File, options: &ReadOptions) -> Result<ArrowTable> {
 }
 
 pub(super) fn file(file: File, options: &ReadOptions) -> Result<ArrowTable> {
-    let reader = FileReader::try_new_buffered(file, None).map_err(FileError::damaged)?;
+    let reader = guarded(|| FileReader::try_new_buffered(file, None))?;
     let table = ArrowTable::new(&reader.schema(), options);
     Ok(ArrowTable { batches: Some(Box::new(reader)), ..table })
 }
 
 pub(super) fn stream(stream: Stream, options: &ReadOptions) -> Result<ArrowTable> {
-    let reader = StreamReader::try_new_buffered(stream, None).map_err(FileError::damaged)?;
+    let reader = guarded(|| StreamReader::try_new_buffered(stream, None))?;
     let table = ArrowTable::new(&reader.schema(), options);
     Ok(ArrowTable { batches: Some(Box::new(reader)), ..table })
 }
@@ -96,6 +97,22 @@ impl ArrowTable {
             table.arrays.push(None);
         }
         table
+    }
+
+    fn next_batch(&mut self) -> Result<Option<RecordBatch>, ArrowError> {
+        if let Some(builder) = self.unopened.take() {
+            let mask = ProjectionMask::roots(builder.parquet_schema(), self.selected.clone());
+            self.batches = Some(Box::new(builder.with_projection(mask).build()?));
+        }
+        self.batches.as_mut().and_then(Iterator::next).transpose()
+    }
+}
+
+/// Calls a reader of the libraries. They panic at some damaged offsets instead of failing.
+fn guarded<T, E: std::fmt::Display>(read: impl FnOnce() -> Result<T, E>) -> Result<T> {
+    match catch_unwind(AssertUnwindSafe(read)) {
+        Ok(outcome) => outcome.map_err(FileError::damaged),
+        Err(_) => Err(FileError::damaged("its offsets or lengths are damaged")),
     }
 }
 
@@ -146,17 +163,8 @@ impl Table for ArrowTable {
     fn advance(&mut self) -> Result<bool> {
         self.row += 1;
         while self.row >= self.batch_rows {
-            if let Some(builder) = self.unopened.take() {
-                let mask = ProjectionMask::roots(builder.parquet_schema(), self.selected.clone());
-                self.batches = Some(Box::new(
-                    builder.with_projection(mask).build().map_err(FileError::damaged)?,
-                ));
-            }
             self.arrays.fill(None);
-            let Some(batch) = self.batches.as_mut().and_then(Iterator::next) else {
-                return Ok(false);
-            };
-            let batch = batch.map_err(FileError::damaged)?;
+            let Some(batch) = guarded(|| self.next_batch())? else { return Ok(false) };
             for (column, array) in self.selected.iter().zip(batch.columns()) {
                 self.arrays[*column] = Some(array.clone());
             }

@@ -19,6 +19,8 @@ pub(super) struct CsvTable {
     record: Record,
     row: TextRow,
     has_told_of_spaces: bool,
+    /// The number of fields up to the last one that will be asked for.
+    wanted_len: usize,
 }
 
 impl CsvTable {
@@ -28,7 +30,31 @@ impl CsvTable {
         let fields = dialect.names.iter().map(Field::untyped).collect();
         let header = Header { fields, notes: dialect.notes.clone(), ..Header::default() };
         let (record, row) = Default::default();
-        Ok(Self { header, dialect: dialect.clone(), text, record, row, has_told_of_spaces: false })
+        Ok(Self {
+            header,
+            dialect: dialect.clone(),
+            text,
+            record,
+            row,
+            has_told_of_spaces: false,
+            wanted_len: usize::MAX,
+        })
+    }
+
+    /// Splits the next record if it is a well-formed line without quotes, and returns its length.
+    /// With a column for each number, the passes that skip the vectors save most of their time here.
+    fn split_plain(&mut self) -> Option<usize> {
+        let (window, syntax) = (self.text.window(), self.dialect.syntax);
+        let end = memchr::memchr3(syntax.quote, b'\n', b'\r', window)?;
+        let line = &window[..end];
+        if window[end] == syntax.quote
+            || memchr::memchr(b'[', line).is_some()
+            || memchr::memchr_iter(syntax.separator, line).count() + 1 != self.dialect.names.len()
+        {
+            return None;
+        }
+        self.record.split_plain(line, syntax, self.wanted_len);
+        (!self.record.is_blank()).then(|| end + 1 + usize::from(window[end..].starts_with(b"\r\n")))
     }
 
     /// Whether the record is no row: it is empty, closes a code block, or repeats the header, as
@@ -55,10 +81,15 @@ impl Table for CsvTable {
         &self.header
     }
 
+    fn select(&mut self, wanted: &[bool]) {
+        self.wanted_len = wanted.iter().rposition(|is_wanted| *is_wanted).unwrap_or(0) + 1;
+    }
+
     fn advance(&mut self) -> Result<bool> {
-        loop {
+        let is_plain = loop {
+            let plain = self.split_plain();
             let window = self.text.window();
-            let len = self.record.split(window, self.dialect.syntax);
+            let len = plain.unwrap_or_else(|| self.record.split(window, self.dialect.syntax));
             let may_go_on = len == window.len() || self.record.has_open_quote;
             if may_go_on && self.text.fill()? {
                 continue;
@@ -68,10 +99,12 @@ impl Table for CsvTable {
             }
             self.text.take_row(len, &mut self.row);
             if !self.is_filler() {
-                break;
+                break plain.is_some();
             }
+        };
+        if !is_plain && self.row.fault.is_none() {
+            self.row.fault = self.fault();
         }
-        self.row.fault = self.row.fault.take().or_else(|| self.fault());
         if self.record.is_trimmed && !std::mem::replace(&mut self.has_told_of_spaces, true) {
             self.header.notes.push(
                 "spaces around values without quotes are dropped; --keep-spaces keeps them"
@@ -82,7 +115,9 @@ impl Table for CsvTable {
     }
 
     fn cell(&self, field: usize) -> Cell<'_> {
-        let Some(span) = self.record.spans.get(field) else { return Cell::Null };
+        let Some(span) = self.record.spans.get(field) else {
+            return if field < self.wanted_len { Cell::Null } else { Cell::Absent };
+        };
         match span.content(&self.row.text[span.range.clone()], self.dialect.syntax) {
             text if !span.is_quoted && (text.is_empty() || text == "\\N") => Cell::Null,
             text => Cell::Field(text, self.dialect.decimal),

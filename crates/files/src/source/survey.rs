@@ -62,7 +62,11 @@ impl Source {
         };
         let mut open: Vec<_> = (0..known).filter(is_open).collect();
         let (mut profiles, mut profiled) = (vec![Profile::default(); open.len()], 0);
-        self.rewind(&open, rows_max);
+        // Text is asked whether a row has a vector at all. Of a series, the first number tells.
+        let is_text = |at: &usize| self.columns.all[*at].field.scalar.is_none();
+        let probes = if vectors.len() < SERIES_MIN { vectors } else { &vectors[..1] };
+        let probes: Vec<_> = probes.iter().copied().filter(is_text).collect();
+        self.rewind(&[&open[..], &probes].concat(), rows_max);
         while self.advance()? {
             open.extend(known..self.columns.all.len());
             known = self.columns.all.len();
@@ -74,9 +78,9 @@ impl Source {
                 continue;
             }
             // Rows of totals or units have no vector. They must not turn numbers into text.
-            let is_empty = |at: &usize| matches!(self.cell(*at), cell if cell != Cell::Absent && cell.is_missing());
-            if !vectors.is_empty() && self.main.text_row().is_some() && vectors.iter().all(is_empty)
-            {
+            let is_empty =
+                |at: &usize| self.cell(*at).is_missing() && self.cell(*at) != Cell::Absent;
+            if !probes.is_empty() && self.main.text_row().is_some() && probes.iter().all(is_empty) {
                 profiles.iter_mut().for_each(|profile| profile.may_repeat = true);
                 continue;
             }

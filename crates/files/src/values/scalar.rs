@@ -148,6 +148,7 @@ fn float64(cell: &Cell<'_>) -> Result<f64, String> {
 
 /// Digits are not parsed by way of 64 bits, which would round them twice.
 #[expect(clippy::cast_possible_truncation, reason = "such a column rounds")]
+#[inline]
 pub(crate) fn float32(cell: &Cell<'_>) -> Result<f32, String> {
     let Some(text) = cell.as_str() else { return float64(cell).map(|value| value as f32) };
     if matches!(cell.decimal(), Decimal::Plain | Decimal::Point)

@@ -176,3 +176,15 @@ fn files_that_are_cut_off_or_foreign_are_refused() {
         assert!(read(&bytes(name)[..99]).unwrap_err().to_string().contains("is the file whole?"));
     }
 }
+
+#[test]
+fn damaged_offsets_are_an_error_where_the_library_panics() {
+    let bytes = std::fs::read(sample("views.arrow")).unwrap();
+    let is_caught = |at: usize| {
+        let mut bytes = bytes.clone();
+        bytes[at] ^= 0x80;
+        read(file(bytes).path())
+            .is_err_and(|error| error.to_string().contains("offsets or lengths"))
+    };
+    assert!((8..bytes.len()).step_by(8).any(is_caught));
+}

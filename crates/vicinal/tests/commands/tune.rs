@@ -81,7 +81,7 @@ fn what_cannot_be_tuned_is_said_in_one_line() {
     };
     check(&[&rows], 1, "100 rows are searched in no time by any index");
     check(&[&rows, "--min-recall", "95"], 1, "min_recall 95 is not between 0 and 1");
-    check(&[&rows, "--column", "a"], 1, "there is no vector column `a`, but vector");
+    check(&[&rows, "--column", "a"], 1, "no column `a`; its columns are `vector`");
     check(&[&rows, "--apply"], 2, "cannot be used with");
     check(&[], 2, "--collection <NAME>");
 }

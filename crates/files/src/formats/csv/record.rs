@@ -41,6 +41,7 @@ pub(super) struct Record {
 
 impl Span {
     /// The field's text without escapes.
+    #[inline]
     pub(super) fn content<'a>(&self, text: &'a str, syntax: Syntax) -> Cow<'a, str> {
         if !self.is_quoted || memchr::memchr(syntax.escape, text.as_bytes()).is_none() {
             return text.into();
@@ -123,11 +124,30 @@ impl Record {
         }
         let end = memchr3(syntax.separator, b'\n', b'\r', &bytes[at..])
             .map_or(bytes.len(), |len| at + len);
-        let trimmed = indent.end..indent.end + bytes[indent.end..end].trim_ascii_end().len();
-        let range = if syntax.keeps_spaces { indent.start..end } else { trimmed };
-        self.is_trimmed |= range.len() < end - indent.start;
-        self.spans.push(Span { range, is_quoted: false });
+        self.push_bare(bytes, indent.start..end, syntax);
         end
+    }
+
+    #[inline]
+    fn push_bare(&mut self, bytes: &[u8], field: Range<usize>, syntax: Syntax) {
+        let mut range = field.clone();
+        if !syntax.keeps_spaces {
+            range.start += spaces(&bytes[field.clone()], syntax);
+            range.end = range.start + bytes[range.clone()].trim_ascii_end().len();
+            self.is_trimmed |= range != field;
+        }
+        self.spans.push(Span { range, is_quoted: false });
+    }
+
+    /// Cuts only the first fields of a line that has no quotes or brackets.
+    pub(super) fn split_plain(&mut self, line: &[u8], syntax: Syntax, fields: usize) {
+        self.spans.clear();
+        (self.fault, self.has_open_quote, self.is_trimmed) = (None, false, false);
+        let mut start = 0;
+        for end in memchr::memchr_iter(syntax.separator, line).chain([line.len()]).take(fields) {
+            self.push_bare(line, start..end, syntax);
+            start = end + 1;
+        }
     }
 
     /// The number of fields without the empty ones at the end.

@@ -12,6 +12,8 @@ use std::ops::Range;
 /// Looks for the end of one value, whose bytes may come in pieces.
 #[derive(Default)]
 pub(super) struct Scanner {
+    /// The brackets around the value. Only these are counted: the other kind pairs up within them.
+    brackets: [u8; 2],
     depth: usize,
     is_in_string: bool,
     is_escaped: bool,
@@ -41,13 +43,14 @@ impl Scanner {
             if self.is_in_string {
                 at += memchr::memchr2(b'"', b'\\', &bytes[at..])?;
             } else if self.depth > 0 {
-                at += bytes[at..].iter().position(|byte| *byte == b'"' || *byte >= b'[')?;
+                at += memchr::memchr3(b'"', self.brackets[0], self.brackets[1], &bytes[at..])?;
             }
             match bytes[at] {
                 b'\\' if self.is_in_string => self.is_escaped = true,
                 b'"' if self.is_in_string && self.depth == 0 => return Some(at + 1),
                 b'"' => self.is_in_string = !self.is_in_string,
-                b'[' | b'{' => self.depth += 1,
+                b'[' => (self.brackets, self.depth) = (*b"[]", self.depth + 1),
+                b'{' => (self.brackets, self.depth) = (*b"{}", self.depth + 1),
                 b']' | b'}' | b',' | b' ' | b'\t' | b'\r' | b'\n' if self.depth == 0 => {
                     return Some(at);
                 }
