@@ -1,6 +1,6 @@
 //! `vicinal bench table`: one table of what was measured in several runs.
 
-use crate::curve::{self, Curve, Task, fastest};
+use crate::curve::{self, Curve, Workload, fastest};
 use std::path::PathBuf;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
@@ -10,14 +10,13 @@ Examples:
   vicinal bench table ours.jsonl
   vicinal bench table ours.jsonl faiss.jsonl peers.jsonl --at 0.9,0.95,0.99
 
-Reads the lines of `vicinal bench ann --json`, and those of other programs: one JSON
-object each with `lib`, `recall` and `qps`, and as far as they are known `data`,
-`queries`, `build_s` and `mem_mb`. An index at several efforts is a curve; between its
-points the logarithm of queries/s is taken for straight, beyond its last there is
-nothing.
+The command reads the lines of `vicinal bench ann --json`, and those of other programs. Each is
+a JSON object with `lib`, `recall` and `qps`, and optionally `data`, `queries`, `build_s` and
+`mem_mb`. The efforts of one index form a curve. Between its points, the logarithm of queries/s
+is interpolated. The curve ends at its last point.
 
-For each data and queries the first index of vicinal's own that the files name is what
-others are compared with: × tells how many times as fast it is.";
+For each data set and query set, the first of Vicinal's own indexes is the reference. The
+column × tells how many times as fast the reference is.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -77,8 +76,8 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
 }
 
 /// What was searched for what, in the order of the files.
-fn tasks(curves: &[Curve]) -> Vec<&Task> {
-    let mut tasks: Vec<&Task> = Vec::new();
+fn tasks(curves: &[Curve]) -> Vec<&Workload> {
+    let mut tasks: Vec<&Workload> = Vec::new();
     for curve in curves {
         if !tasks.contains(&&curve.task) {
             tasks.push(&curve.task);
@@ -88,7 +87,7 @@ fn tasks(curves: &[Curve]) -> Vec<&Task> {
 }
 
 /// The native index, the best of all others, and the others, fastest first.
-fn rows(curves: &[Curve], task: &Task, recalls: &[f64]) -> Vec<Row> {
+fn rows(curves: &[Curve], task: &Workload, recalls: &[f64]) -> Vec<Row> {
     let mut of_task: Vec<_> = curves.iter().filter(|curve| curve.task == *task).collect();
     let native = of_task.iter().position(|curve| curve.is_native());
     let native = native.map(|at| of_task.remove(at));
@@ -130,7 +129,7 @@ mod tests {
     use crate::curve::Point;
 
     fn curve(data: &str, name: &str, points: &[(f64, f64)]) -> Curve {
-        let task = Task { data: data.into(), queries: "held".into() };
+        let task = Workload { data: data.into(), queries: "held".into() };
         let points = points.iter().map(|(recall, qps)| Point { recall: *recall, qps: *qps });
         Curve { task, name: name.into(), points: points.collect(), ..Curve::default() }
     }
