@@ -5,7 +5,7 @@ use crate::convert;
 use crate::error::Result;
 use crate::filter::Filter;
 use crate::rows::Rows;
-use crate::spec::{CollectionSpec, ColumnSpec};
+use crate::spec::{CollectionSpec, ColumnSpec, VectorSpec};
 use vicinal_api::v1 as proto;
 use vicinal_types::Ids;
 
@@ -378,10 +378,28 @@ impl Collection {
     /// `ALREADY_EXISTS` for the column's name; `INVALID_ARGUMENT` for a column that
     /// is neither nullable nor has a default.
     pub async fn add_column(&self, column: ColumnSpec) -> Result<()> {
+        self.add(Some(column.into_message()), None).await
+    }
+
+    /// Adds a nullable vector column while the collection is read and written. The rows that
+    /// are there have no vector in it until [`update`](Self::update) sets one.
+    ///
+    /// # Errors
+    /// `ALREADY_EXISTS` for the column's name; `INVALID_ARGUMENT` for its index.
+    pub async fn add_vector_column(&self, column: VectorSpec) -> Result<()> {
+        self.add(None, Some(column.into_message())).await
+    }
+
+    async fn add(
+        &self,
+        column: Option<proto::ScalarColumn>,
+        vector: Option<proto::VectorColumn>,
+    ) -> Result<()> {
         let message = proto::AddColumnRequest {
             database: self.client.database(),
             collection: self.name.clone(),
-            column: Some(column.into_message()),
+            column,
+            vector,
             options: self.client.write_options(),
         };
         self.client

@@ -43,6 +43,7 @@ mod retry;
 
 mod aggregate;
 mod collection;
+mod export;
 mod filter;
 mod rows;
 mod scroll;
@@ -60,13 +61,15 @@ pub use aggregate::{Aggregate, Group, Groups};
 pub use collection::{Apply, Collection, FlushUntil, Partial};
 pub use connect::{Client, ClientBuilder};
 pub use error::{Error, Result};
+pub use export::Export;
 pub use filter::{Filter, FilterValue};
 pub use retry::Retry;
 pub use rows::{Columns, Rows, Scalars, Value, Vectors};
 pub use scroll::Scroll;
 pub use search::{Explain, Found, HitGroup, Hits, Many, One, Search, SearchPages};
 pub use spec::{
-    CollectionSpec, ColumnSpec, column_index, default_value, index_spec, scalar_type, vector_type,
+    CollectionSpec, ColumnSpec, VectorSpec, column_index, default_value, default_vector,
+    index_spec, scalar_type, vector_type,
 };
 pub use tonic::Code;
 pub use update::UpdateWhere;

@@ -10,6 +10,7 @@ use crate::convert;
 use crate::error::{Error, Result};
 use bytes::{Bytes, BytesMut};
 use half::{bf16, f16};
+use std::ops::Range;
 use vicinal_api::v1 as proto;
 use vicinal_types::{ElementType, Ids};
 
@@ -40,12 +41,26 @@ pub struct Vectors {
     /// None: what the column has.
     element: Option<ElementType>,
     bytes: Bytes,
+    /// One flag a row, or nothing if every row has a vector.
+    nulls: Vec<bool>,
 }
 
 impl Vectors {
     /// Little-endian elements of one type without gaps: what goes over the wire.
     pub fn packed(element: ElementType, bytes: impl Into<Bytes>) -> Self {
-        Self { element: Some(element), bytes: bytes.into() }
+        Self { element: Some(element), bytes: bytes.into(), nulls: Vec::new() }
+    }
+
+    /// Marks the rows without a vector, one flag a row. The column must be nullable. Such a row
+    /// keeps its place among the elements, which are ignored there.
+    #[must_use]
+    pub fn with_nulls(self, nulls: Vec<bool>) -> Self {
+        Self { nulls: if nulls.contains(&true) { nulls } else { Vec::new() }, ..self }
+    }
+
+    /// Whether a row has no vector.
+    pub fn is_null(&self, row: usize) -> bool {
+        self.nulls.get(row) == Some(&true)
     }
 
     /// The type of the elements; none if the server did not say.
@@ -74,13 +89,19 @@ impl Vectors {
     fn from_message(message: proto::Vectors) -> Self {
         let element = convert::element_back(message.element());
         match message.data {
-            Some(proto::vectors::Data::Packed(bytes)) => Self { element, bytes },
+            Some(proto::vectors::Data::Packed(bytes)) => Self { element, bytes, nulls: Vec::new() },
             Some(proto::vectors::Data::Floats(floats)) => Self::from(floats.values),
-            None => Self { element, bytes: Bytes::new() },
+            None => Self { element, bytes: Bytes::new(), nulls: Vec::new() },
         }
     }
 
-    fn append(&mut self, other: &Self) {
+    /// Adds vectors behind these. `rows` is where they end up.
+    fn append(&mut self, other: &Self, rows: &Range<usize>) {
+        if !self.nulls.is_empty() || !other.nulls.is_empty() {
+            self.nulls.resize(rows.start, false);
+            self.nulls.extend(&other.nulls);
+            self.nulls.resize(rows.end, false);
+        }
         let mut bytes = std::mem::take(&mut self.bytes)
             .try_into_mut()
             .unwrap_or_else(|shared| BytesMut::from(&shared[..]));
@@ -169,9 +190,9 @@ impl Rows {
         self.scalars.iter().find(|(known, _)| known == name).map(|(_, values)| values)
     }
 
-    /// The vector of a row; none if the column is not there or its type unknown.
+    /// The vector of a row; none if it is null, the column is not there or its type unknown.
     pub fn vector(&self, name: &str, row: usize) -> Option<Vec<f32>> {
-        let vectors = self.vector_column(name)?;
+        let vectors = self.vector_column(name).filter(|vectors| !vectors.is_null(row))?;
         let row_bytes = vectors.bytes.len() / self.len().max(1);
         let bytes = vectors.bytes.get(row * row_bytes..(row + 1) * row_bytes)?;
         vectors.element.map(|element| decode(element, bytes))
@@ -181,6 +202,7 @@ impl Rows {
     pub fn value(&self, name: &str, row: usize) -> Option<Value<'_>> {
         match self.scalar_column(name) {
             Some(scalars) => scalars.value(row),
+            None if self.vector_column(name)?.is_null(row) => Some(Value::Null),
             None => self.vector(name, row).map(Value::Vector),
         }
     }
@@ -234,6 +256,12 @@ impl Rows {
             }
         }
         for (name, vectors) in &self.vectors {
+            let flags = vectors.nulls.len();
+            if flags != 0 && flags != rows {
+                return Err(Error::Invalid(format!(
+                    "vectors of `{name}` have {flags} null flags for {rows} ids; give one for each"
+                )));
+            }
             let bytes = vectors.bytes.len();
             if bytes == 0 || bytes % rows != 0 {
                 return Err(Error::Invalid(format!(
@@ -251,13 +279,14 @@ impl Rows {
     /// rows are then as they were.
     pub fn append(&mut self, other: Self) -> Result<()> {
         self.check_same_columns(&other)?;
+        let rows = self.len()..self.len() + other.len();
         match (&mut self.ids, other.ids) {
             (Ids::Int(ids), Ids::Int(more)) => ids.extend(more),
             (Ids::Str(ids), Ids::Str(more)) => ids.extend(more),
             (Ids::Int(_) | Ids::Str(_), _) => {}
         }
         for ((_, vectors), (_, more)) in self.vectors.iter_mut().zip(&other.vectors) {
-            vectors.append(more);
+            vectors.append(more, &rows);
         }
         for ((_, scalars), (_, more)) in self.scalars.iter_mut().zip(other.scalars) {
             scalars.append(more);
@@ -294,8 +323,8 @@ impl Rows {
         use proto::column_values::Values;
         let vectors = self.vectors.into_iter().map(|(name, vectors)| proto::ColumnValues {
             name,
+            nulls: scalars::pack(&vectors.nulls),
             values: Some(Values::Vectors(vectors.into_message())),
-            nulls: Vec::new(),
         });
         let scalars = self.scalars.into_iter().map(|(name, scalars)| scalars.into_message(name));
         proto::RowBatch {
@@ -315,7 +344,8 @@ impl Rows {
             let name = column.name.clone();
             match column.values {
                 Some(Values::Vectors(vectors)) => {
-                    rows.vectors.push((name, Vectors::from_message(vectors)));
+                    let nulls = scalars::unpack(&column.nulls, rows.len());
+                    rows.vectors.push((name, Vectors::from_message(vectors).with_nulls(nulls)));
                 }
                 _ => rows.scalars.push((name, Scalars::from_message(column)?)),
             }

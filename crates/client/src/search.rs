@@ -133,7 +133,7 @@ impl<Queries> Search<Queries> {
         }
     }
 
-    /// Names the vector column; needed only if there are several.
+    /// Names the vector column. Default: the collection's [`default_vector`](crate::default_vector).
     #[must_use]
     pub fn vector_column(mut self, name: impl Into<String>) -> Self {
         self.vector_column = name.into();

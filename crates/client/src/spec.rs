@@ -44,7 +44,7 @@ impl CollectionSpec {
     /// Adds a vector column with the server's default index.
     #[must_use]
     pub fn vector(self, name: impl Into<String>, vector: VectorType) -> Self {
-        self.vector_column(name.into(), vector, None)
+        self.vector_column(VectorSpec::new(name, vector))
     }
 
     /// Adds a vector column with index parameters.
@@ -55,7 +55,21 @@ impl CollectionSpec {
         vector: VectorType,
         index: IndexSpec,
     ) -> Self {
-        self.vector_column(name.into(), vector, Some(convert::index(index)))
+        self.vector_column(VectorSpec::new(name, vector).with_index(index))
+    }
+
+    /// Adds a vector column, nullable or not.
+    #[must_use]
+    pub fn vector_column(mut self, column: VectorSpec) -> Self {
+        self.message.vectors.push(column.message);
+        self
+    }
+
+    /// Sets the vector column of searches that name none.
+    #[must_use]
+    pub fn default_vector(mut self, column: impl Into<String>) -> Self {
+        self.message.default_vector = column.into();
+        self
     }
 
     /// Adds a scalar column that has a value in every row.
@@ -97,23 +111,53 @@ impl CollectionSpec {
         &self.message.name
     }
 
-    fn vector_column(
-        mut self,
-        name: String,
-        vector: VectorType,
-        index: Option<proto::IndexSpec>,
-    ) -> Self {
-        self.message.vectors.push(proto::VectorColumn {
-            name,
+    pub(crate) fn into_message(self) -> proto::CollectionSpec {
+        self.message
+    }
+}
+
+/// Takes the declaration of a description or an export, to change it or to apply it elsewhere.
+impl From<proto::CollectionSpec> for CollectionSpec {
+    fn from(message: proto::CollectionSpec) -> Self {
+        Self { message }
+    }
+}
+
+/// The declaration of a vector column.
+#[derive(Clone, Debug, PartialEq)]
+pub struct VectorSpec {
+    message: proto::VectorColumn,
+}
+
+impl VectorSpec {
+    /// A column with a vector in every row, and the server's default index.
+    pub fn new(name: impl Into<String>, vector: VectorType) -> Self {
+        let message = proto::VectorColumn {
+            name: name.into(),
             dimension: u32::try_from(vector.dim()).unwrap_or(u32::MAX),
             element: convert::element(vector.element()).into(),
             metric: convert::metric(vector.metric()).into(),
-            index,
-        });
+            index: None,
+            nullable: false,
+        };
+        Self { message }
+    }
+
+    /// Lets rows have no vector. A search of the column does not find such rows.
+    #[must_use]
+    pub fn nullable(mut self) -> Self {
+        self.message.nullable = true;
         self
     }
 
-    pub(crate) fn into_message(self) -> proto::CollectionSpec {
+    /// Sets the index parameters.
+    #[must_use]
+    pub fn with_index(mut self, index: IndexSpec) -> Self {
+        self.message.index = Some(convert::index(index));
+        self
+    }
+
+    pub(crate) fn into_message(self) -> proto::VectorColumn {
         self.message
     }
 }
@@ -169,6 +213,13 @@ impl ColumnSpec {
     pub(crate) fn into_message(self) -> proto::ScalarColumn {
         self.message
     }
+}
+
+/// The vector column of searches that name none. There is none if searches must name theirs.
+pub fn default_vector(spec: &proto::CollectionSpec) -> Option<&proto::VectorColumn> {
+    let declared = spec.vectors.iter().find(|column| column.name == spec.default_vector);
+    let required = spec.vectors.iter().filter(|column| !column.nullable).count();
+    declared.or(spec.vectors.first().filter(|_| required <= 1))
 }
 
 /// The type of a vector column as a description of its collection has it.

@@ -13,6 +13,7 @@ mod reopen;
 mod schemas;
 mod state;
 
+pub(crate) use declaration::AddedIndex;
 pub(crate) use engines::{available, check_engines, check_some_engines};
 pub(crate) use groups::{Group, Outcome};
 pub(crate) use names::LiveCollection;

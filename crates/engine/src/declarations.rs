@@ -1,8 +1,8 @@
 //! Changes of the catalogue: collections and aliases.
 
 use crate::catalogue::{
-    CatalogueCommand, CatalogueOutcome, ColumnDrops, LiveCollection, Outcome, available, changes,
-    check_engines, check_some_engines, database_name,
+    AddedIndex, CatalogueCommand, CatalogueOutcome, ColumnDrops, LiveCollection, Outcome,
+    available, changes, check_engines, check_some_engines, database_name,
 };
 use crate::engine::Engine;
 use crate::request::{Applied, ApplyMode};
@@ -106,7 +106,7 @@ impl Engine {
         Ok(Applied { created: false, changes, segments_to_reindex })
     }
 
-    /// Adds a scalar column; its number is chosen, and rows that are there answer
+    /// Adds a column; its number is chosen, and rows that are there answer
     /// its default, or null.
     ///
     /// # Errors
@@ -119,9 +119,30 @@ impl Engine {
         column: Column,
         request: Option<RequestId>,
     ) -> Result<ColumnId> {
+        self.add_indexed_column(database, collection, column, None, request)
+    }
+
+    /// Adds a column, and sets the index if it is a vector column.
+    ///
+    /// # Errors
+    /// Those of [`add_column`](Self::add_column), and `Invalid` for the index.
+    pub fn add_indexed_column(
+        &self,
+        database: &str,
+        collection: &str,
+        column: Column,
+        index: Option<IndexSpec>,
+        request: Option<RequestId>,
+    ) -> Result<ColumnId> {
+        check_some_engines(index.iter().map(|index| (&column.name, index)))?;
         let info = self.collection(database, collection)?;
         let (database, collection) = (info.database.clone(), info.spec.name.clone());
-        let command = CatalogueCommand::AddColumn { database, collection, column };
+        let command = CatalogueCommand::AddColumn {
+            database,
+            collection,
+            column,
+            index: index.map(AddedIndex),
+        };
         let outcome = self.change(command, request)?;
         if let CatalogueOutcome::ColumnAdded(id) = outcome {
             Ok(id)
@@ -274,7 +295,8 @@ fn segments_to_reindex(live: &LiveCollection, spec: &CollectionSpec) -> Result<u
             return true;
         }
         let stays = |name: &str| spec.schema.column(name).is_some();
-        let columns = live.info.spec.schema.vectors();
+        let columns =
+            live.info.spec.schema.vectors().filter(|(column, _)| segment.has_vectors(column.id));
         columns.filter(|(column, _)| stays(&column.name)).any(|(column, kind)| {
             let wanted =
                 shard.would_have(sealed, (column.id, kind), &available(spec.index(&column.name)));

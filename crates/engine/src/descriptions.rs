@@ -151,6 +151,9 @@ fn describe_index(
     let wait = missing.and_then(|params| shard.build_waits(&sealed.file, kind, &params));
     let mut reason = match chosen {
         Some(chosen) if shard.has_choices(sealed) => chosen.choice.reason.clone(),
+        None if sealed.file.rows.vectors(column.id).is_none() => {
+            "its rows have no vectors in this column".to_owned()
+        }
         Some(_) | None => "the index is being chosen".to_owned(),
     };
     if let Some((built, chosen)) = built.zip(chosen)

@@ -29,7 +29,7 @@
 //! engine.create_collection("", CollectionSpec::new("points", schema), None)?;
 //!
 //! let vectors = vec![(ColumnId(1), VectorInput::Floats(vec![0.0, 0.0, 3.0, 4.0]))];
-//! let rows = RowBatch { ids: Ids::Int(vec![7, 8]), vectors, scalars: vec![] };
+//! let rows = RowBatch { ids: Ids::Int(vec![7, 8]), vectors, null_vectors: vec![], scalars: vec![] };
 //! let points = engine.collection("", "points")?;
 //! let (sender, receiver) = mpsc::channel();
 //! let done = Box::new(move |outcome| sender.send(outcome).expect("the receiver waits"));
@@ -51,6 +51,7 @@ mod declarations;
 mod descriptions;
 mod engine;
 mod explanation;
+mod export;
 mod handle;
 mod opening;
 mod options;
@@ -77,6 +78,7 @@ pub use engine::Engine;
 pub use explanation::{
     Analysis, Explain, ExplainedSegment, Explanation, Placement, SegmentAnalysis, WayRun,
 };
+pub use export::{Export, ExportPage, ExportPlace};
 pub use handle::CollectionHandle;
 pub use options::{Compaction, EngineOptions};
 pub use profile::{calibrate, machine_figures};
@@ -97,7 +99,7 @@ pub use vicinal_planner::{
     Candidate, Cost, Grounds, IndexForecast, Prediction, QueryMix, Recall, SearchPlan, Way,
 };
 pub use vicinal_segment::{AnswerMemory, MemoryOptions, Pressure};
-pub use vicinal_shard::document::check_document;
+pub use vicinal_shard::document::{Feature, check_document, encode_document};
 pub use vicinal_shard::{
     DeviceFigures, DeviceOptions, FileRole, Missing, RecallDrift, Selection, Space, Update,
     UpsertCondition, VerifiedFile, Write, WriteOutcome,

@@ -19,6 +19,11 @@ pub(crate) struct Reading {
 }
 
 impl Reading {
+    /// The same collection and segments, for a read that has already evaluated the filter.
+    pub(crate) fn without_filter(&self) -> Self {
+        Self { live: Arc::clone(&self.live), view: Arc::clone(&self.view), filter: None }
+    }
+
     /// About how long it takes to find the rows that pass.
     fn filter_nanos(&self) -> u64 {
         self.filter.as_ref().map_or(0, |filter| filter.estimated_nanos(&self.view))

@@ -17,7 +17,7 @@ pub type Done<T> = Box<dyn FnOnce(Result<T>) + Send>;
 /// A search of one collection for one or many queries.
 #[derive(Clone, Debug)]
 pub struct Search {
-    /// Name of the vector column; empty: the only one.
+    /// Name of the vector column; empty: the default.
     pub vector_column: String,
     /// The query vectors, one after another.
     pub queries: VectorInput,

@@ -12,6 +12,7 @@ use crate::catalogue::declaration;
 use crate::handle::CollectionHandle;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+use vicinal_shard::document::Feature;
 use vicinal_storage::SectionFile;
 use vicinal_types::{Cancel, CollectionSpec, Error, Result};
 
@@ -47,6 +48,13 @@ pub struct PinnedFile {
     /// Its name, unique among those of the collection.
     pub name: String,
     file: SectionFile,
+}
+
+impl SnapshotCollection {
+    /// The feature that a program needs to restore it, if any.
+    pub fn needs(&self) -> Option<Feature> {
+        declaration::needs(&self.spec)
+    }
 }
 
 impl PinnedFile {

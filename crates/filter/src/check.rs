@@ -132,6 +132,17 @@ impl<'a> Checker<'a> {
     }
 
     fn is_null(&mut self, node: &'a Node, is_negated: bool) -> Result<Plan, FilterError> {
+        // The caller supplies a vector column as bools, null in rows without a vector.
+        if let NodeKind::Column(name) = node.kind()
+            && let Some(column) = self.schema.column(name).filter(|column| column.vector.nullable)
+        {
+            return Ok(leaf(
+                ColumnRef::Column(column.id),
+                ScalarType::Bool,
+                Test::IsNull,
+                is_negated,
+            ));
+        }
         Ok(match self.operand(node)? {
             Operand::Constant(_) => Plan::Constant(is_negated),
             Operand::Unknown(_) => Plan::Constant(!is_negated),

@@ -15,8 +15,8 @@ use arrow_array::ArrayRef;
 use std::cmp::Ordering;
 use std::sync::OnceLock;
 use vicinal_types::{
-    Column, ColumnType, Error, IdType, Ids, Result, RowBatch, ScalarType, Schema, VectorInput,
-    VectorType,
+    Bitmap, Column, ColumnType, ElementType, Error, IdType, Ids, Metric, Result, RowBatch,
+    ScalarType, Schema, VectorInput, VectorType,
 };
 
 /// The columns that an answer holds.
@@ -26,6 +26,8 @@ pub struct Wanted<'a> {
     /// What the default of each column takes that rows have which are older; empty until it
     /// is asked for.
     defaults: Vec<OnceLock<Size>>,
+    /// Whether cosine vectors come as the floats that are stored with the same bits again.
+    is_export: bool,
 }
 
 impl<'a> Wanted<'a> {
@@ -60,7 +62,22 @@ impl<'a> Wanted<'a> {
             is_new
         });
         let defaults = columns.iter().map(|_| OnceLock::new()).collect();
-        Ok(Self { columns, defaults })
+        Ok(Self { columns, defaults, is_export: false })
+    }
+
+    /// All columns, in a form that can be written again without loss.
+    pub fn exported(schema: &'a Schema) -> Self {
+        let defaults = schema.columns().iter().map(|_| OnceLock::new()).collect();
+        Self { columns: schema.columns().iter().collect(), defaults, is_export: true }
+    }
+
+    /// The type in which the elements of a vector column come.
+    fn element(&self, kind: VectorType) -> ElementType {
+        if self.is_export && kind.metric() == Metric::Cosine {
+            ElementType::F32
+        } else {
+            kind.element()
+        }
     }
 }
 
@@ -97,7 +114,8 @@ pub fn fetch<'a>(
         IdType::Int64 => Ids::Int(sources.clone().map(int_id).collect()),
         IdType::String => Ids::Str(sources.clone().map(str_id).collect()),
     };
-    let mut batch = RowBatch { ids, vectors: Vec::new(), scalars: Vec::new() };
+    let mut batch =
+        RowBatch { ids, vectors: Vec::new(), null_vectors: Vec::new(), scalars: Vec::new() };
     if wanted.columns.is_empty() {
         return batch;
     }
@@ -106,8 +124,9 @@ pub fn fetch<'a>(
     for column in &wanted.columns {
         match column.kind {
             ColumnType::Vector(kind) => {
-                let vectors = fetch_vectors(column, kind, &sources);
-                batch.vectors.extend(vectors.map(|vectors| (column.id, vectors)));
+                let (vectors, nulls) = fetch_vectors(wanted, column, kind, &sources);
+                batch.vectors.push((column.id, vectors));
+                batch.null_vectors.extend(nulls.map(|nulls| (column.id, nulls)));
             }
             ColumnType::Scalar { scalar, .. } => {
                 let array = fetch_scalars(column, scalar, &blocks, &places);
@@ -169,18 +188,34 @@ pub fn fetch_scalars(
     columns::interleave(&arrays, &places.iter().map(place).collect::<Vec<_>>())
 }
 
-/// Vectors of a column; none if it was dropped while the rows were looked for.
-fn fetch_vectors(column: &Column, kind: VectorType, sources: &[Source<'_>]) -> Option<VectorInput> {
+/// Vectors of a column, and the rows that have none. Those get zeros.
+fn fetch_vectors(
+    wanted: &Wanted<'_>,
+    column: &Column,
+    kind: VectorType,
+    sources: &[Source<'_>],
+) -> (VectorInput, Option<Bitmap>) {
     let mut bytes = Vec::with_capacity(sources.len() * kind.row_bytes());
-    let mut norms = Vec::new();
-    for (rows, row) in sources {
-        let part = rows.vectors(column.id)?;
-        bytes.extend_from_slice(part.vectors.row(*row));
-        norms.extend(part.norms.as_ref().map(|norms| norms[*row as usize]));
+    let (mut norms, mut nulls) = (Vec::new(), None);
+    let is_cosine = kind.metric() == Metric::Cosine;
+    for (at, (rows, row)) in (0..).zip(sources) {
+        let part = rows.vectors(column.id);
+        if let Some(part) = part {
+            bytes.extend_from_slice(part.vectors.row(*row));
+        } else {
+            bytes.resize(bytes.len() + kind.row_bytes(), 0);
+            nulls.get_or_insert_with(|| Bitmap::new(sources.len())).insert(at);
+        }
+        if is_cosine {
+            norms.push(
+                part.and_then(|part| part.norms.as_ref()).map_or(1.0, |norms| norms[*row as usize]),
+            );
+        }
     }
-    let element = kind.element();
-    let is_cosine = !norms.is_empty();
-    let bytes =
-        if is_cosine { vectors::denormalise(element, kind.dim(), &bytes, &norms) } else { bytes };
-    Some(VectorInput::Packed { element, bytes: bytes.into() })
+    if is_cosine && wanted.is_export {
+        bytes = vectors::originals(kind, &bytes, &norms);
+    } else if is_cosine {
+        bytes = vectors::denormalise(kind.element(), kind.dim(), &bytes, &norms);
+    }
+    (VectorInput::Packed { element: wanted.element(kind), bytes: bytes.into() }, nulls)
 }

@@ -10,7 +10,7 @@ use crate::memory::{MemoryView, PlacedChunk};
 use crate::rows::Rows;
 use crate::sealed::{FilterHistory, PartialIndex, SealedView};
 use crate::view::{SegmentView, View};
-use arrow_array::{Array as _, ArrayRef};
+use arrow_array::{Array as _, ArrayRef, BooleanArray};
 use cache::{Kept, Part};
 use std::fmt;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ const CACHED_CHUNK_ROWS: u32 = 2_048;
 /// A filter that fits a schema, which also says what rows have that lack a column.
 pub struct CompiledFilter {
     filter: Filter,
-    /// The scalar columns that it reads.
+    /// The columns that it reads.
     columns: Vec<Column>,
     /// What rows must pass besides.
     also: Option<Box<Self>>,
@@ -281,6 +281,9 @@ impl CompiledFilter {
                     let ids: Vec<_> = blocks.iter().map(|rows| &rows.ids).collect();
                     columns::interleave(&ids, &places)
                 }
+                ColumnRef::Column(id) if self.is_vector(id) => {
+                    presence(id, sources.iter().map(|(rows, _)| *rows))
+                }
                 ColumnRef::Column(id) => {
                     let (own, scalar) = self.column(id).ok_or(EvaluateError::Missing(column))?;
                     fetch_scalars(own, scalar, &blocks, &places)
@@ -308,6 +311,10 @@ impl CompiledFilter {
         for &column in self.filter.columns() {
             let array = match column {
                 ColumnRef::Id => Some(&rows.ids),
+                ColumnRef::Column(id) if self.is_vector(id) => {
+                    columns.insert_repeated(column, presence(id, std::iter::once(rows)))?;
+                    continue;
+                }
                 ColumnRef::Column(id) => rows.scalars(id),
             };
             match array {
@@ -329,6 +336,10 @@ impl CompiledFilter {
         Ok(columns::constant(scalar, own.default.as_ref(), 1))
     }
 
+    fn is_vector(&self, id: ColumnId) -> bool {
+        self.columns.iter().any(|column| column.id == id && column.vector.nullable)
+    }
+
     /// A scalar column that it reads.
     fn column(&self, id: ColumnId) -> Option<(&Column, ScalarType)> {
         let column = self.columns.iter().find(|column| column.id == id)?;
@@ -337,6 +348,11 @@ impl CompiledFilter {
             ColumnType::Vector(_) => None,
         }
     }
+}
+
+/// A vector column as a filter reads it: null for each block without vectors.
+fn presence<'a>(column: ColumnId, blocks: impl Iterator<Item = &'a Rows>) -> ArrayRef {
+    Arc::new(blocks.map(|rows| rows.vectors(column).map(|_| true)).collect::<BooleanArray>())
 }
 
 /// Whether an index finds the rows of a test without looking at many values.

@@ -33,6 +33,9 @@ pub struct MemoryView {
     pub id: SegmentId,
     /// Whether it has stopped taking rows.
     pub is_frozen: bool,
+    /// Whether it grows beside the segment before it, for rows with other vector columns.
+    /// Siblings are frozen and sealed together.
+    pub is_sibling: bool,
     /// By ascending first row.
     pub chunks: Vec<PlacedChunk>,
     /// Its rows, deleted ones included.
@@ -80,6 +83,11 @@ struct IdEntry {
 }
 
 impl MemoryView {
+    /// Whether its rows have vectors in a column.
+    pub fn has_vectors(&self, column: ColumnId) -> bool {
+        self.chunks.first().is_some_and(|placed| placed.chunk.rows.vectors(column).is_some())
+    }
+
     /// The chunk that holds a row, and the row's place in it.
     #[inline]
     pub fn locate(&self, row: u32) -> (&Chunk, u32) {
@@ -138,6 +146,7 @@ impl MemorySegment {
         let view = MemoryView {
             id,
             is_frozen: false,
+            is_sibling: false,
             chunks: Vec::new(),
             row_count: 0,
             live: None,

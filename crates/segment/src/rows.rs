@@ -12,7 +12,7 @@ use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::Arc;
 use vicinal_index::Vectors;
-use vicinal_types::{ColumnId, Version};
+use vicinal_types::{ColumnId, Schema, Version};
 
 /// Rows of one segment, or a part of them; all columns have one length.
 #[derive(Clone, Debug)]
@@ -21,7 +21,7 @@ pub struct Rows {
     pub ids: ArrayRef,
     /// When each row was written.
     pub versions: Versions,
-    /// Those of every vector column that the collection has now, at least.
+    /// The vector columns that these rows have. Each row has a vector in each of them.
     pub vectors: Vec<(ColumnId, VectorPart)>,
     /// Those that the collection had when the rows were written: a column added
     /// since is missing, and every row has its default or null; one dropped
@@ -68,8 +68,8 @@ impl Rows {
         self.len() == 0
     }
 
-    /// The vectors of a column; none only for a reader that still knows a column
-    /// which was dropped before these rows were written.
+    /// The vectors of a column. There are none if it is null in all these rows, or was dropped
+    /// before they were written.
     #[inline]
     pub fn vectors(&self, column: ColumnId) -> Option<&VectorPart> {
         self.vectors.iter().find(|(id, _)| *id == column).map(|(_, part)| part)
@@ -87,6 +87,13 @@ impl Rows {
         let vectors = |rows: &Self| rows.vectors.iter().map(|(id, _)| *id).collect::<Vec<_>>();
         let scalars = |rows: &Self| rows.scalars.iter().map(|(id, _)| *id).collect::<Vec<_>>();
         vectors(self) == vectors(other) && scalars(self) == scalars(other)
+    }
+
+    /// Whether both lack the same nullable vector columns. Only then may they share a segment.
+    pub fn has_vectors_of(&self, other: &Self, schema: &Schema) -> bool {
+        schema
+            .nullable_vectors()
+            .all(|id| self.vectors(id).is_some() == other.vectors(id).is_some())
     }
 
     /// Bytes that the columns take.

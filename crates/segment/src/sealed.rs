@@ -277,6 +277,9 @@ impl SealedView {
 
     /// What the index over a vector column is, and whether it is to stay.
     pub fn index_name(&self, column: ColumnId) -> String {
+        if self.file.rows.vectors(column).is_none() {
+            return "none".to_owned();
+        }
         let index = self.index(column);
         let params = index.map_or(IndexParams::Flat, |index| index.index().params().with_seed(0));
         match index {

@@ -1,8 +1,12 @@
 //! Vectors at the door: checked, converted to the column's type, normalised.
 
+mod originals;
+
+pub(crate) use originals::originals;
+
 use bytes::Bytes;
 use half::{bf16, f16};
-use vicinal_types::{ElementType, Error, Metric, Result, VectorInput, VectorType};
+use vicinal_types::{Bitmap, ElementType, Error, Metric, Result, VectorInput, VectorType};
 
 /// How long a vector may be under L2 and inner product: the distance of any two is finite.
 const LENGTH_MAX: f64 = 9.2e18;
@@ -17,6 +21,8 @@ pub struct Encoded {
     pub bytes: Bytes,
     /// Cosine: the length of each vector before it was brought to length 1.
     pub norms: Option<Vec<f32>>,
+    /// The rows without a vector, if there are any. They hold placeholders.
+    pub nulls: Option<Bitmap>,
 }
 
 /// Checks `rows` vectors and brings them into the column's form.
@@ -38,7 +44,7 @@ pub fn encode(column: &str, kind: VectorType, rows: usize, input: &VectorInput) 
         if has_large(*given, bytes) {
             check_numbers(kind, &widen(*given, bytes)).map_err(|(row, what)| fault(row, what))?;
         }
-        return Ok(Encoded { bytes: bytes.clone(), norms: None });
+        return Ok(Encoded { bytes: bytes.clone(), norms: None, nulls: None });
     }
     let mut floats = to_floats(column, kind, input)?;
     check_numbers(kind, &floats).map_err(|(row, what)| fault(row, what))?;
@@ -54,7 +60,34 @@ pub fn encode(column: &str, kind: VectorType, rows: usize, input: &VectorInput) 
             fault(at / dim, format!("holds {value}, which {element} cannot hold"))
         })?
         .into();
-    Ok(Encoded { bytes, norms })
+    Ok(Encoded { bytes, norms, nulls: None })
+}
+
+/// Like [`encode`], but ignores the elements of the rows in `nulls`, which ranges over all rows.
+///
+/// # Errors
+/// Those of [`encode`].
+pub fn encode_with_nulls(
+    column: &str,
+    kind: VectorType,
+    nulls: &Bitmap,
+    input: &VectorInput,
+) -> Result<Encoded> {
+    /// Repeated, this byte is a valid vector of every element type and metric.
+    const PLACEHOLDER: u8 = 0x3c;
+    fn filled<T: Copy>(elements: &[T], nulls: &Bitmap, placeholder: T) -> Vec<T> {
+        let (mut elements, width) = (elements.to_vec(), elements.len() / nulls.len().max(1));
+        nulls.iter().for_each(|row| elements[row as usize * width..][..width].fill(placeholder));
+        elements
+    }
+    let input = match input {
+        VectorInput::Packed { element, bytes } => VectorInput::Packed {
+            element: *element,
+            bytes: filled(bytes, nulls, PLACEHOLDER).into(),
+        },
+        VectorInput::Floats(floats) => VectorInput::Floats(filled(floats, nulls, 1.0)),
+    };
+    Ok(Encoded { nulls: Some(nulls.clone()), ..encode(column, kind, nulls.len(), &input)? })
 }
 
 /// The original vectors of a cosine column, from unit vectors and lengths.

@@ -5,7 +5,7 @@ use crate::memory::MemoryView;
 use crate::rows::Rows;
 use crate::sealed::SealedView;
 use std::cmp::Ordering;
-use vicinal_types::{Error, Result, SegmentId};
+use vicinal_types::{ColumnId, Error, Result, SegmentId};
 
 /// What can be done where a segment is damaged. Its files are left where they are: the
 /// next start tries them again, perhaps with a copy of them in their place.
@@ -38,10 +38,18 @@ impl View {
         self.segments.iter().map(SegmentView::live_count).sum()
     }
 
-    /// Segments that wait for their files.
+    /// The segments that take rows. There is one, unless rows differ in their vector columns.
+    pub fn growing(&self) -> impl Iterator<Item = &MemoryView> {
+        self.segments.iter().rev().map_while(|segment| match segment {
+            SegmentView::Memory(memory) => (!memory.is_frozen).then_some(memory),
+            SegmentView::Sealed(_) => None,
+        })
+    }
+
+    /// Segments that wait for their files. Siblings count as one.
     pub fn frozen_count(&self) -> usize {
         let is_frozen = |segment: &&SegmentView| match segment {
-            SegmentView::Memory(memory) => memory.is_frozen,
+            SegmentView::Memory(memory) => memory.is_frozen && !memory.is_sibling,
             SegmentView::Sealed(_) => false,
         };
         self.segments.iter().filter(is_frozen).count()
@@ -68,6 +76,14 @@ impl View {
 }
 
 impl SegmentView {
+    /// Whether its rows have vectors in a column.
+    pub fn has_vectors(&self, column: ColumnId) -> bool {
+        match self {
+            Self::Memory(memory) => memory.has_vectors(column),
+            Self::Sealed(sealed) => sealed.file.rows.vectors(column).is_some(),
+        }
+    }
+
     /// The segment's number in its shard.
     pub fn id(&self) -> SegmentId {
         match self {

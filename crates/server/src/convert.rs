@@ -24,7 +24,8 @@ mod tests;
 
 pub(crate) use aggregate::{aggregate_in, aggregated_out};
 pub(crate) use collections::{
-    aliases_out, applied_out, description_out, gpu_out, node_out, spec_in, stats_out, summaries_out,
+    aliases_out, applied_out, description_out, gpu_out, new_column_in, node_out, spec_in, spec_out,
+    stats_out, summaries_out,
 };
 pub(crate) use explain::{explain_in, explanation_out};
 pub(crate) use filter::filter_in;
@@ -33,7 +34,6 @@ pub(crate) use rows::{
     columns_in, fetch_ids_in, order_by_in, positions_out, rows_in, rows_out, update_in, upsert_in,
     write_ids_in,
 };
-pub(crate) use scalar_columns::new_column_in;
 pub(crate) use search::{SearchIn, batch_in, batch_out, search_in, single_out};
 pub(crate) use snapshots::{
     create_snapshot_in, created_out, deleted_out, listed_out, progress_out, restore_snapshot_in,

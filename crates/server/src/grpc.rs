@@ -3,12 +3,14 @@
 mod admin;
 mod collections;
 mod dispatch;
+mod export;
 mod rows;
 mod search;
 mod snapshots;
 mod trials;
 
 pub(crate) use dispatch::{Dispatch, SERVICES};
+pub(crate) use export::RunningExports;
 pub(crate) use trials::RunningTrials;
 
 use crate::cache::ResultCache;
@@ -46,6 +48,8 @@ pub(crate) struct Node {
     pub snapshot_rate: u64,
     /// Indexes that are or were tried.
     pub trials: RunningTrials,
+    /// The places of running exports.
+    pub exports: RunningExports,
     /// Answers kept, if the configuration wants it.
     pub cache: Option<ResultCache>,
     /// Connections of the gRPC port.

@@ -5,7 +5,7 @@
 pub(crate) struct Rpc(&'static str);
 
 /// Paths and names of the RPCs; a test holds it against the descriptors.
-const RPCS: [(&str, &str); 31] = [
+const RPCS: [(&str, &str); 32] = [
     ("/vicinal.v1.Search/Search", "Search.Search"),
     ("/vicinal.v1.Search/SearchBatch", "Search.SearchBatch"),
     ("/vicinal.v1.Search/Explain", "Search.Explain"),
@@ -16,6 +16,7 @@ const RPCS: [(&str, &str); 31] = [
     ("/vicinal.v1.Rows/Get", "Rows.Get"),
     ("/vicinal.v1.Rows/Count", "Rows.Count"),
     ("/vicinal.v1.Rows/Scroll", "Rows.Scroll"),
+    ("/vicinal.v1.Rows/Export", "Rows.Export"),
     ("/vicinal.v1.Rows/Aggregate", "Rows.Aggregate"),
     ("/vicinal.v1.Rows/Flush", "Rows.Flush"),
     ("/vicinal.v1.Collections/CreateCollection", "Collections.CreateCollection"),

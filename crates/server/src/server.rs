@@ -6,7 +6,7 @@ use crate::connections::Connections;
 use crate::edge::Edge;
 use crate::gate::{Gate, GateLimits};
 use crate::gpu;
-use crate::grpc::{Api, Dispatch, Node, RunningTrials, SERVICES};
+use crate::grpc::{Api, Dispatch, Node, RunningExports, RunningTrials, SERVICES};
 use crate::http::{self, Observer, Phase};
 use crate::metrics::{self, Requests};
 use crate::snapshots::{self, Snapshots};
@@ -366,6 +366,7 @@ fn node(config: &Config, engine: Engine, clock: Arc<dyn Clock>, started: Instant
         default_timeout: duration_ms(config.limits.default_timeout_ms),
         message_bytes: config.limits.message_bytes,
         trials: RunningTrials::default(),
+        exports: RunningExports::default(),
         cache: ResultCache::new(config.cache.result_bytes),
         connections: Arc::new(Connections::new(config.limits.max_connections)),
     }

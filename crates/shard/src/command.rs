@@ -4,6 +4,7 @@ mod clock;
 mod filter;
 pub mod format;
 mod guard;
+mod nulls;
 mod update;
 
 pub use clock::{CommandClock, CommandTime};
@@ -11,6 +12,7 @@ pub(crate) use filter::decode_filter;
 pub use filter::encode_delete_where;
 pub(crate) use guard::{Guard, decode_guard};
 pub use guard::{expired, guard_parts, living, living_parts};
+pub(crate) use nulls::NullVectors;
 pub use update::{CheckedUpdate, encode_update};
 pub(crate) use update::{Updated, UpdatedRows, decode_update};
 
@@ -83,6 +85,13 @@ fn push_columns(
     for (column, encoded) in vectors {
         let bytes = encoded.bytes.clone();
         parts.push(Part { kind: PartKind::Vectors, column: *column, bytes });
+        if let Some(nulls) = &encoded.nulls {
+            parts.push(Part {
+                kind: PartKind::NullVectors,
+                column: *column,
+                bytes: format::encode_bitmap(nulls),
+            });
+        }
         if let Some(norms) = &encoded.norms {
             let bytes: Bytes = norms.iter().flat_map(|norm| norm.to_le_bytes()).collect();
             parts.push(Part { kind: PartKind::Norms, column: *column, bytes });
@@ -149,8 +158,13 @@ pub(crate) fn decode_rows(
     let ids = ids.and_then(|bytes| columns::format::decode(bytes).ok());
     let ids =
         ids.filter(|ids| array_to_ids(ids, schema.id_type()).is_some_and(|ids| ids.len() == len));
-    let vectors =
-        schema.vectors().map(|(column, kind)| Ok((column.id, parts.vectors(column.id, kind)?)));
+    let is_there = |column: &Column| {
+        !column.vector.nullable || parts.find(PartKind::Vectors, column.id).is_some()
+    };
+    let vectors = schema
+        .vectors()
+        .filter(|(column, _)| is_there(column))
+        .map(|(column, kind)| Ok((column.id, parts.vectors(column.id, kind)?)));
     let scalars = schema.scalars().filter_map(|(column, scalar, _)| parts.scalars(column, scalar));
     let scalars = scalars.chain(parts.dropped(schema));
     Ok(Rows {

@@ -289,12 +289,9 @@ impl Shard {
         (state.id_map_bytes(), state.history_bytes() + self.recorded_bytes())
     }
 
-    /// Bytes of rows in the segment that takes rows.
+    /// Bytes of rows in the segments that take rows.
     pub fn growing_bytes(&self) -> u64 {
-        match self.view.load().segments.last() {
-            Some(SegmentView::Memory(growing)) => growing.bytes() as u64,
-            Some(SegmentView::Sealed(_)) | None => 0,
-        }
+        self.view.load().growing().map(|growing| growing.bytes() as u64).sum()
     }
 
     /// Bytes that the next flushes write: of rows that no file has but the log, and of deletions

@@ -11,8 +11,8 @@ use std::hash::Hash;
 use vicinal_segment::{columns, vectors};
 use vicinal_types::limits::{self, COMMAND_BYTES_MAX};
 use vicinal_types::{
-    Column, ColumnId, Error, IdType, Ids, JsonError, Result, RowBatch, ScalarType, Schema,
-    VectorInput, check_json,
+    Bitmap, Column, ColumnId, Error, IdType, Ids, JsonError, Result, RowBatch, ScalarType, Schema,
+    VectorInput, VectorType, check_json,
 };
 
 /// Checks rows against the schema and brings them into stored form.
@@ -27,9 +27,12 @@ pub fn rows(schema: &Schema, batch: &RowBatch) -> Result<CheckedRows> {
     for (column, kind) in schema.vectors() {
         let given = batch.vectors.iter().find(|(id, _)| *id == column.id);
         let Some((_, input)) = given else {
+            if column.vector.nullable {
+                continue;
+            }
             return Err(Error::invalid(format!("vector column `{}` is missing", column.name)));
         };
-        encoded.push((column.id, vectors::encode(&column.name, kind, len, input)?));
+        encoded.push((column.id, encode_vectors(column, kind, len, input, &batch.null_vectors)?));
     }
     let mut scalars = Vec::new();
     for (column, scalar, nullable) in schema.scalars() {
@@ -51,6 +54,32 @@ pub fn rows(schema: &Schema, batch: &RowBatch) -> Result<CheckedRows> {
         }
     }
     Ok(CheckedRows { ids: batch.ids.clone(), vectors: encoded, scalars })
+}
+
+fn encode_vectors(
+    column: &Column,
+    kind: VectorType,
+    rows: usize,
+    input: &VectorInput,
+    nulls: &[(ColumnId, Bitmap)],
+) -> Result<vectors::Encoded> {
+    let name = &column.name;
+    let Some((_, nulls)) = nulls.iter().find(|(id, nulls)| *id == column.id && nulls.count() > 0)
+    else {
+        return vectors::encode(name, kind, rows, input);
+    };
+    if !column.vector.nullable {
+        return Err(Error::invalid(format!(
+            "vector column `{name}` takes no nulls; declare it nullable"
+        )));
+    }
+    if nulls.len() != rows {
+        let flags = nulls.len();
+        return Err(Error::invalid(format!(
+            "vector column `{name}` has {flags} null flags for {rows} rows"
+        )));
+    }
+    vectors::encode_with_nulls(name, kind, nulls, input)
 }
 
 /// What rows have in a column that they leave out.
@@ -89,7 +118,8 @@ pub fn update(schema: &Schema, update: &Update) -> Result<CheckedUpdate> {
     check_columns(schema, &update.vectors, &update.scalars)?;
     for (column, kind) in schema.vectors() {
         if let Some((_, input)) = update.vectors.iter().find(|(id, _)| *id == column.id) {
-            vectors.push((column.id, vectors::encode(&column.name, kind, len, input)?));
+            vectors
+                .push((column.id, encode_vectors(column, kind, len, input, &update.null_vectors)?));
         }
     }
     for (column, scalar, nullable) in schema.scalars() {

@@ -2,7 +2,7 @@
 
 use arrow_array::ArrayRef;
 use vicinal_filter::RowFilter;
-use vicinal_types::{ColumnId, Ids, RowBatch, ShardId, VectorInput};
+use vicinal_types::{Bitmap, ColumnId, Ids, RowBatch, ShardId, VectorInput};
 
 /// A write to one collection.
 #[derive(Clone, Debug)]
@@ -48,6 +48,8 @@ pub struct Update {
     pub rows: Selection,
     /// Vector columns.
     pub vectors: Vec<(ColumnId, VectorInput)>,
+    /// The rows that lose their vector, for those of `vectors` that have any.
+    pub null_vectors: Vec<(ColumnId, Bitmap)>,
     /// Scalar columns in their [`ScalarType::arrow`](vicinal_types::ScalarType::arrow)
     /// types.
     pub scalars: Vec<(ColumnId, ArrayRef)>,

@@ -68,5 +68,5 @@ pub use quota::{Quota, Quotas};
 pub use recall::{Among, RecallCurve, RecallTarget};
 pub use rows::{Ids, RowBatch, VectorInput};
 pub use scalar::{ArrayItem, ScalarType, ScalarValue, ValueError};
-pub use schema::{Column, ColumnType, IdType, Schema};
+pub use schema::{Column, ColumnType, IdType, Schema, VectorOptions};
 pub use vector::{ElementType, Metric, VectorType};

@@ -8,6 +8,17 @@ pub const DIM_MAX: u32 = 32_768;
 /// Columns of a collection.
 pub const COLUMNS_MAX: usize = 256;
 
+/// Nullable vector columns of a collection. Rows are kept in separate segments by the vectors
+/// they have, so six such columns can already make 64 segments out of one.
+pub const NULLABLE_VECTORS_MAX: usize = 6;
+
+/// Exports that a server runs at once. Each keeps replaced segments in memory and on disk.
+pub const EXPORTS_MAX: usize = 16;
+
+/// Seconds for which an export waits for its reader, or for room in the server, before it gives
+/// its segments back. It is long enough for a slow pipe.
+pub const EXPORT_IDLE_S_MAX: u64 = 600;
+
 /// Bytes of a database, collection, alias or column name.
 pub const NAME_BYTES_MAX: usize = 128;
 

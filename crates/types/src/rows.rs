@@ -1,6 +1,6 @@
 //! Rows on their way in and out, column by column.
 
-use crate::{ColumnId, ElementType, RowId};
+use crate::{Bitmap, ColumnId, ElementType, RowId};
 use arrow_array::ArrayRef;
 use bytes::Bytes;
 
@@ -32,8 +32,10 @@ pub enum VectorInput {
 pub struct RowBatch {
     /// Primary ids.
     pub ids: Ids,
-    /// Every vector column of the schema.
+    /// The vector columns. An absent one must be nullable, and is null in every row.
     pub vectors: Vec<(ColumnId, VectorInput)>,
+    /// The rows without a vector, for those of `vectors` that have any. Their elements are ignored.
+    pub null_vectors: Vec<(ColumnId, Bitmap)>,
     /// Scalar columns in their [`ScalarType::arrow`](crate::ScalarType::arrow)
     /// types; an absent column has its default in every row, or else is null there.
     pub scalars: Vec<(ColumnId, ArrayRef)>,

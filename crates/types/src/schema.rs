@@ -19,7 +19,7 @@ pub enum IdType {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ColumnType {
-    /// One vector a row, never null.
+    /// One vector a row, unless [`VectorOptions::nullable`] is set.
     Vector(VectorType),
     /// One value a row.
     Scalar {
@@ -48,6 +48,26 @@ pub struct Column {
     /// the collection's [`indexes`](crate::CollectionSpec::indexes).
     #[serde(default, skip_serializing_if = "ColumnIndex::is_auto")]
     pub index: ColumnIndex,
+    /// The options of a vector column. Scalar columns have none set.
+    #[serde(default, skip_serializing_if = "VectorOptions::is_plain")]
+    pub vector: VectorOptions,
+}
+
+/// The properties of a vector column that may change while it lives.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct VectorOptions {
+    /// Whether a row may have no vector. A search of the column does not find such rows.
+    pub nullable: bool,
+    /// Whether it is declared as the column of searches that name none.
+    pub is_default: bool,
+}
+
+impl VectorOptions {
+    /// Whether no option is set.
+    pub fn is_plain(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 /// The columns of a collection; at least one holds vectors.
@@ -73,7 +93,14 @@ impl Column {
             kind: ColumnType::Vector(kind),
             default: None,
             index: ColumnIndex::Auto,
+            vector: VectorOptions::default(),
         }
+    }
+
+    /// A vector column in which rows may have no vector.
+    pub fn nullable_vector(id: ColumnId, name: impl Into<String>, kind: VectorType) -> Self {
+        let vector = VectorOptions { nullable: true, is_default: false };
+        Self { vector, ..Self::vector(id, name, kind) }
     }
 
     /// A scalar column without a default.
@@ -84,7 +111,8 @@ impl Column {
         nullable: bool,
     ) -> Self {
         let kind = ColumnType::Scalar { scalar, nullable };
-        Self { id, name: name.into(), kind, default: None, index: ColumnIndex::Auto }
+        let vector = VectorOptions::default();
+        Self { id, name: name.into(), kind, default: None, index: ColumnIndex::Auto, vector }
     }
 
     fn check_default(&self) -> Result<()> {
@@ -161,7 +189,27 @@ impl Schema {
         if schema.vectors().next().is_none() {
             return Err(Error::invalid("a collection needs at least one vector column"));
         }
+        schema.check_vector_options()?;
         Ok(schema)
+    }
+
+    fn check_vector_options(&self) -> Result<()> {
+        if let Some((column, ..)) = self.scalars().find(|(column, ..)| !column.vector.is_plain()) {
+            let name = &column.name;
+            return Err(Error::invalid(format!(
+                "scalar column `{name}` has options of a vector column"
+            )));
+        }
+        if self.columns.iter().filter(|column| column.vector.is_default).count() > 1 {
+            return Err(Error::invalid("only one vector column can be the default"));
+        }
+        let (count, max) = (self.nullable_vectors().count(), limits::NULLABLE_VECTORS_MAX);
+        if count > max {
+            return Err(Error::invalid(format!(
+                "{count} nullable vector columns are more than the limit of {max}; drop one first"
+            )));
+        }
+        Ok(())
     }
 
     /// The name under which the primary id is known.
@@ -185,6 +233,16 @@ impl Schema {
         })
     }
 
+    /// The vector columns in which rows may have no vector.
+    pub fn nullable_vectors(&self) -> impl Iterator<Item = ColumnId> {
+        self.columns.iter().filter(|column| column.vector.nullable).map(|column| column.id)
+    }
+
+    /// The vector column that is declared as the default, if one is.
+    pub fn declared_default(&self) -> Option<(&Column, VectorType)> {
+        self.vectors().find(|(column, _)| column.vector.is_default)
+    }
+
     /// The scalar columns with their types and whether they are nullable.
     pub fn scalars(&self) -> impl Iterator<Item = (&Column, ScalarType, bool)> {
         self.columns.iter().filter_map(|column| match column.kind {
@@ -198,7 +256,8 @@ impl Schema {
         self.columns.iter().find(|column| column.name == name)
     }
 
-    /// The vector column of that name, or the only one if `name` is empty.
+    /// The vector column of that name, or the default if `name` is empty. Unless one is declared,
+    /// the default is the first. There is none if several columns are not nullable.
     ///
     /// # Errors
     /// [`Invalid`](crate::ErrorKind::Invalid) naming the columns there are.
@@ -206,14 +265,17 @@ impl Schema {
         let mut vectors = self.vectors();
         let found = match (name, vectors.next(), vectors.next()) {
             ("", Some(only), None) => Some(only),
-            ("", ..) => None,
+            ("", first, _) => self.declared_default().or_else(|| {
+                let required = self.vectors().filter(|(column, _)| !column.vector.nullable);
+                first.filter(|_| required.count() <= 1)
+            }),
             (name, ..) => self.vectors().find(|(column, _)| column.name == name),
         };
         found.ok_or_else(|| {
             let names: Vec<_> = self.vectors().map(|(column, _)| column.name.as_str()).collect();
             let names = names.join("`, `");
             Error::invalid(if name.is_empty() {
-                format!("the collection has several vector columns; name one of `{names}`")
+                format!("the collection has several vector columns; name one of `{names}`, or declare default_vector")
             } else {
                 format!("there is no vector column `{name}`; there are `{names}`")
             })

@@ -81,6 +81,7 @@ fn fill(engine: &Engine) {
             "tags" => ColumnIndex::Inverted,
             _ => ColumnIndex::Auto,
         },
+        vector: vicinal_types::VectorOptions::default(),
     });
     let schema = Schema::new(IdType::String, columns.collect()).expect("a right schema");
     let mut spec = CollectionSpec::new(NAME, schema);
@@ -126,7 +127,7 @@ fn rows(range: std::ops::Range<i64>) -> RowBatch {
     let scalars: [ArrayRef; 6] =
         [words, numbers, are, parts, Arc::new(tags.finish()), Arc::new(small)];
     let scalars = (2..).map(ColumnId).zip(scalars).collect();
-    RowBatch { ids: ids(range), vectors, scalars }
+    RowBatch { ids: ids(range), vectors, scalars, null_vectors: Vec::new() }
 }
 
 fn in_pieces(disk: &SimDisk, path: PathBuf, bytes: Vec<u8>) -> (PathBuf, Stored) {

@@ -178,11 +178,7 @@ impl Scalars {
         };
         let kind = kind.ok_or_else(|| format!("column `{name}` has no scalar values"))?;
         let mut scalars = Self { kind, nulls: Vec::new() };
-        if !message.nulls.is_empty() {
-            let bit =
-                |row: usize| message.nulls.get(row / 8).is_some_and(|b| b >> (row % 8) & 1 == 1);
-            scalars.nulls = (0..scalars.len()).map(bit).collect();
-        }
+        scalars.nulls = unpack(&message.nulls, scalars.len());
         Ok(scalars)
     }
 }
@@ -194,12 +190,18 @@ fn nulls_of<T>(values: &[Option<T>]) -> Vec<bool> {
 }
 
 /// One bit a row, lowest first.
-fn pack(nulls: &[bool]) -> Vec<u8> {
+pub(super) fn pack(nulls: &[bool]) -> Vec<u8> {
     let byte = |rows: &[bool]| {
         let bits = rows.iter().enumerate();
         bits.fold(0, |byte, (bit, is_null)| byte | u8::from(*is_null) << bit)
     };
     nulls.chunks(8).map(byte).collect()
+}
+
+/// One flag a row, or nothing for an empty bitmap.
+pub(super) fn unpack(nulls: &[u8], rows: usize) -> Vec<bool> {
+    let bit = |row: usize| nulls.get(row / 8).is_some_and(|byte| byte >> (row % 8) & 1 == 1);
+    if nulls.is_empty() { Vec::new() } else { (0..rows).map(bit).collect() }
 }
 
 macro_rules! from_values {

@@ -212,3 +212,11 @@ async fn search_carries_what_was_asked_and_reads_what_was_found() {
     assert!(!params.allow_cached);
     assert_eq!(format!("{:?}", params.effort_kind), "Some(MinRecall(0.9))");
 }
+
+#[tokio::test]
+async fn an_export_that_ends_early_is_an_error() {
+    let server = server::start(Script::default()).await;
+    let mut export = connect(&server.address).await.collection("c").export().await.expect("a head");
+    let error = export.next_page().await.expect_err("a row is missing");
+    assert!(error.to_string().contains("an export of 1 rows ends after 0"), "{error}");
+}

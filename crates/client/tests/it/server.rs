@@ -159,6 +159,18 @@ type Answer<T> = Result<Response<T>, Status>;
 
 #[tonic::async_trait]
 impl proto::rows_server::Rows for Scripted {
+    type ExportStream = tokio_stream::Once<Result<proto::ExportResponse, Status>>;
+
+    /// Announces a row, and ends without it.
+    async fn export(
+        &self,
+        _: Request<proto::ExportRequest>,
+    ) -> Result<Response<Self::ExportStream>, Status> {
+        let spec = Some(proto::CollectionSpec::default());
+        let head = proto::ExportResponse { spec, row_count: 1, ..Default::default() };
+        Ok(Response::new(tokio_stream::once(Ok(head))))
+    }
+
     async fn insert(
         &self,
         request: Request<proto::InsertRequest>,

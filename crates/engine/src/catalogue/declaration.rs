@@ -10,7 +10,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 use vicinal_segment::StoredIndex;
-use vicinal_shard::document::Later;
+use vicinal_shard::document::{Feature, Later, VECTOR_OPTIONS};
 use vicinal_types::{
     CollectionSpec, Column, ColumnId, IdType, IndexSpec, Schema, SegmentLimits, Ttl,
 };
@@ -21,6 +21,10 @@ pub(crate) struct StoredSpec {
     spec: CollectionSpec,
     later: LaterParts,
 }
+
+/// The index of a vector column in the command that adds it.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct AddedIndex(#[serde(with = "StoredIndex")] pub(crate) IndexSpec);
 
 /// Fields that this program does not know, by the part of the declaration that has them.
 #[derive(Clone, Debug, Default)]
@@ -94,6 +98,11 @@ struct TtlFields<'a> {
     ttl: Cow<'a, Ttl>,
     #[serde(flatten)]
     later: Cow<'a, Later>,
+}
+
+/// The feature that a document with this declaration needs, if any.
+pub(crate) fn needs(spec: &CollectionSpec) -> Option<Feature> {
+    spec.schema.columns().iter().any(|column| !column.vector.is_plain()).then_some(VECTOR_OPTIONS)
 }
 
 /// Writes a declaration on its way into a document, as it stands in a command.

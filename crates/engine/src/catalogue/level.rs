@@ -9,11 +9,14 @@ use super::state::CatalogueCommand;
 use vicinal_types::{
     ArrayItem, CollectionSpec, Column, ColumnIndex, ColumnType, ElementType, IndexCodes,
     IndexEngine, IndexKind, IndexLayout, IndexObjective, IndexSpec, Metric, ScalarType,
-    SegmentLimits, Ttl,
+    SegmentLimits, Ttl, VectorOptions,
 };
 
 /// What nodes of all versions are able to do.
 const FIRST: u32 = 1;
+
+/// Nullable and default vector columns.
+const VECTOR_OPTIONS: u32 = 5;
 
 impl CatalogueCommand {
     /// The feature level that a node needs because of what is in the command.
@@ -26,7 +29,9 @@ impl CatalogueCommand {
                 spec,
                 drops: ColumnDrops::Refused | ColumnDrops::Allowed,
             } => of_declaration(spec),
-            Self::AddColumn { database: _, collection: _, column } => of_column(column),
+            Self::AddColumn { database: _, collection: _, column, index } => {
+                of_column(column).max(index.map_or(FIRST, |index| of_index(&index.0)))
+            }
             Self::DropColumn { database: _, collection: _, column: _ }
             | Self::Drop { database: _, name: _ }
             | Self::SetAlias { database: _, alias: _, collection: _ }
@@ -43,7 +48,9 @@ fn of_declaration(spec: &CollectionSpec) -> u32 {
     columns.chain(indexes.values().map(of_index)).fold(FIRST, u32::max)
 }
 
-fn of_column(Column { id: _, name: _, kind, default: _, index }: &Column) -> u32 {
+fn of_column(Column { id: _, name: _, kind, default: _, index, vector }: &Column) -> u32 {
+    let VectorOptions { nullable, is_default } = *vector;
+    let of_options = if nullable || is_default { VECTOR_OPTIONS } else { FIRST };
     let of_index = match index {
         ColumnIndex::Auto
         | ColumnIndex::None
@@ -56,7 +63,7 @@ fn of_column(Column { id: _, name: _, kind, default: _, index }: &Column) -> u32
         ColumnType::Vector(kind) => of_element(kind.element()).max(of_metric(kind.metric())),
         ColumnType::Scalar { scalar, nullable: _ } => of_scalar(*scalar),
     };
-    of_index.max(of_kind)
+    of_index.max(of_kind).max(of_options)
 }
 
 fn of_element(element: ElementType) -> u32 {

@@ -46,6 +46,12 @@ pub(crate) fn declared_schema(
             Some(declared) if declared.default != column.default => {
                 return refuse(format!("the default of column `{}`", column.name));
             }
+            Some(declared) if column.vector.nullable && !declared.vector.nullable => {
+                return Err(Error::invalid(format!(
+                    "vector column `{}` of collection `{name}` may have rows without a vector; declare it with `nullable: true`",
+                    column.name
+                )));
+            }
             Some(_) => {}
             None => match drops {
                 ColumnDrops::Allowed => schema = without_column(&schema, &column.name)?,
@@ -59,9 +65,8 @@ pub(crate) fn declared_schema(
         }
     }
     let indexed = schema.columns().iter().map(|column| {
-        let declared = to.schema.column(&column.name);
-        let index = declared.map_or(column.index, |declared| declared.index);
-        Column { index, ..column.clone() }
+        let declared = to.schema.column(&column.name).unwrap_or(column);
+        Column { index: declared.index, vector: declared.vector, ..column.clone() }
     });
     schema = Schema::new(schema.id_type(), indexed.collect())?;
     let is_new = |column: &&Column| from.schema.column(&column.name).is_none();
@@ -71,7 +76,7 @@ pub(crate) fn declared_schema(
     Ok(schema)
 }
 
-/// A schema with a scalar column behind the others; rows that are there already
+/// A schema with a column behind the others; rows that are there already
 /// answer its default, or null.
 ///
 /// # Errors
@@ -82,9 +87,9 @@ pub(crate) fn with_column(schema: &Schema, column: Column) -> Result<Schema> {
         return Err(Error::already_exists(format!("there is a column `{name}` already")));
     }
     match column.kind {
-        ColumnType::Vector(_) => {
+        ColumnType::Vector(_) if !column.vector.nullable => {
             return Err(Error::invalid(format!(
-                "vector column `{name}` cannot be added: the rows that are there have no vectors for it; declare a new collection and point an alias at it"
+                "vector column `{name}` cannot be added: the rows that are there have no vectors for it; declare it with `nullable: true`"
             )));
         }
         ColumnType::Scalar { nullable: false, .. } if column.default.is_none() => {
@@ -92,7 +97,7 @@ pub(crate) fn with_column(schema: &Schema, column: Column) -> Result<Schema> {
                 "column `{name}` cannot be added: the rows that are there have no value for it; make it nullable or give it a default"
             )));
         }
-        ColumnType::Scalar { .. } => {}
+        ColumnType::Scalar { .. } | ColumnType::Vector(_) => {}
     }
     Schema::new(schema.id_type(), schema.columns().iter().cloned().chain([column]).collect())
 }
@@ -144,6 +149,10 @@ pub(crate) fn changes(from: &CollectionSpec, to: &CollectionSpec) -> Vec<Change>
     }
     let ttl = |spec: &CollectionSpec| spec.ttl.as_ref().map(|ttl| ttl.column.clone());
     compare("ttl.column".to_owned(), ttl(from).unwrap_or_else(none), ttl(to).unwrap_or_else(none));
+    let default = |spec: &CollectionSpec| {
+        spec.schema.declared_default().map_or_else(none, |(column, _)| format!("`{}`", column.name))
+    };
+    compare("default_vector".to_owned(), default(from), default(to));
     let (a, b) = (from.segments, to.segments);
     for (field, from, to) in [
         ("max_rows", a.max_rows, b.max_rows),
@@ -153,9 +162,9 @@ pub(crate) fn changes(from: &CollectionSpec, to: &CollectionSpec) -> Vec<Change>
         compare(format!("segments.{field}"), from.to_string(), to.to_string());
     }
     for (column, _) in from.schema.vectors() {
-        if to.schema.column(&column.name).is_none() {
-            continue;
-        }
+        let Some(declared) = to.schema.column(&column.name) else { continue };
+        let (was, is) = (column.vector.nullable, declared.vector.nullable);
+        compare(format!("vectors.{}.nullable", column.name), was.to_string(), is.to_string());
         let (a, b) = (from.index(&column.name), to.index(&column.name));
         for ((name, from), (_, to)) in a.fields().into_iter().zip(b.fields()) {
             compare(format!("vectors.{}.index.{name}", column.name), from, to);
@@ -176,7 +185,8 @@ fn field_of(column: &Column) -> String {
 fn kind_of(column: &Column) -> String {
     match column.kind {
         ColumnType::Vector(kind) => {
-            format!("{} × {}, {}", kind.element(), kind.dim(), kind.metric())
+            let nullable = if column.vector.nullable { ", nullable" } else { "" };
+            format!("{} × {}, {}{nullable}", kind.element(), kind.dim(), kind.metric())
         }
         ColumnType::Scalar { scalar, nullable } => {
             let nullable = if nullable { ", nullable" } else { "" };

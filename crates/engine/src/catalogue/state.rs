@@ -7,7 +7,7 @@ mod restore;
 pub(crate) use restore::Restored;
 
 use super::database_name;
-use super::declaration::{self, StoredSpec};
+use super::declaration::{self, AddedIndex, StoredSpec};
 use super::schemas::{ColumnDrops, declared_schema, with_column, without_column};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;
@@ -58,7 +58,13 @@ pub(crate) enum CatalogueCommand {
         drops: ColumnDrops,
     },
     /// Adds a column; its number is the catalogue's to give.
-    AddColumn { database: String, collection: String, column: Column },
+    AddColumn {
+        database: String,
+        collection: String,
+        column: Column,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        index: Option<AddedIndex>,
+    },
     /// Drops a column.
     DropColumn { database: String, collection: String, column: String },
     /// Drops a collection and its aliases.
@@ -224,11 +230,16 @@ impl State {
     /// # Errors
     /// `Corrupt` for what no program writes, `Invalid` for what a later one wrote.
     pub(crate) fn decode(bytes: &[u8], dir: &Path) -> Result<Self> {
-        document::decode(&format!("the catalogue in {}", dir.display()), bytes)
+        let mut state: Self =
+            document::decode(&format!("the catalogue in {}", dir.display()), bytes)?;
+        // The needs are worked out anew whenever the document is written.
+        state.later.remove("needs");
+        Ok(state)
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
-        serde_json::to_vec(self).expect("names, numbers and lists are always JSON")
+        let needs = self.collections.values().filter_map(|entry| declaration::needs(&entry.spec));
+        document::encode_document(self, needs).into_bytes()
     }
 
     pub(crate) fn applied(&self) -> LogPosition {
@@ -273,8 +284,8 @@ impl State {
                 self.restore(database, spec, (schema_version, next_column), restored)
             }
             CatalogueCommand::Alter { database, spec, drops } => self.alter(&database, spec, drops),
-            CatalogueCommand::AddColumn { database, collection, column } => {
-                self.add_column(&database, &collection, column)
+            CatalogueCommand::AddColumn { database, collection, column, index } => {
+                self.add_column(&database, &collection, column, index)
             }
             CatalogueCommand::DropColumn { database, collection, column } => {
                 self.drop_column(&database, &collection, &column)
@@ -371,10 +382,18 @@ impl State {
         database: &str,
         collection: &str,
         column: Column,
+        index: Option<AddedIndex>,
     ) -> Result<CatalogueOutcome> {
         let entry = self.existing_entry(database, collection)?;
         let id = entry.next_column();
-        entry.set_schema(with_column(&entry.spec.schema, Column { id, ..column })?);
+        let mut spec = CollectionSpec::clone(&entry.spec);
+        spec.indexes.extend(index.map(|AddedIndex(index)| (column.name.clone(), index)));
+        spec.schema = with_column(&spec.schema, Column { id, ..column })?;
+        if index.is_some() {
+            spec.check()?;
+        }
+        entry.set_schema(spec.schema);
+        entry.spec.indexes = spec.indexes;
         Ok(CatalogueOutcome::ColumnAdded(id))
     }
 
@@ -493,7 +512,7 @@ mod tests {
     fn add(name: &str) -> CatalogueCommand {
         let column = Column::scalar(ColumnId(0), name, ScalarType::Int8, true);
         let (database, collection) = ("d".to_owned(), "c".to_owned());
-        CatalogueCommand::AddColumn { database, collection, column }
+        CatalogueCommand::AddColumn { database, collection, column, index: None }
     }
 
     fn drop(name: &str) -> CatalogueCommand {

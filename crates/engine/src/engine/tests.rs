@@ -66,7 +66,7 @@ fn changes_before() -> impl Iterator<Item = (&'static str, CatalogueCommand)> {
     [
         ("create", create("c")),
         ("create_another", create("gone")),
-        ("add_column", CatalogueCommand::AddColumn { database, collection, column }),
+        ("add_column", CatalogueCommand::AddColumn { database, collection, column, index: None }),
     ]
     .into_iter()
 }
@@ -118,7 +118,7 @@ fn rows(ids: &[i64], word: &str, until: Option<i64>) -> RowBatch {
         (ColumnId(5), Arc::new(Int64Array::from(vec![until; ids.len()]))),
     ];
     let vectors = vec![(ColumnId(1), vectors()), (ColumnId(2), vectors())];
-    RowBatch { ids: Ids::Int(ids.to_vec()), vectors, scalars }
+    RowBatch { ids: Ids::Int(ids.to_vec()), vectors, scalars, null_vectors: Vec::new() }
 }
 
 fn filter(text: &str) -> RowFilter {
@@ -132,7 +132,9 @@ fn writes() -> Vec<(&'static str, Write)> {
     let words = |word: &str, len| -> Vec<(ColumnId, ArrayRef)> {
         vec![(ColumnId(3), Arc::new(StringArray::from(vec![word; len])))]
     };
-    let update = |rows, scalars| Write::Update(Update { rows, vectors: Vec::new(), scalars });
+    let update = |rows, scalars| {
+        Write::Update(Update { rows, vectors: Vec::new(), scalars, null_vectors: Vec::new() })
+    };
     let existing = UpsertCondition {
         filter: Some(filter(r"word matches r'^\w+$' and number > {ten}")),
         missing: Missing::LeaveOut,

@@ -6,3 +6,4 @@ mod defaults;
 mod documents;
 mod names;
 mod reopening;
+mod vector_columns;

@@ -64,6 +64,7 @@ pub(crate) fn spec(metric: Metric) -> CollectionSpec {
         kind,
         default: None,
         index: ColumnIndex::Auto,
+        vector: vicinal_types::VectorOptions::default(),
     });
     let schema = Schema::new(IdType::Int64, columns.collect()).expect("a right schema");
     let mut spec = CollectionSpec::new(NAME, schema);
@@ -96,6 +97,7 @@ pub(crate) fn rows(ids: &[i64], form: i64) -> RowBatch {
             (ColumnId(2), Arc::new(arrow_array::StringArray::from(words))),
             (ColumnId(3), Arc::new(arrow_array::Int64Array::from(numbers))),
         ],
+        null_vectors: Vec::new(),
     }
 }
 

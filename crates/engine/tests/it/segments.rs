@@ -1,6 +1,7 @@
 //! Segments from their first row to merges and snapshots.
 
 mod compaction;
+pub(crate) mod export;
 mod life;
 pub(crate) mod power;
 pub(crate) mod snapshot;

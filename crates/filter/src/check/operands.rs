@@ -78,6 +78,10 @@ impl<'a> Checker<'a> {
             ColumnType::Scalar { scalar, .. } => {
                 Ok(Operand::Column(ColumnRef::Column(column.id), scalar))
             }
+            ColumnType::Vector(_) if column.vector.nullable => self.fail(
+                node.span.clone(),
+                format!("`{name}` is a vector column; a filter can only ask whether it `is null`"),
+            ),
             ColumnType::Vector(_) => self.fail(
                 node.span.clone(),
                 format!("`{name}` is a vector column; a filter reads scalar columns only"),

@@ -50,7 +50,9 @@ impl Wanted<'_> {
         };
         for (column, default) in self.columns.iter().zip(&self.defaults) {
             size += match column.kind {
-                ColumnType::Vector(kind) => Size { bytes: kind.row_bytes(), numbers: 0 },
+                ColumnType::Vector(kind) => {
+                    Size { bytes: self.element(kind).row_bytes(kind.dim()), numbers: 0 }
+                }
                 ColumnType::Scalar { scalar, .. } => match rows.scalars(column.id) {
                     Some(values) => of_values(scalar, values, at..at + 1),
                     // The row is older than the column.

@@ -16,6 +16,7 @@
 //! the catalogue's: columns are found by their numbers. A scalar column without a
 //! section was added after the file was written; a section without a column is of one
 //! that was dropped, and kept for deletes by filter that may be applied again.
+//! A nullable vector column without a section is null in all rows of the file.
 
 use super::IdIndex;
 use crate::columns;
@@ -120,12 +121,14 @@ fn write_vectors(
     parts: &[SegmentPart<'_>],
     column: ColumnId,
 ) -> Result<(), SegmentError> {
-    // Vector columns only ever go: what the schema has, every block has.
+    if parts.iter().all(|part| part.rows.vectors(column).is_none()) {
+        return Ok(());
+    }
     let parts: Vec<_> = parts
         .iter()
         .map(|part| {
             let vectors = part.rows.vectors(column);
-            (&part.kept, vectors.expect("rows have every vector column that is there now"))
+            (&part.kept, vectors.expect("the rows of a segment have the same vector columns"))
         })
         .collect();
     writer.begin(VECTORS + column.0, SECTION_VERSION)?;
@@ -258,8 +261,12 @@ pub(crate) fn read_segment(file: &SectionFile, schema: &Schema) -> Result<(Rows,
         return Err(file.wrong("the id column"));
     }
     let len = ids.len();
-    let vectors =
-        schema.vectors().map(|(column, kind)| Ok((column.id, file.vectors(column.id, kind, len)?)));
+    let is_there =
+        |column: &Column| !column.vector.nullable || file.file.has_section(VECTORS + column.id.0);
+    let vectors = schema
+        .vectors()
+        .filter(|(column, _)| is_there(column))
+        .map(|(column, kind)| Ok((column.id, file.vectors(column.id, kind, len)?)));
     let vectors = vectors.collect::<Result<Vec<_>>>()?;
     let mut scalars: Vec<(ColumnId, ArrayRef)> = Vec::new();
     for (declared, scalar, _) in schema.scalars() {

@@ -26,6 +26,9 @@ pub(super) struct Taught {
 impl Question {
     /// The rows of a segment that may be found, and what leads to them.
     pub fn passing(&self, segment: &SegmentView) -> Result<Passing> {
+        if !segment.has_vectors(self.column) {
+            return Ok(Passing::default());
+        }
         let Some(filter) = &self.filter else { return Ok(Passing::live(segment)) };
         let mut passing = filter.passing(segment, &self.cancel)?;
         if let (SegmentView::Sealed(sealed), Some(found)) = (segment, &passing.found) {

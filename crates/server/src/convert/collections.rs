@@ -32,11 +32,16 @@ pub(crate) fn spec_in(
     let mut indexes = BTreeMap::new();
     let mut ids = (1..).map(ColumnId);
     for (vector, id) in spec.vectors.into_iter().zip(&mut ids) {
-        let element = element_in(vector.element)?.unwrap_or(ElementType::F32);
-        let metric = metric_in(&vector.name, vector.metric)?;
-        let kind = VectorType::new(vector.dimension, element, metric)?;
-        indexes.insert(vector.name.clone(), index_in(vector.index.unwrap_or_default(), index)?);
-        columns.push(Column::vector(id, vector.name, kind));
+        let (mut column, index) = vector_column_in(id, vector, index)?;
+        column.vector.is_default = column.name == spec.default_vector;
+        indexes.insert(column.name.clone(), index);
+        columns.push(column);
+    }
+    if !spec.default_vector.is_empty() && !indexes.contains_key(&spec.default_vector) {
+        let name: String = spec.default_vector.chars().take(limits::NAME_BYTES_MAX).collect();
+        return Err(Error::invalid(format!(
+            "default_vector {name:?} is not among the vector columns; name one of them, or leave it out"
+        )));
     }
     for (column, id) in spec.columns.into_iter().zip(ids) {
         columns.push(scalar_column_in(id, column)?);
@@ -52,7 +57,41 @@ pub(crate) fn spec_in(
     Ok(spec)
 }
 
-fn spec_out(spec: &CollectionSpec) -> v1::CollectionSpec {
+/// Parses a column to be added, and the index of a vector column. The engine gives the number.
+pub(crate) fn new_column_in(
+    scalar: Option<v1::ScalarColumn>,
+    vector: Option<v1::VectorColumn>,
+    index: IndexSpec,
+) -> Result<(Column, Option<IndexSpec>)> {
+    match (scalar, vector) {
+        (Some(scalar), None) => Ok((scalar_column_in(ColumnId::default(), scalar)?, None)),
+        (None, Some(vector)) => {
+            let vector = v1::VectorColumn { nullable: true, ..vector };
+            let (column, index) = vector_column_in(ColumnId::default(), vector, index)?;
+            Ok((column, Some(index)))
+        }
+        (None, None) => Err(Error::invalid("there is no column; set `column` or `vector`")),
+        (Some(_), Some(_)) => {
+            Err(Error::invalid("both `column` and `vector` are set; add them one by one"))
+        }
+    }
+}
+
+fn vector_column_in(
+    id: ColumnId,
+    vector: v1::VectorColumn,
+    index: IndexSpec,
+) -> Result<(Column, IndexSpec)> {
+    let element = element_in(vector.element)?.unwrap_or(ElementType::F32);
+    let metric = metric_in(&vector.name, vector.metric)?;
+    let kind = VectorType::new(vector.dimension, element, metric)?;
+    let mut column = Column::vector(id, vector.name, kind);
+    column.vector.nullable = vector.nullable;
+    Ok((column, index_in(vector.index.unwrap_or_default(), index)?))
+}
+
+/// A declaration as a message.
+pub(crate) fn spec_out(spec: &CollectionSpec) -> v1::CollectionSpec {
     let vector = |(column, kind): (&Column, VectorType)| v1::VectorColumn {
         name: column.name.clone(),
         // Cannot be cut off: a dimension is made from a u32.
@@ -60,7 +99,9 @@ fn spec_out(spec: &CollectionSpec) -> v1::CollectionSpec {
         element: element_out(kind.element()).into(),
         metric: metric_out(kind.metric()).into(),
         index: Some(index_out(spec.index(&column.name))),
+        nullable: column.vector.nullable,
     };
+    let default_vector = spec.schema.declared_default().map(|(column, _)| column.name.clone());
     v1::CollectionSpec {
         name: spec.name.clone(),
         id_type: id_type_out(spec.schema.id_type()).into(),
@@ -76,6 +117,7 @@ fn spec_out(spec: &CollectionSpec) -> v1::CollectionSpec {
             max_interval_s: spec.segments.max_interval_s,
         }),
         ttl: spec.ttl.as_ref().map(|ttl| v1::Ttl { column: ttl.column.clone() }),
+        default_vector: default_vector.unwrap_or_default(),
     }
 }
 

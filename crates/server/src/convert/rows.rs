@@ -1,7 +1,7 @@
 //! Ids, rows and the positions of writes.
 
 use super::filter_in;
-use super::scalars::{kind_of, scalars_in, scalars_out};
+use super::scalars::{kind_of, null_vectors_in, null_vectors_out, scalars_in, scalars_out};
 use super::vectors::{Target, vectors_out};
 use arrow_array::ArrayRef;
 use std::collections::BTreeSet;
@@ -11,16 +11,16 @@ use vicinal_engine::{
     Collection, Direction, Missing, OrderBy, Selection, Update, UpsertCondition, Write,
 };
 use vicinal_types::{
-    Column, ColumnId, ColumnType, Error, IdType, Ids, Result, RowBatch, ShardId, VectorInput,
-    limits,
+    Bitmap, Column, ColumnId, ColumnType, Error, IdType, Ids, Result, RowBatch, ShardId,
+    VectorInput, limits,
 };
 
 /// Parses the rows of a write against the collection's columns.
 pub(crate) fn rows_in(collection: &Collection, rows: Option<v1::RowBatch>) -> Result<RowBatch> {
     let rows = rows.ok_or_else(|| Error::invalid("there are no rows; set `rows`"))?;
     let ids = write_ids_in(collection, rows.ids)?;
-    let Given { vectors, scalars } = given_in(collection, ids.len(), rows.columns)?;
-    Ok(RowBatch { ids, vectors, scalars })
+    let Given { vectors, null_vectors, scalars } = given_in(collection, ids.len(), rows.columns)?;
+    Ok(RowBatch { ids, vectors, null_vectors, scalars })
 }
 
 /// Parses an upsert against the collection's columns.
@@ -57,14 +57,15 @@ pub(crate) fn update_in(
             (rows, len)
         }
     };
-    let Given { vectors, scalars } = given_in(collection, len, columns)?;
-    Ok(Update { rows, vectors, scalars })
+    let Given { vectors, null_vectors, scalars } = given_in(collection, len, columns)?;
+    Ok(Update { rows, vectors, null_vectors, scalars })
 }
 
 /// Columns of a write.
 #[derive(Default)]
 struct Given {
     vectors: Vec<(ColumnId, VectorInput)>,
+    null_vectors: Vec<(ColumnId, Bitmap)>,
     scalars: Vec<(ColumnId, ArrayRef)>,
 }
 
@@ -104,11 +105,13 @@ fn column_in(
                     )));
                 }
             };
-            if !values.nulls.is_empty() {
+            if !values.nulls.is_empty() && !column.vector.nullable {
                 return Err(Error::invalid(format!(
-                    "column `{name}` holds vectors, which are never null"
+                    "column `{name}` holds vectors, which are never null unless it is declared nullable"
                 )));
             }
+            let nulls = null_vectors_in(name, rows, &values.nulls)?;
+            given.null_vectors.extend(nulls.map(|nulls| (column.id, nulls)));
             let target = Target { collection: &collection.spec.name, column: name, kind };
             given.vectors.push((column.id, target.parse_rows(vectors, rows)?));
         }
@@ -122,7 +125,7 @@ fn column_in(
 
 /// Turns rows into columns with names.
 pub(crate) fn rows_out(collection: &Collection, rows: RowBatch) -> Result<v1::RowBatch> {
-    let RowBatch { ids, vectors, scalars } = rows;
+    let RowBatch { ids, vectors, null_vectors, scalars } = rows;
     let mut columns = Vec::with_capacity(vectors.len() + scalars.len());
     for (id, array) in scalars {
         // Added after the request was parsed: not for this answer.
@@ -139,7 +142,9 @@ pub(crate) fn rows_out(collection: &Collection, rows: RowBatch) -> Result<v1::Ro
     for (id, input) in vectors {
         let Some(column) = column_numbered(collection, id) else { continue };
         let values = Some(Values::Vectors(vectors_out(input)));
-        columns.push(v1::ColumnValues { name: column.name.clone(), values, nulls: Vec::new() });
+        let nulls = null_vectors.iter().find(|(column, _)| *column == id);
+        let nulls = nulls.map_or_else(Vec::new, |(_, nulls)| null_vectors_out(nulls));
+        columns.push(v1::ColumnValues { name: column.name.clone(), values, nulls });
     }
     Ok(v1::RowBatch { ids: Some(ids_out(ids)), columns })
 }

@@ -9,7 +9,7 @@ use flat::{Flat, Misfit};
 use std::sync::Arc;
 use vicinal_api::v1;
 use vicinal_api::v1::column_values::Values;
-use vicinal_types::{ArrayItem, Error, Result, ScalarType, limits};
+use vicinal_types::{ArrayItem, Bitmap, Error, Result, ScalarType, limits};
 
 /// Parses `rows` values of a scalar column.
 pub(super) fn scalars_in(
@@ -151,6 +151,21 @@ pub(super) fn kind_of(values: &Values) -> &'static str {
         Values::Json(_) => "json",
         Values::Arrays(_) => "arrays",
     }
+}
+
+/// Parses the bitmap of rows without a vector; none if all have one.
+pub(super) fn null_vectors_in(name: &str, rows: usize, nulls: &[u8]) -> Result<Option<Bitmap>> {
+    let as_bitmap = |valid: NullBuffer| {
+        let words = valid.inner().bit_chunks().iter_padded().map(|word| !word);
+        Bitmap::from_words(words.take(rows.div_ceil(64)).collect(), rows)
+    };
+    Ok(nulls_in(name, rows, nulls)?.map(as_bitmap))
+}
+
+/// The rows without a vector as the bitmap of a message.
+pub(super) fn null_vectors_out(nulls: &Bitmap) -> Vec<u8> {
+    let bytes = nulls.words().iter().flat_map(|word| word.to_le_bytes());
+    bytes.take(nulls.len().div_ceil(8)).collect()
 }
 
 /// Parses the bitmap in which a set bit means null; Arrow's set bits mean valid.

@@ -45,6 +45,7 @@ fn collection(id_type: IdType) -> Collection {
         kind,
         default: None,
         index: ColumnIndex::Auto,
+        vector: vicinal_types::VectorOptions::default(),
     });
     Collection {
         id: CollectionId(1),

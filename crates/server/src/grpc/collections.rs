@@ -57,10 +57,10 @@ impl Api {
 
     async fn add(&self, request: Request<v1::AddColumnRequest>) -> Result<v1::AddColumnResponse> {
         let (call, request) = Call::open(request)?;
-        let column = convert::new_column_in(request.column)?;
+        let (column, index) = convert::new_column_in(request.column, request.vector, self.0.index)?;
         let (database, name) = (request.database, request.collection);
         self.change(&call, request.options.as_ref(), move |engine, request_id| {
-            engine.add_column(&database, &name, column, request_id)
+            engine.add_indexed_column(&database, &name, column, index, request_id)
         })
         .await?;
         Ok(v1::AddColumnResponse {})

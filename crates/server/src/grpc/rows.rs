@@ -209,6 +209,8 @@ impl Api {
 
 #[tonic::async_trait]
 impl Rows for Api {
+    type ExportStream = super::export::Answers;
+
     async fn insert(
         &self,
         request: Request<v1::InsertRequest>,
@@ -256,6 +258,13 @@ impl Rows for Api {
         request: Request<v1::ScrollRequest>,
     ) -> Result<Response<v1::ScrollResponse>, Status> {
         self.scroll_rows(request).await.map(Response::new).map_err(|error| status(&error))
+    }
+
+    async fn export(
+        &self,
+        request: Request<v1::ExportRequest>,
+    ) -> Result<Response<Self::ExportStream>, Status> {
+        self.export_rows(request).await.map(Response::new).map_err(|error| status(&error))
     }
 
     async fn aggregate(

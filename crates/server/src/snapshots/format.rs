@@ -137,7 +137,8 @@ impl FileHash {
 impl Manifest {
     /// The bytes that are kept.
     pub(super) fn encode(&self) -> Vec<u8> {
-        let body = serde_json::to_string(self).expect("names, numbers and lists are always JSON");
+        let needs = self.collections.iter().filter_map(|of| of.collection.needs());
+        let body = vicinal_engine::encode_document(self, needs);
         let hash = hash_of(body.as_bytes());
         format!("{MAGIC} {VERSION} {hash}\n{body}").into_bytes()
     }

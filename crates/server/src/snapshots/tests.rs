@@ -35,7 +35,7 @@ fn write(engine: &Engine, ids: std::ops::Range<i64>) {
     let ids: Vec<i64> = ids.collect();
     let floats = ids.iter().flat_map(|id| [*id as f32, 1.0]).collect();
     let vectors = vec![(ColumnId(1), VectorInput::Floats(floats))];
-    let rows = RowBatch { ids: Ids::Int(ids), vectors, scalars: vec![] };
+    let rows = RowBatch { ids: Ids::Int(ids), vectors, scalars: vec![], null_vectors: Vec::new() };
     engine.write_blocking("", "points", Write::Insert(rows), None).expect("an insert");
 }
 

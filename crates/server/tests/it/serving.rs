@@ -143,6 +143,7 @@ pub(crate) fn docs(name: &str) -> v1::CollectionSpec {
             element: v1::ElementType::F32.into(),
             metric: v1::Metric::L2.into(),
             index: None,
+            nullable: false,
         }],
         columns: vec![
             column("word", v1::ScalarType::String, true),
@@ -150,6 +151,7 @@ pub(crate) fn docs(name: &str) -> v1::CollectionSpec {
         ],
         segments: None,
         ttl: None,
+        default_vector: String::new(),
     }
 }
 

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use vicinal_filter::{Expression, Grammar, RowFilter, Value};
 use vicinal_segment::CompiledFilter;
-use vicinal_types::{Column, ColumnId, ColumnType, Error, Result, Schema};
+use vicinal_types::{Column, ColumnId, Error, Result, Schema};
 
 /// The filter as JSON.
 #[derive(Serialize, Deserialize)]
@@ -51,6 +51,13 @@ pub(super) fn filter_part(
     CompiledFilter::new(schema, filter, header.time.wall_micros)?;
     let names = filter.expression.column_names();
     let is_named = |column: &&Column| names.contains(&column.name.as_str());
+    // Dropped vectors are not kept, so a replay could find other rows than the first run did.
+    if let Some(column) = schema.vectors().map(|(column, _)| column).find(is_named) {
+        let name = &column.name;
+        return Err(Error::invalid(format!(
+            "the filter of a write cannot test the vector column `{name}`; scroll with this filter, and write by id"
+        )));
+    }
     let body = Body {
         grammar: Grammar::CURRENT.number(),
         text: filter.expression.text().to_owned(),
@@ -87,9 +94,15 @@ pub(super) fn decode_part(
 ) -> Result<CompiledFilter, CommandError> {
     let wrong = || CommandError::Wrong("filter");
     let body: Body = serde_json::from_slice(bytes).map_err(|_| wrong())?;
-    let is_vector = |column: &&Column| matches!(column.kind, ColumnType::Vector(_));
-    let vectors = schema.columns().iter().filter(is_vector).cloned();
-    let schema = Schema::new(schema.id_type(), vectors.chain(body.columns).collect());
+    // A schema needs a vector column. One that was added since may have the name of a column
+    // that the filter reads, so it gets a name that none of them has.
+    let is_free = |name: &String| body.columns.iter().all(|column| column.name != *name);
+    let name = (0..=body.columns.len()).map(|number| format!("v{number}")).find(is_free);
+    let vector = schema
+        .vectors()
+        .zip(name)
+        .map(|((column, kind), name)| Column::vector(column.id, name, kind));
+    let schema = Schema::new(schema.id_type(), vector.chain(body.columns).collect());
     let grammar = Grammar::from_number(body.grammar).ok_or_else(wrong)?;
     let filter = RowFilter {
         expression: Expression::parse_stored(&body.text, grammar).map_err(|_| wrong())?,

@@ -6,8 +6,9 @@
 //! |      2 |     1 | kind: 1 insert, 2 upsert, 3 delete, 4 delete by filter, |
 //! |        |       | 5 update, 16 catalogue                                  |
 //! |      3 |     1 | 1 if a request id is given                              |
-//! |      4 |     4 | feature level that a node needs to apply it: 4 if it    |
-//! |        |       | has parts from 7 on, 3 for an update, 2 for a delete by |
+//! |      4 |     4 | feature level that a node needs to apply it: 5 if it    |
+//! |        |       | has a part of kind 10, 4 if it                          |
+//! |        |       | has parts 7 to 9,    3 for an update, 2 for a delete by |
 //! |        |       | filter, else 1; more if the content of its parts needs  |
 //! |        |       | more                                                    |
 //! |      8 |     4 | database                                                |
@@ -32,22 +33,26 @@
 //! left out), 9 living (a filter that rows pass which have not expired). An update has ids or a filter, and the columns that it sets, in the latter
 //! case with one row. Columns are in the form of `columns::format`. Integers are
 //! little-endian.
+//!
+//! Part 10 marks the rows without a vector in a nullable column: one bit a row, in words of 64 bits.
+//! These rows have placeholders in parts 2 and 3. An insert or upsert without part 2 for such a
+//! column has no vectors in it.
 
 use super::clock::CommandTime;
 use bytes::Bytes;
 use std::ops::Range;
 use vicinal_filter::Grammar;
-use vicinal_types::{CollectionId, ColumnId, DatabaseId, RequestId};
+use vicinal_types::{Bitmap, CollectionId, ColumnId, DatabaseId, RequestId};
 
 /// The version of this encoding.
 pub const VERSION: u16 = 1;
 
 /// What this node is able to apply.
-pub const FEATURE_LEVEL: u32 = 4;
+pub const FEATURE_LEVEL: u32 = 5;
 
 /// The first version of Vicinal that has a feature level, for each level from 1 on. A new level
 /// gets the version that is released next. Those of the first release have zeros.
-const SINCE: [[u8; 3]; FEATURE_LEVEL as usize] = [[0; 3]; 4];
+const SINCE: [[u8; 3]; FEATURE_LEVEL as usize] = [[0; 3], [0; 3], [0; 3], [0; 3], [0, 5, 0]];
 
 const FORMAT: Range<usize> = 0..2;
 const KIND: usize = FORMAT.end;
@@ -126,6 +131,8 @@ pub enum PartKind {
     ExistingOnly,
     /// The filter that rows pass until they expire.
     Living,
+    /// The rows without a vector in a column.
+    NullVectors,
 }
 
 /// A named piece of a command's body.
@@ -210,6 +217,7 @@ impl PartKind {
             Self::Condition => 7,
             Self::ExistingOnly => 8,
             Self::Living => 9,
+            Self::NullVectors => 10,
         }
     }
 
@@ -222,6 +230,7 @@ impl PartKind {
             Self::Ids | Self::Vectors | Self::Norms | Self::Scalars | Self::Text => 1,
             Self::Filter => of_filters,
             Self::ExistingOnly => 4,
+            Self::NullVectors => 5,
             Self::Condition | Self::Living => of_filters.max(4),
         }
     }
@@ -237,6 +246,7 @@ impl PartKind {
             Self::Condition,
             Self::ExistingOnly,
             Self::Living,
+            Self::NullVectors,
         ];
         all.into_iter().find(|kind| kind.code() == code)
     }
@@ -338,6 +348,20 @@ pub fn decode(bytes: &Bytes) -> Result<(Envelope, Vec<Part>), CommandError> {
     Ok((envelope, parts))
 }
 
+/// Writes a set of rows.
+pub(super) fn encode_bitmap(rows: &Bitmap) -> Bytes {
+    rows.words().iter().flat_map(|word| word.to_le_bytes()).collect()
+}
+
+/// Reads a set over `len` rows.
+pub(super) fn decode_bitmap(bytes: &[u8], len: usize) -> Result<Bitmap, CommandError> {
+    if bytes.len() != len.div_ceil(64) * 8 {
+        return Err(CommandError::Wrong("list of null vectors"));
+    }
+    let words = bytes.as_chunks().0.iter().map(|word| u64::from_le_bytes(*word));
+    Ok(Bitmap::from_words(words.collect(), len))
+}
+
 fn field<const N: usize>(header: &[u8], at: Range<usize>) -> [u8; N] {
     header[at].try_into().expect("the offsets above are N apart")
 }
@@ -390,6 +414,20 @@ mod tests {
             10_762_315_124_663_407_354,
             "logs hold this form"
         );
+    }
+
+    #[test]
+    fn null_vectors_have_a_fixed_layout_and_need_level_5() {
+        let nulls = Bitmap::from_words(vec![0b1001], 4);
+        let part =
+            Part { kind: PartKind::NullVectors, column: ColumnId(2), bytes: encode_bitmap(&nulls) };
+        let bytes = encode(&example().0, &[part]);
+        assert_eq!(bytes[LEVEL], [5, 0, 0, 0]);
+        assert_eq!(bytes[SINCE_VERSION], [0, 5, 0]);
+        assert_eq!(bytes[64..72], [10, 0, 0, 0, 2, 0, 0, 0]);
+        assert_eq!(bytes[128..], [9, 0, 0, 0, 0, 0, 0, 0]);
+        assert_eq!(decode_bitmap(&bytes[128..], 4), Ok(nulls));
+        assert!(decode_bitmap(&bytes[128..], 65).is_err());
     }
 
     proptest! {

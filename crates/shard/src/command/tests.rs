@@ -30,6 +30,7 @@ fn rows_apply_under_a_schema_that_changed_since_they_were_checked() {
         ids: Ids::Int(vec![1, 2]),
         vectors: vec![(ColumnId(1), floats()), (ColumnId(2), floats())],
         scalars: vec![(ColumnId(4), Arc::new(kept))],
+        null_vectors: Vec::new(),
     };
     let rows = validate::rows(&checked, &batch).expect("right rows");
     let header = Header {

@@ -3,6 +3,7 @@
 use super::filter::{self, decode_filter};
 use super::format::{self, CommandError, Envelope, Kind, Part, PartKind};
 use super::guard::{Guard, decode_guard};
+use super::nulls::NullVectors;
 use super::{Header, Parts, decode_ids, part, push_columns};
 use crate::write::Selection;
 use arrow_array::ArrayRef;
@@ -31,6 +32,8 @@ pub(crate) struct Updated {
     /// At least as new as that which the update was checked against.
     pub(crate) schema: Arc<Schema>,
     pub(crate) vectors: Vec<(ColumnId, VectorPart)>,
+    /// Which of the new vectors are null.
+    pub(crate) nulls: NullVectors,
     /// Columns that were dropped since included: a later write of the log may have a
     /// filter that reads them.
     pub(crate) scalars: Vec<(ColumnId, ArrayRef)>,
@@ -111,6 +114,7 @@ pub(crate) fn decode_update(
     Ok(Updated {
         rows,
         schema: Arc::clone(schema),
+        nulls: NullVectors::decode(parts, schema, len)?,
         vectors: vectors.collect::<Result<_, _>>()?,
         scalars: scalars.collect::<Result<_, _>>()?,
     })

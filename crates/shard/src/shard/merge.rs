@@ -26,6 +26,7 @@ use super::Shard;
 use super::write::SealedState;
 use crate::background::{Background, WorkBytes, WorkShare};
 use output::Input;
+use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -142,7 +143,7 @@ impl Shard {
             return Ok(true);
         }
         let figures = self.figures(Deletions::All);
-        let merge = choose_merge(&figures, self.segment_target(), Writes::Quiet);
+        let merge = self.choose_merge(&figures, self.segment_target(), Writes::Quiet);
         let (Some(merge), Some(background)) = (merge, self.background.upgrade()) else {
             return Ok(false);
         };
@@ -187,7 +188,7 @@ impl Shard {
             list.push(planned.merge.segments.clone());
         }
         let mut figures = self.figures(Deletions::All);
-        while let Some(merge) = choose_merge(&figures, self.segment_target(), Writes::Quiet) {
+        while let Some(merge) = self.choose_merge(&figures, self.segment_target(), Writes::Quiet) {
             figures.retain(|segment| !merge.segments.contains(&segment.id));
             plan.queued.push(merge.segments);
         }
@@ -200,7 +201,7 @@ impl Shard {
         let background = self.background.upgrade()?;
         let (mut figures, target) = (self.figures(deletions), self.segment_target());
         loop {
-            let merge = choose_merge(&figures, target, writes)?;
+            let merge = self.choose_merge(&figures, target, writes)?;
             let cost = self.merge_cost(&merge.segments, deletions);
             let fits = cost.memory <= background.job_room();
             if fits && background.disk_room().has_room(cost.disk, cost.given_back) {
@@ -210,6 +211,27 @@ impl Shard {
             let largest = merged.max_by_key(|of| of.live_bytes())?.id;
             figures.retain(|of| of.id != largest);
         }
+    }
+
+    /// Asks the planner about each set of segments that have the same vector columns.
+    fn choose_merge(
+        &self,
+        figures: &[SegmentFigures],
+        target: SegmentTarget,
+        writes: Writes,
+    ) -> Option<Merge> {
+        // The schema is taken after the view, so it knows every column that segments have.
+        let (view, settings) = (self.view(), self.settings());
+        let segments: BTreeMap<_, _> = view.segments.iter().map(|of| (of.id(), of)).collect();
+        let mut sets: BTreeMap<Vec<bool>, Vec<SegmentFigures>> = BTreeMap::new();
+        for of in figures {
+            let Some(segment) = segments.get(&of.id) else { continue };
+            let columns = settings.schema.nullable_vectors().map(|id| segment.has_vectors(id));
+            sets.entry(columns.collect()).or_default().push(*of);
+        }
+        let merges = sets.values().filter_map(|set| choose_merge(set, target, writes));
+        // Merges that free space go first.
+        merges.min_by_key(|merge| merge.reason == MergeReason::Small)
     }
 
     fn segment_target(&self) -> SegmentTarget {
@@ -310,15 +332,17 @@ impl Shard {
     fn merge_cost(&self, segments: &[SegmentId], deletions: Deletions) -> WorkBytes {
         let schema = &self.settings().schema;
         let (mut rows, mut cost) = (0, WorkBytes::default());
-        for (view, deleted) in self.copied(segments, deletions) {
+        let copied = self.copied(segments, deletions);
+        for (view, deleted) in &copied {
             rows += view.live_count() + deleted.len() as u64;
-            cost.disk += view.merged_bytes(&deleted, schema);
+            cost.disk += view.merged_bytes(deleted, schema);
             cost.given_back += view.file_bytes();
         }
         if rows == 0 {
             return cost;
         }
-        for (column, kind) in schema.vectors() {
+        let has_vectors = |id| copied.iter().any(|(view, _)| view.file.rows.vectors(id).is_some());
+        for (column, kind) in schema.vectors().filter(|(column, _)| has_vectors(column.id)) {
             let params = self.foresee((column.id, kind), rows, segments);
             let of_index = WorkBytes::of_index(rows, kind, &params);
             cost.memory += of_index.memory;

@@ -134,7 +134,10 @@ impl Model {
         }
         let floats = ids.iter().flat_map(|id| vector(*id, 0)).collect();
         let vectors = vec![(ColumnId(1), VectorInput::Floats(floats))];
-        (RowBatch { ids: Ids::Int(ids.to_vec()), vectors, scalars }, expected)
+        (
+            RowBatch { ids: Ids::Int(ids.to_vec()), vectors, scalars, null_vectors: Vec::new() },
+            expected,
+        )
     }
 
     fn run(&mut self, disk: &SimDisk, engine: Engine, step: &Step) -> Engine {
@@ -275,6 +278,7 @@ fn rows(ids: &[i64], vectors: &[u32]) -> RowBatch {
         ids: Ids::Int(ids.to_vec()),
         vectors: vectors.iter().map(vector).collect(),
         scalars: vec![(ColumnId(3), array(ScalarType::Int64, &numbers))],
+        null_vectors: Vec::new(),
     }
 }
 

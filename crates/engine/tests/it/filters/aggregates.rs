@@ -174,6 +174,7 @@ fn hourly(rows: i64) -> Engine {
                 Arc::new((0..rows).map(|row| Some(row % 2 == 0)).collect::<BooleanArray>()),
             ),
         ],
+        null_vectors: Vec::new(),
     };
     engine.write_blocking("", NAME, Write::Insert(batch), None).expect("an insert");
     engine
@@ -236,6 +237,7 @@ fn a_mean_is_right_where_the_sum_leaves_the_range() {
         ids: Ids::Int(vec![1, 2]),
         vectors: vec![(ColumnId(1), VectorInput::Floats(vec![0.5; 2 * DIM]))],
         scalars: vec![(ColumnId(2), Arc::new(Float64Array::from(vec![1e308, 1.5e308])))],
+        null_vectors: Vec::new(),
     };
     engine.write_blocking("", NAME, Write::Insert(batch), None).expect("an insert");
     let asked = Aggregate { figures: figures(&[Function::Avg], "far"), ..by(vec![]) };

@@ -188,6 +188,7 @@ pub(super) fn batch(ids: Range<i64>) -> RowBatch {
             (ColumnId(4), Arc::new(arrow_array::Int64Array::from(ints("far")))),
             (ColumnId(5), Arc::new(arrow_array::StringArray::from(words))),
         ],
+        null_vectors: Vec::new(),
     }
 }
 

@@ -51,7 +51,8 @@ fn create(engine: &Engine, name: &str) {
     let ids: Vec<_> = (0..ROWS).collect();
     let floats = ids.iter().flat_map(|id| vector(*id)).collect();
     let vectors = vec![(ColumnId(1), VectorInput::Floats(floats))];
-    let rows = RowBatch { ids: Ids::Int(ids), vectors, scalars: Vec::new() };
+    let rows =
+        RowBatch { ids: Ids::Int(ids), vectors, scalars: Vec::new(), null_vectors: Vec::new() };
     engine.write_blocking("", name, Write::Insert(rows), None).expect("an insert");
     flush_collection(engine, name);
 }

@@ -88,6 +88,7 @@ fn upsert(engine: &Engine, metric: Metric, rows: &[(i64, i64)]) {
             ),
         ],
         ids: Ids::Int(ids),
+        null_vectors: Vec::new(),
     };
     engine.write_blocking("", NAME, Write::Upsert(batch), None).expect("an upsert");
 }

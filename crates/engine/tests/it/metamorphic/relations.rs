@@ -240,8 +240,7 @@ proptest! {
             let update = vicinal_engine::Update {
                 rows: vicinal_engine::Selection::Ids(Ids::Int(ids)),
                 vectors: vec![(ColumnId(1), VectorInput::Floats(floats.collect()))],
-                scalars: Vec::new(),
-            };
+                scalars: Vec::new(), null_vectors: Vec::new() };
             engine.write_blocking("", NAME, Write::Update(update), None).expect("an update");
         }
         let queries = questions.queries.iter().enumerate();

@@ -29,7 +29,8 @@ fn collection(element: ElementType, dim: usize, kind: IndexKind) -> (SimDisk, En
 fn insert(engine: &Engine, first: i64, rows: &[Vec<f32>]) {
     let ids = (first..).take(rows.len()).collect();
     let vectors = vec![(ColumnId(1), VectorInput::Floats(rows.concat()))];
-    let rows = RowBatch { ids: Ids::Int(ids), vectors, scalars: Vec::new() };
+    let rows =
+        RowBatch { ids: Ids::Int(ids), vectors, scalars: Vec::new(), null_vectors: Vec::new() };
     engine.write_blocking("", NAME, Write::Insert(rows), None).expect("an insert");
 }
 

@@ -35,6 +35,7 @@ fn filled() -> Engine {
         kind: ColumnType::Vector(kind),
         default: None,
         index: ColumnIndex::Auto,
+        vector: vicinal_types::VectorOptions::default(),
     };
     let schema = Schema::new(IdType::Int64, vec![column]).expect("a right schema");
     let mut spec = CollectionSpec::new(NAME, schema);
@@ -53,7 +54,12 @@ fn insert(engine: &Engine, ids: Range<i64>) {
 fn batch(ids: Range<i64>) -> RowBatch {
     let floats = ids.clone().flat_map(vector).collect();
     let vectors = vec![(ColumnId(1), VectorInput::Floats(floats))];
-    RowBatch { ids: Ids::Int(ids.collect()), vectors, scalars: Vec::new() }
+    RowBatch {
+        ids: Ids::Int(ids.collect()),
+        vectors,
+        scalars: Vec::new(),
+        null_vectors: Vec::new(),
+    }
 }
 
 fn search(engine: &Engine, id: i64, effort: Effort) -> (Vec<i64>, SearchAnswer) {

@@ -46,6 +46,7 @@ fn filled(options: EngineOptions, id_type: IdType) -> Engine {
             ids: ids_of(id_type, ids),
             vectors: vec![(vicinal_types::ColumnId(1), vectors(ids))],
             scalars: vec![(number_id, numbers)],
+            null_vectors: Vec::new(),
         };
         engine.write_blocking("", NAME, Write::Insert(rows), None).expect("an insert");
         if at < 3 {

@@ -74,7 +74,8 @@ fn upsert_if(
 fn update_if(engine: &Engine, ids: &[i64], form: i64, filter: RowFilter) -> Result<WriteOutcome> {
     let batch = rows(ids, form);
     let rows = Selection::IdsIf(Ids::Int(ids.to_vec()), filter);
-    let update = Update { rows, vectors: batch.vectors, scalars: batch.scalars };
+    let update =
+        Update { rows, vectors: batch.vectors, scalars: batch.scalars, null_vectors: Vec::new() };
     engine.write_blocking("", NAME, Write::Update(update), None)
 }
 

@@ -225,7 +225,7 @@ impl Model {
         }
         let floats = ids.iter().flat_map(|id| vector(*id, 0)).collect();
         let vectors = vec![(ColumnId(1), VectorInput::Floats(floats))];
-        (RowBatch { ids: Ids::Int(ids), vectors, scalars }, rows)
+        (RowBatch { ids: Ids::Int(ids), vectors, scalars, null_vectors: Vec::new() }, rows)
     }
 
     /// Has the engine do it, and does it, too.
@@ -235,6 +235,7 @@ impl Model {
             rows,
             vectors: Vec::new(),
             scalars: vec![(id_of(engine, &self.columns[at].0), Arc::new(Int64Array::from(to)))],
+            null_vectors: Vec::new(),
         };
         match *change {
             Change::Insert(first, count, seed) => {

@@ -261,8 +261,9 @@ fn put(world: &World, model: &mut Model, put: Put, ids: &[i64], row: (i64, Optio
             (Write::UpsertIf(batch, condition), (true, false))
         }
         Put::Update => {
-            let RowBatch { ids, vectors, scalars } = batch;
-            let update = Update { rows: Selection::Ids(ids), vectors, scalars };
+            let RowBatch { ids, vectors, scalars, .. } = batch;
+            let update =
+                Update { rows: Selection::Ids(ids), vectors, scalars, null_vectors: Vec::new() };
             (Write::Update(update), (true, false))
         }
     };
@@ -283,7 +284,12 @@ fn change(world: &World, model: &mut Model, change: &Change) {
             let rows = Selection::Where(is_older(*below));
             let times: ArrayRef = Arc::new(Int64Array::from(vec![now + by]));
             let scalars = vec![(UNTIL, times)];
-            let outcome = world.write(Write::Update(Update { rows, vectors: vec![], scalars }));
+            let outcome = world.write(Write::Update(Update {
+                rows,
+                vectors: vec![],
+                scalars,
+                null_vectors: Vec::new(),
+            }));
             let older = older(*below);
             assert_eq!(outcome.replaced, older.len() as u64);
             let row = |(id, form)| (id, (form, Some(now + by)));

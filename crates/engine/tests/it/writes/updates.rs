@@ -71,7 +71,7 @@ impl Sets {
         if self.number {
             scalars.push((ColumnId(3), Arc::new(Int64Array::from(vec![form; ids.len()]))));
         }
-        Update { rows, vectors, scalars }
+        Update { rows, vectors, scalars, null_vectors: Vec::new() }
     }
 }
 
@@ -362,10 +362,20 @@ fn wrong_updates_are_refused_and_change_nothing() {
     let short = Update { rows: ids(&[1, 2]), ..NUMBER.update(ids(&[1]), 1) };
     refused(short, "column `number` has 1 values for 2 rows");
     let null: ArrayRef = Arc::new(Int64Array::from(vec![None::<i64>]));
-    let null = Update { rows: ids(&[1]), vectors: Vec::new(), scalars: vec![(ColumnId(3), null)] };
+    let null = Update {
+        rows: ids(&[1]),
+        vectors: Vec::new(),
+        scalars: vec![(ColumnId(3), null)],
+        null_vectors: Vec::new(),
+    };
     refused(null, "`number` takes no nulls");
     let flat = VectorInput::Floats(vec![1.0; 3]);
-    let flat = Update { rows: ids(&[1]), vectors: vec![(ColumnId(1), flat)], scalars: Vec::new() };
+    let flat = Update {
+        rows: ids(&[1]),
+        vectors: vec![(ColumnId(1), flat)],
+        scalars: Vec::new(),
+        null_vectors: Vec::new(),
+    };
     refused(flat, "vectors of 3 dimensions");
     assert_eq!(crate::fixture::contents(&engine).len(), 10, "all as they were");
     engine.close();
@@ -400,7 +410,12 @@ fn an_update_that_would_write_too_many_bytes_is_refused_whole() {
         assert!(error.to_string().contains(expected), "{error} does not say {expected:?}");
     };
     let all = || Selection::Where(condition("id >= 0"));
-    let words = |rows| Update { rows, vectors: vec![], scalars: vec![(ColumnId(2), long.clone())] };
+    let words = |rows| Update {
+        rows,
+        vectors: vec![],
+        scalars: vec![(ColumnId(2), long.clone())],
+        null_vectors: Vec::new(),
+    };
     // 192 MiB of a text, the offset of each and a vector of sixteen bytes.
     refused(words(all()), "3200 rows pass the filter of an update, which may be of 3071 here");
     for part in ["id < 1600", "id >= 1600"] {

@@ -27,7 +27,10 @@ fn declared() -> v1::CollectionSpec {
 
 #[test]
 fn columns_of_every_type_come_back_with_their_defaults() {
-    use crate::convert::scalar_columns::{new_column_in, scalar_column_out};
+    use crate::convert::scalar_columns::scalar_column_out;
+    let new_column_in = |column| {
+        crate::convert::new_column_in(column, None, IndexSpec::default()).map(|(column, _)| column)
+    };
     for scalar in ScalarType::ALL {
         let value = match scalar {
             ScalarType::Bool => ScalarValue::Bool(true),

@@ -36,6 +36,7 @@ fn rows() -> impl Strategy<Value = RowBatch> {
                     (ColumnId(7), Arc::new(StringArray::from(strings))),
                     (ColumnId(8), Arc::new(Int64Array::from(timestamps))),
                 ],
+                null_vectors: Vec::new(),
             })
     })
 }

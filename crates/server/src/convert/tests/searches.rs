@@ -138,7 +138,12 @@ fn pages_carry_their_cursors_and_are_never_cached() {
 
 #[test]
 fn an_answer_leaves_whole() {
-    let rows = RowBatch { ids: Ids::Int(vec![3, 1]), vectors: Vec::new(), scalars: Vec::new() };
+    let rows = RowBatch {
+        ids: Ids::Int(vec![3, 1]),
+        vectors: Vec::new(),
+        scalars: Vec::new(),
+        null_vectors: Vec::new(),
+    };
     let groups = vec![
         HitGroup { key: Some(ScalarValue::Bool(true)), rows: 1 },
         HitGroup { key: None, rows: 1 },

@@ -21,8 +21,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 use vicinal_segment::{
-    Dropped, MemoryView, Retained, SealedView, SegmentFile, SegmentPart, Tombstone, write_segment,
-    write_tombstones,
+    Dropped, MemorySegment, MemoryView, Retained, SealedView, SegmentFile, SegmentPart, Tombstone,
+    write_segment, write_tombstones,
 };
 use vicinal_storage::LogPosition;
 use vicinal_types::{Error, Result, SegmentId};
@@ -34,12 +34,28 @@ const INTERIMS_MAX: usize = 4;
 /// What of the state a flush writes: everything up to `at`.
 struct Batch {
     at: LogPosition,
-    view: MemoryView,
-    /// Rows to be sealed, ascending: those not deleted up to `at`.
-    kept: Vec<u32>,
+    /// The oldest frozen segment and its siblings.
+    segments: Vec<Frozen>,
     /// All tombstones of each sealed segment up to `at`.
     tombstones: Vec<(SegmentId, Vec<Tombstone>)>,
     requests: Remembered,
+}
+
+/// A segment of a batch.
+struct Frozen {
+    view: MemoryView,
+    /// Rows to be sealed, ascending: those not deleted up to the batch's position.
+    kept: Vec<u32>,
+}
+
+impl Frozen {
+    fn new(segment: &MemorySegment) -> Self {
+        let view = segment.view.clone();
+        let mut kept: Vec<u32> = (0..view.row_count).filter(|row| view.is_live(*row)).collect();
+        kept.extend(segment.late_tombstones.iter().map(|tombstone| tombstone.row));
+        kept.sort_unstable();
+        Self { view, kept }
+    }
 }
 
 impl Shard {
@@ -92,7 +108,7 @@ impl Shard {
         }
     }
 
-    /// Seals the oldest frozen segment.
+    /// Seals the oldest frozen segment and its siblings.
     fn flush_oldest(&self) -> Result<()> {
         let _sealing = self.sealing.lock();
         let Some(batch) = self.batch() else {
@@ -100,7 +116,8 @@ impl Shard {
         };
         self.check_manifest()?;
         if let Some(background) = self.background.upgrade() {
-            background.disk_room().check_flush(batch.view.row_bytes() as u64)?;
+            let bytes = batch.segments.iter().map(|frozen| frozen.view.row_bytes() as u64).sum();
+            background.disk_room().check_flush(bytes)?;
         }
         let mut written = Written::default();
         let files = self.write_files(&batch, &mut written);
@@ -146,7 +163,8 @@ impl Shard {
         let mut body = manifest.body.clone();
         body.set_applied(batch.at);
         body.applied_micros = self.applied_micros();
-        body.next_segment = SegmentId(batch.view.id.0 + 1).max(body.next_segment);
+        let next = batch.segments.iter().map(|frozen| SegmentId(frozen.view.id.0 + 1));
+        body.next_segment = next.fold(body.next_segment, SegmentId::max);
         body.queries = self.queries();
         written.enter(&mut body);
         #[cfg(feature = "seeded-bugs")]
@@ -160,44 +178,27 @@ impl Shard {
         let state = self.state.read();
         let oldest = state.memory.first()?;
         let at = oldest.frozen_at?;
-        let view = oldest.view.clone();
-        let mut kept: Vec<u32> = (0..view.row_count).filter(|row| view.is_live(*row)).collect();
-        kept.extend(oldest.late_tombstones.iter().map(|tombstone| tombstone.row));
-        kept.sort_unstable();
+        let siblings = state.memory[1..].iter().take_while(|segment| segment.view.is_sibling);
+        let segments = std::iter::once(oldest).chain(siblings).map(Frozen::new).collect();
         let of_segment = |segment: &SealedState| {
             (segment.view.file.id, segment.tombstones_up_to(at.index).to_vec())
         };
         let tombstones = state.sealed.iter().map(of_segment).collect();
         let requests = state.requests.up_to(at.index);
-        Some(Batch { at, view, kept, tombstones, requests })
+        Some(Batch { at, segments, tombstones, requests })
     }
 
-    /// Writes the batch's files; returns the sealed segment and the files that
+    /// Writes the batch's files; returns the sealed segments and the files that
     /// they replace.
     fn write_files(
         &self,
         batch: &Batch,
         written: &mut Written,
-    ) -> Result<(Option<SegmentFile>, Vec<PathBuf>)> {
+    ) -> Result<(Vec<Option<SegmentFile>>, Vec<PathBuf>)> {
         let mut obsolete = Vec::new();
         let before = self.manifest.lock().body.clone();
-        let sealed = if batch.kept.is_empty() {
-            None
-        } else {
-            let file = self.take_file();
-            let path = file_path(&self.dir, FileKind::Rows, file);
-            // Taken after the batch: it knows every column that rows of it have.
-            let settings = self.settings();
-            let (schema, dropped) = (&settings.schema, Dropped::Kept(&settings.dropped));
-            let parts = SegmentPart::of_memory(&batch.view, &batch.kept);
-            write_segment(&self.disk, &path, file, &parts, schema, dropped)?;
-            let rows = u32::try_from(batch.kept.len()).expect("rows have 32-bit offsets");
-            let id = batch.view.id;
-            let entry = written.segment.insert(SegmentEntry::new(id, file, rows));
-            let sealed = SegmentFile::open(&*self.disk, &path, file, id, schema)?;
-            entry.ids = IdRange::of(&sealed.rows.ids);
-            Some(sealed)
-        };
+        let sealed = batch.segments.iter().map(|frozen| self.write_rows(frozen, written));
+        let sealed = sealed.collect::<Result<_>>()?;
         for (segment, tombstones) in &batch.tombstones {
             let entry = before.segments.iter().find(|entry| entry.id == *segment);
             let old = entry.and_then(|entry| entry.tombstones);
@@ -222,12 +223,34 @@ impl Shard {
         Ok((sealed, obsolete))
     }
 
-    /// Lets searches see the sealed segment in place of the oldest frozen one.
-    fn install(&self, sealed: Option<SegmentFile>, batch: &Batch) {
+    /// Writes the file of a segment, unless all its rows are deleted.
+    fn write_rows(&self, frozen: &Frozen, written: &mut Written) -> Result<Option<SegmentFile>> {
+        let Frozen { view, kept } = frozen;
+        if kept.is_empty() {
+            return Ok(None);
+        }
+        let file = self.take_file();
+        let path = file_path(&self.dir, FileKind::Rows, file);
+        // Taken after the batch: it knows every column that rows of it have.
+        let settings = self.settings();
+        let (schema, dropped) = (&settings.schema, Dropped::Kept(&settings.dropped));
+        let parts = SegmentPart::of_memory(view, kept);
+        write_segment(&self.disk, &path, file, &parts, schema, dropped)?;
+        let rows = u32::try_from(kept.len()).expect("rows have 32-bit offsets");
+        let sealed = SegmentFile::open(&*self.disk, &path, file, view.id, schema);
+        // The file is noted even if it cannot be opened, so that it is removed then.
+        let ids = sealed.as_ref().ok().and_then(|sealed| IdRange::of(&sealed.rows.ids));
+        written.segments.push(SegmentEntry { ids, ..SegmentEntry::new(view.id, file, rows) });
+        sealed.map(Some)
+    }
+
+    /// Lets searches see the sealed segments in place of the oldest frozen ones.
+    fn install(&self, sealed: Vec<Option<SegmentFile>>, batch: &Batch) {
         let mut state = self.state.write();
-        let frozen = state.memory.remove(0);
         state.durable = batch.at.index;
-        if let Some(sealed) = sealed {
+        for (sealed, Frozen { kept, .. }) in sealed.into_iter().zip(&batch.segments) {
+            let frozen = state.memory.remove(0);
+            let Some(sealed) = sealed else { continue };
             let mut view = SealedView {
                 file: Arc::new(sealed),
                 indexes: Vec::new(),
@@ -241,7 +264,7 @@ impl Shard {
             };
             let mut tombstones = frozen.late_tombstones;
             for tombstone in &mut tombstones {
-                let place = batch.kept.binary_search(&tombstone.row);
+                let place = kept.binary_search(&tombstone.row);
                 let place = place.expect("rows deleted after the freeze were kept");
                 tombstone.row = u32::try_from(place).expect("rows have 32-bit offsets");
                 view.delete(tombstone.row);
@@ -249,7 +272,7 @@ impl Shard {
             // It knows of these deletions, and hears of those to come.
             let interims = state.sealed.iter().filter(|of| of.view.retained.is_some()).count();
             if interims < INTERIMS_MAX && !self.has_vector_indexes(&view) {
-                view.retained = Retained::new(frozen.view, &batch.kept);
+                view.retained = Retained::new(frozen.view, kept);
             }
             state.sealed.push(SealedState { view, tombstones });
         }
@@ -274,7 +297,7 @@ impl Shard {
 /// Files that are durable but not yet named.
 #[derive(Default)]
 struct Written {
-    segment: Option<SegmentEntry>,
+    segments: Vec<SegmentEntry>,
     tombstones: Vec<(SegmentId, TombstonesEntry)>,
     requests: Option<u64>,
 }
@@ -282,7 +305,7 @@ struct Written {
 impl Written {
     /// The files' paths.
     fn paths(&self, dir: &Path) -> Vec<PathBuf> {
-        let rows = self.segment.iter().map(|entry| (FileKind::Rows, entry.file));
+        let rows = self.segments.iter().map(|entry| (FileKind::Rows, entry.file));
         let tombstones =
             self.tombstones.iter().map(|(_, entry)| (FileKind::Tombstones, entry.file));
         let requests = self.requests.iter().map(|file| (FileKind::Requests, *file));
@@ -296,7 +319,7 @@ impl Written {
                 entry.tombstones = Some(*tombstones);
             }
         }
-        body.segments.extend(self.segment.clone());
+        body.segments.extend(self.segments.iter().cloned());
         if self.requests.is_some() {
             body.requests_file = self.requests;
         }

@@ -45,15 +45,14 @@ impl Shard {
         let view = self.view();
         let memory = || view.segments.iter().filter_map(in_memory);
         let is_behind = |of: &MemoryView| of.graphs.iter().any(|graph| graph.missing(of) > 0);
-        let growing = memory().next_back();
-        let slow_looks = growing.map_or(0, |growing| self.slow_looks(growing));
-        let is_burst = growing.is_some_and(|growing| self.lacks_most(growing));
+        let slow_looks = self.slow_looks(&view);
+        let is_burst = view.growing().any(|growing| self.lacks_most(growing));
         if is_burst && slow_looks >= BURST_LOOKS {
             self.freeze();
             return self.request_flush();
         }
         let lacks_graphs = |growing: &MemoryView| !self.missing_graphs(growing).is_empty();
-        let is_new = slow_looks > 0 && !is_burst && growing.is_some_and(lacks_graphs);
+        let is_new = slow_looks > 0 && !is_burst && view.growing().any(lacks_graphs);
         let is_idle = !is_new
             && !memory().any(is_behind)
             && self.uncoded(&view).is_empty()
@@ -65,7 +64,7 @@ impl Shard {
         let submitted = background.growers().submit(move || {
             shard.code_rows();
             shard.list_rows();
-            if is_new && let Err(error) = shard.begin_graphs() {
+            if is_new && let Err(error) = shard.view().growing().try_for_each(|of| shard.begin_graphs(of)) {
                 tracing::warn!(group = %shard.group, "a growing segment stays without a graph: {error}");
             }
             shard.insert_rows();
@@ -91,13 +90,15 @@ impl Shard {
     }
 
     /// Looks in a row at which the growing segment had not grown too fast for a graph.
-    fn slow_looks(&self, growing: &MemoryView) -> u32 {
+    fn slow_looks(&self, view: &View) -> u32 {
+        let Some(growing) = view.growing().find(|of| !of.is_sibling) else { return 0 };
+        let rows: u32 = view.growing().map(|of| of.row_count).sum();
         let mut seen = self.seen_growing.lock();
         if seen.segment != growing.id {
             *seen = Seen { segment: growing.id, ..Seen::default() };
         }
-        let grown = growing.row_count - seen.rows;
-        seen.rows = growing.row_count;
+        let grown = rows - seen.rows;
+        seen.rows = rows;
         seen.slow_looks = if grown <= GROWTH_MAX { seen.slow_looks + 1 } else { 0 };
         seen.slow_looks
     }
@@ -106,17 +107,21 @@ impl Shard {
     /// rows of a file sooner than a graph that takes one row after another.
     fn lacks_most(&self, growing: &MemoryView) -> bool {
         let settings = self.settings();
-        settings.schema.vectors().any(|(column, kind)| {
-            let spec = settings.indexes.get(&column.id).copied().unwrap_or_default();
-            let inserted = growing.graph(column.id).map_or(0, GrowingGraph::inserted);
-            let lacking = u64::from(growing.row_count.saturating_sub(inserted));
-            lacking >= BURST_ROWS_MIN && choose_interim(lacking, kind, &spec).is_some()
-        })
+        settings.schema.vectors().filter(|(column, _)| growing.has_vectors(column.id)).any(
+            |(column, kind)| {
+                let spec = settings.indexes.get(&column.id).copied().unwrap_or_default();
+                let inserted = growing.graph(column.id).map_or(0, GrowingGraph::inserted);
+                let lacking = u64::from(growing.row_count.saturating_sub(inserted));
+                lacking >= BURST_ROWS_MIN && choose_interim(lacking, kind, &spec).is_some()
+            },
+        )
     }
 
     fn missing_graphs(&self, growing: &MemoryView) -> Vec<GraphWish> {
         let settings = self.settings();
-        let wishes = settings.schema.vectors().filter_map(|(column, kind)| {
+        let columns =
+            settings.schema.vectors().filter(|(column, _)| growing.has_vectors(column.id));
+        let wishes = columns.filter_map(|(column, kind)| {
             let spec = settings.indexes.get(&column.id).copied().unwrap_or_default();
             let params = choose_growing(u64::from(growing.row_count), &spec)?;
             growing.graph(column.id).is_none().then_some((column.id, kind, params))
@@ -124,11 +129,7 @@ impl Shard {
         wishes.collect()
     }
 
-    fn begin_graphs(&self) -> Result<()> {
-        let view = self.view();
-        let Some(growing) = view.segments.iter().filter_map(in_memory).next_back() else {
-            return Ok(());
-        };
+    fn begin_graphs(&self, growing: &MemoryView) -> Result<()> {
         let rows = self.settings().segments.max_rows + limits::WRITE_ROWS_MAX as u64;
         let capacity = u32::try_from(rows.min(GRAPH_ROWS_MAX)).unwrap_or(u32::MAX);
         for (column, kind, params) in self.missing_graphs(growing) {
@@ -136,8 +137,9 @@ impl Shard {
             let graph = Arc::new(graph);
             let mut state = self.state.write();
             // Sealed meanwhile: its file gets an index.
-            if state.growing().view.id == growing.id {
-                state.growing().view.graphs.push(graph);
+            let segment = state.all_growing().find(|segment| segment.view.id == growing.id);
+            if let Some(segment) = segment {
+                segment.view.graphs.push(graph);
                 self.publish(&mut state);
             }
         }

@@ -5,7 +5,7 @@ use super::state::State;
 use super::update::apply_update;
 use crate::command::format::{self, Envelope, Kind, Part};
 use crate::command::{
-    Guard, Updated, UpdatedRows, decode_filter, decode_guard, decode_ids, decode_rows,
+    Guard, NullVectors, Updated, UpdatedRows, decode_filter, decode_guard, decode_ids, decode_rows,
     decode_update,
 };
 use crate::shard::{Settings, Shard};
@@ -14,14 +14,14 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use vicinal_cluster::Committed;
 use vicinal_segment::columns::{id_ref, request_id};
-use vicinal_segment::{Chunk, ColumnSizes, CompiledFilter, MemorySegment, Rows};
+use vicinal_segment::{Chunk, ColumnSizes, CompiledFilter, MemorySegment};
 use vicinal_storage::LogPosition;
 use vicinal_types::limits::{COLUMN_BYTES_MAX, UPDATED_BYTES_MAX};
-use vicinal_types::{Ids, Version};
+use vicinal_types::{Ids, Schema, Version};
 
 /// A command, decoded before the state is locked.
 enum Write {
-    Rows { kind: Kind, chunk: Chunk, guard: Guard },
+    Rows { kind: Kind, chunk: Chunk, nulls: NullVectors, guard: Guard },
     Delete { ids: Ids, guard: Guard },
     DeleteWhere(Box<CompiledFilter>),
     Update(Box<Updated>),
@@ -40,19 +40,26 @@ impl Shard {
         let mut outcomes = Vec::with_capacity(commands.len());
         let mut state = self.state.write();
         for (command, (envelope, write)) in commands.iter().zip(decoded) {
-            if is_too_much(state.growing(), &write, &settings) {
+            if state.all_growing().any(|growing| is_too_much(growing, &write, &settings)) {
                 state.freeze();
             }
-            outcomes.push(self.apply_one(&mut state, command.index, &envelope, write));
+            outcomes.push(self.apply_one(
+                &mut state,
+                command.index,
+                &envelope,
+                write,
+                &settings.schema,
+            ));
             state.applied = LogPosition { index: command.index, term: command.term };
             self.applied_micros.fetch_max(envelope.time.order_micros, Ordering::AcqRel);
             state.growing().command_bytes += command.data.len() as u64;
             state.first_change.get_or_insert_with(|| self.clock.now());
-            let growing = state.growing();
-            let rows = u64::from(growing.view.row_count);
-            if rows >= limits.max_rows
-                || growing.command_bytes + growing.copied_bytes >= limits.max_bytes
-            {
+            let (mut rows, mut bytes) = (0, 0);
+            for growing in state.all_growing() {
+                rows += u64::from(growing.view.row_count);
+                bytes += growing.command_bytes + growing.copied_bytes;
+            }
+            if rows >= limits.max_rows || bytes >= limits.max_bytes {
                 state.freeze();
             }
         }
@@ -102,7 +109,8 @@ impl Shard {
             kind @ (Kind::Insert | Kind::Upsert) => {
                 let rows = decode_rows(envelope, parts, schema, index)?;
                 let guard = decode_guard(envelope, parts, schema)?;
-                Ok(Write::Rows { kind, chunk: Chunk::new(rows), guard })
+                let nulls = NullVectors::decode(parts, schema, rows.len() as usize)?;
+                Ok(Write::Rows { kind, chunk: Chunk::new(rows), nulls, guard })
             }
             Kind::Delete => {
                 let guard = decode_guard(envelope, parts, schema)?;
@@ -122,6 +130,7 @@ impl Shard {
         index: u64,
         envelope: &Envelope,
         write: Write,
+        schema: &Schema,
     ) -> Applied {
         let repeated = envelope.request.and_then(|request| state.requests.get(request, index));
         if let Some((first, mut outcome)) = repeated {
@@ -129,9 +138,17 @@ impl Shard {
             return Ok(outcome);
         }
         let mut outcome = match write {
-            Write::Rows { kind, chunk, guard } => {
+            Write::Rows { kind, chunk, nulls, guard } => {
                 state.filtered(index, guard.filters());
-                apply_rows(state, index, kind, chunk, &guard)
+                let (outcome, kept) = apply_rows(state, index, kind, &chunk, &guard);
+                if kept.len() == chunk.len() as usize && nulls.is_empty() {
+                    state.append(chunk, schema);
+                } else {
+                    nulls
+                        .split(&chunk.rows, kept)
+                        .for_each(|rows| state.append(Chunk::new(rows), schema));
+                }
+                outcome
             }
             Write::Delete { ids, guard } => {
                 state.filtered(index, guard.filters());
@@ -172,13 +189,14 @@ fn is_too_much(growing: &MemorySegment, write: &Write, settings: &Settings) -> b
     growing.view.row_count > 0 && largest.saturating_add(copied) > COLUMN_BYTES_MAX as u64
 }
 
+/// Deletes the rows that a write replaces. Returns the outcome, and which of its rows are to be added.
 fn apply_rows(
     state: &mut State,
     index: u64,
     kind: Kind,
-    chunk: Chunk,
+    chunk: &Chunk,
     guard: &Guard,
-) -> WriteOutcome {
+) -> (WriteOutcome, Vec<u32>) {
     let mut outcome = WriteOutcome::default();
     let mut kept = Vec::with_capacity(chunk.len() as usize);
     let ids = (0..).zip(&chunk.hashes).map(|(row, &hash)| (hash, id_ref(&chunk.rows.ids, row)));
@@ -204,13 +222,7 @@ fn apply_rows(
         }
         kept.push(row);
     }
-    if kept.len() == chunk.len() as usize {
-        state.growing().push(chunk);
-    } else if !kept.is_empty() {
-        let rows: Rows = chunk.rows.take(&kept);
-        state.growing().push(Chunk::new(rows));
-    }
-    outcome
+    (outcome, kept)
 }
 
 /// Deletes rows by id. Those that have expired go, too, as if they were gone before.

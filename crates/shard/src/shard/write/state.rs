@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 use vicinal_segment::columns::IdRef;
 use vicinal_segment::{
-    CompiledFilter, MemorySegment, SealedView, SegmentView, Source, Tombstone, View,
+    Chunk, CompiledFilter, MemorySegment, SealedView, SegmentView, Source, Tombstone, View,
 };
 use vicinal_storage::LogPosition;
 use vicinal_types::{ColumnId, Schema, SegmentId, Version};
@@ -16,7 +16,7 @@ use vicinal_types::{ColumnId, Schema, SegmentId, Version};
 pub(crate) struct State {
     /// Sealed segments, oldest first.
     pub(crate) sealed: Vec<SealedState>,
-    /// Frozen segments, oldest first, then the growing one.
+    /// Frozen segments, oldest first, then the growing ones.
     pub(crate) memory: Vec<MemorySegment>,
     /// Segments whose files cannot be read, with the reason.
     pub(crate) damaged: Vec<String>,
@@ -133,15 +133,34 @@ impl State {
         }
     }
 
-    /// The segment that takes rows.
+    /// The segments that take rows, newest first: one for each combination of vector columns.
+    pub(crate) fn all_growing(&mut self) -> impl Iterator<Item = &mut MemorySegment> {
+        self.memory.iter_mut().rev().take_while(|segment| segment.frozen_at.is_none())
+    }
+
+    /// Adds rows to the growing segment with the same vector columns, or to a new one.
+    pub(crate) fn append(&mut self, chunk: Chunk, schema: &Schema) {
+        let fits = |segment: &&mut MemorySegment| {
+            let first = segment.view.chunks.first();
+            first.is_none_or(|first| first.chunk.rows.has_vectors_of(&chunk.rows, schema))
+        };
+        if let Some(segment) = self.all_growing().find(fits) {
+            return segment.push(chunk);
+        }
+        self.add_growing();
+        self.growing().view.is_sibling = true;
+        self.growing().push(chunk);
+    }
+
+    /// The newest growing segment.
     pub(crate) fn growing(&mut self) -> &mut MemorySegment {
         self.memory.last_mut().expect("there is always a growing segment")
     }
 
-    /// Freezes the growing segment at the last applied entry and starts another.
+    /// Freezes the growing segments at the last applied entry and starts another.
     pub(crate) fn freeze(&mut self) {
         let at = self.applied;
-        self.growing().freeze(at);
+        self.all_growing().for_each(|segment| segment.freeze(at));
         self.first_change = None;
         self.add_growing();
     }

@@ -29,9 +29,8 @@ pub(crate) fn apply_update(state: &mut State, index: u64, update: &Updated) -> A
         state.delete(*place, Version { index, ordinal });
     }
     for chunk in chunks {
-        let growing = state.growing();
-        growing.copied_bytes += chunk.bytes() as u64;
-        growing.push(chunk);
+        state.growing().copied_bytes += chunk.bytes() as u64;
+        state.append(chunk, &update.schema);
     }
     let replaced = targets.places.len() as u64;
     Ok(WriteOutcome { replaced, left_out: targets.missing, ..WriteOutcome::default() })
@@ -104,19 +103,27 @@ fn check_kept(
 /// The rows as they are after the update. Those of blocks with different dropped columns
 /// stay apart: what a row has that lacks such a column is not known any more, and a
 /// filter of the log that is applied again may yet read it.
+/// Rows that lack different vectors stay apart too, because they go into different segments.
 fn write_anew(state: &State, index: u64, update: &Updated, targets: &Targets) -> Vec<Rows> {
     let sources: Vec<_> = targets.places.iter().map(|place| state.source(*place)).collect();
     let (blocks, places) = by_block(&sources);
     let dropped: Vec<_> = blocks.iter().map(|rows| dropped_columns(rows, update)).collect();
-    let mut groups: BTreeMap<&[ColumnId], Vec<u32>> = BTreeMap::new();
+    let nullable: Vec<_> = update.schema.nullable_vectors().collect();
+    let mut groups: BTreeMap<(&[ColumnId], Vec<ColumnId>), Vec<u32>> = BTreeMap::new();
     for (at, place) in (0..).zip(&places) {
-        groups.entry(&dropped[place.0]).or_default().push(at);
+        let is_null = |id: &ColumnId| match update.vectors(*id) {
+            Some(_) => update.nulls.contains(*id, targets.values[at as usize]),
+            None => blocks[place.0].vectors(*id).is_none(),
+        };
+        let lacking = nullable.iter().copied().filter(is_null).collect();
+        groups.entry((&dropped[place.0], lacking)).or_default().push(at);
     }
     let count = u32::try_from(sources.len()).expect("an update's rows are few");
     let versions = Versions::of_command(index, count);
-    let rows = groups.into_iter().map(|(dropped, members)| {
+    let rows = groups.into_iter().map(|((dropped, lacking), members)| {
         let group = Group {
             update,
+            lacking,
             blocks: &blocks,
             places: members.iter().map(|&at| places[at as usize]).collect(),
             values: members.iter().map(|&at| targets.values[at as usize]).collect(),
@@ -137,6 +144,8 @@ fn dropped_columns(rows: &Rows, update: &Updated) -> Vec<ColumnId> {
 /// Rows whose blocks have the same dropped columns.
 struct Group<'a> {
     update: &'a Updated,
+    /// The vector columns that are null in all of them after the update.
+    lacking: Vec<ColumnId>,
     blocks: &'a [&'a Rows],
     /// Block of each row, and place in it.
     places: Vec<(usize, usize)>,
@@ -148,7 +157,8 @@ impl Group<'_> {
     fn rows(&self, dropped: &[ColumnId], versions: Versions) -> Rows {
         let ids: Vec<_> = self.blocks.iter().map(|rows| &rows.ids).collect();
         let schema = &self.update.schema;
-        let vectors = schema.vectors().map(|(column, _)| (column.id, self.vectors(column.id)));
+        let vectors = schema.vectors().filter(|(column, _)| !self.lacking.contains(&column.id));
+        let vectors = vectors.map(|(column, _)| (column.id, self.vectors(column.id)));
         let scalars = schema.scalars().map(|(column, scalar, _)| {
             let given = self.update.scalars(column.id);
             let kept = || fetch_scalars(column, scalar, self.blocks, &self.places);
@@ -171,8 +181,11 @@ impl Group<'_> {
         if let Some(part) = self.update.vectors(column) {
             return part.take(&self.values);
         }
-        let parts = self.blocks.iter().map(|rows| rows.vectors(column));
-        let parts: Vec<_> = parts.map(|part| part.expect("rows have all vector columns")).collect();
+        let own = self.blocks[self.places[0].0].vectors(column);
+        let own = own.expect("the group's blocks have the column");
+        // Blocks of other groups may lack it; no place is in them.
+        let parts: Vec<_> =
+            self.blocks.iter().map(|rows| rows.vectors(column).unwrap_or(own)).collect();
         VectorPart::interleave(&parts, &self.places)
     }
 

@@ -1,0 +1,114 @@
+//! Reading a whole collection as it was at one moment.
+
+use crate::collection::Collection;
+use crate::connect::Client;
+use crate::error::{Error, Result};
+use crate::filter::Filter;
+use crate::rows::Rows;
+use tonic::codec::Streaming;
+use vicinal_api::v1 as proto;
+
+/// The declaration and the rows of a collection as they were when the export began.
+/// Dropping it ends the export.
+///
+/// ```no_run
+/// # async fn copy(from: vicinal_client::Collection, to: vicinal_client::Client) -> Result<(), vicinal_client::Error> {
+/// let mut export = from.export().await?;
+/// to.create(export.spec().clone().into()).await?;
+/// while let Some(rows) = export.next_page().await? {
+///     to.collection(&export.spec().name).insert(rows).await?;
+/// }
+/// # Ok(())
+/// # }
+/// ```
+#[derive(Debug)]
+pub struct Export {
+    client: Client,
+    answers: Streaming<proto::ExportResponse>,
+    spec: proto::CollectionSpec,
+    row_count: u64,
+    received_count: u64,
+    missing_rows: Vec<String>,
+}
+
+impl Collection {
+    /// Begins an export of all rows. It has no time limit.
+    ///
+    /// # Errors
+    /// `NOT_FOUND` if there is no such collection; `RESOURCE_EXHAUSTED` if too many exports run.
+    pub async fn export(&self) -> Result<Export> {
+        self.export_with(None, proto::ReadOptions::default()).await
+    }
+
+    /// Begins an export of the rows that pass. A timeout in `options` covers the whole export.
+    ///
+    /// # Errors
+    /// As [`export`](Self::export), and `INVALID_ARGUMENT` for the filter.
+    pub async fn export_with(
+        &self,
+        filter: Option<Filter>,
+        options: proto::ReadOptions,
+    ) -> Result<Export> {
+        let client = self.client().clone().with_timeout(None);
+        let message = proto::ExportRequest {
+            database: client.database(),
+            collection: self.name().to_owned(),
+            filter: filter.map(Filter::into_message),
+            options: Some(options),
+        };
+        let mut answers = client
+            .call(message, |request| {
+                let mut stub = client.rows_stub();
+                async move { stub.export(request).await }
+            })
+            .await?;
+        let head = answers.message().await;
+        let head = head.map_err(|status| Error::from_status(&status, client.address()))?;
+        let Some(proto::ExportResponse { spec: Some(spec), row_count, missing_rows, .. }) = head
+        else {
+            return Err(client.answer_error("an export begins without its declaration"));
+        };
+        Ok(Export { client, answers, spec, row_count, received_count: 0, missing_rows })
+    }
+}
+
+impl Export {
+    /// The collection's declaration.
+    pub fn spec(&self) -> &proto::CollectionSpec {
+        &self.spec
+    }
+
+    /// How many rows all pages have together.
+    pub fn row_count(&self) -> u64 {
+        self.row_count
+    }
+
+    /// With `partial_ok`: a line for each damaged segment whose rows are left out.
+    pub fn missing_rows(&self) -> &[String] {
+        &self.missing_rows
+    }
+
+    /// The next rows, with all columns. Returns none once every row has arrived.
+    ///
+    /// # Errors
+    /// Those of any call. An export cannot be continued after an error; begin another.
+    pub async fn next_page(&mut self) -> Result<Option<Rows>> {
+        let client = &self.client;
+        let answer = self.answers.message().await;
+        let answer = answer.map_err(|status| Error::from_status(&status, client.address()))?;
+        let Some(answer) = answer else {
+            let (received, all) = (self.received_count, self.row_count);
+            if received == all {
+                return Ok(None);
+            }
+            return Err(
+                client.answer_error(format!("an export of {all} rows ends after {received}"))
+            );
+        };
+        let rows = answer.rows.unwrap_or_default();
+        let rows = Rows::from_parts(rows.ids, rows.columns)
+            .map_err(|reason| client.answer_error(reason))?;
+        self.received_count += rows.len() as u64;
+        Ok(Some(rows))
+    }
+}
