@@ -23,6 +23,9 @@ vectors:
     # How two vectors are compared: l2 (squared), ip (inner product), cosine,
     # hamming or jaccard (binary vectors only). No default.
     metric: cosine
+    # Whether a row may have no vector here; a search of this column does not find it.
+    # A vector column that is added later must be nullable. Default: false.
+    nullable: false
     # Which index sealed segments get; may change at any time. Parameters of other
     # kinds than the one named have no effect.
     index:
@@ -71,6 +74,10 @@ vectors:
       pq_subvectors: 0
       # AUTO: segments with fewer rows stay FLAT.
       flat_below_rows: 4096
+
+# The vector column of searches that name none; may change at any time. Default: the
+# first. If several vector columns are not nullable, searches must name theirs.
+# default_vector: vector
 
 # Scalar columns. Default: none. Types: bool, int8, int16, int32, int64, float32,
 # float64, string, timestamp (microseconds since 1970), json, and array<…> of all

@@ -32,11 +32,10 @@ impl EffortArgs {
     }
 }
 
-/// The vector column of that name, or the only one.
+/// The vector column of that name, or the default if the name is empty.
 pub fn vector_column<'a>(spec: &'a CollectionSpec, name: &str) -> Result<&'a str, Failure> {
     let found = match (name, &spec.vectors[..]) {
-        ("", [only]) => Some(only),
-        ("", _) => None,
+        ("", _) => vicinal_client::default_vector(spec),
         (name, columns) => columns.iter().find(|column| column.name == name),
     };
     found.map(|column| column.name.as_str()).ok_or_else(|| {

@@ -1,8 +1,8 @@
 //! The commands and their help.
 
 use crate::commands::{
-    aggregate, apply, calibrate, count, delete, demo, describe, drop, explain, flush, get, health,
-    import, list, machine, scroll, search, serve, snapshot, stats, tune, update, verify,
+    aggregate, apply, calibrate, count, delete, demo, describe, drop, explain, export, flush, get,
+    health, import, list, machine, scroll, search, serve, snapshot, stats, tune, update, verify,
 };
 use crate::failure::Failure;
 
@@ -39,6 +39,10 @@ enum Command {
     /// Load a file of vectors: .parquet, .npy, .fvecs or .bvecs.
     #[command(after_help = import::EXAMPLES)]
     Import(import::Args),
+
+    /// Write a collection to a Parquet, CSV or JSON Lines file, as it is at one moment.
+    #[command(after_help = export::EXAMPLES)]
+    Export(export::Args),
 
     /// Find the rows nearest to a vector.
     #[command(after_help = search::EXAMPLES)]
@@ -128,6 +132,7 @@ impl Cli {
             Command::Demo(args) => demo::run(&args),
             Command::Apply(args) => apply::run(&args),
             Command::Import(args) => import::run(&args),
+            Command::Export(args) => export::run(&args),
             Command::Search(args) => search::run(&args),
             Command::Explain(args) => explain::run(&args),
             Command::Get(args) => get::run(&args),

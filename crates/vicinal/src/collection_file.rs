@@ -1,6 +1,7 @@
 //! The YAML file that declares a collection.
 
 pub(crate) mod index_section;
+pub(crate) mod printing;
 
 use crate::failure::Failure;
 use crate::moment;
@@ -8,7 +9,7 @@ use serde::Deserialize;
 use std::path::Path;
 use vicinal_client::{
     ArrayItem, CollectionSpec, ColumnIndex, ColumnSpec, ElementType, IdType, IndexSpec, Metric,
-    ScalarType, ScalarValue, SegmentLimits, VectorType,
+    ScalarType, ScalarValue, SegmentLimits, VectorSpec, VectorType,
 };
 use vicinal_server::{parse_yaml, yaml_text};
 
@@ -22,6 +23,9 @@ pub(crate) struct CollectionFile {
     #[serde(default = "int64")]
     id: IdType,
     vectors: Vec<VectorEntry>,
+    /// The column of searches that name none.
+    #[serde(default)]
+    default_vector: Option<String>,
     #[serde(default)]
     columns: Vec<ColumnEntry>,
     /// None: what the server's configuration says.
@@ -46,6 +50,8 @@ struct VectorEntry {
     #[serde(default = "f32")]
     element: ElementType,
     metric: Metric,
+    #[serde(default)]
+    nullable: bool,
     /// None: what the server's configuration says.
     #[serde(default)]
     index: Option<IndexSpec>,
@@ -125,10 +131,14 @@ impl CollectionFile {
         for vector in &self.vectors {
             let kind = VectorType::new(vector.dimension, vector.element, vector.metric)
                 .map_err(|error| Failure::new(format!("vectors.{}: {error}", vector.name)))?;
-            spec = match vector.index {
-                Some(index) => spec.indexed_vector(&vector.name, kind, index),
-                None => spec.vector(&vector.name, kind),
-            };
+            let mut declared = VectorSpec::new(&vector.name, kind);
+            if let Some(index) = vector.index {
+                declared = declared.with_index(index);
+            }
+            spec = spec.vector_column(if vector.nullable { declared.nullable() } else { declared });
+        }
+        if let Some(column) = &self.default_vector {
+            spec = spec.default_vector(column);
         }
         for column in &self.columns {
             column.index.check(column.scalar).map_err(|error| {

@@ -15,7 +15,8 @@ use vicinal_client::proto::{
     SegmentDescription, SegmentIndex, SegmentState, VectorColumn,
 };
 use vicinal_client::{
-    ColumnIndex, ScalarType, column_index, default_value, index_spec, scalar_type, vector_type,
+    ColumnIndex, ScalarType, column_index, default_value, default_vector, index_spec, scalar_type,
+    vector_type,
 };
 
 pub(crate) const EXAMPLES: &str = "\
@@ -95,6 +96,8 @@ fn print_json(
             "element": short(column.element().as_str_name(), "ELEMENT_TYPE_"),
             "metric": metric(column),
             "index": declared(column),
+            "nullable": column.nullable,
+            "is_default": default_vector(&spec) == Some(column),
         })
     });
     let columns = spec.columns.iter().map(|column| {
@@ -183,7 +186,11 @@ fn print_columns(spec: &CollectionSpec) -> Result<(), Failure> {
     grid.row(["id".to_owned(), id.to_owned(), String::new()]);
     for column in &spec.vectors {
         let element = short(column.element().as_str_name(), "ELEMENT_TYPE_");
-        let kind = format!("{element} × {}, {}", column.dimension, metric(column));
+        let nullable = if column.nullable { ", nullable" } else { "" };
+        let is_default = spec.vectors.len() > 1 && default_vector(spec) == Some(column);
+        let default = if is_default { ", default" } else { "" };
+        let kind =
+            format!("{element} × {}, {}{nullable}{default}", column.dimension, metric(column));
         grid.row([column.name.clone(), kind, declared(column)]);
     }
     for column in &spec.columns {

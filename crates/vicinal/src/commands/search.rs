@@ -239,6 +239,11 @@ async fn query(collection: &Collection, args: &Asked) -> Result<Vectors, Failure
     let ids = parse_ids(std::slice::from_ref(id), &spec)?;
     let got = collection.get_with(ids, &[column], args.read.options()).await?;
     let vector = got.value.vector_column(column).filter(|_| !got.value.is_empty());
+    if vector.is_some_and(|vector| vector.is_null(0)) {
+        return Err(Failure::new(format!(
+            "row {id} has no vector in column `{column}`; choose another row or --vector-column"
+        )));
+    }
     vector.cloned().ok_or_else(|| {
         let name = collection.name();
         Failure::new(match got.missing_rows.first() {

@@ -85,6 +85,7 @@ fn spec(name: &str) -> proto::CollectionSpec {
             ..Default::default()
         }),
         ttl: None,
+        default_vector: String::new(),
     }
 }
 

@@ -3,6 +3,7 @@
 mod columns;
 mod damage;
 mod errors;
+mod export;
 mod filters;
 mod flow;
 mod golden;
@@ -18,4 +19,5 @@ mod snapshots;
 mod tune;
 
 mod message;
+mod models;
 mod process;

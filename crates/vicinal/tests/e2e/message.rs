@@ -93,6 +93,7 @@ pub(crate) fn vector_column(
         element: proto::ElementType::F32.into(),
         metric: metric.into(),
         index: None,
+        nullable: false,
     }
 }
 

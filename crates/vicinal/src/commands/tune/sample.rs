@@ -74,13 +74,22 @@ impl Sample {
         (column, kind): (&str, VectorType),
         rows_max: usize,
     ) -> Result<Self, Failure> {
-        let all_rows = described.rows;
+        let mut columns = described.spec.iter().flat_map(|spec| &spec.vectors);
+        let (all_rows, pages) = if columns.any(|of| of.name == column && of.nullable) {
+            let filter = format!("`{column}` is not null");
+            (
+                collection.count_where(filter.as_str()).await?,
+                collection.scroll().filter(filter.as_str()),
+            )
+        } else {
+            (described.rows, collection.scroll())
+        };
         let wanted = usize::try_from(all_rows).unwrap_or(usize::MAX).min(rows_max);
         let bytes_max = wanted * kind.row_bytes();
         let bar = output::bar(wanted as u64, "reading");
         let page_rows = (4 << 20) / kind.row_bytes().max(1);
         let page_rows = u32::try_from(page_rows.clamp(1, 4_096)).unwrap_or(1);
-        let mut pages = collection.scroll().columns([column]).page_rows(page_rows);
+        let mut pages = pages.columns([column]).page_rows(page_rows);
         let mut bytes = BytesMut::new();
         while bytes.len() < bytes_max
             && let Some(rows) = pages.next_page().await?

@@ -29,6 +29,7 @@ fn described(vector: &str, element: proto::ElementType, dimension: u32) -> proto
         element: element.into(),
         metric: proto::Metric::L2.into(),
         index: None,
+        nullable: false,
     };
     let word = proto::ScalarColumn {
         name: "word".into(),
@@ -42,6 +43,7 @@ fn described(vector: &str, element: proto::ElementType, dimension: u32) -> proto
         columns: vec![word],
         segments: None,
         ttl: None,
+        default_vector: String::new(),
     }
 }
 

@@ -1,0 +1,160 @@
+//! Rows as CSV or JSON Lines.
+//!
+//! CSV follows Postgres: an empty field is null, and `""` is the empty text. The crate `csv`
+//! cannot choose quotes field by field, so the fields are written here.
+
+use serde::Serialize;
+use std::io::{self, BufWriter, Write};
+use vicinal_client::{ElementType, Ids, Rows, Value, proto};
+use vicinal_filter::print_timestamp;
+
+/// A spreadsheet may run a field as a formula if it begins with one of these.
+const FORMULA_STARTS: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Syntax {
+    Csv,
+    /// CSV with a byte order mark, and an apostrophe before each text that looks like a formula.
+    SpreadsheetCsv,
+    JsonLines,
+}
+
+/// A text file that is being written.
+pub(super) struct TextFile<W: Write> {
+    out: BufWriter<W>,
+    syntax: Syntax,
+    /// The columns after the id. Their names never need escaping.
+    names: Vec<String>,
+    formula_count: u64,
+}
+
+impl<W: Write> TextFile<W> {
+    pub(super) fn new(out: W, spec: &proto::CollectionSpec, syntax: Syntax) -> io::Result<Self> {
+        let scalars = spec.columns.iter().map(|column| column.name.clone());
+        let names: Vec<_> =
+            scalars.chain(spec.vectors.iter().map(|column| column.name.clone())).collect();
+        let mut out = BufWriter::with_capacity(1 << 20, out);
+        match syntax {
+            Syntax::Csv => writeln!(out, "id,{}", names.join(","))?,
+            Syntax::SpreadsheetCsv => writeln!(out, "\u{feff}id,{}", names.join(","))?,
+            Syntax::JsonLines => {}
+        }
+        Ok(Self { out, syntax, names, formula_count: 0 })
+    }
+
+    pub(super) fn write(&mut self, rows: &Rows) -> io::Result<()> {
+        for row in 0..rows.len() {
+            let id = match rows.ids() {
+                Ids::Int(ids) => Value::Int(ids[row]),
+                Ids::Str(ids) => Value::Text(&ids[row]),
+            };
+            if self.syntax == Syntax::JsonLines {
+                self.out.write_all(b"{\"id\":")?;
+                write_json(&mut self.out, &id)?;
+                for name in &self.names {
+                    write!(self.out, ",\"{name}\":")?;
+                    write_json(&mut self.out, &value_of(rows, name, row)?)?;
+                }
+                self.out.write_all(b"}")?;
+            } else {
+                self.write_field(&id)?;
+                for at in 0..self.names.len() {
+                    self.out.write_all(b",")?;
+                    self.write_field(&value_of(rows, &self.names[at], row)?)?;
+                }
+            }
+            self.out.write_all(b"\n")?;
+        }
+        Ok(())
+    }
+
+    /// Writes the rest. Returns how many CSV fields looked like formulas.
+    pub(super) fn finish(mut self) -> io::Result<u64> {
+        self.out.flush()?;
+        Ok(self.formula_count)
+    }
+
+    fn write_field(&mut self, value: &Value<'_>) -> io::Result<()> {
+        match value {
+            Value::Null => Ok(()),
+            Value::Text(text) | Value::Json(text) => self.write_quoted(text),
+            Value::Vector(_) | Value::Array(_) => {
+                let mut list = Vec::new();
+                write_json(&mut list, value)?;
+                self.write_quoted(str::from_utf8(&list).expect("JSON is UTF-8"))
+            }
+            Value::Bool(_)
+            | Value::Int(_)
+            | Value::Float32(_)
+            | Value::Float(_)
+            | Value::Timestamp(_) => write_json(&mut self.out, value),
+        }
+    }
+
+    fn write_quoted(&mut self, text: &str) -> io::Result<()> {
+        let is_formula = text.trim_start_matches(' ').starts_with(FORMULA_STARTS);
+        self.formula_count += u64::from(is_formula);
+        let guard = if is_formula && self.syntax == Syntax::SpreadsheetCsv { "'" } else { "" };
+        write!(self.out, "\"{guard}{}\"", text.replace('"', "\"\""))
+    }
+}
+
+/// The value of a row. Vectors of bytes become whole numbers, and binary vectors their bytes.
+fn value_of<'a>(rows: &'a Rows, name: &str, row: usize) -> io::Result<Value<'a>> {
+    if let Some(vectors) = rows.vector_column(name).filter(|vectors| !vectors.is_null(row))
+        && let Some(element @ (ElementType::I8 | ElementType::U8 | ElementType::Binary)) =
+            vectors.element()
+    {
+        let row_bytes = vectors.bytes().len() / rows.len();
+        let number = |byte: &u8| {
+            Value::Int(if element == ElementType::I8 {
+                byte.cast_signed().into()
+            } else {
+                (*byte).into()
+            })
+        };
+        return Ok(Value::Array(
+            vectors.bytes()[row * row_bytes..][..row_bytes].iter().map(number).collect(),
+        ));
+    }
+    rows.value(name, row)
+        .ok_or_else(|| io::Error::other(format!("the server sent no column `{name}`")))
+}
+
+/// Floats get the fewest digits that give the same bits again.
+fn write_json(out: &mut impl Write, value: &Value<'_>) -> io::Result<()> {
+    match value {
+        Value::Null => out.write_all(b"null"),
+        Value::Bool(value) => serialize(out, value),
+        Value::Int(value) => serialize(out, value),
+        Value::Float32(value) => serialize(out, value),
+        Value::Float(value) => serialize(out, value),
+        Value::Vector(values) => serialize(out, values),
+        Value::Timestamp(micros) => match print_timestamp(*micros) {
+            Some(text) => serialize(out, &text),
+            None => write!(out, "\"timestamp({micros})\""),
+        },
+        Value::Json(text) if can_be_embedded(text) => out.write_all(text.as_bytes()),
+        Value::Text(text) | Value::Json(text) => serialize(out, text),
+        Value::Array(items) => {
+            out.write_all(b"[")?;
+            for (at, item) in items.iter().enumerate() {
+                out.write_all(if at == 0 { b"" } else { b"," })?;
+                write_json(out, item)?;
+            }
+            out.write_all(b"]")
+        }
+    }
+}
+
+/// Whether a document is an object or array on one line. Others are written as strings, so that
+/// the document `null` differs from no document, and a row stays one line.
+fn can_be_embedded(document: &str) -> bool {
+    document.starts_with(['{', '['])
+        && document.ends_with(['}', ']'])
+        && !document.contains(['\n', '\r'])
+}
+
+fn serialize(out: &mut impl Write, value: &impl Serialize) -> io::Result<()> {
+    Ok(serde_json::to_writer(out, value)?)
+}
