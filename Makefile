@@ -14,7 +14,7 @@ IMAGE      ?= vicinal
 CLIPPY := $(if $(RUSTC_WORKSPACE_WRAPPER),@: linted while compiling,cargo clippy)
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build test test-build test-features crash fuzz fuzz-check gpu-compile demo fmt lint lint-python deny image image-gpu deploy-check clean
+.PHONY: help deps build test test-build test-features crash fuzz fuzz-check gpu-compile demo fmt lint lint-python deny image image-gpu deploy-check check-moving clean
 
 help: ## Lists these commands
 	@echo 'Vicinal: a vector similarity search database server.'
@@ -98,6 +98,11 @@ deploy-check: build ## Checks scripts, systemd unit and image without a containe
 	deploy/check-unit.sh $(VICINAL)
 	deploy/check-image.sh $(VICINAL)
 	deploy/check-image.sh $(VICINAL) deploy/Dockerfile.gpu
+
+check-moving: build ## Runs docs/moving against Qdrant, Milvus (both from PyPI) and an installed pgvector
+	python3 -m venv $(TARGET_DIR)/moving
+	$(TARGET_DIR)/moving/bin/pip install --quiet --disable-pip-version-check -r tests/moving/requirements.txt
+	VICINAL=$(VICINAL) $(TARGET_DIR)/moving/bin/python tests/moving/check.py $(SYSTEMS)
 
 clean: ## Removes everything built
 	cargo clean
