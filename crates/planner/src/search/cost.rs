@@ -1,0 +1,384 @@
+//! What a way through a segment costs, roughly: enough to decide whether a search runs
+//! where it is, goes to a pool, or is split, and whether a scan is cheaper than an index.
+
+use super::effort::visits;
+use super::filters::RARITY_POWER;
+use super::reads::Reads;
+use super::steps::{Reach, Steps};
+use crate::{EffortUnit, Indexed, RowCost};
+use std::ops::AddAssign;
+use vicinal_types::{
+    Density, FaissParams, FlatCodes, HnswCodes, IndexParams, IvfCodes, VectorType,
+};
+
+/// Entering a search: the query's set-up, the first misses, the answer.
+const SEARCH_NANOS: u64 = 2_000;
+
+/// Bytes of a row's number, list and factors beside its code.
+const CODE_FACTS_BYTES: u64 = 16;
+
+/// Rows for each list that centroids are learnt from.
+const LEARNT_ROWS_PER_LIST: u64 = 256;
+
+/// How much larger than ours the links of `hnsw_rs` are: counted pointers.
+const FOREIGN_GRAPH_FACTOR: u64 = 6;
+
+/// What a way through a segment is predicted to cost one query.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Cost {
+    /// Nanoseconds of one thread that computes.
+    pub nanos: u64,
+    /// The same, and what it waits for pages of files, in memory and on disk: the time that it
+    /// takes a thread, by which ways are weighed.
+    pub latency_nanos: u64,
+    /// Bytes of rows, codes and links that are read.
+    pub memory_bytes: u64,
+    /// Pages of 4 KiB that are read from the disk.
+    pub pages: u64,
+}
+
+impl Cost {
+    /// What is not done.
+    pub const NOTHING: Self = Self { nanos: 0, latency_nanos: 0, memory_bytes: 0, pages: 0 };
+
+    /// Comparing with all rows in their order.
+    pub(crate) fn of_scan(rows: u64, row: RowCost) -> Self {
+        Self::new(&row.scan(rows as f64), row)
+    }
+
+    /// Looking at the 1-bit codes of all rows in their order, and comparing with what these do
+    /// not rule out.
+    pub(crate) fn of_coded_scan(rows: u64, row: RowCost) -> Self {
+        let codes = IndexParams::FlatCodes(FlatCodes::Rabitq);
+        Self::new(&Steps::of(&codes, Reach { effort: 0.0, visits: None }, rows as f64, &row), row)
+    }
+
+    /// The one of two that takes less of a thread's time.
+    pub(crate) fn cheaper(self, other: Self) -> Self {
+        if other.latency_nanos < self.latency_nanos { other } else { self }
+    }
+
+    /// Comparing with those of a segment's rows that pass a filter, each for itself; where many
+    /// stand together, with those between as well.
+    pub(crate) fn of_survivors(passing: Density, rows: u64, row: RowCost) -> Self {
+        let (count, rows) = (passing.count as f64, rows as f64);
+        if row.queries > 1.0 && count * SPARSE >= rows {
+            return Self::new(&row.scan(rows), row);
+        }
+        let (together, alone) = (passing.blocks as f64 * MASK_WORD_ROWS, passing.alone as f64);
+        let near = row.computed_nanos + NEAR_NANOS * row.speed;
+        let far = (row.scattered_nanos * FAR_FACTOR).max(near);
+        // What passes stays in the caches from one search to the next, if it is little.
+        let bytes = row.bytes as f64;
+        let part = ((together + alone) * bytes - KEPT_BYTES) / (LOST_BYTES - KEPT_BYTES);
+        let each = near + part.clamp(0.0, 1.0) * (far - near);
+        let nanos = together * row.scanned(together)
+            + alone * each
+            + rows / MASK_WORD_ROWS * MASK_WORD_NANOS * row.speed;
+        let reads = Reads::scattered(alone, bytes, row.disk.rows)
+            + Reads::in_order(together * bytes, row.disk.rows);
+        Self::new(&Steps { nanos, bytes: (together + alone) * bytes, touched: 0.0, reads }, row)
+    }
+
+    /// Looking at the 1-bit codes of the rows that pass, and comparing with the best.
+    pub(crate) fn of_codes(passing: u64, compared: u64, row: RowCost) -> Self {
+        let (codes, compared) = (passing as f64, compared.min(passing) as f64);
+        let (code, bytes) = (row.dim / 8.0, row.bytes as f64);
+        let looked = codes * (CODE_WAIT_NANOS + CODE_BYTE_NANOS * code + CODE_NANOS * row.speed);
+        // The best are kept on the way: of so many in any order so many are among them.
+        let kept = compared * (1.0 + (codes / compared.max(1.0)).max(1.0).ln());
+        let nanos = looked + kept * KEPT_NANOS * row.speed + compared * row.scattered_nanos;
+        let reads = Reads::scattered(compared, bytes, row.disk.rows);
+        let bytes = codes * code + compared * bytes;
+        Self::new(&Steps { nanos, bytes, touched: 0.0, reads }, row)
+    }
+
+    /// Searching an index, where only `passing` of its rows count: candidates are kept
+    /// among rows that pass, and those on the way cost as much; lists are farther away, as
+    /// the nearest rows that pass are.
+    pub(crate) fn of_index(effort: usize, index: &Indexed<'_>, passing: u64, row: RowCost) -> Self {
+        let rows = index.rows as f64;
+        let rarity = rows / passing.max(1) as f64;
+        let visits = visits(effort, index, passing);
+        let steps = |effort: f64| Steps::of(&index.params, Reach { effort, visits }, rows, &row);
+        let taken = match index.unit() {
+            EffortUnit::Candidates => {
+                let once = steps(effort as f64);
+                let times = match rarity {
+                    ..=1.0 => 1.0,
+                    _ if visits.is_some() && index.has_codes => 1.0,
+                    _ if visits.is_some() => MASKED_FACTOR,
+                    _ if index.has_codes => rarity.powf(RARITY_POWER),
+                    _ => rarity * MASKED_FACTOR,
+                };
+                once.times(times)
+            }
+            EffortUnit::Lists(_) => steps(effort as f64 * rarity.max(1.0).cbrt()),
+            EffortUnit::Nothing => steps(0.0),
+        };
+        Self::new(&taken, row)
+    }
+
+    fn new(&Steps { nanos, bytes, touched, reads }: &Steps, row: RowCost) -> Self {
+        let nanos = SEARCH_NANOS.saturating_add(whole(nanos));
+        let waited = whole(touched * row.page_nanos + reads.nanos(&row.disk));
+        Self {
+            nanos,
+            latency_nanos: nanos.saturating_add(waited),
+            memory_bytes: whole(bytes),
+            pages: whole(reads.pages().round()),
+        }
+    }
+}
+
+impl AddAssign for Cost {
+    fn add_assign(&mut self, more: Self) {
+        self.nanos = self.nanos.saturating_add(more.nanos);
+        self.latency_nanos = self.latency_nanos.saturating_add(more.latency_nanos);
+        self.memory_bytes = self.memory_bytes.saturating_add(more.memory_bytes);
+        self.pages = self.pages.saturating_add(more.pages);
+    }
+}
+
+#[expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "costs are positive, and what is too large becomes the largest"
+)]
+fn whole(number: f64) -> u64 {
+    number as u64
+}
+
+/// Looking at the code of a row that passes, which computes and waits for memory, and keeping one
+/// of the best: wordnet384 and sift1m, `vicinal bench plans`
+/// (docs/benchmarks.md).
+const CODE_NANOS: f64 = 4.0;
+const CODE_WAIT_NANOS: f64 = 2.0;
+const CODE_BYTE_NANOS: f64 = 0.06;
+const KEPT_NANOS: f64 = 16.0;
+
+/// Looking at so many rows of a mask at once. This and the following figures, but for
+/// [`RARITY_POWER`], are of `vicinal bench plans` over 50,000 rows of sift1m and of wordnet384
+/// (docs/benchmarks.md).
+const MASK_WORD_ROWS: f64 = 64.0;
+const MASK_WORD_NANOS: f64 = 2.2;
+
+/// How much longer a walk takes that goes by all rows that are nearer than those that pass, and
+/// asks of each whether it does.
+const MASKED_FACTOR: f64 = 1.6;
+
+/// How much longer a row takes that is compared for itself than one in a row of rows, and how
+/// many times as long as was measured of rows asked for ahead it takes from beyond the caches.
+const NEAR_NANOS: f64 = 12.0;
+const FAR_FACTOR: f64 = 1.3;
+
+/// Several queries read all rows together unless fewer pass than one in so many.
+const SPARSE: f64 = 4.0;
+
+/// Bytes of such rows that stay in the caches, and of which hardly any do.
+const KEPT_BYTES: f64 = 3e6;
+const LOST_BYTES: f64 = 12e6;
+
+/// The memory that a build takes beside the rows, roughly: what is kept of each
+/// row, and the rows that codes are learnt from.
+pub fn estimate_build_bytes(rows: u64, vector: VectorType, params: &IndexParams) -> u64 {
+    let dim = vector.dim() as u64;
+    let floats = dim * 4;
+    let graph = |m: u32| u64::from(m) * 2 * 4 + 16;
+    let (row_bytes, learnt_rows) = match params {
+        IndexParams::Flat => (0, 0),
+        IndexParams::Hnsw(params) => (graph(params.m) + hnsw_code_bytes(params.codes, dim), 0),
+        IndexParams::Graph(params) => (graph_build_row_bytes(params.m, dim, vector), 0),
+        IndexParams::Paged(params) => {
+            let code = hnsw_code_bytes(params.codes, dim);
+            (2 * graph(params.m) + code + vector.row_bytes() as u64, 0)
+        }
+        IndexParams::FlatCodes(FlatCodes::Sq8) => (dim, 0),
+        IndexParams::FlatCodes(FlatCodes::Rabitq) => (dim / 8 + CODE_FACTS_BYTES, 0),
+        IndexParams::Ivf(params) => {
+            let row_bytes = ivf_row_bytes(params.codes, vector) + CODE_FACTS_BYTES;
+            (row_bytes, u64::from(params.lists) * LEARNT_ROWS_PER_LIST)
+        }
+        IndexParams::HnswRs(params) => (floats + graph(params.m) * FOREIGN_GRAPH_FACTOR, 0),
+        IndexParams::Faiss(FaissParams::Flat) => (floats, 0),
+        IndexParams::Faiss(FaissParams::Hnsw(params)) => (floats + graph(params.m), 0),
+        IndexParams::Faiss(FaissParams::IvfPq(params)) => {
+            let code = u64::from(params.subvectors * params.bits) / 8;
+            (floats + code, u64::from(params.lists) * LEARNT_ROWS_PER_LIST)
+        }
+    };
+    let learnt = learnt_rows.min(rows).saturating_mul(floats);
+    rows.saturating_mul(row_bytes).saturating_add(learnt)
+}
+
+/// A record, the rotated row, its 8-bit code, candidates and links both ways.
+fn graph_build_row_bytes(m: u32, dim: u64, vector: VectorType) -> u64 {
+    const CANDIDATE_BYTES: u64 = 64 * 8;
+    let links = u64::from(2 * m).next_multiple_of(32);
+    let record = vector.row_bytes() as u64 + links * (dim / 8 + 12);
+    record + floats_bytes(dim) + dim + CANDIDATE_BYTES + 3 * links * 8
+}
+
+fn floats_bytes(dim: u64) -> u64 {
+    4 * dim
+}
+
+fn hnsw_code_bytes(codes: HnswCodes, dim: u64) -> u64 {
+    match codes {
+        HnswCodes::None => 0,
+        HnswCodes::Sq8 => dim,
+        HnswCodes::Sq4 => dim / 2,
+        HnswCodes::Rabitq1 => dim / 8 + CODE_FACTS_BYTES,
+    }
+}
+
+fn ivf_row_bytes(codes: IvfCodes, vector: VectorType) -> u64 {
+    let dim = vector.dim() as u64;
+    match codes {
+        IvfCodes::None => vector.row_bytes() as u64,
+        IvfCodes::Sq8 => dim,
+        IvfCodes::Pq { bits, subvectors } => u64::from(bits * subvectors) / 8,
+        IvfCodes::Rabitq { bits } => u64::from(bits) * dim / 8,
+        IvfCodes::Scann { subvectors } => u64::from(subvectors) / 2,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{DiskReads, Line, MachineProfile};
+    use vicinal_types::{ElementType, GraphParams, HnswParams, IvfParams, Metric};
+
+    fn row_cost(dim: u32) -> RowCost {
+        let vector = VectorType::new(dim, ElementType::F32, Metric::L2).expect("a right type");
+        MachineProfile::TYPICAL.row_cost(vector)
+    }
+
+    fn graph(rows: u64) -> Indexed<'static> {
+        let params = GraphParams { m: 16, ef_construction: 128, seed: 0 };
+        Indexed {
+            rows,
+            params: IndexParams::Graph(params),
+            has_codes: false,
+            calibration: None,
+            curves: &[],
+            filtered: None,
+        }
+    }
+
+    /// Comparing with so many of a million rows, as if chosen by lot.
+    fn survivors(count: u64, row: RowCost) -> Cost {
+        Cost::of_survivors(Density::strewn(count, 1_000_000), 1_000_000, row)
+    }
+
+    fn walk(rows: u64, effort: usize, row: RowCost) -> Cost {
+        Cost::of_index(effort, &graph(rows), rows, row)
+    }
+
+    #[test]
+    fn estimates_are_of_the_right_order() {
+        let table = [
+            // rows, dimensions, effort if it is no scan, at least µs, at most µs
+            (0, 128, None, 0, 10),
+            (1_000_000, 128, None, 10_000, 50_000),
+            (1_000_000, 768, None, 90_000, 300_000),
+            (250_000, 128, Some(64), 30, 200),
+            (250_000, 128, Some(512), 150, 800),
+            (100, 128, Some(512), 1, 50),
+        ];
+        for (rows, dim, effort, least, most) in table {
+            let row = row_cost(dim);
+            let cost = effort.map_or(Cost::of_scan(rows, row), |effort| walk(rows, effort, row));
+            let micros = cost.nanos / 1_000;
+            assert!((least..=most).contains(&micros), "{effort:?} of {rows} × {dim}: {micros} µs");
+        }
+    }
+
+    #[test]
+    fn pages_are_of_graphs_in_pages() {
+        let params = HnswParams { m: 16, ef_construction: 128, seed: 0, codes: HnswCodes::Sq8 };
+        let paged = Indexed { params: IndexParams::Paged(params), ..graph(1_000_000) };
+        let cost = |index, row| Cost::of_index(64, &index, 1_000_000, row);
+        let (memory, pages) = (cost(graph(1_000_000), row_cost(128)), cost(paged, row_cost(128)));
+        assert_eq!([memory.pages, pages.pages], [0, 0]);
+        assert_eq!(memory.latency_nanos, memory.nanos);
+        assert_eq!(pages.latency_nanos, pages.nanos + 28_800, "57.6 that are in memory");
+        let disk = DiskReads { index: 0.5, ..row_cost(128).disk };
+        let cold = cost(paged, RowCost { disk, ..row_cost(128) });
+        assert_eq!((cold.pages, cold.nanos), (29, pages.nanos));
+        assert_eq!(cold.latency_nanos, pages.latency_nanos + 288_000, "ten microseconds each");
+    }
+
+    #[test]
+    fn rows_on_disk_are_read_by_whoever_compares_with_them() {
+        let cost = |part| {
+            let row = row_cost(128);
+            let row = RowCost { disk: DiskReads { rows: part, ..row.disk }, ..row };
+            let [few, most] = [100, 900_000].map(|count| survivors(count, row));
+            [Cost::of_scan(1_000_000, row), most, few, walk(1_000_000, 64, row)]
+        };
+        assert_eq!(cost(0.0).map(|cost| cost.pages), [0; 4]);
+        let pages = cost(1.0).map(|cost| cost.pages);
+        assert_eq!(pages, [125_000, 125_000, 113, 14], "in a row, here and there, the best again");
+        assert!((0..4).all(|at| cost(1.0)[at].latency_nanos > cost(0.5)[at].latency_nanos));
+    }
+
+    #[test]
+    fn queries_that_read_rows_together_wait_for_them_once() {
+        let row = |queries| RowCost { queries, ..row_cost(768) };
+        let scan = |queries| Cost::of_scan(1_000_000, row(queries));
+        let (alone, together) = (scan(1.0), scan(64.0));
+        assert!(2 * together.nanos < alone.nanos, "{together:?}, {alone:?}");
+        assert_eq!(together.memory_bytes, alone.memory_bytes / 64);
+        let both = |passing| [1.0, 64.0].map(|queries| survivors(passing, row(queries)).nanos);
+        let ([few_alone, few], [most_alone, most]) = (both(100_000), both(900_000));
+        assert!(few == few_alone && 2 * most < most_alone, "few are compared by each for itself");
+    }
+
+    #[test]
+    fn builds_take_what_they_keep() {
+        let vector = VectorType::new(128, ElementType::F32, Metric::L2).expect("a right type");
+        let check = |params: IndexParams, least_mb: u64, most_mb: u64| {
+            let mb = estimate_build_bytes(1_000_000, vector, &params) / 1_000_000;
+            assert!((least_mb..=most_mb).contains(&mb), "{params}: {mb} MB");
+        };
+        let hnsw =
+            |codes| IndexParams::Hnsw(HnswParams { m: 16, ef_construction: 128, seed: 0, codes });
+        check(IndexParams::Flat, 0, 0);
+        check(hnsw(HnswCodes::None), 100, 200);
+        check(hnsw(HnswCodes::Sq8), 250, 300);
+        check(IndexParams::FlatCodes(FlatCodes::Rabitq), 20, 50);
+        let codes = IvfCodes::Pq { bits: 4, subvectors: 64 };
+        check(IndexParams::Ivf(IvfParams { lists: 4_000, codes, seed: 0 }), 500, 700);
+    }
+
+    #[test]
+    fn estimates_are_what_the_profile_says() {
+        let mut profile = MachineProfile::TYPICAL;
+        profile.memory.sequential_byte_nanos = 0.25;
+        profile.memory.scattered = Line { base_nanos: 100.0, unit_nanos: 0.5 };
+        let vector = VectorType::new(256, ElementType::F32, Metric::L2).expect("a right type");
+        let check = |profile: &MachineProfile, rows: u64, scanned: u64, compared: u64| {
+            let row = profile.row_cost(vector);
+            let scan = Cost::of_scan(rows, row);
+            assert_eq!((scan.nanos, scan.memory_bytes), (2_000 + rows * scanned, rows * 1_024));
+            assert_eq!(whole(row.scattered_nanos), compared);
+        };
+        check(&profile, 100_000, 256, 612);
+        // Slow code: computing is what takes long.
+        profile.kernels[0].time = Line { base_nanos: 24.0, unit_nanos: 4.0 };
+        check(&profile, 100_000, 1_048, 1_048);
+        // Few rows stay in the caches, where fast code need not wait.
+        profile.kernels[0].time = Line { base_nanos: 14.0, unit_nanos: 0.25 };
+        check(&profile, 1_000, 78, 612);
+    }
+
+    #[test]
+    fn the_largest_numbers_do_not_overflow() {
+        let row = row_cost(32_768);
+        let mut cost = Cost::of_scan(u64::MAX, row);
+        assert_eq!((cost.nanos, cost.memory_bytes), (u64::MAX, u64::MAX));
+        cost += Cost::of_scan(1, row);
+        assert_eq!(cost.nanos, u64::MAX);
+    }
+}
