@@ -76,6 +76,8 @@ pub struct VectorColumn {
     pub kind: VectorType,
     /// The element type on the way there. The server rounds to 16 bits, after it has normalised.
     pub sent: ElementType,
+    /// Whether rows may have no vector in it.
+    pub is_nullable: bool,
     /// One column of the files, or one for each number.
     pub(crate) from: Vec<usize>,
 }

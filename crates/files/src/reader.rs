@@ -56,6 +56,7 @@ pub struct Batch {
 struct Row {
     /// The columns of the files that it does not set. Only an update has any.
     unset: Vec<usize>,
+    /// Empty where the row has no vector.
     vectors: Vec<Vec<f32>>,
     scalars: Vec<Option<ScalarValue>>,
 }
@@ -65,6 +66,8 @@ struct Builder {
     ids: Ids,
     places: Vec<Place>,
     vectors: Vec<Vec<u8>>,
+    /// For each nullable vector column, a flag for each row.
+    null_vectors: Vec<Vec<bool>>,
     scalars: Vec<Vec<Option<ScalarValue>>>,
 }
 
@@ -166,7 +169,9 @@ impl Reader {
         };
         for (column, floats) in layout.vectors.iter().zip(&mut row.vectors) {
             floats.clear();
-            if is_set(column.from[0]) {
+            let is_null =
+                column.is_nullable && column.from.iter().all(|at| source.cell(*at).is_missing());
+            if is_set(column.from[0]) && !is_null {
                 read_vector(source, column, floats)?;
             }
         }
@@ -240,6 +245,7 @@ impl Builder {
             },
             places: Vec::new(),
             vectors: vec![Vec::new(); layout.vectors.len()],
+            null_vectors: vec![Vec::new(); layout.vectors.len()],
             scalars: vec![Vec::new(); layout.scalars.len()],
         }
     }
@@ -250,10 +256,14 @@ impl Builder {
             (Ids::Str(ids), RowId::Str(id)) => ids.push(id),
             (_, id) => unreachable!("id {id} was not read in the layout's type"),
         }
-        for ((bytes, floats), column) in
-            self.vectors.iter_mut().zip(&row.vectors).zip(&layout.vectors)
-        {
-            vector::encode(floats, column.sent, bytes);
+        for (at, (floats, column)) in row.vectors.iter().zip(&layout.vectors).enumerate() {
+            let bytes = &mut self.vectors[at];
+            if floats.is_empty() {
+                bytes.resize(bytes.len() + column.sent.row_bytes(column.kind.dim()), 0);
+            } else {
+                vector::encode(floats, column.sent, bytes);
+            }
+            self.null_vectors[at].extend(column.is_nullable.then_some(floats.is_empty()));
         }
         for (values, value) in self.scalars.iter_mut().zip(row.scalars.drain(..)) {
             values.push(value);
@@ -262,9 +272,12 @@ impl Builder {
 
     fn finish(self, unset: &[usize], layout: &Layout) -> Batch {
         let mut rows = Rows::new(self.ids);
-        for (column, bytes) in layout.vectors.iter().zip(self.vectors) {
+        for ((column, bytes), nulls) in
+            layout.vectors.iter().zip(self.vectors).zip(self.null_vectors)
+        {
             if !unset.contains(&column.from[0]) {
-                rows = rows.vectors(&column.name, Vectors::packed(column.sent, bytes));
+                rows = rows
+                    .vectors(&column.name, Vectors::packed(column.sent, bytes).with_nulls(nulls));
             }
         }
         for (column, values) in layout.scalars.iter().zip(self.scalars) {

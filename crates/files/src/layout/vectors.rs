@@ -201,12 +201,16 @@ fn for_existing(
         draft.free.remove(at);
     }
     let (mut columns, mut missing) = (Vec::new(), None);
+    let required_count = spec.vectors.iter().filter(|column| !column.nullable).count();
     for column in &spec.vectors {
         // An update must not overwrite vectors on a guess: a new model's may be meant for a column
         // that is yet to be added.
-        let is_only = spec.vectors.len() == 1 && !is_update;
+        let is_only =
+            (spec.vectors.len() == 1 || required_count == 1 && !column.nullable) && !is_update;
         let is_for_it = |candidate: &Candidate| {
-            candidate.name(draft) == column.name || is_only && candidate.name.is_none()
+            let name = candidate.name(draft);
+            let is_free = candidate.name.is_none() && spec.vectors.iter().all(|of| of.name != name);
+            name == column.name || is_only && is_free
         };
         let candidate = stated.iter().position(is_for_it).map(|at| stated.remove(at));
         let candidate = candidate.or_else(|| by_name(draft, &column.name));
@@ -215,9 +219,14 @@ fn for_existing(
             Some(candidate) => {
                 check(draft, &candidate, kind)
                     .map_err(|reason| FileError(format!("collection `{}` {reason}", spec.name)))?;
-                columns.push(candidate.place(draft, column.name.clone(), kind));
+                let placed = candidate.place(draft, column.name.clone(), kind);
+                columns.push(VectorColumn { is_nullable: column.nullable, ..placed });
             }
             None if is_update => {}
+            // Vectors under another name must not be left out for a collection that requires none.
+            None if column.nullable && (required_count > 0 || guess(draft).is_empty()) => {
+                draft.notes.push(format!("the rows get no vector in `{}`", column.name));
+            }
             None => missing = missing.or(Some(&column.name)),
         }
     }
@@ -257,7 +266,9 @@ fn only_one(draft: &mut Draft<'_>, kind: VectorType) -> Option<Candidate> {
     if candidates.len() > 1 {
         candidates.retain(|candidate| candidate.len(draft) == Some(numbers_of(kind)));
     }
-    tell_guess(draft, &candidates);
+    if !candidates.is_empty() {
+        tell_guess(draft, &candidates);
+    }
     candidates.pop().filter(|_| candidates.is_empty())
 }
 
@@ -328,6 +339,6 @@ impl Candidate {
         for at in &self.from {
             draft.free.remove(at);
         }
-        VectorColumn { name, kind, sent, from: self.from }
+        VectorColumn { name, kind, sent, is_nullable: false, from: self.from }
     }
 }
