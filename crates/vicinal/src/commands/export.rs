@@ -24,7 +24,7 @@ Examples:
   vicinal export -c words words.parquet         rows and declaration in one file
   vicinal export -c words words.csv --declaration words.yaml
   vicinal export -c words few.jsonl --filter 'relations >= 10'
-  vicinal export -c words - --format csv | gzip > words.csv.gz";
+  vicinal export -c words - --format csv        to standard output";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
