@@ -1,8 +1,9 @@
 //! The commands and their help.
 
 use crate::commands::{
-    aggregate, apply, calibrate, count, delete, demo, describe, drop, explain, flush, get, health,
-    import, inspect, list, machine, scroll, search, serve, snapshot, stats, tune, update, verify,
+    aggregate, apply, calibrate, count, delete, demo, describe, drop, explain, export, flush, get,
+    health, import, inspect, list, machine, scroll, search, serve, snapshot, stats, tune, update,
+    verify,
 };
 use crate::failure::Failure;
 
@@ -43,6 +44,10 @@ enum Command {
     /// Show the columns and bad rows that an import would find in files. It needs no server.
     #[command(after_help = inspect::EXAMPLES)]
     Inspect(inspect::Args),
+
+    /// Write a collection to a Parquet, CSV or JSON Lines file, as it is at one moment.
+    #[command(after_help = export::EXAMPLES)]
+    Export(export::Args),
 
     /// Find the rows nearest to a vector.
     #[command(after_help = search::EXAMPLES)]
@@ -133,6 +138,7 @@ impl Cli {
             Command::Apply(args) => apply::run(&args),
             Command::Import(args) => import::run(&args),
             Command::Inspect(args) => inspect::run(&args),
+            Command::Export(args) => export::run(&args),
             Command::Search(args) => search::run(&args),
             Command::Explain(args) => explain::run(&args),
             Command::Get(args) => get::run(&args),
