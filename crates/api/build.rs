@@ -3,7 +3,8 @@
 use prost::Message as _;
 use std::path::Path;
 
-const PROTOS: [&str; 7] = [
+const PROTOS: [&str; 8] = [
+    "vicinal/v1/access.proto",
     "vicinal/v1/admin.proto",
     "vicinal/v1/collections.proto",
     "vicinal/v1/filter.proto",

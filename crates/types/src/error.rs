@@ -27,6 +27,10 @@ pub enum ErrorKind {
     Corrupt,
     /// Our bug: report the message.
     Internal,
+    /// The credentials are missing or wrong.
+    Unauthenticated,
+    /// The caller is known, but lacks the right.
+    Denied,
 }
 
 /// An error with its kind, one sentence for the reader, and its cause.
@@ -70,6 +74,8 @@ impl Error {
         cancelled => Cancelled,
         corrupt => Corrupt,
         internal => Internal,
+        unauthenticated => Unauthenticated,
+        denied => Denied,
     }
 
     /// Keeps what caused this error, for logs and `source()`.

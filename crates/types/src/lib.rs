@@ -44,6 +44,7 @@ mod recall;
 mod rows;
 mod scalar;
 mod schema;
+mod stopwatch;
 mod vector;
 
 pub use bitmap::{Bitmap, Density};
@@ -69,4 +70,5 @@ pub use recall::{Among, RecallCurve, RecallTarget};
 pub use rows::{Ids, RowBatch, VectorInput};
 pub use scalar::{ArrayItem, ScalarType, ScalarValue, ValueError};
 pub use schema::{Column, ColumnType, IdType, Schema};
+pub use stopwatch::{Phase, Stopwatch};
 pub use vector::{ElementType, Metric, VectorType};

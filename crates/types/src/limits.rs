@@ -136,3 +136,29 @@ const _: () = assert!(UPDATED_BYTES_MAX < COLUMN_BYTES_MAX / 2, "and it must fit
 const _: () = assert!(SEGMENT_ROWS_MAX <= u32::MAX as usize, "offsets are 32 bits");
 const _: () = assert!(FILTER_DEPTH_MAX < 90, "room for the messages around a tree");
 const _: () = assert!(K_MAX <= EFFORT_MAX, "effort must reach k");
+
+/// Users of a server, and likewise keys and roles. All are in the catalogue, which is saved as
+/// a whole. Tokens have no such limit.
+pub const ACCESS_RECORDS_MAX: usize = 10_000;
+
+/// Bytes of one stored user, key or role: some hundred grants, or some thousand values in claims.
+pub const ACCESS_RECORD_BYTES_MAX: usize = 64 * 1024;
+
+/// Bytes of the shortest password. Shorter ones can be guessed from a stolen hash.
+pub const PASSWORD_BYTES_MIN: usize = 8;
+
+/// Bytes of the longest password. It has to fit into a request's headers.
+pub const PASSWORD_BYTES_MAX: usize = 512;
+
+/// Requests that wait for their password to be checked: as many as one connection has in flight.
+pub const SIGN_INS_WAITING_MAX: usize = 1_024;
+
+/// Right passwords that are remembered, and likewise tokens and throttled addresses.
+pub const SIGN_INS_KEPT: usize = 16_384;
+
+/// Audit lines of reads, writes and refusals that wait for the disk: a few megabytes.
+pub const AUDIT_LINES_WAITING_MAX: usize = 8_192;
+
+/// Audit lines of refused requests in a second. Further ones are only counted, so that a flood
+/// cannot quickly push older files out.
+pub const AUDIT_REFUSALS_PER_S_MAX: u32 = 100;

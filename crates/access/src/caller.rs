@@ -1,0 +1,67 @@
+//! The kinds of callers.
+
+use crate::key::Key;
+use crate::password::PasswordHash;
+use crate::profile::{Claims, Profile};
+use crate::grant::Role;
+use crate::token::Token;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+use std::sync::{Arc, LazyLock};
+
+/// On an open server every caller may do everything.
+static ANYBODY: LazyLock<Profile> =
+    LazyLock::new(|| Profile { roles: vec![Role::ADMIN.to_owned()], claims: Claims::new() });
+
+/// The stored record of a user.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct User {
+    /// The name to sign in with.
+    pub name: String,
+    /// The user's roles and claims.
+    pub profile: Profile,
+    /// None for a user who signs in by certificate only.
+    pub password_hash: Option<PasswordHash>,
+    /// A client certificate with one of these subject alternative names is this user.
+    pub certificate_names: Vec<String>,
+}
+
+/// The sender of a request, once the credentials are checked.
+#[derive(Clone, Debug)]
+pub enum Caller {
+    /// Any client of a server that asks for no credentials.
+    Anybody,
+    /// A user who gave a password.
+    User(Arc<User>),
+    /// A user who showed a client certificate.
+    Certificate(Arc<User>),
+    /// The holder of a key.
+    Key(Arc<Key>),
+    /// The holder of a JWT.
+    Token(Arc<Token>),
+}
+
+impl Caller {
+    /// Returns the caller's roles and claims.
+    pub fn profile(&self) -> &Profile {
+        match self {
+            Self::Anybody => &ANYBODY,
+            Self::User(user) | Self::Certificate(user) => &user.profile,
+            Self::Key(key) => &key.profile,
+            Self::Token(token) => &token.profile,
+        }
+    }
+}
+
+impl fmt::Display for Caller {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Anybody => f.write_str("anybody"),
+            Self::User(user) => write!(f, "user:{}", user.name),
+            Self::Certificate(user) => write!(f, "certificate:{}", user.name),
+            Self::Key(key) => write!(f, "key:{}", key.name),
+            Self::Token(token) => write!(f, "token:{}", token.subject.escape_debug()),
+        }
+    }
+}

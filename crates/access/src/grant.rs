@@ -1,0 +1,164 @@
+//! Rights, grants, roles and row rules.
+
+use crate::profile::Claims;
+use crate::scope::Scope;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+use vicinal_filter::{Expression, Grammar, Node, NodeKind, Parameters};
+use vicinal_types::{Error, Result};
+
+/// A rule's parameter is a claim's name with this in front.
+const CLAIM_PREFIX: &str = "claim_";
+
+/// A level of access. Each includes those before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Right {
+    /// Search and read rows.
+    Read,
+    /// Change rows.
+    Write,
+    /// Change collections and take snapshots.
+    Manage,
+    /// Restore databases. On everything, also change users, keys and roles.
+    Admin,
+}
+
+/// A right on a part of the server.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Grant {
+    /// The level.
+    pub right: Right,
+    /// The part.
+    pub scope: Scope,
+    /// Limits the grant to some rows.
+    pub rows: Option<RowRule>,
+}
+
+/// A name for some grants.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Role {
+    /// The name.
+    pub name: String,
+    /// At most one for each right and scope.
+    pub grants: Vec<Grant>,
+}
+
+/// A filter whose parameters are claims of the caller.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(try_from = "StoredRule", into = "StoredRule")]
+pub struct RowRule {
+    grammar: Grammar,
+    expression: Expression,
+    claims: Vec<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct StoredRule {
+    grammar: Option<u32>,
+    text: String,
+}
+
+impl Right {
+    /// Returns its name in messages and metrics.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Read => "read",
+            Self::Write => "write",
+            Self::Manage => "manage",
+            Self::Admin => "admin",
+        }
+    }
+}
+
+impl fmt::Display for Right {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
+impl Role {
+    /// The built-in role that may do everything.
+    pub const ADMIN: &str = "admin";
+
+    /// The roles of every server. Each has its right on everything.
+    pub(crate) const BUILT_IN: [(&str, Right); 4] = [
+        ("reader", Right::Read),
+        ("writer", Right::Write),
+        ("manager", Right::Manage),
+        (Self::ADMIN, Right::Admin),
+    ];
+
+    /// Says whether every server has it.
+    pub fn is_built_in(&self) -> bool {
+        Self::BUILT_IN.iter().any(|(name, _)| *name == self.name)
+    }
+}
+
+impl RowRule {
+    /// Reads a rule that an admin wrote.
+    ///
+    /// # Errors
+    /// `Invalid` if it is no filter, or has a parameter that is no claim.
+    pub fn parse(text: &str) -> Result<Self> {
+        Self::new(text, Grammar::CURRENT)
+    }
+
+    fn new(text: &str, grammar: Grammar) -> Result<Self> {
+        let expression = Expression::parse_stored(text, grammar)?;
+        let mut claims = Vec::new();
+        collect_claims(expression.root(), &mut claims)?;
+        Ok(Self { grammar, expression, claims })
+    }
+
+    /// Returns the filter.
+    pub fn expression(&self) -> &Expression {
+        &self.expression
+    }
+
+    /// Returns the values of its parameters, or the name of a claim that is missing.
+    pub(crate) fn bind(&self, claims: &Claims) -> Result<Parameters, &str> {
+        let mut parameters = Parameters::new();
+        for name in &self.claims {
+            let value = claims.get(name).ok_or(name.as_str())?;
+            parameters.insert(format!("{CLAIM_PREFIX}{name}"), value.clone());
+        }
+        Ok(parameters)
+    }
+}
+
+fn collect_claims(node: &Node, claims: &mut Vec<String>) -> Result<()> {
+    match node.kind() {
+        NodeKind::Parameter(name) => {
+            let claim = name.strip_prefix(CLAIM_PREFIX).ok_or_else(|| {
+                Error::invalid(format!(
+                    "the parameters of a row rule are claims; write {{{CLAIM_PREFIX}{name}}} for the claim `{name}`"
+                ))
+            })?;
+            claims.push(claim.to_owned());
+            Ok(())
+        }
+        NodeKind::Call(_, operands) => {
+            operands.iter().try_for_each(|operand| collect_claims(operand, claims))
+        }
+        NodeKind::Column(_) | NodeKind::Value(_) => Ok(()),
+    }
+}
+
+impl TryFrom<StoredRule> for RowRule {
+    type Error = Error;
+
+    fn try_from(stored: StoredRule) -> Result<Self> {
+        let later = || Error::invalid("the row rule has the grammar of a later version");
+        Self::new(&stored.text, Grammar::from_number(stored.grammar).ok_or_else(later)?)
+    }
+}
+
+impl From<RowRule> for StoredRule {
+    fn from(rule: RowRule) -> Self {
+        Self { grammar: rule.grammar.number(), text: rule.expression.text().to_owned() }
+    }
+}
