@@ -5,13 +5,14 @@
 #
 # An environment variable overrides the file: VICINAL_SECTION__KEY, for example
 # VICINAL_SERVER__ADDRESS=127.0.0.1:9000 or VICINAL_STORAGE__DIRECTORY=/var/lib/vicinal.
+# Nested settings go on in the same way: VICINAL_SERVER__TLS__KEY.
 
 # Where gRPC is served, and by how many threads.
 server:
   # Address and port of gRPC. Port 0 takes a free one.
   address: 127.0.0.1:7878
-  # There is no authentication yet: addresses that others can reach are refused
-  # unless this is true. Set it only on a network you trust.
+  # Without a user or a key, addresses that others can reach are refused unless
+  # this is true. Set it only on a network you trust.
   insecure: false
   # Threads that serve requests. 0: one per core.
   worker_threads: 0
@@ -26,13 +27,64 @@ server:
   # How long a shutdown waits for requests in flight before it cuts them off.
   # 0 to 86,400,000.
   shutdown_grace_ms: 30000
+  # The age at which a connection is asked to leave, so that its client certificate
+  # is checked again. Requests in flight finish. 0: never. At most 86,400,000.
+  connection_age_ms: 0
+  # TLS. The files are PEM. They are read again every 10 seconds and on SIGHUP.
+  # A path may start with $CREDENTIALS_DIRECTORY, which systemd sets.
+  tls:
+    # The file of the server's certificate, followed by its intermediates. Empty: no TLS.
+    certificate: ""
+    # The file of its private key, without a passphrase.
+    key: ""
+    # The file of the authorities that sign client certificates.
+    client_ca: ""
+    # Whether clients show certificates: none, optional or required.
+    clients: none
 
-# Metrics and health, over plain HTTP: /metrics, /healthz, /readyz.
+# Metrics and health, over HTTP: /metrics, /healthz, /readyz.
 http:
   # Address and port; not those of gRPC. server.insecure holds for it, too.
   address: 127.0.0.1:7879
   # Connections at once; more are closed at once. 1 to 65,536.
   max_connections: 64
+  # The fields of server.tls, for this port. null: the same as there. {}: no TLS.
+  # /healthz and /readyz are always answered without TLS, too.
+  tls: null
+
+# Credentials. Users, keys and roles are made with `vicinal users`, `keys` and `roles`.
+auth:
+  # auto: requests need credentials once there is a user or a key, or jwt is set.
+  # always: a start without any writes an admin key to admin.key in the data
+  # directory, and /metrics needs credentials on loopback, too.
+  required: auto
+  # Tokens of an identity provider.
+  jwt:
+    # A JWKS file with the provider's keys. It is reloaded like the files of TLS.
+    keys_file: ""
+    # The `iss` that tokens must have.
+    issuer: ""
+    # The `aud` that tokens must have.
+    audience: ""
+    # The token's field that lists roles. Dots lead into nested objects.
+    roles_claim: roles
+    # Claims for row rules, each with the token's field: { tenant: org.id }.
+    claims: {}
+
+# The audit log: refused requests, and changes of access and of collections.
+audit:
+  # auto, always or never. auto leaves out changes of collections on an open server.
+  enabled: auto
+  # Its folder. Empty: `audit` in the data directory.
+  directory: ""
+  # Collections whose writes are logged, too: ["*"], ["shop/*", "default/docs"].
+  writes: []
+  # Collections whose reads are logged, too.
+  reads: []
+  # A new file is started each day, and at this size. 4 KiB to 1 GiB.
+  file_bytes: 104857600
+  # The number of files that are kept. 2 to 100,000.
+  max_files: 30
 
 # Where data is kept, and the log of all writes.
 storage:

@@ -1,9 +1,9 @@
 //! The kinds of callers.
 
+use crate::grant::Role;
 use crate::key::Key;
 use crate::password::PasswordHash;
 use crate::profile::{Claims, Profile};
-use crate::grant::Role;
 use crate::token::Token;
 use serde::{Deserialize, Serialize};
 use std::fmt;

@@ -72,7 +72,8 @@ impl Key {
     /// `Unavailable` if the system gives no random numbers.
     pub fn rotate(&mut self, old_expires_us: Option<u64>) -> Result<Secret> {
         let secret = new_text(&self.id)?;
-        self.previous = old_expires_us.map(|expires_us| Previous { sha256: self.sha256, expires_us });
+        self.previous =
+            old_expires_us.map(|expires_us| Previous { sha256: self.sha256, expires_us });
         self.sha256 = sha256(secret.expose().as_bytes());
         Ok(secret)
     }
@@ -114,7 +115,9 @@ pub(crate) fn id_of(text: &str) -> Option<&str> {
 /// The refusal of a text that matches no key.
 pub(crate) fn unknown(text: &str) -> Refusal {
     if text.rsplit_once('_').is_some_and(|(start, end)| end == check(start)) {
-        return Refusal::Key("is not known here; it was dropped, rotated, or made by another server");
+        return Refusal::Key(
+            "is not known here; it was dropped, rotated, or made by another server",
+        );
     }
     Refusal::Key("is incomplete or mistyped; copy it again")
 }

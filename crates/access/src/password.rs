@@ -101,7 +101,11 @@ impl Passwords {
     }
 
     /// Decides without blocking if it can. Otherwise [`check`](Self::check) has to.
-    pub fn check_quickly(&self, attempt: &SignIn, memo: &PasswordMemo) -> Option<Result<(), Refusal>> {
+    pub fn check_quickly(
+        &self,
+        attempt: &SignIn,
+        memo: &PasswordMemo,
+    ) -> Option<Result<(), Refusal>> {
         let (tag, now) = (self.tag(attempt), self.clock.now());
         let mut last = memo.0.lock();
         // Any other password empties the memo, since a proxy may share its connection.

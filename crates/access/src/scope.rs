@@ -60,7 +60,9 @@ impl FromStr for Scope {
             return Ok(Self::Everything);
         }
         let wrong = |error: Error| {
-            Error::invalid(format!("{error}; a scope is `*`, `DATABASE/*` or `DATABASE/COLLECTION`"))
+            Error::invalid(format!(
+                "{error}; a scope is `*`, `DATABASE/*` or `DATABASE/COLLECTION`"
+            ))
         };
         let (database, name) = text.split_once('/').unwrap_or((DEFAULT_DATABASE, text));
         check_object_name("database", database).map_err(wrong)?;

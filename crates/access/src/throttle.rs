@@ -34,7 +34,8 @@ impl Throttle {
             let oldest = self.0.values().map(|failures| failures.next_try).min();
             self.0.retain(|_, failures| Some(failures.next_try) != oldest);
         }
-        let failures = self.0.entry(network(address)).or_insert(Failures { count: 0, next_try: now });
+        let failures =
+            self.0.entry(network(address)).or_insert(Failures { count: 0, next_try: now });
         failures.count = failures.count.saturating_add(1);
         let doublings = failures.count.checked_sub(FREE_FAILURES);
         let seconds = doublings.map_or(0, |doublings| 2_u64.saturating_pow(doublings));

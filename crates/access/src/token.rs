@@ -108,13 +108,16 @@ impl TokenVerifier {
             Some(time) => time.as_f64().ok_or(Refusal::Token("has a time that is no number")),
         };
         let roles = match field(payload, &self.rules.roles_claim) {
-            Some(Json::Array(names)) => names.iter().filter_map(Json::as_str).map(Into::into).collect(),
+            Some(Json::Array(names)) => {
+                names.iter().filter_map(Json::as_str).map(Into::into).collect()
+            }
             Some(Json::String(names)) => names.split_whitespace().map(Into::into).collect(),
             _ => Vec::new(),
         };
-        let claims = self.rules.claims.iter().filter_map(|(name, path)| {
-            Some((name.clone(), claim_of_json(field(payload, path)?)?))
-        });
+        let claims =
+            self.rules.claims.iter().filter_map(|(name, path)| {
+                Some((name.clone(), claim_of_json(field(payload, path)?)?))
+            });
         Ok(Token {
             subject: payload["sub"].as_str().unwrap_or_default().to_owned(),
             profile: Profile { roles, claims: claims.collect() },

@@ -188,7 +188,8 @@ pub(super) async fn connect(target: &Target, count: u32) -> Result<Vec<Collectio
     let mut clients = Vec::new();
     for _ in 0..count {
         // A failure is to be counted, not to be hidden by a second attempt.
-        let builder = Client::builder().database(&connection.database).retry(Retry::NEVER);
+        let builder =
+            connection.credentials.builder()?.database(&connection.database).retry(Retry::NEVER);
         let client = builder.connect(&connection.address).await?;
         clients.push(client.collection(&target.collection));
     }

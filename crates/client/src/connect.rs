@@ -1,13 +1,15 @@
 //! The connection: one per [`Client`], shared by its clones.
 
-use crate::error::{Error, Result, root};
+use crate::credentials::{Authorization, Credentials};
+use crate::error::{Error, Result, root, with_tls_hint};
 use crate::retry::{Retry, retry_hint};
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
-use tonic::transport::{Channel, Endpoint};
+use tonic::service::interceptor::InterceptedService;
+use tonic::transport::{Certificate, Endpoint, Identity};
 use tonic::{Code, Request, Response, Status};
 use vicinal_api::v1 as proto;
 use vicinal_types::{RequestId, limits};
@@ -18,6 +20,9 @@ const STREAM_WINDOW_BYTES: u32 = 4 << 20;
 
 /// The same for all streams of a connection together.
 const CONNECTION_WINDOW_BYTES: u32 = 16 << 20;
+
+/// A connection whose requests all carry the credentials.
+type Channel = InterceptedService<tonic::transport::Channel, Authorization>;
 
 /// A connection to a server. Cheap to clone; clones share the connection, which
 /// is made again by itself when it breaks.
@@ -45,6 +50,7 @@ pub struct ClientBuilder {
     connect_timeout: Duration,
     message_bytes: usize,
     retry: Retry,
+    credentials: Credentials,
 }
 
 impl Client {
@@ -64,6 +70,7 @@ impl Client {
             connect_timeout: Duration::from_secs(5),
             message_bytes: limits::MESSAGE_BYTES_MAX,
             retry: Retry::default(),
+            credentials: Credentials::default(),
         }
     }
 
@@ -125,11 +132,7 @@ impl Client {
         for attempt in 0..=retries {
             let copy = if attempt == retries { message.take() } else { message.clone() };
             let Some(copy) = copy else { break };
-            let mut request = Request::new(copy);
-            if let Some(timeout) = self.timeout {
-                request.set_timeout(timeout);
-            }
-            let status = match send(request).await {
+            let status = match send(self.request(copy)).await {
                 Ok(answer) => return Ok(answer.into_inner()),
                 Err(status) => status,
             };
@@ -147,6 +150,15 @@ impl Client {
             tokio::time::sleep(wait).await;
         }
         unreachable!("the last attempt returns")
+    }
+
+    /// Wraps a message with the time limit of one attempt.
+    pub(crate) fn request<Q>(&self, message: Q) -> Request<Q> {
+        let mut request = Request::new(message);
+        if let Some(timeout) = self.timeout {
+            request.set_timeout(timeout);
+        }
+        request
     }
 
     pub(crate) fn answer_error(&self, reason: impl Into<String>) -> Error {
@@ -170,6 +182,13 @@ impl Client {
     pub(crate) fn search_stub(&self) -> proto::search_client::SearchClient<Channel> {
         let bytes = self.shared.message_bytes;
         proto::search_client::SearchClient::new(self.shared.channel.clone())
+            .max_decoding_message_size(bytes)
+            .max_encoding_message_size(bytes)
+    }
+
+    pub(crate) fn access_stub(&self) -> proto::access_client::AccessClient<Channel> {
+        let bytes = self.shared.message_bytes;
+        proto::access_client::AccessClient::new(self.shared.channel.clone())
             .max_decoding_message_size(bytes)
             .max_encoding_message_size(bytes)
     }
@@ -235,18 +254,57 @@ impl ClientBuilder {
         self
     }
 
-    /// Connects to `host:port`; one attempt, so that a wrong address shows at once.
+    /// Signs in with a key or a JWT.
+    #[must_use]
+    pub fn key(mut self, key: impl AsRef<str>) -> Self {
+        self.credentials.set_key(key.as_ref());
+        self
+    }
+
+    /// Signs in as a user.
+    #[must_use]
+    pub fn password(mut self, user: impl AsRef<str>, password: impl AsRef<str>) -> Self {
+        self.credentials.set_password(user.as_ref(), password.as_ref());
+        self
+    }
+
+    /// Uses TLS and trusts only the authorities in this PEM text. Without it, an `https://`
+    /// address trusts those of the system.
+    #[must_use]
+    pub fn ca(mut self, pem: impl AsRef<[u8]>) -> Self {
+        self.credentials.authority = Some(Certificate::from_pem(pem));
+        self
+    }
+
+    /// Uses TLS and shows a client certificate. Both are PEM texts.
+    #[must_use]
+    pub fn certificate(mut self, chain: impl AsRef<[u8]>, private_key: impl AsRef<[u8]>) -> Self {
+        self.credentials.identity = Some(Identity::from_pem(chain, private_key));
+        self
+    }
+
+    /// Sends a key or password to another machine even without TLS. Use it where the network
+    /// itself encrypts, as a service mesh does.
+    #[must_use]
+    pub fn allow_plaintext(mut self) -> Self {
+        self.credentials.allows_plaintext = true;
+        self
+    }
+
+    /// Connects to `host:port` or `https://host:port`. It makes one attempt, so that a wrong
+    /// address shows at once.
     ///
     /// # Errors
-    /// [`Error::Address`] or [`Error::Unreachable`].
+    /// [`Error::Address`], [`Error::Unreachable`], or [`Error::Invalid`] for the credentials.
     pub async fn connect(self, address: &str) -> Result<Client> {
-        let endpoint = self.endpoint(address)?;
+        let endpoint = self.credentials.secure(self.endpoint(address)?, self.connect_timeout)?;
+        let authorization = self.credentials.authorization(endpoint.uri())?;
         let channel = endpoint.connect().await.map_err(|error| Error::Unreachable {
             address: address.to_owned(),
-            reason: root(&error),
+            reason: with_tls_hint(root(&error)),
         })?;
         let shared = Shared {
-            channel,
+            channel: InterceptedService::new(channel, authorization),
             address: address.to_owned(),
             message_bytes: self.message_bytes,
             retry: self.retry,
@@ -258,7 +316,11 @@ impl ClientBuilder {
     fn endpoint(&self, address: &str) -> Result<Endpoint> {
         let wrong = |reason: String| Error::Address { address: address.to_owned(), reason };
         let url = match address.split_once("://") {
-            Some(("http", _)) => address.to_owned(),
+            Some(("http", _)) if self.credentials.needs_tls() => {
+                return Err(wrong("an authority or a certificate needs `https://`".to_owned()));
+            }
+            Some(("http" | "https", _)) => address.to_owned(),
+            None if self.credentials.needs_tls() => format!("https://{address}"),
             Some((scheme, _)) => return Err(wrong(format!("`{scheme}://` is not spoken here"))),
             None => format!("http://{address}"),
         };

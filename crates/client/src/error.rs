@@ -84,7 +84,7 @@ impl Error {
         let is_broken =
             matches!(code, Code::Unavailable | Code::Unknown | Code::Internal | Code::Cancelled);
         if is_broken {
-            return Self::Unreachable { address, reason: root(source) };
+            return Self::Unreachable { address, reason: with_tls_hint(root(source)) };
         }
         Self::Refused { code, message: sentence(status) }
     }
@@ -107,4 +107,19 @@ fn chain<'a>(
 /// The innermost cause: the one that names what happened.
 pub(crate) fn root(error: &(dyn std::error::Error + 'static)) -> String {
     chain(error).last().map_or_else(String::new, ToString::to_string)
+}
+
+/// Adds the likely cause to the usual failures of a handshake. tonic passes them on only as text.
+pub(crate) fn with_tls_hint(reason: String) -> String {
+    let hints = [
+        ("UnknownIssuer", "name the authority of the server's certificate with --ca"),
+        ("CaUsedAsEndEntity", "the server needs a certificate with CA:FALSE"),
+        ("InvalidContentType", "the server seems to have no TLS"),
+        ("CertificateRequired", "the server needs a client certificate"),
+        ("UnknownCA", "the server does not trust the client certificate"),
+    ];
+    match hints.iter().find(|(sign, _)| reason.contains(sign)) {
+        Some((_, hint)) => format!("{reason} ({hint})"),
+        None => reason,
+    }
 }

@@ -111,3 +111,10 @@ impl<T: Into<FilterValue>> From<Vec<T>> for FilterValue {
         Self::of(proto::filter_value::Kind::ListValue(proto::FilterValues { values }))
     }
 }
+
+/// For the claims of users and keys.
+impl From<FilterValue> for proto::FilterValue {
+    fn from(value: FilterValue) -> Self {
+        value.0
+    }
+}

@@ -38,9 +38,11 @@
 //! ```
 
 mod connect;
+mod credentials;
 mod error;
 mod retry;
 
+mod access;
 mod aggregate;
 mod collection;
 mod filter;

@@ -4,6 +4,7 @@
 //! A message is buffered whole before it is decoded: without a budget, clients
 //! that each stay below the limit of one message would fill the memory together.
 
+use crate::record::Record;
 use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
 use hyper::body::Incoming;
@@ -160,6 +161,8 @@ const HELD_BYTES_MIN: usize = 64 << 10;
 pub(crate) struct Held<T> {
     body: tonic::body::Body,
     kept: T,
+    /// The record of a stream, whose outcome is in the trailers.
+    stream: Option<Arc<Record>>,
 }
 
 /// A part of an answer, with what must be kept as long as it is there.
@@ -176,8 +179,8 @@ impl<T> AsRef<[u8]> for HeldBytes<T> {
 
 impl<T> Held<T> {
     /// Keeps `kept` as long as `body`.
-    pub(crate) fn new(body: tonic::body::Body, kept: T) -> Self {
-        Self { body, kept }
+    pub(crate) fn new(body: tonic::body::Body, kept: T, stream: Option<Arc<Record>>) -> Self {
+        Self { body, kept, stream }
     }
 }
 
@@ -190,6 +193,11 @@ impl<T: Unpin + Clone + Send + 'static> Body for Held<T> {
         cx: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
         let frame = ready!(Pin::new(&mut self.body).poll_frame(cx));
+        if let (Some(record), Some(Ok(frame))) = (&self.stream, &frame)
+            && let Some(status) = frame.trailers_ref().and_then(Status::from_header_map)
+        {
+            drop(record.conclude(status.code()));
+        }
         let hold = |bytes: Bytes| {
             if bytes.len() < HELD_BYTES_MIN {
                 return bytes;

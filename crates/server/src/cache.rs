@@ -28,6 +28,7 @@ pub(crate) struct CacheKey {
     effort: EffortKey,
     columns: Vec<String>,
     filter: Option<String>,
+    row_rule: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -73,7 +74,13 @@ impl CacheKey {
             },
             columns: search.columns.clone(),
             filter: search.filter.as_ref().map(RowFilter::key),
+            row_rule: None,
         }
+    }
+
+    /// The key of the same search by a caller with this row rule.
+    pub(crate) fn under(self, rule: Option<&RowFilter>) -> Self {
+        Self { row_rule: rule.map(RowFilter::key), ..self }
     }
 
     fn bytes(&self) -> usize {
@@ -82,7 +89,7 @@ impl CacheKey {
             Query::Floats(bits) => bits.len() * 4,
         };
         let names = self.columns.iter().map(|name| name.len() + size_of::<String>());
-        let filter = self.filter.as_ref().map_or(0, String::len);
+        let filter: usize = self.filter.iter().chain(&self.row_rule).map(String::len).sum();
         let group_by = self.group_by.as_ref().map_or(0, |(column, _)| column.len());
         let names = self.vector_column.len() + names.sum::<usize>() + group_by;
         size_of::<Self>() + names + query + filter

@@ -1,48 +1,26 @@
-//! One request inside the gate: its deadline, its collection, its place.
+//! One request inside the gate: its deadline, its rights, its collection, its place.
 
 use crate::body::Charge;
+use crate::record::Record;
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
-use vicinal_engine::{AnswerMemory, Collection, CollectionHandle, Engine};
-use vicinal_types::{Cancel, Clock, Error, Result};
+use vicinal_access::{Object, Principal, Right};
+use vicinal_engine::{AnswerMemory, CollectionHandle, Engine, KeyQuota, Terms};
+use vicinal_types::{Cancel, Clock, Error, Phase, Result, check_object_name};
 
 /// What the gate knows of a request.
 ///
 /// Work that outlives the request's future (a write in the log's queue, a
 /// blocking call) holds the context, and with it the request's place.
 pub(crate) struct Context {
-    start: Instant,
-    timeout: Option<Duration>,
-    collection: OnceLock<Arc<Collection>>,
-    _permit: Option<OwnedSemaphorePermit>,
-    charge: Arc<Charge>,
-    answer: OnceLock<AnswerMemory>,
-}
-
-impl Context {
-    /// A request that came at `start`.
-    pub(crate) fn new(
-        start: Instant,
-        timeout: Option<Duration>,
-        permit: Option<OwnedSemaphorePermit>,
-        charge: Arc<Charge>,
-    ) -> Self {
-        Self {
-            start,
-            timeout,
-            collection: OnceLock::new(),
-            _permit: permit,
-            charge,
-            answer: OnceLock::new(),
-        }
-    }
-
-    /// The collection it turned out to be about; names that do not exist never
-    /// get here, so they make no metrics.
-    pub(crate) fn collection(&self) -> Option<&Arc<Collection>> {
-        self.collection.get()
-    }
+    pub(crate) record: Arc<Record>,
+    pub(crate) timeout: Option<Duration>,
+    /// The limits of the caller's key, if it has any.
+    pub(crate) key: Option<KeyQuota>,
+    pub(crate) charge: Arc<Charge>,
+    pub(crate) answer: OnceLock<AnswerMemory>,
+    pub(crate) _permit: Option<OwnedSemaphorePermit>,
 }
 
 /// A request in a handler.
@@ -58,6 +36,12 @@ impl Call {
     pub(crate) fn open<T>(mut request: tonic::Request<T>) -> Result<(Self, T)> {
         let context = request.extensions_mut().remove::<Arc<Context>>();
         let context = context.ok_or_else(|| Error::internal("a request came past the gate"))?;
+        let bytes = context.charge.bytes();
+        if let Some(key) = &context.key {
+            key.charge_bytes(bytes);
+        }
+        context.record.facts.lock().bytes = bytes;
+        context.record.stopwatch.lap(Phase::Receive);
         Ok((Self { context }, request.into_inner()))
     }
 
@@ -66,20 +50,99 @@ impl Call {
     /// name it, and its quotas are charged with the request.
     ///
     /// # Errors
-    /// `NotFound`, or `Exhausted` naming the quota.
+    /// `Denied`, `NotFound`, or `Exhausted` naming the quota.
     pub(crate) fn collection(
         &self,
         engine: &Engine,
         database: &str,
         name: &str,
     ) -> Result<CollectionHandle> {
-        let found = engine.collection(database, name)?;
-        if self.context.collection.get().is_none() {
+        let (found, record) = (self.granted(engine, database, name)?, self.record());
+        if record.collection.get().is_none() {
             found.admit(self.context.charge.bytes())?;
         }
-        let collection = self.context.collection.get_or_init(|| Arc::clone(found.info()));
+        let collection = record.collection.get_or_init(|| Arc::clone(found.info()));
         tracing::Span::current().record("collection", collection.spec.name.as_str());
         Ok(found)
+    }
+
+    /// Finds a collection and checks the RPC's right on it. The handle carries the caller's row
+    /// rule and limits. Rights follow the collection, never an alias.
+    ///
+    /// # Errors
+    /// `Denied`, whether or not the name exists. Only a caller with the right gets `NotFound`.
+    pub(crate) fn granted(
+        &self,
+        engine: &Engine,
+        database: &str,
+        name: &str,
+    ) -> Result<CollectionHandle> {
+        let (principal, record) = (self.principal(), self.record());
+        let (right, found) = (record.rpc.right(), engine.collection(database, name));
+        let own_name = found.as_ref().map_or(name, |found| &found.spec.name);
+        let (asked, object) =
+            (Object::Collection(database, name), Object::Collection(database, own_name));
+        let rule = if principal.reaches(right, object) {
+            principal.rows(right, object)
+        } else {
+            Err(principal.denial(right, asked))
+        };
+        let rule = rule.inspect_err(|_| self.note_object(asked))?;
+        if rule.is_some() {
+            record.facts.lock().has_row_rule = true;
+        }
+        Ok(found?.on_terms(Terms {
+            rule: rule.map(Arc::new),
+            key: self.context.key.clone(),
+            stopwatch: Some(Arc::clone(&record.stopwatch)),
+        }))
+    }
+
+    /// Checks the RPC's right on a name or alias, and returns the collection's own name.
+    pub(crate) fn own_name(&self, engine: &Engine, database: &str, name: &str) -> Result<String> {
+        let name = self.granted(engine, database, name)?.spec.name.clone();
+        self.require(Object::Collection(database, &name))?;
+        Ok(name)
+    }
+
+    /// Checks the RPC's right on an object that need not exist, and notes it for the audit log.
+    pub(crate) fn require(&self, object: Object<'_>) -> Result<()> {
+        self.require_right(self.record().rpc.right(), object)
+    }
+
+    /// Like [`require`](Self::require), with a higher right than the RPC usually needs.
+    pub(crate) fn require_right(&self, right: Right, object: Object<'_>) -> Result<()> {
+        self.note_object(object);
+        let principal = self.principal();
+        if principal.has(right, object) { Ok(()) } else { Err(principal.denial(right, object)) }
+    }
+
+    /// Says whether a list may show the object to the caller.
+    pub(crate) fn may(&self, object: Object<'_>) -> bool {
+        self.principal().reaches(self.record().rpc.right(), object)
+    }
+
+    pub(crate) fn principal(&self) -> &Principal {
+        self.record().principal.get().expect("every RPC of ours needs a caller")
+    }
+
+    pub(crate) fn record(&self) -> &Record {
+        &self.context.record
+    }
+
+    /// Notes for the audit log which column, alias or snapshot is meant.
+    pub(crate) fn note(&self, kind: &'static str, name: &str) {
+        let name = if check_object_name(kind, name).is_ok() { name } else { "?" };
+        self.record().facts.lock().detail = Some(format!("{kind} {name}"));
+    }
+
+    /// Notes how many rows were written or returned.
+    pub(crate) fn note_rows(&self, rows: u64) {
+        self.record().facts.lock().rows = Some(rows);
+    }
+
+    fn note_object(&self, object: Object<'_>) {
+        self.record().facts.lock().object = Some(object.to_string());
     }
 
     /// The deadline: the header's, the options' or the default's, whichever is
@@ -92,7 +155,7 @@ impl Call {
     ) -> CancelOnDrop {
         let option = (timeout_ms > 0).then(|| Duration::from_millis(timeout_ms.into()));
         let given = [self.context.timeout, option].into_iter().flatten().min();
-        let deadline = given.or(default).map(|timeout| self.context.start + timeout);
+        let deadline = given.or(default).map(|timeout| self.record().stopwatch.start() + timeout);
         CancelOnDrop { cancel: Cancel::new(Arc::clone(clock), deadline), clock: Arc::clone(clock) }
     }
 

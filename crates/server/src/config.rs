@@ -3,6 +3,7 @@
 //! `configs/vicinal.yaml` lists every setting with its meaning; a test asserts
 //! that it says exactly what [`Config::default`] says.
 
+mod access;
 mod check;
 mod error;
 mod gpu;
@@ -12,6 +13,10 @@ mod origins;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use access::shown_url;
+pub use access::{
+    AuditConfig, AuditUse, AuthConfig, AuthRequired, ClientCertificates, JwtConfig, TlsConfig,
+};
 pub use error::ConfigError;
 pub use gpu::{GpuConfig, GpuUse};
 pub use origins::Loaded;
@@ -31,6 +36,10 @@ pub struct Config {
     pub server: ServerConfig,
     /// Where metrics and health are served.
     pub http: HttpConfig,
+    /// Credentials.
+    pub auth: AuthConfig,
+    /// The audit log.
+    pub audit: AuditConfig,
     /// Where data is kept, and the log.
     pub storage: StorageConfig,
     /// The search pool.
@@ -67,8 +76,7 @@ pub struct Config {
 pub struct ServerConfig {
     /// Address and port of gRPC; port 0 takes a free one.
     pub address: SocketAddr,
-    /// Whether addresses other than loopback are allowed although there is no
-    /// authentication.
+    /// Whether addresses other than loopback are allowed although there is no user or key.
     pub insecure: bool,
     /// Threads that serve requests; 0: one per core.
     pub worker_threads: usize,
@@ -80,6 +88,10 @@ pub struct ServerConfig {
     pub keepalive_timeout_ms: u64,
     /// How long a shutdown waits for requests in flight.
     pub shutdown_grace_ms: u64,
+    /// The age at which a connection is asked to leave; 0: never.
+    pub connection_age_ms: u64,
+    /// The TLS of the gRPC port.
+    pub tls: TlsConfig,
 }
 
 /// Copies of collections elsewhere.
@@ -103,6 +115,8 @@ pub struct HttpConfig {
     pub address: SocketAddr,
     /// Connections at once.
     pub max_connections: usize,
+    /// The TLS of this port; none: that of gRPC.
+    pub tls: Option<TlsConfig>,
 }
 
 /// Where data is kept, and the log.
@@ -260,13 +274,19 @@ impl Default for ServerConfig {
             keepalive_interval_ms: 60_000,
             keepalive_timeout_ms: 20_000,
             shutdown_grace_ms: 30_000,
+            connection_age_ms: 0,
+            tls: TlsConfig::default(),
         }
     }
 }
 
 impl Default for HttpConfig {
     fn default() -> Self {
-        Self { address: SocketAddr::from((Ipv4Addr::LOCALHOST, 7879)), max_connections: 64 }
+        Self {
+            address: SocketAddr::from((Ipv4Addr::LOCALHOST, 7879)),
+            max_connections: 64,
+            tls: None,
+        }
     }
 }
 

@@ -4,6 +4,7 @@
 //! anything is allocated for them, so that behind the door no byte string has a
 //! wrong length. What the values mean is the engine's business.
 
+mod access;
 mod aggregate;
 mod choices;
 mod collections;
@@ -22,6 +23,9 @@ mod vectors;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use access::{
+    claims_in, grant_in, key_limits_in, key_out, principal_out, right_in, role_out, user_out,
+};
 pub(crate) use aggregate::{aggregate_in, aggregated_out};
 pub(crate) use collections::{
     aliases_out, applied_out, description_out, gpu_out, node_out, spec_in, stats_out, summaries_out,

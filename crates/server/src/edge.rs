@@ -8,17 +8,19 @@ mod connection;
 use crate::config::{Config, duration_ms};
 use crate::connections::Connections;
 use crate::gate::Gate;
+use crate::peer::Peer;
+use crate::tls::{Handshakes, Stream};
 use connection::Connection;
 use hyper::server::conn::http2;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
-use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 
 /// HTTP/2 window of one stream: a batch of rows arrives without waiting for the reader.
 const STREAM_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
@@ -46,18 +48,25 @@ const QUIET_LOOK: Duration = Duration::from_millis(100);
 /// have hung up by then.
 const QUIET_LOOKS: u32 = 10;
 
+/// How connections are counted and opened.
+pub(crate) struct Port {
+    pub(crate) connections: Arc<Connections>,
+    pub(crate) handshakes: Handshakes,
+}
+
 /// Serves the port until told to stop, then finishes what is in flight.
 pub(crate) struct Edge {
     gate: Arc<Gate>,
     http2: http2::Builder<TokioExecutor>,
     connections: Arc<Connections>,
-    handshake_timeout: Duration,
+    handshakes: Handshakes,
+    age: Option<Duration>,
     grace: Duration,
 }
 
 impl Edge {
     /// The port's settings, in front of `gate`.
-    pub(crate) fn new(gate: Gate, config: &Config, connections: Arc<Connections>) -> Self {
+    pub(crate) fn new(gate: Gate, config: &Config, port: Port) -> Self {
         let (server, limits) = (&config.server, &config.limits);
         let mut http2 = http2::Builder::new(TokioExecutor::new());
         http2
@@ -74,15 +83,20 @@ impl Edge {
         Self {
             gate: Arc::new(gate),
             http2,
-            connections,
-            handshake_timeout: Duration::from_millis(server.handshake_timeout_ms),
+            connections: port.connections,
+            handshakes: port.handshakes,
+            age: duration_ms(server.connection_age_ms),
             grace: Duration::from_millis(server.shutdown_grace_ms),
         }
     }
 
     /// Accepts connections until `stop` says true, then lets requests in flight
     /// finish for at most the configured grace.
-    pub(crate) async fn serve(self, listener: TcpListener, mut stop: watch::Receiver<bool>) {
+    pub(crate) async fn serve(
+        self: Arc<Self>,
+        listener: TcpListener,
+        mut stop: watch::Receiver<bool>,
+    ) {
         let mut tasks = JoinSet::new();
         let for_connections = stop.clone();
         loop {
@@ -128,34 +142,55 @@ impl Edge {
         }
     }
 
-    fn open(&self, stream: TcpStream, stop: &watch::Receiver<bool>, tasks: &mut JoinSet<()>) {
+    fn open(
+        self: &Arc<Self>,
+        stream: TcpStream,
+        stop: &watch::Receiver<bool>,
+        tasks: &mut JoinSet<()>,
+    ) {
         let Some(permit) = self.connections.enter() else { return };
-        if let Err(error) = stream.set_nodelay(true) {
-            tracing::debug!(%error, "a connection was gone before it was served");
-            return;
-        }
-        let gate = Arc::clone(&self.gate);
-        let service = service_fn(move |request| {
-            let gate = Arc::clone(&gate);
-            async move { Ok::<_, Infallible>(gate.answer(request).await) }
-        });
-        let io = TokioIo::new(Connection::new(stream, self.handshake_timeout));
-        let connection = self.http2.serve_connection(io, service);
-        let mut stop = stop.clone();
+        let (edge, mut stop) = (Arc::clone(self), stop.clone());
         tasks.spawn(async move {
             let _permit = permit;
-            let mut connection = pin!(connection);
-            let ended = tokio::select! {
-                ended = connection.as_mut() => ended,
-                () = stopped(&mut stop) => {
-                    connection.as_mut().graceful_shutdown();
-                    connection.await
-                }
+            let accepted = tokio::select! {
+                biased;
+                accepted = edge.handshakes.accept(stream) => accepted,
+                () = stopped(&mut stop) => return,
             };
-            if let Err(error) = ended {
-                tracing::debug!(%error, "a connection ended early");
+            match accepted {
+                Ok((stream, peer)) => edge.converse(stream, Arc::new(peer), stop).await,
+                Err(error) => tracing::debug!(%error, "a connection failed before it was served"),
             }
         });
+    }
+
+    /// Serves one connection until it ends, is too old, or the server stops.
+    async fn converse(&self, stream: Stream, peer: Arc<Peer>, mut stop: watch::Receiver<bool>) {
+        let gate = Arc::clone(&self.gate);
+        let (age, grace, opened) = (self.age.unwrap_or(Duration::MAX), self.grace, Instant::now());
+        let end = opened.checked_add(age.saturating_add(grace));
+        let service = service_fn(move |request| {
+            let (gate, peer) = (Arc::clone(&gate), Arc::clone(&peer));
+            async move {
+                // A client may ignore the request to leave, to keep a withdrawn certificate.
+                if end.is_some_and(|end| Instant::now() > end) {
+                    return Err("the connection is older than server.connection_age_ms");
+                }
+                Ok(gate.answer(request, peer).await)
+            }
+        });
+        let io = TokioIo::new(Connection::new(stream, self.handshakes.timeout));
+        let mut connection = pin!(self.http2.serve_connection(io, service));
+        let ended = tokio::select! {
+            ended = connection.as_mut() => ended,
+            _ = tokio::time::timeout(age, stopped(&mut stop)) => {
+                connection.as_mut().graceful_shutdown();
+                connection.await
+            }
+        };
+        if let Err(error) = ended {
+            tracing::debug!(%error, "a connection ended early");
+        }
     }
 }
 

@@ -1,32 +1,33 @@
-//! What every request passes: an id, a span, a place among those in flight, a
-//! deadline, a measured end.
+//! What every request passes: a record, the check of its caller, a place among those in flight,
+//! a deadline, a measured end.
 //!
 //! A panic in a handler ends here as INTERNAL; the connection and all other
 //! requests go on.
 
 mod timeout;
 
+use crate::auth::Auth;
 use crate::body::{Budget, Charge, Held, Metered, Request, Response};
 use crate::call::Context;
-use crate::grpc::Dispatch;
+use crate::grpc::{Dispatch, HEALTH_BYTES_MAX};
 use crate::metrics::Requests;
-use crate::rpc::Rpc;
-use crate::status::{code_name, is_ours, panic_text, too_long};
+use crate::peer::Peer;
+use crate::record::Record;
+use crate::rpc::{Need, Rpc};
+use crate::status::{code_name, is_ours, panic_text, status, too_long};
 use http::HeaderValue;
-use http::header::HeaderName;
+use http::header::{AUTHORIZATION, HeaderName};
 use hyper::body::Incoming;
 use std::any::Any;
-use std::hash::{BuildHasher as _, RandomState};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::Pin;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::task::{self, Poll};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::Semaphore;
 use tonic::{Code, Status};
 use tracing::{Instrument as _, field};
-use vicinal_types::Clock;
+use vicinal_types::Phase;
 
 /// An answer that keeps its request's place among those in flight until it is sent.
 type HeldResponse = http::Response<Held<Option<Arc<Context>>>>;
@@ -37,14 +38,11 @@ const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 /// The gate in front of all services.
 pub(crate) struct Gate {
     dispatch: Dispatch,
-    clock: Arc<dyn Clock>,
+    auth: Arc<Auth>,
     requests: Requests,
     in_flight: Arc<Semaphore>,
     limits: GateLimits,
     budget: Arc<Budget>,
-    /// Request ids are a mixed counter: unique in a process, unlike those of the next.
-    id_seed: u64,
-    ids: AtomicU64,
 }
 
 /// What the gate lets through at once.
@@ -64,19 +62,17 @@ impl Gate {
     /// A gate in front of `dispatch`.
     pub(crate) fn new(
         dispatch: Dispatch,
-        clock: Arc<dyn Clock>,
+        auth: Arc<Auth>,
         requests: Requests,
         limits: GateLimits,
     ) -> Self {
         Self {
             dispatch,
-            clock,
+            auth,
             requests,
             in_flight: Arc::new(Semaphore::new(limits.requests)),
             limits,
             budget: Arc::new(Budget::new(limits.request_bytes)),
-            id_seed: RandomState::new().hash_one("request ids"),
-            ids: AtomicU64::new(0),
         }
     }
 
@@ -92,10 +88,14 @@ impl Gate {
     }
 
     /// Answers a request; every failure is an answer, too.
-    pub(crate) async fn answer(&self, request: http::Request<Incoming>) -> HeldResponse {
-        let start = self.clock.now();
+    pub(crate) async fn answer(
+        &self,
+        request: http::Request<Incoming>,
+        peer: Arc<Peer>,
+    ) -> HeldResponse {
         let rpc = Rpc::of(request.uri().path());
-        let id = self.next_id();
+        let record = Arc::new(self.auth.records.start(rpc, peer, request.headers()));
+        let id = record.id;
         let span = tracing::error_span!(
             "request",
             request_id = %format_args!("{id:016x}"),
@@ -103,33 +103,44 @@ impl Gate {
             collection = field::Empty,
         );
         let (mut response, context) = async {
-            match self.admit(rpc, start, request) {
+            let admitted = self.admit(&record, request).await;
+            record.stopwatch.lap(Phase::Admission);
+            let (response, context) = match admitted {
                 Ok((request, context)) => (self.dispatch(request).await, Some(context)),
                 Err(status) => (status.into_http(), None),
-            }
+            };
+            (self.conclude(&record, response).await, context)
         }
-        .instrument(span.clone())
+        .instrument(span)
         .await;
         if let Ok(id) = HeaderValue::try_from(format!("{id:016x}")) {
             response.headers_mut().insert(REQUEST_ID, id);
         }
-        span.in_scope(|| self.record(rpc, context.as_deref(), start, &response));
         // Watching health is no request in flight, however long it lasts.
-        let kept = context.filter(|_| rpc != Rpc::OTHER);
-        response.map(|body| Held::new(body, kept))
+        let kept = context.filter(|_| rpc.is_ours());
+        response.map(|body| Held::new(body, kept, rpc.is_stream().then_some(record)))
     }
 
     /// Lets a request in, or says why not.
-    fn admit(
+    async fn admit(
         &self,
-        rpc: Rpc,
-        start: Instant,
-        request: http::Request<Incoming>,
+        record: &Arc<Record>,
+        mut request: http::Request<Incoming>,
     ) -> Result<(Request, Arc<Context>), Status> {
+        let rpc = record.rpc;
+        if rpc == Rpc::UNKNOWN {
+            return Err(Status::unimplemented(
+                "there is no such service or method; reflection lists those there are",
+            ));
+        }
+        let key =
+            self.auth.admit(record, request.headers()).await.map_err(|error| status(&error))?;
+        request.headers_mut().remove(AUTHORIZATION);
         let permit = match Arc::clone(&self.in_flight).try_acquire_owned() {
+            // Strangers may ask for health, so it must not use up the places of others.
+            _ if rpc.need() == Need::Nothing => None,
             Ok(permit) => Some(permit),
-            // Health must answer when nothing else does.
-            Err(_) if rpc == Rpc::OTHER => None,
+            Err(_) if !rpc.is_ours() => None,
             Err(_) => {
                 let max = self.limits.requests;
                 return Err(Status::resource_exhausted(format!(
@@ -138,12 +149,46 @@ impl Gate {
             }
         };
         let timeout = timeout::grpc_timeout(request.headers())?;
-        let charge = Arc::new(Charge::new(Arc::clone(&self.budget)));
-        let context = Arc::new(Context::new(start, timeout, permit, Arc::clone(&charge)));
-        let within = (rpc != Rpc::OTHER).then_some(self.limits.receive_timeout);
+        let budget = if rpc.need() == Need::Nothing {
+            Arc::new(Budget::new(HEALTH_BYTES_MAX))
+        } else {
+            Arc::clone(&self.budget)
+        };
+        let charge = Arc::new(Charge::new(budget));
+        let context = Arc::new(Context {
+            record: Arc::clone(record),
+            timeout,
+            key,
+            charge: Arc::clone(&charge),
+            answer: OnceLock::new(),
+            _permit: permit,
+        });
+        let is_one_message = rpc.is_ours() || rpc.need() == Need::Nothing;
+        let within = is_one_message.then_some(self.limits.receive_timeout);
         let mut request = request.map(|body| Metered::new(body, charge, within));
         request.extensions_mut().insert(Arc::clone(&context));
         Ok((request, context))
+    }
+
+    /// Audits, counts and logs an answer.
+    async fn conclude(&self, record: &Record, response: Response) -> Response {
+        // tonic leaves the status of a failed call in the extensions.
+        let code = response.extensions().get::<Status>().map_or(Code::Ok, Status::code);
+        let goes_on = code == Code::Ok && record.rpc.is_stream();
+        // A change that outlives its deadline is audited when it ends, with its true outcome.
+        if !goes_on
+            && !record.is_changing()
+            && let Some(written) = record.conclude(code)
+        {
+            written.await;
+        }
+        record.stopwatch.lap(Phase::Handler);
+        self.count(record, response.extensions().get());
+        if code == Code::DataLoss && record.facts.lock().has_row_rule {
+            // The full message names the counts and ids of the damaged rows.
+            return Status::data_loss("the collection is damaged; ask an admin").into_http();
+        }
+        response
     }
 
     async fn dispatch(&self, request: Request) -> Response {
@@ -165,13 +210,9 @@ impl Gate {
         }
     }
 
-    fn record(&self, rpc: Rpc, context: Option<&Context>, start: Instant, response: &Response) {
-        let took = self.clock.now().saturating_duration_since(start);
-        // tonic leaves the status of a failed call in the extensions.
-        let status = response.extensions().get::<Status>();
-        let code = status.map_or(Code::Ok, Status::code);
-        let collection = context.and_then(Context::collection);
-        self.requests.record(rpc, collection.map(Arc::as_ref), code, took);
+    fn count(&self, record: &Record, status: Option<&Status>) {
+        let (took, code) = (record.stopwatch.total(), status.map_or(Code::Ok, Status::code));
+        self.requests.record(record.rpc, record.collection.get().map(Arc::as_ref), code, took);
         let took_us = took.as_micros();
         match status {
             Some(status) if is_ours(code) => {
@@ -181,6 +222,10 @@ impl Gate {
                     message = status.message(),
                     "failed"
                 );
+            }
+            // These messages may quote values and filters of the request.
+            Some(_) if matches!(code, Code::InvalidArgument | Code::PermissionDenied) => {
+                tracing::debug!(code = code_name(code), took_us, "refused");
             }
             Some(status) => {
                 tracing::debug!(
@@ -192,15 +237,6 @@ impl Gate {
             }
             None => tracing::debug!(took_us, "ok"),
         }
-    }
-
-    /// A number that looks random and does not repeat (splitmix64's mixer is a bijection).
-    fn next_id(&self) -> u64 {
-        let count = self.ids.fetch_add(1, Ordering::Relaxed);
-        let mut id = self.id_seed.wrapping_add(count.wrapping_mul(0x9e37_79b9_7f4a_7c15));
-        id = (id ^ (id >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        id = (id ^ (id >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        id ^ (id >> 31)
     }
 }
 

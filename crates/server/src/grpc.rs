@@ -1,22 +1,26 @@
 //! The gRPC services: one file each, thin between conversion and engine.
 
+mod access;
 mod admin;
 mod collections;
+mod concealment;
 mod dispatch;
 mod rows;
 mod search;
+mod snapshot_rights;
 mod snapshots;
 mod trials;
 
-pub(crate) use dispatch::{Dispatch, SERVICES};
+pub(crate) use dispatch::{Dispatch, HEALTH_BYTES_MAX, SERVICES};
 pub(crate) use trials::RunningTrials;
 
+use crate::auth::Auth;
 use crate::cache::ResultCache;
 use crate::call::{Call, CancelOnDrop};
 use crate::connections::Connections;
 use crate::convert;
 use crate::snapshots::Snapshots;
-use crate::status::panic_text;
+use crate::status::{code_of, panic_text};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
@@ -28,6 +32,8 @@ use vicinal_types::{Cancel, Clock, Error, IndexSpec, Result, SegmentLimits};
 pub(crate) struct Node {
     /// The database.
     pub engine: Engine,
+    /// Users, keys and roles.
+    pub auth: Arc<Auth>,
     /// Time.
     pub clock: Arc<dyn Clock>,
     /// When the server started.
@@ -90,6 +96,26 @@ impl Node {
                 }
             })
             .await
+    }
+
+    /// Runs a change of the catalogue. Its outcome reaches the audit log even if the client has
+    /// stopped waiting.
+    async fn changing<T: Send + 'static>(
+        &self,
+        call: &Call,
+        cancel: &CancelOnDrop,
+        work: impl FnOnce(&Engine) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        cancel.cancel().check()?;
+        let context = call.place();
+        context.record.facts.lock().is_changing = true;
+        let change = move |engine: &Engine, _: &Cancel| {
+            let outcome = work(engine);
+            let mut facts = context.record.facts.lock();
+            (facts.is_changing, facts.change_outcome) = (false, Some(code_of(&outcome)));
+            outcome
+        };
+        self.blocking(call, cancel, change).await
     }
 
     /// Starts work that calls back, and waits for it.

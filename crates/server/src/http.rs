@@ -1,9 +1,15 @@
 //! The HTTP port: /metrics, /healthz, /readyz and nothing else.
 
-use crate::config::HttpConfig;
+use crate::auth::Auth;
+use crate::config::{AuthRequired, Config};
 use crate::grpc::Node;
 use crate::metrics::gauges;
-use ::http::{Method, Request, Response, StatusCode, header};
+use crate::peer::Peer;
+use crate::rpc::{Need, Rpc};
+use crate::status;
+use crate::tls::Handshakes;
+use ::http::uri::Authority;
+use ::http::{HeaderMap, Method, Request, Response, StatusCode, header};
 use bytes::Bytes;
 use http_body_util::Full;
 use hyper::body::Incoming;
@@ -12,17 +18,20 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use metrics_exporter_prometheus::PrometheusHandle;
 use std::convert::Infallible;
-use std::sync::Arc;
+use std::io;
+use std::net::IpAddr;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
+use vicinal_types::Error;
 
 /// How long a request's headers may take.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Bytes of a request's headers: ours have one line.
+/// Bytes of a request's headers, with room for a token.
 const HEADER_BYTES_MAX: usize = 16 * 1024;
 
 /// Wait after accept failed (too many open files), so as not to spin.
@@ -36,7 +45,7 @@ pub(crate) enum Phase {
     /// Requests are served.
     Serving(Arc<Node>),
     /// No new requests are taken.
-    Stopping,
+    Stopping(Weak<Auth>),
 }
 
 /// Everything that the port shows.
@@ -45,10 +54,13 @@ pub(crate) struct Observer {
     pub phase: watch::Receiver<Phase>,
     /// The process's counters and histograms.
     pub recorder: PrometheusHandle,
+    /// The settings.
+    pub config: Config,
 }
 
 /// Serves the port until the task is aborted.
-pub(crate) async fn serve(listener: TcpListener, observer: Observer, config: HttpConfig) {
+pub(crate) async fn serve(listener: TcpListener, observer: Observer, handshakes: Handshakes) {
+    let config = observer.config.http.clone();
     let observer = Arc::new(observer);
     let connections = Arc::new(Semaphore::new(config.max_connections));
     let mut tasks = JoinSet::new();
@@ -72,18 +84,10 @@ pub(crate) async fn serve(listener: TcpListener, observer: Observer, config: Htt
             continue;
         };
         let observer = Arc::clone(&observer);
-        let service = service_fn(move |request| {
-            let observer = Arc::clone(&observer);
-            async move { Ok::<_, Infallible>(observer.answer(&request).await) }
-        });
-        let connection = http1::Builder::new()
-            .timer(TokioTimer::new())
-            .header_read_timeout(HEADER_TIMEOUT)
-            .max_buf_size(HEADER_BYTES_MAX)
-            .serve_connection(TokioIo::new(stream), service);
+        let handshakes = handshakes.clone();
         tasks.spawn(async move {
             let _permit = permit;
-            if let Err(error) = connection.await {
+            if let Err(error) = observer.converse(stream, &handshakes).await {
                 tracing::debug!(%error, "an HTTP connection ended early");
             }
         });
@@ -91,22 +95,71 @@ pub(crate) async fn serve(listener: TcpListener, observer: Observer, config: Htt
 }
 
 impl Observer {
-    async fn answer(&self, request: &Request<Incoming>) -> Response<Full<Bytes>> {
+    async fn converse(&self, stream: TcpStream, handshakes: &Handshakes) -> io::Result<()> {
+        let (stream, peer) = handshakes.accept(stream).await?;
+        // One request for each handshake, so that a withdrawn certificate ends at once.
+        let keeps_alive = peer.certificate.is_none();
+        let peer = &Arc::new(peer);
+        let service =
+            service_fn(
+                |request| async move { Ok::<_, Infallible>(self.answer(&request, peer).await) },
+            );
+        let connection = http1::Builder::new()
+            .timer(TokioTimer::new())
+            .keep_alive(keeps_alive)
+            .header_read_timeout(HEADER_TIMEOUT)
+            .max_buf_size(HEADER_BYTES_MAX)
+            .serve_connection(TokioIo::new(stream), service);
+        connection.await.map_err(io::Error::other)
+    }
+
+    async fn answer(&self, request: &Request<Incoming>, peer: &Arc<Peer>) -> Response<Full<Bytes>> {
         if !matches!(*request.method(), Method::GET | Method::HEAD) {
             return text(StatusCode::METHOD_NOT_ALLOWED, "only GET is answered here\n");
         }
-        match request.uri().path() {
-            "/healthz" => text(StatusCode::OK, "ok\n"),
-            "/readyz" => self.readiness(),
-            "/metrics" => self.metrics().await,
+        let route = Rpc::route(request.uri().path());
+        if let Err(error) = self.admit(route, request.headers(), peer).await {
+            return refusal(&error);
+        }
+        match route {
+            Rpc::HEALTHZ => text(StatusCode::OK, "ok\n"),
+            Rpc::READYZ => self.readiness(),
+            Rpc::METRICS => self.metrics().await,
             _ => text(StatusCode::NOT_FOUND, "there are /metrics, /healthz and /readyz\n"),
         }
+    }
+
+    /// Passes a request through the same check as those of gRPC.
+    async fn admit(&self, route: Rpc, headers: &HeaderMap, peer: &Arc<Peer>) -> Result<(), Error> {
+        let Config { http, auth, server, .. } = &self.config;
+        let is_loopback = http.address.ip().is_loopback();
+        let is_local =
+            is_loopback && auth.required == AuthRequired::Auto && names_loopback(headers);
+        if route.need() == Need::Nothing || (route == Rpc::METRICS && is_local) {
+            return Ok(());
+        }
+        let may_be_open = (is_loopback || server.insecure) && !self.config.needs_credentials();
+        let auth = match &*self.phase.borrow() {
+            // Users are not known yet, and no metric names a collection yet.
+            Phase::Opening if route == Rpc::METRICS && may_be_open && !peer.skips_tls => {
+                return Ok(());
+            }
+            Phase::Opening => None,
+            Phase::Serving(node) => Some(Arc::clone(&node.auth)),
+            Phase::Stopping(auth) => auth.upgrade(),
+        };
+        let auth =
+            auth.ok_or_else(|| Error::unavailable("the server is not ready; see /readyz"))?;
+        let record = auth.records.start(route, Arc::clone(peer), headers);
+        let admitted = auth.admit(&record, headers).await;
+        drop(record.conclude(status::code_of(&admitted)));
+        admitted.map(drop)
     }
 
     fn readiness(&self) -> Response<Full<Bytes>> {
         let reason = match &*self.phase.borrow() {
             Phase::Opening => Some("not ready: the data directory is being opened\n".to_owned()),
-            Phase::Stopping => Some("not ready: the server is shutting down\n".to_owned()),
+            Phase::Stopping(_) => Some("not ready: the server is shutting down\n".to_owned()),
             Phase::Serving(node) => node
                 .engine
                 .failure()
@@ -125,7 +178,7 @@ impl Observer {
             if let Phase::Serving(node) = phase {
                 body.push_str(&gauges(&node)?);
             }
-            Ok::<_, vicinal_types::Error>(body)
+            Ok::<_, Error>(body)
         };
         match tokio::task::spawn_blocking(render).await {
             Ok(Ok(body)) => text(StatusCode::OK, body),
@@ -133,6 +186,29 @@ impl Observer {
             Err(error) => text(StatusCode::INTERNAL_SERVER_ERROR, format!("{error}\n")),
         }
     }
+}
+
+/// Says whether the header `Host` names this machine. A web page that points its own name at
+/// loopback still sends that name.
+fn names_loopback(headers: &HeaderMap) -> bool {
+    let host = headers.get(header::HOST).and_then(|host| Authority::try_from(host.as_bytes()).ok());
+    host.is_some_and(|host| {
+        let name = host.host().trim_matches(['[', ']']);
+        name.eq_ignore_ascii_case("localhost")
+            || name.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
+    })
+}
+
+fn refusal(error: &Error) -> Response<Full<Bytes>> {
+    let mut response = text(status::http_code(error.kind()), format!("{}\n", error.message()));
+    if response.status() == StatusCode::UNAUTHORIZED {
+        let schemes = header::HeaderValue::from_static("Basic realm=\"vicinal\", Bearer");
+        response.headers_mut().insert(header::WWW_AUTHENTICATE, schemes);
+    }
+    if let Some(wait) = error.retry_hint() {
+        response.headers_mut().insert(header::RETRY_AFTER, (wait.as_secs() + 1).into());
+    }
+    response
 }
 
 fn text(status: StatusCode, body: impl Into<Bytes>) -> Response<Full<Bytes>> {
@@ -152,7 +228,7 @@ mod tests {
     async fn a_server_that_opens_or_stops_is_not_ready_and_says_why() {
         let (phase, receiver) = watch::channel(Phase::Opening);
         let recorder = crate::metrics::recorder().expect("the process's recorder");
-        let observer = Observer { phase: receiver, recorder };
+        let observer = Observer { phase: receiver, recorder, config: Config::default() };
         let check = async |expected: &str| {
             let answer = observer.readiness();
             assert_eq!(answer.status(), StatusCode::SERVICE_UNAVAILABLE);
@@ -161,7 +237,7 @@ mod tests {
             assert!(text.contains(expected), "{text}");
         };
         check("is being opened").await;
-        phase.send_replace(Phase::Stopping);
+        phase.send_replace(Phase::Stopping(Weak::new()));
         check("shutting down").await;
         assert_eq!(observer.metrics().await.status(), StatusCode::OK);
     }

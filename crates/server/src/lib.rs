@@ -8,6 +8,7 @@
 //! * Only this crate and the client know `async` and protobuf.
 //! * Every request passes the gate: it has an id, a deadline, a place among a
 //!   bounded number in flight, and is counted once with its code.
+//! * Rights are checked in two places: `Auth::admit` for the RPC, and `Call` for its object.
 //! * Errors become gRPC codes in one place.
 //!
 //! # Example
@@ -21,6 +22,8 @@
 //! ```
 
 mod allocator;
+mod audit;
+mod auth;
 mod body;
 mod cache;
 mod call;
@@ -32,21 +35,27 @@ mod gate;
 mod gpu;
 mod grpc;
 mod http;
+mod key_files;
 mod logs;
 mod metrics;
+mod peer;
 mod process;
+mod record;
 mod rpc;
 mod server;
 mod snapshots;
 mod start_error;
 mod status;
+mod tls;
+mod watched;
 mod yaml;
 
 pub use allocator::held_bytes;
 pub use config::{
-    CacheConfig, Config, ConfigError, FlushConfig, GpuConfig, GpuUse, HttpConfig, LimitsConfig,
-    Loaded, LogConfig, LogFormat, MetricsConfig, SearchConfig, ServerConfig, SnapshotsConfig,
-    StorageConfig,
+    AuditConfig, AuditUse, AuthConfig, AuthRequired, CacheConfig, ClientCertificates, Config,
+    ConfigError, FlushConfig, GpuConfig, GpuUse, HttpConfig, JwtConfig, LimitsConfig, Loaded,
+    LogConfig, LogFormat, MetricsConfig, SearchConfig, ServerConfig, SnapshotsConfig,
+    StorageConfig, TlsConfig,
 };
 pub use gpu::{FoundGpu, NoGpus, find_gpus};
 pub use server::{Running, Server, check, run};

@@ -1,57 +1,174 @@
-//! The table of all RPCs.
+//! The table of all RPCs and HTTP routes, with the right that each needs.
+//!
+//! A path that is not in this table never reaches a handler.
 
-/// An RPC of ours as metrics and logs name it, or any other.
+use Effect::{ChangesAccess, Manages, Reads, Writes};
+use Need::{Nothing, OnEverything, OnObject, SignIn};
+use vicinal_access::Right::{self, Admin, Manage, Read, Write};
+
+/// A row of the table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Rpc(&'static str);
+pub(crate) struct Rpc(usize);
 
-/// Paths and names of the RPCs; a test holds it against the descriptors.
-const RPCS: [(&str, &str); 31] = [
-    ("/vicinal.v1.Search/Search", "Search.Search"),
-    ("/vicinal.v1.Search/SearchBatch", "Search.SearchBatch"),
-    ("/vicinal.v1.Search/Explain", "Search.Explain"),
-    ("/vicinal.v1.Rows/Insert", "Rows.Insert"),
-    ("/vicinal.v1.Rows/Upsert", "Rows.Upsert"),
-    ("/vicinal.v1.Rows/Update", "Rows.Update"),
-    ("/vicinal.v1.Rows/Delete", "Rows.Delete"),
-    ("/vicinal.v1.Rows/Get", "Rows.Get"),
-    ("/vicinal.v1.Rows/Count", "Rows.Count"),
-    ("/vicinal.v1.Rows/Scroll", "Rows.Scroll"),
-    ("/vicinal.v1.Rows/Aggregate", "Rows.Aggregate"),
-    ("/vicinal.v1.Rows/Flush", "Rows.Flush"),
-    ("/vicinal.v1.Collections/CreateCollection", "Collections.CreateCollection"),
-    ("/vicinal.v1.Collections/ApplyCollection", "Collections.ApplyCollection"),
-    ("/vicinal.v1.Collections/DescribeCollection", "Collections.DescribeCollection"),
-    ("/vicinal.v1.Collections/ListCollections", "Collections.ListCollections"),
-    ("/vicinal.v1.Collections/DropCollection", "Collections.DropCollection"),
-    ("/vicinal.v1.Collections/AddColumn", "Collections.AddColumn"),
-    ("/vicinal.v1.Collections/DropColumn", "Collections.DropColumn"),
-    ("/vicinal.v1.Collections/SetAlias", "Collections.SetAlias"),
-    ("/vicinal.v1.Collections/DropAlias", "Collections.DropAlias"),
-    ("/vicinal.v1.Collections/ListAliases", "Collections.ListAliases"),
-    ("/vicinal.v1.Admin/Stats", "Admin.Stats"),
-    ("/vicinal.v1.Snapshots/CreateSnapshot", "Snapshots.CreateSnapshot"),
-    ("/vicinal.v1.Snapshots/ListSnapshots", "Snapshots.ListSnapshots"),
-    ("/vicinal.v1.Snapshots/RestoreSnapshot", "Snapshots.RestoreSnapshot"),
-    ("/vicinal.v1.Snapshots/VerifySnapshot", "Snapshots.VerifySnapshot"),
-    ("/vicinal.v1.Snapshots/DeleteSnapshot", "Snapshots.DeleteSnapshot"),
-    ("/vicinal.v1.Trials/StartTrial", "Trials.StartTrial"),
-    ("/vicinal.v1.Trials/GetTrial", "Trials.GetTrial"),
-    ("/vicinal.v1.Trials/CancelTrial", "Trials.CancelTrial"),
+/// The condition for calling an RPC.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Need {
+    Nothing,
+    /// Valid credentials, but no right.
+    SignIn,
+    /// The right on the request's object. The gate checks that the caller has it anywhere, and
+    /// the handler names the object to its `Call`.
+    OnObject(Right),
+    OnEverything(Right),
+}
+
+/// The kind of an RPC for the audit log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Effect {
+    Reads,
+    Writes,
+    Manages,
+    ChangesAccess,
+}
+
+struct Row {
+    name: &'static str,
+    need: Need,
+    effect: Effect,
+    is_stream: bool,
+}
+
+/// The rows that the constants of [`Rpc`] name come first. A test holds the others against the
+/// descriptors.
+const TABLE: &[Row] = &[
+    unary("other", Nothing, Reads),
+    stream("other", Nothing, Reads),
+    stream("other", OnObject(Read), Reads),
+    unary("/healthz", Nothing, Reads),
+    unary("/readyz", Nothing, Reads),
+    unary("/metrics", OnEverything(Read), Reads),
+    unary("Search.Search", OnObject(Read), Reads),
+    unary("Search.SearchBatch", OnObject(Read), Reads),
+    unary("Search.Explain", OnObject(Read), Reads),
+    unary("Rows.Insert", OnObject(Write), Writes),
+    unary("Rows.Upsert", OnObject(Write), Writes),
+    unary("Rows.Update", OnObject(Write), Writes),
+    unary("Rows.Delete", OnObject(Write), Writes),
+    unary("Rows.Get", OnObject(Read), Reads),
+    unary("Rows.Count", OnObject(Read), Reads),
+    unary("Rows.Scroll", OnObject(Read), Reads),
+    unary("Rows.Aggregate", OnObject(Read), Reads),
+    unary("Rows.Flush", OnObject(Write), Writes),
+    unary("Collections.CreateCollection", OnObject(Manage), Manages),
+    unary("Collections.ApplyCollection", OnObject(Manage), Manages),
+    unary("Collections.DescribeCollection", OnObject(Read), Reads),
+    unary("Collections.ListCollections", OnObject(Read), Reads),
+    unary("Collections.DropCollection", OnObject(Manage), Manages),
+    unary("Collections.AddColumn", OnObject(Manage), Manages),
+    unary("Collections.DropColumn", OnObject(Manage), Manages),
+    unary("Collections.SetAlias", OnObject(Manage), Manages),
+    unary("Collections.DropAlias", OnObject(Manage), Manages),
+    unary("Collections.ListAliases", OnObject(Read), Reads),
+    unary("Admin.Stats", OnObject(Manage), Reads),
+    stream("Snapshots.CreateSnapshot", OnObject(Manage), Manages),
+    unary("Snapshots.ListSnapshots", OnObject(Manage), Reads),
+    stream("Snapshots.RestoreSnapshot", OnObject(Manage), Manages),
+    stream("Snapshots.VerifySnapshot", OnObject(Manage), Reads),
+    unary("Snapshots.DeleteSnapshot", OnObject(Manage), Manages),
+    unary("Trials.StartTrial", OnObject(Manage), Manages),
+    unary("Trials.GetTrial", OnObject(Manage), Reads),
+    unary("Trials.CancelTrial", OnObject(Manage), Manages),
+    unary("Access.WhoAmI", SignIn, Reads),
+    unary("Access.ChangePassword", SignIn, ChangesAccess),
+    unary("Access.CreateUser", OnEverything(Admin), ChangesAccess),
+    unary("Access.UpdateUser", OnEverything(Admin), ChangesAccess),
+    unary("Access.DropUser", OnEverything(Admin), ChangesAccess),
+    unary("Access.ListUsers", OnEverything(Admin), Reads),
+    unary("Access.CreateKey", OnEverything(Admin), ChangesAccess),
+    unary("Access.UpdateKey", OnEverything(Admin), ChangesAccess),
+    unary("Access.RotateKey", OnEverything(Admin), ChangesAccess),
+    unary("Access.DropKey", OnEverything(Admin), ChangesAccess),
+    unary("Access.ListKeys", OnEverything(Admin), Reads),
+    unary("Access.GrantRight", OnEverything(Admin), ChangesAccess),
+    unary("Access.RevokeRight", OnEverything(Admin), ChangesAccess),
+    unary("Access.DropRole", OnEverything(Admin), ChangesAccess),
+    unary("Access.ListRoles", OnEverything(Admin), Reads),
 ];
 
-impl Rpc {
-    /// Health, reflection, and what does not exist.
-    pub(crate) const OTHER: Self = Self("other");
+const fn unary(name: &'static str, need: Need, effect: Effect) -> Row {
+    Row { name, need, effect, is_stream: false }
+}
 
-    /// The RPC of a path.
+const fn stream(name: &'static str, need: Need, effect: Effect) -> Row {
+    Row { name, need, effect, is_stream: true }
+}
+
+impl Rpc {
+    pub(crate) const UNKNOWN: Self = Self(0);
+    const HEALTH: Self = Self(1);
+    const REFLECTION: Self = Self(2);
+    pub(crate) const HEALTHZ: Self = Self(3);
+    pub(crate) const READYZ: Self = Self(4);
+    pub(crate) const METRICS: Self = Self(5);
+    const FIRST_OF_OURS: usize = Self::METRICS.0 + 1;
+    pub(crate) const COUNT: usize = TABLE.len();
+
+    /// Finds the RPC of a path on the gRPC port.
     pub(crate) fn of(path: &str) -> Self {
-        let found = RPCS.iter().find(|(known, _)| *known == path);
-        found.map_or(Self::OTHER, |&(_, name)| Self(name))
+        let Some((service, method)) = path.rsplit_once('/') else { return Self::UNKNOWN };
+        let Some(service) = service.strip_prefix("/vicinal.v1.") else {
+            return match service {
+                "/grpc.health.v1.Health" => Self::HEALTH,
+                "/grpc.reflection.v1.ServerReflection"
+                | "/grpc.reflection.v1alpha.ServerReflection" => Self::REFLECTION,
+                _ => Self::UNKNOWN,
+            };
+        };
+        let mut ours = (Self::FIRST_OF_OURS..Self::COUNT).map(Self);
+        ours.find(|rpc| rpc.name().split_once('.') == Some((service, method)))
+            .unwrap_or(Self::UNKNOWN)
     }
 
-    /// `Service.Method`.
+    /// Finds the route of a path on the HTTP port.
+    pub(crate) fn route(path: &str) -> Self {
+        let mut routes = (Self::HEALTHZ.0..Self::FIRST_OF_OURS).map(Self);
+        routes.find(|route| route.name() == path).unwrap_or(Self::UNKNOWN)
+    }
+
+    /// `Service.Method`, a route, or `other`.
     pub(crate) fn name(self) -> &'static str {
+        TABLE[self.0].name
+    }
+
+    /// Its place in the table.
+    pub(crate) fn number(self) -> usize {
         self.0
+    }
+
+    /// Says whether it belongs to the package `vicinal.v1`.
+    pub(crate) fn is_ours(self) -> bool {
+        self.0 >= Self::FIRST_OF_OURS
+    }
+
+    /// Says whether its outcome comes only after a stream of answers.
+    pub(crate) fn is_stream(self) -> bool {
+        TABLE[self.0].is_stream
+    }
+
+    pub(crate) fn need(self) -> Need {
+        TABLE[self.0].need
+    }
+
+    /// The right that it needs on an object. An RPC that names none gets the strictest.
+    pub(crate) fn right(self) -> Right {
+        match self.need() {
+            OnObject(right) | OnEverything(right) => right,
+            Nothing | SignIn => Admin,
+        }
+    }
+
+    pub(crate) fn effect(self) -> Effect {
+        TABLE[self.0].effect
     }
 }
 
@@ -70,13 +187,18 @@ mod tests {
             for service in &file.service {
                 for method in &service.method {
                     let names = (file.package(), service.name(), method.name());
-                    declared.insert(format!("/{}.{}/{}", names.0, names.1, names.2));
+                    let rpc = Rpc::of(&format!("/{}.{}/{}", names.0, names.1, names.2));
+                    assert!(rpc.is_ours() && rpc.need() != Nothing, "{names:?} has no right");
+                    assert_eq!(rpc.is_stream(), method.server_streaming(), "{names:?}");
+                    declared.insert(rpc.name());
                 }
             }
         }
-        let known = RPCS.map(|(path, _)| path.to_owned());
-        assert_eq!(declared, BTreeSet::from(known));
+        assert_eq!(declared.len(), Rpc::COUNT - Rpc::FIRST_OF_OURS);
         assert_eq!(Rpc::of("/vicinal.v1.Rows/Get").name(), "Rows.Get");
-        assert_eq!(Rpc::of("/grpc.health.v1.Health/Check"), Rpc::OTHER);
+        assert_eq!(Rpc::of("/grpc.health.v1.Health/Check"), Rpc::HEALTH);
+        for path in ["/vicinal.v1.Rows/New", "/vicinal.v1.Rows/Get/", "/metrics", ""] {
+            assert_eq!(Rpc::of(path), Rpc::UNKNOWN, "{path}");
+        }
     }
 }

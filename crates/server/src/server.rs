@@ -1,16 +1,21 @@
 //! Starting, running and stopping a server.
 
+use crate::audit::Audit;
+use crate::auth::{Auth, AuthParts};
 use crate::cache::ResultCache;
 use crate::config::{Config, ConfigError, duration_ms};
 use crate::connections::Connections;
-use crate::edge::Edge;
+use crate::edge::{Edge, Port};
 use crate::gate::{Gate, GateLimits};
 use crate::gpu;
 use crate::grpc::{Api, Dispatch, Node, RunningTrials, SERVICES};
 use crate::http::{self, Observer, Phase};
+use crate::key_files::KeyFiles;
 use crate::metrics::{self, Requests};
+use crate::record::Records;
 use crate::snapshots::{self, Snapshots};
 use crate::start_error::StartError;
+use crate::tls::Handshakes;
 use crate::{allocator, logs, process};
 use std::hash::{BuildHasher as _, RandomState};
 use std::net::SocketAddr;
@@ -39,6 +44,8 @@ pub struct Running {
     grpc_addr: SocketAddr,
     http_addr: SocketAddr,
     engine: Engine,
+    auth: Arc<Auth>,
+    files: KeyFiles,
     health: HealthReporter,
     phase: watch::Sender<Phase>,
     stop: watch::Sender<bool>,
@@ -58,32 +65,24 @@ impl Server {
         config.check()?;
         vicinal_distance::from_environment()?;
         let recorder = metrics::recorder()?;
+        let files = KeyFiles::read(&config, Arc::clone(&clock))?;
         let reflection_v1 = reflection().build_v1()?;
         let reflection_v1alpha = reflection().build_v1alpha()?;
         let grpc = listen("server.address", config.server.address).await?;
         let http = listen("http.address", config.http.address).await?;
         let (grpc_addr, http_addr) = (local(&grpc)?, local(&http)?);
-        warn_if_insecure(&config);
 
         let (phase, phases) = watch::channel(Phase::Opening);
-        let observer = Observer { phase: phases, recorder: recorder.clone() };
-        let observing = tokio::spawn(http::serve(http, observer, config.http.clone()));
-        let upkeep = tokio::spawn(async move {
-            let mut ticks = tokio::time::interval(metrics::UPKEEP);
-            loop {
-                ticks.tick().await;
-                recorder.run_upkeep();
-            }
-        });
-        let background = vec![observing, upkeep];
-        let engine = match open(&config, Arc::clone(&clock)).await {
-            Ok(engine) => engine,
-            Err(error) => {
-                background.iter().for_each(JoinHandle::abort);
-                return Err(error);
-            }
-        };
-        let node = Arc::new(node(&config, engine.clone(), Arc::clone(&clock), started));
+        let observer =
+            Observer { phase: phases, recorder: recorder.clone(), config: config.clone() };
+        let handshakes = Handshakes::new(files.http.clone(), &config);
+        let observing = tokio::spawn(http::serve(http, observer, handshakes));
+        let upkeep = tokio::spawn(metrics::keep_up(recorder));
+        let background = vec![observing, upkeep, tokio::spawn(files.clone().keep_fresh())];
+        let opened = open_guarded(&config, &files, Arc::clone(&clock)).await;
+        let opened = opened.inspect_err(|_| background.iter().for_each(JoinHandle::abort))?;
+        let node = Arc::new(node(&config, opened, Arc::clone(&clock), started));
+        let (engine, auth) = (node.engine.clone(), Arc::clone(&node.auth));
         let (health, health_server) = health_reporter();
         for service in SERVICES {
             health.set_service_status(service, ServingStatus::Serving).await;
@@ -91,14 +90,26 @@ impl Server {
         let dispatch = Dispatch::new(&Api(Arc::clone(&node)), config.limits.message_bytes)
             .with_health(health_server)
             .with_reflection(reflection_v1, reflection_v1alpha);
-        let gate = gate(&config, dispatch, Arc::clone(&clock));
+        let gate = gate(&config, dispatch, Arc::clone(&auth));
         count_memory(&engine, &gate, node.cache.as_ref());
         let (stop, stopped) = watch::channel(false);
-        let edge = Edge::new(gate, &config, Arc::clone(&node.connections));
+        let handshakes = Handshakes::new(files.grpc.clone(), &config);
+        let port = Port { connections: Arc::clone(&node.connections), handshakes };
+        let edge = Arc::new(Edge::new(gate, &config, port));
         let edge = tokio::spawn(edge.serve(grpc, stopped));
         phase.send_replace(Phase::Serving(node));
-        let running =
-            Running { grpc_addr, http_addr, engine, health, phase, stop, edge, background };
+        let running = Running {
+            grpc_addr,
+            http_addr,
+            engine,
+            auth,
+            files,
+            health,
+            phase,
+            stop,
+            edge,
+            background,
+        };
         running.say_hello(&config, clock.now().saturating_duration_since(started));
         Ok(running)
     }
@@ -115,11 +126,16 @@ impl Running {
         self.http_addr
     }
 
+    /// Reads certificates and the keys of tokens again, as SIGHUP does.
+    pub async fn reload(&self) {
+        self.files.reload().await;
+    }
+
     /// Stops accepting, finishes requests in flight (for at most the configured
     /// grace), closes the engine.
     pub async fn shutdown(self) {
         tracing::info!("shutting down");
-        self.phase.send_replace(Phase::Stopping);
+        self.phase.send_replace(Phase::Stopping(Arc::downgrade(&self.auth)));
         for service in SERVICES.into_iter().chain([""]) {
             self.health.set_service_status(service, ServingStatus::NotServing).await;
         }
@@ -131,6 +147,7 @@ impl Running {
         if let Err(error) = tokio::task::spawn_blocking(move || engine.close()).await {
             tracing::error!(%error, "closing the engine ended in a bug");
         }
+        self.auth.records.audit.close().await;
         self.background.iter().for_each(JoinHandle::abort);
         tracing::info!("stopped: everything acknowledged is on stable storage");
     }
@@ -145,7 +162,13 @@ impl Running {
     }
 
     async fn run_until(self, mut signals: Signals) {
-        let signal = signals.next().await;
+        let signal = loop {
+            tokio::select! {
+                _ = signals.hangup.recv() => self.reload().await,
+                _ = signals.terminate.recv() => break "SIGTERM",
+                _ = signals.interrupt.recv() => break "SIGINT",
+            }
+        };
         tracing::info!("got {signal}");
         tokio::select! {
             () = self.shutdown() => {}
@@ -214,6 +237,7 @@ pub fn check(config: &Config) -> Result<(), StartError> {
     config.check()?;
     vicinal_distance::from_environment()?;
     engine_options(config, Arc::new(SystemClock))?;
+    KeyFiles::read(config, Arc::new(SystemClock))?;
     if config.snapshots.store.is_empty() {
         return Ok(());
     }
@@ -223,10 +247,11 @@ pub fn check(config: &Config) -> Result<(), StartError> {
     })?)
 }
 
-/// The signals that ask a server to stop.
+/// The signals that ask a server to stop or to reload.
 struct Signals {
     terminate: Signal,
     interrupt: Signal,
+    hangup: Signal,
 }
 
 impl Signals {
@@ -235,10 +260,11 @@ impl Signals {
         Ok(Self {
             terminate: listen(SignalKind::terminate())?,
             interrupt: listen(SignalKind::interrupt())?,
+            hangup: listen(SignalKind::hangup())?,
         })
     }
 
-    /// Waits for one and says its name.
+    /// Waits for one that stops the server, and says its name.
     async fn next(&mut self) -> &'static str {
         tokio::select! {
             _ = self.terminate.recv() => "SIGTERM",
@@ -256,14 +282,49 @@ fn local(listener: &TcpListener) -> Result<SocketAddr, StartError> {
     listener.local_addr().map_err(StartError::Runtime)
 }
 
-fn warn_if_insecure(config: &Config) {
-    for address in [config.server.address, config.http.address] {
-        if !address.ip().is_loopback() {
+/// Opens the engine and reads its users. Refuses to expose a server that has none.
+async fn open_guarded(
+    config: &Config,
+    files: &KeyFiles,
+    clock: Arc<dyn Clock>,
+) -> Result<Opened, StartError> {
+    let engine = open(config, Arc::clone(&clock)).await?;
+    let audit = Audit::start(config, Arc::clone(&clock)).map_err(|error| ConfigError::Value {
+        key: "audit.directory",
+        reason: format!("cannot be used: {error}"),
+    })?;
+    let records = Arc::new(Records::new(audit, Arc::clone(&clock)));
+    let parts = AuthParts { engine: engine.clone(), records, tokens: files.tokens.clone(), clock };
+    let settings = config.clone();
+    let auth = tokio::task::spawn_blocking(move || Auth::open(&settings, parts)).await;
+    let failed = |source| StartError::Open {
+        directory: config.storage.directory.display().to_string(),
+        source,
+    };
+    let auth = auth.map_err(|error| StartError::Runtime(error.into()))?.map_err(failed)?;
+    let is_open = !auth.registry().map_err(failed)?.has_callers() && !config.needs_credentials();
+    if is_open && let Err(error) = config.check_without_users() {
+        auth.records.audit.close().await;
+        return Err(error.into());
+    }
+    for (_, address, tls) in config.exposed() {
+        if is_open {
             tracing::warn!(
-                "INSECURE: {address} is open to everybody who can reach it, without authentication or encryption (server.insecure)"
+                "INSECURE: {address} is open to everybody who can reach it, without authentication (server.insecure)"
+            );
+        } else if !tls.is_on() {
+            tracing::warn!(
+                "INSECURE: {address} has no TLS, so credentials and rows travel in plain text"
             );
         }
     }
+    Ok(Opened { engine, auth: Arc::new(auth) })
+}
+
+/// A data directory that may be served.
+struct Opened {
+    engine: Engine,
+    auth: Arc<Auth>,
 }
 
 fn memory(config: &Config) -> MemoryOptions {
@@ -352,11 +413,13 @@ async fn open(config: &Config, clock: Arc<dyn Clock>) -> Result<Engine, StartErr
     opened.map_err(|source| StartError::Open { directory, source })
 }
 
-fn node(config: &Config, engine: Engine, clock: Arc<dyn Clock>, started: Instant) -> Node {
+fn node(config: &Config, opened: Opened, clock: Arc<dyn Clock>, started: Instant) -> Node {
+    let Opened { engine, auth } = opened;
     let (storage, snapshots) = (&config.storage, config.snapshots.clone());
     let snapshots = Snapshots::new(engine.clone(), Arc::clone(&clock), snapshots, storage);
     Node {
         snapshots,
+        auth,
         snapshot_rate: config.snapshots.bytes_per_second,
         engine,
         clock,
@@ -371,7 +434,7 @@ fn node(config: &Config, engine: Engine, clock: Arc<dyn Clock>, started: Instant
     }
 }
 
-fn gate(config: &Config, dispatch: Dispatch, clock: Arc<dyn Clock>) -> Gate {
+fn gate(config: &Config, dispatch: Dispatch, auth: Arc<Auth>) -> Gate {
     let limits = GateLimits {
         requests: config.limits.max_requests,
         request_bytes: config.limits.request_bytes,
@@ -379,7 +442,7 @@ fn gate(config: &Config, dispatch: Dispatch, clock: Arc<dyn Clock>) -> Gate {
         receive_timeout: Duration::from_millis(config.limits.receive_timeout_ms),
     };
     let requests = Requests::new(config.metrics.max_collections);
-    Gate::new(dispatch, clock, requests, limits)
+    Gate::new(dispatch, auth, requests, limits)
 }
 
 /// Counts what the server itself holds as memory of its engine.

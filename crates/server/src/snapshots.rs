@@ -26,7 +26,7 @@ pub(crate) use restore::{Restore, Restored};
 pub(crate) use store::check as check_store;
 pub(crate) use verify::{Damaged, Verified};
 
-use crate::config::{SnapshotsConfig, StorageConfig};
+use crate::config::{SnapshotsConfig, StorageConfig, shown_url};
 use std::sync::Arc;
 use store::Store;
 use tokio::sync::Mutex;
@@ -65,11 +65,22 @@ impl Snapshots {
         Self { engine, clock, config, reserve, changes: Mutex::new(()) }
     }
 
+    /// Says whether a request's URL means the configured store.
+    pub(crate) fn is_own_store(&self, url: &str) -> bool {
+        url.is_empty() || url == self.config.store
+    }
+
+    /// Reads the manifest of one snapshot.
+    pub(crate) async fn manifest(&self, store: &str, id: &str) -> Result<Manifest> {
+        list::manifest(&self.open(store).await?, &id_in(id)?).await
+    }
+
     /// The store of a URL; the configured one for the empty URL.
     async fn open(&self, url: &str) -> Result<Store> {
         let configured = self.config.store.as_str();
         let url = if url.is_empty() { configured } else { url };
         if url != configured && !self.config.other_stores {
+            let (url, configured) = (shown_url(url), shown_url(configured));
             return Err(Error::invalid(format!(
                 "store {url} is not this server's, {configured}, and snapshots.other_stores is false; set snapshots.store to it, or leave it out"
             )));

@@ -1,5 +1,6 @@
 //! The flags by which every client command finds its server.
 
+use crate::credentials::Credentials;
 use crate::failure::Failure;
 use std::pin::{Pin, pin};
 use vicinal_client::proto;
@@ -21,6 +22,10 @@ pub struct Connection {
     /// The database that holds the collection.
     #[arg(long, env = "VICINAL_DATABASE", default_value = "default", value_name = "NAME")]
     pub database: String,
+
+    /// How to sign in.
+    #[command(flatten)]
+    pub credentials: Credentials,
 }
 
 /// A collection on a server.
@@ -38,7 +43,7 @@ pub struct Target {
 impl Connection {
     /// Connects to the server.
     pub async fn connect(&self) -> Result<Client, Failure> {
-        let builder = Client::builder().database(&self.database);
+        let builder = self.credentials.builder()?.database(&self.database);
         Ok(builder.connect(&self.address).await?)
     }
 }

@@ -4,6 +4,7 @@
 #![forbid(unsafe_code)]
 
 pub mod connection;
+pub mod credentials;
 pub mod failure;
 pub mod flags;
 pub mod indexing;

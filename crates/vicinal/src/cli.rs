@@ -1,5 +1,6 @@
 //! The commands and their help.
 
+use crate::commands::access::{audit, keys, roles, users, whoami};
 use crate::commands::{
     aggregate, apply, calibrate, count, delete, demo, describe, drop, explain, flush, get, health,
     import, list, machine, scroll, search, serve, snapshot, stats, tune, update, verify,
@@ -100,6 +101,26 @@ enum Command {
     #[command(after_help = snapshot::EXAMPLES)]
     Snapshot(snapshot::Args),
 
+    /// Add, change and list users.
+    #[command(subcommand)]
+    Users(users::Command),
+
+    /// Make, limit, rotate and list the keys of programs.
+    #[command(subcommand)]
+    Keys(keys::Command),
+
+    /// Give rights to roles, on all rows or on some.
+    #[command(subcommand)]
+    Roles(roles::Command),
+
+    /// Show who you are to the server, and your rights.
+    #[command(after_help = whoami::EXAMPLES)]
+    Whoami(whoami::Args),
+
+    /// Check the audit log.
+    #[command(subcommand)]
+    Audit(audit::Command),
+
     /// Check every checksum and invariant of a data directory that no server uses.
     #[command(after_help = verify::EXAMPLES)]
     Verify(verify::Args),
@@ -142,6 +163,11 @@ impl Cli {
             Command::Flush(args) => flush::run(&args),
             Command::Stats(args) => stats::run(&args),
             Command::Health(args) => health::run(&args),
+            Command::Users(args) => users::run(&args),
+            Command::Keys(args) => keys::run(&args),
+            Command::Roles(args) => roles::run(&args),
+            Command::Whoami(args) => whoami::run(&args),
+            Command::Audit(args) => audit::run(&args),
             Command::Verify(args) => verify::run(&args),
             Command::Snapshot(args) => snapshot::run(&args),
             Command::Machine(args) => machine::run(&args),

@@ -61,7 +61,7 @@ fn parse(text: Option<&str>, parameters: &[String]) -> Result<Option<Filter>, Fa
 }
 
 /// A value as JSON, or else a string.
-fn value_of(text: &str) -> Result<FilterValue, &'static str> {
+pub(crate) fn value_of(text: &str) -> Result<FilterValue, &'static str> {
     match serde_json::from_str(text) {
         Ok(value) => value_of_json(value),
         Err(_) => Ok(FilterValue::from(text)),

@@ -41,7 +41,8 @@ impl AuditLog {
     pub fn open(options: AuditOptions, now_us: u64) -> io::Result<Self> {
         let (disk, directory) = (&*options.disk, &options.directory);
         disk.create_dir_all(directory)?;
-        let (stored, newest) = (Head::read(disk, directory)?, FileName::list(disk, directory)?.pop());
+        let (stored, newest) =
+            (Head::read(disk, directory)?, FileName::list(disk, directory)?.pop());
         let is_head_lost = stored.is_none() && newest.is_some();
         let head = stored.unwrap_or(Head { first: 1, last: 0, hash: String::new() });
         let mut log = Self { options, head, current: None };

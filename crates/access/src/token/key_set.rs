@@ -19,7 +19,11 @@ pub(super) struct SigningKey {
 /// example for encryption. Errors give only places, since the text may hold secrets.
 pub(super) fn parse(text: &Secret) -> Result<Vec<SigningKey>> {
     let document: Json = serde_json::from_str(text.expose()).map_err(|error| {
-        Error::invalid(format!("it is not JSON at line {}, column {}", error.line(), error.column()))
+        Error::invalid(format!(
+            "it is not JSON at line {}, column {}",
+            error.line(),
+            error.column()
+        ))
     })?;
     let mut keys = Vec::new();
     for (number, entry) in (1..).zip(document["keys"].as_array().into_iter().flatten()) {

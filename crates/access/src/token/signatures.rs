@@ -44,7 +44,8 @@ impl Verifier<Vec<u8>> for Ring {
             }
             (Algorithm::RS256, DecodingKeyKind::RsaModulusExponent { n, e }) => {
                 // Some issuers put a zero in front of the modulus, and ring refuses that.
-                let key = RsaPublicKeyComponents { n: n.strip_prefix(&[0]).unwrap_or(n), e: &e[..] };
+                let key =
+                    RsaPublicKeyComponents { n: n.strip_prefix(&[0]).unwrap_or(n), e: &e[..] };
                 key.verify(&RSA_PKCS1_2048_8192_SHA256, message, signature)
             }
             _ => return Err(Error::new()),

@@ -3,9 +3,9 @@
 use super::{Config, ConfigError};
 use std::collections::BTreeMap;
 use std::fmt::Display;
-use std::net::SocketAddr;
 use std::ops::RangeInclusive;
 use tracing_subscriber::filter::Targets;
+use vicinal_storage::IDENTITY_FILE;
 use vicinal_types::{
     CollectionSpec, Column, ColumnId, ElementType, IdType, Metric, Schema, VectorType, limits,
 };
@@ -22,6 +22,7 @@ impl Config {
     /// # Errors
     /// [`ConfigError::Value`] naming the setting, its value and its limit.
     pub fn check(&self) -> Result<(), ConfigError> {
+        self.check_access()?;
         self.check_addresses()?;
         self.check_threads()?;
         self.check_sizes()?;
@@ -42,18 +43,19 @@ impl Config {
         Ok(())
     }
 
+    fn check_access(&self) -> Result<(), ConfigError> {
+        self.server.tls.check("server.tls")?;
+        self.http_tls().check("http.tls")?;
+        self.auth.jwt.check()?;
+        within("server.connection_age_ms", self.server.connection_age_ms, &(0..=MS_MAX))?;
+        within("audit.file_bytes", self.audit.file_bytes, &(4_096..=1 << 30))?;
+        within("audit.max_files", self.audit.max_files, &(2..=100_000))
+    }
+
     fn check_addresses(&self) -> Result<(), ConfigError> {
-        let listeners: [(&'static str, SocketAddr); 2] =
-            [("server.address", self.server.address), ("http.address", self.http.address)];
-        for (key, address) in listeners {
-            if !address.ip().is_loopback() && !self.server.insecure {
-                return Err(ConfigError::Value {
-                    key,
-                    reason: format!(
-                        "is {address}, which others can reach, and there is no authentication yet; use 127.0.0.1, or set server.insecure: true on a network you trust"
-                    ),
-                });
-            }
+        // A directory that exists may have users. The start checks again once it has read them.
+        if !self.storage.directory.join(IDENTITY_FILE).exists() {
+            self.check_without_users()?;
         }
         if self.server.address == self.http.address && self.server.address.port() != 0 {
             let address = self.http.address;

@@ -32,7 +32,7 @@ impl Config {
     }
 
     fn with_variable(
-        self,
+        mut self,
         variable: &str,
         section: &str,
         key: &str,
@@ -45,15 +45,23 @@ impl Config {
             value: value.to_owned(),
             message,
         };
+        if section == "http" && key.starts_with("tls__") {
+            self.http.tls.get_or_insert_default();
+        }
         let tree = serde_json::to_value(&self).map_err(|error| wrong(error.to_string()))?;
         let sections = names(&tree);
         let fields = tree.get(section).ok_or_else(|| {
             unknown(format!("there is no section `{section}`, there are {sections}"))
         })?;
-        let keys = names(fields);
-        let field = fields
-            .get(key)
-            .ok_or_else(|| unknown(format!("section `{section}` has no `{key}`, it has {keys}")))?;
+        let mut field = fields;
+        let mut path = section.to_owned();
+        for key in key.split(SEPARATOR) {
+            let keys = names(field);
+            field = field.get(key).ok_or_else(|| {
+                unknown(format!("section `{path}` has no `{key}`, it has {keys}"))
+            })?;
+            path = format!("{path}.{key}");
+        }
         let with = |value: &str| {
             let value = if field.is_string() {
                 Value::String(value.to_owned())
@@ -63,7 +71,7 @@ impl Config {
                 })?
             };
             let mut tree = tree.clone();
-            tree[section][key] = value;
+            *key.split(SEPARATOR).fold(&mut tree[section], |tree, key| &mut tree[key]) = value;
             serde_json::from_value(tree).map_err(|error| wrong(error.to_string()))
         };
         // Names that are one of a few may have any letter case, as in the file.
@@ -97,7 +105,8 @@ impl Loaded {
             if let Some((section, key)) = name {
                 let (section, key) = (section.to_lowercase(), key.to_lowercase());
                 config = config.with_variable(&variable, &section, &key, &value)?;
-                origins.set(&section, &key, Origin::Variable(variable));
+                let key = key.split(SEPARATOR).next().unwrap_or_default();
+                origins.set(&section, key, Origin::Variable(variable));
             }
         }
         config.check().map_err(|error| origins.named_in(error))?;

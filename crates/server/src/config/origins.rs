@@ -1,6 +1,6 @@
 //! Where the settings in force come from.
 
-use super::{Config, ConfigError};
+use super::{Config, ConfigError, shown_url};
 use crate::yaml::parse_yaml;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -36,7 +36,9 @@ impl fmt::Display for Origin {
 impl Loaded {
     /// All settings as a configuration file, each that is no default with where it comes from.
     pub fn yaml(&self) -> String {
-        let text = serde_saphyr::to_string(&self.config).expect("settings are plain data");
+        let mut shown = self.config.clone();
+        shown.snapshots.store = shown_url(&shown.snapshots.store);
+        let text = serde_saphyr::to_string(&shown).expect("settings are plain data");
         let (mut section, mut lines) = ("", Vec::new());
         for line in text.lines() {
             let name = line.split(':').next().unwrap_or_default();

@@ -59,7 +59,7 @@ fn node_in(tree: v1::Expression, nodes_left: &mut usize) -> Result<Node> {
 }
 
 /// A value, or what is wrong with it.
-fn value_in(value: v1::FilterValue) -> Result<Value, String> {
+pub(super) fn value_in(value: v1::FilterValue) -> Result<Value, String> {
     use filter_value::Kind;
     Ok(match value.kind {
         None => return Err("has no value".to_owned()),

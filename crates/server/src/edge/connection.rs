@@ -1,11 +1,11 @@
-//! A TCP connection that must begin to speak HTTP/2 in time.
+//! A connection that must begin to speak HTTP/2 in time.
 
+use crate::tls::Stream;
 use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
 use tokio::time::Sleep;
 
 /// Bytes of HTTP/2's connection preface and the header of the frame behind it.
@@ -14,7 +14,7 @@ const HANDSHAKE_BYTES: usize = 24 + 9;
 /// A stream that fails when the handshake takes too long. Afterwards
 /// keep-alive pings find out whether the peer lives.
 pub(super) struct Connection {
-    stream: TcpStream,
+    stream: Stream,
     handshake: Option<Handshake>,
 }
 
@@ -25,7 +25,7 @@ struct Handshake {
 
 impl Connection {
     /// A new connection.
-    pub(super) fn new(stream: TcpStream, timeout: Duration) -> Self {
+    pub(super) fn new(stream: Stream, timeout: Duration) -> Self {
         let deadline = Box::pin(tokio::time::sleep(timeout));
         Self { stream, handshake: Some(Handshake { bytes_left: HANDSHAKE_BYTES, deadline }) }
     }

@@ -1,14 +1,15 @@
 //! Declaring collections and looking at them.
 
-use super::{Api, write_error};
+use super::{Api, concealment, write_error};
 use crate::call::Call;
 use crate::convert;
 use crate::status::status;
 use tonic::{Request, Response, Status};
+use vicinal_access::{Object, Right};
 use vicinal_api::v1;
 use vicinal_api::v1::collections_server::Collections;
-use vicinal_engine::{ApplyMode, Engine};
-use vicinal_types::{RequestId, Result};
+use vicinal_engine::{ApplyMode, CollectionHandle, Count, Engine};
+use vicinal_types::{ErrorKind, RequestId, Result};
 
 impl Api {
     /// Runs a change of the catalogue.
@@ -20,7 +21,7 @@ impl Api {
     ) -> Result<T> {
         let request_id = convert::request_id_in(options)?;
         let cancel = self.0.cancel(call, options.map_or(0, |options| options.timeout_ms));
-        let outcome = self.0.blocking(call, &cancel, move |engine, _| work(engine, request_id));
+        let outcome = self.0.changing(call, &cancel, move |engine| work(engine, request_id));
         outcome.await.map_err(write_error)
     }
 
@@ -31,6 +32,7 @@ impl Api {
         let (call, request) = Call::open(request)?;
         let spec = convert::spec_in(request.spec, self.0.segments, self.0.index)?;
         let database = request.database;
+        call.require(Object::Collection(&database, &spec.name))?;
         let id = self
             .change(&call, request.options.as_ref(), move |engine, request_id| {
                 engine.create_collection(&database, spec, request_id)
@@ -46,12 +48,19 @@ impl Api {
         let (call, request) = Call::open(request)?;
         let spec = convert::spec_in(request.spec, self.0.segments, self.0.index)?;
         let database = request.database;
+        call.require(Object::Collection(&database, &spec.name))?;
         let mode = ApplyMode { dry_run: request.dry_run, drop_columns: request.drop_columns };
         let applied = self
             .change(&call, request.options.as_ref(), move |engine, request_id| {
                 engine.apply_collection(&database, spec, mode, request_id)
             })
             .await?;
+        let fields: Vec<_> = applied.changes.iter().map(|change| change.field.as_str()).collect();
+        call.record().facts.lock().detail = Some(match (mode.dry_run, applied.created) {
+            (true, _) => "dry run".to_owned(),
+            (false, true) => "created".to_owned(),
+            (false, false) => format!("changed [{}]", fields.join(" ")),
+        });
         Ok(convert::applied_out(applied))
     }
 
@@ -59,6 +68,8 @@ impl Api {
         let (call, request) = Call::open(request)?;
         let column = convert::new_column_in(request.column)?;
         let (database, name) = (request.database, request.collection);
+        let name = call.own_name(&self.0.engine, &database, &name)?;
+        call.note("column", &column.name);
         self.change(&call, request.options.as_ref(), move |engine, request_id| {
             engine.add_column(&database, &name, column, request_id)
         })
@@ -72,6 +83,8 @@ impl Api {
     ) -> Result<v1::DropColumnResponse> {
         let (call, request) = Call::open(request)?;
         let (database, name, column) = (request.database, request.collection, request.column);
+        let name = call.own_name(&self.0.engine, &database, &name)?;
+        call.note("column", &column);
         self.change(&call, request.options.as_ref(), move |engine, request_id| {
             engine.drop_column(&database, &name, &column, request_id)
         })
@@ -85,15 +98,50 @@ impl Api {
     ) -> Result<v1::DescribeCollectionResponse> {
         let (call, request) = Call::open(request)?;
         let collection = call.collection(&self.0.engine, &request.database, &request.collection)?;
-        self.0.fits(convert::description_out(collection.describe()?))
+        let answer = convert::description_out(collection.describe()?);
+        if collection.row_rule().is_none() {
+            return self.0.fits(answer);
+        }
+        self.0.fits(concealment::description(answer, self.own_rows(&call, &collection).await?))
+    }
+
+    /// Counts the rows that pass the caller's row rule.
+    async fn own_rows(&self, call: &Call, collection: &CollectionHandle) -> Result<u64> {
+        let (cancel, all) = (self.0.cancel(call, 0), Count { filter: None, partial_ok: true });
+        self.0
+            .called_back(call, &cancel, |done| {
+                collection.count(&all, cancel.cancel().clone(), done)
+            })
+            .await
     }
 
     async fn list(
         &self,
         request: Request<v1::ListCollectionsRequest>,
     ) -> Result<v1::ListCollectionsResponse> {
-        let (_, request) = Call::open(request)?;
-        let summaries = self.0.engine.list_collections(&request.database)?;
+        let (call, request) = Call::open(request)?;
+        let (engine, database, mut summaries) = (&self.0.engine, &request.database, Vec::new());
+        for mut summary in engine.list_collections(database)? {
+            let object = Object::Collection(database, &summary.name);
+            if !call.may(object) {
+                continue;
+            }
+            if !call.principal().has(Right::Read, object) {
+                let count = async {
+                    self.own_rows(&call, &call.granted(engine, database, &summary.name)?).await
+                };
+                summary.rows = match count.await {
+                    // The rule does not fit this collection, or it was dropped just now.
+                    Err(error)
+                        if matches!(error.kind(), ErrorKind::Denied | ErrorKind::NotFound) =>
+                    {
+                        continue;
+                    }
+                    counted => counted?,
+                };
+            }
+            summaries.push(summary);
+        }
         Ok(convert::summaries_out(summaries))
     }
 
@@ -103,6 +151,7 @@ impl Api {
     ) -> Result<v1::DropCollectionResponse> {
         let (call, request) = Call::open(request)?;
         let (database, name) = (request.database, request.collection);
+        call.require(Object::Collection(&database, &name))?;
         self.change(&call, request.options.as_ref(), move |engine, request_id| {
             engine.drop_collection(&database, &name, request_id)
         })
@@ -113,6 +162,10 @@ impl Api {
     async fn point(&self, request: Request<v1::SetAliasRequest>) -> Result<v1::SetAliasResponse> {
         let (call, request) = Call::open(request)?;
         let (database, alias, name) = (request.database, request.alias, request.collection);
+        call.note("alias", &alias);
+        // Without the right on its name, a caller could take over the alias of another.
+        call.require(Object::Collection(&database, &alias))?;
+        call.require(Object::Collection(&database, &name))?;
         let previous = self
             .change(&call, request.options.as_ref(), move |engine, request_id| {
                 engine.set_alias(&database, &alias, &name, request_id)
@@ -127,6 +180,7 @@ impl Api {
     ) -> Result<v1::DropAliasResponse> {
         let (call, request) = Call::open(request)?;
         let (database, alias) = (request.database, request.alias);
+        call.require(Object::Collection(&database, &alias))?;
         self.change(&call, request.options.as_ref(), move |engine, request_id| {
             engine.drop_alias(&database, &alias, request_id)
         })
@@ -138,8 +192,9 @@ impl Api {
         &self,
         request: Request<v1::ListAliasesRequest>,
     ) -> Result<v1::ListAliasesResponse> {
-        let (_, request) = Call::open(request)?;
-        let aliases = self.0.engine.list_aliases(&request.database)?;
+        let (call, request) = Call::open(request)?;
+        let mut aliases = self.0.engine.list_aliases(&request.database)?;
+        aliases.retain(|(_, name)| call.may(Object::Collection(&request.database, name)));
         Ok(convert::aliases_out(aliases))
     }
 }

@@ -9,12 +9,16 @@ use tonic::server::NamedService;
 use tonic_health::pb::health_server::{Health, HealthServer};
 use tonic_reflection::server::v1::{ServerReflection, ServerReflectionServer};
 use tonic_reflection::server::v1alpha;
+use vicinal_api::v1::access_server::AccessServer;
 use vicinal_api::v1::admin_server::AdminServer;
 use vicinal_api::v1::collections_server::CollectionsServer;
 use vicinal_api::v1::rows_server::RowsServer;
 use vicinal_api::v1::search_server::SearchServer;
 use vicinal_api::v1::snapshots_server::SnapshotsServer;
 use vicinal_api::v1::trials_server::TrialsServer;
+
+/// A health request names one service. It needs no credentials, so it may not take much memory.
+pub(crate) const HEALTH_BYTES_MAX: usize = 1_024;
 
 type Answer = BoxFuture<Response, Infallible>;
 type Handler = Box<dyn Fn(Request) -> Answer + Send + Sync>;
@@ -24,6 +28,7 @@ pub(crate) struct Dispatch {
     search: SearchServer<Api>,
     rows: RowsServer<Api>,
     collections: CollectionsServer<Api>,
+    access: AccessServer<Api>,
     admin: AdminServer<Api>,
     snapshots: SnapshotsServer<Api>,
     trials: TrialsServer<Api>,
@@ -32,7 +37,8 @@ pub(crate) struct Dispatch {
 }
 
 /// The names under which health is reported, besides the empty one.
-pub(crate) const SERVICES: [&str; 6] = [
+pub(crate) const SERVICES: [&str; 7] = [
+    AccessServer::<Api>::NAME,
     SearchServer::<Api>::NAME,
     RowsServer::<Api>::NAME,
     CollectionsServer::<Api>::NAME,
@@ -55,6 +61,7 @@ impl Dispatch {
             search: capped!(SearchServer),
             rows: capped!(RowsServer),
             collections: capped!(CollectionsServer),
+            access: capped!(AccessServer),
             admin: capped!(AdminServer),
             snapshots: capped!(SnapshotsServer),
             trials: capped!(TrialsServer),
@@ -64,6 +71,7 @@ impl Dispatch {
 
     /// Adds the health service.
     pub(crate) fn with_health<T: Health>(mut self, health: HealthServer<T>) -> Self {
+        let health = health.max_decoding_message_size(HEALTH_BYTES_MAX);
         self.others.push((HealthServer::<T>::NAME, handler(health)));
         self
     }
@@ -90,6 +98,7 @@ impl Dispatch {
             SearchServer::<Api>::NAME => run(self.search.clone(), request),
             RowsServer::<Api>::NAME => run(self.rows.clone(), request),
             CollectionsServer::<Api>::NAME => run(self.collections.clone(), request),
+            AccessServer::<Api>::NAME => run(self.access.clone(), request),
             AdminServer::<Api>::NAME => run(self.admin.clone(), request),
             SnapshotsServer::<Api>::NAME => run(self.snapshots.clone(), request),
             TrialsServer::<Api>::NAME => run(self.trials.clone(), request),

@@ -28,9 +28,12 @@ impl Api {
         options: Option<&v1::WriteOptions>,
         parse: impl FnOnce(&Collection) -> Result<Write>,
     ) -> Result<WriteOutcome> {
-        let request_id = convert::request_id_in(options)?;
+        let mut request_id = convert::request_id_in(options)?;
         let cancel = self.0.cancel(call, options.map_or(0, |options| options.timeout_ms));
         let collection = call.collection(&self.0.engine, &place.database, &place.collection)?;
+        if collection.row_rule().is_some() {
+            request_id = request_id.map(|id| call.principal().own_request_id(id));
+        }
         let write = parse(&collection)?;
         // A disk that is slower than the writers slows them down, before it fails them.
         let delay = collection.write_delay();
@@ -40,7 +43,9 @@ impl Api {
         }
         let outcome =
             self.0.called_back(call, &cancel, |done| collection.write(write, request_id, done));
-        outcome.await.map_err(write_error)
+        let outcome = outcome.await.map_err(write_error)?;
+        call.note_rows(outcome.inserted + outcome.replaced + outcome.deleted);
+        Ok(outcome)
     }
 
     async fn insert_rows(&self, request: Request<v1::InsertRequest>) -> Result<v1::InsertResponse> {
@@ -124,6 +129,7 @@ impl Api {
         let get = Get { ids, columns, partial_ok: convert::partial_ok_in(options) };
         let found = collection.get(&get, cancel.cancel())?;
         call.keep(found.memory);
+        call.note_rows(found.rows.ids.len() as u64);
         let missing_rows = missing_rows(&collection, options)?;
         let rows = Some(convert::rows_out(&collection, found.rows)?);
         self.0.fits(v1::GetResponse { rows, missing_rows })
@@ -174,6 +180,7 @@ impl Api {
         });
         let page = page.await?;
         call.keep(page.memory);
+        call.note_rows(page.rows.ids.len() as u64);
         let rows = Some(convert::rows_out(&collection, page.rows)?);
         self.0.fits(v1::ScrollResponse { rows, next: page.next.unwrap_or_default(), missing_rows })
     }

@@ -1,7 +1,7 @@
 //! Finding the nearest rows.
 
-use super::Api;
-use crate::cache::CacheKey;
+use super::{Api, concealment};
+use crate::cache::{CacheKey, ResultCache};
 use crate::call::{Call, CancelOnDrop};
 use crate::convert::{self, SearchIn};
 use crate::status::status;
@@ -53,19 +53,12 @@ impl Api {
     ) -> Result<(v1::SearchBatchResponse, Vec<u8>)> {
         // The number is read before the search: an answer that saw more than its
         // key says is stored under a number that no later search will read.
-        let cached = match &self.0.cache {
-            // Rows that expire change answers without a write.
-            Some(cache) if asked.allow_cached && collection.spec.ttl.is_none() => {
-                let snapshot = collection.snapshot_number()?;
-                let key = CacheKey::new(collection, snapshot, &asked.search);
-                if let Some(mut answer) = cache.get(&key) {
-                    answer.report.get_or_insert_default().from_cache = true;
-                    return Ok((answer, Vec::new()));
-                }
-                Some((cache, key))
-            }
-            Some(_) | None => None,
-        };
+        let cached = self.cached(collection, &asked)?;
+        if let Some(mut answer) = cached.as_ref().and_then(|(cache, key)| cache.get(key)) {
+            answer.report.get_or_insert_default().from_cache = true;
+            call.note_rows(hit_count(&answer));
+            return Ok((answer, Vec::new()));
+        }
         let mut missing_rows = missing_rows(collection, &asked.search)?;
         let start = self.0.clock.now();
         let mut answer: SearchAnswer = self
@@ -76,8 +69,13 @@ impl Api {
             })
             .await?;
         call.keep(std::mem::take(&mut answer.memory));
+        call.record().facts.lock().search = Some(answer.report);
         let next = answer.results.first_mut().and_then(|hits| hits.next.take());
         let mut answer = convert::batch_out(collection, answer, self.since(start))?;
+        call.note_rows(hit_count(&answer));
+        if collection.row_rule().is_some() {
+            concealment::search(&mut answer);
+        }
         missing_rows.append(&mut answer.missing_rows);
         let answer = self.0.fits(v1::SearchBatchResponse { missing_rows, ..answer })?;
         if let Some((cache, key)) = cached {
@@ -105,13 +103,8 @@ impl Api {
         let cancel = self.0.cancel(&call, timeout_ms);
         let collection = call.collection(&self.0.engine, &search.database, &search.collection)?;
         let asked = convert::search_in(&collection, search)?;
-        let in_result_cache = match &self.0.cache {
-            Some(cache) if asked.allow_cached && collection.spec.ttl.is_none() => {
-                let snapshot = collection.snapshot_number()?;
-                cache.get(&CacheKey::new(&collection, snapshot, &asked.search)).is_some()
-            }
-            Some(_) | None => false,
-        };
+        let cached = self.cached(&collection, &asked)?;
+        let in_result_cache = cached.is_some_and(|(cache, key)| cache.get(&key).is_some());
         let missing_rows = missing_rows(&collection, &asked.search)?;
         let explanation: Explanation = self
             .0
@@ -120,13 +113,38 @@ impl Api {
                 collection.explain(asked.search, explain, until, done);
             })
             .await?;
-        let answer = convert::explanation_out(explanation);
+        let mut answer = convert::explanation_out(explanation);
+        if collection.row_rule().is_some() {
+            concealment::explanation(&mut answer);
+        }
         self.0.fits(v1::ExplainResponse { in_result_cache, missing_rows, ..answer })
+    }
+
+    /// The cache and the key of a search, if its answer may be kept.
+    fn cached(
+        &self,
+        collection: &CollectionHandle,
+        asked: &SearchIn,
+    ) -> Result<Option<(&ResultCache, CacheKey)>> {
+        let Some(cache) = self.0.cache.as_ref().filter(|_| asked.allow_cached) else {
+            return Ok(None);
+        };
+        let rule = collection.row_rule();
+        // Rows that expire and rules that read the clock change answers without a write.
+        if collection.spec.ttl.is_some() || rule.is_some_and(|rule| rule.expression.uses_now()) {
+            return Ok(None);
+        }
+        let key = CacheKey::new(collection, collection.snapshot_number()?, &asked.search);
+        Ok(Some((cache, key.under(rule))))
     }
 
     fn since(&self, start: Instant) -> Duration {
         self.0.clock.now().saturating_duration_since(start)
     }
+}
+
+fn hit_count(answer: &v1::SearchBatchResponse) -> u64 {
+    answer.results.iter().map(|hits| hits.scores.len() as u64).sum()
 }
 
 /// The damaged segments that a search leaves out, if it accepts a partial answer.

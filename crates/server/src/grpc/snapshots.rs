@@ -1,10 +1,11 @@
 //! Copying collections away, and bringing them back.
 
+use super::snapshot_rights::{Stored, is_listed};
 use super::{Api, shutting_down};
 use crate::call::Call;
 use crate::convert;
 use crate::snapshots::Job;
-use crate::status::status;
+use crate::status::{code_of, status};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -54,6 +55,9 @@ impl Api {
                     }
                 }
             };
+            if let Some(written) = place.record.conclude(code_of(&outcome)) {
+                written.await;
+            }
             // Nobody is left to tell if the receiver is gone.
             drop(sender.send(outcome.map_err(|error| status(&error))).await);
             drop(place);
@@ -71,6 +75,7 @@ impl Api {
         let place = call.place();
         let run = async move {
             let outcome = work.await;
+            place.record.facts.lock().change_outcome = Some(code_of(&outcome));
             drop(place);
             outcome
         };
@@ -90,9 +95,12 @@ impl Snapshots for Api {
         request: Request<v1::CreateSnapshotRequest>,
     ) -> Result<Response<Self::CreateSnapshotStream>, Status> {
         let (call, request) = Call::open(request).map_err(|error| status(&error))?;
-        let wanted = convert::create_snapshot_in(request);
+        let mut wanted = convert::create_snapshot_in(request);
+        self.0.check_create(&call, &mut wanted).map_err(|error| status(&error))?;
+        let context = call.place();
         let work = |api: Self, job| async move {
             let created = api.0.snapshots.create(wanted, job).await?;
+            context.record.facts.lock().detail = Some(format!("snapshot {}", created.manifest.id));
             let snapshot = Some(convert::created_out(created));
             Ok(v1::CreateSnapshotResponse { snapshot, progress: None })
         };
@@ -108,9 +116,11 @@ impl Snapshots for Api {
     ) -> Result<Response<v1::ListSnapshotsResponse>, Status> {
         let list = async {
             let (call, request) = Call::open(request)?;
+            self.0.check_store(&call, &request.store)?;
             let api = self.clone();
             let work = async move { api.0.snapshots.list(&request.store).await };
-            let listed = self.to_its_end(&call, work).await?;
+            let mut listed = self.to_its_end(&call, work).await?;
+            listed.retain(|snapshot| is_listed(&call, snapshot));
             self.0.fits(convert::listed_out(listed))
         };
         list.await.map(Response::new).map_err(|error| status(&error))
@@ -122,6 +132,7 @@ impl Snapshots for Api {
     ) -> Result<Response<Self::RestoreSnapshotStream>, Status> {
         let (call, request) = Call::open(request).map_err(|error| status(&error))?;
         let wanted = convert::restore_snapshot_in(request).map_err(|error| status(&error))?;
+        self.0.check_restore(&call, &wanted).await.map_err(|error| status(&error))?;
         let work = |api: Self, job| async move {
             let restored = api.0.snapshots.restore(wanted, job).await?;
             let restored = Some(convert::restored_out(restored));
@@ -139,6 +150,8 @@ impl Snapshots for Api {
     ) -> Result<Response<Self::VerifySnapshotStream>, Status> {
         let (call, request) = Call::open(request).map_err(|error| status(&error))?;
         let v1::VerifySnapshotRequest { store, snapshot } = request;
+        let stored = Stored { store: &store, snapshot: &snapshot };
+        self.0.check_snapshot(&call, stored).await.map_err(|error| status(&error))?;
         let work = |api: Self, job| async move {
             let verified = api.0.snapshots.verify(&store, &snapshot, job).await?;
             let verified = Some(convert::verified_out(verified));
@@ -158,6 +171,7 @@ impl Snapshots for Api {
             let (call, request) = Call::open(request)?;
             let api = self.clone();
             let v1::DeleteSnapshotRequest { store, snapshot } = request;
+            self.0.check_snapshot(&call, Stored { store: &store, snapshot: &snapshot }).await?;
             let work = async move { api.0.snapshots.delete(&store, &snapshot).await };
             let deleted = self.to_its_end(&call, work).await?;
             Ok(convert::deleted_out(&deleted))

@@ -24,6 +24,15 @@ pub(super) fn describe() {
     describe_counter!(REQUESTS, "Requests answered, by RPC and collection.");
     describe_counter!(ERRORS, "Requests that failed, by RPC, collection and gRPC code.");
     describe_histogram!(SECONDS, "Seconds from a request's headers to its answer.");
+    describe_histogram!(crate::record::PHASE_SECONDS, "Seconds of requests, by RPC and phase.");
+    describe_counter!("vicinal_auth_failures_total", "Failed sign-ins, by reason.");
+    describe_counter!("vicinal_denied_total", "Requests that lacked a right, by the RPC's right.");
+    describe_counter!("vicinal_audit_dropped_total", "Audit lines that were not written.");
+    describe_counter!("vicinal_reload_failures_total", "Failed reloads of certificates and keys.");
+    metrics::describe_gauge!(
+        "vicinal_tls_certificate_left_seconds",
+        "Seconds until the certificate of a port expires."
+    );
 }
 
 /// Counts requests. Only collections that exist become labels, and at most

@@ -5,6 +5,7 @@ mod bucket;
 mod unfinished;
 
 use super::job::Job;
+use crate::config::shown_url;
 use bytes::Bytes;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
@@ -70,7 +71,7 @@ impl Store {
             Place::Directory(path) => (Some(path), Path::default()),
             Place::Bucket(_, prefix) => (None, prefix),
         };
-        Ok(Self { objects, contents, prefix, url: text.into(), directory })
+        Ok(Self { objects, contents, prefix, url: shown_url(text).into(), directory })
     }
 
     /// A store over objects of any kind.
@@ -251,6 +252,7 @@ pub(crate) fn check(text: &str) -> Result<()> {
 }
 
 fn wrong(text: &str, reason: &str) -> Error {
+    let text = shown_url(text);
     Error::invalid(format!(
         "store {text:?} {reason}; name a directory such as file:///backups, or a bucket such as s3://bucket/prefix"
     ))

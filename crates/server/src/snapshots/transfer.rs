@@ -146,6 +146,8 @@ pub(super) fn damage(error: Error) -> Result<String> {
         | ErrorKind::Unavailable
         | ErrorKind::Deadline
         | ErrorKind::Cancelled
+        | ErrorKind::Unauthenticated
+        | ErrorKind::Denied
         | ErrorKind::Internal => Err(error),
     }
 }

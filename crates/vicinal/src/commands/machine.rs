@@ -10,6 +10,7 @@ use std::path::PathBuf;
 use vicinal_planner::{KernelTime, MachineProfile};
 use vicinal_server::{Measured, machine_figures};
 use vicinal_storage::FileDisk;
+use vicinal_terminal::credentials::Credentials;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -41,6 +42,9 @@ pub(crate) struct Args {
     #[arg(long, short = 'A', value_name = "HOST:PORT")]
     address: Option<String>,
 
+    #[command(flatten)]
+    credentials: Credentials,
+
     /// Print JSON.
     #[arg(long)]
     json: bool,
@@ -58,7 +62,7 @@ struct WithGpus<'a> {
 pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     let measured = &machine_figures(&FileDisk, &args.data_dir)?;
     let gpus = match &args.address {
-        Some(address) => Gpus::of_server(address)?,
+        Some(address) => Gpus::of_server(address, args.credentials.builder()?)?,
         None => Gpus::here(args.config.as_deref(), &args.data_dir)?,
     };
     if args.json {

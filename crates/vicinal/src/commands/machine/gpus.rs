@@ -6,7 +6,7 @@ use crate::failure::Failure;
 use crate::output::{self, Align, Grid};
 use serde_json::{Value, json};
 use std::path::Path;
-use vicinal_client::{Client, proto};
+use vicinal_client::{ClientBuilder, proto};
 use vicinal_server::{FoundGpu, find_gpus};
 
 /// What is known of GPUs.
@@ -28,8 +28,8 @@ impl Gpus {
     }
 
     /// Those that a server uses.
-    pub(super) fn of_server(address: &str) -> Result<Self, Failure> {
-        let stats = block_on(async { Ok(Client::connect(address).await?.stats().await?) })?;
+    pub(super) fn of_server(address: &str, client: ClientBuilder) -> Result<Self, Failure> {
+        let stats = block_on(async { Ok(client.connect(address).await?.stats().await?) })?;
         if stats.gpus.is_empty() {
             let reason =
                 format!("the server at {address} uses none; its log says why at the start");

@@ -1,0 +1,146 @@
+//! Users, keys and roles.
+//!
+//! Changes are sent once. A repetition could not tell whether the first attempt had worked.
+
+use crate::connect::Client;
+use crate::error::{Error, Result};
+use tonic::{Response, Status};
+use vicinal_api::v1 as proto;
+
+impl Client {
+    /// Describes the caller: name, roles and claims.
+    ///
+    /// # Errors
+    /// `UNAUTHENTICATED` if the credentials are missing or wrong.
+    pub async fn who_am_i(&self) -> Result<proto::WhoAmIResponse> {
+        let send = |request| async { self.access_stub().who_am_i(request).await };
+        self.call(proto::WhoAmIRequest {}, send).await
+    }
+
+    /// Lists the users.
+    ///
+    /// # Errors
+    /// `PERMISSION_DENIED` unless the caller is an admin.
+    pub async fn users(&self) -> Result<Vec<proto::User>> {
+        let send = |request| async { self.access_stub().list_users(request).await };
+        Ok(self.call(proto::ListUsersRequest {}, send).await?.users)
+    }
+
+    /// Lists the keys, without their secrets.
+    ///
+    /// # Errors
+    /// `PERMISSION_DENIED` unless the caller is an admin.
+    pub async fn keys(&self) -> Result<Vec<proto::Key>> {
+        let send = |request| async { self.access_stub().list_keys(request).await };
+        Ok(self.call(proto::ListKeysRequest {}, send).await?.keys)
+    }
+
+    /// Lists the roles.
+    ///
+    /// # Errors
+    /// `PERMISSION_DENIED` unless the caller is an admin.
+    pub async fn roles(&self) -> Result<Vec<proto::Role>> {
+        let send = |request| async { self.access_stub().list_roles(request).await };
+        Ok(self.call(proto::ListRolesRequest {}, send).await?.roles)
+    }
+
+    /// Changes the password that this client signed in with. Connect again afterwards.
+    ///
+    /// # Errors
+    /// `INVALID_ARGUMENT` if it is too short, or if the client uses no password.
+    pub async fn change_password(&self, password: &str) -> Result<()> {
+        let request = proto::ChangePasswordRequest { password: password.to_owned() };
+        self.answer(self.access_stub().change_password(self.request(request)).await).map(drop)
+    }
+
+    /// Adds a user. The first user or key must be an admin.
+    ///
+    /// # Errors
+    /// `ALREADY_EXISTS` for the name, `NOT_FOUND` for a role.
+    pub async fn create_user(&self, request: proto::CreateUserRequest) -> Result<()> {
+        self.answer(self.access_stub().create_user(self.request(request)).await).map(drop)
+    }
+
+    /// Changes the given fields of a user.
+    ///
+    /// # Errors
+    /// `NOT_FOUND`, or `INVALID_ARGUMENT` if no admin would be left.
+    pub async fn update_user(&self, request: proto::UpdateUserRequest) -> Result<()> {
+        self.answer(self.access_stub().update_user(self.request(request)).await).map(drop)
+    }
+
+    /// Removes a user.
+    ///
+    /// # Errors
+    /// `NOT_FOUND`, or `INVALID_ARGUMENT` if no admin would be left.
+    pub async fn drop_user(&self, name: &str) -> Result<()> {
+        let request = proto::DropUserRequest { name: name.to_owned() };
+        self.answer(self.access_stub().drop_user(self.request(request)).await).map(drop)
+    }
+
+    /// Makes a key and returns it. The server cannot show it again.
+    ///
+    /// # Errors
+    /// `ALREADY_EXISTS` for the name, `NOT_FOUND` for a role.
+    pub async fn create_key(&self, request: proto::CreateKeyRequest) -> Result<String> {
+        self.answer(self.access_stub().create_key(self.request(request)).await)
+            .map(|key| key.secret)
+    }
+
+    /// Changes the given fields of a key.
+    ///
+    /// # Errors
+    /// `NOT_FOUND`, or `INVALID_ARGUMENT` if no admin would be left.
+    pub async fn update_key(&self, request: proto::UpdateKeyRequest) -> Result<()> {
+        self.answer(self.access_stub().update_key(self.request(request)).await).map(drop)
+    }
+
+    /// Gives a key a new secret and returns the new key.
+    ///
+    /// # Errors
+    /// `NOT_FOUND` for the name.
+    pub async fn rotate_key(&self, request: proto::RotateKeyRequest) -> Result<String> {
+        self.answer(self.access_stub().rotate_key(self.request(request)).await)
+            .map(|key| key.secret)
+    }
+
+    /// Removes the key with that name.
+    ///
+    /// # Errors
+    /// `NOT_FOUND`, or `INVALID_ARGUMENT` if no admin would be left.
+    pub async fn drop_key(&self, name: &str) -> Result<()> {
+        let request = proto::DropKeyRequest { name: name.to_owned() };
+        self.answer(self.access_stub().drop_key(self.request(request)).await).map(drop)
+    }
+
+    /// Gives a role a right. A new role is created.
+    ///
+    /// # Errors
+    /// `INVALID_ARGUMENT` for the scope, the row rule, or a built-in role.
+    pub async fn grant(&self, request: proto::GrantRightRequest) -> Result<()> {
+        self.answer(self.access_stub().grant_right(self.request(request)).await).map(drop)
+    }
+
+    /// Takes a grant from a role.
+    ///
+    /// # Errors
+    /// `NOT_FOUND`, or `INVALID_ARGUMENT` if no admin would be left.
+    pub async fn revoke(&self, request: proto::RevokeRightRequest) -> Result<()> {
+        self.answer(self.access_stub().revoke_right(self.request(request)).await).map(drop)
+    }
+
+    /// Removes a role.
+    ///
+    /// # Errors
+    /// `NOT_FOUND`, or `INVALID_ARGUMENT` if a user or key has it.
+    pub async fn drop_role(&self, name: &str) -> Result<()> {
+        let request = proto::DropRoleRequest { name: name.to_owned() };
+        self.answer(self.access_stub().drop_role(self.request(request)).await).map(drop)
+    }
+
+    fn answer<A>(&self, outcome: Result<Response<A>, Status>) -> Result<A> {
+        outcome
+            .map(Response::into_inner)
+            .map_err(|status| Error::from_status(&status, self.address()))
+    }
+}

@@ -1,0 +1,184 @@
+//! The first check of every request on either port: credentials, the RPC's right, a key's rates.
+//!
+//! It runs before the body is read. The right on a particular collection is checked by `Call`.
+
+mod credentials;
+mod first_start;
+mod hashing;
+mod store;
+
+use crate::config::Config;
+use crate::peer::Peer;
+use crate::record::{Record, Records};
+use crate::rpc::Need;
+use crate::watched::Watched;
+use credentials::Credentials;
+use hashing::Hashing;
+use http::HeaderMap;
+use http::header::AUTHORIZATION;
+use std::sync::Arc;
+use store::Store;
+use vicinal_access::{Caller, Object, Principal, Refusal, Registry, SignIn, TokenVerifier};
+use vicinal_engine::{Engine, KeyQuota};
+use vicinal_types::{Clock, Error, Result};
+
+/// Checks callers, and changes users, keys and roles.
+pub(crate) struct Auth {
+    pub(crate) records: Arc<Records>,
+    pub(crate) hashing: Hashing,
+    store: Store,
+    tokens: Option<Arc<Watched<TokenVerifier>>>,
+    clock: Arc<dyn Clock>,
+    /// Whether the settings ask for credentials even without users.
+    is_never_open: bool,
+}
+
+/// The parts of a server that [`Auth`] works with.
+pub(crate) struct AuthParts {
+    pub(crate) engine: Engine,
+    pub(crate) records: Arc<Records>,
+    pub(crate) tokens: Option<Arc<Watched<TokenVerifier>>>,
+    pub(crate) clock: Arc<dyn Clock>,
+}
+
+impl Auth {
+    /// Reads users and keys, and applies a pending reset. This blocks.
+    pub(crate) fn open(config: &Config, parts: AuthParts) -> Result<Self> {
+        let AuthParts { engine, records, tokens, clock } = parts;
+        let store = Store::open(engine)?;
+        for entry in first_start::prepare(&store, config, clock.unix_micros())? {
+            drop(records.audit.write(entry));
+        }
+        let hashing = Hashing::new(Arc::clone(&clock))?;
+        Ok(Self {
+            records,
+            hashing,
+            store,
+            tokens,
+            clock,
+            is_never_open: config.needs_credentials(),
+        })
+    }
+
+    /// Returns the users, keys and roles as they are now.
+    pub(crate) fn registry(&self) -> Result<Arc<Registry>> {
+        self.store.registry()
+    }
+
+    /// Lets a request in and notes its caller in the record. Returns the quota of a key that
+    /// has limits.
+    ///
+    /// # Errors
+    /// `Unauthenticated`, `Denied`, or `Exhausted` naming the limit.
+    pub(crate) async fn admit(
+        &self,
+        record: &Record,
+        headers: &HeaderMap,
+    ) -> Result<Option<KeyQuota>> {
+        if record.rpc.need() == Need::Nothing {
+            return Ok(None);
+        }
+        let turn_away = |reason: &str| {
+            let mut facts = record.facts.lock();
+            (facts.is_turned_away, facts.detail) = (true, Some(reason.to_owned()));
+        };
+        let registry = self.registry()?;
+        let caller =
+            self.caller(&registry, &record.peer, headers).await.inspect_err(|refusal| {
+                metrics::counter!("vicinal_auth_failures_total", "reason" => refusal.reason())
+                    .increment(1);
+                turn_away(refusal.reason());
+            })?;
+        let principal = record.principal.get_or_init(|| Principal::new(caller, registry));
+        check_need(principal, record.rpc.need())?;
+        let Caller::Key(key) = principal.caller() else { return Ok(None) };
+        let Some(quota) = self.store.quota(key) else { return Ok(None) };
+        quota.admit().inspect_err(|error| turn_away(error.message()))?;
+        Ok(Some(quota))
+    }
+
+    /// Changes users, keys or roles for a request, and waits until that is durable.
+    ///
+    /// # Errors
+    /// Those of `edit`, and `Invalid` if no admin would be left.
+    pub(crate) fn change<T>(
+        &self,
+        record: &Record,
+        edit: impl FnOnce(&mut Registry) -> Result<T>,
+    ) -> Result<T> {
+        self.store.change(|before, registry| {
+            // The body may arrive long after the headers, when the caller has lost the right.
+            let caller = record.principal.get().and_then(|then| before.current(then.caller()));
+            let caller = caller.ok_or(Refusal::Missing)?;
+            check_need(&Principal::new(caller, Arc::clone(before)), record.rpc.need())?;
+            let outcome = edit(registry)?;
+            let now_us = self.clock.unix_micros();
+            if self.tokens.is_some() || registry.has_admin(now_us) {
+                return Ok(outcome);
+            }
+            if before.has_admin(now_us) || record.rpc.need() != Need::SignIn && before.has_callers() {
+                return Err(Error::invalid(
+                    "this would leave the server without an admin; create another one first",
+                ));
+            }
+            if !before.has_callers() && registry.has_callers() {
+                return Err(Error::invalid(
+                    "the first user or key closes the server to all others, so it needs the role `admin`",
+                ));
+            }
+            Ok(outcome)
+        })
+    }
+
+    async fn caller(
+        &self,
+        registry: &Registry,
+        peer: &Arc<Peer>,
+        headers: &HeaderMap,
+    ) -> Result<Caller, Refusal> {
+        if peer.skips_tls {
+            return Err(Refusal::Plaintext);
+        }
+        if !self.is_never_open && !registry.has_callers() {
+            return Ok(Caller::Anybody);
+        }
+        let now_us = self.clock.unix_micros();
+        let Some(header) = headers.get(AUTHORIZATION) else {
+            let certificate = peer.certificate.as_ref().ok_or(Refusal::Missing)?;
+            if certificate.expires_us < now_us {
+                return Err(Refusal::Certificate("has expired; connect again with a valid one"));
+            }
+            return registry.caller_of_certificate(&certificate.names);
+        };
+        match Credentials::parse(header).ok_or(Refusal::Malformed)? {
+            Credentials::Key(text) => registry.caller_of_key(text, now_us),
+            Credentials::Token(text) => {
+                let tokens = self.tokens.as_ref();
+                let tokens =
+                    tokens.ok_or(Refusal::Token("cannot be checked: auth.jwt is not set"))?;
+                tokens.get().verify(text, now_us).map(Caller::Token)
+            }
+            Credentials::Password { user, password } => {
+                let user = registry.user(&user).ok();
+                let hash = user.and_then(|user| user.password_hash.clone());
+                let attempt = SignIn { address: peer.address.ip(), hash, password };
+                // Boxed, so that other requests do not carry the state of this wait.
+                Box::pin(self.hashing.check(attempt, peer)).await?;
+                user.cloned().map(Caller::User).ok_or(Refusal::Password)
+            }
+        }
+    }
+}
+
+fn check_need(principal: &Principal, need: Need) -> Result<()> {
+    match need {
+        Need::OnObject(right) if !principal.has_anywhere(right) => Err(Error::denied(format!(
+            "{} lacks the right `{right}`; `vicinal whoami` shows your rights",
+            principal.caller()
+        ))),
+        Need::OnEverything(right) if !principal.has(right, Object::Everything) => {
+            Err(principal.denial(right, Object::Everything))
+        }
+        Need::Nothing | Need::SignIn | Need::OnObject(_) | Need::OnEverything(_) => Ok(()),
+    }
+}

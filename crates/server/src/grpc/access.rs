@@ -1,0 +1,300 @@
+//! Users, keys and roles. The gate has already checked that the caller is an admin.
+
+use super::Api;
+use crate::call::Call;
+use crate::convert;
+use crate::status::status;
+use std::sync::Arc;
+use tonic::{Request, Response, Status};
+use vicinal_access::{Caller, Key, PasswordHash, Profile, Registry, Scope, User};
+use vicinal_api::v1;
+use vicinal_api::v1::access_server::Access;
+use vicinal_types::{Error, Result};
+
+type Answer<T> = Result<Response<T>, Status>;
+
+impl Api {
+    /// Runs a change of the registry. `edit` returns the answer and the words for the audit log.
+    async fn edit<T: Send + 'static>(
+        &self,
+        call: &Call,
+        edit: impl FnOnce(&mut Registry) -> Result<(T, String)> + Send + 'static,
+    ) -> Result<T> {
+        let (auth, context) = (Arc::clone(&self.0.auth), call.place());
+        let cancel = self.0.cancel(call, 0);
+        self.0
+            .changing(call, &cancel, move |_| {
+                let (answer, detail) = auth.change(&context.record, edit)?;
+                context.record.facts.lock().detail = Some(detail);
+                Ok(answer)
+            })
+            .await
+    }
+
+    async fn hashed(&self, text: Option<String>) -> Result<Option<PasswordHash>> {
+        let Some(text) = text else { return Ok(None) };
+        self.0.auth.hashing.hash(text.into()).await.map(Some)
+    }
+
+    /// The moment so many seconds from now, or none for 0.
+    fn after(&self, seconds: u64) -> Option<u64> {
+        let micros = seconds.saturating_mul(1_000_000);
+        (seconds > 0).then(|| self.0.clock.unix_micros().saturating_add(micros))
+    }
+}
+
+async fn handle<Q, A, F: Future<Output = Result<A>>>(
+    request: Request<Q>,
+    work: impl FnOnce(Call, Q) -> F,
+) -> Answer<A> {
+    let (call, request) = Call::open(request).map_err(|error| status(&error))?;
+    work(call, request).await.map(Response::new).map_err(|error| status(&error))
+}
+
+fn update(
+    profile: &mut Profile,
+    roles: Option<v1::NameList>,
+    claims: Option<v1::ClaimMap>,
+) -> Result<()> {
+    if let Some(roles) = roles {
+        profile.roles = roles.values;
+    }
+    if let Some(claims) = claims {
+        profile.claims = convert::claims_in(claims.values)?;
+    }
+    Ok(())
+}
+
+/// Claims appear by name only, since their values are the tenants' data.
+fn profile_words(profile: &Profile) -> String {
+    let claims: Vec<_> = profile.claims.keys().map(String::as_str).collect();
+    format!("roles [{}], claims [{}]", profile.roles.join(" "), claims.join(" "))
+}
+
+fn user_words(user: &User) -> String {
+    let (profile, names) = (profile_words(&user.profile), user.certificate_names.join(" "));
+    format!("user {}: {profile}, certificates [{names}]", user.name)
+}
+
+fn key_words(key: &Key) -> String {
+    let rates = key.limits.rates().into_iter();
+    let limits: String =
+        rates.filter_map(|(name, rate)| Some(format!(", {name} {}", rate?))).collect();
+    let end = key.expires_us.map(|end| format!(", expires_us {end}")).unwrap_or_default();
+    format!("key {}: {}{limits}{end}", key.name, profile_words(&key.profile))
+}
+
+#[tonic::async_trait]
+impl Access for Api {
+    async fn who_am_i(&self, request: Request<v1::WhoAmIRequest>) -> Answer<v1::WhoAmIResponse> {
+        handle(request, |call, _| async move { Ok(convert::principal_out(call.principal())) }).await
+    }
+
+    async fn change_password(
+        &self,
+        request: Request<v1::ChangePasswordRequest>,
+    ) -> Answer<v1::ChangePasswordResponse> {
+        handle(request, |call, request| async move {
+            let Caller::User(user) = call.principal().caller().clone() else {
+                return Err(Error::invalid("sign in with the password that you want to change"));
+            };
+            let password_hash = self.hashed(Some(request.password)).await?;
+            self.edit(&call, move |registry| {
+                registry
+                    .put_user(User { password_hash, ..User::clone(registry.user(&user.name)?) })?;
+                Ok((v1::ChangePasswordResponse {}, format!("user {}", user.name)))
+            })
+            .await
+        })
+        .await
+    }
+
+    async fn create_user(
+        &self,
+        request: Request<v1::CreateUserRequest>,
+    ) -> Answer<v1::CreateUserResponse> {
+        handle(request, |call, request| async move {
+            let user = User {
+                name: request.name,
+                profile: Profile {
+                    roles: request.roles,
+                    claims: convert::claims_in(request.claims)?,
+                },
+                password_hash: self.hashed(request.password).await?,
+                certificate_names: request.certificate_names,
+            };
+            let done = (v1::CreateUserResponse {}, user_words(&user));
+            self.edit(&call, |registry| registry.add_user(user).map(|()| done)).await
+        })
+        .await
+    }
+
+    async fn update_user(
+        &self,
+        request: Request<v1::UpdateUserRequest>,
+    ) -> Answer<v1::UpdateUserResponse> {
+        handle(request, |call, request| async move {
+            let changes_password = request.password.is_some();
+            let hash = self.hashed(request.password.filter(|text| !text.is_empty())).await?;
+            self.edit(&call, move |registry| {
+                let mut user = User::clone(registry.user(&request.name)?);
+                update(&mut user.profile, request.roles, request.claims)?;
+                if let Some(names) = request.certificate_names {
+                    user.certificate_names = names.values;
+                }
+                let mut words = user_words(&user);
+                if changes_password {
+                    user.password_hash = hash;
+                    words.push_str(", password changed");
+                }
+                registry.put_user(user).map(|()| (v1::UpdateUserResponse {}, words))
+            })
+            .await
+        })
+        .await
+    }
+
+    async fn drop_user(
+        &self,
+        request: Request<v1::DropUserRequest>,
+    ) -> Answer<v1::DropUserResponse> {
+        handle(request, |call, request| async move {
+            let done = (v1::DropUserResponse {}, format!("user {}", request.name));
+            self.edit(&call, move |registry| registry.drop_user(&request.name).map(|()| done)).await
+        })
+        .await
+    }
+
+    async fn list_users(
+        &self,
+        request: Request<v1::ListUsersRequest>,
+    ) -> Answer<v1::ListUsersResponse> {
+        handle(request, |_, _| async move {
+            let users = self.0.auth.registry()?.users().map(convert::user_out).collect();
+            self.0.fits(v1::ListUsersResponse { users })
+        })
+        .await
+    }
+
+    async fn create_key(
+        &self,
+        request: Request<v1::CreateKeyRequest>,
+    ) -> Answer<v1::CreateKeyResponse> {
+        handle(request, |call, request| async move {
+            let (mut key, secret) = Key::generate(&request.name, self.0.clock.unix_micros())?;
+            key.profile =
+                Profile { roles: request.roles, claims: convert::claims_in(request.claims)? };
+            key.limits = convert::key_limits_in(request.limits, key.limits);
+            key.expires_us = self.after(request.lifetime_s);
+            let done =
+                (v1::CreateKeyResponse { secret: secret.expose().to_owned() }, key_words(&key));
+            self.edit(&call, |registry| registry.add_key(key).map(|()| done)).await
+        })
+        .await
+    }
+
+    async fn update_key(
+        &self,
+        request: Request<v1::UpdateKeyRequest>,
+    ) -> Answer<v1::UpdateKeyResponse> {
+        handle(request, |call, request| async move {
+            let expires_us = request.lifetime_s.map(|seconds| self.after(seconds));
+            self.edit(&call, move |registry| {
+                let mut key = Key::clone(registry.key(&request.name)?);
+                update(&mut key.profile, request.roles, request.claims)?;
+                key.limits = convert::key_limits_in(request.limits, key.limits);
+                key.expires_us = expires_us.unwrap_or(key.expires_us);
+                let done = (v1::UpdateKeyResponse {}, key_words(&key));
+                registry.put_key(key).map(|()| done)
+            })
+            .await
+        })
+        .await
+    }
+
+    async fn rotate_key(
+        &self,
+        request: Request<v1::RotateKeyRequest>,
+    ) -> Answer<v1::RotateKeyResponse> {
+        handle(request, |call, request| async move {
+            let old_expires_us = self.after(request.overlap_s);
+            self.edit(&call, move |registry| {
+                let mut key = Key::clone(registry.key(&request.name)?);
+                let secret = key.rotate(old_expires_us)?.expose().to_owned();
+                let words = format!("key {}: overlap {} s", key.name, request.overlap_s);
+                registry.put_key(key).map(|()| (v1::RotateKeyResponse { secret }, words))
+            })
+            .await
+        })
+        .await
+    }
+
+    async fn drop_key(&self, request: Request<v1::DropKeyRequest>) -> Answer<v1::DropKeyResponse> {
+        handle(request, |call, request| async move {
+            let done = (v1::DropKeyResponse {}, format!("key {}", request.name));
+            self.edit(&call, move |registry| registry.drop_key(&request.name).map(|()| done)).await
+        })
+        .await
+    }
+
+    async fn list_keys(
+        &self,
+        request: Request<v1::ListKeysRequest>,
+    ) -> Answer<v1::ListKeysResponse> {
+        handle(request, |_, _| async move {
+            let keys = self.0.auth.registry()?.keys().map(convert::key_out).collect();
+            self.0.fits(v1::ListKeysResponse { keys })
+        })
+        .await
+    }
+
+    async fn grant_right(
+        &self,
+        request: Request<v1::GrantRightRequest>,
+    ) -> Answer<v1::GrantRightResponse> {
+        handle(request, |call, request| async move {
+            let (role, grant) = (request.role, convert::grant_in(request.grant)?);
+            let rows = if grant.rows.is_some() { "under a row rule" } else { "all rows" };
+            let words = format!("role {role}: {} on {}, {rows}", grant.right, grant.scope);
+            let done = (v1::GrantRightResponse {}, words);
+            self.edit(&call, move |registry| registry.grant(&role, grant).map(|()| done)).await
+        })
+        .await
+    }
+
+    async fn revoke_right(
+        &self,
+        request: Request<v1::RevokeRightRequest>,
+    ) -> Answer<v1::RevokeRightResponse> {
+        handle(request, |call, request| async move {
+            let (role, right) = (request.role, convert::right_in(request.right)?);
+            let scope: Scope = request.scope.parse()?;
+            let done = (v1::RevokeRightResponse {}, format!("role {role}: {right} on {scope}"));
+            self.edit(&call, move |registry| registry.revoke(&role, right, &scope).map(|()| done))
+                .await
+        })
+        .await
+    }
+
+    async fn drop_role(
+        &self,
+        request: Request<v1::DropRoleRequest>,
+    ) -> Answer<v1::DropRoleResponse> {
+        handle(request, |call, request| async move {
+            let done = (v1::DropRoleResponse {}, format!("role {}", request.name));
+            self.edit(&call, move |registry| registry.drop_role(&request.name).map(|()| done)).await
+        })
+        .await
+    }
+
+    async fn list_roles(
+        &self,
+        request: Request<v1::ListRolesRequest>,
+    ) -> Answer<v1::ListRolesResponse> {
+        handle(request, |_, _| async move {
+            let roles = self.0.auth.registry()?.roles().map(convert::role_out).collect();
+            self.0.fits(v1::ListRolesResponse { roles })
+        })
+        .await
+    }
+}

@@ -1,0 +1,47 @@
+//! Removes figures about hidden rows from the answers to a caller with a row rule.
+
+use vicinal_api::v1;
+
+/// Keeps the declaration. Segments would show counts, histograms and common values of all rows.
+pub(super) fn description(
+    answer: v1::DescribeCollectionResponse,
+    rows: u64,
+) -> v1::DescribeCollectionResponse {
+    let v1::DescribeCollectionResponse { spec, collection_id, aliases, fully_indexed, .. } = answer;
+    v1::DescribeCollectionResponse {
+        spec,
+        collection_id,
+        rows,
+        aliases,
+        fully_indexed,
+        ..Default::default()
+    }
+}
+
+pub(super) fn search(answer: &mut v1::SearchBatchResponse) {
+    if let Some(report) = &mut answer.report {
+        (report.segments, report.scanned_segments, report.distances) = (0, 0, 0);
+    }
+    if !answer.missing_rows.is_empty() {
+        answer.missing_rows = vec!["some rows were not searched before the deadline".to_owned()];
+    }
+}
+
+/// Keeps the chosen ways and the measured times. Predicted costs follow from the number of all
+/// rows, so they go as well.
+pub(super) fn explanation(answer: &mut v1::ExplainResponse) {
+    (answer.predicted, answer.predicted_latency_us, answer.predicted_filter_us) = (None, 0.0, 0.0);
+    if let Some(analysis) = &mut answer.analysis {
+        analysis.distances = 0;
+    }
+    answer.segments.retain(|segment| segment.passing_rows > 0);
+    for segment in &mut answer.segments {
+        segment.rows = segment.passing_rows;
+        segment.ways.retain(|way| way.chosen);
+        segment.ways.iter_mut().for_each(|way| way.predicted = None);
+        segment.analysis = segment.analysis.take().map(|analysis| {
+            let v1::SegmentAnalysis { us, found, thread, .. } = analysis;
+            v1::SegmentAnalysis { us, found, thread, ..Default::default() }
+        });
+    }
+}

@@ -1,0 +1,216 @@
+//! One record for each request: the caller, the object, the phase times and the outcome.
+//!
+//! Phase metrics, the debug log and the audit log are views of it. It ends when the last work
+//! for the request does, so a client that hangs up still leaves its line in the audit log.
+
+use crate::audit::Audit;
+use crate::config::AuditUse;
+use crate::peer::Peer;
+use crate::rpc::{Effect, Rpc};
+use crate::status::code_name;
+use http::HeaderMap;
+use metrics::Histogram;
+use parking_lot::Mutex;
+use std::hash::{BuildHasher as _, RandomState};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+use tonic::Code;
+use vicinal_access::{AuditEntry, Caller, Object, Principal, Scope};
+use vicinal_engine::{Collection, SearchReport};
+use vicinal_types::{Clock, Phase, Stopwatch};
+
+/// The histogram of phase times.
+pub(crate) const PHASE_SECONDS: &str = "vicinal_request_phase_seconds";
+
+/// Starts records and receives them at their end.
+pub(crate) struct Records {
+    pub(crate) audit: Audit,
+    clock: Arc<dyn Clock>,
+    /// By RPC and phase. A series appears with its first value.
+    phases: Vec<[OnceLock<Histogram>; Phase::ALL.len()]>,
+    /// Request ids are a mixed counter: unique in a process, unlike those of the next.
+    id_seed: u64,
+    ids: AtomicU64,
+}
+
+/// The record of one request.
+pub(crate) struct Record {
+    pub(crate) id: u64,
+    pub(crate) rpc: Rpc,
+    pub(crate) peer: Arc<Peer>,
+    pub(crate) stopwatch: Arc<Stopwatch>,
+    /// Set once the credentials are accepted.
+    pub(crate) principal: OnceLock<Principal>,
+    /// Set once a collection is handed out. Names that do not exist make no metrics.
+    pub(crate) collection: OnceLock<Arc<Collection>>,
+    /// Guards the facts. Rank: a leaf.
+    pub(crate) facts: Mutex<Facts>,
+    trace_id: Option<u128>,
+    records: Arc<Records>,
+}
+
+/// The parts of a record that the gate and the handlers fill in as they go.
+#[derive(Default)]
+pub(crate) struct Facts {
+    /// The object of a request that gets no collection.
+    pub(crate) object: Option<String>,
+    /// The change, or the reason for a refusal.
+    pub(crate) detail: Option<String>,
+    /// Rows written or returned.
+    pub(crate) rows: Option<u64>,
+    /// Bytes of the request's message.
+    pub(crate) bytes: u64,
+    /// The work and the expected recall of a search.
+    pub(crate) search: Option<SearchReport>,
+    /// Whether credentials or a key's limits kept the request out.
+    pub(crate) is_turned_away: bool,
+    /// Whether a row rule applies.
+    pub(crate) has_row_rule: bool,
+    /// Whether a change of the catalogue is under way.
+    pub(crate) is_changing: bool,
+    /// The outcome of that change, even if the client no longer waits for it.
+    pub(crate) change_outcome: Option<Code>,
+    is_concluded: bool,
+}
+
+impl Records {
+    pub(crate) fn new(audit: Audit, clock: Arc<dyn Clock>) -> Self {
+        Self {
+            audit,
+            clock,
+            phases: (0..Rpc::COUNT).map(|_| Default::default()).collect(),
+            id_seed: RandomState::new().hash_one("request ids"),
+            ids: AtomicU64::new(0),
+        }
+    }
+
+    pub(crate) fn start(
+        self: &Arc<Self>,
+        rpc: Rpc,
+        peer: Arc<Peer>,
+        headers: &HeaderMap,
+    ) -> Record {
+        Record {
+            stopwatch: Arc::new(Stopwatch::new(Arc::clone(&self.clock))),
+            id: self.next_id(),
+            rpc,
+            peer,
+            principal: OnceLock::new(),
+            collection: OnceLock::new(),
+            facts: Mutex::default(),
+            trace_id: trace_id(headers),
+            records: Arc::clone(self),
+        }
+    }
+
+    /// A number that looks random and does not repeat (splitmix64's mixer is a bijection).
+    fn next_id(&self) -> u64 {
+        let count = self.ids.fetch_add(1, Ordering::Relaxed);
+        let mut id = self.id_seed.wrapping_add(count.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+        id = (id ^ (id >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        id = (id ^ (id >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        id ^ (id >> 31)
+    }
+}
+
+impl Record {
+    /// Sets the outcome, unless it is set, and writes the audit line if one is due. For a change
+    /// of collections or of access, it returns a future that the answer should wait for.
+    pub(crate) fn conclude(&self, code: Code) -> Option<impl Future<Output = ()> + use<>> {
+        let mut facts = self.facts.lock();
+        if facts.is_concluded {
+            return None;
+        }
+        facts.is_concluded = true;
+        let code = facts.change_outcome.unwrap_or(code);
+        let audit = &self.records.audit;
+        if code == Code::PermissionDenied {
+            let right = self.rpc.right().name();
+            metrics::counter!("vicinal_denied_total", "right" => right).increment(1);
+        }
+        if audit.config.enabled == AuditUse::Never {
+            return None;
+        }
+        if facts.is_turned_away || code == Code::PermissionDenied {
+            audit.queue_refusal(self.entry(&facts, code));
+            return None;
+        }
+        let is_open = matches!(self.principal.get()?.caller(), Caller::Anybody);
+        let scopes = match self.rpc.effect() {
+            Effect::Reads => &audit.config.reads,
+            Effect::Writes => &audit.config.writes,
+            Effect::Manages if is_open && audit.config.enabled == AuditUse::Auto => return None,
+            Effect::Manages | Effect::ChangesAccess => {
+                return Some(audit.write(self.entry(&facts, code)));
+            }
+        };
+        let object = self.object().unwrap_or(Object::Everything);
+        if scopes.iter().any(|scope: &Scope| scope.covers(object)) {
+            audit.queue(self.entry(&facts, code));
+        }
+        None
+    }
+
+    pub(crate) fn is_changing(&self) -> bool {
+        self.facts.lock().is_changing
+    }
+
+    fn object(&self) -> Option<Object<'_>> {
+        self.collection.get().map(|found| Object::Collection(&found.database, &found.spec.name))
+    }
+
+    fn caller(&self) -> Option<String> {
+        self.principal.get().map(|principal| principal.caller().to_string())
+    }
+
+    fn entry(&self, facts: &Facts, code: Code) -> AuditEntry {
+        AuditEntry {
+            action: self.rpc.name(),
+            outcome: code_name(code),
+            caller: self.caller(),
+            address: Some(self.peer.address.to_string()),
+            object: self.object().map(|object| object.to_string()).or_else(|| facts.object.clone()),
+            detail: facts.detail.clone(),
+            rows: facts.rows,
+            request_id: Some(format!("{:016x}", self.id)),
+            trace_id: self.trace_id.map(|id| format!("{id:032x}")),
+            ..AuditEntry::default()
+        }
+    }
+}
+
+impl Drop for Record {
+    fn drop(&mut self) {
+        drop(self.conclude(Code::Cancelled));
+        if !self.rpc.is_ours() {
+            return;
+        }
+        self.stopwatch.lap(Phase::Send);
+        let (rpc, histograms) = (self.rpc.name(), &self.records.phases[self.rpc.number()]);
+        for ((phase, name), histogram) in Phase::ALL.into_iter().zip(histograms) {
+            let time = self.stopwatch.time(phase);
+            if !time.is_zero() {
+                let new = || metrics::histogram!(PHASE_SECONDS, "rpc" => rpc, "phase" => name);
+                histogram.get_or_init(new).record(time);
+            }
+        }
+        let Facts { rows, bytes, search, .. } = *self.facts.get_mut();
+        tracing::debug!(
+            request_id = %format_args!("{:016x}", self.id),
+            rpc,
+            caller = self.caller(),
+            bytes,
+            rows,
+            distances = search.map(|report| report.distances),
+            recall = search.and_then(|report| report.recall).map(|recall| recall.expected),
+            phases = ?self.stopwatch,
+            "ended"
+        );
+    }
+}
+
+/// Reads the second field of W3C's `traceparent`. A malformed header is ignored, as W3C asks.
+fn trace_id(headers: &HeaderMap) -> Option<u128> {
+    let field = headers.get("traceparent")?.to_str().ok()?.split('-').nth(1)?;
+    u128::from_str_radix(field, 16).ok().filter(|id| *id != 0 && field.len() == 32)
+}

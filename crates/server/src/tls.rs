@@ -1,0 +1,160 @@
+//! TLS for both ports: rustls over ring, versions 1.2 and 1.3.
+
+use crate::config::{ClientCertificates, Config, ConfigError, TlsConfig};
+use crate::peer::{Certified, Peer};
+use crate::watched::Watched;
+use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::server::WebPkiClientVerifier;
+use rustls::server::danger::ClientCertVerifier;
+use rustls::{RootCertStore, ServerConfig, crypto};
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::net::TcpStream;
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::server::TlsStream;
+use tokio_util::either::Either;
+use vicinal_access::{PasswordMemo, Secret};
+use x509_cert::der::Decode as _;
+use x509_cert::ext::pkix::SubjectAltName;
+use x509_cert::ext::pkix::name::GeneralName;
+
+/// The first byte of every TLS connection. No HTTP request starts with it.
+const HANDSHAKE_RECORD: u8 = 0x16;
+
+/// A connection without or with TLS.
+pub(crate) type Stream = Either<TcpStream, Box<TlsStream<TcpStream>>>;
+
+/// One version of a port's certificate, key and client authorities.
+pub(crate) struct Tls {
+    acceptor: TlsAcceptor,
+    /// The end of the certificate, in microseconds since 1970.
+    pub(crate) expires_us: u64,
+}
+
+/// Opens the connections of one port.
+#[derive(Clone)]
+pub(crate) struct Handshakes {
+    tls: Option<Arc<Watched<Tls>>>,
+    pub(crate) timeout: Duration,
+}
+
+impl Handshakes {
+    pub(crate) fn new(tls: Option<Arc<Watched<Tls>>>, config: &Config) -> Self {
+        Self { tls, timeout: Duration::from_millis(config.server.handshake_timeout_ms) }
+    }
+
+    /// Does the TLS handshake if the port has TLS and the client starts one. A client without
+    /// TLS is let through to the gate: health probes often have none, and others get a clear
+    /// error there instead of a closed connection.
+    pub(crate) async fn accept(&self, stream: TcpStream) -> io::Result<(Stream, Peer)> {
+        stream.set_nodelay(true)?;
+        let mut peer = Peer {
+            address: stream.peer_addr()?,
+            skips_tls: self.tls.is_some(),
+            certificate: None,
+            last_password: PasswordMemo::default(),
+        };
+        let Some(tls) = &self.tls else { return Ok((Either::Left(stream), peer)) };
+        let handshake = async {
+            let mut first = [0];
+            stream.peek(&mut first).await?;
+            if first != [HANDSHAKE_RECORD] {
+                return Ok((Either::Left(stream), peer));
+            }
+            let stream = tls.get().acceptor.accept(stream).await.inspect_err(|_| {
+                metrics::counter!("vicinal_auth_failures_total", "reason" => "handshake")
+                    .increment(1);
+            })?;
+            let shown = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
+            peer.certificate = shown.map(certified).transpose().map_err(io::Error::other)?;
+            peer.skips_tls = false;
+            Ok((Either::Right(Box::new(stream)), peer))
+        };
+        // Boxed, so that an open connection does not keep the handshake's memory.
+        tokio::time::timeout(self.timeout, Box::pin(handshake)).await?
+    }
+}
+
+impl Tls {
+    /// Reads a port's files. `protocol` is announced by ALPN, which gRPC clients insist on.
+    pub(crate) fn watch(
+        setting: &'static str,
+        config: &TlsConfig,
+        protocol: &'static [u8],
+    ) -> Result<Option<Watched<Self>>, ConfigError> {
+        if !config.is_on() {
+            return Ok(None);
+        }
+        let TlsConfig { certificate, key, client_ca, clients } = config.clone();
+        let mut paths = vec![certificate, key];
+        paths.extend((clients != ClientCertificates::None).then_some(client_ca));
+        let build = move |texts: &[Secret]| Self::new(texts, clients, protocol);
+        Watched::new(setting, paths, Box::new(build)).map(Some)
+    }
+
+    fn new(texts: &[Secret], clients: ClientCertificates, protocol: &[u8]) -> Result<Self, String> {
+        let chain = certificates("certificate", &texts[0])?;
+        let expires_us = certified(&chain[0])?.expires_us;
+        let key = PrivateKeyDer::from_pem_slice(texts[1].expose().as_bytes()).map_err(|_| {
+            "the file of `key` has no private key in PEM; remove a passphrase with `openssl pkey`"
+        })?;
+        let verifier = match texts.get(2) {
+            Some(authorities) => client_verifier(authorities, clients)?,
+            None => WebPkiClientVerifier::no_client_auth(),
+        };
+        let mut config =
+            ServerConfig::builder_with_provider(crypto::ring::default_provider().into())
+                .with_safe_default_protocol_versions()
+                .expect("ring has ciphers for both versions")
+                .with_client_cert_verifier(verifier)
+                .with_single_cert(chain, key)
+                .map_err(|error| {
+                    format!("the key does not fit the first certificate of the file: {error}")
+                })?;
+        config.alpn_protocols = vec![protocol.to_vec()];
+        Ok(Self { acceptor: Arc::new(config).into(), expires_us })
+    }
+}
+
+fn client_verifier(
+    authorities: &Secret,
+    clients: ClientCertificates,
+) -> Result<Arc<dyn ClientCertVerifier>, String> {
+    let mut roots = RootCertStore::empty();
+    for authority in certificates("client_ca", authorities)? {
+        roots.add(authority).map_err(|error| format!("`client_ca`: {error}"))?;
+    }
+    let provider = crypto::ring::default_provider().into();
+    let mut builder = WebPkiClientVerifier::builder_with_provider(roots.into(), provider);
+    if clients == ClientCertificates::Optional {
+        builder = builder.allow_unauthenticated();
+    }
+    builder.build().map_err(|error| format!("`client_ca`: {error}"))
+}
+
+/// Returns at least one certificate.
+fn certificates(field: &str, text: &Secret) -> Result<Vec<CertificateDer<'static>>, String> {
+    let all: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.expose().as_bytes()).collect();
+    let all = all.ok().filter(|all| !all.is_empty());
+    all.ok_or_else(|| format!("the file of `{field}` has no whole certificate in PEM"))
+}
+
+fn certified(der: &CertificateDer<'_>) -> Result<Certified, String> {
+    let unreadable = |error| format!("the certificate cannot be read: {error}");
+    let certificate = x509_cert::Certificate::from_der(der).map_err(unreadable)?;
+    let content = certificate.tbs_certificate();
+    let names = content.get_extension::<SubjectAltName>().map_err(unreadable)?;
+    let names = names.into_iter().flat_map(|(_, names)| names.0).filter_map(|name| {
+        let (GeneralName::DnsName(text)
+        | GeneralName::UniformResourceIdentifier(text)
+        | GeneralName::Rfc822Name(text)) = name
+        else {
+            return None;
+        };
+        Some(text.to_string())
+    });
+    let expires_s = content.validity().not_after.to_unix_duration().as_secs();
+    Ok(Certified { names: names.collect(), expires_us: expires_s.saturating_mul(1_000_000) })
+}

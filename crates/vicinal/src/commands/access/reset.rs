@@ -1,0 +1,48 @@
+//! `vicinal users reset`.
+
+use crate::failure::Failure;
+use crate::output;
+use std::os::unix::fs::{MetadataExt as _, lchown};
+use std::path::{Path, PathBuf};
+use vicinal_access::Reset;
+use vicinal_storage::{FileDisk, IDENTITY_FILE};
+use vicinal_types::{Clock as _, SystemClock};
+
+pub(super) const EXAMPLES: &str = "\
+Examples:
+  vicinal users reset --data-dir data                 prints a new admin key
+  vicinal users reset --data-dir data --remove-all    makes the server open again
+
+Stop the server first. The change takes effect at its next start. Collections are not touched.";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// The data directory of a server that does not run (`storage.directory`).
+    #[arg(long, value_name = "DIR")]
+    data_dir: PathBuf,
+
+    /// Remove all users, keys and roles instead of adding an admin key.
+    #[arg(long)]
+    remove_all: bool,
+}
+
+pub(super) fn run(args: &Args) -> Result<(), Failure> {
+    if args.remove_all {
+        leave(&Reset::RemoveAll, &args.data_dir)?;
+        output::note("the next start removes all users, keys and roles");
+        return Ok(());
+    }
+    let (reset, secret) = Reset::admin_key(SystemClock.unix_micros())?;
+    leave(&reset, &args.data_dir)?;
+    output::note("this admin key works from the next start on; it is not shown again");
+    output::line(secret.expose())
+}
+
+/// Gives the file to the owner of the data, since root often runs this for a service.
+fn leave(reset: &Reset, directory: &Path) -> Result<(), Failure> {
+    reset.leave(&FileDisk, directory)?;
+    let path = directory.join(Reset::FILE);
+    std::fs::metadata(directory.join(IDENTITY_FILE))
+        .and_then(|data| lchown(&path, Some(data.uid()), None))
+        .map_err(|error| Failure::file(&path, format!("the server's user cannot get it: {error}")))
+}
