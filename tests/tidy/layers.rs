@@ -21,11 +21,19 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("planner", &["types"]),
     ("machine", &["types", "distance", "storage", "exec", "planner"]),
     ("cluster", &["types", "storage"]),
+    ("segment", &["types", "distance", "storage", "exec", "filter", "index", "scalar", "planner"]),
+    (
+        "shard",
+        &[
+            "types", "distance", "storage", "exec", "filter", "index", "scalar", "planner",
+            "cluster", "segment",
+        ],
+    ),
     (
         "engine",
         &[
             "types", "distance", "storage", "exec", "filter", "index", "scalar", "planner",
-            "machine", "cluster",
+            "machine", "cluster", "segment", "shard",
         ],
     ),
     (

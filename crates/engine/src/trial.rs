@@ -5,18 +5,18 @@
 
 mod replay;
 
-use crate::declare::check_engines;
+use crate::catalogue::check_engines;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use crate::request::ApplyMode;
-use crate::segment::SealedView;
-use crate::shard::{Shadow, Shard, params_of};
 use parking_lot::Mutex;
 use replay::{Queries, Replay};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use vicinal_index::Progress;
 use vicinal_planner::{Figures, Wishes};
+use vicinal_segment::SealedView;
+use vicinal_shard::{Shadow, Shard, params_of};
 use vicinal_types::{
     Cancel, ColumnId, Error, IndexObjective, IndexParams, IndexSpec, Result, VectorType,
 };

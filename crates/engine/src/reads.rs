@@ -1,0 +1,108 @@
+//! Reads that look at many rows and are no searches: what they find, and where they run.
+
+use crate::catalogue::LiveCollection;
+use crate::engine::Engine;
+use crate::handle::CollectionHandle;
+use crate::queues::{EVALUATE_NANOS_MAX, Pool, Ticket};
+use crate::request::Done;
+use std::sync::{Arc, mpsc};
+use vicinal_filter::RowFilter;
+use vicinal_segment::{CompiledFilter, Passing, SealedView, SegmentView, View};
+use vicinal_types::{Cancel, Error, Result};
+
+/// A collection as a read finds it.
+pub(crate) struct Reading {
+    pub(crate) live: Arc<LiveCollection>,
+    pub(crate) view: Arc<View>,
+    /// Which rows; none: all.
+    filter: Option<CompiledFilter>,
+}
+
+impl Reading {
+    /// About how long it takes to find the rows that pass.
+    fn filter_nanos(&self) -> u64 {
+        self.filter.as_ref().map_or(0, |filter| filter.estimated_nanos(&self.view))
+    }
+
+    /// How many rows of a sealed segment are looked at, in an order that says nothing about the
+    /// filter, to find so many that pass: all, unless it is known how many do.
+    pub(crate) fn rows_for(&self, passing: u64, sealed: &SealedView) -> u64 {
+        let live = sealed.live_count();
+        let Some(filter) = &self.filter else { return passing.min(live) };
+        let all = filter.kept_count(sealed).filter(|all| *all > 0);
+        all.map_or(live, |all| live.min(passing.saturating_mul(live) / all))
+    }
+
+    /// How many rows there are to be read.
+    pub(crate) fn count(&self, cancel: &Cancel) -> Result<u64> {
+        let all = || Ok(self.view.live_count());
+        self.filter.as_ref().map_or_else(all, |filter| filter.count(&self.view, cancel))
+    }
+
+    /// The rows of a segment that are to be read.
+    pub(crate) fn passing(&self, segment: &SegmentView, cancel: &Cancel) -> Result<Passing> {
+        match &self.filter {
+            None => Ok(Passing::live(segment)),
+            Some(filter) => filter.passing(segment, cancel),
+        }
+    }
+}
+
+impl CollectionHandle {
+    /// The collection as it is now.
+    ///
+    /// # Errors
+    /// `NotFound` if it was dropped, `Invalid` for the filter, `Exhausted` if its share of
+    /// the processors is used up, `Corrupt` if some of it is damaged and the rest is not
+    /// welcome.
+    pub(crate) fn reading(&self, filter: Option<&RowFilter>, partial_ok: bool) -> Result<Reading> {
+        let live = self.live()?;
+        self.engine.quotas().admit_cpu(&live.info)?;
+        let filter = self.engine.resources().compile(&live, filter)?;
+        let view = live.shard()?.view();
+        if !partial_ok {
+            view.check_whole()?;
+        }
+        Ok(Reading { live, view, filter })
+    }
+}
+
+impl Engine {
+    /// Does what should take so long beside the filter: here if both are little, else on the
+    /// pool of such reads when it is its database's turn.
+    pub(crate) fn read<T: 'static>(
+        &self,
+        reading: Reading,
+        nanos: u64,
+        cancel: Cancel,
+        done: Done<T>,
+        work: impl FnOnce(&Reading, &Cancel) -> Result<T> + Send + 'static,
+    ) {
+        let filter_nanos = reading.filter_nanos();
+        let nanos = nanos.saturating_add(filter_nanos);
+        let (quotas, collection) = (Arc::clone(self.quotas()), Arc::clone(&reading.live.info));
+        let ticket = Ticket { collection, nanos, pool: Pool::Read, cancel: cancel.clone() };
+        let run = move || {
+            cancel.check()?;
+            quotas.charged(&reading.live.info, 1, || work(&reading, &cancel))
+        };
+        if filter_nanos <= EVALUATE_NANOS_MAX && nanos <= self.resources().inline_nanos_max() {
+            return done(run());
+        }
+        self.queues().submit(ticket, done, move |permit, done| {
+            let answer = run();
+            drop(permit);
+            done(answer);
+        });
+    }
+}
+
+/// Starts what calls back, and waits for it.
+pub(crate) fn wait_for<T: Send + 'static>(start: impl FnOnce(Done<T>)) -> Result<T> {
+    let (sender, receiver) = mpsc::sync_channel(1);
+    start(Box::new(move |answer| {
+        // The receiver is there until it has the answer.
+        let _ = sender.send(answer);
+    }));
+    receiver.recv().unwrap_or_else(|_| Err(Error::internal("the read ended with a panic")))
+}

@@ -1,0 +1,116 @@
+//! Comparing with all rows that can still count: the nearest groups, then their rows.
+//!
+//! In two passes, so that what is kept is a few groups or the rows of a few, never all
+//! groups that there are.
+
+use super::GroupKey;
+use super::found::{Gathered, keep_nearest};
+use crate::search::Plan;
+use crate::search::threads::Threads;
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use vicinal_segment::{Candidate, View, by_distance, source};
+use vicinal_types::{Result, Stopped};
+
+/// Kept beyond what is wanted, so that sorting it out is rare.
+const SPARE: usize = 64;
+
+impl Plan {
+    /// The nearest row of each of the nearest groups, and the distances computed.
+    pub(super) fn scan_for_groups(
+        &self,
+        query: &[u8],
+        gathered: &Gathered<'_>,
+        threads: Threads,
+    ) -> Result<(Vec<Candidate>, u64), Stopped> {
+        let (grouping, wanted) = (gathered.grouping, gathered.grouping.wanted);
+        let (found, distances) = threads.gather(self.parts.len(), |at| {
+            let mut nearest = NearestGroups::new(&self.view, wanted);
+            let distances = self.each_row(query, at, |candidate, source| {
+                if candidate.key <= nearest.farthest {
+                    nearest.offer(candidate, grouping.key(source));
+                }
+            })?;
+            Ok((nearest.into_rows(), distances))
+        })?;
+        // One row of each group, not one of each segment: others may lie between those.
+        let mut nearest = NearestGroups::new(&self.view, wanted);
+        for candidate in found {
+            let source = source(&self.view, candidate.segment, candidate.row);
+            nearest.offer(candidate, grouping.key(source));
+        }
+        Ok((nearest.into_rows(), distances))
+    }
+
+    /// The nearest rows of the groups that are not full, and the distances computed.
+    pub(super) fn scan_for_rows(
+        &self,
+        query: &[u8],
+        gathered: &Gathered<'_>,
+        threads: Threads,
+    ) -> Result<(Vec<Candidate>, u64), Stopped> {
+        let size = gathered.grouping.size;
+        threads.gather(self.parts.len(), |at| {
+            let mut groups: HashMap<GroupKey<'_>, Vec<Candidate>> = HashMap::new();
+            groups.extend(gathered.open().map(|key| (key, Vec::new())));
+            let distances = self.each_row(query, at, |candidate, source| {
+                if let Some(rows) = groups.get_mut(&gathered.grouping.key(source)) {
+                    rows.push(candidate);
+                    if rows.len() >= 2 * size + SPARE {
+                        keep_nearest(&self.view, rows, size);
+                    }
+                }
+            })?;
+            groups.values_mut().for_each(|rows| keep_nearest(&self.view, rows, size));
+            Ok((groups.into_values().flatten().collect(), distances))
+        })
+    }
+}
+
+/// The nearest row of each group, as far as the group can be one of the nearest.
+struct NearestGroups<'a> {
+    view: &'a View,
+    best: HashMap<GroupKey<'a>, Candidate>,
+    wanted: usize,
+    /// Rows beyond this make no group one of them.
+    farthest: f32,
+}
+
+impl<'a> NearestGroups<'a> {
+    fn new(view: &'a View, wanted: usize) -> Self {
+        Self { view, best: HashMap::new(), wanted, farthest: f32::INFINITY }
+    }
+
+    fn into_rows(mut self) -> Vec<Candidate> {
+        self.prune();
+        self.best.into_values().collect()
+    }
+
+    fn offer(&mut self, candidate: Candidate, key: GroupKey<'a>) {
+        match self.best.entry(key) {
+            Entry::Occupied(mut there) => {
+                if by_distance(self.view)(&candidate, there.get()).is_lt() {
+                    there.insert(candidate);
+                }
+            }
+            Entry::Vacant(place) => {
+                place.insert(candidate);
+            }
+        }
+        if self.best.len() >= 2 * self.wanted + SPARE {
+            self.prune();
+        }
+    }
+
+    fn prune(&mut self) {
+        if self.best.len() <= self.wanted {
+            return;
+        }
+        let mut all: Vec<_> = self.best.drain().collect();
+        let order = by_distance(self.view);
+        all.sort_unstable_by(|(_, a), (_, b)| order(a, b));
+        all.truncate(self.wanted);
+        self.farthest = all.last().map_or(f32::NEG_INFINITY, |(_, last)| last.key);
+        self.best.extend(all);
+    }
+}

@@ -1,0 +1,164 @@
+//! Searches of several callers that would go over the same rows one after another: while they
+//! wait for their turn, whoever has his first takes the others along, and the rows are read once
+//! for all. Nobody waits for company.
+
+use super::Plan;
+use crate::queues::{Queues, Ticket};
+use crate::request::{Done, Search, SearchAnswer, SearchReport};
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use vicinal_exec::Permit;
+use vicinal_segment::Question;
+use vicinal_types::{Cancel, Error, Result, VectorInput};
+
+/// Rows that searches want which go together: their answers are made at one time.
+const ROWS_MAX: usize = 4_096;
+
+/// Scans that wait for their turn on the search pool.
+#[derive(Default)]
+pub(crate) struct WaitingScans {
+    /// Rank: a leaf.
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// In the order in which they came.
+    scans: BTreeMap<u64, Scan>,
+    next: u64,
+}
+
+/// A search and who waits for it.
+type Scan = (Plan, Done<SearchAnswer>);
+
+impl WaitingScans {
+    fn add(&self, scan: Scan) -> u64 {
+        let mut state = self.state.lock();
+        state.next += 1;
+        let number = state.next;
+        state.scans.insert(number, scan);
+        number
+    }
+
+    /// One that waits, unless another took it along.
+    fn take(&self, number: u64) -> Option<Scan> {
+        self.state.lock().scans.remove(&number)
+    }
+
+    /// The first of those that are alike, as many as may go together and as nobody misses his
+    /// deadline for.
+    fn take_alike(&self, first: &Plan) -> Vec<Scan> {
+        let rows_max = ROWS_MAX / first.k.max(1);
+        let mut room =
+            first.resources.together_max.min(rows_max).saturating_sub(first.query_count());
+        let (mut nanos, mut time_left) = (first.estimated_nanos, first.cancel.time_left());
+        let threads = first.resources.pools.search_threads() as u64;
+        let is_company = |_: &u64, (scan, _): &mut Scan| {
+            if scan.query_count() > room || !scan.is_like(first) || scan.cancel.check().is_err() {
+                return false;
+            }
+            let all = nanos.saturating_add(scan.estimated_nanos);
+            let least = time_left.min(scan.cancel.time_left());
+            if Duration::from_nanos(all / threads) > least {
+                return false;
+            }
+            room -= scan.query_count();
+            (nanos, time_left) = (all, least);
+            true
+        };
+        let mut state = self.state.lock();
+        state.scans.extract_if(.., is_company).map(|(_, scan)| scan).collect()
+    }
+
+    /// Has a search run on the pool, with others that are like it.
+    pub(super) fn submit(
+        self: &Arc<Self>,
+        queues: &Queues,
+        ticket: Ticket,
+        plan: Plan,
+        done: Done<SearchAnswer>,
+    ) {
+        let waiting = Arc::clone(self);
+        let number = waiting.add((plan, done));
+        let refused = {
+            let waiting = Arc::clone(&waiting);
+            move |outcome: Result<(), Error>| {
+                let scan = outcome.err().and_then(|error| Some((error, waiting.take(number)?)));
+                if let Some((error, (_, done))) = scan {
+                    done(Err(error));
+                }
+            }
+        };
+        queues.submit(ticket, Box::new(refused), move |permit, _| {
+            let Some(first) = waiting.take(number) else { return };
+            let others = waiting.take_alike(&first.0);
+            if others.is_empty() {
+                return first.0.run(Some(permit), first.1);
+            }
+            metrics::counter!("vicinal_scans_shared_total").increment(others.len() as u64);
+            run_joined(std::iter::once(first).chain(others).collect(), permit);
+        });
+    }
+}
+
+/// Runs searches that are alike as one of many queries, and gives each its answers.
+fn run_joined(scans: Vec<Scan>, permit: Permit) {
+    let joint = scans[0].0.joined(scans.iter().map(|(scan, _)| scan));
+    let answer = move |answer: Result<SearchAnswer, Error>| {
+        let Ok(SearchAnswer { mut results, nearer, report, memory, .. }) = answer else {
+            // Some may be answered all the same, and each hears what concerns it.
+            return scans.into_iter().for_each(|(scan, done)| scan.run(None, done));
+        };
+        let all = results.len() as u64;
+        for (scan, done) in scans {
+            let memory = memory.split(scan.query_count(), results.len());
+            let rest = results.split_off(scan.query_count());
+            let results = std::mem::replace(&mut results, rest);
+            let distances = report.distances * results.len() as u64 / all.max(1);
+            let report = SearchReport { distances, ..report };
+            let answer = SearchAnswer { results, nearer, report, missing: Vec::new(), memory };
+            done(scan.cancel.check().map(|()| answer).map_err(Error::from));
+        }
+    };
+    joint.run(Some(permit), Box::new(answer));
+}
+
+impl Plan {
+    /// Whether it may go together with others.
+    pub(super) fn is_shareable(&self) -> bool {
+        // At its deadline each would have looked at other rows.
+        self.is_top_k() && !self.search.partial_ok && self.is_mostly_scanned()
+    }
+
+    /// Whether another one asks the same for other vectors.
+    fn is_like(&self, other: &Self) -> bool {
+        let is_same_filter = match (&self.filter, &other.filter) {
+            (None, None) => true,
+            (Some(own), Some(other)) => own.passes_the_same(other),
+            (Some(_), None) | (None, Some(_)) => false,
+        };
+        Arc::ptr_eq(&self.view, &other.view)
+            && Arc::ptr_eq(&self.live, &other.live)
+            && self.column == other.column
+            && (self.k, self.search.offset) == (other.k, other.search.offset)
+            && self.search.effort == other.search.effort
+            && self.search.columns == other.search.columns
+            && is_same_filter
+    }
+
+    /// A search for the queries of some that are like it, which goes on as long as anybody waits.
+    fn joined<'a>(&self, all: impl Iterator<Item = &'a Self> + Clone) -> Self {
+        let queries: Vec<&[u8]> = all.clone().map(|scan| &scan.queries[..]).collect();
+        let cancel = Cancel::of_all(all.clone().map(|scan| &scan.cancel));
+        let search = Search { queries: VectorInput::Floats(Vec::new()), ..self.search.clone() };
+        let request =
+            self.derived(search, Question { cancel, ..self.again() }, queries.concat().into());
+        Self {
+            request,
+            parts: self.parts.clone(),
+            estimated_nanos: all.map(|scan| scan.estimated_nanos).sum(),
+        }
+    }
+}
