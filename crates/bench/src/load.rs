@@ -17,7 +17,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
-use vicinal_client::{Client, Code, Collection, Effort, Filter, Retry};
+use vicinal_client::{Code, Collection, Effort, Filter, Retry};
 use vicinal_files::npy;
 use vicinal_terminal::connection::{Target, block_on};
 use vicinal_terminal::failure::Failure;

@@ -4,6 +4,7 @@
 //! then opens and closes shards to match; lookups take the last published
 //! [`Names`] and need no lock.
 
+mod access;
 pub(crate) mod declaration;
 mod engines;
 mod groups;
@@ -13,6 +14,8 @@ mod reopen;
 mod schemas;
 mod state;
 
+pub(crate) use access::AccessEdits;
+pub use access::AccessRecords;
 pub(crate) use engines::{available, check_engines, check_some_engines};
 pub(crate) use groups::{Group, Outcome};
 pub(crate) use names::LiveCollection;
@@ -138,6 +141,11 @@ impl Catalogue {
     /// The names as they resolve now.
     pub(crate) fn names(&self) -> Arc<Names> {
         self.names.load_full()
+    }
+
+    /// The version of the published users, keys and roles.
+    pub(crate) fn access_version(&self) -> u64 {
+        self.names.load().access.version()
     }
 
     /// All shards that are open.
@@ -320,6 +328,7 @@ impl Catalogue {
             };
             names.add(live);
         }
+        names.access = state.access.clone();
         names.clear_aliases();
         for (database, alias, collection) in state.aliases() {
             names.add_alias(database, alias, collection);

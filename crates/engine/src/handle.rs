@@ -4,10 +4,15 @@ use crate::catalogue::LiveCollection;
 use crate::engine::Engine;
 use crate::explanation::{Explain, Explanation};
 use crate::request::{Collection, Done, Search, SearchAnswer};
+use crate::resources::Resources;
+use crate::row_rule::RowRule;
 use crate::search::Request;
+use crate::terms::Terms;
 use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
+use vicinal_filter::RowFilter;
+use vicinal_segment::CompiledFilter;
 use vicinal_types::{Cancel, Error, Result};
 
 /// A collection that was found by its name. Whatever becomes of the name, everything that is
@@ -19,6 +24,7 @@ use vicinal_types::{Cancel, Error, Result};
 pub struct CollectionHandle {
     pub(crate) engine: Engine,
     info: Arc<Collection>,
+    pub(crate) terms: Terms,
 }
 
 impl Deref for CollectionHandle {
@@ -36,7 +42,7 @@ impl Engine {
     /// `NotFound` naming what was looked for.
     pub fn collection(&self, database: &str, name: &str) -> Result<CollectionHandle> {
         let info = Arc::clone(&self.catalogue().names().get(database, name)?.info);
-        Ok(CollectionHandle { engine: self.clone(), info })
+        Ok(CollectionHandle { engine: self.clone(), info, terms: Terms::default() })
     }
 }
 
@@ -75,8 +81,47 @@ impl CollectionHandle {
         }
     }
 
-    fn request(&self, search: Search, cancel: Cancel) -> Result<Request> {
-        Request::new(Arc::clone(self.engine.resources()), self.live()?, search, cancel)
+    fn request(&self, mut search: Search, cancel: Cancel) -> Result<Request> {
+        let live = self.live()?;
+        if let Some(rule) = self.rule_for(&live)? {
+            search.filter = Some(rule.and(search.filter.as_ref())?);
+        }
+        let mut request = Request::new(Arc::clone(self.resources()), live, search, cancel)?;
+        request.stopwatch.clone_from(&self.terms.stopwatch);
+        Ok(request)
+    }
+
+    /// Returns the same collection for one caller.
+    #[must_use]
+    pub fn on_terms(self, terms: Terms) -> Self {
+        Self { terms, ..self }
+    }
+
+    /// Returns the caller's row rule.
+    pub fn row_rule(&self) -> Option<&RowFilter> {
+        self.terms.rule.as_deref()
+    }
+
+    /// Checks the caller's row rule against the collection as it is now.
+    pub(crate) fn rule_for<'a>(&'a self, live: &'a LiveCollection) -> Result<Option<RowRule<'a>>> {
+        let check =
+            |rule| RowRule::new(rule, &live.info.spec, self.resources().clock.unix_micros());
+        self.row_rule().map(check).transpose()
+    }
+
+    /// Compiles a read's filter together with the row rule and the expiry of rows.
+    pub(crate) fn compile(
+        &self,
+        live: &LiveCollection,
+        filter: Option<&RowFilter>,
+    ) -> Result<Option<CompiledFilter>> {
+        let ruled = self.rule_for(live)?.map(|rule| rule.and(filter)).transpose()?;
+        self.resources().compile(live, ruled.as_ref().or(filter))
+    }
+
+    /// The node's resources, with the quota of the caller's key if it has one.
+    pub(crate) fn resources(&self) -> &Arc<Resources> {
+        self.terms.key.as_ref().map_or(self.engine.resources(), |key| &key.resources)
     }
 
     /// Whether it is still there.
@@ -131,6 +176,11 @@ impl CollectionHandle {
     /// # Errors
     /// `NotFound` if it was dropped.
     pub fn missing_rows(&self) -> Result<Vec<String>> {
-        Ok(self.live()?.shard()?.view().damaged.clone())
+        let damaged = self.live()?.shard()?.view().damaged.clone();
+        if self.row_rule().is_some() && !damaged.is_empty() {
+            // Counts and ids would tell of hidden rows.
+            return Ok(vec!["a part of the collection is damaged; ask an admin".to_owned()]);
+        }
+        Ok(damaged)
     }
 }

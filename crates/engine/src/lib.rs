@@ -43,6 +43,7 @@
 //! # Ok::<(), vicinal_types::Error>(())
 //! ```
 
+mod access;
 mod aggregate;
 mod blocking;
 mod catalogue;
@@ -61,11 +62,13 @@ mod reads;
 mod release;
 mod request;
 mod resources;
+mod row_rule;
 mod rows;
 mod scalar_column;
 mod search;
 mod settling;
 mod snapshot;
+mod terms;
 mod top_n;
 mod trial;
 mod upkeep;
@@ -73,6 +76,7 @@ mod verify;
 mod writes;
 
 pub use aggregate::{Aggregate, Aggregated, Figure, Function, Group, GroupColumn, GroupOrder};
+pub use catalogue::AccessRecords;
 pub use engine::Engine;
 pub use explanation::{
     Analysis, Explain, ExplainedSegment, Explanation, Placement, SegmentAnalysis, WayRun,
@@ -87,6 +91,7 @@ pub use request::{
     ValueSpread,
 };
 pub use snapshot::{Pinned, PinnedFile, RestoreAs, SnapshotCollection, StagedFile, Staging};
+pub use terms::{KeyQuota, Terms};
 pub use trial::{Trial, TrialFigures, TrialReport, TrialRequest, TrialState};
 pub use verify::{Verification, give_up_damaged, verify};
 pub use vicinal_exec::{AdmissionStats, NodeStats, Topology};

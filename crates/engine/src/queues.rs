@@ -1,11 +1,12 @@
 //! The queues in front of the thread pools, and the limit for work that skips them.
 
+use crate::quotas::QuotaBook;
 use crate::request::{Collection, Done};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_exec::{Admission, AdmissionStats, Permit, Pools};
-use vicinal_types::Cancel;
+use vicinal_types::{Cancel, Phase, Stopwatch};
 
 /// A search that should take no longer than so many hand-offs to another thread runs where
 /// it is asked for.
@@ -42,6 +43,9 @@ pub(crate) fn inline_nanos_max(hand_off_nanos: f64) -> u64 {
 pub(crate) struct Ticket {
     /// Its database decides when it has its turn.
     pub(crate) collection: Arc<Collection>,
+    /// A key among them has turns of its own.
+    pub(crate) quotas: Arc<QuotaBook>,
+    pub(crate) stopwatch: Option<Arc<Stopwatch>>,
     /// The predicted thread time.
     pub(crate) nanos: u64,
     pub(crate) pool: Pool,
@@ -77,18 +81,23 @@ impl Queues {
         done: Done<T>,
         run: impl FnOnce(Permit, Done<T>) + Send + 'static,
     ) {
-        let Ticket { collection, nanos, pool, cancel } = ticket;
+        let Ticket { collection, quotas, stopwatch, nanos, pool, cancel } = ticket;
         let (admission, lane) = match pool {
             Pool::Search(node) => {
                 (self.searches.clone(), node.unwrap_or_else(|| self.pools.next_node()))
             }
             Pool::Read => (self.reads.clone(), 0),
         };
-        match admission.enter(&collection.database, Duration::from_nanos(nanos)) {
+        match admission.enter(&quotas.tenant(&collection), Duration::from_nanos(nanos)) {
             Err(overloaded) => done(Err(overloaded.into())),
             Ok(permit) => {
                 admission.queue(lane, permit, cancel, move |turn| match turn {
-                    Ok(permit) => run(permit, done),
+                    Ok(permit) => {
+                        if let Some(stopwatch) = stopwatch {
+                            stopwatch.lap(Phase::Wait);
+                        }
+                        run(permit, done);
+                    }
                     Err(stopped) => done(Err(stopped.into())),
                 });
                 let turn = move || admission.run_next(lane);

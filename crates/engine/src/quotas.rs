@@ -5,6 +5,7 @@
 //! request passes, and what is asked for on average is the rate.
 
 mod growth;
+mod keys;
 
 pub(crate) use growth::{Coming, Replaced, Share};
 
@@ -20,11 +21,14 @@ use vicinal_types::{Clock, Error, Quota, Quotas, Result};
 const DEFAULT_DATABASE: &str = "default";
 
 /// All quotas, and what is used of the rates.
+#[derive(Clone)]
 pub(crate) struct QuotaBook {
     clock: Arc<dyn Clock>,
-    databases: HashMap<String, Arc<Meter>>,
+    databases: Arc<HashMap<String, Arc<Meter>>>,
     /// By database and name.
-    collections: HashMap<(String, String), Arc<Meter>>,
+    collections: Arc<HashMap<(String, String), Arc<Meter>>>,
+    /// Set in the copy that the requests of one key use.
+    key: Option<Arc<Meter>>,
 }
 
 /// One quota.
@@ -83,13 +87,18 @@ impl QuotaBook {
             ((database.to_owned(), name.to_owned()), meter(whose, quota))
         });
         let (databases, collections) = (databases.collect(), collections.collect());
-        Self { databases, collections, clock }
+        Self {
+            databases: Arc::new(databases),
+            collections: Arc::new(collections),
+            clock,
+            key: None,
+        }
     }
 
-    /// The quota of a collection's database, and its own.
+    /// The quota of a collection's database, its own, and that of the caller's key.
     fn of(&self, collection: &Collection) -> impl Iterator<Item = &Arc<Meter>> {
         let (own, all) = (self.own(collection), self.database(collection));
-        own.into_iter().chain(all)
+        own.into_iter().chain(all).chain(&self.key)
     }
 
     /// A collection's own quota.

@@ -4,11 +4,12 @@ use crate::catalogue::LiveCollection;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use crate::queues::{EVALUATE_NANOS_MAX, Pool, Ticket};
+use crate::quotas::QuotaBook;
 use crate::request::Done;
 use std::sync::{Arc, mpsc};
 use vicinal_filter::RowFilter;
 use vicinal_segment::{CompiledFilter, Passing, SealedView, SegmentView, View};
-use vicinal_types::{Cancel, Error, Result};
+use vicinal_types::{Cancel, Error, Result, Stopwatch};
 
 /// A collection as a read finds it.
 pub(crate) struct Reading {
@@ -16,6 +17,8 @@ pub(crate) struct Reading {
     pub(crate) view: Arc<View>,
     /// Which rows; none: all.
     filter: Option<CompiledFilter>,
+    quotas: Arc<QuotaBook>,
+    stopwatch: Option<Arc<Stopwatch>>,
 }
 
 impl Reading {
@@ -57,13 +60,14 @@ impl CollectionHandle {
     /// welcome.
     pub(crate) fn reading(&self, filter: Option<&RowFilter>, partial_ok: bool) -> Result<Reading> {
         let live = self.live()?;
-        self.engine.quotas().admit_cpu(&live.info)?;
-        let filter = self.engine.resources().compile(&live, filter)?;
+        let quotas = Arc::clone(&self.resources().quotas);
+        quotas.admit_cpu(&live.info)?;
+        let filter = self.compile(&live, filter)?;
         let view = live.shard()?.view();
         if !partial_ok {
             view.check_whole()?;
         }
-        Ok(Reading { live, view, filter })
+        Ok(Reading { live, view, filter, quotas, stopwatch: self.terms.stopwatch.clone() })
     }
 }
 
@@ -80,11 +84,19 @@ impl Engine {
     ) {
         let filter_nanos = reading.filter_nanos();
         let nanos = nanos.saturating_add(filter_nanos);
-        let (quotas, collection) = (Arc::clone(self.quotas()), Arc::clone(&reading.live.info));
-        let ticket = Ticket { collection, nanos, pool: Pool::Read, cancel: cancel.clone() };
+        let (quotas, collection) = (Arc::clone(&reading.quotas), Arc::clone(&reading.live.info));
+        let stopwatch = reading.stopwatch.clone();
+        let ticket = Ticket {
+            collection,
+            quotas,
+            stopwatch,
+            nanos,
+            pool: Pool::Read,
+            cancel: cancel.clone(),
+        };
         let run = move || {
             cancel.check()?;
-            quotas.charged(&reading.live.info, 1, || work(&reading, &cancel))
+            reading.quotas.charged(&reading.live.info, 1, || work(&reading, &cancel))
         };
         if filter_nanos <= EVALUATE_NANOS_MAX && nanos <= self.resources().inline_nanos_max() {
             return done(run());

@@ -18,6 +18,7 @@ use vicinal_shard::command::living;
 use vicinal_types::{Clock, Error, Result};
 
 /// A request holds this for as long as it runs.
+#[derive(Clone)]
 pub(crate) struct Resources {
     pub(crate) pools: Arc<Pools>,
     pub(crate) scratches: Arc<Scratches>,

@@ -49,7 +49,7 @@ impl CollectionHandle {
         }
         let sources = places.iter().map(|place| source(&view, place.segment, place.row));
         let mut sources: Vec<_> = sources.collect();
-        if let Some(living) = self.engine.resources().compile(&live, None)? {
+        if let Some(living) = self.compile(&live, None)? {
             let passing = living.passing_sources(&sources)?;
             let living = (0..).zip(sources).filter(|(at, _)| passing.contains(*at));
             sources = living.map(|(_, source)| source).collect();

@@ -33,6 +33,7 @@ use std::ops::{Deref, Range};
 use std::sync::Arc;
 use vicinal_index::KeyRange;
 use vicinal_segment::{AnswerRoom, Question, SegmentPlan, View};
+use vicinal_types::{Phase, Stopwatch};
 
 /// The shape of the answer.
 enum Kind {
@@ -55,6 +56,7 @@ pub(crate) struct Request {
     /// The query vectors in stored form, one after another.
     queries: Bytes,
     room: AnswerRoom,
+    pub(crate) stopwatch: Option<Arc<Stopwatch>>,
 }
 
 /// A request with a plan for every segment.
@@ -67,6 +69,13 @@ struct Plan {
 }
 
 impl Request {
+    /// Ends a phase of the request.
+    fn lap(&self, phase: Phase) {
+        if let Some(stopwatch) = &self.stopwatch {
+            stopwatch.lap(phase);
+        }
+    }
+
     fn query_count(&self) -> usize {
         self.queries.len() / self.vector.row_bytes()
     }
@@ -93,6 +102,7 @@ impl Request {
             question,
             queries,
             room: self.room.another(),
+            stopwatch: self.stopwatch.clone(),
         }
     }
 }

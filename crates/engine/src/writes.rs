@@ -5,6 +5,7 @@ use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use crate::quotas::{Coming, Holding, Replaced, Share};
 use crate::request::{Collection, Done};
+use crate::row_rule::RowRule;
 use crate::upkeep::{holding, purge_command};
 use bytes::Bytes;
 use std::sync::mpsc;
@@ -64,7 +65,10 @@ impl CollectionHandle {
             request,
             time: self.engine.command_time(shard.applied_micros()),
         };
-        let (command, copied_bytes) = encode(&header, &live.info.spec, write)?;
+        let rule = self.rule_for(&live)?;
+        let ruled = rule.as_ref().map(|rule| rule.restrict(write.clone())).transpose()?;
+        let write = ruled.as_ref().unwrap_or(write);
+        let (command, copied_bytes) = encode(&header, &live.info.spec, write, rule.as_ref())?;
         let (len, max) = (command.len(), limits::COMMAND_BYTES_MAX);
         if len > max {
             return Err(Error::exhausted(format!(
@@ -103,25 +107,37 @@ impl CollectionHandle {
 }
 
 /// A write as it is proposed, checked, and the bytes of rows that it copies beside its own.
-fn encode(header: &Header, spec: &CollectionSpec, write: &Write) -> Result<(Bytes, u64)> {
+fn encode(
+    header: &Header,
+    spec: &CollectionSpec,
+    write: &Write,
+    rule: Option<&RowRule<'_>>,
+) -> Result<(Bytes, u64)> {
     let mut guard = command::living_parts(header, spec)?;
     let schema = &spec.schema;
+    let checked = |rows| {
+        let rows = validate::rows(schema, rows)?;
+        rule.map_or(Ok(()), |rule| rule.check_new(&rows)).map(|()| rows)
+    };
     let command = match write {
         Write::Insert(rows) => {
-            let rows = validate::rows(schema, rows)?;
+            let rows = checked(rows)?;
             command::encode_rows(header, Kind::Insert, &rows, guard)
         }
         Write::Upsert(rows) => {
-            let rows = validate::rows(schema, rows)?;
+            let rows = checked(rows)?;
             command::encode_rows(header, Kind::Upsert, &rows, guard)
         }
         Write::UpsertIf(rows, condition) => {
-            let rows = validate::rows(schema, rows)?;
+            let rows = checked(rows)?;
             guard.extend(command::guard_parts(header, schema, condition)?);
             command::encode_rows(header, Kind::Upsert, &rows, guard)
         }
         Write::Delete(ids) => {
             validate::ids(schema, ids)?;
+            if let Some(rule) = rule {
+                guard.extend(command::guard_parts(header, schema, &rule.condition())?);
+            }
             command::encode_delete(header, ids, guard)
         }
         Write::DeleteWhere(filter) => command::encode_delete_where(header, schema, filter, guard)?,

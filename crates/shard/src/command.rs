@@ -34,7 +34,8 @@ pub struct CheckedRows {
     pub ids: Ids,
     /// The vectors of each column, in stored form.
     pub vectors: Vec<(ColumnId, Encoded)>,
-    pub(crate) scalars: Vec<(ColumnId, ArrayRef)>,
+    /// The values of all scalar columns, with defaults filled in.
+    pub scalars: Vec<(ColumnId, ArrayRef)>,
 }
 
 /// What a command carries besides its rows.

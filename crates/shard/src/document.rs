@@ -8,16 +8,26 @@
 //!   `version`: `[{"feature": "sparse vectors", "since": "0.3.0"}]`. Both are read before
 //!   everything else, so that a program without the feature can say which one has it.
 
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use std::collections::BTreeMap;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 use vicinal_types::{Error, Result};
 
 /// The version of the documents that this program writes, and the highest that it reads.
 pub const VERSION: u32 = 1;
 
 /// The features that this program has, of those that documents may need.
-const FEATURES: [&str; 0] = [];
+const FEATURES: [Feature; 1] = [ACCESS];
+
+/// An older program would ignore them and serve everybody.
+pub const ACCESS: Feature = Feature { feature: "users, keys and roles", since: "0.5.0" };
+
+/// Something in a document that older programs must not ignore.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub struct Feature {
+    feature: &'static str,
+    since: &'static str,
+}
 
 /// Fields that this program does not know, by their names.
 pub type Later = BTreeMap<String, serde_json::Value>;
@@ -40,6 +50,22 @@ struct Need {
     since: String,
 }
 
+/// Writes a document, with the features that a program needs to read it.
+///
+/// # Panics
+/// If the document is no JSON object.
+pub fn encode_document(document: &impl Serialize, needs: impl Iterator<Item = Feature>) -> String {
+    #[derive(Serialize)]
+    struct WithNeeds<'a, T> {
+        #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+        needs: BTreeSet<Feature>,
+        #[serde(flatten)]
+        document: &'a T,
+    }
+    let document = WithNeeds { needs: needs.collect(), document };
+    serde_json::to_string(&document).expect("names, numbers and lists are always JSON")
+}
+
 /// Reads a document; `name` is for errors: `the catalogue in data/groups/0`.
 ///
 /// # Errors
@@ -55,7 +81,8 @@ pub fn decode<T: DeserializeOwned>(name: &str, bytes: &[u8]) -> Result<T> {
 /// `Invalid` naming the version that can, `Corrupt` if it is no document at all.
 pub fn check_document(name: &str, bytes: &[u8]) -> Result<()> {
     let head: Head = serde_json::from_slice(bytes).map_err(|error| unreadable(name, error))?;
-    let missing = head.needs.iter().filter(|need| !FEATURES.contains(&need.feature.as_str()));
+    let missing =
+        head.needs.iter().filter(|need| FEATURES.iter().all(|own| own.feature != need.feature));
     let missing: Vec<String> = missing
         .map(|Need { feature, since }| {
             format!("{feature}, which Vicinal has since version {since}")

@@ -44,10 +44,11 @@ impl AuditLog {
         let (stored, newest) =
             (Head::read(disk, directory)?, FileName::list(disk, directory)?.pop());
         let is_head_lost = stored.is_none() && newest.is_some();
+        let synced = stored.as_ref().map(|head| head.last);
         let head = stored.unwrap_or(Head { first: 1, last: 0, hash: String::new() });
         let mut log = Self { options, head, current: None };
         if let Some(newest) = newest {
-            log.resume(newest)?;
+            log.resume(newest, synced)?;
         }
         if is_head_lost {
             let (action, outcome) = (HEAD_LOST, "DATA_LOSS");
@@ -87,18 +88,18 @@ impl AuditLog {
     }
 
     /// Goes on in the newest file, and cuts off the unsynced lines that a crash has damaged.
-    fn resume(&mut self, name: FileName) -> io::Result<()> {
+    /// `synced` is the number of the last synced line, if that is known.
+    fn resume(&mut self, name: FileName, synced: Option<u64>) -> io::Result<()> {
         let path = self.options.directory.join(name.text());
         let content = self.options.disk.map(&path)?;
-        let mut is_behind_head = name.first.checked_sub(1) == Some(self.head.last);
-        let (mut bytes, has_head) = (0, !self.head.hash.is_empty());
+        let (mut bytes, mut is_behind_head) = (0, synced == name.first.checked_sub(1));
         for line in format::lines(&content) {
             match Link::decode(line) {
                 Some(link) if link.number > self.head.last => {
                     (self.head.last, self.head.hash) = (link.number, link.hash);
                 }
                 Some(link) => is_behind_head = link.hash == self.head.hash,
-                None if is_behind_head && has_head => break,
+                None if is_behind_head => break,
                 None => {}
             }
             bytes += line.len() as u64;

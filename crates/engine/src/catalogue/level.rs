@@ -15,6 +15,9 @@ use vicinal_types::{
 /// What nodes of all versions are able to do.
 const FIRST: u32 = 1;
 
+/// Users, keys and roles.
+const ACCESS: u32 = 5;
+
 impl CatalogueCommand {
     /// The feature level that a node needs because of what is in the command.
     pub(crate) fn level(&self) -> u32 {
@@ -31,6 +34,7 @@ impl CatalogueCommand {
             | Self::Drop { database: _, name: _ }
             | Self::SetAlias { database: _, alias: _, collection: _ }
             | Self::DropAlias { database: _, alias: _ } => FIRST,
+            Self::Access { version: _, edits: _ } => ACCESS,
         }
     }
 }

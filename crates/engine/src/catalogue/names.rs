@@ -1,5 +1,6 @@
 //! From names and numbers to collections.
 
+use super::access::AccessRecords;
 use super::reopen::is_passing;
 use super::state::SharedEntry;
 use super::{OpenedShard, database_name};
@@ -47,6 +48,7 @@ impl LiveCollection {
 pub(crate) struct Names {
     collections: BTreeMap<CollectionId, Arc<LiveCollection>>,
     databases: HashMap<String, Database>,
+    pub(crate) access: AccessRecords,
 }
 
 #[derive(Clone, Default)]

@@ -31,6 +31,8 @@ pub(super) fn is_passing(kind: ErrorKind) -> bool {
         | ErrorKind::Conflict
         | ErrorKind::Deadline
         | ErrorKind::Cancelled
+        | ErrorKind::Unauthenticated
+        | ErrorKind::Denied
         | ErrorKind::Corrupt
         | ErrorKind::Internal => false,
     }

@@ -6,6 +6,7 @@ mod restore;
 
 pub(crate) use restore::Restored;
 
+use super::access::{AccessEdits, AccessRecords};
 use super::database_name;
 use super::declaration::{self, StoredSpec};
 use super::schemas::{ColumnDrops, declared_schema, with_column, without_column};
@@ -67,6 +68,8 @@ pub(crate) enum CatalogueCommand {
     SetAlias { database: String, alias: String, collection: String },
     /// Removes an alias.
     DropAlias { database: String, alias: String },
+    /// Changes users, keys and roles, if they are still at that version.
+    Access { version: u64, edits: AccessEdits },
 }
 
 impl CatalogueCommand {
@@ -74,6 +77,8 @@ impl CatalogueCommand {
     pub(crate) fn makes_room(&self) -> bool {
         match self {
             Self::Drop { .. } | Self::DropColumn { .. } | Self::DropAlias { .. } => true,
+            // A leaked key must be revoked on a full disk, too.
+            Self::Access { .. } => true,
             Self::Create { .. }
             | Self::Restore { .. }
             | Self::Alter { .. }
@@ -95,6 +100,7 @@ pub(crate) enum CatalogueOutcome {
     /// What the alias pointed at before.
     AliasSet(Option<String>),
     AliasDropped,
+    AccessChanged,
 }
 
 /// The documents.
@@ -115,6 +121,8 @@ pub(crate) struct State {
     collections: BTreeMap<CollectionId, SharedEntry>,
     /// Database, alias, collection name.
     aliases: BTreeMap<String, BTreeMap<String, String>>,
+    #[serde(default, skip_serializing_if = "AccessRecords::was_never_changed")]
+    pub(super) access: AccessRecords,
     /// Oldest first.
     requests: Vec<(RequestId, CatalogueOutcome)>,
     #[serde(flatten)]
@@ -212,6 +220,7 @@ impl Default for State {
             databases: BTreeMap::from([(database_name("").to_owned(), DatabaseId(0))]),
             collections: BTreeMap::new(),
             aliases: BTreeMap::new(),
+            access: AccessRecords::default(),
             requests: Vec::new(),
             later: Later::new(),
         }
@@ -224,11 +233,16 @@ impl State {
     /// # Errors
     /// `Corrupt` for what no program writes, `Invalid` for what a later one wrote.
     pub(crate) fn decode(bytes: &[u8], dir: &Path) -> Result<Self> {
-        document::decode(&format!("the catalogue in {}", dir.display()), bytes)
+        let mut state: Self =
+            document::decode(&format!("the catalogue in {}", dir.display()), bytes)?;
+        // The needs are worked out anew whenever the document is written.
+        state.later.remove("needs");
+        Ok(state)
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
-        serde_json::to_vec(self).expect("names, numbers and lists are always JSON")
+        let access = (!self.access.is_empty()).then_some(document::ACCESS);
+        document::encode_document(self, access.into_iter()).into_bytes()
     }
 
     pub(crate) fn applied(&self) -> LogPosition {
@@ -284,6 +298,9 @@ impl State {
                 self.set_alias(&database, alias, collection)
             }
             CatalogueCommand::DropAlias { database, alias } => self.drop_alias(&database, &alias),
+            CatalogueCommand::Access { version, edits } => {
+                self.access.apply(version, edits).map(|()| CatalogueOutcome::AccessChanged)
+            }
         }?;
         if let Some(request) = request {
             self.requests.push((request, outcome.clone()));

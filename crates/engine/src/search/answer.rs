@@ -10,7 +10,7 @@ use crate::request::{QueryHits, SearchAnswer, SearchReport};
 use vicinal_distance::{Comparer, kernels};
 use vicinal_planner::{Recall, SearchPlan};
 use vicinal_segment::{Candidate, Stage, Wanted, ask_disk, by_distance, fetch, source};
-use vicinal_types::{Nearer, Result};
+use vicinal_types::{Nearer, Phase, Result};
 
 /// Rows of several portions that are kept for a query before the nearest are chosen, in times
 /// of what it wants.
@@ -30,6 +30,7 @@ impl Plan {
 
     /// Leaves the nearest behind the offset, in order.
     pub(super) fn keep_nearest(&self, candidates: &mut Vec<Candidate>) {
+        self.lap(Phase::Search);
         self.keep_first(candidates);
         candidates.drain(..self.search.offset.min(candidates.len()));
     }
@@ -50,6 +51,8 @@ impl Plan {
     /// The rows of a query's answer; none if there is no room for them, which whoever puts
     /// the answers together looks at.
     pub(super) fn hits(&self, output: &Output<'_>, candidates: &[Candidate]) -> QueryHits {
+        // Groups and pages search and merge in rounds, which all count as searching.
+        self.lap(if matches!(self.kind, Kind::Nearest) { Phase::Merge } else { Phase::Search });
         let source_of = |found: &Candidate| source(&self.view, found.segment, found.row);
         ask_disk(&output.wanted, candidates.iter().map(source_of), Stage::Places);
         let sizes = candidates.iter().map(|found| output.wanted.size(source_of(found)));
@@ -58,6 +61,7 @@ impl Plan {
         ask_disk(&output.wanted, sources.clone(), Stage::Contents);
         let scores = candidates.iter().map(|found| output.comparer.score(found.key)).collect();
         let rows = fetch(&self.live.info.spec.schema, &output.wanted, sources);
+        self.lap(Phase::Columns);
         QueryHits { rows, scores, groups: Vec::new(), next: None }
     }
 

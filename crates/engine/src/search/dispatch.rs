@@ -60,7 +60,9 @@ impl Dispatcher<'_> {
         let nanos = plan.pool_nanos(share.as_ref());
         if let Some(share) = share.take_if(|_| nanos <= plan.resources.inline_nanos_max()) {
             let time = Duration::from_nanos(nanos);
-            return match self.queues.searches.enter(&plan.live.info.database, time) {
+            let entered =
+                self.queues.searches.enter(&plan.resources.quotas.tenant(&plan.live.info), time);
+            return match entered {
                 Ok(permit) => plan.run_with_gpus(share, Threads::One, permit, done),
                 Err(overloaded) => done(Err(overloaded.into())),
             };
@@ -96,7 +98,8 @@ impl Request {
 
     fn ticket(&self, nanos: u64, node: Option<usize>) -> Ticket {
         let (collection, cancel) = (Arc::clone(&self.live.info), self.cancel.clone());
-        Ticket { collection, nanos, pool: Pool::Search(node), cancel }
+        let (quotas, stopwatch) = (Arc::clone(&self.resources.quotas), self.stopwatch.clone());
+        Ticket { collection, quotas, stopwatch, nanos, pool: Pool::Search(node), cancel }
     }
 }
 

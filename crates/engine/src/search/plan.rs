@@ -4,7 +4,7 @@ use super::threads::Threads;
 use super::{Plan, Request};
 use vicinal_planner::{Prediction, SearchPlan};
 use vicinal_segment::{Passing, SegmentPlan, SegmentView};
-use vicinal_types::{Error, ErrorKind, Result, Stopped};
+use vicinal_types::{Error, ErrorKind, Phase, Result, Stopped};
 
 impl Request {
     /// About how long it takes to find the rows that pass.
@@ -20,12 +20,21 @@ impl Request {
         let per_query: u64 = parts.iter().map(|part| part.nanos).sum();
         let searching = per_query.saturating_mul(self.query_count() as u64);
         let estimated_nanos = searching.saturating_add(self.columns_nanos());
+        self.lap(Phase::Plan);
         Ok(Plan { request: self, parts, estimated_nanos })
     }
 
     fn plan_segment(&self, at: usize) -> Result<SegmentPlan> {
         let segment = &self.view.segments[at];
-        match self.cancel.check().map_err(Error::from).and_then(|()| self.passing(segment)) {
+        let lap = |phase| {
+            if self.filter.is_some() {
+                self.lap(phase);
+            }
+        };
+        lap(Phase::Plan);
+        let passing = self.cancel.check().map_err(Error::from).and_then(|()| self.passing(segment));
+        lap(Phase::Filter);
+        match passing {
             Ok(passing) => {
                 Ok(SegmentPlan::new(&self.candidates(segment, &passing).best(), passing))
             }

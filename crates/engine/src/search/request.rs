@@ -65,7 +65,8 @@ impl Request {
                 question.passed_over = Some(paging.passed_over(view.segments.len()));
             }
         }
-        Ok(Self { room: resources.room(), resources, live, view, search, kind, question, queries })
+        let room = resources.room();
+        Ok(Self { room, stopwatch: None, resources, live, view, search, kind, question, queries })
     }
 }
 

@@ -141,7 +141,9 @@ impl Plan {
         };
         Arc::ptr_eq(&self.view, &other.view)
             && Arc::ptr_eq(&self.live, &other.live)
-            && self.column == other.column
+            // A key with limits pays for its own scans.
+&& Arc::ptr_eq(&self.resources, &other.resources)
+&& self.column == other.column
             && (self.k, self.search.offset) == (other.k, other.search.offset)
             && self.search.effort == other.search.effort
             && self.search.columns == other.search.columns

@@ -219,6 +219,8 @@ fn is_refusal(kind: ErrorKind) -> bool {
         | ErrorKind::Unavailable
         | ErrorKind::Deadline
         | ErrorKind::Cancelled
+        | ErrorKind::Unauthenticated
+        | ErrorKind::Denied
         | ErrorKind::Corrupt
         | ErrorKind::Internal => false,
     }

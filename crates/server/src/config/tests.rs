@@ -256,3 +256,24 @@ fn insecure_allows_other_addresses() {
     ]);
     assert!(Config::load(None, env).expect("allowed").server.insecure);
 }
+
+#[test]
+fn other_addresses_need_credentials_or_a_directory_that_may_have_users() {
+    let mut config = Config::default();
+    config.server.address = "0.0.0.0:7878".parse().expect("an address");
+    let directory = tempfile::tempdir().expect("a directory");
+    config.storage.directory = directory.path().to_owned();
+    assert!(config.check().is_err());
+    let identity = directory.path().join(vicinal_storage::IDENTITY_FILE);
+    vicinal_storage::replace_file(&vicinal_storage::FileDisk, &identity, b"").expect("written");
+    assert!(config.check().is_ok() && config.check_without_users().is_err());
+    config.auth.required = super::AuthRequired::Always;
+    assert!(config.check_without_users().is_ok());
+}
+
+#[test]
+fn halves_of_tls_and_jwt_are_refused() {
+    check_refused("SERVER__TLS__KEY", "a.pem", "server.tls", "both `certificate` and `key`");
+    check_refused("HTTP__TLS__CLIENTS", "Required", "http.tls", "needs `client_ca`");
+    check_refused("AUTH__JWT__ISSUER", "idp", "auth.jwt", "`keys_file`");
+}

@@ -43,11 +43,11 @@ use vicinal_types::{CollectionId, ColumnId, DatabaseId, RequestId};
 pub const VERSION: u16 = 1;
 
 /// What this node is able to apply.
-pub const FEATURE_LEVEL: u32 = 4;
+pub const FEATURE_LEVEL: u32 = 5;
 
 /// The first version of Vicinal that has a feature level, for each level from 1 on. A new level
 /// gets the version that is released next. Those of the first release have zeros.
-const SINCE: [[u8; 3]; FEATURE_LEVEL as usize] = [[0; 3]; 4];
+const SINCE: [[u8; 3]; FEATURE_LEVEL as usize] = [[0; 3], [0; 3], [0; 3], [0; 3], [0, 5, 0]];
 
 const FORMAT: Range<usize> = 0..2;
 const KIND: usize = FORMAT.end;

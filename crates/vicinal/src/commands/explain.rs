@@ -86,7 +86,10 @@ fn headline(said: &ExplainResponse) -> String {
     if said.in_result_cache {
         return format!("the result cache has the answer for column `{}`", said.vector_column);
     }
-    let cost = said.predicted.unwrap_or_default();
+    let Some(cost) = said.predicted else {
+        let (column, placed) = (&said.vector_column, placed(said));
+        return format!("by column `{column}`, {placed}; your row rule hides costs and work");
+    };
     let mut line = format!(
         "{} of each segment by column `{}`, {}: predicted {}, {} of CPU, {} read",
         output::count(said.k.into()),

@@ -106,6 +106,10 @@ fn space_json(of: &CollectionStats) -> serde_json::Value {
 
 fn print_tables(stats: &StatsResponse) -> Result<(), Failure> {
     let StatsResponse { version, isa, .. } = stats;
+    if stats.memory.is_none() {
+        output::note("the figures of the whole server need the right `read` on `*`");
+        return print_collections(&stats.collections);
+    }
     let up = indicatif::HumanDuration(std::time::Duration::from_secs(stats.uptime_s));
     let cpu_s = stats.cpu_us as f64 / 1e6;
     let connections = stats.connections;

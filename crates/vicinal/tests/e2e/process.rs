@@ -283,6 +283,11 @@ impl Server {
         self.process.ended()
     }
 
+    /// SIGHUP.
+    pub(crate) fn hang_up(&self) {
+        kill_process(Pid::from_child(&self.process.child), Signal::HUP).expect("a process of ours");
+    }
+
     /// Stops the server in order.
     #[track_caller]
     pub(crate) fn stop(self) -> Ended {

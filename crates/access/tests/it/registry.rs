@@ -1,0 +1,111 @@
+//! Users, keys, roles and their stored form.
+
+use std::sync::Arc;
+use vicinal_access::{Grant, Key, Object, Principal, Registry, Right, RowRule, Scope, User};
+use vicinal_types::{Error, Result};
+
+/// Records as version 0.5.0 stores them. They never change.
+const STORED: [&str; 3] = [
+    r#"{"role":{"name":"tenant","grants":[{"right":"write","scope":"shop/*","rows":{"grammar":null,"text":"tenant = {claim_tenant}"}}]}}"#,
+    r#"{"user":{"name":"ada","profile":{"roles":["admin"],"claims":{}},"password_hash":null,"certificate_names":["ada.test"]}}"#,
+    r#"{"key":{"name":"acme","profile":{"roles":["tenant"],"claims":{"tenant":{"text":"a' or 'b"}}},"limits":{"cpu_share":0.5},"created_us":1,"expires_us":100,"id":"0123456789ab","sha256":[181,38,184,175,7,10,243,142,90,236,191,223,50,130,58,254,175,205,212,50,64,124,27,52,247,64,105,245,176,177,161,198],"previous":null}}"#,
+];
+const STORED_KEY: &str = "vk_0123456789ab_example";
+
+fn stored() -> Registry {
+    Registry::read(STORED).expect("the records of 0.5.0")
+}
+
+fn grant(right: Right, scope: &str, rows: Option<&str>) -> Grant {
+    let rows = rows.map(|text| RowRule::parse(text).expect("a rule"));
+    Grant { right, scope: scope.parse().expect("a scope"), rows }
+}
+
+#[track_caller]
+fn says<T>(outcome: Result<T, impl Into<Error>>, expected: &str) {
+    let error = outcome.err().expect(expected).into().to_string();
+    assert!(error.contains(expected), "{error}");
+}
+
+#[test]
+fn stored_records_are_read_and_written_unchanged() {
+    let mut registry = stored();
+    registry.put_key(Key::clone(registry.key("acme").unwrap())).unwrap();
+    registry.put_user(User::clone(registry.user("ada").unwrap())).unwrap();
+    registry
+        .grant("tenant", grant(Right::Write, "shop/*", Some("tenant = {claim_tenant}")))
+        .unwrap();
+    let edits = registry.take_edits();
+    assert_eq!(
+        ["role/tenant", "user/ada", "key/acme"].map(|name| edits[name].as_deref()),
+        STORED.map(Some)
+    );
+    let later = STORED[1].replace(r#""name""#, r#""is_locked":true,"name""#);
+    says(Registry::read([later.as_str()]), "start the version that wrote it");
+}
+
+#[test]
+fn grants_add_up_and_a_missing_claim_grants_nothing() {
+    let mut registry = stored();
+    registry.grant("tenant", grant(Right::Read, "shop/docs", Some("is_public"))).unwrap();
+    registry.grant("tenant", grant(Right::Read, "shop/prices", None)).unwrap();
+    registry.grant("tenant", grant(Right::Read, "docs", Some("team != {claim_team}"))).unwrap();
+    let principal =
+        Principal::new(registry.caller_of_key(STORED_KEY, 0).unwrap(), Arc::new(registry));
+    let rows = |right, database, name| {
+        let rule = principal.rows(right, Object::Collection(database, name));
+        rule.map(|rule| rule.map_or("all".to_owned(), |rule| rule.expression.to_string()))
+    };
+    assert_eq!(rows(Right::Read, "shop", "docs").unwrap(), "tenant = {claim_tenant} or is_public");
+    assert_eq!(rows(Right::Write, "shop", "docs").unwrap(), "tenant = {claim_tenant}");
+    assert_eq!(rows(Right::Read, "shop", "prices").unwrap(), "all");
+    says(rows(Right::Manage, "shop", "docs"), "lacks the right `manage` on `shop/docs`");
+    says(rows(Right::Read, "shop2", "docs"), "lacks the right");
+    says(rows(Right::Read, "", "docs"), "needs the claim `team`");
+}
+
+#[test]
+fn a_key_ends_by_rotation_expiry_and_drop() {
+    let mut registry = stored();
+    let mut key = Key::clone(registry.key("acme").unwrap());
+    let new = key.rotate(Some(50)).unwrap();
+    registry.put_key(key).unwrap();
+    assert!(registry.caller_of_key(STORED_KEY, 49).is_ok());
+    says(registry.caller_of_key(STORED_KEY, 50), "was rotated");
+    let caller = registry.caller_of_key(new.expose(), 99).unwrap();
+    says(registry.caller_of_key(new.expose(), 100), "has expired");
+    for end in 0..new.expose().len() {
+        says(registry.caller_of_key(&new.expose()[..end], 0), "mistyped");
+    }
+    registry.drop_key("acme").unwrap();
+    says(registry.caller_of_key(new.expose(), 0), "is not known");
+    assert!(registry.current(&caller).is_none());
+    assert_eq!(format!("{new:?}"), "…");
+}
+
+#[test]
+fn wrong_changes_are_refused_and_change_nothing() {
+    let mut registry = stored();
+    let ada = User::clone(registry.user("ada").unwrap());
+    says(registry.add_user(ada.clone()), "exists");
+    says(
+        registry.add_user(User { name: "bob@example.com".into(), ..ada }),
+        "belongs to user `ada`",
+    );
+    says(registry.add_user(User { name: "bob".into(), ..User::default() }), "needs a password");
+    says(registry.drop_role("tenant"), "key `acme` has the role");
+    says(registry.drop_role("admin"), "built in");
+    says(registry.drop_key(STORED_KEY), "not the key itself");
+    says(registry.grant("x", grant(Right::Manage, "*", Some("true"))), "read or write");
+    says(registry.revoke("tenant", Right::Read, &Scope::Everything), "has no grant");
+    says(RowRule::parse("a = {tenant}"), "{claim_tenant}");
+    for scope in ["", "*/docs", "a/b/c", "doc*"] {
+        says(scope.parse::<Scope>(), "a scope is");
+    }
+    for share in [f64::NAN, -1.0, 1.5] {
+        let mut key = Key::clone(registry.key("acme").unwrap());
+        key.limits.cpu_share = Some(share);
+        says(registry.put_key(key), "cpu_share");
+    }
+    assert!(registry.take_edits().is_empty());
+}

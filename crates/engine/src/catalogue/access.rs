@@ -1,0 +1,81 @@
+//! The records of users, keys and roles. The catalogue stores them without reading them.
+//!
+//! The server checks a change and makes its hashes before it is proposed. The command names the
+//! version that it was checked against, so applying it is deterministic and loses no other change.
+
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use vicinal_types::{Error, Result};
+
+/// New texts by name. None removes a record.
+pub(crate) type AccessEdits = BTreeMap<String, Option<String>>;
+
+/// Named texts with a version. Clones are cheap.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(from = "Stored", into = "Stored")]
+pub struct AccessRecords {
+    version: u64,
+    texts: Arc<BTreeMap<Arc<str>, Arc<str>>>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Stored {
+    version: u64,
+    records: BTreeMap<String, String>,
+}
+
+impl AccessRecords {
+    /// Returns the number of changes so far.
+    pub fn version(&self) -> u64 {
+        self.version
+    }
+
+    /// Lists the records.
+    pub fn texts(&self) -> impl Iterator<Item = &str> {
+        self.texts.values().map(Arc::as_ref)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.texts.is_empty()
+    }
+
+    pub(super) fn was_never_changed(&self) -> bool {
+        self.version == 0
+    }
+
+    pub(super) fn apply(&mut self, version: u64, edits: AccessEdits) -> Result<()> {
+        if version != self.version {
+            return Err(Error::conflict("users, keys or roles were changed meanwhile; try again"));
+        }
+        self.version += 1;
+        let texts = Arc::make_mut(&mut self.texts);
+        for (name, text) in edits {
+            match text {
+                Some(text) => texts.insert(name.into(), text.into()),
+                None => texts.remove(name.as_str()),
+            };
+        }
+        Ok(())
+    }
+}
+
+impl std::fmt::Debug for AccessRecords {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_set().entries(self.texts.keys()).finish()
+    }
+}
+
+impl From<Stored> for AccessRecords {
+    fn from(stored: Stored) -> Self {
+        let texts = stored.records.into_iter().map(|(name, text)| (name.into(), text.into()));
+        Self { version: stored.version, texts: Arc::new(texts.collect()) }
+    }
+}
+
+impl From<AccessRecords> for Stored {
+    fn from(all: AccessRecords) -> Self {
+        let records = all.texts.iter().map(|(name, text)| (name.to_string(), text.to_string()));
+        Self { version: all.version, records: records.collect() }
+    }
+}

@@ -1,0 +1,132 @@
+//! Turns a caller's row rule into ordinary filters and conditions.
+//!
+//! A read gets one filter made of the rule and its own. Caches, cursors and partial indexes are
+//! keyed by that filter, so tenants never share them by mistake. A write gets the rule as a
+//! condition, which is evaluated when the write is applied. The log needs nothing new for that.
+
+use vicinal_filter::{ColumnRef, Columns, Expression, Filter, Node, NodeKind, Operator, RowFilter};
+use vicinal_segment::columns::ids_to_array;
+use vicinal_shard::command::CheckedRows;
+use vicinal_shard::{Missing, Selection, Update, UpsertCondition, Write};
+use vicinal_types::{CollectionSpec, Error, Result};
+
+/// A row rule that fits a collection.
+pub(crate) struct RowRule<'a> {
+    rule: &'a RowFilter,
+    checked: Filter,
+    spec: &'a CollectionSpec,
+    now: i64,
+}
+
+impl<'a> RowRule<'a> {
+    /// # Errors
+    /// `Denied` if the rule does not fit, for example because its column was dropped.
+    pub(crate) fn new(
+        rule: &'a RowFilter,
+        spec: &'a CollectionSpec,
+        now_micros: u64,
+    ) -> Result<Self> {
+        let now = i64::try_from(now_micros).unwrap_or(i64::MAX);
+        match Filter::new(&rule.expression, &spec.schema, &rule.parameters, now) {
+            Ok(checked) => Ok(Self { rule, checked, spec, now }),
+            Err(error) => Err(Error::denied(format!(
+                "your row rule does not fit collection `{}`, so ask an admin to change the role or your claims: {error}",
+                spec.name
+            ))),
+        }
+    }
+
+    /// Returns a filter for the rows that pass both the rule and the request's filter.
+    pub(crate) fn and(&self, filter: Option<&RowFilter>) -> Result<RowFilter> {
+        let Some(filter) = filter else { return Ok(self.rule.clone()) };
+        // Checked alone first, so that an error points into the caller's own text.
+        Filter::new(&filter.expression, &self.spec.schema, &filter.parameters, self.now)?;
+        // The two sides get different prefixes. Otherwise a parameter could stand in for a claim.
+        let sides = [("r_", self.rule), ("f_", filter)];
+        let roots = sides.map(|(prefix, side)| prefixed(side.expression.root(), prefix));
+        let parameters = sides.into_iter().flat_map(|(prefix, side)| {
+            side.parameters
+                .iter()
+                .map(move |(name, value)| (format!("{prefix}{name}"), value.clone()))
+        });
+        let expression = Expression::new(Node::call(Operator::And, roots.into()))?;
+        Ok(RowFilter { expression, parameters: parameters.collect() })
+    }
+
+    /// Returns the write limited to the caller's rows. Two kinds need more when they are encoded:
+    /// new rows need [`check_new`](Self::check_new), and a delete by id needs the
+    /// [`condition`](Self::condition).
+    pub(crate) fn restrict(&self, write: Write) -> Result<Write> {
+        Ok(match write {
+            Write::Insert(_) | Write::Delete(_) => write,
+            Write::Upsert(rows) => Write::UpsertIf(rows, self.condition()),
+            Write::UpsertIf(rows, UpsertCondition { filter, missing }) => {
+                let filter = Some(self.and(filter.as_ref())?);
+                Write::UpsertIf(rows, UpsertCondition { filter, missing })
+            }
+            Write::DeleteWhere(filter) => Write::DeleteWhere(self.and(Some(&filter))?),
+            Write::Update(update) => {
+                self.check_update(&update)?;
+                let rows = match update.rows {
+                    Selection::Ids(ids) => Selection::IdsIf(ids, self.and(None)?),
+                    Selection::IdsIf(ids, filter) => {
+                        Selection::IdsIf(ids, self.and(Some(&filter))?)
+                    }
+                    Selection::Where(filter) => Selection::Where(self.and(Some(&filter))?),
+                };
+                Write::Update(Update { rows, ..update })
+            }
+        })
+    }
+
+    /// The rule as a condition on the existing rows of a write's ids.
+    pub(crate) fn condition(&self) -> UpsertCondition {
+        UpsertCondition { filter: Some(self.rule.clone()), missing: Missing::Insert }
+    }
+
+    /// Refuses the whole batch unless every row passes, with its defaults filled in.
+    pub(crate) fn check_new(&self, rows: &CheckedRows) -> Result<()> {
+        let unfit = |error| Error::internal("a row rule cannot be evaluated").caused_by(error);
+        let mut columns = Columns::new(rows.ids.len());
+        columns.insert(ColumnRef::Id, ids_to_array(&rows.ids)).map_err(unfit)?;
+        for (id, array) in &rows.scalars {
+            columns.insert(ColumnRef::Column(*id), array.clone()).map_err(unfit)?;
+        }
+        let passing = self.checked.evaluate(&columns, None, &mut |_| None).map_err(unfit)?;
+        match (0..).take(rows.ids.len()).find(|row| !passing.contains(*row)) {
+            None => Ok(()),
+            Some(row) => Err(Error::denied(format!(
+                "row {row} of the batch does not pass your row rule `{}`, so nothing was written",
+                self.rule.expression
+            ))),
+        }
+    }
+
+    /// An update of a column that the rule reads could hand a row to another tenant.
+    fn check_update(&self, update: &Update) -> Result<()> {
+        let is_set = |id| {
+            update.scalars.iter().any(|(set, _)| *set == id)
+                || update.vectors.iter().any(|(set, _)| *set == id)
+        };
+        let names = self.rule.expression.column_names();
+        let mut read = names.iter().filter_map(|name| self.spec.schema.column(name));
+        match read.find(|column| is_set(column.id)) {
+            None => Ok(()),
+            Some(column) => Err(Error::denied(format!(
+                "your row rule reads column `{}`, so an update cannot set it; upsert the whole row",
+                column.name
+            ))),
+        }
+    }
+}
+
+fn prefixed(node: &Node, prefix: &str) -> Node {
+    match node.kind() {
+        NodeKind::Parameter(name) => Node::parameter(format!("{prefix}{name}")),
+        NodeKind::Call(operator, operands) => Node::call(
+            *operator,
+            operands.iter().map(|operand| prefixed(operand, prefix)).collect(),
+        ),
+        NodeKind::Column(_) | NodeKind::Value(_) => node.clone(),
+    }
+}

@@ -1,0 +1,52 @@
+//! The terms on which one caller uses a collection.
+
+use crate::resources::Resources;
+use std::sync::Arc;
+use vicinal_filter::RowFilter;
+use vicinal_types::{Quota, Result, Stopwatch};
+
+/// Applies to all reads and writes of rows through one [handle](crate::CollectionHandle).
+#[derive(Clone, Default)]
+pub struct Terms {
+    /// Rows that do not pass count as not there, and new rows must pass.
+    pub rule: Option<Arc<RowFilter>>,
+    /// Is charged beside the quotas of the collection and its database.
+    pub key: Option<KeyQuota>,
+    /// Gets the times of the phases.
+    pub stopwatch: Option<Arc<Stopwatch>>,
+}
+
+/// The rates of one key and their use so far. Clones share them.
+#[derive(Clone)]
+pub struct KeyQuota {
+    limits: Quota,
+    /// Those of the node, with the key's meter among the quotas.
+    pub(crate) resources: Arc<Resources>,
+}
+
+impl KeyQuota {
+    pub(crate) fn new(of_node: &Resources, name: &str, limits: Quota) -> Self {
+        let mut resources = of_node.clone();
+        resources.quotas =
+            Arc::new(of_node.quotas.with_key(name, limits, of_node.pools.search_threads()));
+        Self { limits, resources: Arc::new(resources) }
+    }
+
+    /// Returns the limits that it was made with.
+    pub fn limits(&self) -> Quota {
+        self.limits
+    }
+
+    /// Lets a request in whose size is not known yet.
+    ///
+    /// # Errors
+    /// `Exhausted` naming the key and the limit, with the time to wait.
+    pub fn admit(&self) -> Result<()> {
+        self.resources.quotas.admit_key()
+    }
+
+    /// Charges the bytes of a request once they have arrived.
+    pub fn charge_bytes(&self, bytes: u64) {
+        self.resources.quotas.charge_key_bytes(bytes);
+    }
+}

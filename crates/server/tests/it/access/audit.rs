@@ -1,0 +1,92 @@
+//! The views of a request's record: audit lines and phase times.
+
+use super::{Guarded, on, write_file};
+use crate::serving::nearest;
+use serde_json::Value;
+use std::path::Path;
+use std::sync::Arc;
+use vicinal_api::v1::{self, Right};
+use vicinal_storage::{Disk as _, FileDisk};
+use vicinal_types::SystemClock;
+
+fn lines(folder: &Path) -> Vec<String> {
+    let mut names = FileDisk.list(folder).unwrap();
+    names.retain(|name| name.ends_with(".jsonl"));
+    names.sort();
+    let text: String =
+        names.iter().map(|name| std::fs::read_to_string(folder.join(name)).unwrap()).collect();
+    let short = |line| {
+        let line: Value = serde_json::from_str(line).unwrap();
+        let fields = ["caller", "action", "outcome", "object", "detail", "rows", "trace_id"];
+        let values = fields.iter().filter_map(|name| line.get(name)).map(Value::to_string);
+        values.collect::<Vec<_>>().join(" ").replace('"', "")
+    };
+    text.lines().map(short).collect()
+}
+
+#[tokio::test]
+async fn changes_refusals_and_chosen_collections_are_on_disk_before_a_change_is_answered() {
+    let it = Guarded::start(Arc::new(SystemClock), |config| {
+        config.audit.writes = vec!["docs".parse().unwrap()];
+        config.audit.reads = vec!["others".parse().unwrap()];
+    })
+    .await;
+    let app = it.with_key(&it.key("app", &[on(Right::Write, "docs")]).await).await;
+    app.collection("docs").delete([1, 2, 77]).await.unwrap();
+    app.collection("docs").count().await.unwrap();
+    app.collection("others").count().await.unwrap_err();
+    app.collection("a\nb").count().await.unwrap_err();
+    it.admin.collection("others").get([1], &[]).await.unwrap();
+    let mut traced = tonic::Request::new(nearest(0.0, 1));
+    let parent = "00-0123456789abcdef0123456789abcdef-0123456789abcdef-01";
+    traced.metadata_mut().insert("traceparent", parent.parse().unwrap());
+    it.server.search().search(traced).await.unwrap_err();
+    let absent =
+        v1::CreateSnapshotRequest { collections: vec!["absent".into()], ..Default::default() };
+    it.admin.create_snapshot(absent, |_| {}).await.unwrap_err();
+    it.admin.collection("docs").drop_column("word").await.unwrap();
+    let expected = [
+        "anybody Rows.Insert OK default/docs 10",
+        "anybody Access.CreateKey OK key root: roles [admin], claims []",
+        "key:root Access.GrantRight OK role app: write on default/docs, all rows",
+        "key:root Access.CreateKey OK key app: roles [app], claims []",
+        "key:app Rows.Delete OK default/docs 2",
+        "key:app Rows.Count PERMISSION_DENIED default/others",
+        "key:app Rows.Count PERMISSION_DENIED default/?",
+        "key:root Rows.Get OK default/others 0",
+        "Search.Search UNAUTHENTICATED missing 0123456789abcdef0123456789abcdef",
+        "key:root Snapshots.CreateSnapshot NOT_FOUND default/*",
+        "key:root Collections.DropColumn OK default/docs column word",
+    ];
+    assert_eq!(lines(&it.server.directory.path().join("data/audit")), expected);
+}
+
+#[tokio::test]
+async fn a_log_that_cannot_be_written_stops_no_admin_and_says_later_what_it_lost() {
+    let it = Guarded::start(Arc::new(SystemClock), |config| {
+        FileDisk.create_dir_all(&config.storage.directory).unwrap();
+        write_file(&config.storage.directory.join("audit"), "a file in the folder's place");
+    })
+    .await;
+    let folder = it.server.directory.path().join("data/audit");
+    FileDisk.remove(&folder).unwrap();
+    it.key("next", &[]).await;
+    let lines = lines(&folder);
+    assert!(lines.len() == 2 && lines.concat().contains("1 lines were not written"), "{lines:?}");
+}
+
+#[tokio::test]
+async fn searches_report_all_their_phases() {
+    let it = Guarded::start(Arc::new(SystemClock), |_| {}).await;
+    let search = it.admin.collection("docs").search(&[0.0; 4]).filter("year > 2");
+    search.clone().group_by("year", 1).send().await.unwrap();
+    search.send().await.unwrap();
+    for (_, phase) in vicinal_types::Phase::ALL {
+        let series = format!(
+            "vicinal_request_phase_seconds_count{{rpc=\"Search.Search\",phase=\"{phase}\"}}"
+        );
+        // A record ends a moment after its answer.
+        let appears = async { while !it.server.http("/metrics").await.1.contains(&series) {} };
+        tokio::time::timeout(std::time::Duration::from_secs(30), appears).await.expect(phase);
+    }
+}
