@@ -18,6 +18,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("filter", &["types"]),
     ("index", &["types", "distance"]),
     ("scalar", &["types", "filter"]),
+    ("access", &["types", "storage", "filter"]),
     ("planner", &["types"]),
     ("machine", &["types", "distance", "storage", "exec", "planner"]),
     ("cluster", &["types", "storage"]),
@@ -40,7 +41,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         "server",
         &[
             "types", "api", "distance", "storage", "exec", "filter", "index", "scalar", "planner",
-            "machine", "cluster", "gpu", "engine",
+            "machine", "cluster", "gpu", "engine", "access",
         ],
     ),
     ("gpu", &["types", "distance", "storage", "index"]),
@@ -52,7 +53,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         "vicinal",
         &[
             "types", "distance", "storage", "filter", "index", "planner", "server", "client",
-            "files", "terminal", "bench",
+            "files", "terminal", "bench", "access",
         ],
     ),
     // Tests of several crates, in folders of tests/.

@@ -89,6 +89,11 @@ fn no_module_is_a_grab_bag() {
 }
 
 #[test]
+fn secrets_have_a_type_that_does_not_print() {
+    check_rust(words::bare_secrets);
+}
+
+#[test]
 fn no_statement_asserts_nothing() {
     check_rust(words::idle_matches);
 }

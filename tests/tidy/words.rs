@@ -51,6 +51,19 @@ pub(crate) fn idle_matches(path: &str, text: &str) -> Vec<Offence> {
     found
 }
 
+/// Fields and parameters that own a secret as a plain `String`, which `Debug` would print.
+pub(crate) fn bare_secrets(path: &str, text: &str) -> Vec<Offence> {
+    let is_bare = |line: &str| {
+        let kinds = ["String,", "Option<String>,", "Vec<u8>,", "String }"];
+        ["secret", "password", "token", "api_key", "private_key"]
+            .iter()
+            .any(|name| kinds.iter().any(|kind| line.contains(&format!("{name}: {kind}"))))
+    };
+    let masked = mask(text);
+    let bare = (1..).zip(masked.lines()).filter(|(_, line)| is_bare(line));
+    bare.map(|(line, _)| Offence::new(path, line, "use `vicinal_access::Secret`")).collect()
+}
+
 /// Tests that do not run and code that is not written.
 pub(crate) fn unfinished(path: &str, text: &str) -> Vec<Offence> {
     let masked = mask(text);
@@ -148,6 +161,12 @@ fn each_line(path: &str, text: &str, rule: impl Fn(&str) -> Option<String>) -> V
 mod tests {
     use super::*;
     use crate::offence::lines;
+
+    #[test]
+    fn secret_in_a_string_is_found() {
+        assert_eq!(bare_secrets("a.rs", "struct A { password: String }").len(), 1);
+        assert!(bare_secrets("a.rs", "struct A { password: Secret }").is_empty());
+    }
 
     #[test]
     fn idle_matches_is_found_and_a_value_is_not() {
