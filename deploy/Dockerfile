@@ -3,9 +3,9 @@
 #   docker build -f deploy/Dockerfile -t vicinal .
 #   docker run -p 7878:7878 -p 7879:7879 -v vicinal:/data -e VICINAL_SERVER__INSECURE=true vicinal
 #
-# There are no users and passwords yet: whoever reaches the ports can read and
-# write everything. The image therefore does not set VICINAL_SERVER__INSECURE;
-# without it the server refuses to listen beyond loopback and says so.
+# That server is open to everybody who reaches the ports, so the image does not set
+# VICINAL_SERVER__INSECURE itself. With VICINAL_AUTH__REQUIRED=always instead, the first
+# start writes an admin key to /data/admin.key. See docs/access.md.
 
 FROM rust:1.95.0-slim-bookworm AS build
 WORKDIR /src

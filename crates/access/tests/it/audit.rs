@@ -1,5 +1,7 @@
 //! The chain of the audit log under edits, rotation and crashes.
 
+#![expect(clippy::unwrap_used, reason = "a failure in a helper is a failure of its test")]
+
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use vicinal_access::{AuditEntry, AuditLog, AuditOptions, AuditReport, verify_audit};

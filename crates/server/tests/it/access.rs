@@ -1,5 +1,7 @@
 //! A server that asks for credentials.
 
+#![expect(clippy::unwrap_used, reason = "a failure in a helper is a failure of its test")]
+
 mod audit;
 mod callers;
 mod rights;

@@ -1,5 +1,7 @@
 //! Users, keys and TLS from the command line, across restarts, and without leaks.
 
+#![expect(clippy::unwrap_used, reason = "a failure in a helper is a failure of its test")]
+
 use crate::process::{Server, Setup, names, until, vicinal, write_file};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
