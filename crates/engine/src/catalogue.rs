@@ -16,6 +16,7 @@ mod state;
 
 pub(crate) use access::AccessEdits;
 pub use access::AccessRecords;
+pub(crate) use declaration::AddedIndex;
 pub(crate) use engines::{available, check_engines, check_some_engines};
 pub(crate) use groups::{Group, Outcome};
 pub(crate) use names::LiveCollection;

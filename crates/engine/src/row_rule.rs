@@ -4,11 +4,13 @@
 //! keyed by that filter, so tenants never share them by mistake. A write gets the rule as a
 //! condition, which is evaluated when the write is applied. The log needs nothing new for that.
 
+use arrow_array::{ArrayRef, BooleanArray};
+use std::sync::Arc;
 use vicinal_filter::{ColumnRef, Columns, Expression, Filter, Node, NodeKind, Operator, RowFilter};
 use vicinal_segment::columns::ids_to_array;
 use vicinal_shard::command::CheckedRows;
 use vicinal_shard::{Missing, Selection, Update, UpsertCondition, Write};
-use vicinal_types::{CollectionSpec, Error, Result};
+use vicinal_types::{CollectionSpec, ColumnId, Error, Result};
 
 /// A row rule that fits a collection.
 pub(crate) struct RowRule<'a> {
@@ -92,6 +94,11 @@ impl<'a> RowRule<'a> {
         for (id, array) in &rows.scalars {
             columns.insert(ColumnRef::Column(*id), array.clone()).map_err(unfit)?;
         }
+        for (column, _) in self.spec.schema.vectors().filter(|(column, _)| column.vector.nullable) {
+            columns
+                .insert(ColumnRef::Column(column.id), presence(rows, column.id))
+                .map_err(unfit)?;
+        }
         let passing = self.checked.evaluate(&columns, None, &mut |_| None).map_err(unfit)?;
         match (0..).take(rows.ids.len()).find(|row| !passing.contains(*row)) {
             None => Ok(()),
@@ -118,6 +125,14 @@ impl<'a> RowRule<'a> {
             ))),
         }
     }
+}
+
+/// A vector column as a filter reads it: null in the rows without a vector.
+fn presence(rows: &CheckedRows, column: ColumnId) -> ArrayRef {
+    let given = rows.vectors.iter().find(|(id, _)| *id == column);
+    let of_row =
+        |row| given?.1.nulls.as_ref().is_none_or(|nulls| !nulls.contains(row)).then_some(true);
+    Arc::new((0..).take(rows.ids.len()).map(of_row).collect::<BooleanArray>())
 }
 
 fn prefixed(node: &Node, prefix: &str) -> Node {

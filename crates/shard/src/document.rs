@@ -17,10 +17,14 @@ use vicinal_types::{Error, Result};
 pub const VERSION: u32 = 1;
 
 /// The features that this program has, of those that documents may need.
-const FEATURES: [Feature; 1] = [ACCESS];
+const FEATURES: [Feature; 2] = [ACCESS, VECTOR_OPTIONS];
 
 /// An older program would ignore them and serve everybody.
 pub const ACCESS: Feature = Feature { feature: "users, keys and roles", since: "0.5.0" };
+
+/// Vector columns that are nullable, or declared as the default.
+pub const VECTOR_OPTIONS: Feature =
+    Feature { feature: "nullable and default vector columns", since: "0.5.0" };
 
 /// Something in a document that older programs must not ignore.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]

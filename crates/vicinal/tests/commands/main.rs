@@ -17,7 +17,7 @@ fn text(bytes: &[u8]) -> &str {
 }
 
 /// Commands that are run, as one writes them behind `vicinal`.
-const COMMANDS: [&str; 19] = [
+const COMMANDS: [&str; 22] = [
     "",
     "serve",
     "demo",
@@ -32,6 +32,9 @@ const COMMANDS: [&str; 19] = [
     "drop",
     "flush",
     "stats",
+    "users create",
+    "keys create",
+    "roles grant",
     "tune",
     "bench ann",
     "bench gpu",

@@ -4,6 +4,7 @@ mod access;
 mod columns;
 mod damage;
 mod errors;
+mod export;
 mod filters;
 mod flow;
 mod golden;
@@ -19,4 +20,5 @@ mod snapshots;
 mod tune;
 
 mod message;
+mod models;
 mod process;

@@ -21,7 +21,7 @@ fn needed(service: &str, method: &str) -> Right {
         ("Access", "WhoAmI" | "ChangePassword") => Right::Unspecified,
         ("Access", _) => Right::Admin,
         (_, "Search" | "SearchBatch" | "Explain" | "Get" | "Count" | "Scroll" | "Aggregate")
-        | (_, "DescribeCollection" | "ListCollections" | "ListAliases") => Right::Read,
+        | (_, "Export" | "DescribeCollection" | "ListCollections" | "ListAliases") => Right::Read,
         (_, "Insert" | "Upsert" | "Update" | "Delete" | "Flush") => Right::Write,
         ("Collections" | "Snapshots" | "Trials", _) | (_, "Stats") => Right::Manage,
         _ => panic!("say which right {service}.{method} needs"),
@@ -167,7 +167,7 @@ async fn every_rpc_refuses_nobody_a_lower_right_and_the_right_elsewhere() {
             walked += 1;
         }
     }
-    assert!(walked >= 46, "{walked}");
+    assert!(walked >= 47, "{walked}");
 }
 
 #[tokio::test]

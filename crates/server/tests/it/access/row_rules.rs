@@ -11,7 +11,7 @@ use vicinal_api::v1::{self, Right};
 use vicinal_client::{
     Client, Code, Collection, Explain, Filter, FilterValue, FlushUntil, Ids, Rows, Value,
 };
-use vicinal_types::SystemClock;
+use vicinal_types::{ElementType, Metric, SystemClock, VectorType};
 
 const WORDS: [&str; 3] = ["acme", "bolt", "x' or 'a' = 'a"];
 const IDS: i64 = 40;
@@ -114,6 +114,10 @@ fn rows(table: &Table) -> Rows {
 
 async fn content(collection: &Collection) -> Table {
     let rows = collection.get((0..IDS).collect::<Vec<_>>(), &["**"]).await.unwrap();
+    table(&rows)
+}
+
+fn table(rows: &Rows) -> Table {
     let Ids::Int(ids) = rows.ids() else { panic!("ids are integers") };
     let row = |(at, id): (usize, &i64)| {
         let Some(Value::Int(year)) = rows.value("year", at) else { panic!("a year") };
@@ -151,6 +155,11 @@ async fn reads(client: &Client, name: &str, filter: &Filter) -> Vec<String> {
             say(&page);
         }
     }
+    let (mut export, mut exported) = (collection.export().await.unwrap(), Table::new());
+    while let Some(page) = export.next_page().await.unwrap() {
+        exported.extend(table(&page));
+    }
+    say(&(export.row_count(), exported));
     let groups = collection.aggregate().filter(filter.clone()).group_by("word");
     say(&groups.figure(v1::Function::Sum, "year").order(v1::GroupOrder::Key).send().await.unwrap());
     said
@@ -289,4 +298,23 @@ async fn tenants_do_not_share_request_ids() {
         it.server.rows().delete(request).await.unwrap();
         assert_eq!(it.admin.collection("docs").count().await.unwrap(), left);
     }
+}
+
+#[tokio::test]
+async fn a_rule_may_ask_whether_a_row_has_a_vector() {
+    let (it, keys) = tenants().await;
+    let kind = VectorType::new(1, ElementType::F32, Metric::L2).unwrap();
+    let column = vicinal_client::VectorSpec::new("extra", kind).nullable();
+    it.admin.collection("docs").add_vector_column(column).await.unwrap();
+    it.grant("tenant", ruled("extra is not null")).await;
+    let docs = it.with_key(&keys[0]).await.collection("docs");
+    let bare = rows(&Table::from([(20, Row { word: None, year: 1, place: 1.0 })]));
+    fails(docs.insert(bare.clone()).await, Code::PermissionDenied, "row 0");
+    docs.insert(bare.vectors("extra", &[1.0])).await.unwrap();
+    fails(
+        docs.update(Rows::new([20]).vectors("extra", &[2.0])).await,
+        Code::PermissionDenied,
+        "`extra`",
+    );
+    assert_eq!(docs.delete([1, 20]).await.unwrap().deleted, 1);
 }
