@@ -4,13 +4,11 @@
 //! keyed by that filter, so tenants never share them by mistake. A write gets the rule as a
 //! condition, which is evaluated when the write is applied. The log needs nothing new for that.
 
-use arrow_array::{ArrayRef, BooleanArray};
-use std::sync::Arc;
 use vicinal_filter::{ColumnRef, Columns, Expression, Filter, Node, NodeKind, Operator, RowFilter};
 use vicinal_segment::columns::ids_to_array;
 use vicinal_shard::command::CheckedRows;
 use vicinal_shard::{Missing, Selection, Update, UpsertCondition, Write};
-use vicinal_types::{CollectionSpec, ColumnId, Error, Result};
+use vicinal_types::{CollectionSpec, Error, Result};
 
 /// A row rule that fits a collection.
 pub(crate) struct RowRule<'a> {
@@ -59,6 +57,14 @@ impl<'a> RowRule<'a> {
     /// new rows need [`check_new`](Self::check_new), and a delete by id needs the
     /// [`condition`](Self::condition).
     pub(crate) fn restrict(&self, write: Write) -> Result<Write> {
+        // The conditions of writes cannot ask whether a row has a vector.
+        let is_read = |id| self.checked.columns().contains(&ColumnRef::Column(id));
+        if let Some((column, _)) = self.spec.schema.vectors().find(|(of, _)| is_read(of.id)) {
+            return Err(Error::denied(format!(
+                "your row rule tests the vector column `{}`, so it allows only reads",
+                column.name
+            )));
+        }
         Ok(match write {
             Write::Insert(_) | Write::Delete(_) => write,
             Write::Upsert(rows) => Write::UpsertIf(rows, self.condition()),
@@ -94,11 +100,6 @@ impl<'a> RowRule<'a> {
         for (id, array) in &rows.scalars {
             columns.insert(ColumnRef::Column(*id), array.clone()).map_err(unfit)?;
         }
-        for (column, _) in self.spec.schema.vectors().filter(|(column, _)| column.vector.nullable) {
-            columns
-                .insert(ColumnRef::Column(column.id), presence(rows, column.id))
-                .map_err(unfit)?;
-        }
         let passing = self.checked.evaluate(&columns, None, &mut |_| None).map_err(unfit)?;
         match (0..).take(rows.ids.len()).find(|row| !passing.contains(*row)) {
             None => Ok(()),
@@ -111,10 +112,7 @@ impl<'a> RowRule<'a> {
 
     /// An update of a column that the rule reads could hand a row to another tenant.
     fn check_update(&self, update: &Update) -> Result<()> {
-        let is_set = |id| {
-            update.scalars.iter().any(|(set, _)| *set == id)
-                || update.vectors.iter().any(|(set, _)| *set == id)
-        };
+        let is_set = |id| update.scalars.iter().any(|(set, _)| *set == id);
         let names = self.rule.expression.column_names();
         let mut read = names.iter().filter_map(|name| self.spec.schema.column(name));
         match read.find(|column| is_set(column.id)) {
@@ -125,14 +123,6 @@ impl<'a> RowRule<'a> {
             ))),
         }
     }
-}
-
-/// A vector column as a filter reads it: null in the rows without a vector.
-fn presence(rows: &CheckedRows, column: ColumnId) -> ArrayRef {
-    let given = rows.vectors.iter().find(|(id, _)| *id == column);
-    let of_row =
-        |row| given?.1.nulls.as_ref().is_none_or(|nulls| !nulls.contains(row)).then_some(true);
-    Arc::new((0..).take(rows.ids.len()).map(of_row).collect::<BooleanArray>())
 }
 
 fn prefixed(node: &Node, prefix: &str) -> Node {

@@ -55,6 +55,19 @@ fn with_key(server: &Server, key: &str) -> Command {
     command
 }
 
+/// A server with TLS and tokens that logs and audits all it can.
+fn talkative(desk: &Desk, key_set: &str) -> Setup {
+    Setup::new(desk.folder.path())
+        .with("LOG__LEVEL", "trace")
+        .with("SERVER__TLS__CERTIFICATE", desk.folder.path().join("tls.pem").display())
+        .with("SERVER__TLS__KEY", desk.folder.path().join("tls.key").display())
+        .with("AUTH__JWT__KEYS_FILE", desk.put("jwks.json", key_set))
+        .with("AUTH__JWT__ISSUER", "idp")
+        .with("AUTH__JWT__AUDIENCE", "db")
+        .with("AUDIT__READS", r#"["*"]"#)
+        .with("AUDIT__WRITES", r#"["*"]"#)
+}
+
 fn offline() -> Command {
     vicinal([""; 0])
 }
@@ -117,15 +130,7 @@ fn planted_secrets_turn_up_nowhere() {
     let mut desk = Desk::new();
     let tls_key = desk.certify();
     let key_set = format!(r#"{{"keys":[{{"kty":"oct","k":"{PLANTED}"}}]}}"#);
-    let setup = Setup::new(desk.folder.path())
-        .with("LOG__LEVEL", "trace")
-        .with("SERVER__TLS__CERTIFICATE", desk.folder.path().join("tls.pem").display())
-        .with("SERVER__TLS__KEY", desk.folder.path().join("tls.key").display())
-        .with("AUTH__JWT__KEYS_FILE", desk.put("jwks.json", &key_set))
-        .with("AUTH__JWT__ISSUER", "idp")
-        .with("AUTH__JWT__AUDIENCE", "db")
-        .with("AUDIT__READS", r#"["*"]"#)
-        .with("AUDIT__WRITES", r#"["*"]"#);
+    let setup = talkative(&desk, &key_set);
     let mut logs = setup.clone().with("SERVER__TLS__KEY", &tls_key).refused().lines;
     logs.extend(setup.clone().with("AUTH__JWT__KEYS_FILE", &key_set).refused().lines);
     logs.extend(setup.clone().with("AUTH__REQUIRED", "always").start().stop().lines);

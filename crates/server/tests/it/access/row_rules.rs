@@ -301,7 +301,7 @@ async fn tenants_do_not_share_request_ids() {
 }
 
 #[tokio::test]
-async fn a_rule_may_ask_whether_a_row_has_a_vector() {
+async fn a_rule_that_tests_a_vector_allows_only_reads() {
     let (it, keys) = tenants().await;
     let kind = VectorType::new(1, ElementType::F32, Metric::L2).unwrap();
     let column = vicinal_client::VectorSpec::new("extra", kind).nullable();
@@ -309,12 +309,9 @@ async fn a_rule_may_ask_whether_a_row_has_a_vector() {
     it.grant("tenant", ruled("extra is not null")).await;
     let docs = it.with_key(&keys[0]).await.collection("docs");
     let bare = rows(&Table::from([(20, Row { word: None, year: 1, place: 1.0 })]));
-    fails(docs.insert(bare.clone()).await, Code::PermissionDenied, "row 0");
-    docs.insert(bare.vectors("extra", &[1.0])).await.unwrap();
-    fails(
-        docs.update(Rows::new([20]).vectors("extra", &[2.0])).await,
-        Code::PermissionDenied,
-        "`extra`",
-    );
-    assert_eq!(docs.delete([1, 20]).await.unwrap().deleted, 1);
+    let full = bare.vectors("extra", &[1.0]);
+    fails(docs.insert(full.clone()).await, Code::PermissionDenied, "only reads");
+    it.admin.collection("docs").insert(full).await.unwrap();
+    fails(docs.delete([1, 20]).await, Code::PermissionDenied, "only reads");
+    assert_eq!(docs.count().await.unwrap(), 1);
 }
