@@ -18,6 +18,7 @@ pub(super) fn description(
     }
 }
 
+/// Zeroes the work of a search, which grows with the number of all rows.
 pub(super) fn search(answer: &mut v1::SearchBatchResponse) {
     if let Some(report) = &mut answer.report {
         (report.segments, report.scanned_segments, report.distances) = (0, 0, 0);
