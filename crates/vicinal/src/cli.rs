@@ -106,15 +106,15 @@ enum Command {
     Snapshot(snapshot::Args),
 
     /// Add, change and list users.
-    #[command(subcommand)]
+    #[command(subcommand, after_help = users::EXAMPLES)]
     Users(users::Command),
 
     /// Make, limit, rotate and list the keys of programs.
-    #[command(subcommand)]
+    #[command(subcommand, after_help = keys::EXAMPLES)]
     Keys(keys::Command),
 
     /// Give rights to roles, on all rows or on some.
-    #[command(subcommand)]
+    #[command(subcommand, after_help = roles::EXAMPLES)]
     Roles(roles::Command),
 
     /// Show who you are to the server, and your rights.
@@ -122,7 +122,7 @@ enum Command {
     Whoami(whoami::Args),
 
     /// Check the audit log.
-    #[command(subcommand)]
+    #[command(subcommand, after_help = audit::EXAMPLES)]
     Audit(audit::Command),
 
     /// Check every checksum and invariant of a data directory that no server uses.

@@ -8,7 +8,7 @@ use vicinal_access::{AuditReport, verify_audit};
 use vicinal_server::AuditConfig;
 use vicinal_storage::FileDisk;
 
-const VERIFY: &str = "\
+pub(crate) const EXAMPLES: &str = "\
 Examples:
   vicinal audit verify --data-dir data
   vicinal audit verify --dir /var/log/vicinal --json
@@ -19,7 +19,7 @@ check with --anchor. That also detects a log that was rewritten as a whole.";
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum Command {
     /// Find lines that were changed, moved or cut.
-    #[command(after_help = VERIFY)]
+    #[command(after_help = EXAMPLES)]
     Verify(Args),
 }
 

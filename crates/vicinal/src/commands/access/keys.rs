@@ -8,6 +8,11 @@ use serde_json::json;
 use vicinal_client::proto;
 use vicinal_filter::print_timestamp;
 
+pub(crate) const EXAMPLES: &str = "\
+Examples:
+  vicinal keys create root --role admin
+  vicinal keys list";
+
 const CREATE: &str = "\
 Examples:
   vicinal keys create root --role admin

@@ -7,6 +7,11 @@ use crate::output::{self, Align, Grid};
 use serde_json::json;
 use vicinal_client::proto;
 
+pub(crate) const EXAMPLES: &str = "\
+Examples:
+  vicinal roles grant analyst read --on words
+  vicinal roles list";
+
 const GRANT: &str = "\
 Examples:
   vicinal roles grant analyst read --on 'shop/*'

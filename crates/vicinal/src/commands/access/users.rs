@@ -10,6 +10,11 @@ use std::path::PathBuf;
 use vicinal_client::proto;
 use vicinal_terminal::credentials::new_password;
 
+pub(crate) const EXAMPLES: &str = "\
+Examples:
+  vicinal users create ada --role admin
+  vicinal users list";
+
 const CREATE: &str = "\
 Examples:
   vicinal users create ada --role admin                 asks for a password
