@@ -17,7 +17,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
-use vicinal_client::{Client, Code, Collection, Effort, Filter, Retry};
+use vicinal_client::{Code, Collection, Effort, Filter, Retry};
 use vicinal_files::{Matrix, Role, VectorFile};
 use vicinal_terminal::connection::{Target, block_on};
 use vicinal_terminal::failure::Failure;
@@ -189,7 +189,8 @@ pub(super) async fn connect(target: &Target, count: u32) -> Result<Vec<Collectio
     let mut clients = Vec::new();
     for _ in 0..count {
         // A failure is to be counted, not to be hidden by a second attempt.
-        let builder = Client::builder().database(&connection.database).retry(Retry::NEVER);
+        let builder =
+            connection.credentials.builder()?.database(&connection.database).retry(Retry::NEVER);
         let client = builder.connect(&connection.address).await?;
         clients.push(client.collection(&target.collection));
     }

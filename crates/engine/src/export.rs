@@ -84,7 +84,7 @@ impl Export {
 
     /// Reads a page on a pool, or none after the last row. A refused page can be asked for again.
     pub fn page(&self, from: ExportPlace, cancel: Cancel, done: Done<Option<ExportPage>>) {
-        if let Err(error) = self.engine.quotas().admit_cpu(self.collection()) {
+        if let Err(error) = self.reading.quotas.admit_cpu(self.collection()) {
             return done(Err(error));
         }
         // A quarter is left for the names of the columns and their null flags.

@@ -1,5 +1,6 @@
 //! The commands and their help.
 
+use crate::commands::access::{audit, keys, roles, users, whoami};
 use crate::commands::{
     aggregate, apply, calibrate, count, delete, demo, describe, drop, explain, export, flush, get,
     health, import, inspect, list, machine, scroll, search, serve, snapshot, stats, tune, update,
@@ -109,6 +110,26 @@ enum Command {
     #[command(after_help = snapshot::EXAMPLES)]
     Snapshot(snapshot::Args),
 
+    /// Add, change and list users.
+    #[command(subcommand, after_help = users::EXAMPLES)]
+    Users(users::Command),
+
+    /// Make, limit, rotate and list the keys of programs.
+    #[command(subcommand, after_help = keys::EXAMPLES)]
+    Keys(keys::Command),
+
+    /// Give rights to roles, on all rows or on some.
+    #[command(subcommand, after_help = roles::EXAMPLES)]
+    Roles(roles::Command),
+
+    /// Show who you are to the server, and your rights.
+    #[command(after_help = whoami::EXAMPLES)]
+    Whoami(whoami::Args),
+
+    /// Check the audit log.
+    #[command(subcommand, after_help = audit::EXAMPLES)]
+    Audit(audit::Command),
+
     /// Check every checksum and invariant of a data directory that no server uses.
     #[command(after_help = verify::EXAMPLES)]
     Verify(verify::Args),
@@ -153,6 +174,11 @@ impl Cli {
             Command::Flush(args) => flush::run(&args),
             Command::Stats(args) => stats::run(&args),
             Command::Health(args) => health::run(&args),
+            Command::Users(args) => users::run(&args),
+            Command::Keys(args) => keys::run(&args),
+            Command::Roles(args) => roles::run(&args),
+            Command::Whoami(args) => whoami::run(&args),
+            Command::Audit(args) => audit::run(&args),
             Command::Verify(args) => verify::run(&args),
             Command::Snapshot(args) => snapshot::run(&args),
             Command::Machine(args) => machine::run(&args),

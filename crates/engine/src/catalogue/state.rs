@@ -6,6 +6,7 @@ mod restore;
 
 pub(crate) use restore::Restored;
 
+use super::access::{AccessEdits, AccessRecords};
 use super::database_name;
 use super::declaration::{self, AddedIndex, StoredSpec};
 use super::schemas::{ColumnDrops, declared_schema, with_column, without_column};
@@ -73,6 +74,8 @@ pub(crate) enum CatalogueCommand {
     SetAlias { database: String, alias: String, collection: String },
     /// Removes an alias.
     DropAlias { database: String, alias: String },
+    /// Changes users, keys and roles, if they are still at that version.
+    Access { version: u64, edits: AccessEdits },
 }
 
 impl CatalogueCommand {
@@ -80,6 +83,8 @@ impl CatalogueCommand {
     pub(crate) fn makes_room(&self) -> bool {
         match self {
             Self::Drop { .. } | Self::DropColumn { .. } | Self::DropAlias { .. } => true,
+            // A leaked key must be revoked on a full disk, too.
+            Self::Access { .. } => true,
             Self::Create { .. }
             | Self::Restore { .. }
             | Self::Alter { .. }
@@ -101,6 +106,7 @@ pub(crate) enum CatalogueOutcome {
     /// What the alias pointed at before.
     AliasSet(Option<String>),
     AliasDropped,
+    AccessChanged,
 }
 
 /// The documents.
@@ -121,6 +127,8 @@ pub(crate) struct State {
     collections: BTreeMap<CollectionId, SharedEntry>,
     /// Database, alias, collection name.
     aliases: BTreeMap<String, BTreeMap<String, String>>,
+    #[serde(default, skip_serializing_if = "AccessRecords::was_never_changed")]
+    pub(super) access: AccessRecords,
     /// Oldest first.
     requests: Vec<(RequestId, CatalogueOutcome)>,
     #[serde(flatten)]
@@ -218,6 +226,7 @@ impl Default for State {
             databases: BTreeMap::from([(database_name("").to_owned(), DatabaseId(0))]),
             collections: BTreeMap::new(),
             aliases: BTreeMap::new(),
+            access: AccessRecords::default(),
             requests: Vec::new(),
             later: Later::new(),
         }
@@ -238,8 +247,9 @@ impl State {
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
+        let access = (!self.access.is_empty()).then_some(document::ACCESS);
         let needs = self.collections.values().filter_map(|entry| declaration::needs(&entry.spec));
-        document::encode_document(self, needs).into_bytes()
+        document::encode_document(self, needs.chain(access)).into_bytes()
     }
 
     pub(crate) fn applied(&self) -> LogPosition {
@@ -295,6 +305,9 @@ impl State {
                 self.set_alias(&database, alias, collection)
             }
             CatalogueCommand::DropAlias { database, alias } => self.drop_alias(&database, &alias),
+            CatalogueCommand::Access { version, edits } => {
+                self.access.apply(version, edits).map(|()| CatalogueOutcome::AccessChanged)
+            }
         }?;
         if let Some(request) = request {
             self.requests.push((request, outcome.clone()));

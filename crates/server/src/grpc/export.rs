@@ -67,6 +67,7 @@ impl Api {
             collection.export(&rows, cancel.cancel().clone(), done);
         });
         let export: Export = export.await?;
+        call.note_rows(export.row_count());
         let spec = Some(convert::spec_out(&export.collection().spec));
         let head =
             v1::ExportResponse { spec, row_count: export.row_count(), missing_rows, rows: None };
