@@ -108,7 +108,8 @@ impl Client {
         Some(proto::WriteOptions { request_id: id.to_vec(), timeout_ms: 0 })
     }
 
-    fn request_id(&self) -> RequestId {
+    /// Draws the id that makes a write happen once, however often it is sent.
+    pub fn request_id(&self) -> RequestId {
         RequestId(self.draw(|random| random.random()))
     }
 
@@ -163,6 +164,15 @@ impl Client {
 
     pub(crate) fn answer_error(&self, reason: impl Into<String>) -> Error {
         Error::Answer { address: self.address().to_owned(), reason: reason.into() }
+    }
+
+    pub(crate) async fn dynamic_stub(&self) -> Result<tonic::client::Grpc<Channel>, Status> {
+        let bytes = self.shared.message_bytes;
+        let mut stub = tonic::client::Grpc::new(self.shared.channel.clone())
+            .max_decoding_message_size(bytes)
+            .max_encoding_message_size(bytes);
+        stub.ready().await.map_err(|error| Status::from_error(error.into()))?;
+        Ok(stub)
     }
 
     pub(crate) fn collections_stub(&self) -> proto::collections_client::CollectionsClient<Channel> {

@@ -39,6 +39,7 @@
 
 mod connect;
 mod credentials;
+mod dynamic;
 mod error;
 mod retry;
 
@@ -61,6 +62,7 @@ mod convert;
 pub use aggregate::{Aggregate, Group, Groups};
 pub use collection::{Apply, Collection, FlushUntil, Partial};
 pub use connect::{Client, ClientBuilder};
+pub use dynamic::{Answers, Method, MethodError};
 pub use error::{Error, Result};
 pub use filter::{Filter, FilterValue};
 pub use retry::Retry;
