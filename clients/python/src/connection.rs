@@ -1,0 +1,130 @@
+//! Connections and the calls on them.
+
+use crate::call::Call;
+use crate::codec::DynamicCodec;
+use crate::error;
+use crate::message::{self, Answer};
+use crate::runtime::ProcessBound;
+use prost_reflect::{DescriptorPool, DynamicMessage, Kind, MethodDescriptor, Value};
+use pyo3::prelude::*;
+use std::collections::HashMap;
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
+use tonic::codegen::http::uri::PathAndQuery;
+use vicinal_client::{Answers, Client, MethodError, Retry};
+
+/// The methods of the API, by names like `Rows/Count`.
+static ROUTES: LazyLock<HashMap<String, Route>> = LazyLock::new(|| {
+    let pool = DescriptorPool::decode(vicinal_api::DESCRIPTORS).expect("the build made them");
+    let mut routes = HashMap::new();
+    for service in pool.services() {
+        for method in service.methods() {
+            routes.insert(format!("{}/{}", service.name(), method.name()), Route::new(method));
+        }
+    }
+    routes
+});
+
+/// A connection to a server. It is made again when it breaks.
+#[pyclass(frozen, module = "vicinal._native")]
+pub(crate) struct Connection(ProcessBound<Client>);
+
+/// The answers of a streaming call.
+#[pyclass(frozen, module = "vicinal._native")]
+pub(crate) struct Stream(ProcessBound<Arc<tokio::sync::Mutex<Answers<DynamicMessage>>>>);
+
+/// The attributes of `vicinal._settings.Settings`.
+#[derive(FromPyObject)]
+pub(crate) struct Settings {
+    address: String,
+    timeout: Option<f64>,
+    retries: u32,
+    key: Option<String>,
+    user: Option<String>,
+    password: Option<String>,
+    ca: Option<String>,
+    certificate: Option<String>,
+    certificate_key: Option<String>,
+    allow_plaintext: bool,
+}
+
+struct Route {
+    method: MethodDescriptor,
+    path: PathAndQuery,
+    is_write: bool,
+}
+
+/// Returns a call whose result is a connection.
+#[pyfunction]
+pub(crate) fn connect(py: Python<'_>, settings: Settings) -> PyResult<Call> {
+    let timeout = settings.timeout.map(Duration::try_from_secs_f64).transpose();
+    let timeout = timeout.map_err(|error| error::invalid(py, format!("`timeout`: {error}")))?;
+    let retry = Retry { retries: settings.retries, ..Retry::default() };
+    let mut builder = Client::builder().timeout(timeout).retry(retry);
+    if let Some(key) = settings.key {
+        builder = builder.key(key);
+    }
+    if let Some((user, password)) = settings.user.zip(settings.password) {
+        builder = builder.password(user, password);
+    }
+    if let Some(pem) = settings.ca {
+        builder = builder.ca(pem);
+    }
+    if let Some(chain) = &settings.certificate {
+        builder = builder.certificate(chain, settings.certificate_key.as_ref().unwrap_or(chain));
+    }
+    if settings.allow_plaintext {
+        builder = builder.allow_plaintext();
+    }
+    Ok(Call::new(async move {
+        match builder.connect(&settings.address).await {
+            Ok(client) => Ok(Connection(ProcessBound::new(client))),
+            Err(error) => Err(MethodError { error, retry_after: None }),
+        }
+    }))
+}
+
+#[pymethods]
+impl Connection {
+    /// Returns a call whose result is the answer, or a stream of answers.
+    fn call(&self, method: &str, request: &Bound<'_, PyAny>) -> PyResult<Call> {
+        let client = self.0.get()?;
+        let unknown = || error::invalid(request.py(), format!("there is no method `{method}`"));
+        let route = ROUTES.get(method).ok_or_else(unknown)?;
+        let mut request = message::request(&route.method.input(), request)?;
+        if route.is_write
+            && let Some(Value::Message(options)) = request.get_field_by_name_mut("options")
+        {
+            let id = client.request_id().0.to_vec();
+            options.set_field_by_name("request_id", Value::Bytes(id.into()));
+        }
+        let request = Arc::new(request);
+        let codec = DynamicCodec { answer: route.method.output() };
+        let method = client.method(route.path.clone(), codec);
+        if !route.method.is_server_streaming() {
+            return Ok(Call::new(async move { method.send(request).await.map(Answer) }));
+        }
+        Ok(Call::new(async move {
+            let answers = method.stream(request).await?;
+            Ok(Stream(ProcessBound::new(Arc::new(answers.into()))))
+        }))
+    }
+}
+
+#[pymethods]
+impl Stream {
+    /// Returns a call whose result is the next answer, or `None` after the last.
+    fn next(&self) -> PyResult<Call> {
+        let answers = Arc::clone(self.0.get()?);
+        Ok(Call::new(async move { Ok(answers.lock().await.next_answer().await?.map(Answer)) }))
+    }
+}
+
+impl Route {
+    fn new(method: MethodDescriptor) -> Self {
+        let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
+        let options = method.input().get_field_by_name("options").map(|field| field.kind());
+        let is_write = matches!(options, Some(Kind::Message(of)) if of.name() == "WriteOptions");
+        Self { method, path: path.parse().expect("names in proto/ are ASCII"), is_write }
+    }
+}

@@ -1,0 +1,30 @@
+//! `vicinal._native`: the Rust client's connection, for the Python package.
+//!
+//! Requests and answers are dictionaries with the fields of `proto/`. The API that users see is
+//! written in Python, and `vicinal/_native.pyi` describes this module to it.
+//!
+//! # Invariants
+//! * No thread waits for the network while it holds the GIL.
+//! * The runtime never takes the GIL, so it cannot hold up a fork or the interpreter's exit.
+//! * A forked child neither uses nor drops the connections of its parent.
+
+mod bell;
+mod call;
+mod codec;
+mod connection;
+mod error;
+mod message;
+mod runtime;
+
+#[pyo3::pymodule(gil_used = true)]
+mod _native {
+    #[pymodule_export]
+    use crate::bell::Bell;
+    #[pymodule_export]
+    use crate::call::Call;
+    #[pymodule_export]
+    use crate::connection::{Connection, Stream, connect};
+
+    #[pymodule_export]
+    const VERSION: &str = env!("CARGO_PKG_VERSION");
+}

@@ -1,0 +1,64 @@
+"""The Python client of Vicinal, a vector database server.
+
+import vicinal
+
+db = vicinal.local()  # or vicinal.connect("127.0.0.1:7878")
+words = db.create("words", vector=vicinal.Vector(2, "cosine"), columns={"word": str})
+words.insert({"id": [1, 2], "vector": [[1, 0], [0, 1]], "word": ["east", "north"]})
+print(words.search([0.9, 0.1], k=1, columns=["word"]))
+"""
+
+from ._asynchronous import AsyncCollection, AsyncDatabase, connect_async
+from ._blocking import Collection, Database, connect
+from ._data.declaration import Column, Vector
+from ._data.rows import Hits, Rows
+from ._local import LocalDatabase, local
+from ._native import VERSION as _VERSION
+from .errors import (
+    AlreadyExists,
+    Cancelled,
+    Conflict,
+    DataLoss,
+    DeadlineExceeded,
+    Error,
+    Internal,
+    InvalidArgument,
+    NotFound,
+    PermissionDenied,
+    ResourceExhausted,
+    Unauthenticated,
+    Unavailable,
+    Unimplemented,
+)
+from .types import Written
+
+__version__: str = _VERSION
+__all__ = [
+    "AlreadyExists",
+    "AsyncCollection",
+    "AsyncDatabase",
+    "Cancelled",
+    "Collection",
+    "Column",
+    "Conflict",
+    "DataLoss",
+    "Database",
+    "DeadlineExceeded",
+    "Error",
+    "Hits",
+    "Internal",
+    "InvalidArgument",
+    "LocalDatabase",
+    "NotFound",
+    "PermissionDenied",
+    "ResourceExhausted",
+    "Rows",
+    "Unauthenticated",
+    "Unavailable",
+    "Unimplemented",
+    "Vector",
+    "Written",
+    "connect",
+    "connect_async",
+    "local",
+]

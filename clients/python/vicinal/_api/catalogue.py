@@ -1,0 +1,102 @@
+"""Collections, their columns and their aliases."""
+
+from typing import Any, Unpack
+
+from .._data.declaration import (
+    Declaration,
+    Vector,
+    collection_message,
+    scalar_message,
+    vector_message,
+)
+from ..errors import NotFound
+from ..types import Applied, Description, Message
+from .handles import CollectionHandle, DatabaseHandle, channel_of, remote_of
+
+
+async def create(self: DatabaseHandle, name: str, declared: Declaration) -> None:
+    await _call(self, "CreateCollection", {"spec": collection_message(name, declared)})
+
+
+async def apply(
+    self: DatabaseHandle,
+    name: str,
+    *,
+    dry_run: bool = False,
+    drop_columns: bool = False,
+    **declared: Unpack[Declaration],
+) -> Applied:
+    """Creates a collection, or changes it to match. It takes the arguments of `create`."""
+    spec = collection_message(name, declared)
+    request: Message = {"spec": spec, "dry_run": dry_run, "drop_columns": drop_columns}
+    applied: Applied = await _call(self, "ApplyCollection", request)
+    return applied
+
+
+async def list_collections(self: DatabaseHandle) -> list[str]:
+    """Returns the names of the collections."""
+    return [found["name"] for found in (await _call(self, "ListCollections", {}))["collections"]]
+
+
+async def drop(self: DatabaseHandle, name: str, *, missing_ok: bool = False) -> None:
+    """Drops a collection with its rows and aliases."""
+    try:
+        await _call(self, "DropCollection", {"collection": name})
+    except NotFound:
+        if not missing_ok:
+            raise
+
+
+async def aliases(self: DatabaseHandle) -> dict[str, str]:
+    """Returns the collection of each alias."""
+    answer = await _call(self, "ListAliases", {})
+    return {found["alias"]: found["collection"] for found in answer["aliases"]}
+
+
+async def set_alias(self: DatabaseHandle, alias: str, collection: str) -> str | None:
+    """Points an alias at a collection, and returns the one that it pointed at before."""
+    answer = await _call(self, "SetAlias", {"alias": alias, "collection": collection})
+    return answer["previous"] or None
+
+
+async def drop_alias(self: DatabaseHandle, alias: str) -> None:
+    """Removes an alias. Its collection stays."""
+    await _call(self, "DropAlias", {"alias": alias})
+
+
+async def describe(self: CollectionHandle) -> Description:
+    """Returns the declaration, the number of rows, and the segments with their indexes."""
+    description: Description = await remote_of(self).call("Collections/DescribeCollection", {})
+    return description
+
+
+async def add_column(self: CollectionHandle, name: str, column: object) -> None:
+    """Adds a `Vector`, a `Column` or a type. Existing rows get its default, or null."""
+    if isinstance(column, Vector):
+        request = {"vector": vector_message(name, column) | {"nullable": True}}
+    else:
+        request = {"column": scalar_message(name, column)}
+    await remote_of(self).call("Collections/AddColumn", request)
+
+
+async def drop_column(self: CollectionHandle, name: str) -> None:
+    """Drops a column and its values."""
+    await remote_of(self).call("Collections/DropColumn", {"column": name})
+
+
+async def flush(self: CollectionHandle, *, wait_indexed: bool = False) -> None:
+    """Seals the growing segments, and can wait until all have their index.
+
+    Writes are durable and searchable without it. It has no time limit.
+    """
+    remote = remote_of(self)
+    await remote.channel.for_long_call().call(
+        "Rows/Flush", remote.fields | {"wait_indexed": wait_indexed}
+    )
+
+
+async def _call(database: DatabaseHandle, method: str, request: Message) -> Any:
+    channel = channel_of(database)
+    return await channel.call(
+        f"Collections/{method}", request | {"database": channel.settings.database}
+    )

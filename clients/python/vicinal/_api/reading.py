@@ -1,0 +1,159 @@
+"""Reads without a query vector. In `columns`, "*" is all scalar columns and "**" adds vectors."""
+
+import re
+from collections.abc import AsyncGenerator
+from typing import Any, Literal
+
+from .._data.encoding import checked_ids, ids_message
+from .._data.frames import column_values
+from .._data.rows import Rows
+from .._data.schema import Schema
+from .._data.values import filter_message, from_message, is_many
+from .._names import listed
+from .._progress import Meter
+from ..errors import Internal, InvalidArgument
+from ..types import Message, Names, Parameters, Progress
+from .handles import CollectionHandle, remote_of
+
+# The server refuses an aggregation with more groups, so this limit never cuts an answer short.
+_GROUPS_MAX = 65_536
+
+
+async def get(
+    self: CollectionHandle, ids: object, *, columns: Names = "*", partial_ok: bool = False
+) -> Rows:
+    """Reads up to 16,384 rows by id, in the given order. Unknown ids are left out."""
+    remote, given = remote_of(self), column_values("ids", ids if is_many(ids) else [ids])
+    request: Message = {"columns": listed(columns), "options": {"partial_ok": partial_ok}}
+
+    async def attempt(schema: Schema) -> Rows:
+        if len(given):
+            wanted = ids_message(checked_ids(given, schema), schema)
+            answer = await remote.call("Rows/Get", request | {"ids": wanted})
+        else:
+            # The server takes no empty list of ids, but the answer should have its columns.
+            answer = await remote.call("Rows/Scroll", request | {"filter": {"text": "false"}})
+        return Rows(answer["rows"], answer, schema)
+
+    return await remote.with_schema(attempt)
+
+
+async def count(
+    self: CollectionHandle, filter: str | None = None, *, parameters: Parameters | None = None
+) -> int:
+    """Counts all rows, or those that pass a filter."""
+    answer = await remote_of(self).call(
+        "Rows/Count", {"filter": filter_message(filter, parameters)}
+    )
+    return int(answer["rows"])
+
+
+async def scroll(
+    self: CollectionHandle,
+    filter: str | None = None,
+    *,
+    parameters: Parameters | None = None,
+    columns: Names = "*",
+    order_by: str | None = None,
+    descending: bool = False,
+    page_rows: int = 1000,
+    partial_ok: bool = False,
+) -> AsyncGenerator[Rows, None]:
+    """Yields pages of rows. Every row that exists from the first page to the last comes once."""
+    remote = remote_of(self)
+    order = {"column": order_by or "id", "direction": "descending" if descending else "ascending"}
+    request: Message = {
+        "filter": filter_message(filter, parameters),
+        "columns": listed(columns),
+        "order_by": order if order_by or descending else None,
+        "limit": page_rows,
+        "options": {"partial_ok": partial_ok},
+    }
+    schema = await remote.fresh_schema()
+    while True:
+        answer = await remote.call("Rows/Scroll", request)
+        if (rows := Rows(answer["rows"], answer, schema)) or rows.missing_rows:
+            yield rows
+        if not answer["next"]:
+            return
+        request["cursor"] = answer["next"]
+
+
+async def export(
+    self: CollectionHandle,
+    filter: str | None = None,
+    *,
+    parameters: Parameters | None = None,
+    progress: Progress = None,
+) -> AsyncGenerator[Rows, None]:
+    """Yields pages with all columns, as the collection was when the first page was asked for."""
+    remote = remote_of(self)
+    channel = remote.channel.for_long_call()
+    stream = await channel.call(
+        "Rows/Export", remote.fields | {"filter": filter_message(filter, parameters)}
+    )
+    try:
+        head = await channel.finish(stream.next())
+        schema, received = Schema(head["spec"]), 0
+        with Meter(progress, self.name, "rows") as meter:
+            while answer := await channel.finish(stream.next()):
+                rows = Rows(answer["rows"], head, schema)
+                received += len(rows)
+                meter.show(received, head["row_count"])
+                yield rows
+    finally:
+        # A traceback would keep the stream, and one of the server's few exports, alive.
+        del stream
+    if received != head["row_count"]:
+        raise Internal(f"an export of {head['row_count']} rows ended after {received}")
+
+
+async def aggregate(
+    self: CollectionHandle,
+    *figures: str,
+    group_by: Names = (),
+    filter: str | None = None,
+    parameters: Parameters | None = None,
+    order: Literal["count", "key"] = "count",
+    limit: int | None = None,
+) -> list[dict[str, Any]]:
+    """Returns a dictionary for each group, with its keys, `count(*)` and the figures.
+
+    A figure is count, min, max, sum or avg of a column, like "avg(price)".
+    Timestamps can be grouped by a unit, like "month(created)".
+    """
+    remote = remote_of(self)
+    keys = {text: _term(text, "time_unit") for text in listed(group_by)}
+    computed = {text: _term(text, "function") for text in figures if text != "count(*)"}
+    for text, figure in computed.items():
+        if "function" not in figure:
+            raise InvalidArgument(f'`{text}` is not a figure; write it like "avg(price)"')
+    request: Message = {
+        "group_by": list(keys.values()),
+        "figures": list(computed.values()),
+        "filter": filter_message(filter, parameters),
+        "order": order,
+        "limit": _GROUPS_MAX if limit is None else limit,
+    }
+    answer, schema = await remote.call("Rows/Aggregate", request), await remote.fresh_schema()
+
+    def named(terms: dict[str, Message], values: list[Message]) -> Message:
+        found: Message = {}
+        for (text, term), value in zip(terms.items(), values, strict=True):
+            column_type = schema.scalars.get(term["column"], {}).get("type")
+            found[text] = from_message(
+                value, None if term.get("function") == "count" else column_type
+            )
+        return found
+
+    return [
+        named(keys, group["keys"]) | {"count(*)": group["rows"]} | named(computed, group["values"])
+        for group in answer["groups"][:limit]
+    ]
+
+
+def _term(text: str, outer: str) -> Message:
+    """Parses `column` or `word(column)`. The word goes into the field `outer`."""
+    if found := re.fullmatch(r"(\w+)\s*\((.*)\)", text.strip()):
+        return {outer: found[1].lower(), "column": found[2].strip()}
+    return {"column": text.strip()}

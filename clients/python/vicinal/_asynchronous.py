@@ -1,0 +1,85 @@
+"""The asyncio client."""
+
+import os
+from collections.abc import Generator
+from typing import Any, Self, Unpack
+
+from ._api import backups, catalogue, reading, searching, writing
+from ._api.handles import CollectionHandle, DatabaseHandle
+from ._channel import AsyncChannel
+from ._data.declaration import Declaration
+from ._settings import resolve
+from .types import ConnectOptions
+
+
+class AsyncCollection(CollectionHandle):
+    """A `Collection` whose methods are awaited. Pages are read with `async for`."""
+
+    describe = catalogue.describe
+    add_column = catalogue.add_column
+    drop_column = catalogue.drop_column
+    flush = catalogue.flush
+
+    insert = writing.insert
+    upsert = writing.upsert
+    update = writing.update
+    update_where = writing.update_where
+    delete = writing.delete
+
+    get = reading.get
+    count = reading.count
+    scroll = reading.scroll
+    export = reading.export
+    aggregate = reading.aggregate
+
+    search = searching.search
+    search_batch = searching.search_batch
+    search_pages = searching.search_pages
+    explain = searching.explain
+
+
+class AsyncDatabase(DatabaseHandle):
+    """A `Database` whose methods are awaited. It is not tied to one event loop."""
+
+    async def create(self, name: str, **declared: Unpack[Declaration]) -> AsyncCollection:
+        """Creates a collection. See `Database.create`."""
+        await catalogue.create(self, name, declared)
+        return self.collection(name)
+
+    def collection(self, name: str) -> AsyncCollection:
+        """Returns a collection by name or alias, without asking whether it exists."""
+        return AsyncCollection(self._channel, name)
+
+    __getitem__ = collection
+
+    apply = catalogue.apply
+    list = catalogue.list_collections
+    drop = catalogue.drop
+    aliases = catalogue.aliases
+    set_alias = catalogue.set_alias
+    drop_alias = catalogue.drop_alias
+
+    create_snapshot = backups.create_snapshot
+    snapshots = backups.snapshots
+    restore_snapshot = backups.restore_snapshot
+    verify_snapshot = backups.verify_snapshot
+    delete_snapshot = backups.delete_snapshot
+
+    async def close(self) -> None:
+        """Closes the connection."""
+        self._channel.close()
+
+    def __await__(self) -> Generator[Any, None, Self]:
+        return self.__aenter__().__await__()
+
+    async def __aenter__(self) -> Self:
+        await self._channel.connection()
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+
+def connect_async(address: str | None = None, **options: Unpack[ConnectOptions]) -> AsyncDatabase:
+    """Like `connect`, for asyncio. It connects on `await`, on `async with`, or at first use."""
+    return AsyncDatabase(AsyncChannel(resolve(address, options, os.environ)))

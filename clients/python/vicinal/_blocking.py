@@ -1,0 +1,148 @@
+"""The blocking client."""
+
+import functools
+import os
+import sys
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator
+from typing import Any, ParamSpec, Self, TypeVar, Unpack
+
+from ._api import backups, catalogue, reading, searching, writing
+from ._api.handles import CollectionHandle, DatabaseHandle
+from ._channel import Channel
+from ._data.declaration import Declaration
+from ._settings import resolve
+from .types import ConnectOptions
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+
+def _run(coroutine: Coroutine[Any, Any, T]) -> T:
+    """Runs an operation on a blocking channel, where it ends in its first step."""
+    try:
+        coroutine.send(None)
+    except StopIteration as stop:
+        result: T = stop.value
+        return result
+    raise AssertionError("a blocking channel never suspends")
+
+
+def _blocking(operation: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, T]:
+    @functools.wraps(operation)
+    def method(*args: P.args, **kwargs: P.kwargs) -> T:
+        return _run(operation(*args, **kwargs))
+
+    return method
+
+
+def _iterating(
+    operation: Callable[P, AsyncGenerator[T, None]],
+) -> Callable[P, Generator[T, None, None]]:
+    @functools.wraps(operation)
+    def method(*args: P.args, **kwargs: P.kwargs) -> Generator[T, None, None]:
+        pages = operation(*args, **kwargs)
+        # A running asyncio loop would adopt the generator, and close it when the loop ends.
+        hooks = sys.get_asyncgen_hooks()
+        sys.set_asyncgen_hooks(None, None)
+        step = pages.asend(None)
+        sys.set_asyncgen_hooks(*hooks)
+        try:
+            while True:
+                yield _run(step)
+                step = pages.asend(None)
+        except StopAsyncIteration:
+            return
+        finally:
+            _run(pages.aclose())
+
+    return method
+
+
+class Collection(CollectionHandle):
+    """A collection. Threads can share it, and it can be passed to other processes."""
+
+    describe = _blocking(catalogue.describe)
+    add_column = _blocking(catalogue.add_column)
+    drop_column = _blocking(catalogue.drop_column)
+    flush = _blocking(catalogue.flush)
+
+    insert = _blocking(writing.insert)
+    upsert = _blocking(writing.upsert)
+    update = _blocking(writing.update)
+    update_where = _blocking(writing.update_where)
+    delete = _blocking(writing.delete)
+
+    get = _blocking(reading.get)
+    count = _blocking(reading.count)
+    scroll = _iterating(reading.scroll)
+    export = _iterating(reading.export)
+    aggregate = _blocking(reading.aggregate)
+
+    search = _blocking(searching.search)
+    search_batch = _blocking(searching.search_batch)
+    search_pages = _iterating(searching.search_pages)
+    explain = _blocking(searching.explain)
+
+
+class Database(DatabaseHandle):
+    """A connection to a database of a server. `db["words"]` is one of its collections."""
+
+    def create(self, name: str, **declared: Unpack[Declaration]) -> Collection:
+        """Creates a collection.
+
+        vector: a `Vector` for the column named "vector".
+        columns: a type, a `Column` or a `Vector` for each further column.
+        id: `int` (the default) or `str`.
+        default_vector: the vector column of searches that name none.
+        ttl: a timestamp column that says when each row expires.
+        segments: when to seal a segment, by `max_rows`, `max_bytes` and `max_interval_s`.
+        """
+        _run(catalogue.create(self, name, declared))
+        return self.collection(name)
+
+    def collection(self, name: str) -> Collection:
+        """Returns a collection by name or alias, without asking whether it exists."""
+        return Collection(self._channel, name)
+
+    __getitem__ = collection
+
+    def __contains__(self, name: str) -> bool:
+        return name in self.list() or name in self.aliases()
+
+    apply = _blocking(catalogue.apply)
+    list = _blocking(catalogue.list_collections)
+    drop = _blocking(catalogue.drop)
+    aliases = _blocking(catalogue.aliases)
+    set_alias = _blocking(catalogue.set_alias)
+    drop_alias = _blocking(catalogue.drop_alias)
+
+    create_snapshot = _blocking(backups.create_snapshot)
+    snapshots = _blocking(backups.snapshots)
+    restore_snapshot = _blocking(backups.restore_snapshot)
+    verify_snapshot = _blocking(backups.verify_snapshot)
+    delete_snapshot = _blocking(backups.delete_snapshot)
+
+    def close(self) -> None:
+        """Closes the connection."""
+        self._channel.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def connect(address: str | None = None, **options: Unpack[ConnectOptions]) -> Database:
+    """Connects to `host:port` or `https://host:port`, by default VICINAL_ADDRESS or 127.0.0.1:7878.
+
+    key, or user and password: the credentials.
+    ca, certificate, certificate_key: PEM files or texts for TLS.
+    allow_plaintext: send credentials to another machine even without TLS.
+    database: the database, by default "default".
+    timeout: seconds for each attempt, by default 30. None is no limit.
+    retries: how often to repeat a call while the server is unavailable, by default 5.
+    """
+    channel = Channel(resolve(address, options, os.environ))
+    _run(channel.connection())
+    return Database(channel)

@@ -1,0 +1,128 @@
+"""The connection behind a database handle, and the two ways to wait on it."""
+
+from __future__ import annotations
+
+import itertools
+import os
+import weakref
+from collections.abc import Awaitable, Generator
+from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
+
+from ._native import Bell, Call, Connection, connect
+from ._settings import Settings
+from .errors import InvalidArgument
+from .types import Message
+
+if TYPE_CHECKING:
+    import asyncio
+
+T = TypeVar("T")
+
+
+class Channel:
+    """A connection whose coroutines block, and so finish without an event loop."""
+
+    def __init__(self, settings: Settings) -> None:
+        self.settings = settings
+        self._connection: Connection | None = None
+        self._process = 0
+        self._is_closed = False
+
+    def __reduce__(self) -> tuple[type[Self], tuple[Settings]]:
+        return type(self), (self.settings,)
+
+    async def finish(self, call: Call[T]) -> T:
+        """Makes a call and returns its result."""
+        return call.wait()
+
+    def start(self, call: Call[T]) -> Started[T]:
+        """Starts a call in the background."""
+        call.start()
+        return Started(call, None)
+
+    async def connection(self) -> Connection:
+        """Returns the connection. A new process makes its own."""
+        if self._is_closed:
+            raise InvalidArgument("the connection was closed; connect again")
+        if self._connection is None or self._process != os.getpid():
+            self._connection = await self.finish(connect(self.settings))
+            self._process = os.getpid()
+        return self._connection
+
+    async def call(self, method: str, request: Message) -> Any:
+        """Calls a method, such as `Rows/Count`."""
+        return await self.finish((await self.connection()).call(method, request))
+
+    def for_long_call(self, *, retries: int | None = None) -> Self:
+        """Returns a separate channel without a time limit.
+
+        A stream that is not read fills the connection's window, which would stall other calls.
+        """
+        retries = self.settings.retries if retries is None else retries
+        channel = type(self)(self.settings._replace(timeout=None, retries=retries))
+        channel._is_closed = self._is_closed
+        return channel
+
+    def close(self) -> None:
+        self._is_closed, self._connection = True, None
+
+
+class AsyncChannel(Channel):
+    """A connection whose coroutines suspend on the running asyncio loop."""
+
+    async def finish(self, call: Call[T]) -> T:
+        return await self.start(call)
+
+    def start(self, call: Call[T]) -> Started[T]:
+        import asyncio
+
+        loop = asyncio.get_running_loop()
+        listener = _listeners.get(loop)
+        if listener is None:
+            listener = _listeners[loop] = _Listener(loop)
+        done: asyncio.Future[None] = loop.create_future()
+        listener.start(call, done)
+        return Started(call, done)
+
+
+class Started(Generic[T]):
+    """A call in the background. Awaiting it gives the result."""
+
+    def __init__(self, call: Call[T], done: Awaitable[None] | None) -> None:
+        self._call, self._done = call, done
+
+    def __await__(self) -> Generator[Any, None, T]:
+        try:
+            if self._done is not None:
+                yield from self._done.__await__()
+            return self._call.wait()
+        finally:
+            self.cancel()
+
+    def cancel(self) -> None:
+        self._call.cancel()
+
+
+class _Listener:
+    """Wakes the tasks of one loop when their calls are done."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._bell = Bell()
+        self._tokens = itertools.count()
+        self._waiting: dict[int, asyncio.Future[None]] = {}
+        loop.add_reader(self._bell.fileno(), self._wake)
+
+    def start(self, call: Call[object], done: asyncio.Future[None]) -> None:
+        token = next(self._tokens)
+        self._waiting[token] = done
+        call.start(self._bell, token)
+
+    def _wake(self) -> None:
+        for token in self._bell.collect():
+            done = self._waiting.pop(token)
+            if not done.cancelled():
+                done.set_result(None)
+
+
+# A loop holds its listener as a reader, so the entry goes away when the loop is closed.
+_listeners: weakref.WeakValueDictionary[object, _Listener] = weakref.WeakValueDictionary()

@@ -1,0 +1,130 @@
+"""Declarations of columns and collections."""
+
+import typing
+from collections.abc import Mapping
+from dataclasses import KW_ONLY, dataclass
+from datetime import datetime
+from types import NoneType, UnionType
+from typing import Any, TypedDict
+
+from .._names import check_keywords
+from ..errors import InvalidArgument
+from ..types import Element, Message, Metric
+from .values import CONVERTERS, MISFITS, is_many, shown
+
+_TYPES: dict[object, str] = {
+    bool: "bool",
+    int: "int64",
+    float: "float64",
+    str: "string",
+    datetime: "timestamp",
+    dict: "json",
+}
+_VALUE_FIELDS: dict[object, str] = {bool: "bool_value", int: "int_value", float: "double_value"}
+
+
+@dataclass(frozen=True)
+class Vector:
+    """A vector column. `index` is a kind like "hnsw", or parameters like {"kind": "hnsw", "m": 32}."""
+
+    dimension: int
+    metric: Metric
+    _: KW_ONLY
+    element: Element = "f32"
+    nullable: bool = False
+    index: str | Mapping[str, object] | None = None
+
+
+@dataclass(frozen=True)
+class Column:
+    """A scalar column.
+
+    `type` is a Python type like `str`, `int | None` or `list[str]`, or a name like "int16".
+    """
+
+    type: object
+    _: KW_ONLY
+    nullable: bool = False
+    default: object = None
+    index: str | None = None
+
+
+class Declaration(TypedDict, total=False):
+    """The keyword arguments of `create` and `apply`."""
+
+    vector: Vector
+    columns: Mapping[str, object]
+    id: type[int] | type[str]
+    default_vector: str
+    ttl: str
+    segments: Mapping[str, int]
+
+
+def collection_message(name: str, declared: Declaration) -> Message:
+    check_keywords(declared, Declaration.__annotations__)
+    columns = list(declared.get("columns", {}).items())
+    if "vector" in declared:
+        columns.insert(0, ("vector", declared["vector"]))
+    vectors = [vector_message(key, of) for key, of in columns if isinstance(of, Vector)]
+    if not vectors:
+        raise InvalidArgument('a collection needs vectors: vector=vicinal.Vector(384, "cosine")')
+    id_type = declared.get("id", int)
+    return {
+        "name": name,
+        "id_type": _TYPES.get(id_type, id_type),
+        "vectors": vectors,
+        "columns": [scalar_message(key, of) for key, of in columns if not isinstance(of, Vector)],
+        "default_vector": declared.get("default_vector"),
+        "ttl": {"column": declared["ttl"]} if "ttl" in declared else None,
+        "segments": dict(declared.get("segments", {})) or None,
+    }
+
+
+def vector_message(name: str, vector: Vector) -> Message:
+    index = {"kind": vector.index} if isinstance(vector.index, str) else vector.index
+    return {
+        "name": name,
+        "dimension": vector.dimension,
+        "metric": "inner_product" if vector.metric.lower() == "ip" else vector.metric,
+        "element": vector.element,
+        "nullable": vector.nullable or None,
+        "index": dict(index) if index else None,
+    }
+
+
+def scalar_message(name: str, declared: object) -> Message:
+    column = declared if isinstance(declared, Column) else Column(declared)
+    of: Any = column.type
+    nullable, is_array = column.nullable, False
+    if typing.get_origin(of) in (UnionType, typing.Union):
+        others = [part for part in typing.get_args(of) if part is not NoneType]
+        if len(others) == 1:
+            of, nullable = others[0], True
+    if typing.get_origin(of) is list:
+        of, is_array = typing.get_args(of)[0], True
+    elif isinstance(of, str) and of.startswith("array<") and of.endswith(">"):
+        of, is_array = of[len("array<") : -1], True
+    kind = _TYPES.get(typing.get_origin(of) or of, getattr(of, "__name__", str(of)).lower())
+    if kind not in CONVERTERS:
+        raise InvalidArgument(
+            f"column `{name}` cannot have the type {column.type!r}; choose from bool, int, float, "
+            f"str, datetime, dict, list[...] or the names {', '.join(CONVERTERS)}"
+        )
+    message: Message = {"name": name, "type": kind, "nullable": nullable, "is_array": is_array}
+    return message | {"index": column.index, "default_value": _default(column.default, message)}
+
+
+def _default(default: object, column: Message) -> Message | None:
+    def single(given: object) -> Message:
+        value = CONVERTERS[column["type"]](given)
+        return {_VALUE_FIELDS.get(value.__class__, "string_value"): value}
+
+    try:
+        if column["is_array"] and is_many(default):
+            return {"list_value": {"values": [single(item) for item in default]}}
+        return None if default is None else single(default)
+    except MISFITS as error:
+        name = column["name"]
+        raise InvalidArgument(
+            f"the default of `{name}` cannot be {shown(default)}: {error}"
+        ) from None

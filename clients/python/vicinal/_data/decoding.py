@@ -1,0 +1,138 @@
+"""Columns of an answer, as numpy arrays, Python values and Arrow arrays."""
+
+from __future__ import annotations
+
+import itertools
+import json
+from typing import Any, NamedTuple
+
+from .._lazy import np, optional
+from ..types import Message
+from .schema import Schema
+from .values import Array, from_microseconds
+
+_PACKED = {"ints": "<i8", "floats": "<f4", "doubles": "<f8", "timestamps": "<M8[us]"}
+_FIELDS = (*_PACKED, "strings", "bools", "json")
+_ELEMENTS = {"f32": "<f4", "f16": "<f2", "bf16": "<u2", "i8": "i1", "u8": "u1", "binary": "u1"}
+
+
+class Decoded(NamedTuple):
+    """A column in Arrow's layout."""
+
+    items: Array
+    """A value or a vector for each row. For arrays, the items of all rows."""
+    nulls: Array | None = None
+    offsets: list[int] | None = None
+    is_json: bool = False
+
+    def to_list(self) -> list[Any]:
+        values: list[Any]
+        if self.items.dtype.kind == "M":
+            values = [from_microseconds(value) for value in self.items.view(np.int64).tolist()]
+        else:
+            values = self.items.tolist()
+        if self.offsets is not None:
+            values = [values[start:end] for start, end in itertools.pairwise(self.offsets)]
+        if self.nulls is not None:
+            values = [
+                None if null else value for value, null in zip(values, self.nulls, strict=True)
+            ]
+        if self.is_json:
+            return [None if text is None else json.loads(text) for text in values]
+        return values
+
+    def to_numpy(self) -> Array:
+        if self.offsets is not None or self.items.dtype.kind == "O":
+            return np.fromiter(self.to_list(), object)
+        if self.nulls is None:
+            return self.items
+        mask = np.zeros(self.items.shape, bool)
+        mask[self.nulls] = True
+        return np.ma.MaskedArray(self.items, mask)
+
+    def with_json_as_text(self) -> Decoded:
+        return self._replace(is_json=False)
+
+    def to_arrow(self) -> Any:
+        pa = optional("pyarrow")
+        of = {"O": pa.string(), "M": pa.timestamp("us", "UTC")}.get(self.items.dtype.kind)
+        if self.items.ndim == 1 and self.offsets is None:
+            return pa.array(self.items, of, mask=self.nulls)
+        items = pa.array(self._portable_items().ravel(), of)
+        mask = None if self.nulls is None else pa.array(self.nulls)
+        if self.offsets is None:
+            return pa.FixedSizeListArray.from_arrays(items, self.items.shape[1], mask=mask)
+        return pa.ListArray.from_arrays(self.offsets, items, mask=mask)
+
+    def to_pandas(self) -> Any:
+        pd = optional("pandas")
+        if self.offsets is not None or self.items.dtype.kind == "O":
+            return pd.Series(self.with_json_as_text().to_numpy())
+        if self.items.ndim == 2:
+            series = pd.Series(list(self.items), dtype=object)
+        elif self.items.dtype.kind == "M":
+            series = pd.Series(self.items).dt.tz_localize("UTC")
+        else:
+            series = pd.Series(self.items if self.nulls is None else pd.array(self.items))
+        return series if self.nulls is None else series.mask(self.nulls, None)
+
+    def to_polars(self) -> Any:
+        pl = optional("polars")
+        is_text = self.items.dtype.kind == "O"
+        series = (
+            pl.Series(self.items.tolist(), dtype=pl.String)
+            if is_text
+            else pl.Series(self._portable_items())
+        )
+        if self.items.dtype.kind == "M":
+            series = series.dt.replace_time_zone("UTC")
+        if self.offsets is not None:
+            return pl.Series(self.to_list(), dtype=pl.List(series.dtype))
+        if self.nulls is None:
+            return series
+        return pl.select(pl.when(pl.Series(~self.nulls)).then(series)).to_series()
+
+    def _portable_items(self) -> Array:
+        """Widens half floats, which DuckDB cannot read."""
+        return self.items.astype(np.float32) if self.items.dtype == np.float16 else self.items
+
+
+def decode_ids(message: Message | None, schema: Schema) -> Array:
+    if not message:
+        return np.empty(0, object if schema.id_type == "string" else np.int64)
+    return _items(message)
+
+
+def decode_column(message: Message, row_count: int, schema: Schema) -> Decoded:
+    nulls = None
+    if any(message["nulls"]):
+        bits = np.frombuffer(message["nulls"], np.uint8)
+        nulls = np.unpackbits(bits, count=row_count, bitorder="little").view(bool)
+    if "vectors" in message:
+        return Decoded(_vectors(message, row_count, schema), nulls)
+    if "arrays" in message:
+        offsets = [0, *itertools.accumulate(message["arrays"]["lengths"])]
+        return Decoded(_items(message["arrays"]), nulls, offsets)
+    return Decoded(_items(message), nulls, is_json="json" in message)
+
+
+def _items(message: Message) -> Array:
+    for field in _FIELDS:
+        if field in message:
+            values = message[field]["values"]
+            if field in _PACKED:
+                return np.frombuffer(values, _PACKED[field])
+            return np.array(values, bool if field == "bools" else object)
+    return np.empty(0, object)
+
+
+def _vectors(message: Message, row_count: int, schema: Schema) -> Array:
+    element = message["vectors"]["element"]
+    array: Array = np.frombuffer(message["vectors"]["packed"], _ELEMENTS[element])
+    if element == "bf16":
+        # numpy has no such type. It is the upper half of a float32.
+        array = (array.astype(np.uint32) << 16).view(np.float32)
+    if row_count:
+        return array.reshape(row_count, -1)
+    dimension: int = schema.vectors.get(message["name"], {}).get("dimension", 0)
+    return array.reshape(0, dimension // 8 if element == "binary" else dimension)

@@ -1,0 +1,173 @@
+"""Columns on their way to the server. Only floats are rounded; other misfits are refused."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any, NamedTuple
+
+from .._lazy import np
+from ..errors import InvalidArgument
+from ..types import Message
+from .schema import Schema
+from .values import CONVERTERS, MISFITS, Array, Values, is_array, is_many, is_null, shown
+
+# For each type: its field in messages, the filler of null rows, and the kinds of numpy arrays
+# that need no check of each value.
+_WIRE: dict[str, tuple[str, object, str]] = {
+    "bool": ("bools", False, "b"),
+    "int8": ("ints", 0, "i"),
+    "int16": ("ints", 0, "i"),
+    "int32": ("ints", 0, "i"),
+    "int64": ("ints", 0, "i"),
+    "float32": ("floats", 0.0, "fiu"),
+    "float64": ("doubles", 0.0, "fiu"),
+    "string": ("strings", "", "U"),
+    "timestamp": ("timestamps", 0, "i"),
+    "json": ("json", "null", "U"),
+}
+
+
+class Encoded(NamedTuple):
+    """A column's message, and about how many bytes it takes."""
+
+    message: Message
+    size: int
+
+
+def checked_ids(ids: Values, schema: Schema) -> list[Any]:
+    if is_array(ids) and ids.ndim == 1 and ids.dtype.kind in _WIRE[schema.id_type][2]:
+        return list(ids.tolist())
+    return _each(ids, CONVERTERS[schema.id_type], lambda _: "an id of this collection")
+
+
+def ids_message(ids: list[Any], schema: Schema) -> Message:
+    return {_WIRE[schema.id_type][0]: {"values": ids}}
+
+
+def encode_column(name: str, values: Values, schema: Schema, ids: Sequence[object] = ()) -> Encoded:
+    """Converts values to their column's type. Errors name the row by `ids`."""
+
+    def place(row: int) -> str:
+        return f"`{name}` of id {shown(ids[row])}" if ids else f"`{name}`"
+
+    if name in schema.vectors:
+        return _vector_column(values, schema.vectors[name], place)
+    column = schema.scalar(name)
+    field, filler, trusted = _WIRE[column["type"]]
+    convert, nulls = CONVERTERS[column["type"]], _nulls(values)
+    message: Message = {"name": name, "nulls": _bitmap(nulls, column, place)}
+
+    def array_items(value: object) -> list[Any]:
+        if not is_many(value):
+            raise TypeError("expected a list")
+        return [convert(item) for item in value]
+
+    if column["is_array"]:
+        arrays = _each(values, lambda value: () if is_null(value) else array_items(value), place)
+        items = [item for array in arrays for item in array]
+        message["arrays"] = {"lengths": [len(array) for array in arrays], field: {"values": items}}
+    else:
+        if is_array(values) and values.dtype.kind == "M" and column["type"] == "timestamp":
+            values = values.astype("M8[us]").view(np.int64)
+        if is_array(values) and values.ndim == 1 and values.dtype.kind in trusted:
+            items = np.where(nulls, np.zeros((), values.dtype), values).tolist()
+        else:
+            items = _each(values, lambda value: filler if is_null(value) else convert(value), place)
+        message[field] = {"values": items}
+    text_size = sum(map(len, items)) if isinstance(filler, str) else 0
+    return Encoded(message, 8 * len(items) + text_size)
+
+
+def numbers(given: Any) -> Array:
+    """Returns one vector or several as an array."""
+    if isinstance(given, bytes):
+        return np.frombuffer(given, np.uint8)
+    try:
+        array = np.asarray(given)
+        if array.dtype.kind == "O":
+            items = array.tolist()
+            array = np.array(items, np.float64)
+    except MISFITS as error:
+        raise InvalidArgument(f"expected vectors of numbers, all of one length: {error}") from None
+    if array.dtype.kind not in "fiub" or array.ndim == 0:
+        raise InvalidArgument(f"expected a vector of numbers, not {shown(given)}")
+    return array
+
+
+def vectors_message(array: Array, column: Message) -> Message:
+    """Packs vectors for a column. The last axis holds the elements."""
+    element, dimension, length = column["element"], column["dimension"], array.shape[-1]
+    if element == "binary" and length * 8 == dimension and array.dtype.kind != "b":
+        array = array if array.dtype == np.int8 else _exactly(array, "uint8", column)
+    elif length != dimension:
+        raise InvalidArgument(
+            f"a vector has {length} dimensions, but column `{column['name']}` takes {dimension}"
+        )
+    elif element == "binary":
+        array = np.packbits(_exactly(array, "bool", column), axis=-1, bitorder="little")
+    elif element in ("i8", "u8"):
+        array = _exactly(array, "int8" if element == "i8" else "uint8", column)
+    elif element != "f16" or array.dtype != np.float16:
+        element, array = "f32", array.astype(np.float32, copy=False)
+    return {"packed": array.ravel().data.cast("B"), "element": element}
+
+
+def _vector_column(values: Values, column: Message, place: Callable[[int], str]) -> Encoded:
+    def one(value: object) -> object:
+        if is_null(value):
+            return None
+        array = numbers(value)
+        if array.ndim != 1:
+            raise ValueError(f"expected one vector, not the shape {array.shape}")
+        # Rows may differ in type, so half floats are widened like all other floats.
+        wide = array.astype(np.float32) if array.dtype == np.float16 else array
+        return vectors_message(wide, column)["packed"]
+
+    nulls = _bitmap(_nulls(values), column, place)
+    if is_array(values) and values.ndim == 2:
+        vectors = vectors_message(numbers(values), column)
+    else:
+        vectors = vectors_message(np.zeros(int(column["dimension"])), column)
+        vectors["packed"] = b"".join(row or vectors["packed"] for row in _each(values, one, place))
+    return Encoded(
+        {"name": column["name"], "vectors": vectors, "nulls": nulls}, len(vectors["packed"])
+    )
+
+
+def _exactly(array: Array, dtype: str, column: Message) -> Array:
+    with np.errstate(invalid="ignore"):
+        converted = array.astype(dtype, copy=False)
+    if converted is not array and (wrong := array[converted != array]).size:
+        name, element = column["name"], column["element"]
+        raise InvalidArgument(f"column `{name}` has {element} elements, which cannot be {wrong[0]}")
+    return converted
+
+
+def _each(values: Values, convert: Callable[[Any], Any], place: Callable[[int], str]) -> list[Any]:
+    converted: list[Any] = []
+    for value in values:
+        try:
+            converted.append(convert(value))
+        except MISFITS as error:
+            raise InvalidArgument(
+                f"{place(len(converted))} cannot be {shown(value)}: {error}"
+            ) from None
+    return converted
+
+
+def _nulls(values: Values) -> Array:
+    if not is_array(values) or values.dtype.kind in "OT":
+        return np.array([is_null(value) for value in values], bool)
+    if values.ndim == 1 and values.dtype.kind in "fM":
+        return np.asarray(np.isnan(values))
+    return np.zeros(len(values), bool)
+
+
+def _bitmap(nulls: Array, column: Message, place: Callable[[int], str]) -> Array | None:
+    if not nulls.any():
+        return None
+    if not column.get("nullable"):
+        raise InvalidArgument(
+            f"{place(int(nulls.argmax()))} is missing, but the column is not nullable"
+        )
+    return np.packbits(nulls, bitorder="little")

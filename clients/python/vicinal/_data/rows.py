@@ -1,0 +1,181 @@
+"""The rows of an answer."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any, overload
+
+from .._lazy import np, optional
+from ..types import Message
+from .decoding import Decoded, decode_column, decode_ids
+from .schema import Schema
+from .values import Array, from_message
+
+if TYPE_CHECKING:
+    import pandas
+    import polars
+    import pyarrow
+    from numpy.typing import NDArray
+
+_SHOWN_ROWS = 20
+_SHOWN_CHARACTERS = 50
+
+
+class Rows:
+    """Rows, stored by column.
+
+    `rows["word"]` is a column as a numpy array. `rows[0]` and iteration give dictionaries.
+    """
+
+    ids: Array
+    """The ids: int64, or strings."""
+    missing_rows: list[str]
+    """With `partial_ok`, a line for each segment whose rows are left out."""
+
+    _decoded: dict[str, Decoded] | None = None
+    _records: list[dict[str, Any]] | None = None
+
+    def __init__(self, batch: Message, answer: Message, schema: Schema) -> None:
+        self._batch, self._answer, self._schema = batch, answer, schema
+        self.ids = decode_ids(batch["ids"], schema)
+        self.missing_rows = answer["missing_rows"]
+
+    @property
+    def columns(self) -> list[str]:
+        """The names of the columns, beginning with `id`."""
+        return list(self._columns())
+
+    def __len__(self) -> int:
+        return len(self.ids)
+
+    @overload
+    def __getitem__(self, key: str) -> Array: ...
+    @overload
+    def __getitem__(self, key: int) -> dict[str, Any]: ...
+    @overload
+    def __getitem__(self, key: slice) -> list[dict[str, Any]]: ...
+    def __getitem__(self, key: str | int | slice) -> object:
+        if not isinstance(key, str):
+            return self._rows()[key]
+        if key not in self._columns():
+            raise KeyError(f"the answer has no `{key}`; ask for it with `columns`")
+        return self._columns()[key].to_numpy()
+
+    def __iter__(self) -> Iterator[dict[str, Any]]:
+        return iter(self._rows())
+
+    def to_list(self) -> list[dict[str, Any]]:
+        """Returns a dictionary of Python values for each row."""
+        names, columns = self.columns, [column.to_list() for column in self._columns().values()]
+        return [dict(zip(names, row, strict=True)) for row in zip(*columns, strict=True)]
+
+    def to_numpy(self) -> dict[str, Array]:
+        """Returns an array for each column. JSON stays text, as in the frames."""
+        return {name: of.with_json_as_text().to_numpy() for name, of in self._columns().items()}
+
+    def to_pandas(self) -> pandas.DataFrame:
+        """Returns a pandas frame."""
+        columns = {name: column.to_pandas() for name, column in self._columns().items()}
+        frame: pandas.DataFrame = optional("pandas").DataFrame(columns)
+        return frame
+
+    def to_polars(self) -> polars.DataFrame:
+        """Returns a polars frame."""
+        columns = {name: column.to_polars() for name, column in self._columns().items()}
+        frame: polars.DataFrame = optional("polars").DataFrame(columns)
+        return frame
+
+    def to_arrow(self) -> pyarrow.Table:
+        """Returns a pyarrow table that shares its numbers and vectors with these rows."""
+        columns = {name: column.to_arrow() for name, column in self._columns().items()}
+        table: pyarrow.Table = optional("pyarrow").table(columns)
+        return table
+
+    def __arrow_c_stream__(self, requested_schema: object = None) -> object:
+        """Hands the rows to any library that reads Arrow. It needs pyarrow or polars."""
+        from importlib.util import find_spec
+
+        has_only_polars = find_spec("polars") and not find_spec("pyarrow")
+        convert: Any = getattr(self, "to_polars" if has_only_polars else "to_arrow")
+        return convert().__arrow_c_stream__(requested_schema)
+
+    def __repr__(self) -> str:
+        columns = [[name, *map(_cell, self[name][:_SHOWN_ROWS])] for name in self.columns]
+        padded = [[cell.ljust(max(map(len, cells))) for cell in cells] for cells in columns]
+        lines = ["  ".join(cells).rstrip() for cells in zip(*padded, strict=True)]
+        if not 0 < len(self) <= _SHOWN_ROWS:
+            lines.append(f"({len(self):,} rows)")
+        return "\n".join(lines)
+
+    def _rows(self) -> list[dict[str, Any]]:
+        if self._records is None:
+            self._records = self.to_list()
+        return self._records
+
+    def _columns(self) -> dict[str, Decoded]:
+        if self._decoded is None:
+            columns = self._batch["columns"]
+            stored = {of["name"]: decode_column(of, len(self), self._schema) for of in columns}
+            self._decoded = self._leading_columns() | stored
+        return self._decoded
+
+    def _leading_columns(self) -> dict[str, Decoded]:
+        return {"id": Decoded(self.ids)}
+
+
+class Hits(Rows):
+    """The rows that a search found, nearest first.
+
+    Scores are in the column `score`, or in `_score` if you asked for a column of that name.
+    """
+
+    def __init__(
+        self, batch: Message, answer: Message, schema: Schema, key_type: str | None
+    ) -> None:
+        super().__init__(batch, answer, schema)
+        self._key_type = key_type
+
+    @property
+    def scores(self) -> NDArray[np.float32]:
+        """The metric's own scores. Higher is nearer for cosine and inner product."""
+        return np.frombuffer(self._batch["scores"], np.float32)
+
+    @property
+    def higher_is_nearer(self) -> bool:
+        """Which way the scores point."""
+        return bool(self._answer["nearer"] == "higher")
+
+    @property
+    def report(self) -> Message:
+        """The work that the search did, and the grounds for its expected recall."""
+        return self._answer["report"] or {}
+
+    @property
+    def recall(self) -> float | None:
+        """The expected mean recall of searches like this one, if it is known."""
+        recall = self.report.get("recall")
+        return recall["mean"] if recall else None
+
+    @property
+    def groups(self) -> dict[Any, list[dict[str, Any]]]:
+        """With `group_by`, the rows of each value. The nearest group comes first."""
+        rows = iter(self)
+        return {
+            from_message(group["key"], self._key_type): list(itertools.islice(rows, group["rows"]))
+            for group in self._batch["groups"]
+        }
+
+    def _leading_columns(self) -> dict[str, Decoded]:
+        name = "score"
+        while any(column["name"] == name for column in self._batch["columns"]):
+            name = "_" + name
+        return {"id": Decoded(self.ids), name: Decoded(self.scores)}
+
+
+def _cell(value: object) -> str:
+    """Cuts a value short, and escapes the characters that a terminal would act on."""
+    text = str(value)
+    if len(text) > _SHOWN_CHARACTERS:
+        text = text[: _SHOWN_CHARACTERS - 1] + "…"
+    return "".join(letter if letter.isprintable() else repr(letter)[1:-1] for letter in text)

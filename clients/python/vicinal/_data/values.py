@@ -1,0 +1,205 @@
+"""Single values: their checks, and their form in filters and defaults."""
+
+from __future__ import annotations
+
+import json
+import math
+import sys
+from collections.abc import Callable, Iterable, Mapping
+from datetime import UTC, date, datetime, timedelta
+from typing import TYPE_CHECKING, Any, TypeAlias, TypeGuard
+
+from .._lazy import np
+from ..errors import InvalidArgument
+from ..types import Message, Parameters
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+Array: TypeAlias = "NDArray[Any]"
+Values: TypeAlias = "Array | list[Any]"
+"""The values of one column."""
+
+MISFITS = (TypeError, ValueError, OverflowError)
+"""The exceptions of a value that cannot be converted."""
+
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+_MICROSECOND = timedelta(microseconds=1)
+
+
+def is_array(value: object) -> TypeGuard[Array]:
+    return isinstance(value, np.ndarray)
+
+
+def is_mapping(value: object) -> TypeGuard[Mapping[str, Any]]:
+    return isinstance(value, Mapping)
+
+
+def is_many(value: object) -> TypeGuard[Iterable[Any]]:
+    """Whether a value is a list or like one. Texts and dictionaries are single values."""
+    return isinstance(value, Iterable) and not isinstance(value, (str, bytes, Mapping))
+
+
+def is_null(value: Any) -> bool:
+    """Whether a value is None, or the mark of numpy or pandas for a missing value."""
+    kind = value.__class__
+    if kind is str or kind is int:
+        return False
+    if issubclass(kind, (float, np.floating)):
+        return math.isnan(value)
+    if kind is np.datetime64:
+        return bool(np.isnat(value))
+    pandas = sys.modules.get("pandas")
+    return value is None or (pandas is not None and (value is pandas.NA or value is pandas.NaT))
+
+
+def plain(value: Any) -> Any:
+    """Turns a numpy scalar into Python's own."""
+    if not issubclass(value.__class__, np.generic):
+        return value
+    kind = value.dtype.kind
+    return (value.astype(f"{kind}8[us]") if kind in "mM" else value).item()
+
+
+def shown(value: object) -> str:
+    """Returns a value for a message, cut short."""
+    import reprlib
+
+    return reprlib.repr(plain(value))
+
+
+def to_bool(value: Any) -> bool:
+    if value not in (0, 1):
+        raise ValueError("expected True or False")
+    return bool(value)
+
+
+def to_int(value: Any) -> int:
+    # pandas turns integers into floats when one of them is missing.
+    if isinstance(value, (str, bytes)) or int(value) != value:
+        raise ValueError("expected an integer")
+    if not -(2**63) <= int(value) < 2**63:
+        raise ValueError("expected a signed integer of at most 64 bits")
+    return int(value)
+
+
+def to_float(value: Any) -> float:
+    if isinstance(value, (str, bytes)):
+        raise TypeError("expected a number")
+    return float(value)
+
+
+def to_string(value: object) -> str:
+    if isinstance(value, str):
+        return value
+    import uuid
+
+    if isinstance(value, uuid.UUID):
+        return str(value)
+    raise TypeError("expected a string")
+
+
+def to_microseconds(value: Any) -> int:
+    """Takes a datetime, a date, ISO 8601 text or microseconds. A time without a zone is UTC."""
+    value = plain(value)
+    if isinstance(value, str):
+        value = datetime.fromisoformat(value.strip())
+    if isinstance(value, datetime):
+        return ((value if value.tzinfo else value.replace(tzinfo=UTC)) - _EPOCH) // _MICROSECOND
+    if isinstance(value, date):
+        return (value - _EPOCH.date()) // _MICROSECOND
+    return to_int(value)
+
+
+def from_microseconds(microseconds: int) -> datetime | int:
+    """Returns a time in UTC. Outside of Python's years 1 to 9999 it stays a number."""
+    try:
+        return _EPOCH + microseconds * _MICROSECOND
+    except OverflowError:
+        return microseconds
+
+
+def to_json(value: object) -> str:
+    """A string is JSON text already, as frames and files hold it."""
+    return value if isinstance(value, str) else _JSON.encode(value)
+
+
+def _json_part(value: object) -> object:
+    value = plain(value)
+    if isinstance(value, date):
+        return value.isoformat()
+    if is_many(value):
+        return list(value)
+    if value is None or isinstance(value, (int, float)):
+        return value
+    try:
+        return to_string(value)
+    except TypeError:
+        raise TypeError(f"JSON cannot hold a {type(value).__name__}") from None
+
+
+_JSON = json.JSONEncoder(
+    ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_json_part
+)
+
+CONVERTERS: dict[str, Callable[[Any], Any]] = {
+    "bool": to_bool,
+    "int8": to_int,
+    "int16": to_int,
+    "int32": to_int,
+    "int64": to_int,
+    "float32": to_float,
+    "float64": to_float,
+    "string": to_string,
+    "timestamp": to_microseconds,
+    "json": to_json,
+}
+
+
+def filter_message(text: object, parameters: Parameters | None) -> Message | None:
+    """Returns the message of a filter, or None if there is no filter."""
+    if text is None:
+        if parameters:
+            raise InvalidArgument("there are `parameters`, but no filter that uses them")
+        return None
+    if not isinstance(text, str):
+        raise InvalidArgument(f'a filter is a text like "price < {{most}}", not {shown(text)}')
+    values: Message = {}
+    for name, value in (parameters or {}).items():
+        try:
+            values[name] = _parameter(value)
+        except MISFITS as error:
+            raise InvalidArgument(f"parameter `{name}` cannot be {shown(value)}: {error}") from None
+    return {"text": text, "parameters": values}
+
+
+def _parameter(value: object) -> Message:
+    if is_many(value):
+        return {"list_value": {"values": [_constant(item) for item in value]}}
+    return _constant(value)
+
+
+def _constant(given: object) -> Message:
+    if is_null(given):
+        raise ValueError("test for null with `is null`")
+    value = plain(given)
+    if isinstance(value, bool):
+        return {"bool_value": value}
+    if isinstance(value, int):
+        return {"int_value": to_int(value)}
+    if isinstance(value, date):
+        return {"timestamp_value": to_microseconds(value)}
+    if isinstance(value, timedelta):
+        return {"interval_value": value // _MICROSECOND}
+    if hasattr(value, "__float__"):
+        return {"float_value": float(value)}
+    try:
+        return {"string_value": to_string(value)}
+    except TypeError:
+        raise TypeError("expected a bool, a number, a string, a time, or a list of these") from None
+
+
+def from_message(message: Message | None, column_type: str | None) -> Any:
+    """Returns a group's key or figure."""
+    value = next(iter((message or {}).values()), None)
+    return from_microseconds(value) if column_type == "timestamp" and value is not None else value

@@ -1,0 +1,29 @@
+from typing import Any, Generic, Self, TypeVar, final
+
+__all__ = ["VERSION", "Bell", "Call", "Connection", "Stream", "connect"]
+
+_T_co = TypeVar("_T_co", covariant=True)
+
+VERSION: str
+
+@final
+class Bell:
+    def __new__(cls) -> Self: ...
+    def fileno(self) -> int: ...
+    def collect(self) -> list[int]: ...
+
+@final
+class Call(Generic[_T_co]):
+    def start(self, bell: Bell | None = None, token: int = 0) -> None: ...
+    def wait(self) -> _T_co: ...
+    def cancel(self) -> None: ...
+
+@final
+class Connection:
+    def call(self, method: str, request: dict[str, Any]) -> Call[Any]: ...
+
+@final
+class Stream:
+    def next(self) -> Call[dict[str, Any] | None]: ...
+
+def connect(settings: object) -> Call[Connection]: ...

@@ -1,0 +1,88 @@
+"""The settings of a connection, from arguments and the environment."""
+
+import os
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from ._names import check_keywords
+from .errors import InvalidArgument
+from .types import ConnectOptions, FilePath
+
+# A gRPC timeout has eight digits.
+_TIMEOUT_S_MAX = 99_999_999
+
+
+class Settings(NamedTuple):
+    """Everything needed to connect again, also in another process. Certificates are PEM texts."""
+
+    address: str
+    database: str
+    timeout: float | None
+    retries: int
+    key: str | None
+    user: str | None
+    password: str | None
+    ca: str | None
+    certificate: str | None
+    certificate_key: str | None
+    allow_plaintext: bool
+
+    def __repr__(self) -> str:
+        """Leaves out the secrets."""
+        return f"Settings({self.address!r})"
+
+
+def resolve(
+    address: str | None, options: ConnectOptions, environment: Mapping[str, str]
+) -> Settings:
+    """Fills in missing arguments from the variables that the command line reads."""
+    check_keywords(options, ConnectOptions.__annotations__)
+
+    def variable(name: str) -> str | None:
+        return environment.get(f"VICINAL_{name}") or None
+
+    def secret(name: str) -> str | None:
+        return _read(variable(f"{name}_FILE")) or variable(name)
+
+    key, user, password = options.get("key"), options.get("user"), options.get("password")
+    if key is not None and user is not None:
+        raise InvalidArgument("give either `key` or `user`, not both")
+    if key is None and user is None:
+        key = secret("KEY")
+        user = None if key else variable("USER")
+    if user is not None and password is None:
+        password = secret("PASSWORD")
+    if (user is None) != (password is None):
+        raise InvalidArgument("`user` and `password` go together; give both")
+    timeout, retries = options.get("timeout", 30.0), options.get("retries", 5)
+    if timeout is not None and not 0 < timeout <= _TIMEOUT_S_MAX:
+        raise InvalidArgument(f"`timeout` cannot be {timeout}; give seconds, or None for no limit")
+    if retries < 0:
+        raise InvalidArgument(f"`retries` cannot be {retries}; give 0 or more")
+    return Settings(
+        address=(address or variable("ADDRESS") or "127.0.0.1:7878").strip(),
+        database=options.get("database") or variable("DATABASE") or "",
+        timeout=timeout,
+        retries=retries,
+        key=key,
+        user=user,
+        password=password,
+        ca=_pem(options.get("ca") or variable("CA")),
+        certificate=_pem(options.get("certificate") or variable("CERTIFICATE")),
+        certificate_key=_pem(options.get("certificate_key") or variable("CERTIFICATE_KEY")),
+        allow_plaintext=options.get("allow_plaintext", False),
+    )
+
+
+def _pem(source: FilePath | None) -> str | None:
+    text = source if isinstance(source, str) and "-----BEGIN" in source else _read(source)
+    if text is not None and "-----BEGIN" not in text:
+        raise InvalidArgument(f"{source} is not a PEM file; convert it with openssl")
+    return text
+
+
+def _read(path: FilePath | None) -> str | None:
+    if path is None:
+        return None
+    with open(os.path.expanduser(path), encoding="utf-8-sig", errors="replace") as file:
+        return file.read().removesuffix("\n")

@@ -1,0 +1,85 @@
+"""The exceptions of the client, one class for each kind of failure."""
+
+
+class Error(Exception):
+    """A failed call. If the server refused it, the text is the server's."""
+
+    retry_after: float | None = None
+    """Seconds after which the call may succeed, if the server said so."""
+
+
+class InvalidArgument(Error, ValueError):
+    """The request is wrong. Repeating it cannot succeed."""
+
+
+class NotFound(Error, LookupError):
+    """There is no such collection, alias, column or snapshot."""
+
+
+class AlreadyExists(Error):
+    """The name is taken."""
+
+
+class Conflict(Error):
+    """Something changed meanwhile. Read it again, then decide."""
+
+
+class ResourceExhausted(Error):
+    """A limit was reached. Ask for less, or wait for `retry_after`."""
+
+
+class Unavailable(Error, ConnectionError):
+    """The server cannot be reached, or cannot serve now."""
+
+
+class DeadlineExceeded(Error, TimeoutError):
+    """The answer did not come in time. A write may still happen."""
+
+
+class Cancelled(Error):
+    """The request was given up before it was done."""
+
+
+class DataLoss(Error):
+    """Stored data is damaged."""
+
+
+class Unauthenticated(Error):
+    """The credentials are missing or wrong."""
+
+
+class PermissionDenied(Error):
+    """The credentials lack the right to do this."""
+
+
+class Unimplemented(Error):
+    """The server is too old for this method."""
+
+
+class Internal(Error):
+    """A bug in the server or the client."""
+
+
+_BY_CODE: dict[int, type[Error]] = {
+    1: Cancelled,
+    3: InvalidArgument,
+    4: DeadlineExceeded,
+    5: NotFound,
+    6: AlreadyExists,
+    7: PermissionDenied,
+    8: ResourceExhausted,
+    9: Conflict,
+    10: Conflict,
+    11: InvalidArgument,
+    12: Unimplemented,
+    14: Unavailable,
+    15: DataLoss,
+    16: Unauthenticated,
+}
+
+
+def from_code(code: int, message: str, retry_after: float | None = None) -> Error:
+    """Returns the exception for a gRPC status code."""
+    error = _BY_CODE.get(code, Internal)(message)
+    error.retry_after = retry_after
+    return error

@@ -1,0 +1,95 @@
+"""The types of arguments and answers. Answers have the fields of their gRPC messages."""
+
+import os
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Literal, NamedTuple, TypeAlias, TypedDict
+
+Message: TypeAlias = dict[str, Any]
+Metric: TypeAlias = Literal["l2", "ip", "cosine", "hamming", "jaccard"]
+Element: TypeAlias = Literal["f32", "f16", "bf16", "i8", "u8", "binary"]
+FilePath: TypeAlias = str | os.PathLike[str]
+Names: TypeAlias = str | Sequence[str]
+Parameters: TypeAlias = Mapping[str, object]
+Progress: TypeAlias = bool | Callable[[int, int | None], object] | None
+"""Whether to show a line on stderr, or a function that gets the amount done and the total.
+
+`None` shows the line in terminals and notebooks, after the first second.
+"""
+
+
+class ConnectOptions(TypedDict, total=False):
+    """The keyword arguments of `connect`."""
+
+    database: str
+    timeout: float | None
+    retries: int
+    key: str | None
+    user: str | None
+    password: str | None
+    ca: FilePath | None
+    certificate: FilePath | None
+    certificate_key: FilePath | None
+    allow_plaintext: bool
+
+
+class SearchOptions(TypedDict, total=False):
+    """The keyword arguments of all searches."""
+
+    columns: Names
+    filter: str | None
+    parameters: Parameters | None
+    vector_column: str | None
+    min_recall: float | None
+    effort: int | None
+    exact: bool
+    radius: float | None
+    inner_radius: float | None
+    offset: int
+    group_by: str | None
+    group_size: int
+    allow_cached: bool
+    partial_ok: bool
+
+
+class Written(NamedTuple):
+    """The outcome of an insert, an upsert or an update."""
+
+    inserted: int
+    updated: int
+    """Rows that were replaced or changed."""
+    skipped: list[int | str]
+    """Ids that existed in an insert, were missing in an update, or failed the condition."""
+
+
+class Applied(TypedDict):
+    """The difference between a collection and its new declaration."""
+
+    created: bool
+    changes: list[dict[str, str]]
+    segments_to_reindex: int
+
+
+class Description(TypedDict):
+    """A collection's declaration and state."""
+
+    spec: Message
+    collection_id: int
+    rows: int
+    segments: list[Message]
+    aliases: list[str]
+    fully_indexed: bool
+    log_bytes: int
+    queries: Message | None
+
+
+class Snapshot(TypedDict):
+    """A snapshot in a store."""
+
+    id: str
+    label: str
+    created_us: int
+    server_version: str
+    collections: list[Message]
+    damage: str
+    written_files: int
+    written_bytes: int
