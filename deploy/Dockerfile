@@ -17,6 +17,7 @@ COPY Cargo.toml Cargo.lock clippy.toml ./
 COPY proto proto
 COPY kernels kernels
 COPY crates crates
+COPY clients clients
 COPY configs configs
 COPY tests tests
 # On ARM the kernel's pages may be larger than where this is built, up to 64 KiB, and the

@@ -45,6 +45,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ),
     ("gpu", &["types", "distance", "storage", "index"]),
     ("client", &["api", "types"]),
+    ("python", &["api", "client"]),
     ("files", &["types", "filter", "client"]),
     ("terminal", &["types", "filter", "client", "files"]),
     ("bench", &["types", "storage", "index", "gpu", "planner", "client", "files", "terminal"]),
@@ -75,7 +76,7 @@ const TESTS: &str = "vicinal-tests";
 const WIRE: [&str; 4] = ["prost", "protobuf", "protox", "tonic"];
 
 /// Our crates that may use those.
-const WIRE_HOMES: [&str; 3] = ["api", "client", "server"];
+const WIRE_HOMES: [&str; 4] = ["api", "client", "python", "server"];
 
 /// One entry of a manifest's dependencies.
 struct Arrow<'a> {
@@ -166,7 +167,7 @@ pub(crate) fn wire_crates_elsewhere(metadata: &Value) -> Vec<Offence> {
     stray
         .filter(|arrow| !WIRE_HOMES.contains(&arrow.from))
         .map(|arrow| {
-            let what = format!("`{}` is for api, client and server only", arrow.to);
+            let what = format!("`{}` is for api, the clients and server only", arrow.to);
             Offence::new(&manifest(arrow.from), 1, what)
         })
         .collect()

@@ -6,7 +6,8 @@ use crate::offence::Offence;
 use crate::source::{closing, mask, tokens};
 
 /// Where `async` may stand: the edge of the process.
-const ASYNC_HOMES: [&str; 7] = [
+const ASYNC_HOMES: [&str; 8] = [
+    "clients/",
     "crates/api/",
     "crates/client/",
     "crates/server/",
