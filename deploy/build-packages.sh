@@ -1,0 +1,71 @@
+#!/usr/bin/env bash
+# Packs a built program into dist/, with checksums. It compiles nothing. Run by `make packages`.
+#
+#   deploy/build-packages.sh [wheel] [deb] [archive]
+#
+# VICINAL_PROGRAM and VICINAL_MODULE name the program and the Python module, by default those in
+# target/release. DIST names another folder for the packages.
+set -euo pipefail
+umask 022
+tree=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
+built=${CARGO_TARGET_DIR:-$tree/target}/release
+VICINAL_PROGRAM=$(realpath -e "${VICINAL_PROGRAM:-$built/vicinal}")
+VICINAL_MODULE=$(realpath -m "${VICINAL_MODULE:-$built/libvicinal_python.so}")
+export VICINAL_PROGRAM VICINAL_MODULE
+dist=$(realpath -m "${DIST:-$tree/dist}")
+cd "$tree"
+version=$("$VICINAL_PROGRAM" --version | cut -d ' ' -f 2)
+PATH=$(deploy/python-env.sh python-packaging deploy/packaging-requirements.txt)/bin:$PATH
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+wheel() {
+    rm -f "$dist"/vicinal-*.whl
+    (cd clients/python && PYTHONDONTWRITEBYTECODE=1 hatchling build --target wheel --directory "$dist" >/dev/null)
+}
+
+deb() {
+    local root=$work/deb glibc size_kb
+    rm -f "$dist"/vicinal_*.deb
+    glibc=$(deploy/stage-program.sh "$VICINAL_PROGRAM" "$root/usr")
+    mv "$root/usr/share/doc/vicinal/"{LICENSE,copyright}
+    install -m 0644 deploy/vicinal-gpu.conf configs/collection.yaml "$root/usr/share/doc/vicinal"
+    install -D -m 0644 -t "$root/lib/systemd/system" deploy/vicinal.service
+    install -D -m 0644 -t "$root/lib/systemd/system/vicinal.service.d" deploy/debian/user.conf
+    install -d "$root/etc/vicinal"
+    # Commands like `vicinal verify -c` should find the service's data, too.
+    sed '/^storage:/,/^[a-z]/ s|^  directory: .*|  directory: /var/lib/vicinal|' \
+        configs/vicinal.yaml >"$root/etc/vicinal/vicinal.yaml"
+    size_kb=$(du -sk "$root" | cut -f 1)
+    install -D -m 0755 -t "$root/DEBIAN" deploy/debian/{postinst,prerm,postrm}
+    echo /etc/vicinal/vicinal.yaml >"$root/DEBIAN/conffiles"
+    (cd "$root" && find lib usr -type f -exec md5sum {} + >DEBIAN/md5sums)
+    sed -e "s/@VERSION@/${version/-/\~}/; s/@GLIBC@/$glibc/; s/@SIZE@/$size_kb/" \
+        -e "s/@ARCHITECTURE@/$(dpkg --print-architecture)/" deploy/debian/control >"$root/DEBIAN/control"
+    dpkg-deb --root-owner-group -Zzstd -z9 --build "$root" "$dist" >/dev/null
+}
+
+archive() {
+    local name
+    name=vicinal-$version-linux-$(uname -m)
+    rm -f "$dist"/vicinal-*.tar.gz
+    deploy/stage-program.sh "$VICINAL_PROGRAM" "$work/$name" --with-libgcc >/dev/null
+    install -D -m 0644 -t "$work/$name/share/vicinal" configs/{vicinal,collection}.yaml deploy/vicinal-gpu.conf
+    install -d "$work/$name/lib/systemd/system"
+    sed 's|=/usr/bin/vicinal|=/usr/local/bin/vicinal|' deploy/vicinal.service \
+        >"$work/$name/lib/systemd/system/vicinal.service"
+    tar --sort=name --owner=0 --group=0 --numeric-owner -czf "$dist/$name.tar.gz" -C "$work" "$name"
+}
+
+(($# > 0)) || set -- wheel deb archive
+mkdir -p "$dist"
+for package in "$@"; do
+    case $package in
+        wheel | deb | archive) echo "packing the $package"; "$package" ;;
+        *) echo "there is no package $package; choose from wheel, deb, archive" >&2; exit 2 ;;
+    esac
+done
+cd "$dist"
+shopt -s nullglob
+sha256sum vicinal*.{whl,deb,tar.gz} >SHA256SUMS
+du -h "$dist"/vicinal*.{whl,deb,tar.gz}
