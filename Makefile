@@ -14,7 +14,7 @@ IMAGE      ?= vicinal
 CLIPPY := $(if $(RUSTC_WORKSPACE_WRAPPER),@: linted while compiling,cargo clippy)
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build test test-build test-features crash fuzz fuzz-check gpu-compile demo fmt lint lint-python deny image image-gpu deploy-check clean
+.PHONY: help deps build test test-build test-features crash fuzz fuzz-check gpu-compile demo fmt lint lint-python test-python build-all wheel packages packages-check deny image image-gpu deploy-check clean
 
 help: ## Lists these commands
 	@echo 'Vicinal: a vector similarity search database server.'
@@ -80,8 +80,26 @@ lint-python: ## Checks the types and style of all Python (mypy and ruff from PyP
 	@[ -x $(PYTHON)/bin/mypy -a -x $(PYTHON)/bin/ruff ] || { python3 -m venv $(PYTHON) \
 		&& $(PYTHON)/bin/pip install --quiet --disable-pip-version-check mypy==2.5.0 ruff==0.17.8; }
 	find . -name target -prune -o -name '*.py' -print >$(PYTHON)/files
-	xargs $(PYTHON)/bin/mypy --strict --ignore-missing-imports <$(PYTHON)/files
+	@# The client's types depend on its libraries, so `make test-python` checks them.
+	grep -Ev '^./(clients|benches)/python/' $(PYTHON)/files >$(PYTHON)/plain-files
+	xargs $(PYTHON)/bin/mypy --strict --ignore-missing-imports <$(PYTHON)/plain-files
 	xargs $(PYTHON)/bin/ruff check <$(PYTHON)/files
+
+test-python: wheel ## Checks the Python client's types, runs its tests and examples on the wheel
+	clients/python/check.sh dist/vicinal-*.whl
+
+# The same packages and features as `build`, with the Python module.
+build-all: deps
+	cargo build --release --workspace --locked
+
+wheel: build-all ## Builds the Python wheel, with the server in it, into dist/
+	deploy/build-packages.sh wheel
+
+packages: build-all ## Builds the wheel, the .deb and the archive into dist/
+	deploy/build-packages.sh
+
+packages-check: packages ## Installs them in clean roots and from git (slow; root and debootstrap)
+	deploy/check-packages.sh $(CHECKS)
 
 deny: ## Checks licences, advisories and sources of dependencies (needs cargo-deny)
 	@command -v cargo-deny >/dev/null || { \
