@@ -36,6 +36,8 @@ deb() {
     # Commands like `vicinal verify -c` should find the service's data, too.
     sed '/^storage:/,/^[a-z]/ s|^  directory: .*|  directory: /var/lib/vicinal|' \
         configs/vicinal.yaml >"$root/etc/vicinal/vicinal.yaml"
+    # A program of another version would refuse this file at its first start.
+    env -i "$VICINAL_PROGRAM" serve --check -c configs/vicinal.yaml >/dev/null
     size_kb=$(du -sk "$root" | cut -f 1)
     install -D -m 0755 -t "$root/DEBIAN" deploy/debian/{postinst,prerm,postrm}
     echo /etc/vicinal/vicinal.yaml >"$root/DEBIAN/conffiles"
