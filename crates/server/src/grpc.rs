@@ -5,6 +5,7 @@ mod admin;
 mod collections;
 mod concealment;
 mod dispatch;
+mod export;
 mod rows;
 mod search;
 mod snapshot_rights;
@@ -12,6 +13,7 @@ mod snapshots;
 mod trials;
 
 pub(crate) use dispatch::{Dispatch, HEALTH_BYTES_MAX, SERVICES};
+pub(crate) use export::RunningExports;
 pub(crate) use trials::RunningTrials;
 
 use crate::auth::Auth;
@@ -52,6 +54,8 @@ pub(crate) struct Node {
     pub snapshot_rate: u64,
     /// Indexes that are or were tried.
     pub trials: RunningTrials,
+    /// The places of running exports.
+    pub exports: RunningExports,
     /// Answers kept, if the configuration wants it.
     pub cache: Option<ResultCache>,
     /// Connections of the gRPC port.

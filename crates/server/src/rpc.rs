@@ -57,6 +57,7 @@ const TABLE: &[Row] = &[
     unary("Rows.Get", OnObject(Read), Reads),
     unary("Rows.Count", OnObject(Read), Reads),
     unary("Rows.Scroll", OnObject(Read), Reads),
+    stream("Rows.Export", OnObject(Read), Reads),
     unary("Rows.Aggregate", OnObject(Read), Reads),
     unary("Rows.Flush", OnObject(Write), Writes),
     unary("Collections.CreateCollection", OnObject(Manage), Manages),

@@ -6,8 +6,9 @@ mod restore;
 
 pub(crate) use restore::Restored;
 
+use super::access::{AccessEdits, AccessRecords};
 use super::database_name;
-use super::declaration::{self, StoredSpec};
+use super::declaration::{self, AddedIndex, StoredSpec};
 use super::schemas::{ColumnDrops, declared_schema, with_column, without_column};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;
@@ -58,7 +59,13 @@ pub(crate) enum CatalogueCommand {
         drops: ColumnDrops,
     },
     /// Adds a column; its number is the catalogue's to give.
-    AddColumn { database: String, collection: String, column: Column },
+    AddColumn {
+        database: String,
+        collection: String,
+        column: Column,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        index: Option<AddedIndex>,
+    },
     /// Drops a column.
     DropColumn { database: String, collection: String, column: String },
     /// Drops a collection and its aliases.
@@ -67,6 +74,8 @@ pub(crate) enum CatalogueCommand {
     SetAlias { database: String, alias: String, collection: String },
     /// Removes an alias.
     DropAlias { database: String, alias: String },
+    /// Changes users, keys and roles, if they are still at that version.
+    Access { version: u64, edits: AccessEdits },
 }
 
 impl CatalogueCommand {
@@ -74,6 +83,8 @@ impl CatalogueCommand {
     pub(crate) fn makes_room(&self) -> bool {
         match self {
             Self::Drop { .. } | Self::DropColumn { .. } | Self::DropAlias { .. } => true,
+            // A leaked key must be revoked on a full disk, too.
+            Self::Access { .. } => true,
             Self::Create { .. }
             | Self::Restore { .. }
             | Self::Alter { .. }
@@ -95,6 +106,7 @@ pub(crate) enum CatalogueOutcome {
     /// What the alias pointed at before.
     AliasSet(Option<String>),
     AliasDropped,
+    AccessChanged,
 }
 
 /// The documents.
@@ -115,6 +127,8 @@ pub(crate) struct State {
     collections: BTreeMap<CollectionId, SharedEntry>,
     /// Database, alias, collection name.
     aliases: BTreeMap<String, BTreeMap<String, String>>,
+    #[serde(default, skip_serializing_if = "AccessRecords::was_never_changed")]
+    pub(super) access: AccessRecords,
     /// Oldest first.
     requests: Vec<(RequestId, CatalogueOutcome)>,
     #[serde(flatten)]
@@ -212,6 +226,7 @@ impl Default for State {
             databases: BTreeMap::from([(database_name("").to_owned(), DatabaseId(0))]),
             collections: BTreeMap::new(),
             aliases: BTreeMap::new(),
+            access: AccessRecords::default(),
             requests: Vec::new(),
             later: Later::new(),
         }
@@ -224,11 +239,17 @@ impl State {
     /// # Errors
     /// `Corrupt` for what no program writes, `Invalid` for what a later one wrote.
     pub(crate) fn decode(bytes: &[u8], dir: &Path) -> Result<Self> {
-        document::decode(&format!("the catalogue in {}", dir.display()), bytes)
+        let mut state: Self =
+            document::decode(&format!("the catalogue in {}", dir.display()), bytes)?;
+        // The needs are worked out anew whenever the document is written.
+        state.later.remove("needs");
+        Ok(state)
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
-        serde_json::to_vec(self).expect("names, numbers and lists are always JSON")
+        let access = (!self.access.is_empty()).then_some(document::ACCESS);
+        let needs = self.collections.values().filter_map(|entry| declaration::needs(&entry.spec));
+        document::encode_document(self, needs.chain(access)).into_bytes()
     }
 
     pub(crate) fn applied(&self) -> LogPosition {
@@ -273,8 +294,8 @@ impl State {
                 self.restore(database, spec, (schema_version, next_column), restored)
             }
             CatalogueCommand::Alter { database, spec, drops } => self.alter(&database, spec, drops),
-            CatalogueCommand::AddColumn { database, collection, column } => {
-                self.add_column(&database, &collection, column)
+            CatalogueCommand::AddColumn { database, collection, column, index } => {
+                self.add_column(&database, &collection, column, index)
             }
             CatalogueCommand::DropColumn { database, collection, column } => {
                 self.drop_column(&database, &collection, &column)
@@ -284,6 +305,9 @@ impl State {
                 self.set_alias(&database, alias, collection)
             }
             CatalogueCommand::DropAlias { database, alias } => self.drop_alias(&database, &alias),
+            CatalogueCommand::Access { version, edits } => {
+                self.access.apply(version, edits).map(|()| CatalogueOutcome::AccessChanged)
+            }
         }?;
         if let Some(request) = request {
             self.requests.push((request, outcome.clone()));
@@ -371,10 +395,18 @@ impl State {
         database: &str,
         collection: &str,
         column: Column,
+        index: Option<AddedIndex>,
     ) -> Result<CatalogueOutcome> {
         let entry = self.existing_entry(database, collection)?;
         let id = entry.next_column();
-        entry.set_schema(with_column(&entry.spec.schema, Column { id, ..column })?);
+        let mut spec = CollectionSpec::clone(&entry.spec);
+        spec.indexes.extend(index.map(|AddedIndex(index)| (column.name.clone(), index)));
+        spec.schema = with_column(&spec.schema, Column { id, ..column })?;
+        if index.is_some() {
+            spec.check()?;
+        }
+        entry.set_schema(spec.schema);
+        entry.spec.indexes = spec.indexes;
         Ok(CatalogueOutcome::ColumnAdded(id))
     }
 
@@ -493,7 +525,7 @@ mod tests {
     fn add(name: &str) -> CatalogueCommand {
         let column = Column::scalar(ColumnId(0), name, ScalarType::Int8, true);
         let (database, collection) = ("d".to_owned(), "c".to_owned());
-        CatalogueCommand::AddColumn { database, collection, column }
+        CatalogueCommand::AddColumn { database, collection, column, index: None }
     }
 
     fn drop(name: &str) -> CatalogueCommand {

@@ -1,8 +1,10 @@
 //! The binary as its users have it: real processes, real files, real signals.
 
+mod access;
 mod columns;
 mod damage;
 mod errors;
+mod export;
 mod filters;
 mod flow;
 mod golden;
@@ -18,4 +20,5 @@ mod snapshots;
 mod tune;
 
 mod message;
+mod models;
 mod process;
