@@ -39,14 +39,18 @@ pub(crate) struct Settings {
     address: String,
     timeout: Option<f64>,
     retries: u32,
-    key: Option<String>,
+    key: Option<Secret>,
     user: Option<String>,
-    password: Option<String>,
+    password: Option<Secret>,
     ca: Option<String>,
     certificate: Option<String>,
-    certificate_key: Option<String>,
+    certificate_key: Option<Secret>,
     allow_plaintext: bool,
 }
+
+/// A text without `Debug`, so that it cannot be printed by accident.
+#[derive(FromPyObject)]
+struct Secret(String);
 
 struct Route {
     method: MethodDescriptor,
@@ -61,17 +65,18 @@ pub(crate) fn connect(py: Python<'_>, settings: Settings) -> PyResult<Call> {
     let timeout = timeout.map_err(|error| error::invalid(py, format!("`timeout`: {error}")))?;
     let retry = Retry { retries: settings.retries, ..Retry::default() };
     let mut builder = Client::builder().timeout(timeout).retry(retry);
-    if let Some(key) = settings.key {
+    if let Some(Secret(key)) = settings.key {
         builder = builder.key(key);
     }
-    if let Some((user, password)) = settings.user.zip(settings.password) {
+    if let Some((user, Secret(password))) = settings.user.zip(settings.password) {
         builder = builder.password(user, password);
     }
     if let Some(pem) = settings.ca {
         builder = builder.ca(pem);
     }
     if let Some(chain) = &settings.certificate {
-        builder = builder.certificate(chain, settings.certificate_key.as_ref().unwrap_or(chain));
+        builder = builder
+            .certificate(chain, settings.certificate_key.as_ref().map_or(chain, |key| &key.0));
     }
     if settings.allow_plaintext {
         builder = builder.allow_plaintext();
