@@ -1,4 +1,4 @@
-//! This CPU as a device: the accelerator's own code, its kernels by the stand-in.
+//! This CPU as a device. It runs the real accelerator code with the host build of the kernels.
 
 use crate::HostKernel;
 use std::collections::HashMap;
@@ -8,10 +8,10 @@ use std::time::Duration;
 use vicinal_gpu::{Device, DeviceFacts, KernelTime, Launch};
 use vicinal_index::AcceleratorError;
 
-/// Memory that is used again keeps what was in it.
+/// Fills new allocations, because reused device memory keeps its old contents.
 const GARBAGE: u64 = 0xa5a5_a5a5_a5a5_a5a5;
 
-/// What a launch takes by this device's clock, which tells nothing.
+/// The fixed dummy time that this device reports for a launch.
 const LAUNCH_TIME: Duration = Duration::from_micros(1);
 
 /// A small device: several blocks share the rows.
@@ -26,7 +26,7 @@ pub fn facts() -> DeviceFacts {
     }
 }
 
-/// Places in memory by their address.
+/// A device whose allocations are host memory, tracked by address.
 pub struct HostDevice {
     facts: DeviceFacts,
     memory: Mutex<HashMap<u64, Vec<u64>>>,
@@ -37,13 +37,13 @@ pub struct HostDevice {
 }
 
 impl HostDevice {
-    /// A device that is lost by its launch of that number; 0: by none.
+    /// A device that is lost at launch number `lost_at`, or never if that is 0.
     pub fn new(lost_at: u32) -> Self {
         let (memory, launches, profile) = Default::default();
         Self { facts: facts(), memory, launches, profile, lost_at }
     }
 
-    /// The place that has so many bytes at the address.
+    /// Asserts that `bytes` bytes are allocated at the address.
     fn check(&self, address: u64, bytes: usize) {
         let memory = self.memory.lock().expect("no test panics with the lock");
         let end = address + bytes as u64;
@@ -73,14 +73,14 @@ impl Device for HostDevice {
 
     unsafe fn upload(&self, to: u64, bytes: &[u8]) -> Result<(), AcceleratorError> {
         self.check(to, bytes.len());
-        // SAFETY: the place was checked; nobody else uses it, by the caller's promise.
+        // SAFETY: the range was checked, and the caller guarantees that nothing else uses it.
         unsafe { std::ptr::copy_nonoverlapping(bytes.as_ptr(), to as *mut u8, bytes.len()) };
         Ok(())
     }
 
     unsafe fn download(&self, from: u64, to: &mut [u8]) -> Result<(), AcceleratorError> {
         self.check(from, to.len());
-        // SAFETY: the place was checked; nobody else uses it, by the caller's promise.
+        // SAFETY: the range was checked, and the caller guarantees that nothing else uses it.
         unsafe { std::ptr::copy_nonoverlapping(from as *const u8, to.as_mut_ptr(), to.len()) };
         Ok(())
     }
@@ -98,7 +98,7 @@ impl Device for HostDevice {
             shared_bytes: launch.shared_bytes,
             order: launches % 3,
         };
-        // SAFETY: the caller's promise.
+        // SAFETY: guaranteed by the caller.
         unsafe { crate::launch(&kernel, arguments) };
         let time = KernelTime { kernel: launch.kernel.name, took: LAUNCH_TIME };
         self.profile.lock().expect("no test panics with the lock").push(time);

@@ -1,7 +1,7 @@
-//! The GPU's kernels compiled as host C++ and held against the scalar definition.
+//! The GPU kernels, compiled as host C++ and tested against the scalar reference.
 //!
-//! A header stands in for threads, blocks, warps and tensor cores; the bodies of the
-//! kernels and the shapes of their launches are those of a device.
+//! A header emulates threads, blocks, warps and tensor cores. The kernel bodies and launch shapes
+//! are the same as on a device.
 
 mod device;
 
@@ -34,7 +34,7 @@ pub struct HostKernel<'a> {
     pub element: &'a str,
     /// Blocks.
     pub grid: (u32, u32),
-    /// Dynamic shared memory of each.
+    /// Dynamic shared memory per block.
     pub shared_bytes: u32,
     /// In which order threads take their turns.
     pub order: u32,
@@ -43,8 +43,8 @@ pub struct HostKernel<'a> {
 /// Runs a kernel to its end on this thread.
 ///
 /// # Safety
-/// `args` is the kernel's structure of arguments, and what its addresses name is there,
-/// as large as the kernel expects, and nobody else's meanwhile.
+/// `args` is the kernel's argument structure. Its addresses point to memory of the size that the
+/// kernel expects, which nothing else uses meanwhile.
 ///
 /// # Panics
 /// If there is no such kernel.
@@ -54,8 +54,8 @@ pub unsafe fn launch(kernel: &HostKernel<'_>, args: &[u8]) {
     let (grid_x, grid_y) = kernel.grid;
     let HostKernel { shared_bytes, order, .. } = *kernel;
     let launch = HostLaunch { grid_x, grid_y, shared_bytes, order };
-    // SAFETY: the names end with zeros, `launch` is the structure expected, and what
-    // `args` names is the caller's promise.
+    // SAFETY: the names are zero-terminated and `launch` is the expected structure. The caller
+    // guarantees that the addresses in `args` are valid.
     let unknown = unsafe {
         host_launch(name.as_ptr(), element.as_ptr(), &raw const launch, args.as_ptr().cast())
     };

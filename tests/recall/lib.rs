@@ -1,1 +1,1 @@
-//! How much every index finds of real data: floors that no change may go below.
+//! The recall of every index on real data, with floors that no change may go below.

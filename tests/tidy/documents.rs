@@ -1,5 +1,5 @@
-//! That documents are true where a program can tell: paths, links, the API's hash, the
-//! reasons of dependencies.
+//! Automatic checks of the documents: paths, links, the API's hash, and the reasons for
+//! dependencies.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use crate::offence::Offence;
 
-/// What begins a path of this tree when a document names it.
+/// The prefixes that mark a word in a document as a path in this tree.
 const TOP_FOLDERS: [&str; 8] =
     [".ci/", "benches/", "configs/", "crates/", "deploy/", "docs/", "proto/", "tests/"];
 
@@ -170,7 +170,7 @@ pub(crate) struct Declared {
 pub(crate) fn workspace_dependencies(manifest: &str) -> Vec<Declared> {
     let mut found = Vec::new();
     let mut is_inside = false;
-    // The family whose reason was given last, while its packages go on.
+    // The family of packages that the last comment explained, until that family ends.
     let mut explained: Option<&str> = None;
     let mut is_below_comment = false;
     for (at, line) in manifest.lines().enumerate() {
@@ -205,7 +205,7 @@ pub(crate) fn unreasoned(declared: &[Declared]) -> Vec<Offence> {
         .collect()
 }
 
-/// Dependencies that no crate takes.
+/// Dependencies that no crate uses.
 pub(crate) fn unused(declared: &[Declared], used: &BTreeSet<String>) -> Vec<Offence> {
     let idle = declared.iter().filter(|dependency| !used.contains(&dependency.name));
     idle.map(|Declared { line, name, .. }| {

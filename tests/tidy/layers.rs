@@ -1,4 +1,4 @@
-//! Who may depend on whom, by what cargo says about the manifests.
+//! Checks the allowed dependencies between crates against cargo's metadata.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::offence::Offence;
 use crate::tree;
 
-/// Arrows between our crates. An arrow that is not here does not exist.
+/// The allowed dependencies between our crates. All others are forbidden.
 const LAYERS: &[(&str, &[&str])] = &[
     ("types", &[]),
     ("api", &[]),
@@ -63,7 +63,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("recall", &["types", "index"]),
 ];
 
-/// Arrows that only tests have, besides those above.
+/// Additional dependencies that only tests may have.
 const TEST_LAYERS: &[(&str, &[&str])] = &[
     ("server", &["client"]),
     ("vicinal", &["api", "engine", "exec", "machine", "cluster"]),
@@ -76,7 +76,7 @@ const TESTS: &str = "vicinal-tests";
 /// Crates that speak protobuf; raft's own is not a dependency of ours.
 const WIRE: [&str; 4] = ["prost", "protobuf", "protox", "tonic"];
 
-/// Our crates that may use those.
+/// Our crates that may use the protobuf crates.
 const WIRE_HOMES: [&str; 4] = ["api", "client", "python", "server"];
 
 /// One entry of a manifest's dependencies.
@@ -87,7 +87,7 @@ struct Arrow<'a> {
     is_for_tests: bool,
 }
 
-/// What `cargo metadata` says about the workspace's own packages.
+/// The output of `cargo metadata` for the workspace's own packages.
 pub(crate) fn metadata() -> Value {
     let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned());
     let output = Command::new(cargo)
@@ -136,7 +136,7 @@ fn manifest(from: &str) -> String {
     format!("crates/{from}/Cargo.toml")
 }
 
-/// Dependencies between our crates that are not in the tables, and crates that are not.
+/// Our crates, and dependencies between them, that are missing from the tables.
 pub(crate) fn wrong_arrows(metadata: &Value) -> Vec<Offence> {
     let mut found = Vec::new();
     for package in packages(metadata).filter(|package| package["name"] != TESTS) {
@@ -160,7 +160,7 @@ pub(crate) fn wrong_arrows(metadata: &Value) -> Vec<Offence> {
     found
 }
 
-/// Protobuf where it has no business.
+/// Protobuf dependencies in crates that may not have them.
 pub(crate) fn wire_crates_elsewhere(metadata: &Value) -> Vec<Offence> {
     let is_wire = |name: &str| WIRE.iter().any(|wire| name.split('-').next() == Some(*wire));
     let arrows = arrows(metadata);

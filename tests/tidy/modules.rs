@@ -1,4 +1,4 @@
-//! That every file belongs to a crate, and that modules have a subject.
+//! Checks that every file belongs to a crate, and that modules have meaningful names.
 
 use std::collections::{BTreeMap, BTreeSet};
 

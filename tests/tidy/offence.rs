@@ -1,4 +1,4 @@
-//! What a rule found, and how it is told.
+//! Rule violations and how they are reported.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! That shell scripts parse.
+//! Checks that shell scripts parse.
 
 use std::process::Command;
 
@@ -9,7 +9,7 @@ pub(crate) fn is_script(path: &str) -> bool {
     path.ends_with(".sh") || path == ".ci/run"
 }
 
-/// What bash says about a script without running it.
+/// Checks a script's preamble, and its syntax with bash, without running it.
 pub(crate) fn invalid(path: &str, text: &str) -> Vec<Offence> {
     let mut found = Vec::new();
     if !text.starts_with("#!/usr/bin/env bash\n") || !text.contains("\nset -euo pipefail\n") {

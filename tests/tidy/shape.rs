@@ -1,4 +1,4 @@
-//! How long files and functions are, and that each file says what it is.
+//! Checks the length of files and functions, and that each file has a doc comment.
 
 use crate::offence::Offence;
 use crate::source::{Token, closing, mask, tokens};
@@ -9,7 +9,7 @@ const FILE_LINES_MAX: usize = 600;
 /// Lines of a function: a screen.
 const FUNCTION_LINES_MAX: usize = 60;
 
-/// A file that tells more than one story.
+/// Reports a file that is too long.
 pub(crate) fn long_file(path: &str, text: &str) -> Vec<Offence> {
     let lines = text.lines().count();
     if lines <= FILE_LINES_MAX {

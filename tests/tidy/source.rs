@@ -30,7 +30,7 @@ pub(crate) fn mask(text: &str) -> String {
     String::from_utf8(masked).expect("comments and literals are masked whole")
 }
 
-/// Where the comment or literal that begins at `at` ends; none begins: `None`.
+/// The end of the comment or literal that begins at `at`, or `None` if none begins there.
 fn literal_end(text: &str, at: usize) -> Option<usize> {
     let bytes = text.as_bytes();
     match bytes[at] {
@@ -89,7 +89,7 @@ fn raw_string_end(text: &str, start: usize) -> Option<usize> {
     Some(body.find(&close).map_or(text.len(), |length| body_start + length + close.len()))
 }
 
-/// A character literal; a lifetime or label is none.
+/// The end of a character literal. `None` for a lifetime or label.
 fn char_end(text: &str, start: usize) -> Option<usize> {
     let rest = &text[start + 1..];
     let first = rest.chars().next()?;

@@ -1,11 +1,11 @@
-//! Words that must not stand somewhere, or nowhere.
+//! Words that are forbidden in some places or everywhere.
 
 use std::path::Path;
 
 use crate::offence::Offence;
 use crate::source::{closing, mask, tokens};
 
-/// Where `async` may stand: the edge of the process.
+/// Where `async` is allowed: at the edge of the process.
 const ASYNC_HOMES: [&str; 8] = [
     "clients/",
     "crates/api/",
@@ -17,7 +17,7 @@ const ASYNC_HOMES: [&str; 8] = [
     "tests/",
 ];
 
-/// Where `unsafe` may stand; ARCHITECTURE.md's invariant 10.
+/// Where `unsafe` is allowed; ARCHITECTURE.md's invariant 10.
 const UNSAFE_HOMES: [&str; 5] = [
     "crates/distance/",
     "crates/gpu/",
@@ -81,7 +81,7 @@ pub(crate) fn unfinished(path: &str, text: &str) -> Vec<Offence> {
     found
 }
 
-/// Notes to oneself that no issue stands behind.
+/// Reminder notes without an issue number.
 pub(crate) fn notes_without_issue(path: &str, text: &str) -> Vec<Offence> {
     let notes = [concat!("TO", "DO"), concat!("FIX", "ME"), concat!("XX", "X")];
     let is_note = |line: &str| {

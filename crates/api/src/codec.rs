@@ -1,4 +1,4 @@
-//! How messages become bytes.
+//! Message encoding.
 
 use prost::Message;
 use std::marker::PhantomData;
@@ -6,9 +6,9 @@ use tonic::Status;
 use tonic::codec::{BufferSettings, Codec, EncodeBuf, Encoder};
 use tonic_prost::{ProstCodec, ProstDecoder};
 
-/// Messages by prost, as tonic's own codec makes them, in a buffer that is large enough from
-/// the start. That one grows twofold and copies: an answer of 50 MB took three times as much
-/// for a moment.
+/// Encodes messages with prost like tonic's own codec, but sizes the buffer up front. tonic's
+/// buffer grows by doubling and copying, so a 50 MB answer briefly takes three times that much
+/// memory.
 #[derive(Debug)]
 pub struct SizedCodec<T, U>(PhantomData<(T, U)>);
 

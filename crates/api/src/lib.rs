@@ -1,7 +1,7 @@
 //! The generated gRPC code of Vicinal, from proto/.
 //!
-//! Only `server` and `client` know it; the server's `convert` turns it into the
-//! words of `vicinal-types`.
+//! Only `server` and `client` use it. The server's `convert` turns messages into the types of
+//! `vicinal-types`.
 
 mod codec;
 

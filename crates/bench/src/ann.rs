@@ -1,4 +1,4 @@
-//! `vicinal bench ann`: indexes in process.
+//! `vicinal bench ann`: benchmarks indexes in process.
 
 mod cold_search;
 mod data;
@@ -52,10 +52,10 @@ engine, flat_below_rows. `seed` sets the seed of the build.
 Recall counts rows that are no farther than the last true neighbour. --compare and
 `vicinal bench table` read the lines that --json prints.";
 
-/// Candidates of a graph when no effort is named: those of the peers' script.
+/// Default efforts for graphs, the same as in the peers' script.
 const CANDIDATES: [usize; 9] = [16, 24, 32, 48, 64, 96, 128, 200, 320];
 
-/// Lists probed when no effort is named.
+/// Default numbers of lists to probe.
 const LISTS: [usize; 8] = [1, 2, 4, 8, 16, 32, 64, 128];
 
 #[derive(Debug, clap::Args)]
@@ -76,7 +76,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FILE")]
     query: Option<PathBuf>,
 
-    /// Take so many rows out of the base as queries, always the same ones.
+    /// Remove N rows from the base and use them as queries. Every run picks the same rows.
     #[arg(long, value_name = "N", conflicts_with_all = ["query", "truth"])]
     hold_out: Option<usize>,
 
@@ -92,61 +92,61 @@ pub(crate) struct Args {
     #[arg(long, value_parser = parameters::parse, default_value = "AUTO", value_name = "KIND[,KEY=VALUE]…")]
     index: Vec<NamedIndex>,
 
-    /// Neighbours wanted.
+    /// Number of neighbours to find.
     #[arg(long, short, default_value_t = 10)]
     k: usize,
 
-    /// Candidates kept (graphs) or lists probed (IVF, SCANN); a line of results each.
+    /// Candidates kept (graphs) or lists probed (IVF, SCANN). Each value gives one line of results.
     #[arg(long, value_delimiter = ',', value_name = "N,…")]
     effort: Vec<usize>,
 
-    /// Leave out the remaining efforts of an index once it has reached this recall.
+    /// Skip the remaining efforts of an index once it has reached this recall.
     #[arg(long, value_parser = parse_share, value_name = "RECALL")]
     until_recall: Option<f64>,
 
-    /// Search with the efforts, too, that a server would take for these mean recalls, and
-    /// hold them against the fastest of all that is measured.
+    /// Also measure the efforts a server would choose for these mean recalls, and compare them with
+    /// the fastest result.
     #[arg(long, value_delimiter = ',', value_parser = parse_share, conflicts_with_all = ["passing", "cold", "batch"], value_name = "RECALL,…")]
     min_recall: Vec<f64>,
 
-    /// Go for these recalls by so many of the queries as well, as a server does that has asked
-    /// users' queries again; they are not measured.
+    /// Also use N of the queries to calibrate --min-recall, as a server does with replayed user
+    /// queries. They are excluded from the measurement.
     #[arg(long, default_value_t = 0, requires = "min_recall", value_name = "N")]
     teach: usize,
 
-    /// Only the first rows of the base, so many.
+    /// Use only this many rows from the start of the base.
     #[arg(long, value_name = "ROWS", conflicts_with = "truth")]
     limit: Option<usize>,
 
-    /// Threads that search; 1: every query is timed alone.
+    /// Number of search threads. With 1, each query is timed separately.
     #[arg(long, default_value_t = 1, value_name = "N")]
     threads: usize,
 
-    /// Queries handed over together; only FLAT answers many for less than one by one.
+    /// Queries per batch. Only FLAT is faster with batches.
     #[arg(long, default_value_t = 1, value_name = "N", conflicts_with = "threads")]
     batch: usize,
 
-    /// Only this share of the rows may be found, as if a filter had said so.
+    /// Simulate a filter that this fraction of the rows passes.
     #[arg(long, value_parser = parse_share, conflicts_with_all = ["truth", "cold"], value_name = "SHARE")]
     passing: Option<f64>,
 
-    /// These are rows near each other instead of rows strewn over all.
+    /// With --passing, pick rows that are near each other instead of scattered rows.
     #[arg(long, requires = "passing")]
     clumped: bool,
 
-    /// Cut the rows into so many segments with an index each, searched one after another.
+    /// Split the rows into N segments with one index each, searched one after another.
     #[arg(long, default_value_t = 1, value_name = "N", conflicts_with_all = ["cold", "batch"])]
     segments: usize,
 
-    /// Search each segment as if there were no others.
+    /// Search each segment independently of the others.
     #[arg(long, requires = "segments")]
     apart: bool,
 
-    /// Passes over all queries; the fastest counts.
+    /// Number of passes over all queries. The fastest is reported.
     #[arg(long, default_value_t = 3, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     passes: u32,
 
-    /// Threads that build; 0: one per core.
+    /// Number of build threads; 0 means one per core.
     #[arg(long, default_value_t = 0, value_name = "N")]
     build_threads: usize,
 
@@ -154,21 +154,21 @@ pub(crate) struct Args {
     #[arg(long, value_parser = parse_element, default_value = "f32", value_name = "f32|f16|bf16|i8|u8|binary")]
     element: ElementType,
 
-    /// Keep built indexes in this directory.
+    /// Save built indexes in this directory.
     #[arg(long, value_name = "DIR")]
     save: Option<PathBuf>,
 
-    /// Take indexes from this directory instead of building them, if they are there.
+    /// Load indexes from this directory. Missing ones are built.
     #[arg(long, value_name = "DIR")]
     load: Option<PathBuf>,
 
-    /// Before every query, take the pages of the index out of memory; tell how many it
-    /// read from disk. For --index HNSW,layout=paged with --save; one thread, one pass.
+    /// Evict the index's pages from memory before every query, and report how many are read from
+    /// disk. Needs --index HNSW,layout=paged and --save. Runs one pass on one thread.
     #[arg(long, requires = "save", conflicts_with_all = ["threads", "passes"])]
     cold: bool,
 
-    /// What others measured on the same data, a JSON object a line; compare with them.
-    /// May be given several times; lines about other data or queries are passed over.
+    /// Compare with other results on the same data, one JSON object per line. May be given several
+    /// times. Lines about other data or queries are ignored.
     #[arg(long, value_name = "FILE")]
     compare: Vec<PathBuf>,
 
@@ -176,7 +176,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FILE.svg", value_parser = parse_plot)]
     plot: Option<PathBuf>,
 
-    /// The data's name in the plot [default: that of the base's file].
+    /// Name of the data set in the plot [default: the name of the base file].
     #[arg(long, value_name = "TEXT")]
     name: Option<String>,
 
@@ -274,13 +274,13 @@ fn resolve(
     named.iter().map(|index| index.resolve(&facts).map_err(Failure::new)).collect()
 }
 
-/// The data's name: that of `sift1m.base.npy` is `sift1m`.
+/// The data set's name: `sift1m.base.npy` gives `sift1m`.
 fn title(args: &Args) -> String {
     let of_file = || stem(&args.base).split(".base").next().unwrap_or_default().to_owned();
     args.name.clone().unwrap_or_else(of_file)
 }
 
-/// The name of the queries: that of `sift1m.held.npy` is `held`.
+/// The name of the queries: `sift1m.held.npy` gives `held`.
 fn queries_name(args: &Args) -> String {
     let Some(path) = &args.query else { return "hold-out".to_owned() };
     let stem = stem(path);
@@ -435,7 +435,7 @@ fn megabytes(bytes: i64) -> f64 {
     bytes as f64 / f64::from(1 << 20)
 }
 
-/// `hnsw_rs HNSW m=16` is `hnsw_rs HNSW` with `m=16`.
+/// Splits `hnsw_rs HNSW m=16` into `hnsw_rs HNSW` and `m=16`.
 fn split_name(text: &str) -> (&str, &str) {
     let name_end = text.find('=').and_then(|at| text[..at].rfind(' ')).unwrap_or(text.len());
     (&text[..name_end], text[name_end..].trim_start())
@@ -446,14 +446,14 @@ fn rounded(number: f64, digits: i32) -> f64 {
     (number * scale).round() / scale
 }
 
-/// Builds an index, or takes the one that was kept.
+/// Builds an index, or loads a saved one.
 fn build(
     args: &Args,
     vectors: &Vectors,
     params: IndexParams,
     pool: &rayon::ThreadPool,
 ) -> Result<(Index, Duration), Failure> {
-    // FLAT is nothing to keep.
+    // FLAT has nothing to save.
     let is_kept = params != IndexParams::Flat && (args.save.is_some() || args.load.is_some());
     let number = if is_kept { index_files::fingerprint(&params, vectors) } else { 0 };
     if let Some(dir) = args.load.as_ref().filter(|_| is_kept) {

@@ -24,35 +24,35 @@ pub struct Args {
 
 #[derive(Debug, clap::Subcommand)]
 enum Benchmark {
-    /// Build one index in process; recall and queries per second by effort.
+    /// Build an index in process; measure recall and queries per second by effort.
     #[command(after_help = ann::EXAMPLES)]
     Ann(ann::Args),
 
-    /// Put a server under load; latencies, recall, errors, CPU per query.
+    /// Load-test a server; measure latency, recall, errors and CPU per query.
     #[command(after_help = load::EXAMPLES)]
     Load(load::Args),
 
-    /// Put a server under load with one filter after another; recall and rate of each.
+    /// Load-test a server with each of several filters; measure recall and rate.
     #[command(after_help = filtered::EXAMPLES)]
     Filtered(filtered::Args),
 
-    /// Hold a GPU's searches against the CPU's and time them.
+    /// Check a GPU's searches against the CPU's, and time them.
     #[command(after_help = gpu::EXAMPLES)]
     Gpu(gpu::Args),
 
-    /// Hold the recall that searches promise against what they find, in many cells.
+    /// Compare promised and measured recall across many search settings.
     #[command(after_help = recall::EXAMPLES)]
     Recall(recall::Args),
 
-    /// Hold the ways that searches take against all others, under random filters.
+    /// Compare the planner's choices with all alternatives, on random filters.
     #[command(after_help = plans::EXAMPLES)]
     Plans(plans::Args),
 
-    /// Say what the vectors of a file are like: intrinsic dimension, contrast, code errors.
+    /// Profile a file of vectors: intrinsic dimension, contrast, code errors.
     #[command(after_help = profile::EXAMPLES)]
     Profile(profile::Args),
 
-    /// Compare what `bench ann --json` and others measured, in one table.
+    /// Compare results from `bench ann --json` and other tools in one table.
     #[command(after_help = table::EXAMPLES)]
     Table(table::Args),
 }

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
 
-/// Fields of a line that say how it was searched, on what, and what was measured;
-/// all others are parameters of the build.
+/// The fields of a line that describe the search, the data and the results. All others are build
+/// parameters.
 const MEASURED: [&str; 17] = [
     "lib",
     "index",
@@ -39,7 +39,7 @@ pub struct Point {
     pub qps: f64,
 }
 
-/// What was searched for what; empty where a line does not say it.
+/// The data set and its queries. A field is empty if the line omits it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Workload {
     /// `sift1m`.
@@ -48,7 +48,7 @@ pub struct Workload {
     pub queries: String,
 }
 
-/// An index at growing efforts.
+/// One index measured at increasing efforts.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Curve {
     /// The data and the queries.
@@ -68,8 +68,7 @@ pub struct Curve {
 }
 
 impl Workload {
-    /// Whether the two may be about the same: what one does not say is no
-    /// contradiction.
+    /// Whether the two tasks may be the same. An empty field matches anything.
     pub(crate) fn agrees(&self, other: &Self) -> bool {
         let agree = |a: &str, b: &str| a.is_empty() || b.is_empty() || a == b;
         agree(&self.data, &other.data) && agree(&self.queries, &other.queries)
@@ -86,12 +85,12 @@ impl Curve {
         kind.is_some_and(|kind| !kind.contains(' '))
     }
 
-    /// Whether it is what others are compared with.
+    /// Whether this is the reference that others are compared with.
     pub(crate) fn is_reference(&self) -> bool {
         !self.is_ours && self.name == REFERENCE
     }
 
-    /// The points that no other one beats in both, by ascending recall.
+    /// The points that no other point beats in both recall and speed, by ascending recall.
     fn frontier(&self) -> Vec<Point> {
         let mut points = self.points.clone();
         points.sort_by(|a, b| b.recall.total_cmp(&a.recall).then(b.qps.total_cmp(&a.qps)));
@@ -105,9 +104,8 @@ impl Curve {
         points
     }
 
-    /// Queries per second at a recall: between the points of the frontier by
-    /// straight lines over the logarithm. Below the first point that one's, above
-    /// the last none.
+    /// Queries per second at a recall, interpolated log-linearly between the points of the
+    /// frontier. Returns the first point's rate below that point, and `None` above the last.
     pub fn qps_at(&self, recall: f64) -> Option<f64> {
         let frontier = self.frontier();
         let next = frontier.iter().position(|point| point.recall >= recall)?;
@@ -125,10 +123,9 @@ pub(crate) fn fastest<'a>(curves: impl Iterator<Item = &'a Curve>, recall: f64) 
     curves.filter_map(|curve| curve.qps_at(recall)).max_by(f64::total_cmp)
 }
 
-/// Reads what was measured: one JSON object a line, as `--json` and the peers'
-/// scripts print them; other text, such as what a library says while it builds, is
-/// passed over. A line without a recall says what a build took, for the lines that
-/// do not say it themselves. Lines that report an error are skipped with a note.
+/// Reads measurements, one JSON object per line, as `--json` and the peers' scripts print them.
+/// Other text, such as a library's build output, is ignored. A line without a recall gives the
+/// build time for lines that lack one. Lines that report an error are skipped with a note.
 pub(crate) fn read(paths: &[PathBuf]) -> Result<Vec<Curve>, Failure> {
     let (mut curves, mut builds) = (Vec::new(), Vec::new());
     for path in paths {
@@ -163,7 +160,7 @@ fn read_one(path: &Path, curves: &mut Vec<Curve>, builds: &mut Vec<Curve>) -> Re
     Ok(())
 }
 
-/// What lines about builds say goes to the curves of those indexes.
+/// Copies build times from the build lines to the matching curves.
 fn add_builds(curves: &mut [Curve], builds: &[Curve]) {
     for curve in curves.iter_mut().filter(|curve| curve.build_s.is_none()) {
         let same = |build: &&Curve| {
@@ -227,7 +224,7 @@ mod tests {
         };
         check(0.5, Some(10_000.0));
         check(0.8, Some(10_000.0));
-        // 0.9 is beaten by 0.95 in both.
+        // The point at 0.95 beats the one at 0.9 in both recall and speed.
         check(0.875, Some(20_000_000.0_f64.sqrt()));
         check(0.975, Some(200.0));
         check(1.0, Some(20.0));

@@ -24,7 +24,7 @@ Each line of the file of filters has a name, a space and the filter. Lines that 
 are skipped. Every round also measures the search without a filter, and ratios refer to that.
 Exact searches on the same server give the true neighbours.";
 
-/// The name of what is measured without a filter.
+/// The name of the measurement without a filter.
 const UNFILTERED: &str = "unfiltered";
 
 #[derive(Debug, clap::Args)]
@@ -36,11 +36,11 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FILE")]
     query: PathBuf,
 
-    /// The filters, one a line: its name, a space, its text.
+    /// The filters, one per line: a name, a space and the filter text.
     #[arg(long, value_name = "FILE")]
     filters: PathBuf,
 
-    /// Rows wanted.
+    /// Number of rows to find per query.
     #[arg(long, short, default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..))]
     k: u32,
 
@@ -51,7 +51,7 @@ pub(crate) struct Args {
     #[arg(long, default_value = "", value_name = "NAME")]
     vector_column: String,
 
-    /// Clients, each with a connection of its own, in a closed loop.
+    /// Number of closed-loop clients, each with its own connection.
     #[arg(long, default_value_t = 8, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=4_096))]
     clients: u32,
 
@@ -59,30 +59,30 @@ pub(crate) struct Args {
     #[arg(long, default_value_t = 6.0, value_name = "S")]
     seconds: f64,
 
-    /// Rounds over all filters: what disturbs the machine for a while disturbs all.
+    /// Number of rounds over all filters. Rounds spread temporary machine noise across the filters.
     #[arg(long, default_value_t = 3, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000))]
     rounds: u32,
 
-    /// Draw the rates by how many rows pass.
+    /// Plot the query rate against the share of rows that pass.
     #[arg(long, value_name = "FILE.svg")]
     plot: Option<PathBuf>,
 
-    /// Print JSON: one line a filter.
+    /// Print JSON, one line per filter.
     #[arg(long)]
     json: bool,
 }
 
-/// What was measured of one filter.
+/// The measurements for one filter.
 #[derive(Clone, Debug, Serialize)]
 struct Line {
     name: String,
     filter: String,
     passing_rows: u64,
-    /// Part of all rows.
+    /// The fraction of rows that pass.
     selectivity: f64,
     recall: f64,
     qps: f64,
-    /// To the rate without a filter.
+    /// The rate divided by the rate without a filter.
     ratio: f64,
     p50_us: f64,
     p99_us: f64,

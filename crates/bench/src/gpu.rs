@@ -1,4 +1,4 @@
-//! `vicinal bench gpu`: the kernels against the CPU, then how fast they are.
+//! `vicinal bench gpu`: checks the kernels against the CPU, then times them.
 
 mod check;
 mod lists;
@@ -41,23 +41,22 @@ pub(super) struct Size {
     dim: u32,
 }
 
-/// How much work a benchmark is, beside what its arguments say: less where a test runs it
-/// without a device.
+/// Benchmark sizes that the arguments do not set. Tests without a device use smaller ones.
 struct Scale {
     /// Rows that are compared; an odd number, so that the last tiles are not full.
     rows: u32,
-    /// Queries and neighbours of the batches that are compared: every shape of the kernels.
+    /// Query count and k of each batch that is checked. They cover every kernel shape.
     batches: &'static [(u32, usize)],
-    /// Rounds of products to find out how fast these are.
+    /// Rounds of products used to measure multiplication speed.
     rounds: u32,
-    /// Queries whose neighbours in lists are held against a scan.
+    /// Number of queries whose IVF results are checked against a scan.
     truths: usize,
     /// Lists that are probed.
     probes: &'static [usize],
 }
 
 impl Scale {
-    /// What a device does in seconds, each measurement taking it some milliseconds.
+    /// Sizes for a real device: seconds in total, and a few milliseconds per measurement.
     const OF_DEVICES: Self = Self {
         rows: 20_011,
         batches: &[(1, 10), (7, 100), (40, 10), (200, 10), (200, 1_000)],
@@ -69,30 +68,30 @@ impl Scale {
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Rows × dimensions of the sets that searches are timed on.
+    /// Sizes (rows × dimensions) of the data sets for timing searches.
     #[arg(long, value_delimiter = ',', value_parser = parse_size, value_name = "ROWSxDIM",
           default_value = "1000000x128,1000000x768,10000000x128")]
     sets: Vec<Size>,
 
-    /// Queries of a batch.
+    /// Queries per batch.
     #[arg(long, value_delimiter = ',', default_value = "1,10,100,1000,10000")]
     batches: Vec<usize>,
 
-    /// Rows × dimensions of the sets whose IVF indexes are timed; their indexes are built
-    /// on this CPU.
+    /// Sizes (rows × dimensions) of the data sets for timing IVF indexes. The indexes are built on
+    /// the CPU.
     #[arg(long, value_delimiter = ',', value_parser = parse_size, value_name = "ROWSxDIM",
           default_value = "1000000x128")]
     lists: Vec<Size>,
 
-    /// Neighbours of a query.
+    /// Number of neighbours to find per query.
     #[arg(short, long, default_value_t = 10)]
     k: usize,
 
-    /// Batches of each size; the fastest counts.
+    /// Number of batches of each size. The fastest is reported.
     #[arg(long, default_value_t = 5)]
     passes: usize,
 
-    /// Folder where compiled kernels are kept, and looked for where there is no NVRTC.
+    /// Folder for compiled kernels. Without NVRTC, kernels are loaded from it.
     #[arg(long, value_name = "FOLDER")]
     kernels: Option<PathBuf>,
 
@@ -153,7 +152,7 @@ fn measure<D: Device>(device: D, args: &Args, scale: &Scale) -> Result<(), Failu
     output::json(&json!({"device": name, "checks": checks, "timings": timed, "lists": listed}))
 }
 
-/// What a device says when it fails.
+/// Converts a device error to a failure.
 pub(super) fn failed(error: impl std::fmt::Display) -> Failure {
     Failure::new(error.to_string())
 }
@@ -189,7 +188,7 @@ fn write(element: ElementType, random: u64, place: &mut [u8]) {
     }
 }
 
-/// A type of vectors that there is.
+/// Creates a validated vector type.
 pub(super) fn kind(dim: u32, element: ElementType, metric: Metric) -> Result<VectorType, Failure> {
     VectorType::new(dim, element, metric).map_err(Failure::from)
 }

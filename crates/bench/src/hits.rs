@@ -4,8 +4,8 @@ use vicinal_client::Nearer;
 
 /// Hits among the first `k` by row number, out of the `k` true ones.
 ///
-/// A row that is none of them still counts if its score is not worse than that
-/// of a true one that was found: then it ties with it, and ties cost nobody.
+/// Another row also counts as a hit if it scores no worse than a true neighbour that was found,
+/// because the two are then tied.
 pub(crate) fn by_ids(found: &[i64], scores: &[f32], truth: &[i32], nearer: Nearer) -> f64 {
     let is_true = |id: &i64| truth.iter().any(|row| i64::from(*row) == *id);
     let is_farther = |score: f32, than: f32| match nearer {
@@ -47,7 +47,7 @@ mod tests {
         check(&[1, 2, 9, 8], &[0.9, 0.8, 0.8, 0.4], Nearer::Higher, 0.75);
         check(&[9, 8], &[0.0, 0.1], Nearer::Lower, 0.0);
         check(&[], &[], Nearer::Lower, 0.0);
-        // What stands behind the k-th place does not count.
+        // Hits after the k-th do not count.
         check(&[9, 8, 7, 6, 1], &[0.1, 0.2, 0.3, 0.4, 0.5], Nearer::Lower, 0.0);
     }
 

@@ -5,10 +5,10 @@ use serde::Serialize;
 use std::time::Duration;
 use vicinal_terminal::failure::Failure;
 
-/// The longest latency told apart from longer ones.
+/// The longest latency that the histogram can distinguish.
 const NANOS_MAX: u64 = 3_600_000_000_000;
 
-/// Latencies, to three digits.
+/// A histogram of latencies with three significant digits.
 #[derive(Clone, Debug)]
 pub struct Latencies {
     nanos: Histogram<u64>,

@@ -49,7 +49,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FILE")]
     truth: Option<PathBuf>,
 
-    /// Rows wanted.
+    /// Number of rows to find per query.
     #[arg(long, short, default_value_t = 10)]
     k: u32,
 
@@ -60,15 +60,15 @@ pub(crate) struct Args {
     #[arg(long, default_value = "", value_name = "NAME")]
     vector_column: String,
 
-    /// Clients, each with a connection of its own.
+    /// Number of clients, each with its own connection.
     #[arg(long, default_value_t = 8, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=4_096))]
     clients: u32,
 
-    /// Connections held open besides, which ask nothing.
+    /// Number of extra idle connections to hold open.
     #[arg(long, default_value_t = 0, value_name = "N", value_parser = clap::value_parser!(u32).range(..=65_536))]
     idle: u32,
 
-    /// Queries per second; without it as many as the clients manage.
+    /// Queries per second. If omitted, clients send as fast as they can.
     #[arg(long, value_name = "QPS", value_parser = clap::value_parser!(u32).range(1..))]
     rate: Option<u32>,
 
@@ -81,7 +81,7 @@ pub(crate) struct Args {
     json: bool,
 }
 
-/// What was measured.
+/// The results of a run.
 #[derive(Clone, Debug, Serialize)]
 struct Report {
     qps: f64,
@@ -94,7 +94,7 @@ struct Report {
     queries: u64,
     seconds: f64,
     clients: u32,
-    /// Connections that asked nothing, and those of them that were still open at the end.
+    /// Idle connections opened, and how many were still open at the end.
     idle: u32,
     idle_held: u64,
     rate: Option<u32>,
@@ -102,7 +102,7 @@ struct Report {
     effort: String,
 }
 
-/// What every client needs.
+/// State shared by all clients.
 pub(super) struct Load {
     pub(super) queries: Arc<Queries>,
     pub(super) pacing: Pacing,
@@ -166,7 +166,7 @@ async fn measure(args: &Args) -> Result<Report, Failure> {
     Ok(Report { idle_held, ..report(args, &tally, truth.as_ref(), elapsed, cpu_us) })
 }
 
-/// Puts load on a server with all clients, until it ends.
+/// Runs all clients against the server until the load ends.
 pub(super) async fn drive(
     clients: &[Collection],
     load: Load,
@@ -183,12 +183,12 @@ pub(super) async fn drive(
     Ok(())
 }
 
-/// So many clients, each with a connection of its own.
+/// Connects `count` clients, each with its own connection.
 pub(super) async fn connect(target: &Target, count: u32) -> Result<Vec<Collection>, Failure> {
     let connection = &target.connection;
     let mut clients = Vec::new();
     for _ in 0..count {
-        // A failure is to be counted, not to be hidden by a second attempt.
+        // No retries: they would hide failures that should be counted.
         let builder =
             connection.credentials.builder()?.database(&connection.database).retry(Retry::NEVER);
         let client = builder.connect(&connection.address).await?;
@@ -197,8 +197,8 @@ pub(super) async fn connect(target: &Target, count: u32) -> Result<Vec<Collectio
     Ok(clients)
 }
 
-/// One query of each client before the clock starts: the first one on a
-/// connection also pays for its handshake. A request that cannot work shows here.
+/// Sends one query per client before timing starts, because a connection's first query also pays
+/// for the handshake. This also catches invalid requests.
 async fn warm_up(args: &Args, clients: &[Collection], queries: &Queries) -> Result<(), Failure> {
     for client in clients {
         let search = client.search(queries.vector(0)).vector_column(&args.vector_column);
@@ -207,7 +207,7 @@ async fn warm_up(args: &Args, clients: &[Collection], queries: &Queries) -> Resu
     Ok(())
 }
 
-/// One client: query after query until the time is over.
+/// Runs one client, sending queries until the time is up.
 async fn send_until_the_end(client: Collection, load: Arc<Load>) -> Outcome {
     let mut outcome = Outcome::new();
     while let Some((number, due)) = load.pacing.next().await {

@@ -1,4 +1,4 @@
-//! `vicinal bench plans`: random filters, and whether the planner does right by them.
+//! `vicinal bench plans`: checks the planner's choices on random filters.
 
 mod filters;
 mod measure;
@@ -30,19 +30,19 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FILE")]
     query: PathBuf,
 
-    /// Filters that are made.
+    /// Number of filters to generate.
     #[arg(long, default_value_t = 1_000, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     filters: u32,
 
-    /// Other filters for another number.
+    /// Seed for generating the filters.
     #[arg(long, default_value_t = 1, value_name = "N")]
     seed: u64,
 
-    /// Rows wanted.
+    /// Number of rows to find per query.
     #[arg(long, short, default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..))]
     k: u32,
 
-    /// Mean recall asked for.
+    /// Target mean recall.
     #[arg(long, default_value_t = 0.95, value_name = "RECALL")]
     min_recall: f32,
 
@@ -50,15 +50,15 @@ pub(crate) struct Args {
     #[arg(long, default_value = "", value_name = "NAME")]
     vector_column: String,
 
-    /// How often each way is run.
+    /// How many times each plan is run.
     #[arg(long, default_value_t = 7, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     rounds: u32,
 
-    /// Queries that are searched for with each filter.
+    /// Number of queries per filter.
     #[arg(long, default_value_t = 10, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100))]
     searches: u32,
 
-    /// Print JSON: one line a filter.
+    /// Print JSON, one line per filter.
     #[arg(long)]
     json: bool,
 }

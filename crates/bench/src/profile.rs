@@ -1,4 +1,4 @@
-//! `vicinal bench profile`: what the vectors of a file are like.
+//! `vicinal bench profile`: prints statistics of the vectors in a file.
 
 use crate::ann::stored;
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! `vicinal bench recall`: whether searches find what they promise.
+//! `vicinal bench recall`: checks that searches reach the recall they promise.
 
 mod cells;
 mod data;
@@ -37,11 +37,11 @@ pub(crate) struct Args {
     #[command(flatten)]
     connection: Connection,
 
-    /// The collection that is made; there must be none of this name.
+    /// Name of the collection to create. It must not exist yet.
     #[arg(long, short, default_value = "bench_recall", value_name = "NAME")]
     collection: String,
 
-    /// Leave the collection behind; its columns `strewn` and `clump` are 0 to 9999.
+    /// Keep the collection afterwards. Its columns `strewn` and `clump` range from 0 to 9999.
     #[arg(long)]
     keep: bool,
 
@@ -49,7 +49,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FILE")]
     base: PathBuf,
 
-    /// Only the first rows of it, so many.
+    /// Use only this many rows from the start of the base.
     #[arg(long, value_name = "ROWS")]
     limit: Option<usize>,
 
@@ -57,15 +57,15 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FILE")]
     query: Vec<PathBuf>,
 
-    /// Take so many rows out of the base as queries, always the same ones.
+    /// Remove N rows from the base and use them as queries. Every run picks the same rows.
     #[arg(long, value_name = "N", required_unless_present = "query")]
     hold_out: Option<usize>,
 
-    /// Queries of each file, at most.
+    /// Maximum number of queries per file.
     #[arg(long, default_value_t = 1_000, value_name = "N")]
     queries_max: usize,
 
-    /// Ask the queries of each file for so long first, so that the server learns from them.
+    /// First send each file's queries for this many seconds, so that the server learns from them.
     #[arg(long, default_value_t = 0.0, value_name = "S")]
     teach: f64,
 
@@ -73,15 +73,15 @@ pub(crate) struct Args {
     #[arg(long, value_parser = parse_metric, value_name = "l2|ip|cosine|hamming|jaccard")]
     metric: Metric,
 
-    /// What vectors are stored as.
+    /// The element type in which vectors are stored.
     #[arg(long, value_parser = parse_element, default_value = "f32", value_name = "f32|f16|bf16|i8|u8")]
     element: ElementType,
 
-    /// Neighbours wanted.
+    /// Numbers of neighbours to find.
     #[arg(long, short, value_delimiter = ',', default_value = "10,100,1000", value_name = "K,…")]
     k: Vec<u32>,
 
-    /// How rows are asked for.
+    /// The kinds of search to measure.
     #[arg(
         long,
         value_delimiter = ',',
@@ -91,19 +91,20 @@ pub(crate) struct Args {
     )]
     form: Vec<Form>,
 
-    /// Mean recalls asked for.
+    /// Target mean recalls.
     #[arg(long, value_delimiter = ',', default_value = "0.9,0.95,0.99", value_name = "RECALL,…")]
     min_recall: Vec<f32>,
 
-    /// Shares of the rows that pass, each strewn and in clumps; without a filter besides.
+    /// Fractions of rows that pass the filter, each measured with scattered and with clumped rows.
+    /// Unfiltered searches are always measured too.
     #[arg(long, value_delimiter = ',', value_parser = parse_share, default_value = "0.5,0.2,0.05,0.01", value_name = "SHARE,…")]
     share: Vec<f64>,
 
-    /// Count cells in that an earlier run printed with --json; may be given several times.
+    /// Include results that an earlier run printed with --json. May be given several times.
     #[arg(long, value_name = "FILE")]
     with: Vec<PathBuf>,
 
-    /// Print JSON: one line a cell.
+    /// Print JSON, one line per cell (combination of settings).
     #[arg(long)]
     json: bool,
 }
@@ -150,7 +151,8 @@ fn read(path: &Path) -> Result<Vec<Cell>, Failure> {
     (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()).map(cell).collect()
 }
 
-/// Makes the collection, measures, and drops it whatever came of that.
+/// Creates the collection and measures. Unless --keep is given, drops it afterwards, even after a
+/// failure.
 async fn measured(args: &Args, data: &RecallData) -> Result<Vec<Cell>, Failure> {
     let client = args.connection.connect().await?;
     let collection = data.load(&client, &args.collection).await?;

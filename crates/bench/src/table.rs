@@ -1,4 +1,4 @@
-//! `vicinal bench table`: one table of what was measured in several runs.
+//! `vicinal bench table`: combines the results of several runs in one table.
 
 use crate::curve::{self, Curve, Workload, fastest};
 use std::path::PathBuf;
@@ -20,7 +20,7 @@ column × tells how many times as fast the reference is.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Files of measurements, a JSON object a line.
+    /// Files of measurements, with one JSON object per line.
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
 
@@ -34,7 +34,7 @@ fn parse_recall(text: &str) -> Result<f64, String> {
     recall.ok_or_else(|| "it is a number from 0 to 1".to_owned())
 }
 
-/// What one row of the table says.
+/// One row of the table.
 #[derive(Clone, Debug, PartialEq)]
 struct Row {
     name: String,
@@ -75,7 +75,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     grid.print()
 }
 
-/// What was searched for what, in the order of the files.
+/// The distinct tasks, in the order of the files.
 fn tasks(curves: &[Curve]) -> Vec<&Workload> {
     let mut tasks: Vec<&Workload> = Vec::new();
     for curve in curves {

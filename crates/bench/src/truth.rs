@@ -1,16 +1,16 @@
-//! What an exact search finds, under a filter or without.
+//! Ground truth from exact searches, with or without a filter.
 
 use crate::load::Queries;
 use vicinal_client::{Collection, Filter, Hits, Nearer};
 use vicinal_terminal::failure::Failure;
 
-/// Queries asked for at once: each call ends well before it would time out.
+/// Queries per call, few enough to finish well before the timeout.
 pub(super) const QUERIES_PER_CALL: usize = 100;
 
-/// How much a score may differ that two ways of summing up have computed.
+/// Tolerance for scores that were summed in different orders.
 const ROUNDING: f32 = 1e-5;
 
-/// The scores of the true neighbours of each query, and which way they point.
+/// The scores of each query's true neighbours, and whether lower or higher is nearer.
 pub(super) struct Truth {
     scores: Vec<Vec<f32>>,
     nearer: Nearer,
@@ -45,13 +45,13 @@ impl Truth {
         Ok(truth)
     }
 
-    /// The part of the true neighbours that was found, by score, so that ties cost
-    /// nobody; none where there is no neighbour.
+    /// The fraction of true neighbours found. It compares scores, so ties count as hits. `None` if
+    /// there are no neighbours.
     pub(super) fn recall(&self, query: usize, hits: &Hits) -> Option<f64> {
         self.recall_of(query, hits, usize::MAX)
     }
 
-    /// The same of the `k` nearest, of more that were asked for.
+    /// The recall of the `k` nearest rows, when the ground truth has more.
     pub(super) fn recall_of(&self, query: usize, hits: &Hits, k: usize) -> Option<f64> {
         let (scores, nearer) = (self.scores.get(query)?, self.nearer);
         let scores = &scores[..scores.len().min(k)];

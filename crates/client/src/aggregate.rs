@@ -1,4 +1,4 @@
-//! Figures of groups of rows.
+//! Aggregates over groups of rows.
 
 use crate::collection::Collection;
 use crate::error::Result;
@@ -6,8 +6,8 @@ use crate::filter::Filter;
 use crate::rows::Value;
 use vicinal_api::v1 as proto;
 
-/// An aggregation; made by [`Collection::aggregate`]. Of all rows, as one group, unless
-/// it says otherwise.
+/// An aggregation, created by [`Collection::aggregate`]. By default it treats all rows as one
+/// group.
 #[derive(Clone, Debug)]
 pub struct Aggregate {
     collection: Collection,
@@ -20,12 +20,11 @@ pub struct Aggregate {
 pub struct Groups {
     /// Rows that pass the filter.
     pub rows: u64,
-    /// Groups that there are, those included that the limit left out.
+    /// Total number of groups, including those cut off by the limit.
     pub group_count: u64,
-    /// The first of them.
+    /// The first groups, up to the limit.
     pub groups: Vec<Group>,
-    /// The rows that the answer is without, if that was welcome: a line for each damaged
-    /// segment.
+    /// The rows missing from a partial answer, with one line per damaged segment.
     pub missing_rows: Vec<String>,
 }
 
@@ -33,14 +32,13 @@ pub struct Groups {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Group {
     keys: Vec<proto::Value>,
-    /// Its rows.
+    /// Number of rows in the group.
     pub rows: u64,
     values: Vec<proto::Value>,
 }
 
 impl Collection {
-    /// Computes figures of groups of rows: counts, least and greatest values, sums and
-    /// means.
+    /// Computes aggregates over groups of rows: counts, minimums, maximums, sums and means.
     pub fn aggregate(&self) -> Aggregate {
         Aggregate::new(self.clone())
     }
@@ -51,21 +49,20 @@ impl Aggregate {
         Self { collection, filter: None, message: proto::AggregateRequest::default() }
     }
 
-    /// Lets only rows count that pass.
+    /// Aggregates only the rows that pass the filter.
     #[must_use]
     pub fn filter(mut self, filter: impl Into<Filter>) -> Self {
         self.filter = Some(filter.into());
         self
     }
 
-    /// Makes rows with the same value of a column one group; of several columns, asked for
-    /// one after the other, those that have all of them in common.
+    /// Groups rows by a column. Call it repeatedly to group by several columns.
     #[must_use]
     pub fn group_by(self, column: impl Into<String>) -> Self {
         self.group_by_time(column, proto::TimeUnit::Unspecified)
     }
 
-    /// Makes rows whose timestamps are in the same stretch of time one group.
+    /// Groups rows by a timestamp column, truncated to `unit`.
     #[must_use]
     pub fn group_by_time(mut self, column: impl Into<String>, unit: proto::TimeUnit) -> Self {
         let column = proto::GroupColumn { column: column.into(), time_unit: unit.into() };
@@ -73,7 +70,7 @@ impl Aggregate {
         self
     }
 
-    /// Computes a function of a column's values in each group; at most 32 of them.
+    /// Adds an aggregate of a column, computed for each group. At most 32 are allowed.
     #[must_use]
     pub fn figure(mut self, function: proto::Function, column: impl Into<String>) -> Self {
         let figure = proto::Figure { function: function.into(), column: column.into() };
@@ -129,13 +126,13 @@ impl Aggregate {
 }
 
 impl Group {
-    /// What its rows have in common, one for each column they are grouped by: null, a bool, an
-    /// integer or a string, a timestamp as the microseconds of it.
+    /// The group's keys, one per grouping column. Each is null, a bool, an integer or a string.
+    /// Timestamps are given as microseconds.
     pub fn keys(&self) -> impl Iterator<Item = Value<'_>> {
         self.keys.iter().map(Value::of)
     }
 
-    /// One for each figure; null where all values were.
+    /// One value per figure. It is null if all inputs were null.
     pub fn values(&self) -> impl Iterator<Item = Value<'_>> {
         self.values.iter().map(Value::of)
     }

@@ -9,41 +9,40 @@ use crate::spec::{CollectionSpec, ColumnSpec, VectorSpec};
 use vicinal_api::v1 as proto;
 use vicinal_types::Ids;
 
-/// A collection by name or alias; made by [`Client::collection`], which does
-/// not ask whether it exists.
+/// A handle to a collection by name or alias. [`Client::collection`] creates it without checking
+/// that the collection exists.
 #[derive(Clone, Debug)]
 pub struct Collection {
     client: Client,
     name: String,
 }
 
-/// Whether a declaration is carried out.
+/// How a declaration is applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Apply {
-    /// Create or change the collection; columns that the declaration does not
-    /// have are an error.
+    /// Create or change the collection. It is an error if the declaration omits an existing column.
     Now,
-    /// The same, but drop those columns with their values.
+    /// Create or change the collection, and drop omitted columns with their values.
     DroppingColumns,
-    /// Only say what would change.
+    /// Report the changes without applying them.
     DryRun,
 }
 
-/// An answer that may be without the rows of damaged segments.
+/// An answer that may lack the rows of damaged segments.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Partial<T> {
-    /// The answer from what can be read.
+    /// The answer from the readable segments.
     pub value: T,
-    /// The rows that it is without, a line for each damaged segment; empty: it is whole.
+    /// The missing rows, with one line per damaged segment. Empty if the answer is complete.
     pub missing_rows: Vec<String>,
 }
 
-/// What a flush waits for.
+/// The state that a flush waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FlushUntil {
     /// Everything written so far is in sealed segments.
     Sealed,
-    /// And every sealed segment has its index.
+    /// Everything written so far is sealed, and every sealed segment has its index.
     Indexed,
 }
 
@@ -73,10 +72,10 @@ impl Client {
         Ok(answer.collection_id)
     }
 
-    /// Makes a collection be as declared, or says what would change.
+    /// Creates or updates a collection to match the declaration, or only reports the changes.
     ///
     /// # Errors
-    /// `INVALID_ARGUMENT` naming what may not change or is wrong.
+    /// `INVALID_ARGUMENT` naming the field that is invalid or cannot be changed.
     pub async fn apply(
         &self,
         spec: CollectionSpec,
@@ -99,7 +98,7 @@ impl Client {
     /// Lists the collections of the database, by name.
     ///
     /// # Errors
-    /// Those of any call.
+    /// Only the errors common to all calls.
     pub async fn list(&self) -> Result<Vec<proto::CollectionSummary>> {
         let message = proto::ListCollectionsRequest { database: self.database() };
         let answer = self
@@ -111,7 +110,7 @@ impl Client {
         Ok(answer.collections)
     }
 
-    /// Points an alias at a collection; returns what it pointed at before.
+    /// Points an alias at a collection, and returns its previous target.
     ///
     /// # Errors
     /// `NOT_FOUND` if there is no such collection.
@@ -152,7 +151,7 @@ impl Client {
     /// Lists the aliases of the database, by name.
     ///
     /// # Errors
-    /// Those of any call.
+    /// Only the errors common to all calls.
     pub async fn aliases(&self) -> Result<Vec<proto::Alias>> {
         let message = proto::ListAliasesRequest { database: self.database() };
         let answer = self
@@ -164,10 +163,10 @@ impl Client {
         Ok(answer.aliases)
     }
 
-    /// Says what the server is and what it uses.
+    /// Returns the server's properties and resource use.
     ///
     /// # Errors
-    /// Those of any call.
+    /// Only the errors common to all calls.
     pub async fn stats(&self) -> Result<proto::StatsResponse> {
         self.call(proto::StatsRequest {}, |request| {
             let mut stub = self.admin_stub();
@@ -207,7 +206,7 @@ impl Collection {
             .await
     }
 
-    /// Deletes rows by id; ids that do not exist are no error.
+    /// Deletes rows by id. Ids that do not exist are ignored.
     ///
     /// # Errors
     /// `INVALID_ARGUMENT` if the ids are not of the collection's type.
@@ -215,7 +214,7 @@ impl Collection {
         self.delete_rows(Some(convert::ids(ids.into())), None).await
     }
 
-    /// Deletes all rows that pass, at once.
+    /// Atomically deletes all rows that pass the filter.
     ///
     /// # Errors
     /// `INVALID_ARGUMENT` with the place in the filter that is wrong.
@@ -314,8 +313,7 @@ impl Collection {
         self.count_with(Some(filter.into()), options).await.map(|answer| answer.value)
     }
 
-    /// Counts the rows, or those that pass, without those of damaged segments if there are
-    /// any.
+    /// Counts all rows, or those that pass `filter`, skipping damaged segments.
     ///
     /// # Errors
     /// As [`count_where`](Self::count_where).
@@ -350,8 +348,7 @@ impl Collection {
         Ok(Partial { value: answer.rows, missing_rows: answer.missing_rows })
     }
 
-    /// Seals what is growing; returns the number of sealed segments. Waits as
-    /// long as it takes.
+    /// Seals the growing segments and returns the number of sealed segments. It has no timeout.
     ///
     /// # Errors
     /// `NOT_FOUND` if there is no such collection.
@@ -371,8 +368,7 @@ impl Collection {
         Ok(answer.sealed_segments)
     }
 
-    /// Adds a column while the collection is read and written; rows that are
-    /// there answer its default, or null.
+    /// Adds a column without blocking reads or writes. Existing rows get its default, or null.
     ///
     /// # Errors
     /// `ALREADY_EXISTS` for the column's name; `INVALID_ARGUMENT` for a column that
@@ -431,7 +427,7 @@ impl Collection {
         Ok(())
     }
 
-    /// Says what the collection is and how far its segments and indexes are.
+    /// Returns the collection's declaration and the state of its segments and indexes.
     ///
     /// # Errors
     /// `NOT_FOUND` if there is no such collection.

@@ -18,14 +18,14 @@ use vicinal_types::{RequestId, limits};
 /// rows or hits fits, so no transfer waits for a round trip in the middle.
 const STREAM_WINDOW_BYTES: u32 = 4 << 20;
 
-/// The same for all streams of a connection together.
+/// Bytes in flight on all streams of a connection together.
 const CONNECTION_WINDOW_BYTES: u32 = 16 << 20;
 
 /// A connection whose requests all carry the credentials.
 type Channel = InterceptedService<tonic::transport::Channel, Authorization>;
 
-/// A connection to a server. Cheap to clone; clones share the connection, which
-/// is made again by itself when it breaks.
+/// A connection to a server. Clones are cheap and share the connection. It reconnects automatically
+/// when it breaks.
 #[derive(Clone)]
 pub struct Client {
     shared: Arc<Shared>,
@@ -38,7 +38,7 @@ struct Shared {
     address: String,
     message_bytes: usize,
     retry: Retry,
-    /// Guards nothing but itself; held for one draw.
+    /// This lock guards only the generator, and is held for one draw.
     random: Mutex<SmallRng>,
 }
 
@@ -74,19 +74,19 @@ impl Client {
         }
     }
 
-    /// The largest message that it takes.
+    /// The largest message that this client accepts.
     pub(crate) fn message_bytes(&self) -> u32 {
         u32::try_from(self.shared.message_bytes).unwrap_or(u32::MAX)
     }
 
-    /// The same connection, speaking of another database; empty: `default`.
+    /// Uses another database on the same connection. Empty means `default`.
     #[must_use]
     pub fn with_database(mut self, database: impl Into<String>) -> Self {
         self.database = database.into();
         self
     }
 
-    /// The same connection with another time limit per attempt; none: wait for ever.
+    /// Uses another timeout per attempt on the same connection. `None` waits forever.
     #[must_use]
     pub fn with_timeout(mut self, timeout: Option<Duration>) -> Self {
         self.timeout = timeout;
@@ -102,7 +102,7 @@ impl Client {
         self.database.clone()
     }
 
-    /// What makes a write exactly once, whatever is repeated.
+    /// Options with a new request id, so that a retried write applies exactly once.
     pub(crate) fn write_options(&self) -> Option<proto::WriteOptions> {
         let RequestId(id) = self.request_id();
         Some(proto::WriteOptions { request_id: id.to_vec(), timeout_ms: 0 })
@@ -117,9 +117,8 @@ impl Client {
         from(&mut self.shared.random.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Sends a message, again and again while the server is unavailable or says when to
-    /// come again. What is sent so may happen twice: reads, and writes by the id of their
-    /// request.
+    /// Sends a message, retrying while the server is unavailable or gives a retry delay. The
+    /// message must be safe to repeat: a read, or a write with a request id.
     pub(crate) async fn call<Q, A, S, F>(&self, message: Q, send: S) -> Result<A>
     where
         Q: Clone,
@@ -226,7 +225,7 @@ impl Client {
 }
 
 impl ClientBuilder {
-    /// Sets the database that calls speak of. Default: `default`.
+    /// Sets the database for all calls. Default: `default`.
     #[must_use]
     pub fn database(mut self, database: impl Into<String>) -> Self {
         self.database = database.into();
@@ -248,16 +247,15 @@ impl ClientBuilder {
         self
     }
 
-    /// Sets the largest message in either direction. Default and what the
-    /// server takes: [`limits::MESSAGE_BYTES_MAX`].
+    /// Sets the largest message in either direction. The default is the server's limit,
+    /// [`limits::MESSAGE_BYTES_MAX`].
     #[must_use]
     pub fn message_bytes(mut self, bytes: usize) -> Self {
         self.message_bytes = bytes;
         self
     }
 
-    /// Sets how often calls are repeated while the server is unavailable or tells to come
-    /// again.
+    /// Sets how calls are retried while the server is unavailable or gives a retry delay.
     #[must_use]
     pub fn retry(mut self, retry: Retry) -> Self {
         self.retry = retry;

@@ -1,4 +1,4 @@
-//! The words of `vicinal-types` as the messages of proto/, and back.
+//! Conversions between the types of `vicinal-types` and the messages of proto/.
 
 mod indexes;
 
@@ -29,7 +29,7 @@ pub(crate) fn element(element: ElementType) -> proto::ElementType {
     }
 }
 
-/// The element type that a message names; none if it names none.
+/// A message's element type; `None` if unspecified.
 pub(crate) fn element_back(element: proto::ElementType) -> Option<ElementType> {
     match element {
         proto::ElementType::Unspecified => None,
@@ -42,7 +42,7 @@ pub(crate) fn element_back(element: proto::ElementType) -> Option<ElementType> {
     }
 }
 
-/// The metric that a message names; none if it names none.
+/// A message's metric; `None` if unspecified.
 pub(crate) fn metric_back(metric: proto::Metric) -> Option<Metric> {
     match metric {
         proto::Metric::Unspecified => None,
@@ -61,7 +61,7 @@ pub(crate) fn id_type(id_type: IdType) -> proto::IdType {
     }
 }
 
-/// The type of single values; an array's is that of its items.
+/// The wire type of single values. For an array this is its item type.
 pub(crate) fn scalar_type(scalar: ScalarType) -> proto::ScalarType {
     match scalar {
         ScalarType::Bool => proto::ScalarType::Bool,
@@ -78,7 +78,7 @@ pub(crate) fn scalar_type(scalar: ScalarType) -> proto::ScalarType {
     }
 }
 
-/// The scalar type that a message names; none if it names none that is known.
+/// A message's scalar type; `None` if unspecified or unknown.
 pub(crate) fn scalar_type_back(column: &proto::ScalarColumn) -> Option<ScalarType> {
     let single = match column.r#type() {
         proto::ScalarType::Unspecified => None,
@@ -107,7 +107,7 @@ pub(crate) fn column_index(index: ColumnIndex) -> proto::ColumnIndex {
     }
 }
 
-/// The index that a message declares; none if it names none that is known.
+/// The index that a message declares; `None` if unknown.
 pub(crate) fn column_index_back(column: &proto::ScalarColumn) -> Option<ColumnIndex> {
     match proto::ColumnIndex::try_from(column.index).ok()? {
         proto::ColumnIndex::Unspecified | proto::ColumnIndex::Auto => Some(ColumnIndex::Auto),
@@ -174,7 +174,7 @@ pub(crate) fn ids_back(ids: Option<proto::Ids>) -> Ids {
     }
 }
 
-/// The direction that a message names; none if it names none.
+/// A message's score direction; `None` if unspecified.
 pub(crate) fn nearer_back(nearer: proto::Nearer) -> Option<Nearer> {
     match nearer {
         proto::Nearer::Lower => Some(Nearer::Lower),

@@ -1,4 +1,4 @@
-//! What can go wrong between a caller and the server.
+//! The client's errors.
 
 use std::error::Error as _;
 use tonic::{Code, Status};
@@ -6,22 +6,22 @@ use tonic::{Code, Status};
 /// Why a call failed: one sentence, and a code to act on.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The address is not one.
+    /// The address is invalid.
     #[error("`{address}` is not an address: {reason}; write host:port, for example 127.0.0.1:7878")]
     Address {
-        /// What was given.
+        /// The address as given.
         address: String,
-        /// What is wrong with it.
+        /// Why it is invalid.
         reason: String,
     },
-    /// Nobody answers at the address, or the connection broke.
+    /// No server answers at the address, or the connection broke.
     #[error(
         "cannot reach the server at {address}: {reason}; check that it runs (`vicinal serve`) and the address"
     )]
     Unreachable {
         /// Where the server was expected.
         address: String,
-        /// What the system said.
+        /// The system's error message.
         reason: String,
     },
     /// The answer did not come in time.
@@ -33,22 +33,22 @@ pub enum Error {
     /// The server refused.
     #[error("{message}")]
     Refused {
-        /// Its gRPC code.
+        /// The server's gRPC code.
         code: Code,
-        /// Its sentence.
+        /// The server's message.
         message: String,
     },
-    /// The request was wrong before it was sent.
+    /// The client rejected the request before sending it.
     #[error("{0}")]
     Invalid(String),
-    /// The answer does not keep the protocol.
+    /// The answer violates the protocol.
     #[error(
         "the answer from {address} is not what the protocol says: {reason}; are client and server of one version?"
     )]
     Answer {
         /// Where the server is.
         address: String,
-        /// What is wrong with it.
+        /// Why it is invalid.
         reason: String,
     },
 }
@@ -68,10 +68,10 @@ impl Error {
         }
     }
 
-    /// Tells what the server said from what happened on the way to it.
+    /// Distinguishes errors from the server from transport errors.
     ///
-    /// A status that came over the wire has no source; one that tonic made up
-    /// has the failure of the connection as its source.
+    /// A status received over the wire has no source. A status created by tonic has the connection
+    /// error as its source.
     pub(crate) fn from_status(status: &Status, address: &str) -> Self {
         let address = address.to_owned();
         let Some(source) = status.source() else {
@@ -90,7 +90,7 @@ impl Error {
     }
 }
 
-/// The server's sentence, or the code's own description if it sent none.
+/// The server's message, or the code's description if it sent none.
 fn sentence(status: &Status) -> String {
     match status.message() {
         "" => status.code().to_string(),

@@ -5,7 +5,7 @@ use vicinal_api::v1 as proto;
 
 /// A condition in the filter language, with values for its parameters.
 ///
-/// What others typed goes into parameters, never into the text:
+/// Pass untrusted input as parameters, never in the text:
 /// ```
 /// use vicinal_client::Filter;
 ///
@@ -27,8 +27,8 @@ pub struct Filter {
 pub struct FilterValue(proto::FilterValue);
 
 impl Filter {
-    /// A condition like `price < {max} and category in ["a", "b"]`. What is wrong with
-    /// it is said by the server, with the place in the text.
+    /// A condition like `price < {max} and category in ["a", "b"]`. The server checks it, and
+    /// reports errors with their position in the text.
     pub fn new(text: impl Into<String>) -> Self {
         Self { text: text.into(), parameters: HashMap::new() }
     }

@@ -1,7 +1,7 @@
 //! The Rust client of Vicinal: connect, declare, write in batches, search.
 //!
-//! It is not a cache and not an embedded database: it speaks the gRPC of proto/
-//! to a server and knows nothing of how that keeps its rows.
+//! It talks to a server over the gRPC API in proto/. It caches nothing, embeds no database and
+//! knows nothing of how the server stores rows.
 //!
 //! # Invariants
 //! * Only `UNAVAILABLE`, broken connections and refusals that say when to come again are

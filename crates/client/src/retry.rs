@@ -1,22 +1,22 @@
-//! When a call is repeated and how long it waits before.
+//! When a call is retried, and after what delay.
 
 use std::time::Duration;
 use tonic::Status;
 use tonic_types::StatusExt as _;
 
-/// How often and how patiently a call is repeated.
+/// The number of retries and the delays between them.
 ///
-/// Repeated are calls that failed with `UNAVAILABLE` or a broken connection, and those
-/// whose refusal says when to come again (`google.rpc.RetryInfo`, as a full memory or a
-/// quota does); writes carry a request id, so that a repeated write happens once.
+/// A call is retried after `UNAVAILABLE`, a broken connection, or a refusal with a retry delay
+/// (`google.rpc.RetryInfo`, sent for full memory or a quota). Writes carry a request id, so a
+/// retried write applies only once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Retry {
-    /// Repetitions after the first attempt; 0: none.
+    /// Retries after the first attempt; 0 for none.
     pub retries: u32,
-    /// The wait before the first repetition; it doubles with each.
+    /// The wait before the first retry. It doubles with each retry.
     pub first_wait: Duration,
-    /// No wait is longer, except where the server asks for it: then the call's time
-    /// limit is the bound, beyond which the refusal is reported at once.
+    /// The longest wait, unless the server asks for more. If that wait would end after the timeout
+    /// of the call, the refusal is reported at once.
     pub wait_max: Duration,
 }
 
@@ -25,10 +25,9 @@ impl Retry {
     pub const NEVER: Self =
         Self { retries: 0, first_wait: Duration::ZERO, wait_max: Duration::ZERO };
 
-    /// The wait before repetition `attempt` (from 0), between half of the
-    /// exponential step and all of it: `jitter` is uniform in [0, 1), so that
-    /// clients that failed together do not come back together. With the server's hint at
-    /// least that, and up to a quarter more.
+    /// The wait before retry `attempt` (from 0): between half and all of the exponential step.
+    /// `jitter` is uniform in [0, 1), so clients that failed together do not retry together. A hint
+    /// from the server, plus up to a quarter of it, sets a minimum.
     pub(crate) fn wait(self, attempt: u32, hint: Option<Duration>, jitter: f64) -> Duration {
         let doubled = self.first_wait.saturating_mul(2_u32.saturating_pow(attempt));
         let own = doubled.min(self.wait_max).mul_f64(0.5 + jitter / 2.0);
@@ -36,13 +35,13 @@ impl Retry {
     }
 }
 
-/// When the server says that the call may succeed.
+/// The retry delay suggested by the server.
 pub(crate) fn retry_hint(status: &Status) -> Option<Duration> {
     status.get_details_retry_info()?.retry_delay
 }
 
 impl Default for Retry {
-    /// Five repetitions within about three seconds: as long as a restart takes.
+    /// Five retries within about three seconds, which is as long as a restart takes.
     fn default() -> Self {
         Self {
             retries: 5,
@@ -79,7 +78,7 @@ mod tests {
         };
         check(0, hint, 0.0, 4_000);
         check(0, hint, 0.5, 4_500);
-        // Repetitions of what comes back too soon are spread as without a hint.
+        // A very short hint gives the same backoff as no hint.
         check(2, Some(Duration::from_millis(1)), 0.5, 300);
         let longest = Retry::default().wait(0, Some(Duration::MAX), 1.0);
         assert_eq!(longest, Duration::MAX);

@@ -1,4 +1,4 @@
-//! Rows as columns, on their way in and out.
+//! Rows stored by column, for writes and reads.
 
 mod scalars;
 mod value;
@@ -38,7 +38,7 @@ pub type Columns<T> = Vec<(String, T)>;
 /// Vectors of one column or of a batch of queries, one after another.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Vectors {
-    /// None: what the column has.
+    /// `None` means the column's type.
     element: Option<ElementType>,
     bytes: Bytes,
     /// One flag a row, or nothing if every row has a vector.
@@ -46,7 +46,7 @@ pub struct Vectors {
 }
 
 impl Vectors {
-    /// Little-endian elements of one type without gaps: what goes over the wire.
+    /// Vectors in the wire format: little-endian elements of one type, without gaps.
     pub fn packed(element: ElementType, bytes: impl Into<Bytes>) -> Self {
         Self { element: Some(element), bytes: bytes.into(), nulls: Vec::new() }
     }
@@ -227,7 +227,7 @@ impl Rows {
         (self.ids, self.vectors, self.scalars)
     }
 
-    /// Bytes that the rows take on the wire, about.
+    /// The approximate size of the rows on the wire, in bytes.
     pub fn bytes(&self) -> usize {
         let ids = match &self.ids {
             Ids::Int(ids) => ids.len() * 8,
@@ -272,11 +272,10 @@ impl Rows {
         Ok(())
     }
 
-    /// Adds rows with the same columns in the same order behind these.
+    /// Appends rows that have the same columns in the same order.
     ///
     /// # Errors
-    /// [`Error::Invalid`] if ids or columns are of other names or types; the
-    /// rows are then as they were.
+    /// [`Error::Invalid`] if ids or columns differ in name or type. The rows are then unchanged.
     pub fn append(&mut self, other: Self) -> Result<()> {
         self.check_same_columns(&other)?;
         let rows = self.len()..self.len() + other.len();

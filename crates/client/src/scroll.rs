@@ -6,8 +6,8 @@ use crate::filter::Filter;
 use crate::rows::Rows;
 use vicinal_api::v1 as proto;
 
-/// A walk over all rows of a collection; every row that is there from the first
-/// page to the last comes once.
+/// Pages through all rows of a collection. A row that exists from the first page to the last is
+/// returned exactly once.
 ///
 /// ```no_run
 /// # async fn walk(words: vicinal_client::Collection) -> Result<(), vicinal_client::Error> {
@@ -26,7 +26,7 @@ pub struct Scroll {
     filter: Option<Filter>,
     order_by: Option<proto::OrderBy>,
     options: proto::ReadOptions,
-    /// Where the next page begins; none: the last page was given out.
+    /// Where the next page begins; `None` after the last page.
     cursor: Option<Vec<u8>>,
     missing_rows: Vec<String>,
 }
@@ -60,8 +60,8 @@ impl Scroll {
         self
     }
 
-    /// Sets the rows of a page; 1 to 16,384. Default: the server's, 100. Where more would
-    /// not fit into a message a page has fewer.
+    /// Sets the rows per page, 1 to 16,384. The server's default is 100. A page is cut short if it
+    /// would not fit into a message.
     #[must_use]
     pub fn page_rows(mut self, rows: u32) -> Self {
         self.page_rows = rows;
@@ -75,8 +75,8 @@ impl Scroll {
         self
     }
 
-    /// Walks in the order of a column's values, nulls last, or of `id`. Rows whose value changes
-    /// meanwhile come where they are then.
+    /// Sorts by `id` or by a column, with nulls last. A row whose value changes meanwhile appears
+    /// at its new position.
     #[must_use]
     pub fn order_by(mut self, column: impl Into<String>, direction: proto::Direction) -> Self {
         let (column, direction) = (column.into(), direction.into());
@@ -91,8 +91,8 @@ impl Scroll {
         self
     }
 
-    /// The rows that the last page was looked for without, if that was welcome: a line for
-    /// each damaged segment.
+    /// The rows missing from the last page if it was a partial answer, with one line per damaged
+    /// segment.
     pub fn missing_rows(&self) -> &[String] {
         &self.missing_rows
     }
@@ -100,7 +100,7 @@ impl Scroll {
     /// The next page; none after the last.
     ///
     /// # Errors
-    /// Those of any call; the walk can then be continued by calling again.
+    /// The errors common to all calls. Call again to continue from the same page.
     pub async fn next_page(&mut self) -> Result<Option<Rows>> {
         let Some(cursor) = self.cursor.clone() else {
             return Ok(None);

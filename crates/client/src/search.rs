@@ -37,7 +37,7 @@ pub struct Search<Queries> {
     queries: PhantomData<Queries>,
 }
 
-/// Which of the nearest rows are wanted, beside how many.
+/// Options other than k that select among the nearest rows.
 #[derive(Clone, Debug, Default)]
 struct Bounds {
     radius: Option<f32>,
@@ -50,14 +50,14 @@ struct Bounds {
 /// How much of a search is explained.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Explain {
-    /// How it would go.
+    /// Show the plan without running it.
     Plan,
-    /// How each of so many queries of a batch would go, which read rows together.
+    /// Show the plan for a batch of this many queries, which share their scans.
     Batch(u32),
-    /// It is run, and what it took is said, too.
+    /// Also run the search and report measurements.
     Analyze,
-    /// The same, and every way through every segment is run so many times besides, in turns,
-    /// as far as a second is enough.
+    /// Like `Analyze`, and also run every candidate plan of every segment this many times,
+    /// interleaved. No new round starts after one second.
     Compare(u32),
 }
 
@@ -68,41 +68,39 @@ pub struct Hits {
     pub rows: Rows,
     /// The metric's own score of each.
     pub scores: Vec<f32>,
-    /// The groups, that of the nearest row first; empty if nothing groups rows.
+    /// The groups, ordered by their nearest row. Empty without grouping.
     pub groups: Vec<HitGroup>,
 }
 
-/// Rows found that are of one group.
+/// The hits of one group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct HitGroup {
     key: Option<proto::Value>,
-    /// Which of the rows found they are.
+    /// The group's range within the rows found.
     pub rows: Range<usize>,
 }
 
 impl HitGroup {
-    /// The value that they have in the column that groups them, a timestamp as the
-    /// microseconds of it.
+    /// The group's value in the grouping column. A timestamp is given as microseconds.
     pub fn key(&self) -> Value<'_> {
         self.key.as_ref().map_or(Value::Null, Value::of)
     }
 }
 
-/// What a search for `H` found.
+/// The result of a search, with hits of type `H`.
 #[derive(Clone, Debug)]
 pub struct Found<H> {
     /// The rows, for one query or for each of many.
     pub hits: H,
-    /// Which way scores point.
+    /// Whether lower or higher scores are nearer.
     pub nearer: Nearer,
-    /// What the search took.
+    /// Statistics of the search.
     pub report: proto::SearchReport,
-    /// The rows that the answer is without, if that was welcome: a line for each damaged
-    /// segment.
+    /// The rows missing from a partial answer, with one line per damaged segment.
     pub missing_rows: Vec<String>,
 }
 
-/// Rows wanted by a search that does not say.
+/// The default number of rows to find.
 const K_DEFAULT: u32 = 10;
 
 impl Collection {
@@ -155,38 +153,37 @@ impl<Queries> Search<Queries> {
         self
     }
 
-    /// Lets only rows be found that pass, however few they are.
+    /// Searches only the rows that pass the filter, however few they are.
     #[must_use]
     pub fn filter(mut self, filter: impl Into<Filter>) -> Self {
         self.filter = Some(filter.into());
         self
     }
 
-    /// Lets only rows be found whose score is nearer than this: below it, or above it
-    /// under inner product and cosine.
+    /// Returns only rows that score nearer than this: below it, or above it for inner product and
+    /// cosine.
     #[must_use]
     pub fn radius(mut self, radius: f32) -> Self {
         self.bounds.radius = Some(radius);
         self
     }
 
-    /// Lets only rows be found whose score is this or farther; nearer ones do not
-    /// count among the `k`.
+    /// Returns only rows with this score or a farther one. Nearer rows do not count toward `k`.
     #[must_use]
     pub fn inner_radius(mut self, inner_radius: f32) -> Self {
         self.bounds.inner_radius = Some(inner_radius);
         self
     }
 
-    /// Passes over the nearest rows, so many; with `k` at most 16,384. Default: 0.
+    /// Skips this many of the nearest rows. The offset plus `k` is at most 16,384. Default: 0.
     #[must_use]
     pub fn offset(mut self, offset: u32) -> Self {
         self.bounds.offset = offset;
         self
     }
 
-    /// Makes rows with the same value of a column one group, null included: `k` and
-    /// `offset` are then of groups, and of each the nearest rows are found, so many.
+    /// Groups hits by a column, and returns the nearest `group_size` rows of each group. Nulls form
+    /// one group. `k` and `offset` then count groups.
     #[must_use]
     pub fn group_by(mut self, column: impl Into<String>, group_size: u32) -> Self {
         self.bounds.group_by = column.into();
@@ -207,7 +204,7 @@ impl<Queries> Search<Queries> {
         self.effort(Effort::Exact)
     }
 
-    /// Sets how hard to try; `None` leaves it to what the vector column declares.
+    /// Sets how hard to search. `None` uses the vector column's declared recall.
     #[must_use]
     pub fn effort(mut self, effort: impl Into<Option<Effort>>) -> Self {
         use proto::search_params::EffortKind;
@@ -245,17 +242,17 @@ impl Search<One> {
         self.ask(None).await.map(|(found, _)| found)
     }
 
-    /// Walks over the nearest rows in pages of [`k`](Self::k), as far as there are any; no
-    /// limit of a search holds for all pages together.
+    /// Pages through the nearest rows, [`k`](Self::k) at a time. The limits of a single search do
+    /// not apply to the total.
     pub fn pages(self) -> SearchPages {
         SearchPages::new(self)
     }
 
-    /// Says how the search would go through each segment, and what the ways would cost that
-    /// are not taken; with [`Explain::Analyze`] runs it, and says what it took.
+    /// Returns the plan for each segment and the predicted cost of the alternatives. With
+    /// [`Explain::Analyze`], also runs the search and reports measurements.
     ///
     /// # Errors
-    /// Those of the search.
+    /// The same errors as the search itself.
     pub async fn explain(self, explain: Explain) -> Result<proto::ExplainResponse> {
         let collection = self.collection.clone();
         let client = collection.client();
@@ -275,7 +272,7 @@ impl Search<One> {
             .await
     }
 
-    /// Sends the search, and says where the next page begins if this is one.
+    /// Sends the search. For a paged search, also returns the cursor of the next page.
     async fn ask(self, cursor: Option<Vec<u8>>) -> Result<(Found<Hits>, Vec<u8>)> {
         let collection = self.collection.clone();
         let client = collection.client();

@@ -1,4 +1,4 @@
-//! Copies of collections in a store, and back.
+//! Backing up collections to a store, and restoring them.
 
 use crate::connect::Client;
 use crate::error::{Error, Result};
@@ -6,19 +6,19 @@ use tonic::codec::Streaming;
 use tonic::{Request, Response, Status};
 use vicinal_api::v1 as proto;
 
-/// An answer of a call that takes its time.
+/// One response of a long-running call.
 enum Step<T> {
     Progress(proto::SnapshotProgress),
     Done(T),
 }
 
 impl Client {
-    /// Takes a snapshot into a store that the server reaches; files that are there
-    /// are not written again. `progress` hears how far it is. Dropping the future
-    /// stops it, and then there is no snapshot.
+    /// Takes a snapshot into a store that the server can reach. Files already in the store are not
+    /// written again. `progress` is called with updates. Dropping the future cancels the job, and
+    /// no snapshot is created.
     ///
     /// # Errors
-    /// `NOT_FOUND` for a collection, `UNAVAILABLE` with what the store says.
+    /// `NOT_FOUND` for a collection, or `UNAVAILABLE` with the store's error.
     pub async fn create_snapshot(
         &self,
         mut request: proto::CreateSnapshotRequest,
@@ -32,10 +32,11 @@ impl Client {
         self.last(answers, step, progress).await
     }
 
-    /// Lists the snapshots of a store, oldest first; of the server's own for "".
+    /// Lists the snapshots of a store, oldest first. An empty `store` means the server's default
+    /// store.
     ///
     /// # Errors
-    /// `UNAVAILABLE` with what the store says.
+    /// `UNAVAILABLE` with the store's error.
     pub async fn list_snapshots(&self, store: &str) -> Result<Vec<proto::Snapshot>> {
         let message = proto::ListSnapshotsRequest { store: store.to_owned() };
         let answer = self
@@ -47,11 +48,10 @@ impl Client {
         Ok(answer.snapshots)
     }
 
-    /// Makes collections of a snapshot, each at once or not at all.
+    /// Restores collections from a snapshot, each atomically.
     ///
     /// # Errors
-    /// `ALREADY_EXISTS` for a name, `DATA_LOSS` naming a file that is not what it
-    /// was.
+    /// `ALREADY_EXISTS` if a name is taken, or `DATA_LOSS` naming a damaged file.
     pub async fn restore_snapshot(
         &self,
         request: proto::RestoreSnapshotRequest,
@@ -62,7 +62,7 @@ impl Client {
         Ok(self.last(answers, step, progress).await?.collections)
     }
 
-    /// Reads every file of a snapshot and says which are not what they were.
+    /// Reads every file of a snapshot and reports the damaged ones.
     ///
     /// # Errors
     /// `NOT_FOUND` for the snapshot, `DATA_LOSS` for its manifest.
@@ -89,7 +89,7 @@ impl Client {
         snapshot: &str,
     ) -> Result<proto::DeleteSnapshotResponse> {
         let (store, snapshot) = (store.to_owned(), snapshot.to_owned());
-        // Not repeated: who asks twice is told that it is not there.
+        // No retries: a second attempt would report that the snapshot does not exist.
         let request = Request::new(proto::DeleteSnapshotRequest { store, snapshot });
         let answer = self.snapshots_stub().delete_snapshot(request).await;
         let answer = answer.map_err(|status| Error::from_status(&status, self.address()))?;

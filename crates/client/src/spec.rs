@@ -7,7 +7,7 @@ use vicinal_types::{
     ColumnIndex, IdType, IndexSpec, ScalarType, ScalarValue, SegmentLimits, VectorType,
 };
 
-/// A collection as it shall be: built column by column.
+/// The declaration of a collection, built column by column.
 ///
 /// ```
 /// use vicinal_client::{CollectionSpec, ElementType, Metric, ScalarType, VectorType};
@@ -84,15 +84,15 @@ impl CollectionSpec {
         self.scalar_column(ColumnSpec::new(name, scalar).nullable())
     }
 
-    /// Adds a scalar column, nullable and with a default or not.
+    /// Adds a scalar column, which may be nullable or have a default.
     #[must_use]
     pub fn scalar_column(mut self, column: ColumnSpec) -> Self {
         self.message.columns.push(column.message);
         self
     }
 
-    /// Lets rows expire at the time that they have in a column of timestamps; those
-    /// without one do not.
+    /// Makes each row expire at its time in a timestamp column. Rows where it is null do not
+    /// expire.
     #[must_use]
     pub fn ttl(mut self, column: impl Into<String>) -> Self {
         self.message.ttl = Some(proto::Ttl { column: column.into() });
@@ -162,7 +162,7 @@ impl VectorSpec {
     }
 }
 
-/// A scalar column as it shall be.
+/// The declaration of a scalar column.
 ///
 /// ```
 /// use vicinal_client::{ColumnSpec, ScalarType, ScalarValue};
@@ -176,7 +176,7 @@ pub struct ColumnSpec {
 }
 
 impl ColumnSpec {
-    /// A column that has a value in every row, and every write brings it.
+    /// A required column: every write must supply a value for every row.
     pub fn new(name: impl Into<String>, scalar: ScalarType) -> Self {
         let message = proto::ScalarColumn {
             name: name.into(),
@@ -222,7 +222,7 @@ pub fn default_vector(spec: &proto::CollectionSpec) -> Option<&proto::VectorColu
     declared.or(spec.vectors.first().filter(|_| required <= 1))
 }
 
-/// The type of a vector column as a description of its collection has it.
+/// Reads a vector column's type from a collection description.
 ///
 /// # Errors
 /// [`Error::Invalid`] for a type that this client does not know.
@@ -238,25 +238,24 @@ pub fn vector_type(column: &proto::VectorColumn) -> Result<VectorType> {
         .map_err(|error| Error::Invalid(format!("vector column `{name}`: {error}")))
 }
 
-/// The type of a scalar column as a description of its collection has it; none
-/// if this client does not know it.
+/// Reads a scalar column's type from a collection description; `None` if this client does not know
+/// it.
 pub fn scalar_type(column: &proto::ScalarColumn) -> Option<ScalarType> {
     convert::scalar_type_back(column)
 }
 
-/// The default of a scalar column as a description of its collection has it.
+/// Reads a scalar column's default from a collection description.
 pub fn default_value(column: &proto::ScalarColumn) -> Option<ScalarValue> {
     column.default_value.as_ref().and_then(convert::value_back)
 }
 
-/// The declared index of a scalar column as a description of its collection has it;
-/// none if this client does not know it.
+/// Reads a scalar column's declared index from a collection description; `None` if this client does
+/// not know it.
 pub fn column_index(column: &proto::ScalarColumn) -> Option<ColumnIndex> {
     convert::column_index_back(column)
 }
 
-/// The index parameters of a vector column as a description of its collection
-/// has them.
+/// Reads a vector column's index parameters from a collection description.
 ///
 /// # Errors
 /// [`Error::Invalid`] for parameters that this client does not know.

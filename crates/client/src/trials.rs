@@ -7,8 +7,8 @@ use vicinal_api::v1 as proto;
 use vicinal_types::IndexSpec;
 
 impl Collection {
-    /// Begins a trial of an index of a vector column: it is declared if it is clearly better
-    /// and finds `min_recall` of the true neighbours.
+    /// Starts a trial of an index for a vector column. The index is adopted if it is clearly better
+    /// and reaches `min_recall`.
     ///
     /// # Errors
     /// `ALREADY_EXISTS` while another one runs, `INVALID_ARGUMENT` naming what is wrong with
@@ -29,7 +29,7 @@ impl Collection {
         client.call(message, start).await.map(drop)
     }
 
-    /// How far the last trial is, or what came of it.
+    /// The progress or outcome of the last trial.
     ///
     /// # Errors
     /// `NOT_FOUND` if there was none since the server started.

@@ -1,4 +1,4 @@
-//! Updates: new values of some columns for rows that are there.
+//! Updates, which set some columns of existing rows.
 
 use crate::collection::Collection;
 use crate::error::Result;
@@ -7,19 +7,18 @@ use crate::rows::{Rows, Scalars, Vectors};
 use vicinal_api::v1 as proto;
 use vicinal_types::Ids;
 
-/// New values that all rows get which pass a filter; made by
-/// [`Collection::update_where`].
+/// An update of all rows that pass a filter, created by [`Collection::update_where`].
 #[derive(Clone, Debug)]
 pub struct UpdateWhere {
     collection: Collection,
     filter: Filter,
-    /// One row of the values; its id stands for nothing.
+    /// The new values as one row. Its id is a placeholder.
     values: Rows,
 }
 
 impl Collection {
-    /// Sets the columns that `rows` have in the rows of these ids, which keep all
-    /// others; ids that there are no rows of are named in the answer.
+    /// Updates existing rows by id with the columns in `rows`. Other columns keep their values. The
+    /// answer lists the ids that do not exist.
     ///
     /// # Errors
     /// `INVALID_ARGUMENT` naming the row and the column that is wrong.
@@ -29,8 +28,8 @@ impl Collection {
         self.update_rows(ids, None, columns).await
     }
 
-    /// The same, of those of the ids only whose rows pass a filter as they are when the
-    /// write is applied; the others are named in the answer, too.
+    /// Like `update`, but only for rows that pass the filter when the write is applied. The answer
+    /// also lists the rows that did not pass.
     ///
     /// # Errors
     /// As [`update`](Self::update), and `INVALID_ARGUMENT` with the place in the filter
@@ -45,8 +44,8 @@ impl Collection {
         self.update_rows(ids, Some(filter.into().into_message()), columns).await
     }
 
-    /// Sets columns of all rows that pass, at once:
-    /// `collection.update_where("stock = 0").column("price", vec![0.0]).send()`.
+    /// Atomically sets columns of all rows that pass: `collection.update_where("stock =
+    /// 0").column("price", vec![0.0]).send()`.
     pub fn update_where(&self, filter: impl Into<Filter>) -> UpdateWhere {
         let values = Rows::new(Ids::Int(vec![0]));
         UpdateWhere { collection: self.clone(), filter: filter.into(), values }
@@ -76,13 +75,13 @@ impl Collection {
 }
 
 impl UpdateWhere {
-    /// Sets a scalar column to the one value.
+    /// Sets a scalar column to a single value.
     #[must_use]
     pub fn column(self, name: impl Into<String>, value: impl Into<Scalars>) -> Self {
         Self { values: self.values.column(name, value), ..self }
     }
 
-    /// Sets a vector column to the one vector.
+    /// Sets a vector column to a single vector.
     #[must_use]
     pub fn vector(self, name: impl Into<String>, vector: impl Into<Vectors>) -> Self {
         Self { values: self.values.vectors(name, vector), ..self }
@@ -91,8 +90,8 @@ impl UpdateWhere {
     /// Sends the update.
     ///
     /// # Errors
-    /// `INVALID_ARGUMENT` with what is wrong with the filter or a value;
-    /// `RESOURCE_EXHAUSTED` if more rows pass than one update may be of.
+    /// `INVALID_ARGUMENT` for an invalid filter or value, or `RESOURCE_EXHAUSTED` if more rows pass
+    /// than one update allows.
     pub async fn send(self) -> Result<proto::UpdateResponse> {
         let filter = Some(self.filter.into_message());
         let columns = self.values.into_message().columns;

@@ -6,7 +6,8 @@ use crate::filter::Filter;
 use crate::rows::Rows;
 use vicinal_api::v1 as proto;
 
-/// Rows that replace others only if these pass; made by [`Collection::upsert_if`].
+/// An upsert that replaces existing rows only if they pass a condition, created by
+/// [`Collection::upsert_if`].
 #[derive(Clone, Debug)]
 pub struct UpsertIf {
     collection: Collection,
@@ -31,10 +32,10 @@ impl Collection {
         self.upsert_rows(rows, None, NewIds::Inserted).await
     }
 
-    /// Adds rows, and replaces those of the same ids which pass a condition as they are
-    /// when the write is applied; rows that are left out are named in the answer. So a
-    /// row that was read is replaced only if nobody changed it since:
-    /// `collection.upsert_if(rows, Filter::new("version = {v}").parameter("v", 3)).send()`.
+    /// Adds new rows, and replaces existing rows that pass a condition when the write is applied.
+    /// The answer lists the skipped rows. Use it to replace a row only if it is unchanged since you
+    /// read it: `collection.upsert_if(rows, Filter::new("version = {v}").parameter("v",
+    /// 3)).send()`.
     pub fn upsert_if(&self, rows: Rows, condition: impl Into<Filter>) -> UpsertIf {
         let (collection, condition) = (self.clone(), condition.into());
         UpsertIf { collection, rows, condition, new_ids: NewIds::Inserted }
@@ -65,7 +66,7 @@ impl Collection {
 }
 
 impl UpsertIf {
-    /// Leaves rows out, too, whose ids are new.
+    /// Also skips rows whose ids are new.
     #[must_use]
     pub fn existing_only(self) -> Self {
         Self { new_ids: NewIds::LeftOut, ..self }
@@ -74,8 +75,8 @@ impl UpsertIf {
     /// Sends the rows.
     ///
     /// # Errors
-    /// `INVALID_ARGUMENT` naming the row and the column that is wrong, or with the place
-    /// in the condition that is.
+    /// `INVALID_ARGUMENT` naming the invalid row and column, or the position of an error in the
+    /// condition.
     pub async fn send(self) -> Result<proto::UpsertResponse> {
         self.collection.upsert_rows(self.rows, Some(self.condition), self.new_ids).await
     }

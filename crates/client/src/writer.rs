@@ -1,4 +1,4 @@
-//! Many rows, batch by batch, several batches in flight.
+//! Bulk writes, with several batches in flight.
 
 use crate::collection::Collection;
 use crate::error::{Error, Result};
@@ -8,16 +8,16 @@ use crate::upsert::NewIds;
 use tokio::task::{JoinError, JoinSet};
 use vicinal_types::limits;
 
-/// What happens to a row whose id exists.
+/// How to handle a row whose id exists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OnExisting {
-    /// It stays as it is, and the new one is counted in [`Written::already_there`].
+    /// Keep the existing row, and count the new one in [`Written::already_there`].
     Keep,
-    /// The new one replaces it.
+    /// Replace the existing row.
     Replace,
 }
 
-/// How a [`Writer`] cuts and sends.
+/// How a [`Writer`] batches and sends rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WriterOptions {
     /// Rows that make a batch; at most [`limits::WRITE_ROWS_MAX`].
@@ -27,22 +27,22 @@ pub struct WriterOptions {
     /// Batches on their way at the same time: while one is synced to disk, the
     /// next is on the wire.
     pub in_flight: usize,
-    /// What happens to rows whose ids exist.
+    /// How to handle rows whose ids exist.
     pub on_existing: OnExisting,
 }
 
-/// What was written and acknowledged so far.
+/// Counts of the rows acknowledged so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Written {
     /// Rows in acknowledged batches.
     pub rows: u64,
-    /// Of those, rows that are new.
+    /// Rows that were new.
     pub inserted: u64,
-    /// Of those, rows that replaced one.
+    /// Rows that replaced an existing row.
     pub replaced: u64,
-    /// Of those, rows left out as their ids exist.
+    /// Rows skipped because their ids exist.
     pub already_there: u64,
-    /// Of those, rows left out by [`Writer::replace_if`] or [`Writer::existing_only`].
+    /// Rows skipped because of [`Writer::replace_if`] or [`Writer::existing_only`].
     pub left_out: u64,
 }
 
@@ -56,7 +56,7 @@ pub struct Writer {
     options: WriterOptions,
     condition: Option<Filter>,
     new_ids: NewIds,
-    /// Less than a batch.
+    /// Buffered rows that do not yet fill a batch.
     waiting: Option<Rows>,
     flying: JoinSet<Result<Written>>,
     written: Written,
@@ -110,8 +110,8 @@ impl Writer {
         }
     }
 
-    /// Lets rows replace others, but only those which pass as they are when the batch is
-    /// applied; new ids are added. Instead of [`WriterOptions::on_existing`].
+    /// Replaces existing rows only if they pass the condition when the batch is applied. Rows with
+    /// new ids are added. Overrides [`WriterOptions::on_existing`].
     #[must_use]
     pub fn replace_if(mut self, condition: impl Into<Filter>) -> Self {
         self.options.on_existing = OnExisting::Replace;
@@ -119,7 +119,7 @@ impl Writer {
         self
     }
 
-    /// Lets rows replace others, and leaves out those whose ids are new.
+    /// Replaces existing rows, and skips rows whose ids are new.
     #[must_use]
     pub fn existing_only(mut self) -> Self {
         self.options.on_existing = OnExisting::Replace;
@@ -127,12 +127,12 @@ impl Writer {
         self
     }
 
-    /// Adds rows; waits while enough batches are in flight. All rows given to a
-    /// writer have the same columns, and no single call more rows than a batch.
+    /// Adds rows, waiting while the maximum number of batches is in flight. All calls must use the
+    /// same columns, and one call may pass at most one batch of rows.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for rows that do not fit, or the first failure of a
-    /// batch sent earlier: the rows behind it may or may not be written.
+    /// [`Error::Invalid`] for rows that do not fit, or the first failure of an earlier batch. Rows
+    /// after a failed batch may or may not be written.
     pub async fn push(&mut self, rows: Rows) -> Result<()> {
         self.options.check()?;
         rows.check()?;
@@ -160,7 +160,7 @@ impl Writer {
         Ok(())
     }
 
-    /// What is acknowledged so far.
+    /// Counts of the rows acknowledged so far.
     pub fn written(&self) -> Written {
         self.written
     }

@@ -1,15 +1,15 @@
-//! What every state machine must pass.
+//! Checks that every state machine must pass.
 
 use crate::{Committed, StateMachine};
 use bytes::Bytes;
 use std::fmt::Debug;
 use vicinal_storage::LogPosition;
 
-/// Checks that a state machine keeps its contract over these commands: one
-/// outcome each, and the same ones however the commands are cut into calls.
+/// Checks that a state machine keeps its contract for these commands. Each command must have one
+/// outcome, which must not depend on how the commands are split into calls.
 ///
 /// # Panics
-/// If it does not; for tests.
+/// If the contract is broken. This function is meant for tests.
 pub fn check_state_machine<S>(mut make: impl FnMut() -> S, commands: &[Bytes])
 where
     S: StateMachine,

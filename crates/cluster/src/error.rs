@@ -5,7 +5,7 @@ use vicinal_types::{Error, GroupId};
 /// Why a node did not start.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// Raft takes 0 for "nobody".
+    /// The node id is 0, which Raft uses for "no node".
     #[error("node id 0 is reserved; number nodes from 1")]
     NodeIdZero,
     /// An option that must have a value above zero is zero.
@@ -14,12 +14,12 @@ pub enum StartError {
         /// The option.
         option: &'static str,
     },
-    /// The operating system gave no thread.
+    /// The operating system could not start a thread.
     #[error("thread `{name}` could not be started: {source}; check the process's thread limit")]
     Thread {
         /// The thread.
         name: &'static str,
-        /// What the operating system said.
+        /// The operating system's error.
         source: std::io::Error,
     },
 }
@@ -36,7 +36,7 @@ pub enum ProposeError {
         group: GroupId,
         /// Commands waiting.
         waiting: usize,
-        /// How many may.
+        /// The limit.
         limit: usize,
     },
     /// Too many bytes of commands wait in the node.
@@ -46,7 +46,7 @@ pub enum ProposeError {
     FullBytes {
         /// Bytes waiting, this command not included.
         waiting_bytes: usize,
-        /// How many may.
+        /// The limit.
         limit_bytes: usize,
     },
     /// The command is larger than a log record may be.
@@ -54,7 +54,7 @@ pub enum ProposeError {
     TooLarge {
         /// Bytes of the command.
         bytes: usize,
-        /// How many it may have.
+        /// The size limit, in bytes.
         limit_bytes: usize,
     },
     /// The command has no bytes; Raft uses such entries itself.
@@ -80,10 +80,10 @@ pub enum ProposeError {
     GroupStopped {
         /// The group.
         group: GroupId,
-        /// What stopped it.
+        /// Why the group stopped.
         reason: String,
     },
-    /// Another node leads the group, or nobody yet.
+    /// Another node leads the group, or it has no leader yet.
     #[error("this node does not lead group {group}; retry")]
     NotLeader {
         /// The group.
@@ -109,12 +109,12 @@ pub enum CatchUpError {
         /// The group.
         group: GroupId,
     },
-    /// The group, the log or the node stopped before.
+    /// The group, the log or the node stopped before the group caught up.
     #[error("group {group} stopped before it caught up with its log: {reason}")]
     Stopped {
         /// The group.
         group: GroupId,
-        /// What stopped it.
+        /// Why the group stopped.
         reason: String,
     },
     /// Time ran out.

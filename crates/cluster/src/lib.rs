@@ -1,14 +1,13 @@
-//! Agreeing on an order: Raft groups driven without IO of their own, over
-//! storage's one log of the node.
+//! Orders commands with Raft. The groups do no IO of their own and share the node's single log,
+//! which the storage crate provides.
 //!
-//! A [`Node`] holds the node's share of all Raft groups. A command is
-//! [proposed](Node::propose) to a group, written to the log together with all
-//! that waits in other groups, made durable by one sync, committed, applied to
-//! the group's [`StateMachine`], and only then answered.
+//! A [`Node`] holds this node's part of all Raft groups. A command is [proposed](Node::propose) to
+//! a group. It is written to the log with the waiting commands of other groups, and one sync makes
+//! them all durable. It is then committed, applied to the group's [`StateMachine`], and only then
+//! answered.
 //!
-//! It is not a place that knows what a command means, nor one that opens
-//! sockets: a group has one voter, this node; messages for others are reported
-//! and dropped until there is a transport.
+//! This crate does not interpret commands and opens no sockets. A group's only voter is this node.
+//! Until there is a transport, messages for other nodes are reported and dropped.
 //!
 //! # Invariants
 //! * An answer `Ok` is given after the sync that covers the entry returned and

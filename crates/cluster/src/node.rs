@@ -1,4 +1,4 @@
-//! The node's share of all groups: the handle, and the two threads behind it.
+//! This node's part of all groups: the handle and the two threads behind it.
 
 mod apply_thread;
 mod group;
@@ -27,17 +27,17 @@ pub struct NodeOptions {
     pub node: NodeId,
     /// The length of raft's logical tick; elections take 10 to 20 of them.
     pub tick: Duration,
-    /// Draws the election timeouts.
+    /// Seed for the random election timeouts.
     pub seed: u64,
-    /// Commands of one group that may be on their way at once.
+    /// Maximum number of commands in flight per group.
     pub proposals_waiting_max: usize,
-    /// Bytes of commands of all groups that may be on their way at once.
+    /// Maximum bytes of commands in flight across all groups.
     pub proposal_bytes_waiting_max: usize,
-    /// Bytes of one group's committed entries that are read and applied at once;
-    /// one entry always is.
+    /// Maximum bytes of one group's committed entries that are read and applied at once. At least
+    /// one entry is always taken.
     pub commit_bytes_max: usize,
-    /// Bytes of commands that one round writes to the log before it syncs, shared
-    /// out evenly to the groups at work; one command of each always is.
+    /// Maximum bytes of commands that a round writes to the log before it syncs, split evenly among
+    /// the active groups. Each group can always write at least one command.
     pub round_bytes_max: usize,
 }
 
@@ -92,8 +92,8 @@ struct Inner<S: StateMachine> {
     shared: Arc<Shared>,
     inbox: Arc<Inbox<S>>,
     groups_in_log: Vec<GroupId>,
-    /// Guards the handles of the two threads, taken by whoever stops the node.
-    /// Rank: held while joining, and no other lock is.
+    /// Guards the handles of the two threads. The caller that stops the node takes them. Rank: held
+    /// while joining, with no other lock.
     threads: Mutex<Vec<JoinHandle<()>>>,
     thread_ids: Vec<ThreadId>,
 }
@@ -102,7 +102,7 @@ impl<S: StateMachine> Node<S> {
     /// Starts the threads over a log; groups are added afterwards.
     ///
     /// # Errors
-    /// [`StartError`] if an option is wrong or no thread can be had.
+    /// [`StartError`] if an option is invalid or a thread cannot be started.
     pub fn start(
         options: NodeOptions,
         log: Log,
@@ -133,31 +133,30 @@ impl<S: StateMachine> Node<S> {
         Ok(Self { inner: Arc::new(Inner { shared, inbox, groups_in_log, threads, thread_ids }) })
     }
 
-    /// Runs a group: what its log holds above [`GroupStart::applied`] is applied
-    /// to the machine, then what is proposed. A state machine that does not fit
-    /// the log stops the group; [`status`](Self::status) and
-    /// [`wait_caught_up`](Self::wait_caught_up) say why.
+    /// Runs a group. Its log entries above [`GroupStart::applied`] are applied to the machine
+    /// first, then new proposals. If the state machine does not match the log, the group stops, and
+    /// [`status`](Self::status) and [`wait_caught_up`](Self::wait_caught_up) report why.
     ///
-    /// Proposals are taken as soon as this returns; it may be called while
-    /// another group's command is applied.
+    /// Proposals are accepted as soon as this returns. It may be called while another group's
+    /// command is being applied.
     ///
     /// # Panics
-    /// If the group runs already: that is a bug of the caller.
+    /// If the group is already running, which is a bug in the caller.
     pub fn add_group(&self, start: GroupStart, machine: S) {
         let group = self.inner.shared.register(start);
         self.inner.inbox.push(Command::Add { start, group, machine: Box::new(machine) });
     }
 
-    /// Ends a group for good: waiting proposals fail, what is committed is still
-    /// applied, then the state machine is dropped and the log forgets the group.
-    /// For a group that only the log knows, the log forgets it.
+    /// Removes a group permanently. Waiting proposals fail, but committed entries are still
+    /// applied. Then the state machine is dropped and the log forgets the group. This also removes
+    /// a group that exists only in the log.
     pub fn remove_group(&self, group: GroupId) {
         self.inner.shared.unregister(group);
         self.inner.inbox.push(Command::Remove { group });
     }
 
-    /// Proposes a command; `done` hears what it came to once it is durable and
-    /// applied, or at once why it was refused.
+    /// Proposes a command. `done` gets the outcome once the command is durable and applied. If the
+    /// command is refused, it gets the error at once.
     pub fn propose(&self, group: GroupId, data: Bytes, done: Done<S::Outcome>) {
         match self.inner.shared.admit(group, data.len()) {
             Ok(ticket) => self.inner.inbox.push(Command::propose(group, data, ticket, done)),
@@ -165,19 +164,20 @@ impl<S: StateMachine> Node<S> {
         }
     }
 
-    /// Lets the log drop the group's entries up to a position whose effects are
-    /// durable elsewhere; done in the background, once they are applied.
+    /// Lets the log drop the group's entries up to a position whose effects are durable elsewhere.
+    /// This happens in the background, once the entries are applied.
     pub fn purge(&self, group: GroupId, up_to: LogPosition) {
         self.inner.inbox.push(Command::Purge { group, up_to });
     }
 
-    /// Asks for a shorter log. Groups in `kept` are not purged for long, whether they run or
-    /// not: where they keep what others are done with, their entries go to the log's end.
+    /// Asks for a shorter log. `kept` lists groups, running or not, that will not be purged for a
+    /// long time. If their entries pin files that other groups no longer need, the entries are
+    /// moved to the end of the log.
     pub fn shorten_log(&self, kept: Vec<GroupId>) {
         self.inner.inbox.push(Command::Shorten { kept });
     }
 
-    /// Whether everything is applied that the log held when the group was added.
+    /// Whether the group has applied all entries that the log held when it was added.
     pub fn caught_up(&self, group: GroupId) -> bool {
         self.inner.shared.group(group).is_some_and(|group| group.is_caught_up())
     }
@@ -193,37 +193,36 @@ impl<S: StateMachine> Node<S> {
         }
     }
 
-    /// How the group is doing; `None` if it does not run here.
+    /// The group's status, or `None` if it does not run here.
     pub fn status(&self, group: GroupId) -> Option<GroupStatus> {
         self.inner.shared.group(group).map(|group| group.status())
     }
 
-    /// The groups of which the log held something at start. One that nobody adds
-    /// was removed just before the node stopped: [`remove_group`](Self::remove_group)
-    /// lets the log forget it.
+    /// The groups that had records in the log at start. A group that is never added was removed
+    /// just before the node stopped. Call [`remove_group`](Self::remove_group) so that the log
+    /// forgets it.
     pub fn groups_in_log(&self) -> &[GroupId] {
         &self.inner.groups_in_log
     }
 
-    /// The log's figures as of its last round of work.
+    /// The log's statistics as of its last round.
     pub fn log_stats(&self) -> LogStats {
         self.inner.shared.log_stats()
     }
 
-    /// Commands on their way in all groups, and their bytes.
+    /// The number of commands in flight in all groups, and their size in bytes.
     pub fn waiting(&self) -> (usize, usize) {
         self.inner.shared.waiting()
     }
 
-    /// Why the log takes no writes any more; `None` while it does.
+    /// Why the log no longer accepts writes, or `None` if it still does.
     pub fn failure(&self) -> Option<String> {
         self.inner.shared.failure()
     }
 
-    /// Refuses new proposals, finishes those waiting, syncs the log, drops the
-    /// state machines and joins the threads. Later calls do nothing. Called from
-    /// a state machine or a [`Done`] it only begins to stop: they run on the
-    /// threads that would be joined.
+    /// Refuses new proposals, finishes the waiting ones, syncs the log, drops the state machines
+    /// and joins the threads. Later calls do nothing. A call from a state machine or a [`Done`]
+    /// only starts the shutdown, because they run on the threads that would be joined.
     pub fn stop(&self) {
         self.inner.stop();
     }

@@ -1,10 +1,9 @@
 //! One replica of one group, without sockets, threads or a clock.
 //!
-//! Same inputs, same outputs. What must be durable comes out of
-//! [`Replica::take_ready`]; what is committed by its being durable comes out of
-//! [`Replica::persisted`], which the driver calls only after a sync returned.
-//! The entry that commits is thus never applied before it is on disk, also not
-//! in a group of one, where being on disk here is being committed.
+//! A replica is deterministic. [`Replica::take_ready`] returns the data that must be made durable.
+//! After the sync has returned, the driver calls [`Replica::persisted`], which returns the newly
+//! committed entries. So an entry is never applied before it is on disk. This also holds for a
+//! single-voter group, where an entry is committed as soon as it is on the local disk.
 
 mod log_view;
 mod logger;
@@ -18,8 +17,8 @@ use raft::{ReadOnlyOption, StateRole};
 use vicinal_storage::{LogEntry, LogPosition, VoteState};
 use vicinal_types::{GroupId, NodeId};
 
-/// Ticks without a heartbeat after which a follower stands for election, at
-/// least; the timeout lies between one and two times this.
+/// Minimum number of ticks without a heartbeat before a follower starts an election. The timeout is
+/// between one and two times this value.
 const ELECTION_TICKS: usize = 10;
 
 /// Ticks between two heartbeats of a leader.
@@ -28,33 +27,33 @@ const HEARTBEAT_TICKS: usize = 2;
 /// Bytes of entries in one message to a follower.
 const MESSAGE_ENTRY_BYTES_MAX: u64 = 1024 * 1024;
 
-/// Messages on their way to one follower.
+/// Maximum number of messages in flight to one follower.
 const MESSAGES_IN_FLIGHT_MAX: usize = 256;
 
-/// Bytes of entries proposed and not yet committed in one group. The node's own
-/// bound on waiting commands is met first; one entry is always admitted.
+/// Maximum bytes of proposed but uncommitted entries in one group. The node's own limit on waiting
+/// commands is reached first. One entry is always admitted.
 const UNCOMMITTED_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
 const _: () = assert!(MESSAGE_ENTRY_BYTES_MAX <= UNCOMMITTED_BYTES_MAX, "raft checks it at start");
 
-/// What a replica is made with.
+/// Options for creating a replica.
 pub(crate) struct ReplicaOptions {
     pub(crate) group: GroupId,
     pub(crate) node: NodeId,
-    /// The nodes whose majority commits.
+    /// The voting nodes. A majority of them commits an entry.
     pub(crate) voters: Vec<NodeId>,
-    /// Draws the election timeouts.
+    /// Seed for the random election timeouts.
     pub(crate) seed: u64,
-    /// Bytes of committed entries handed out at once; at least one entry is.
+    /// Maximum bytes of committed entries returned at once. At least one entry is returned.
     pub(crate) commit_bytes_max: u64,
     /// The last position that the state machine holds.
     pub(crate) applied: LogPosition,
 }
 
-/// Why a replica could not be made or asked.
+/// Why a replica could not be created, or a call to it failed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReplicaError {
-    /// The state machine is behind what the log still has.
+    /// The log has already purged entries that the state machine needs.
     #[error(
         "the state holds group {group} up to index {applied}, but the log was purged up to {purged}; restore the group from a snapshot"
     )]
@@ -64,7 +63,7 @@ pub(crate) enum ReplicaError {
         "the state holds group {group} up to index {applied}, but the log ends at {last}; the log directory is not the one this state was made with"
     )]
     Ahead { group: GroupId, applied: u64, last: u64 },
-    /// The log has another entry where the state machine stands.
+    /// The log has a different entry at the state machine's position.
     #[error(
         "the state holds group {group} up to index {index} of term {applied_term}, the log has term {log_term:?} there; the log directory is not the one this state was made with"
     )]
@@ -77,11 +76,11 @@ pub(crate) enum ReplicaError {
     Raft(#[from] raft::Error),
 }
 
-/// What one round has to make durable, and what earlier rounds committed.
+/// The data that one round must make durable, and the entries that earlier rounds committed.
 pub(crate) struct ToPersist {
     /// The vote, if it must be durable before anything else happens.
     pub(crate) vote: Option<VoteState>,
-    /// Entries to append; the first one replaces what stands at its index.
+    /// Entries to append. The first one replaces any entry at its index.
     pub(crate) entries: Vec<LogEntry>,
     /// Entries committed and durable already, in order.
     pub(crate) committed: Vec<LogEntry>,
@@ -98,8 +97,8 @@ pub(crate) struct Replica {
 }
 
 impl Replica {
-    /// Makes the replica as the log has it; the only voter of a group leads it
-    /// from here on, as soon as its vote is durable.
+    /// Creates the replica from the log. A group's only voter becomes its leader as soon as its
+    /// vote is durable.
     pub(crate) fn new(options: &ReplicaOptions, log: SharedLog) -> Result<Self, ReplicaError> {
         check_history(options, &log)?;
         let is_sole_voter = options.voters == [options.node];
@@ -129,8 +128,8 @@ impl Replica {
         self.raw.raft.state == StateRole::Leader
     }
 
-    /// Appends commands to the group's log, all or none, and returns the position
-    /// of the first; none fit while too many bytes are uncommitted.
+    /// Appends commands to the group's log, all or none, and returns the position of the first.
+    /// Appends none while too many bytes are uncommitted.
     pub(crate) fn propose(&mut self, commands: Vec<Bytes>) -> Option<LogPosition> {
         let first = LogPosition {
             index: self.raw.raft.raft_log.last_index() + 1,
@@ -156,10 +155,10 @@ impl Replica {
         self.ready.is_none() && self.raw.has_ready()
     }
 
-    /// Takes what must be persisted now.
+    /// Takes the data that must be persisted now.
     ///
     /// # Panics
-    /// If the last one taken was not confirmed by [`persisted`](Self::persisted).
+    /// If the previous result was not confirmed by [`persisted`](Self::persisted).
     pub(crate) fn take_ready(&mut self) -> ToPersist {
         assert!(self.ready.is_none(), "the last ready is still being persisted");
         let mut ready = self.raw.ready();
@@ -179,8 +178,8 @@ impl Replica {
         taken
     }
 
-    /// Confirms that what [`take_ready`](Self::take_ready) gave is on stable
-    /// storage and returns the entries which that commits.
+    /// Confirms that the result of [`take_ready`](Self::take_ready) is on stable storage. Returns
+    /// the newly committed entries.
     pub(crate) fn persisted(&mut self) -> Vec<LogEntry> {
         let Some(ready) = self.ready.take() else {
             return Vec::new();
@@ -191,7 +190,7 @@ impl Replica {
         to_log_entries(light.take_committed_entries())
     }
 
-    /// Tells raft how far the state machine has come.
+    /// Tells raft the last index that the state machine has applied.
     pub(crate) fn applied_to(&mut self, index: u64) {
         if index > self.raw.raft.raft_log.applied() {
             self.raw.advance_apply_to(index);
@@ -213,8 +212,8 @@ impl Replica {
         self.read_failure.borrow().clone()
     }
 
-    /// Overrides raft's own dice, which are drawn from the thread's generator:
-    /// the timeout is a function of seed, node, group and term.
+    /// Overrides the timeout that raft draws from the thread's random generator. The new timeout is
+    /// a function of seed, node, group and term.
     fn seed_election_timeout(&mut self) {
         let raft = &mut self.raw.raft;
         let mixed = mix(self.seed ^ mix(raft.id) ^ mix(self.group.0).rotate_left(1) ^ raft.term);
@@ -232,7 +231,7 @@ impl Replica {
     }
 }
 
-/// The settings of raft; pre-vote and check-quorum are off by default there.
+/// The raft settings. Raft's defaults leave pre-vote and check-quorum off.
 fn config(options: &ReplicaOptions) -> Config {
     Config {
         id: options.node.0,
@@ -250,7 +249,7 @@ fn config(options: &ReplicaOptions) -> Config {
     }
 }
 
-/// The state machine must stand on an entry that the log knows.
+/// Checks that the state machine's position is an entry that the log knows.
 fn check_history(options: &ReplicaOptions, log: &SharedLog) -> Result<(), ReplicaError> {
     let log = log.borrow();
     let (group, applied) = (options.group, options.applied);

@@ -1,4 +1,4 @@
-//! What a group drives: a state machine fed with committed commands.
+//! The state machine that a group feeds with committed commands.
 
 use crate::ProposeError;
 use bytes::Bytes;
@@ -7,37 +7,34 @@ use vicinal_types::GroupId;
 
 /// The state that a group's commands build, the same on every replica.
 ///
-/// All methods are called on the node's `apply` thread, one group at a time.
-/// They may call [`Node::propose`](crate::Node::propose),
-/// [`Node::add_group`](crate::Node::add_group),
-/// [`Node::remove_group`](crate::Node::remove_group) and
-/// [`Node::purge`](crate::Node::purge), which never wait, but must not wait for
-/// an outcome or for a group to catch up: this thread would produce it.
+/// All methods are called on the node's `apply` thread, one group at a time. They may call
+/// [`Node::propose`](crate::Node::propose), [`Node::add_group`](crate::Node::add_group),
+/// [`Node::remove_group`](crate::Node::remove_group) and [`Node::purge`](crate::Node::purge), which
+/// never block. They must not wait for an outcome or for a group to catch up, because both need
+/// this thread.
 pub trait StateMachine: Send + 'static {
-    /// What a command came to; goes to whoever proposed it on this node.
+    /// The result of a command. It goes to the caller that proposed the command on this node.
     type Outcome: Send + 'static;
 
-    /// Says why this program is not able to apply a command that a later one wrote. The group
-    /// stops before it and says so, and its state stays as it was.
+    /// Checks that this version can apply a command, which a later version may have written. If
+    /// not, the group stops before the command and reports why. Its state is unchanged.
     ///
     /// # Errors
-    /// The reason, with the way out.
+    /// The reason, and how to fix it.
     fn check(&self, _command: &Committed) -> Result<(), String> {
         Ok(())
     }
 
     /// Applies commands of the group in log order and returns one outcome each.
     ///
-    /// Before: every earlier command was applied, by this call's predecessors or
-    /// by whatever [`GroupStart::applied`] was read from. After: all effects are
-    /// visible to readers. The call is total and deterministic: how commands are
-    /// cut into calls must not show. A panic, or another number of outcomes,
-    /// stops the group.
+    /// On entry, every earlier command has been applied, either by earlier calls or in the state
+    /// that [`GroupStart::applied`] was read from. On return, all effects are visible to readers.
+    /// The call is total and deterministic: results must not depend on how commands are split into
+    /// calls. A panic or a wrong number of outcomes stops the group.
     fn apply(&mut self, commands: &[Committed]) -> Vec<Self::Outcome>;
 
-    /// Learns that everything up to `position` is applied, entries without a
-    /// command included; called after [`apply`](Self::apply), before anybody
-    /// hears the outcomes. Positions only grow.
+    /// Reports that all entries up to `position` are applied, including entries without a command.
+    /// Called after [`apply`](Self::apply) and before the outcomes are sent. Positions only grow.
     fn applied(&mut self, position: LogPosition);
 }
 
@@ -52,11 +49,12 @@ pub struct Committed {
     pub data: Bytes,
 }
 
-/// Who hears of a proposal's outcome; called exactly once, on the `apply` or the
-/// `raft-log` thread or, if refused at once, on the caller's: it must not wait.
+/// The callback for a proposal's outcome. It is called exactly once and must not block. It runs on
+/// the `apply` or the `raft-log` thread, or on the caller's thread if the proposal is refused at
+/// once.
 pub type Done<O> = Box<dyn FnOnce(Result<O, ProposeError>) + Send>;
 
-/// A group to run and what its state machine holds already.
+/// A group to run, and the position that its state machine has reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct GroupStart {
     /// The group.
@@ -64,8 +62,8 @@ pub struct GroupStart {
     /// The last position whose effects the state machine holds durably; entries
     /// up to it are not applied again. (0, 0) for a new group.
     pub applied: LogPosition,
-    /// Where the group's history begins: behind what it was restored with. A log
-    /// that does not know the group takes this for what was purged. (0, 0) for a
+    /// The position of the data that the group was restored from. Its own history begins after
+    /// that. A log that does not know the group treats it as the purged position. (0, 0) for a
     /// group that began empty.
     pub begins_at: LogPosition,
 }

@@ -1,6 +1,6 @@
-//! Measures every kernel of every table on this CPU and prints nanoseconds an
-//! operation: `cargo run --release -p vicinal-distance --example kernels`, with
-//! part of a kernel's name behind `--` to measure only these.
+//! Measures every kernel of every table on this CPU and prints nanoseconds per operation: `cargo
+//! run --release -p vicinal-distance --example kernels`. Put part of a name after `--` to measure
+//! only the matching kernels.
 
 use half::{bf16, f16};
 use std::hint::black_box;
@@ -34,7 +34,7 @@ fn line(name: &str, size: &str, cells: &[impl AsRef<str>]) {
 struct Case {
     name: String,
     size: String,
-    /// What one run counts for.
+    /// Number of operations in one run.
     operations: f64,
     run: Box<dyn FnMut(&'static Kernels)>,
 }
@@ -91,8 +91,8 @@ fn floats(count: usize) -> &'static mut [f32] {
     aligned(noise(count).map(|word| word as f32 / u32::MAX as f32 - 0.5).collect())
 }
 
-/// Moves values to where a cache line begins, for good, so that kernels are not
-/// told apart by where the allocator happened to put their input.
+/// Copies values into leaked memory aligned to a cache line, so that timings do not depend on where
+/// the allocator put the input.
 fn aligned<T: Copy>(values: Vec<T>) -> &'static mut [T] {
     let Some(filler) = values.first() else { return &mut [] };
     let room = vec![*filler; values.len() + 64 / size_of::<T>()].leak();
@@ -107,7 +107,7 @@ fn cases() -> Vec<Case> {
     pairs.chain(many()).chain(blocks()).chain(transforms()).collect()
 }
 
-/// Some vectors against 480: time a pair.
+/// Compares a few vectors with 480 rows and reports the time per pair.
 fn many() -> Vec<Case> {
     let mut cases = Vec::new();
     for (element, metric) in [
@@ -188,7 +188,7 @@ fn blocks() -> Vec<Case> {
             kernels.fastscan(black_box(codes), black_box(tables), black_box(&mut sums));
         })
     };
-    // A query and a hundred records of a bit for an element and three floats.
+    // A query and a hundred records, each with one bit per element and three floats.
     let records = |dim: usize| {
         let record_bytes = (dim / 8 + 16).next_multiple_of(64);
         let (levels, planes, records) = (bytes(dim), bytes(dim / 2), bytes(100 * record_bytes));

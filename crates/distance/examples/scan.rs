@@ -10,7 +10,7 @@ use vicinal_types::{ElementType, Metric, VectorType};
 const ROWS: usize = 1_000_000;
 const DIM: u32 = 128;
 const QUERIES: usize = 16;
-/// Rows whose keys are asked for at once: their keys fit the cache.
+/// Rows per call, few enough that their keys fit the cache.
 const STEP: usize = 1024;
 const ROUNDS: usize = 5;
 
@@ -50,8 +50,8 @@ fn main() {
     }
 }
 
-/// A walk through a graph asks for rows like this: a few at a time, anywhere.
-/// Nanoseconds a row, of the caller's loop and of the kernel's.
+/// Reads rows as a graph search does: a few at a time, at random positions. Returns nanoseconds per
+/// row with the loop in the caller and with the loop in the kernel.
 fn scattered(comparer: &Comparer, rows: &[u8]) -> [f64; 2] {
     let row_bytes = comparer.vector_type().row_bytes();
     let row = |row: u32| &rows[row as usize * row_bytes..][..row_bytes];
@@ -117,11 +117,10 @@ fn busy_s() -> f64 {
     time.tv_sec as f64 + time.tv_nsec as f64 / 1e9
 }
 
-/// Memory of its own that lives as long as the process, filled with floats from
-/// -1 to 1.
+/// A separate mapping that lives as long as the process, filled with floats from -1 to 1.
 fn random(len: usize, advice: Advice) -> &'static [u8] {
     let (prot, flags) = (ProtFlags::READ | ProtFlags::WRITE, MapFlags::PRIVATE);
-    // SAFETY: the kernel chooses a place where nothing is yet, and nobody unmaps it.
+    // SAFETY: the kernel chooses an unused address range, and it is never unmapped.
     let data = unsafe {
         let at = rustix::mm::mmap_anonymous(std::ptr::null_mut(), len, prot, flags)
             .expect("there is memory");

@@ -8,14 +8,13 @@ use vicinal_types::{ElementType, Metric, VectorType};
 /// Compares stored vectors: little-endian bytes in the column's element type,
 /// at any alignment.
 ///
-/// A *key* is smaller for nearer vectors, whatever the metric: the squared
-/// distance for L2, the negated inner product for inner product, the negated cosine
-/// for cosine, the number of differing bits for Hamming, the distance itself for
-/// Jaccard. A key is never NaN: what has no order (an overflowed sum minus another)
-/// counts as infinitely far.
+/// A *key* is smaller for nearer vectors, whatever the metric. It is the squared distance for L2,
+/// the negated inner product for inner product, the negated cosine for cosine, the number of
+/// differing bits for Hamming, and the distance itself for Jaccard. A key is never NaN: an
+/// undefined result (one overflowed sum minus another) counts as infinitely far.
 ///
-/// Vectors compared by cosine have length 1, but for the rounding of their elements.
-/// Their keys are between -1 and 1, and -1 is the key of equal vectors alone.
+/// Vectors compared by cosine have length 1, up to the rounding of their elements. Their keys are
+/// between -1 and 1, and only equal vectors have the key -1.
 #[derive(Clone, Copy)]
 pub struct Comparer {
     vector: VectorType,
@@ -70,8 +69,8 @@ impl Comparer {
     /// The keys of `query` and every one of the contiguous `rows`.
     ///
     /// # Panics
-    /// If `query` is not [`VectorType::row_bytes`] long or `rows` does not hold
-    /// as many vectors as `out` has places.
+    /// If `query` is not [`VectorType::row_bytes`] long, or the number of vectors in `rows` differs
+    /// from the length of `out`.
     #[inline]
     pub fn keys(&self, query: &[u8], rows: &[u8], out: &mut [f32]) {
         let (expected, count) = (self.row_bytes, out.len());
@@ -87,12 +86,12 @@ impl Comparer {
         }
     }
 
-    /// The keys of `query` and those of the contiguous `rows` that `at` numbers;
-    /// rows are asked for some ahead of their turn.
+    /// The keys of `query` and the `rows` listed in `at`. The rows are stored contiguously and are
+    /// prefetched a few steps ahead.
     ///
     /// # Panics
-    /// If `query` is not [`VectorType::row_bytes`] long, `at` and `out` differ in
-    /// length, or a row is not there.
+    /// If `query` is not [`VectorType::row_bytes`] long, `at` and `out` differ in length, or a row
+    /// is out of range.
     #[inline]
     pub fn keys_at(&self, query: &[u8], rows: &[u8], at: &[u32], out: &mut [f32]) {
         let expected = self.row_bytes;
@@ -111,13 +110,13 @@ impl Comparer {
     /// The keys of every one of the contiguous `queries` and every one of the
     /// contiguous `rows`: `out[q * rows + r]` is the key of query q and row r.
     ///
-    /// Floats are summed in another order than by [`Self::key`]. From four
-    /// queries on, this costs less than asking for each query's keys. Many rows
-    /// are best cut into pieces whose keys fit the cache.
+    /// Floats are summed in a different order than in [`Self::key`]. With four or more queries,
+    /// this is cheaper than one call per query. Split large inputs into pieces whose keys fit the
+    /// cache.
     ///
     /// # Panics
-    /// If `queries` or `rows` do not hold whole vectors or `out` has not one place
-    /// for each pair of them.
+    /// If `queries` or `rows` do not hold whole vectors, or `out` does not have exactly one entry
+    /// per pair.
     pub fn keys_many(&self, queries: &[u8], rows: &[u8], out: &mut [f32]) {
         let row_bytes = self.row_bytes;
         assert!(
@@ -136,14 +135,15 @@ impl Comparer {
         }
     }
 
-    /// What a bound of keys is for codes. These tell inner products, also for cosine, where a
-    /// row may be nearer than its product with the query says: rounding changed its length.
+    /// Converts a bound on keys into a bound for codes. Codes estimate inner products, even for
+    /// cosine. There a row may be nearer than its product with the query suggests, because rounding
+    /// changed its length.
     #[inline]
     pub fn bound_of_codes(&self, key: f32) -> f32 {
         self.cosine.as_ref().map_or(key, |cosine| cosine.product_within(key))
     }
 
-    /// The metric's own score of a key: what users see.
+    /// Converts a key to the metric's own score, which users see.
     #[inline]
     pub fn score(&self, key: f32) -> f32 {
         // Adding zero turns the -0.0 of a negated product into 0.0.

@@ -1,36 +1,37 @@
-//! Keys of cosine: between -1 and 1, and -1 for a vector and itself alone.
+//! Cosine keys: between -1 and 1, and -1 only for equal vectors.
 //!
-//! Vectors are stored at length 1, as far as their elements hold it. 32-bit elements do: their
-//! negated inner product is the key. Rounding to 16 bits changes a length by more than near
-//! rows differ, so there the kernel divides by the true lengths.
+//! Vectors are stored at length 1, within the precision of their elements. 32-bit elements are
+//! precise enough, so their negated inner product is the key. Rounding to 16 bits changes a length
+//! by more than near rows differ, so those kernels divide by the true lengths.
 //!
-//! Where two vectors are nearly the same, a sum of products is off by more than they differ,
-//! and might put another vector before the vector itself. Their difference says how far they
-//! are apart however near they are, so such a key is computed again from it.
+//! For nearly equal vectors, the rounding error of the inner product exceeds their difference.
+//! Another vector could then rank before the vector itself. Such keys are recomputed from the
+//! difference of the vectors, which stays accurate however near they are.
 
 use crate::kernels::tiles::Job;
 use crate::kernels::{Kernel, Pair};
 use vicinal_types::{ElementType, VectorType};
 
-/// The key of different vectors, at least: the number after -1.
+/// The smallest key of two different vectors: the next float above -1.
 const APART: f32 = -1.0 + f32::EPSILON / 2.0;
 
-/// How far apart one direction may be stored as binary32: a vector and three times that vector
-/// are rounded in other places, each by half of the last bit. With 16-bit elements nearly all
-/// of them are rounded to the same.
+/// Maximum distance between stored binary32 vectors of the same direction. A vector and three times
+/// that vector are rounded differently, each by up to half of the last bit. With 16-bit elements,
+/// nearly all round to the same value.
 const SAME: f32 = 1.0 / (1u32 << 22) as f32;
 
-/// What cosine takes beside the kernel that compares.
+/// The data that cosine needs in addition to the comparison kernel.
 #[derive(Clone, Copy)]
 pub(crate) struct Cosine {
-    /// Keys that are this near are computed again.
+    /// Keys up to this value are recomputed.
     near: f32,
-    /// The squared distance of vectors that count as the same, at most.
+    /// The largest squared distance at which vectors count as equal.
     same: f32,
     /// How far the product of two stored lengths may be from 1.
     stretch: f32,
     l2: Pair,
-    /// Its tiles compare many with many; then lengths are divided by.
+    /// The inner product kernel. Many-to-many comparisons use its tiles and then divide by the
+    /// lengths.
     pub(crate) dot: Kernel,
 }
 
@@ -54,13 +55,13 @@ impl Cosine {
         }
     }
 
-    /// The key of two vectors, from what the kernel made of them.
+    /// The final key of two vectors, given the kernel's result.
     #[inline]
     pub(crate) fn settle(&self, key: f32, a: &[u8], b: &[u8]) -> f32 {
         if key > self.near { key.min(1.0) } else { self.near_key(a, b) }
     }
 
-    /// The same for a query and the rows that `row` finds by the places of their keys.
+    /// Finalises the keys of a query and several rows. `row` returns the row for a key's position.
     #[inline]
     pub(crate) fn settle_all<'a>(
         &self,
@@ -80,7 +81,7 @@ impl Cosine {
         }
     }
 
-    /// Makes keys of the negated inner products of every query with every row.
+    /// Converts the negated inner products of every query with every row into keys.
     pub(crate) fn settle_many(
         &self,
         Job { queries, rows, row_bytes, .. }: Job<'_>,
@@ -114,7 +115,7 @@ impl Cosine {
         }
         let apart = if self.stretch > 0.0 {
             let (a, b) = (self.squared_length(a), self.squared_length(b));
-            // What is left of the distance without the difference of the lengths.
+            // Remove the part of the distance that comes from the difference in length.
             let longer = (a - b) / (a.sqrt() + b.sqrt());
             (squared - longer * longer) / (2.0 * (a * b).sqrt())
         } else {

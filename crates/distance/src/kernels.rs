@@ -31,7 +31,7 @@ pub enum Isa {
     /// x86-64 with AVX-512 F, BW, DQ, VL, VNNI and VPOPCNTDQ (Ice Lake, Zen 4
     /// and later).
     Avx512,
-    /// The same with BF16 (Cooper Lake, Zen 4 and later).
+    /// The AVX-512 features of `Avx512`, plus BF16 (Cooper Lake, Zen 4 and later).
     Avx512Bf16,
 }
 
@@ -41,31 +41,32 @@ pub(crate) type Pair = unsafe fn(&[u8], &[u8]) -> f32;
 /// Compares a stored vector with as many rows as there are results.
 pub(crate) type Rows = unsafe fn(&[u8], &[u8], &mut [f32]);
 
-/// Compares a stored vector with those rows that the third argument numbers.
+/// Compares a stored vector with the rows listed in the third argument.
 pub(crate) type Scattered = unsafe fn(&[u8], &[u8], &[u32], &mut [f32]);
 
-/// How many scattered rows are asked for before the one that is compared.
+/// How many scattered rows are prefetched ahead of the current one.
 pub(crate) const ROWS_AHEAD: usize = 6;
 
 /// Turns sums of signs into estimated keys.
 pub(crate) type Estimates =
     unsafe fn(&[u32; 32], &[f32; 32], &[f32; 32], Estimate, &mut [f32; 32]) -> u32;
 
-/// Compares a query with the records that are numbered. It may rely on all that
-/// [`Kernels::bit_keys`] asks for.
+/// Compares a query with the listed records. It may rely on all preconditions of
+/// [`Kernels::bit_keys`].
 pub(crate) type BitKeys =
     unsafe fn(&Levels<'_>, &[u8], usize, &[u32], f32, &mut [f32; RECORDS_AT_ONCE]) -> u32;
 
-/// Turns sums over codes into least keys.
+/// Turns sums over codes into lower bounds on keys.
 pub(crate) type LeastKeys = unsafe fn(&[u32; 32], &Facts<'_>, &mut [f32; 32]) -> u32;
 
-/// One distance in both call shapes.
+/// One distance in all its call shapes.
 #[derive(Clone, Copy)]
 pub(crate) struct Kernel {
     pub(crate) pair: Pair,
     pub(crate) rows: Rows,
     pub(crate) scattered: Scattered,
-    /// Many with many; without tiles each query meets the rows by itself.
+    /// For many-to-many comparisons. Without tiles, each query is compared with the rows
+    /// separately.
     pub(crate) tiles: Option<&'static Tiles>,
 }
 
@@ -141,7 +142,7 @@ macro_rules! typed {
     };
 }
 
-/// Takes codes, tables, memory to ask for on the way, and a place for the sums.
+/// Takes codes, tables, memory to prefetch during the scan, and the output for the sums.
 type ScanAhead = unsafe fn(&[u8], &[u8], &[u8], &mut [u32; 32]);
 
 impl Kernels {
@@ -179,8 +180,7 @@ impl Kernels {
         dot_u8(u8);
         /// Differing bits.
         hamming(u8);
-        /// The part of the bits in either vector that is not in both; 0 if
-        /// there are none.
+        /// Of the bits set in either vector, the fraction not set in both; 0 if no bit is set.
         jaccard(u8);
         /// Squared Euclidean distance of packed 4-bit levels, two a byte, the
         /// first in the low half; exact.

@@ -1,10 +1,10 @@
-//! How far apart two vectors are on this CPU.
+//! Distance kernels for vectors, chosen for this CPU.
 //!
 //! Every instruction set fills one [`Kernels`] table; the scalar table is the
 //! definition that the others are tested against. [`Comparer`] binds a table to
 //! the type of a vector column and compares stored bytes.
 //!
-//! It is not an index and knows no files: bytes in, numbers out.
+//! The crate takes bytes and returns numbers. Indexes and files are handled elsewhere.
 //!
 //! # Invariants
 //! * A [`Kernels`] is handed out only after its instruction set was found.

@@ -1,16 +1,16 @@
-//! Asking for memory before it is needed.
+//! Prefetching memory before it is needed.
 
 /// Bytes of a cache line on the CPUs we tune for.
 #[cfg(target_arch = "x86_64")]
 const LINE_BYTES: usize = 64;
 
-/// Lines asked for at most: what follows, the hardware's own stream prefetcher
-/// brings in while these are read.
+/// Maximum number of lines to prefetch. The hardware's stream prefetcher loads the rest while these
+/// are read.
 #[cfg(target_arch = "x86_64")]
 const LINES_MAX: usize = 16;
 
-/// Asks the CPU to bring the beginning of `items` near; does nothing where
-/// there is no such instruction.
+/// Prefetches the beginning of `items` into the cache. Does nothing on targets without a prefetch
+/// instruction.
 #[inline]
 pub fn prefetch<T>(items: &[T]) {
     #[cfg(target_arch = "x86_64")]
@@ -25,14 +25,13 @@ pub fn prefetch<T>(items: &[T]) {
     let _ = items;
 }
 
-/// Lines that [`prefetch_far`] asks for at most: a core has room for about so
-/// many requests on their way to the second cache.
+/// Maximum number of lines for [`prefetch_far`]: about the number of outstanding L2 requests that a
+/// core supports.
 #[cfg(target_arch = "x86_64")]
 const FAR_LINES_MAX: usize = 64;
 
-/// Asks the CPU to bring the beginning of `items` into the second cache, for use
-/// a while later: more requests fit under way than to the first. Does nothing
-/// where there is no such instruction.
+/// Prefetches the beginning of `items` into the L2 cache, for use a while later. L2 allows more
+/// outstanding requests than L1. Does nothing on targets without a prefetch instruction.
 #[inline]
 pub fn prefetch_far<T>(items: &[T]) {
     #[cfg(target_arch = "x86_64")]
@@ -47,15 +46,15 @@ pub fn prefetch_far<T>(items: &[T]) {
     let _ = items;
 }
 
-/// Bytes that the system is asked for at once: of more it leaves out what its disk does not read in
-/// one piece.
+/// Maximum bytes per request. The system truncates a larger request to the size that the disk reads
+/// in one piece.
 const READ_BYTES_MAX: usize = 128 * 1024;
 
-/// Asks the system to read the pages of `items` from the disk if they are of a file's map and
-/// not in memory, and returns at once. Several reads are under way together then, of these
-/// pages alone: who touches them unasked waits for each, and for what stands around it as well.
+/// Asks the system to read the pages of `items` from disk if they are file-mapped and not in
+/// memory, and returns at once. The reads then overlap and cover only these pages. Without this
+/// call, a thread waits for each page it touches, and for the surrounding pages too.
 ///
-/// Costs a call of the system, a microsecond: for bytes that are likely to be missing.
+/// Costs a system call, about a microsecond, so use it for bytes that are likely to be missing.
 pub fn prefetch_pages<T>(items: &[T]) {
     use rustix::mm::{Advice, madvise};
     if items.is_empty() {
@@ -65,10 +64,10 @@ pub fn prefetch_pages<T>(items: &[T]) {
     let (start, bytes) = (items.as_ptr().wrapping_byte_sub(before), before + size_of_val(items));
     for from in (0..bytes).step_by(READ_BYTES_MAX) {
         let start = start.wrapping_byte_add(from).cast_mut().cast();
-        // SAFETY: every page of the range has some of the borrowed bytes, hence is mapped; the
-        // advice has pages read and changes nothing.
+        // SAFETY: every page of the range holds some of the borrowed bytes, so it is mapped. The
+        // advice only reads pages and changes nothing.
         let asked = unsafe { madvise(start, READ_BYTES_MAX.min(bytes - from), Advice::WillNeed) };
-        // Only a wish: who touches the bytes gets them in any case.
+        // This is only a hint: if it fails, the bytes are still loaded on access.
         let _wish = asked;
     }
 }

@@ -1,4 +1,4 @@
-//! The definition: plain loops, one element after the other.
+//! The reference implementation: plain loops, one element at a time.
 
 pub(crate) mod bits;
 pub(crate) mod codes;

@@ -30,19 +30,19 @@ pub const ISA_VARIABLE: &str = "VICINAL_ISA";
 /// Why the instruction set asked for cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum SelectError {
-    /// The name is not one of ours.
+    /// The name is not a known instruction set.
     #[error(
         "instruction set `{0}` is unknown; use `scalar`, `neon`, `avx2`, `avx512bw`, `avx512` or `avx512bf16`, or leave VICINAL_ISA unset"
     )]
     Unknown(String),
-    /// The name is ours, but this CPU or build cannot run it.
+    /// The instruction set is known, but this CPU or build cannot run it.
     #[error(
         "instruction set `{name}` is not available on this machine, which can run {available}; choose one of these or leave VICINAL_ISA unset"
     )]
     Unavailable {
         /// What was asked for.
         name: String,
-        /// What there is, best first.
+        /// The available instruction sets, best first.
         available: String,
     },
 }
@@ -55,7 +55,7 @@ pub fn available() -> impl Iterator<Item = &'static Kernels> {
 /// The table of the instruction set called `name`.
 ///
 /// # Errors
-/// [`SelectError`] if there is no such instruction set, here or at all.
+/// [`SelectError`] if the instruction set is unknown or not available on this machine.
 pub fn select(name: &str) -> Result<&'static Kernels, SelectError> {
     if Isa::ALL.iter().all(|isa| isa.name() != name) {
         return Err(SelectError::Unknown(name.to_owned()));
@@ -105,7 +105,7 @@ impl Isa {
         }
     }
 
-    /// Whether this CPU has it.
+    /// Whether this CPU supports the instruction set.
     pub fn is_detected(self) -> bool {
         match self {
             Self::Scalar => true,

@@ -1,4 +1,4 @@
-//! Figures of groups of rows: one pass over the rows that pass a filter, exact.
+//! Aggregates over groups of rows, computed exactly in one pass over the rows that pass a filter.
 
 mod groups;
 mod keys;
@@ -13,45 +13,44 @@ use vicinal_filter::{RowFilter, TimeUnit};
 use vicinal_segment::{GroupTexts, Passing, Rows, SegmentView};
 use vicinal_types::{Cancel, Error, Result, ScalarValue, Schema, limits};
 
-/// Rows that are looked at together, column by column: their groups and values stay
-/// in the first cache.
+/// Rows processed together, column by column. Their groups and values fit in the L1 cache.
 const BATCH_ROWS: usize = 2_048;
 
-/// What a row takes, each of its keys, and each figure, roughly.
+/// Rough time per row, per key of a row, and per figure.
 const ROW_NANOS: u64 = 3;
 const KEY_NANOS: u64 = 10;
 const FIGURE_NANOS: u64 = 4;
 
-/// Which groups, and what of each.
+/// An aggregation request: how to group rows and what to compute for each group.
 #[derive(Clone, Debug)]
 pub struct Aggregate {
-    /// Which rows count; none: all.
+    /// Selects the rows to aggregate. `None` selects all.
     pub filter: Option<RowFilter>,
-    /// Which rows are one group: those that have all of this in common; of nothing all rows,
-    /// even if there are none.
+    /// Rows with equal values in all these columns form a group. An empty list gives one group of
+    /// all rows, even if there are no rows.
     pub group_by: Vec<GroupColumn>,
-    /// What is computed of each group, beside the number of its rows.
+    /// The figures to compute for each group, in addition to its row count.
     pub figures: Vec<Figure>,
     /// Which groups come first.
     pub order: GroupOrder,
-    /// Groups of the answer, at most.
+    /// Maximum number of groups in the answer.
     pub limit: usize,
-    /// Whether an answer without the rows of damaged segments is welcome.
+    /// Whether the answer may leave out the rows of damaged segments.
     pub partial_ok: bool,
 }
 
-/// What rows of a group have in common.
+/// A column to group rows by.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupColumn {
-    /// The column: rows with the same value in it, null included; of arrays those that have
-    /// an item in common, so that a row is of as many groups as it has distinct items.
+    /// The column's name. Rows with the same value, including null, form a group. An array column
+    /// groups by item, so a row belongs to one group per distinct item.
     pub column: String,
-    /// Of timestamps, those in the same stretch of time, named by its begin.
+    /// Groups timestamps into intervals of this unit. The key is the start of the interval.
     pub unit: Option<TimeUnit>,
 }
 
 impl GroupColumn {
-    /// The values of a column as they are.
+    /// Groups by a column's unmodified values.
     pub fn new(column: impl Into<String>) -> Self {
         Self { column: column.into(), unit: None }
     }
@@ -60,56 +59,57 @@ impl GroupColumn {
 /// A function of a column's values, nulls left out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Figure {
-    /// What is computed.
+    /// The function to compute.
     pub function: Function,
-    /// Of which column.
+    /// The column that the function reads.
     pub column: String,
 }
 
-/// What is computed of the values of a group.
+/// An aggregate function over the values of a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Function {
-    /// How many there are, of any column.
+    /// The number of values. Works on any column.
     Count,
-    /// The least, of numbers, timestamps and strings.
+    /// The minimum of numbers, timestamps or strings.
     Min,
-    /// The greatest, of the same.
+    /// The maximum of numbers, timestamps or strings.
     Max,
-    /// The sum, of numbers; of integers exact, a float if 64 bits do not hold it.
+    /// The sum of numbers. An integer sum is exact, but becomes a float if it does not fit in 64
+    /// bits.
     Sum,
-    /// The mean, of numbers.
+    /// The mean of numbers.
     Avg,
 }
 
 /// Which groups come first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum GroupOrder {
-    /// Those with the most rows, then by their keys.
+    /// Groups with the most rows first. Ties are ordered by key.
     #[default]
     Count,
-    /// Those with the least first key, null last, then by the next.
+    /// Ascending by the first key, then by the next. Nulls come last.
     Key,
 }
 
-/// The groups that there are.
+/// The result of an aggregation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Aggregated {
-    /// Rows that pass the filter, those included that are of no group or of several.
+    /// Rows that pass the filter, including rows that belong to no group or to several.
     pub rows: u64,
-    /// Groups, those included that the limit left out.
+    /// The number of groups, including those cut off by the limit.
     pub group_count: u64,
-    /// The first of them.
+    /// The first groups, up to the limit.
     pub groups: Vec<Group>,
 }
 
 /// One group of rows.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Group {
-    /// What its rows have in common, key by key; none: null.
+    /// The group's value in each grouping column. `None` means null.
     pub keys: Vec<Option<ScalarValue>>,
-    /// Its rows.
+    /// The number of rows in the group.
     pub rows: u64,
-    /// One for each figure; none where all values are null.
+    /// One value per figure, or `None` if all its input values are null.
     pub values: Vec<Option<ScalarValue>>,
 }
 
@@ -127,8 +127,8 @@ impl Function {
 }
 
 impl CollectionHandle {
-    /// Computes figures of groups of rows. What takes little is done before this returns, all
-    /// else on a pool.
+    /// Computes figures for groups of rows. A cheap request finishes before this returns. Others
+    /// run on a pool.
     pub fn aggregate(&self, asked: Aggregate, cancel: Cancel, done: Done<Aggregated>) {
         let checked = asked.check_limits();
         let reading = checked.and_then(|()| self.reading(asked.filter.as_ref(), asked.partial_ok));
@@ -158,7 +158,7 @@ impl CollectionHandle {
 }
 
 impl Aggregate {
-    /// About how long it takes to go over so many rows.
+    /// Estimated time to aggregate `rows` rows.
     fn nanos(&self, rows: u64) -> u64 {
         let (keys, figures) = (self.group_by.len() as u64, self.figures.len() as u64);
         rows.saturating_mul(ROW_NANOS + keys * KEY_NANOS + figures * FIGURE_NANOS)
@@ -183,11 +183,11 @@ impl Aggregate {
 struct Pass<'a> {
     groups: Groups<'a>,
     figures: Vec<(Scalar<'a>, Tally)>,
-    /// All of them, and those of each group.
+    /// Row counts, in total and per group.
     total: u64,
     rows: Vec<u64>,
-    /// Of a batch: its rows, and the group of each; a row of several groups is there as
-    /// often.
+    /// The rows of the current batch and the group of each. A row appears once for each of its
+    /// groups.
     batch: Vec<u32>,
     group_of: Vec<u32>,
     texts: GroupTexts,
@@ -213,7 +213,8 @@ impl<'a> Pass<'a> {
         Ok(pass)
     }
 
-    /// Takes the rows of a block that pass; its first is the segment's `first_row`.
+    /// Adds the rows of a block that pass the filter. The block starts at `first_row` in its
+    /// segment.
     fn block(&mut self, rows: &Rows, first_row: u32, passing: &Passing) -> Result<()> {
         let passing = passing.rows.as_deref();
         let passes = |row: &u32| passing.is_none_or(|passing| passing.contains(first_row + *row));
@@ -246,7 +247,7 @@ impl<'a> Pass<'a> {
         self.texts.replace(bytes)
     }
 
-    /// Begins what is computed of groups that are new.
+    /// Initialises the counts and figures of new groups.
     fn make_room(&mut self) {
         let count = self.groups.len();
         self.rows.resize(count, 0);
@@ -265,7 +266,7 @@ impl<'a> Pass<'a> {
         }
         order.truncate(asked.limit);
         if asked.group_by.len() > 1 {
-            // Groups have texts in common, and each has them as its own in the answer.
+            // Groups share strings, but the answer holds a copy for each group.
             let bytes = order.iter().map(|&group| self.groups.text_bytes(group)).sum();
             self.texts.hold(bytes)?;
         }

@@ -1,5 +1,5 @@
-//! Whole requests by a collection's name, for callers that wait for the answer. Callers that
-//! do more than one thing with a collection take its [handle](crate::CollectionHandle).
+//! Blocking requests that address a collection by name. For several operations on one collection,
+//! use its [handle](crate::CollectionHandle).
 
 use crate::aggregate::{Aggregate, Aggregated};
 use crate::engine::Engine;
@@ -13,7 +13,7 @@ impl Engine {
     /// Writes and waits for the outcome.
     ///
     /// # Errors
-    /// `NotFound` for the collection, and what the outcome is.
+    /// `NotFound` for the collection, and any error of the write itself.
     pub fn write_blocking(
         &self,
         database: &str,
@@ -80,7 +80,7 @@ impl Engine {
         self.count_rows(database, collection, &count, cancel)
     }
 
-    /// Counts rows, perhaps without those of damaged segments.
+    /// Counts rows, optionally skipping damaged segments.
     ///
     /// # Errors
     /// As [`count_where`](Self::count_where).
@@ -95,7 +95,8 @@ impl Engine {
         wait_for(|done| collection.count(count, cancel.clone(), done))
     }
 
-    /// Reads the page of a walk over all rows that begins at `cursor`, empty for the first.
+    /// Reads one page of a scroll over all rows, starting at `cursor`. The cursor is empty for the
+    /// first page.
     ///
     /// # Errors
     /// `NotFound` for the collection, `Invalid` for limit, cursor or columns.
@@ -113,8 +114,7 @@ impl Engine {
         self.scroll_where(database, collection, &scroll, cancel)
     }
 
-    /// [`scroll`](Self::scroll) over the rows that pass a filter, perhaps in the order of
-    /// a column.
+    /// [`scroll`](Self::scroll) over the rows that pass a filter, optionally ordered by a column.
     ///
     /// # Errors
     /// As [`scroll`](Self::scroll), and `Invalid` for the filter or the order.
@@ -149,7 +149,7 @@ impl Engine {
     /// Seals what is growing; see [`CollectionHandle::flush`](crate::handle::CollectionHandle::flush).
     ///
     /// # Errors
-    /// `NotFound` for the collection, and those of that.
+    /// `NotFound` for the collection, and the errors of the handle's method.
     pub fn flush(
         &self,
         database: &str,
@@ -163,12 +163,12 @@ impl Engine {
     /// Merges segments; see [`CollectionHandle::compact`](crate::handle::CollectionHandle::compact).
     ///
     /// # Errors
-    /// `NotFound` for the collection, and those of that.
+    /// `NotFound` for the collection, and the errors of the handle's method.
     pub fn compact(&self, database: &str, collection: &str, cancel: &Cancel) -> Result<u64> {
         self.collection(database, collection)?.compact(cancel)
     }
 
-    /// Says what a collection is and how far its segments and indexes are.
+    /// Describes a collection and the state of its segments and indexes.
     ///
     /// # Errors
     /// `NotFound` for the collection.

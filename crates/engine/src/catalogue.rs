@@ -43,11 +43,12 @@ use vicinal_types::{
     Clock, CollectionId, CollectionSpec, ColumnId, ErrorKind, GroupId, IndexSpec, Result,
 };
 
-/// Documents are written anew with every change as long as they have so few bytes.
+/// Documents up to this many bytes are rewritten on every change.
 const SMALL_MAX: usize = 64 << 10;
 
-/// Larger ones when commands have come to one in so many of their bytes, or when there is
-/// nothing else to do: else each change would cost more the more collections there are.
+/// Large documents are saved when the unsaved commands reach their size divided by this number, or
+/// when the catalogue is idle. Otherwise the cost of a change would grow with the number of
+/// collections.
 const SAVED_PART: usize = 8;
 
 /// A shard, or why it could not be opened.
@@ -65,14 +66,14 @@ pub(crate) struct Catalogue {
     manifest: Mutex<ManifestStore>,
     /// Guards the documents, rank 2. Written by the apply thread only.
     state: RwLock<State>,
-    /// Guards the shards that are open, rank 3. Written by the apply thread, and by the
-    /// ticker, which puts shards in the place of failures.
+    /// Guards the open shards, rank 3. Written by the apply thread, and by the ticker when it
+    /// reopens a failed shard.
     shards: RwLock<BTreeMap<GroupId, OpenedShard>>,
-    /// Set once the log's tail is applied. Until then no shard is opened: one
-    /// would apply writes of its own log to a schema older than theirs.
+    /// Set once the log's tail is applied. No shard is opened before that, because it would apply
+    /// its logged writes to an outdated schema.
     is_replayed: AtomicBool,
     names: ArcSwap<Names>,
-    /// Bytes of commands that only the log has, now and when the ticker looked last.
+    /// Bytes of commands that are only in the log: now, and at the ticker's last check.
     unsaved: AtomicUsize,
     seen_unsaved: AtomicUsize,
     /// Bytes of the documents beyond [`SMALL_MAX`] when they were saved last.
@@ -129,12 +130,12 @@ impl Catalogue {
         }
     }
 
-    /// Up to where the catalogue is durable without the log.
+    /// The position up to which the catalogue is durable without the log.
     pub(crate) fn durable(&self) -> LogPosition {
         self.state.read().applied()
     }
 
-    /// The last applied command's place in the order of times.
+    /// The ordering timestamp of the last applied command.
     pub(crate) fn applied_micros(&self) -> u64 {
         self.state.read().applied_micros
     }
@@ -154,14 +155,14 @@ impl Catalogue {
         self.shards.read().values().filter_map(|shard| shard.as_ref().ok().cloned()).collect()
     }
 
-    /// Looks how much of all segments' files is in memory.
+    /// Samples how much of each segment's files is in memory.
     pub(crate) fn look_for_pages(&self) {
         self.shards().iter().for_each(|shard| shard.look_for_pages());
     }
 
-    /// Freezes the segment that keeps the oldest file of a log that is longer than it should
-    /// be: the files behind it go only when that does. Collections that are damaged, or not
-    /// open, have nothing flushed; the log moves on what it has of them.
+    /// If the log is too long, freezes the segment that pins its oldest file. Later files can only
+    /// be removed after that one. Collections that are damaged or not open cannot be flushed, so
+    /// the log moves their entries to its end.
     pub(crate) fn shorten_log(&self, bytes_max: u64) {
         let log = self.node.log_stats();
         if log.bytes <= bytes_max {
@@ -171,7 +172,7 @@ impl Catalogue {
         let is_flushed = |shard: &OpenedShard| shard.as_ref().is_ok_and(|of| of.is_flushed());
         let (flushed, kept): (Vec<_>, Vec<_>) =
             shards.into_iter().partition(|(_, shard)| is_flushed(shard));
-        // As much as half of it is copied before anything goes.
+        // Up to half of the log is copied before any space is freed.
         let has_room = self.background.disk_room().has_room(log.bytes / 2, log.bytes);
         let kept = kept.into_iter().filter(|_| has_room).map(|(group, _)| group).collect();
         self.node.shorten_log(kept);
@@ -182,13 +183,13 @@ impl Catalogue {
         }
     }
 
-    /// The groups that there should be, the catalogue's own included.
+    /// The groups that should exist, including the catalogue's own.
     pub(crate) fn groups(&self) -> Vec<GroupId> {
         let state = self.state.read();
         state.collections().map(|(_, entry)| entry.group).chain([GroupId::CATALOGUE]).collect()
     }
 
-    /// Looks at the documents, without waiting for anybody.
+    /// Reads the documents without waiting for pending changes.
     pub(crate) fn read<T>(&self, look: impl FnOnce(&State) -> T) -> T {
         look(&self.state.read())
     }
@@ -196,8 +197,8 @@ impl Catalogue {
     /// Applies commands in order; one outcome each.
     ///
     /// # Panics
-    /// If an entry is no command of the catalogue: a bug, or the log of another
-    /// program; the group stops and says so.
+    /// If an entry is not a catalogue command, which means a bug or another program's log. The
+    /// group stops and reports it.
     pub(crate) fn apply(
         &self,
         commands: &[Committed],
@@ -231,8 +232,7 @@ impl Catalogue {
         outcomes
     }
 
-    /// Saves what was changed since the documents were saved, if nothing is being changed: to
-    /// be asked now and then.
+    /// Saves unsaved changes if there were no new ones since the last call. Call this periodically.
     pub(crate) fn save_rest(&self) {
         let unsaved = self.unsaved.load(Ordering::Relaxed);
         if self.seen_unsaved.swap(unsaved, Ordering::Relaxed) == unsaved && unsaved > 0 {
@@ -240,15 +240,15 @@ impl Catalogue {
         }
     }
 
-    /// Learns that entries without a command are applied, too.
+    /// Records the applied position, which also covers entries without a command.
     pub(crate) fn applied(&self, position: LogPosition) {
         self.state.write().set_applied(position);
     }
 
-    /// Makes the documents durable without the log and lets the log forget them.
-    /// A failure costs nothing but a longer log.
+    /// Makes the documents durable and lets the log drop their commands. A failure only leaves the
+    /// log longer.
     fn save(&self) {
-        // Taken first: another thread may save as well, and the newest is to stay.
+        // Lock first: another thread may be saving too, and the newest version must win.
         let mut manifest = self.manifest.lock();
         let (document, applied) = {
             let state = self.state.read();
@@ -269,15 +269,15 @@ impl Catalogue {
         self.node.purge(GroupId::CATALOGUE, applied);
     }
 
-    /// Opens all shards: the documents are what the log says.
+    /// Opens all shards, now that the documents have caught up with the log.
     pub(crate) fn replayed(&self) {
         self.is_replayed.store(true, Ordering::Release);
         self.reconcile();
     }
 
-    /// Opens shards that are declared, drops those that are not, hands settings
-    /// on, and publishes the names. In this order: a write is checked against
-    /// published columns, so its shard has learned of them before.
+    /// Opens declared shards, drops undeclared ones, passes on settings, and publishes the names.
+    /// The order matters: writes are checked against the published columns, so the shard must know
+    /// them first.
     fn reconcile(&self) {
         if !self.is_replayed.load(Ordering::Acquire) {
             return;
@@ -293,7 +293,7 @@ impl Catalogue {
                 self.close(*group, shard);
             }
         }
-        // Collections are many and changes are few: what is the same stays.
+        // There are many collections and few changes, so unchanged entries are reused.
         let mut names = Names::clone(&self.names.load());
         names.remove(&gone);
         for (id, entry) in state.collections() {
@@ -367,13 +367,13 @@ impl Catalogue {
         Ok(shard)
     }
 
-    /// Where files wait until a command makes a collection of them.
+    /// The directory that holds files until a command turns them into a collection.
     pub(crate) fn staging_dir(&self) -> PathBuf {
         self.dir.with_file_name("staging")
     }
 
-    /// Removes staged files that no collection waits for: the node stopped before
-    /// they were whole, or before they were moved away entirely.
+    /// Removes staged files that no collection needs. They remain if the node stopped before they
+    /// were complete, or before all were moved away.
     ///
     /// # Errors
     /// `Unavailable` if they cannot be removed.
@@ -412,8 +412,7 @@ impl Catalogue {
         self.remove_group_dir(group);
     }
 
-    /// Removes the directory of a group that is no more; what cannot be removed
-    /// now is removed at the next start.
+    /// Removes the directory of a dropped group. If that fails, the next start removes it.
     pub(crate) fn remove_group_dir(&self, group: GroupId) {
         let dir = self.dir.join(group.to_string());
         let removed = self
@@ -425,8 +424,8 @@ impl Catalogue {
         }
     }
 
-    /// The directories of groups that no collection has: their collection was
-    /// dropped just before the node stopped.
+    /// Groups that have a directory but no collection, because it was dropped just before the node
+    /// stopped.
     pub(crate) fn stray_groups(&self) -> Result<Vec<GroupId>> {
         let names = self.disk.list(&self.dir).map_err(|error| {
             let dir = self.dir.display();

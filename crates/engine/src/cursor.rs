@@ -1,22 +1,22 @@
-//! What the cursors of all walks have in common: a first byte that says which walk, and
-//! the id of the row where a page ended, at the end.
+//! The common parts of all cursors. The first byte gives the kind of walk. The cursor ends with the
+//! id of the page's last row.
 
 use vicinal_segment::columns::IdRef;
 use vicinal_types::RowId;
 
-/// The first byte of a cursor: over rows by the hashes of their ids.
+/// First byte of a cursor over rows in id hash order.
 pub(crate) const BY_HASH: u8 = 1;
 
-/// Over rows in the order of a column.
+/// First byte of a cursor over rows in the order of a column.
 pub(crate) const BY_COLUMN: u8 = 2;
 
-/// Over rows by their scores.
+/// First byte of a cursor over rows in score order.
 pub(crate) const BY_SCORE: u8 = 3;
 
-/// Over rows in the order of their ids.
+/// First byte of a cursor over rows in id order.
 pub(crate) const BY_ID: u8 = 4;
 
-/// 0 and the number (8), or 1 and the text, to the end.
+/// Appends an id: 0 and the number (8 bytes), or 1 and the text, which runs to the end.
 pub(crate) fn encode_id(id: IdRef<'_>, cursor: &mut Vec<u8>) {
     match id {
         IdRef::Int(id) => {
@@ -30,7 +30,7 @@ pub(crate) fn encode_id(id: IdRef<'_>, cursor: &mut Vec<u8>) {
     }
 }
 
-/// The id that the rest of a cursor is.
+/// Decodes the id at the end of a cursor.
 pub(crate) fn decode_id(bytes: &[u8]) -> Option<RowId> {
     let (kind, id) = bytes.split_first()?;
     match kind {

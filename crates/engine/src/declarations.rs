@@ -33,8 +33,8 @@ impl Engine {
         self.create(CatalogueCommand::Create { database, spec }, request)
     }
 
-    /// Creates a collection, and does not call it created while nobody can use it: it is
-    /// declared then, and who asks again with the same request id hears how it is.
+    /// Creates a collection, and reports success only if it is usable. Otherwise it stays declared,
+    /// and a retry with the same request id gets its current state.
     fn create(
         &self,
         command: CatalogueCommand,
@@ -47,12 +47,11 @@ impl Engine {
         names.numbered(id).map_or(Ok(id), |live| live.shard().map(|_| id))
     }
 
-    /// Makes a collection be as declared: creates it, or changes what differs and
-    /// may change; segments get new indexes in the background.
+    /// Makes a collection match a declaration, by creating it or by applying the allowed changes.
+    /// Segments get new indexes in the background.
     ///
     /// # Errors
-    /// `Invalid` for the declaration, or for a column that cannot become what is
-    /// declared.
+    /// `Invalid` for the declaration, or for a column that cannot be changed as declared.
     pub fn apply_collection(
         &self,
         database: &str,
@@ -64,7 +63,7 @@ impl Engine {
         let database = database_name(database).to_owned();
         let names = self.catalogue().names();
         let there = names.get(&database, &spec.name);
-        // What a build with the engine declared may be declared again.
+        // An existing index may be declared again, even if this build lacks its engine.
         let is_known = |index: &IndexSpec| {
             there.as_ref().is_ok_and(|live| live.info.spec.indexes.values().any(|of| of == index))
         };
@@ -90,7 +89,7 @@ impl Engine {
         }
         let changes = changes(is, &spec);
         let segments_to_reindex = segments_to_reindex(live, &spec)?;
-        // Who only looks shall see what would be dropped.
+        // A dry run should show which columns would be dropped.
         let drops = if mode.drop_columns || mode.dry_run {
             ColumnDrops::Allowed
         } else {
@@ -98,7 +97,8 @@ impl Engine {
         };
         let command = CatalogueCommand::Alter { database, spec, drops };
         if mode.dry_run || changes.is_empty() {
-            // What cannot change is no change, but an error.
+            // A difference that cannot be applied is not listed as a change, but must still be an
+            // error.
             self.catalogue().read(|state| state.check(&command, request))?;
         } else {
             self.change(command, request)?;
@@ -151,7 +151,7 @@ impl Engine {
         }
     }
 
-    /// Drops a column: no read or write knows it any more.
+    /// Drops a column. Reads and writes can no longer use it.
     ///
     /// # Errors
     /// `NotFound` for the collection or the column, `Invalid` for the last vector
@@ -190,7 +190,7 @@ impl Engine {
         if let CatalogueOutcome::Dropped = outcome { Ok(()) } else { Err(other_request(&outcome)) }
     }
 
-    /// Points an alias at a collection; returns what it pointed at before.
+    /// Points an alias at a collection, and returns its previous target.
     ///
     /// # Errors
     /// `NotFound` for the collection, `AlreadyExists` if a collection has the name.
@@ -258,7 +258,7 @@ impl Engine {
         }
     }
 
-    /// A change as it is proposed.
+    /// Encodes a change for proposing.
     pub(crate) fn encode_change(
         &self,
         command: &CatalogueCommand,
@@ -306,7 +306,7 @@ fn segments_to_reindex(live: &LiveCollection, spec: &CollectionSpec) -> Result<u
     Ok(shard.view().segments.iter().filter(differs).count() as u64)
 }
 
-/// A request id that was used for another kind of change.
+/// The error for a request id that was already used for another kind of change.
 fn other_request(outcome: &CatalogueOutcome) -> Error {
     Error::invalid(format!(
         "the request id was used for another change before, which came to {outcome:?}; use a new id for each"

@@ -1,4 +1,4 @@
-//! What there is and what it takes, as others see it.
+//! Descriptions of collections and of the resources that they use.
 
 use crate::catalogue::{LiveCollection, available};
 use crate::engine::Engine;
@@ -15,7 +15,7 @@ use vicinal_shard::{Shard, params_of};
 use vicinal_types::{Column, ColumnIndex, Result, ScalarType, VectorType};
 
 impl CollectionHandle {
-    /// Says what the collection is and how far its segments and indexes are.
+    /// Returns the collection's declaration and the state of its segments and indexes.
     ///
     /// # Errors
     /// `NotFound` if it was dropped.
@@ -55,7 +55,7 @@ impl Engine {
         Ok(names.list(database).into_iter().map(|live| summary(live)).collect())
     }
 
-    /// Lists the aliases of a database with what they point at, by alias.
+    /// Lists the aliases of a database and their targets, sorted by alias.
     ///
     /// # Errors
     /// None today; a database without aliases is empty.
@@ -63,7 +63,7 @@ impl Engine {
         Ok(self.catalogue().names().aliases(database))
     }
 
-    /// Says what the node uses.
+    /// Reports the node's resource usage.
     pub fn stats(&self) -> Stats {
         let names = self.catalogue().names();
         let mut collections: Vec<_> = names.all().map(|live| collection_stats(live)).collect();
@@ -97,7 +97,7 @@ fn describe_segment(
     segment: &SegmentView,
 ) -> Option<SegmentDescription> {
     match segment {
-        // A growing segment that nobody wrote to is no news.
+        // An empty growing segment is not listed.
         SegmentView::Memory(memory) if memory.row_count == 0 => None,
         SegmentView::Memory(memory) => Some(SegmentDescription {
             shard: shard.group,

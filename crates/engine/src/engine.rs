@@ -1,4 +1,4 @@
-//! The engine: opening and closing, and what its parts find one another by.
+//! The engine: opening, closing, and access to its parts.
 
 use crate::catalogue::{Catalogue, Group, StoredCatalogue};
 use crate::opening::{self, GROUPS_DIRECTORY, replay, start_node, start_pools, take_directory};
@@ -20,7 +20,7 @@ use vicinal_shard::{Background, Devices};
 use vicinal_storage::DirLock;
 use vicinal_types::Result;
 
-/// One node's database; clones are handles of the same.
+/// One node's database. Clones are handles to the same database.
 #[derive(Clone)]
 pub struct Engine {
     inner: Arc<Inner>,
@@ -113,7 +113,7 @@ impl Engine {
         self.inner.background.budget().pressure()
     }
 
-    /// Counts what somebody else in the process holds as this engine's memory.
+    /// Counts memory held by another part of the process against this engine's budget.
     pub fn count_memory(
         &self,
         name: &'static str,
@@ -122,7 +122,7 @@ impl Engine {
         self.inner.background.budget().add_source(name, Box::new(bytes));
     }
 
-    /// Counts as this engine's memory what the process has beyond all that is counted.
+    /// Counts all otherwise uncounted memory of the process against this engine's budget.
     pub fn count_process_memory(&self, bytes: impl Fn() -> u64 + Send + Sync + 'static) {
         self.inner.background.budget().set_process(Box::new(bytes));
     }
@@ -184,19 +184,19 @@ impl Engine {
         self.inner.upkeep.times.next(applied_micros)
     }
 
-    /// Plans searches by how fast this machine is from now on: by the figures in the
-    /// data directory, or if it has none that are this machine's, and undisturbed, by
-    /// those that a thread of low priority measures in about a second. Until then, and
-    /// without this call, they are those of a typical machine.
+    /// Makes the planner use this machine's measured speed. The figures come from the data
+    /// directory, if it has undisturbed ones for this machine. Otherwise a low-priority thread
+    /// measures them in about a second. Until then, and without this call, the planner assumes a
+    /// typical machine.
     ///
     /// # Errors
-    /// `Unavailable` if the figures cannot be read, `Exhausted` if the operating system
-    /// gives no thread. The engine goes on as before.
+    /// `Unavailable` if the figures cannot be read, `Exhausted` if the operating system cannot
+    /// start a thread. The engine goes on as before.
     pub fn profile_machine(&self) -> Result<()> {
         self.inner.resources.profiler.load_or_measure(self.options(), self.background())
     }
 
-    /// What searches are planned with.
+    /// The profile used to plan searches.
     pub fn machine_profile(&self) -> Arc<MachineProfile> {
         self.inner.resources.profiler.profile()
     }
@@ -222,8 +222,8 @@ impl Drop for Inner {
     }
 }
 
-/// Ends what writes, also of an engine that did not open: nothing of it may touch the
-/// directory when somebody else opens it.
+/// Stops everything that writes, even if the engine failed to open. Nothing may touch the directory
+/// once another engine opens it.
 fn stop(catalogue: &Catalogue, node: &Node<Group>, background: &Background) {
     for shard in catalogue.shards() {
         shard.stop();

@@ -1,4 +1,4 @@
-//! What is said of a search when it is to be explained.
+//! The explanation of a search.
 
 use crate::request::SegmentState;
 use vicinal_index::Work;
@@ -8,50 +8,50 @@ use vicinal_types::{Effort, SegmentId, ShardId};
 /// How much of a search is explained.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Explain {
-    /// How it would go.
+    /// Shows the plan without running the search.
     Plan,
-    /// How each of so many queries of a batch would go, which read rows together.
+    /// Shows the plan for each query in a batch of this size, whose queries read rows together.
     Batch(usize),
-    /// It is run, and what it took is said, too.
+    /// Runs the search and also reports its measured cost.
     Analyze,
-    /// The same, and every way through every segment is run so many times besides, as far as
-    /// a second is enough; each at least once.
+    /// Like `Analyze`, but also runs every way through every segment this many times, as far as one
+    /// second allows. Each way runs at least once.
     Compare(usize),
 }
 
-/// How a search would go, and if it was run how it went.
+/// The plan of a search, and its measurements if it was run.
 #[derive(Clone, Debug)]
 pub struct Explanation {
     /// The vector column.
     pub vector_column: String,
     /// Rows that each segment is asked for.
     pub k: usize,
-    /// How hard it tries.
+    /// The search effort.
     pub effort: Effort,
     /// Its segments, oldest first.
     pub segments: Vec<ExplainedSegment>,
-    /// What the chosen ways are predicted to cost together.
+    /// The total predicted cost of the chosen ways.
     pub predicted: Cost,
-    /// From its start to its answer, predicted: threads share the work.
+    /// Predicted time from start to answer, with threads sharing the work.
     pub latency_nanos: u64,
-    /// Evaluating the filter, predicted; nothing where what passes is remembered.
+    /// Predicted time to evaluate the filter. Cached results cost nothing.
     pub filter_nanos: u64,
     /// Where it runs.
     pub placement: Placement,
     /// What it finds of the nearest rows; as of a [`SearchReport`](crate::request::SearchReport).
     pub recall: Option<Recall>,
-    /// Of a search that was run: what it took.
+    /// The measurements, if the search was run.
     pub analysis: Option<Analysis>,
 }
 
 /// Where a search runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Placement {
-    /// On the thread that asks.
+    /// On the calling thread.
     Inline,
     /// On a thread of the search pool.
     Pool,
-    /// On so many threads of the search pool.
+    /// On this many threads of the search pool.
     Spread(usize),
 }
 
@@ -62,67 +62,69 @@ pub struct ExplainedSegment {
     pub shard: ShardId,
     /// Its number in the shard.
     pub segment: SegmentId,
-    /// Where it stands.
+    /// The segment's state.
     pub state: SegmentState,
     /// Rows that are not deleted.
     pub rows: u64,
-    /// Of these, rows that pass the filter, counted.
+    /// The exact number of live rows that pass the filter.
     pub passing: u64,
     /// Whether the rows that pass were remembered from an earlier search.
     pub filter_remembered: bool,
     /// Its index, as `describe` names it.
     pub index: String,
-    /// All ways through it.
+    /// All ways to search the segment.
     pub ways: Vec<Candidate>,
-    /// The place of the chosen one among these.
+    /// The position of the chosen way in `ways`.
     pub chosen: usize,
-    /// What each of them took, if they were compared and it leads to what was asked for.
+    /// The measurements of each way, if ways were compared and that way can satisfy the request.
     pub runs: Vec<Option<WayRun>>,
-    /// What searching it took; none if it was not run, or if rows are grouped, which
-    /// goes through segments several times.
+    /// The measurements of searching this segment. `None` if the search was not run, or if it
+    /// groups rows and so visits segments several times.
     pub analysis: Option<SegmentAnalysis>,
 }
 
-/// What a way through a segment took that was run several times.
+/// Measurements from running one way through a segment several times.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct WayRun {
-    /// The median.
+    /// The median time.
     pub nanos: u64,
     /// How often it was run.
     pub rounds: usize,
-    /// The part that it found of the segment's nearest rows.
+    /// The share of the segment's nearest rows that it found.
     pub recall: f32,
 }
 
-/// What searching a segment took.
+/// Measurements from searching one segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SegmentAnalysis {
-    /// From its start to its end.
+    /// Elapsed time.
     pub nanos: u64,
-    /// What was done.
+    /// The work done.
     pub work: Work,
-    /// Pages of 4 KiB that it had read from the disk.
+    /// Pages of 4 KiB read from the disk.
     pub pages: u64,
     /// Rows that it found.
     pub found: u64,
-    /// The thread: `search-NODE-THREAD`, by the NUMA node; or how many, if they shared its rows.
+    /// The thread's name, `search-NODE-THREAD` with the NUMA node. If several threads shared the
+    /// rows, their number.
     pub thread: String,
 }
 
-/// What a search took, phase by phase; those of a spread search overlap in their segments.
+/// The time of each phase of a search. In a spread search, the phases of different segments
+/// overlap.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Analysis {
     /// Evaluating the filter.
     pub filter_nanos: u64,
-    /// Weighing all ways through all segments.
+    /// Estimating the cost of all ways through all segments.
     pub plan_nanos: u64,
     /// Searching the segments.
     pub search_nanos: u64,
-    /// Putting together what they found.
+    /// Merging the segments' results.
     pub merge_nanos: u64,
     /// Reading the ids and columns of the rows found.
     pub columns_nanos: u64,
-    /// All of it, with what is between.
+    /// Total time, including the time between phases.
     pub total_nanos: u64,
     /// Rows of the answer.
     pub hits: u64,

@@ -15,11 +15,11 @@ use vicinal_filter::RowFilter;
 use vicinal_segment::CompiledFilter;
 use vicinal_types::{Cancel, Error, Result};
 
-/// A collection that was found by its name. Whatever becomes of the name, everything that is
-/// done with a handle is done with this collection, and is refused once it is dropped.
+/// A collection that was looked up by name. The handle keeps referring to this collection even if
+/// the name is reassigned. Once the collection is dropped, calls are refused.
 ///
-/// It shows the [`Collection`] as it was when it was found. Columns may come and go
-/// meanwhile; writes name theirs by numbers, which are never given to another.
+/// It shows the [`Collection`] as it was at lookup. Columns may be added or dropped later. Writes
+/// refer to columns by number, and numbers are never reused.
 #[derive(Clone)]
 pub struct CollectionHandle {
     pub(crate) engine: Engine,
@@ -47,7 +47,7 @@ impl Engine {
 }
 
 impl CollectionHandle {
-    /// What it was when it was found.
+    /// The collection as it was at lookup.
     pub fn info(&self) -> &Arc<Collection> {
         &self.info
     }
@@ -124,7 +124,7 @@ impl CollectionHandle {
         self.terms.key.as_ref().map_or(self.engine.resources(), |key| &key.resources)
     }
 
-    /// Whether it is still there.
+    /// Whether the collection still exists.
     pub fn is_there(&self) -> bool {
         self.live().is_ok()
     }
@@ -143,17 +143,17 @@ impl CollectionHandle {
         })
     }
 
-    /// Lets a request of so many bytes in, as far as quotas go.
+    /// Admits a request of `bytes` bytes if the quotas allow it.
     ///
     /// # Errors
-    /// `Exhausted` naming the quota, with when to come again.
+    /// `Exhausted`, naming the quota and when to retry.
     pub fn admit(&self, bytes: u64) -> Result<()> {
         self.engine.quotas().admit(&self.info, bytes)
     }
 
-    /// How long a write should wait before it is handed in, so that segments are
-    /// not filled faster than their files are written, nor memory or the disk to its end.
-    /// Zero while there is room.
+    /// How long a write should wait before it is submitted. The delay keeps segments from filling
+    /// faster than they are flushed, and keeps memory and disk from running out. Zero while there
+    /// is room.
     pub fn write_delay(&self) -> Duration {
         let live = self.live();
         let shard = live.as_ref().ok().and_then(|live| live.shard().ok());
@@ -162,7 +162,7 @@ impl CollectionHandle {
         of_shard.max(background.budget().write_delay()).max(background.disk_room().write_delay())
     }
 
-    /// Changes whenever what a search of the collection can see changes.
+    /// A number that changes whenever the data visible to searches changes.
     ///
     /// # Errors
     /// `NotFound` if it was dropped.
@@ -170,8 +170,8 @@ impl CollectionHandle {
         Ok(self.live()?.shard()?.view().number)
     }
 
-    /// The rows that cannot be read: for each damaged segment its file, how many rows it has
-    /// and from which id to which. They stay so until a restart.
+    /// Describes the unreadable rows: the file, row count and id range of each damaged segment.
+    /// They stay unreadable until a restart.
     ///
     /// # Errors
     /// `NotFound` if it was dropped.

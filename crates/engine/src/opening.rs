@@ -1,4 +1,4 @@
-//! What an engine starts, and how what its log holds is applied.
+//! Starts the parts of an engine and replays its log.
 
 use crate::catalogue::{Catalogue, Group};
 use crate::options::EngineOptions;
@@ -15,10 +15,10 @@ use vicinal_types::{Error, GroupId, NodeId, Result};
 /// How long the log of one group may take to be applied at start.
 const CATCH_UP_MAX: Duration = Duration::from_secs(3_600);
 
-/// The folder, in the data directory, of what every group of replicas keeps.
+/// The folder in the data directory that holds the files of all replica groups.
 pub(crate) const GROUPS_DIRECTORY: &str = "groups";
 
-/// Creates the data directory if it is missing, locks it, and tries that it can be written.
+/// Creates the data directory if it is missing, locks it, and checks that it is writable.
 pub(crate) fn take_directory(options: &EngineOptions) -> Result<(DirLock, Identity)> {
     let (disk, directory) = (&*options.disk, &options.directory);
     let create = |path: &Path| {
@@ -76,7 +76,7 @@ pub(crate) fn start_node(options: &EngineOptions, node: NodeId) -> Result<Node<G
         .map_err(|error| Error::unavailable("the node could not be started").caused_by(error))
 }
 
-/// Applies what the log holds: first the catalogue, which opens the shards.
+/// Replays the log, starting with the catalogue, which opens the shards.
 pub(crate) fn replay(node: &Node<Group>, catalogue: &Arc<Catalogue>) -> Result<()> {
     let start =
         GroupStart { applied: catalogue.durable(), ..GroupStart::empty(GroupId::CATALOGUE) };

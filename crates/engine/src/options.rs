@@ -11,7 +11,7 @@ use vicinal_shard::DeviceOptions;
 use vicinal_storage::Disk;
 use vicinal_types::{Clock, Quotas, limits};
 
-/// What an engine is given when it opens.
+/// The options for opening an engine.
 #[derive(Clone)]
 pub struct EngineOptions {
     /// The file system, real or simulated.
@@ -29,19 +29,21 @@ pub struct EngineOptions {
     /// Threads that write segment files; 0: by cores, 2 for up to 4 cores, 4 for
     /// up to 8, else 6.
     pub flush_workers: usize,
-    /// Index builds, and merges, in the works at once; 0: half as many as there are
-    /// threads that write segment files.
+    /// Number of concurrent index builds, and of concurrent merges; 0: half the number of threads
+    /// that write segment files.
     pub build_workers: usize,
-    /// Flushes, builds, merges and the like that wait, of each kind: what is beyond is
-    /// asked for again by the next round.
+    /// Maximum waiting jobs of each kind, such as flushes, builds and merges. Jobs beyond the limit
+    /// are requested again in the next round.
     pub jobs_waiting_max: usize,
-    /// Writes that wait for one group's log.
+    /// Maximum number of writes waiting for one group's log.
     pub writes_waiting_max: usize,
-    /// Bytes of writes that wait for the log, of all groups.
+    /// Maximum bytes of writes waiting for the log, across all groups.
     pub write_bytes_waiting_max: usize,
-    /// Queries of one request, or of searches that wait, that go over rows together.
+    /// Maximum number of queries that scan rows together, from one request or from waiting
+    /// searches.
     pub queries_together_max: usize,
-    /// Bytes of one answer: a page of a walk over rows ends before, others are refused.
+    /// Maximum bytes of one answer. A scroll page is cut short to fit. Other oversized answers are
+    /// refused.
     pub answer_bytes_max: usize,
     /// Whether sealed segments are merged when it is worth it, or only when
     /// [`Engine::compact`](crate::engine::Engine::compact) asks.
@@ -51,47 +53,47 @@ pub struct EngineOptions {
     /// Predicted time of searches that may wait for or run on the search pool, for each of
     /// its threads.
     pub searches_waiting_max: Duration,
-    /// Devices that take a part in searches, if there are any.
+    /// Devices that take part in searches, if any.
     pub accelerator: Option<Arc<dyn Accelerator>>,
-    /// How searches share them.
+    /// How searches share the devices.
     pub devices: DeviceOptions,
     /// Bytes that copies of indexes in memory with large pages may take, and at
     /// most a quarter of the machine's memory; 0: none are made.
     pub hot_index_bytes: u64,
-    /// Bytes that indexes of the rows alone that pass usual filters may take, and at most a
-    /// quarter of the machine's memory; 0: none are made.
+    /// Maximum bytes of partial indexes for frequent filters, capped at a quarter of the machine's
+    /// memory; 0: none are made.
     pub partial_index_bytes: u64,
-    /// Bytes that may be taken to remember which rows passed recent filters.
+    /// Maximum bytes for caching which rows passed recent filters.
     pub filter_cache_bytes: u64,
     /// Buffers that each thread keeps for its searches.
     pub scratch: ScratchOptions,
     /// Bytes after which the log goes on in a new file.
     pub log_file_bytes: u64,
-    /// Whether writes wait while the disk has no room for the log. Else it fails until a
+    /// Whether writes wait while the disk has no room for the log. Otherwise the log fails until a
     /// restart.
     pub log_waits_for_room: bool,
-    /// Bytes of the whole log from which the segment that keeps its oldest file is
-    /// sealed early.
+    /// When the whole log exceeds this many bytes, the segment that pins its oldest file is sealed
+    /// early.
     pub log_max_bytes: u64,
     /// Bytes of recent log entries kept in memory.
     pub log_cache_bytes: usize,
-    /// Writes are refused while less is free on the data directory's disk.
+    /// Writes are refused while the data directory's disk has fewer free bytes than this.
     pub disk_reserve_bytes: u64,
     /// How much memory may be used.
     pub memory: MemoryOptions,
-    /// What databases and collections may use.
+    /// Resource limits of databases and collections.
     pub quotas: Quotas,
     /// What searches are planned with until
     /// [`profile_machine`](crate::engine::Engine::profile_machine) knows better.
     pub machine: MachineProfile,
-    /// Decides what is random: election timeouts, ids of a new directory.
+    /// Seed for election timeouts and for the ids of a new directory.
     pub seed: u64,
 }
 
 /// When sealed segments are merged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Compaction {
-    /// In the background, as soon as it is worth its work.
+    /// In the background, as soon as a merge pays off.
     Automatic,
     /// When asked for.
     OnRequest,

@@ -1,4 +1,4 @@
-//! How fast this machine is: what searches are planned with.
+//! The machine's speed profile, which is used to plan searches.
 
 use crate::options::EngineOptions;
 use crate::verify::check_directory;
@@ -67,7 +67,7 @@ impl Profiler {
         self.start(known, options, background)
     }
 
-    /// Ends what is being measured.
+    /// Stops any running measurement.
     pub(crate) fn stop(&self) {
         self.cancel.cancel();
         if let Some(worker) = self.worker.lock().take() {
@@ -75,8 +75,8 @@ impl Profiler {
         }
     }
 
-    /// Measures in the background and keeps what it finds, unless `known` was measured
-    /// with less disturbance.
+    /// Measures in the background and saves the result, unless `known` was measured with less
+    /// disturbance.
     fn start(
         self: &Arc<Self>,
         known: Option<Box<Measured>>,
@@ -128,8 +128,8 @@ impl Profiler {
 /// there.
 ///
 /// # Errors
-/// `Invalid` if it is no data directory, `Unavailable` if a server uses it, or if
-/// something cannot be measured or kept.
+/// `Invalid` if the path is not a data directory. `Unavailable` if a server uses it, or if the
+/// figures cannot be measured or saved.
 pub fn calibrate(
     disk: &Arc<dyn Disk>,
     directory: &Path,
@@ -146,12 +146,11 @@ pub fn calibrate(
     Ok(measured)
 }
 
-/// The figures of this machine that a data directory has, whether a server uses it or
-/// not.
+/// Reads this machine's figures from a data directory, even while a server uses it.
 ///
 /// # Errors
-/// `Invalid` if it is no data directory, `NotFound` if it has no figures of this
-/// machine, `Unavailable` if they cannot be read.
+/// `Invalid` if the path is not a data directory, `NotFound` if it has no figures for this machine,
+/// `Unavailable` if they cannot be read.
 pub fn machine_figures(disk: &dyn Disk, directory: &Path) -> Result<Measured> {
     check_directory(disk, directory)?;
     let shown = directory.display();

@@ -8,27 +8,28 @@ use std::time::Duration;
 use vicinal_exec::{Admission, AdmissionStats, Permit, Pools};
 use vicinal_types::{Cancel, Phase, Stopwatch};
 
-/// A search that should take no longer than so many hand-offs to another thread runs where
-/// it is asked for.
+/// A search runs on the calling thread if it is predicted to take no longer than this many
+/// hand-offs to another thread.
 const INLINE_HAND_OFFS: f64 = 10.0;
 
-/// Bounds of that time: below them the answer's way back to the caller costs more than
-/// was measured, above them other requests wait too long for the thread.
+/// Bounds of the time limit for inline searches. The lower bound exists because returning the
+/// answer to the caller costs more than was measured. Above the upper bound, other requests wait
+/// too long for the thread.
 const INLINE_NANOS: RangeInclusive<f64> = 500_000.0..=1_000_000.0;
 
-/// A filter that takes less is evaluated where the search is asked for.
+/// A filter that takes less than this is evaluated on the calling thread.
 pub(crate) const EVALUATE_NANOS_MAX: u64 = 100_000;
 
-/// Who runs a read that takes long.
+/// The pool that runs a long read.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Pool {
-    /// Threads that search: of a NUMA node, the next one if none is named.
+    /// The search threads of a NUMA node, or of the next node if none is named.
     Search(Option<usize>),
-    /// Those of other reads.
+    /// The threads for other reads.
     Read,
 }
 
-/// The same by what a hand-off takes.
+/// The time limit for inline reads, derived from the cost of a hand-off.
 #[expect(
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,

@@ -1,8 +1,8 @@
-//! Who may use how much: quotas by database and by collection.
+//! Quotas per database and per collection.
 //!
-//! Rates are buckets that fill at the rate and hold what comes in a second. A request
-//! is let in while its bucket is above zero and may leave it in debt: so the largest
-//! request passes, and what is asked for on average is the rate.
+//! Each rate limit is a token bucket that holds one second's worth. A request is admitted while its
+//! bucket is above zero, and may leave it in debt. So even the largest request can pass, and the
+//! average still keeps to the rate.
 
 mod growth;
 mod keys;
@@ -20,7 +20,7 @@ use vicinal_types::{Clock, Error, Quota, Quotas, Result};
 /// The database of collections that name none.
 const DEFAULT_DATABASE: &str = "default";
 
-/// All quotas, and what is used of the rates.
+/// All quotas, and the current usage of their rates.
 #[derive(Clone)]
 pub(crate) struct QuotaBook {
     clock: Arc<dyn Clock>,
@@ -40,20 +40,20 @@ pub(crate) struct Meter {
     bytes: Bucket,
     /// In seconds of one thread.
     cpu: Bucket,
-    /// What writes on their way may add. Rank 1: held while the states of shards, rank 2, are
-    /// read for what is stored.
+    /// The growth that writes in flight may cause. Rank 1: held while stored totals are read from
+    /// the states of shards, rank 2.
     coming: Mutex<Vec<Arc<Coming>>>,
 }
 
-/// What may be used of something that comes at a rate.
+/// A token bucket for a rate limit.
 struct Bucket {
-    /// Units a second; none: no limit.
+    /// Units per second. `None` means no limit.
     rate: Option<f64>,
-    /// What it holds, below zero in debt, and as of when. Rank: a leaf.
+    /// The current level, negative when in debt, and when it was last updated. Rank: a leaf.
     level: Mutex<(f64, Instant)>,
 }
 
-/// What a collection or database holds, or would get.
+/// The resources that a collection or database holds, or would gain.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Holding {
     pub(crate) rows: u64,
@@ -72,7 +72,7 @@ impl Sum for Holding {
 }
 
 impl QuotaBook {
-    /// The quotas; `threads` search.
+    /// Sets up the quotas. `threads` is the number of search threads.
     pub(crate) fn new(quotas: &Quotas, threads: usize, clock: Arc<dyn Clock>) -> Self {
         let meter = |whose: String, quota: &Quota| {
             Arc::new(Meter::new(whose, *quota, threads, clock.now()))
@@ -120,10 +120,10 @@ impl QuotaBook {
         self.of(collection).any(|meter| meter.limits_growth())
     }
 
-    /// Lets a request of so many bytes in.
+    /// Admits a request of `bytes` bytes.
     ///
     /// # Errors
-    /// `Exhausted` naming the quota, with when to come again.
+    /// `Exhausted`, naming the quota and when to retry.
     pub(crate) fn admit(&self, collection: &Collection, bytes: u64) -> Result<()> {
         if self.databases.is_empty() && self.collections.is_empty() {
             return Ok(());
@@ -136,16 +136,16 @@ impl QuotaBook {
         Ok(())
     }
 
-    /// Lets work in, whose time is [charged](Self::charge_cpu) once it is known.
+    /// Admits work. Its time is [charged](Self::charge_cpu) once it is known.
     ///
     /// # Errors
-    /// `Exhausted` naming the quota, with when to come again.
+    /// `Exhausted`, naming the quota and when to retry.
     pub(crate) fn admit_cpu(&self, collection: &Collection) -> Result<()> {
         let now = self.clock.now();
         self.of(collection).try_for_each(|meter| meter.take("cpu_share", &meter.cpu, 0.0, now))
     }
 
-    /// Does work on so many threads and charges the time that it takes.
+    /// Runs work that uses `threads` threads, and charges its time.
     pub(crate) fn charged<T>(
         &self,
         collection: &Collection,
@@ -162,7 +162,7 @@ impl QuotaBook {
         done
     }
 
-    /// Charges the time of threads that work took.
+    /// Charges the thread time that work took.
     fn charge_cpu(&self, collection: &Collection, busy: Duration) {
         let now = self.clock.now();
         for meter in self.of(collection) {
@@ -213,14 +213,14 @@ impl Bucket {
         let mut level = self.level.lock();
         Self::fill(&mut level, rate, now);
         if level.0 <= 0.0 {
-            // A hair above zero is enough to be let in.
+            // Any level above zero is enough to be admitted.
             return Err(Duration::from_secs_f64((1e-3 - level.0 / rate).min(3_600.0)));
         }
         level.0 -= amount;
         Ok(())
     }
 
-    /// Takes an amount whatever there is.
+    /// Takes an amount regardless of the level.
     fn charge(&self, amount: f64, now: Instant) {
         if let Some(rate) = self.rate {
             let mut level = self.level.lock();

@@ -1,4 +1,4 @@
-//! Reads that look at many rows and are no searches: what they find, and where they run.
+//! Reads over many rows other than searches: which rows they see, and where they run.
 
 use crate::catalogue::LiveCollection;
 use crate::engine::Engine;
@@ -38,8 +38,8 @@ impl Reading {
         self.filter.as_ref().map_or(0, |filter| filter.estimated_nanos(&self.view))
     }
 
-    /// How many rows of a sealed segment are looked at, in an order that says nothing about the
-    /// filter, to find so many that pass: all, unless it is known how many do.
+    /// How many rows of a sealed segment must be visited to find `passing` rows that pass, in an
+    /// order unrelated to the filter. Assumes all rows unless the filter's count is known.
     pub(crate) fn rows_for(&self, passing: u64, sealed: &SealedView) -> u64 {
         let live = sealed.live_count();
         let Some(filter) = &self.filter else { return passing.min(live) };
@@ -66,9 +66,8 @@ impl CollectionHandle {
     /// The collection as it is now.
     ///
     /// # Errors
-    /// `NotFound` if it was dropped, `Invalid` for the filter, `Exhausted` if its share of
-    /// the processors is used up, `Corrupt` if some of it is damaged and the rest is not
-    /// welcome.
+    /// `NotFound` if it was dropped, `Invalid` for the filter, `Exhausted` if its CPU share is used
+    /// up, `Corrupt` if part of it is damaged and partial answers are not allowed.
     pub(crate) fn reading(&self, filter: Option<&RowFilter>, partial_ok: bool) -> Result<Reading> {
         let live = self.live()?;
         let quotas = Arc::clone(&self.resources().quotas);
@@ -83,8 +82,8 @@ impl CollectionHandle {
 }
 
 impl Engine {
-    /// Does what should take so long beside the filter: here if both are little, else on the
-    /// pool of such reads when it is its database's turn.
+    /// Runs work that is estimated at `nanos`, not counting the filter. If both are cheap, it runs
+    /// on this thread. Otherwise it runs on the read pool when its database has its turn.
     pub(crate) fn read<T: 'static>(
         &self,
         reading: Reading,
@@ -120,11 +119,11 @@ impl Engine {
     }
 }
 
-/// Starts what calls back, and waits for it.
+/// Starts an operation that takes a callback, and waits for its result.
 pub(crate) fn wait_for<T: Send + 'static>(start: impl FnOnce(Done<T>)) -> Result<T> {
     let (sender, receiver) = mpsc::sync_channel(1);
     start(Box::new(move |answer| {
-        // The receiver is there until it has the answer.
+        // The receiver stays alive until it has the answer.
         let _ = sender.send(answer);
     }));
     receiver.recv().unwrap_or_else(|_| Err(Error::internal("the read ended with a panic")))

@@ -1,7 +1,7 @@
 //! The file `VERSION`: the latest release that has written to a data directory, as a line of text.
 //!
-//! It decides nothing, since every file says for itself what it needs. It explains why a file
-//! cannot be read, so a directory without it opens all the same.
+//! The file only helps to explain why another file cannot be read. Every file declares its own
+//! requirements, so a directory also opens without it.
 
 use std::path::Path;
 use vicinal_storage::{Disk, read_file, replace_file};
@@ -47,7 +47,8 @@ fn noted(disk: &dyn Disk, directory: &Path) -> Option<String> {
     Some(String::from_utf8(bytes).ok()?.trim().to_owned())
 }
 
-/// The numbers of `0.12.1` or `0.12.1-rc1`; none of other text, which so comes before all.
+/// The numbers of `0.12.1` or `0.12.1-rc1`. Other text gives `None`, which sorts before all
+/// versions.
 fn numbers(version: &str) -> Option<Vec<u64>> {
     version.split(['.', '-', '+']).take(3).map(|number| number.parse().ok()).collect()
 }

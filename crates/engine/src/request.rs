@@ -1,4 +1,4 @@
-//! What the engine is asked and what it answers.
+//! The engine's request and answer types.
 
 use vicinal_exec::{AdmissionStats, NodeStats};
 use vicinal_filter::RowFilter;
@@ -21,51 +21,52 @@ pub struct Search {
     pub vector_column: String,
     /// The query vectors, one after another.
     pub queries: VectorInput,
-    /// Rows wanted for each, or groups of rows.
+    /// Number of rows, or groups of rows, wanted per query.
     pub k: usize,
-    /// Nearest rows, or groups, that are passed over first.
+    /// Number of nearest rows, or groups, to skip.
     pub offset: usize,
-    /// What groups rows; none: nothing.
+    /// How to group the rows found. `None` means no grouping.
     pub group_by: Option<GroupHits>,
-    /// Where scores end, itself excluded: rows this far are too far; none: nowhere.
+    /// The outer score bound, exclusive. Rows this far or farther are left out. `None` means no
+    /// bound.
     pub radius: Option<f32>,
-    /// Where scores begin, itself included: rows nearer are too near; none: nowhere.
+    /// The inner score bound, inclusive. Nearer rows are left out. `None` means no bound.
     pub inner_radius: Option<f32>,
     /// How hard to try.
     pub effort: Effort,
     /// Names of columns wanted with each hit; `*` all scalars, `**` everything.
     pub columns: Vec<String>,
-    /// Whether an answer without the rows of damaged segments is welcome, or at the
-    /// deadline one with what was found until then.
+    /// Whether a partial answer is allowed: one without the rows of damaged segments, or one with
+    /// the rows found by the deadline.
     pub partial_ok: bool,
     /// Which rows may be found; none: all.
     pub filter: Option<RowFilter>,
-    /// Makes the answer a page of `k` rows of a walk over the nearest, by score and then by
-    /// id: where it begins, as the last page said; empty: at the nearest. None: no walk.
+    /// Pages through the nearest rows, `k` at a time, ordered by score and then by id. Pass the
+    /// previous page's cursor, or an empty one for the first page. `None` means no paging.
     pub cursor: Option<Vec<u8>>,
 }
 
-/// Makes rows with the same value in a column one group, null included.
+/// Groups rows that have the same value in a column, including null.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupHits {
-    /// The column: of bools, integers, timestamps or strings.
+    /// The column's name. It must hold bools, integers, timestamps or strings.
     pub column: String,
     /// Rows wanted of each group.
     pub size: usize,
 }
 
-/// What a search found.
+/// The result of a search.
 #[derive(Debug)]
 pub struct SearchAnswer {
     /// One for each query, in their order.
     pub results: Vec<QueryHits>,
-    /// Which way scores point.
+    /// Whether smaller or larger scores are nearer.
     pub nearer: Nearer,
-    /// What it took.
+    /// Statistics of the search.
     pub report: SearchReport,
-    /// With `partial_ok`: what the deadline left out, a line for each segment.
+    /// With `partial_ok`, one line for each segment that the deadline cut short.
     pub missing: Vec<String>,
-    /// What it takes, to be kept until it is sent.
+    /// The memory reserved for this answer. Keep it until the answer is sent.
     pub memory: AnswerMemory,
 }
 
@@ -76,34 +77,34 @@ pub struct QueryHits {
     pub rows: RowBatch,
     /// The metric's own scores.
     pub scores: Vec<f32>,
-    /// The groups, that of the nearest row first; empty if nothing groups rows.
+    /// The groups, ordered by their nearest row. Empty if the search does not group rows.
     pub groups: Vec<HitGroup>,
-    /// Of a walk: where the next page begins; none: this was the last.
+    /// When paging, the cursor of the next page. `None` after the last page.
     pub next: Option<Vec<u8>>,
 }
 
-/// Rows found that are of one group; they follow those of the group before.
+/// One group of the rows found. Its rows follow those of the previous group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct HitGroup {
-    /// What they have in common; none: null.
+    /// The value that the group's rows share. `None` means null.
     pub key: Option<ScalarValue>,
-    /// How many they are.
+    /// The number of rows in the group.
     pub rows: usize,
 }
 
-/// What a search took.
+/// Statistics of a search.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct SearchReport {
     /// Segments looked at.
     pub segments: u32,
-    /// Of those, searched by an exact scan.
+    /// Segments searched by an exact scan.
     pub scanned_segments: u32,
     /// Distances computed over all segments and queries.
     pub distances: u64,
     /// Rows that could be found: those that pass the filter, or all.
     pub passing_rows: u64,
-    /// What searches like this one find of the rows wanted, of a page of all up to it; not
-    /// known where the deadline left something out or a segment is damaged.
+    /// The share of the wanted rows that searches like this one find. For a page, it covers all
+    /// pages up to this one. Unknown if the deadline left something out or a segment is damaged.
     pub recall: Option<Recall>,
 }
 
@@ -114,44 +115,43 @@ pub struct Get {
     pub ids: Ids,
     /// Names of columns wanted; `*` all scalars, `**` everything.
     pub columns: Vec<String>,
-    /// Whether an answer without the rows of damaged segments is welcome.
+    /// Whether the answer may leave out the rows of damaged segments.
     pub partial_ok: bool,
 }
 
 /// Rows to be counted.
 #[derive(Clone, Debug, Default)]
 pub struct Count {
-    /// Which rows; none: all.
+    /// Selects the rows. `None` selects all.
     pub filter: Option<RowFilter>,
-    /// Whether a count without the rows of damaged segments is welcome.
+    /// Whether the count may leave out the rows of damaged segments.
     pub partial_ok: bool,
 }
 
 /// The next page of a walk over all rows.
 #[derive(Clone, Debug, Default)]
 pub struct Scroll {
-    /// Where it begins, as the last page said; empty: at the start.
+    /// The cursor returned with the previous page. Empty for the first page.
     pub cursor: Vec<u8>,
-    /// Rows of the page, at most: it has fewer where more would not fit into an answer.
+    /// Maximum rows of the page. It has fewer if more would not fit into an answer.
     pub limit: usize,
     /// Bytes of the answer, if the caller takes fewer than
     /// [`EngineOptions::answer_bytes_max`](crate::options::EngineOptions::answer_bytes_max).
     pub bytes_max: Option<usize>,
     /// Names of columns wanted; `*` all scalars, `**` everything.
     pub columns: Vec<String>,
-    /// Which rows; none: all.
+    /// Selects the rows. `None` selects all.
     pub filter: Option<RowFilter>,
-    /// In which order; none: one that stays the same whatever is written.
+    /// The order of the rows. `None` gives a stable order that writes do not change.
     pub order_by: Option<OrderBy>,
-    /// Whether a page without the rows of damaged segments is welcome.
+    /// Whether the page may leave out the rows of damaged segments.
     pub partial_ok: bool,
 }
 
-/// The order of rows by a column's values, nulls last, rows of the same value by id; or
-/// by their ids.
+/// Orders rows by id or by a column's values. Nulls come last, and ties are ordered by id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OrderBy {
-    /// The column: of bools, numbers, timestamps or strings; or `id`.
+    /// The name of a column of bools, numbers, timestamps or strings, or `id`.
     pub column: String,
     /// Which values come first.
     pub direction: Direction,
@@ -160,9 +160,9 @@ pub struct OrderBy {
 /// Which values come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Direction {
-    /// The least.
+    /// The least value first.
     Ascending,
-    /// The greatest.
+    /// The greatest value first.
     Descending,
 }
 
@@ -171,13 +171,13 @@ pub enum Direction {
 pub struct Page {
     /// The rows of the page.
     pub rows: RowBatch,
-    /// Where the next page begins; none: this was the last.
+    /// The cursor of the next page. `None` after the last page.
     pub next: Option<Vec<u8>>,
-    /// What it takes, to be kept until it is sent.
+    /// The memory reserved for this answer. Keep it until the answer is sent.
     pub memory: AnswerMemory,
 }
 
-/// How a collection is made to be as declared.
+/// Options for applying a declaration to a collection.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ApplyMode {
     /// Only say what would change.
@@ -186,25 +186,25 @@ pub struct ApplyMode {
     pub drop_columns: bool,
 }
 
-/// What declaring a collection changed, or would change.
+/// The changes that declaring a collection made, or would make.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Applied {
     /// The collection did not exist.
     pub created: bool,
-    /// What differed.
+    /// The differences found.
     pub changes: Vec<Change>,
     /// Sealed segments that get a new index.
     pub segments_to_reindex: u64,
 }
 
-/// One difference between what is and what was declared.
+/// One difference between a collection and a declaration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
     /// For example `vectors.embedding.index.m`.
     pub field: String,
-    /// What it is.
+    /// The current value.
     pub from: String,
-    /// What was declared.
+    /// The declared value.
     pub to: String,
 }
 
@@ -215,9 +215,9 @@ pub struct Collection {
     pub id: CollectionId,
     /// Its database's name.
     pub database: String,
-    /// Grows with every column that comes or goes.
+    /// Increases whenever a column is added or dropped.
     pub schema_version: u32,
-    /// Its declaration; `spec.name` is the name behind an alias.
+    /// The declaration. `spec.name` is the collection's own name, even if it was found by an alias.
     pub spec: CollectionSpec,
 }
 
@@ -228,11 +228,11 @@ pub struct Summary {
     pub name: String,
     /// Its number.
     pub id: CollectionId,
-    /// Its rows.
+    /// Its row count.
     pub rows: u64,
 }
 
-/// A collection, its segments and how far they are.
+/// A collection and the state of its segments.
 #[derive(Clone, Debug)]
 pub struct Description {
     /// The collection.
@@ -248,11 +248,11 @@ pub struct Description {
     pub fully_indexed: bool,
     /// Bytes of the log that its shards still need.
     pub log_bytes: u64,
-    /// What it was asked for, as indexes are chosen by it.
+    /// The mix of queries that the collection has received, used to choose indexes.
     pub queries: QueryMix,
 }
 
-/// Where a segment stands in its life.
+/// The stage of a segment's life cycle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SegmentState {
     /// Takes rows.
@@ -263,14 +263,14 @@ pub enum SegmentState {
     Sealed,
 }
 
-/// A segment as others see it.
+/// The description of a segment.
 #[derive(Clone, Debug)]
 pub struct SegmentDescription {
     /// Its shard.
     pub shard: ShardId,
     /// Its number in the shard.
     pub segment: SegmentId,
-    /// Where it stands.
+    /// The segment's state.
     pub state: SegmentState,
     /// Rows, deleted ones included.
     pub rows: u64,
@@ -278,7 +278,7 @@ pub struct SegmentDescription {
     pub deleted_rows: u64,
     /// Bytes of its files, or in memory.
     pub bytes: u64,
-    /// One for each vector column, and for each scalar column that has one.
+    /// One entry for each vector column, and for each scalar column that has an index.
     pub indexes: Vec<SegmentIndexDescription>,
 }
 
@@ -287,54 +287,54 @@ pub struct SegmentDescription {
 pub struct SegmentIndexDescription {
     /// The column's name.
     pub column: String,
-    /// What is searched now.
+    /// The index that searches currently use.
     pub index: String,
-    /// What is being built, and how far it is (0 to 1).
+    /// The index being built, and its progress (0 to 1).
     pub building: Option<(String, f64)>,
     /// Bytes of the index.
     pub bytes: u64,
     /// Why it was chosen.
     pub reason: String,
-    /// What was predicted when the index of a vector column was chosen: of it, and of the
-    /// others that were weighed, best first.
+    /// The predictions made when a vector column's index was chosen, for that index and the
+    /// alternatives, best first.
     pub forecasts: Vec<IndexForecast>,
-    /// What the vectors are like.
+    /// The characteristics of the vectors.
     pub profile: Option<VectorProfile>,
-    /// Different values of a scalar column, or items of its arrays, where its index knows.
+    /// The number of distinct values or array items of a scalar column, if its index knows it.
     pub distinct_values: Option<u64>,
     /// How the values of a scalar column are spread.
     pub spread: Option<ValueSpread>,
     /// Recall@10 by effort, measured when it was built.
     pub calibration: Vec<(u32, f32)>,
-    /// Queries of users that were asked again, exactly.
+    /// The number of users' queries that were rerun as exact searches.
     pub live_queries: u32,
-    /// What these and the measurement say together; empty without them.
+    /// Recall by effort, combining the rerun queries with the build-time measurement. Empty if no
+    /// query was rerun.
     pub live_calibration: Vec<(u32, f32)>,
 }
 
-/// How the values of a scalar column are spread over the rows of a segment, deleted ones
-/// included; as texts, long ones cut.
+/// How the values of a scalar column are spread over a segment's rows, including deleted ones.
+/// Values are given as text, and long ones are truncated.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ValueSpread {
     /// Rows without a value.
     pub nulls: u64,
-    /// The least, those that cut the rows into four equal parts, and the greatest; empty if the
-    /// index keeps no order.
+    /// The minimum, the three quartiles and the maximum. Empty if the index keeps no order.
     pub quarters: Vec<String>,
-    /// Those that most rows have, with the number of these, if the index knows.
+    /// The most common values and their row counts, if the index knows them.
     pub common: Vec<(String, u64)>,
 }
 
-/// What the node uses.
+/// The node's resource usage.
 #[derive(Clone, Debug, Default)]
 pub struct Stats {
     /// Per collection.
     pub collections: Vec<CollectionStats>,
     /// Accounted memory by component.
     pub memory: Vec<(&'static str, u64)>,
-    /// Bytes of memory that there may be, and in use as writes see it.
+    /// The memory limit in bytes.
     pub memory_limit: u64,
-    /// See [`memory_limit`](Self::memory_limit).
+    /// Bytes of memory in use, as counted against [`memory_limit`](Self::memory_limit) for writes.
     pub memory_used: u64,
     /// Buffers of searches, over all threads.
     pub scratch: ScratchStats,
@@ -342,13 +342,13 @@ pub struct Stats {
     pub log: LogFigures,
     /// Searches that wait or run on the search pools.
     pub admission: AdmissionStats,
-    /// The NUMA nodes: what lies on each, and from where it is searched.
+    /// For each NUMA node, the data on it and from where that data is searched.
     pub nodes: Vec<NodeStats>,
-    /// Devices that take a part in searches.
+    /// Devices that take part in searches.
     pub devices: Vec<DeviceFigures>,
 }
 
-/// What a collection uses.
+/// A collection's resource usage.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CollectionStats {
     /// Its database.
@@ -357,7 +357,7 @@ pub struct CollectionStats {
     pub collection: String,
     /// Rows that a search can find.
     pub rows: u64,
-    /// Segments by state.
+    /// Segments that take new rows.
     pub growing_segments: u64,
     /// Segments being written.
     pub frozen_segments: u64,
@@ -367,17 +367,17 @@ pub struct CollectionStats {
     pub indexed_segments: u64,
     /// Bytes of segment and index files.
     pub file_bytes: u64,
-    /// Bytes of their vectors, lists and graphs of records or in pages that are not in memory,
-    /// by a sample.
+    /// Bytes of the files' vectors, lists and graphs (of records or in pages) that are not in
+    /// memory, estimated by sampling.
     pub cold_bytes: u64,
     /// Bytes of memory: growing segments, maps of ids, tombstones, index builds and
     /// copies of indexes.
     pub memory_bytes: u64,
     /// Bytes of writes that only the log holds: the flushes' backlog.
     pub log_bytes: u64,
-    /// What of the files is of use, and what comes back.
+    /// How much file space is in use, and how much can be reclaimed.
     pub space: Space,
-    /// Of each index that was asked enough.
+    /// The recall drift of each index that has had enough queries.
     pub drifts: Vec<RecallDrift>,
 }
 

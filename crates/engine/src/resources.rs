@@ -52,19 +52,19 @@ impl Resources {
         }
     }
 
-    /// For the rows of one answer.
+    /// The size budget for the rows of one answer.
     pub(crate) fn room(&self) -> AnswerRoom {
         let memory = AnswerMemory::new(Arc::clone(&self.answers));
         AnswerRoom::new(self.answer_bytes_max, memory)
     }
 
-    /// For the texts of one search's or aggregation's groups, `max` bytes of them.
+    /// A budget of `max` bytes for the strings of one search's or aggregation's groups.
     pub(crate) fn group_texts(&self, max: usize) -> GroupTexts {
         GroupTexts::new(Arc::clone(&self.group_texts), max)
     }
 
-    /// What a read may find, as it fits the collection now: what passes the filter, if
-    /// there is one, and has not expired; none: everything.
+    /// Compiles a read's filter against the current schema, and also excludes expired rows. `None`
+    /// means that all rows may be read.
     ///
     /// # Errors
     /// `Invalid` with the place in the filter's text.
@@ -88,7 +88,7 @@ impl Resources {
         })
     }
 
-    /// What a search or another read may take that runs where it is asked for.
+    /// Maximum predicted time of a search or other read that runs on the calling thread.
     pub(crate) fn inline_nanos_max(&self) -> u64 {
         inline_nanos_max(self.profiler.profile().hand_off_nanos)
     }

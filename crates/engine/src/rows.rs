@@ -13,10 +13,10 @@ use vicinal_segment::{AnswerRoom, SegmentView, Source, Stage, Wanted, ask_disk, 
 use vicinal_shard::validate;
 use vicinal_types::{Cancel, Error, Result, RowId, limits};
 
-/// Rows that are passed over between two looks at the deadline.
+/// Rows visited between two checks of the deadline.
 const ROWS_PER_LOOK: usize = 4_096;
 
-/// What a walk takes to pass over a row, and to put one on a page, roughly.
+/// Rough time for a walk to pass over a row, and to put one on a page.
 const PASSED_NANOS: u64 = 4;
 const FOUND_NANOS: u64 = 500;
 
@@ -31,12 +31,12 @@ struct Stop {
 }
 
 impl CollectionHandle {
-    /// Reads rows by id, in the order of the ids; ids that have no row are left out. Perhaps
-    /// without the rows of damaged segments, which [`missing_rows`](Self::missing_rows) names.
+    /// Reads rows by id, in the order of the ids. Ids without a row are left out. A partial answer
+    /// also omits the rows of damaged segments, which [`missing_rows`](Self::missing_rows) names.
     ///
     /// # Errors
-    /// `NotFound` if the collection was dropped, `Invalid` for ids or columns, `Corrupt` if
-    /// some of the collection is damaged and the rest is not welcome.
+    /// `NotFound` if the collection was dropped, `Invalid` for ids or columns, `Corrupt` if part of
+    /// the collection is damaged and partial answers are not allowed.
     pub fn get(&self, Get { ids, columns, partial_ok }: &Get, cancel: &Cancel) -> Result<Page> {
         let live = self.live()?;
         let schema = &live.info.spec.schema;
@@ -62,9 +62,9 @@ impl CollectionHandle {
         Ok(Page { rows: fetch(schema, &wanted, sources.iter().copied()), next: None, memory })
     }
 
-    /// Counts the rows that pass a filter, perhaps without those of damaged segments, which
-    /// [`missing_rows`](Self::missing_rows) names. What takes little is done before this
-    /// returns, all else on a pool.
+    /// Counts the rows that pass a filter. A partial answer omits the rows of damaged segments,
+    /// which [`missing_rows`](Self::missing_rows) names. A cheap request finishes before this
+    /// returns. Others run on a pool.
     pub fn count(&self, Count { filter, partial_ok }: &Count, cancel: Cancel, done: Done<u64>) {
         let reading = match self.reading(filter.as_ref(), *partial_ok) {
             Ok(reading) => reading,
@@ -73,11 +73,10 @@ impl CollectionHandle {
         self.engine.read(reading, 0, cancel, done, Reading::count);
     }
 
-    /// Reads the page of a walk over all rows that pass a filter. It begins at the cursor,
-    /// empty for the first, and may go in the order of a column. Rows that are there and pass
-    /// from first to last page, with the same value in that column, come exactly once,
-    /// whatever is written meanwhile. What takes little is done before this returns, all else
-    /// on a pool.
+    /// Reads one page of the rows that pass a filter, optionally ordered by a column. The page
+    /// starts at the cursor, which is empty for the first page. Despite concurrent writes, a row
+    /// comes exactly once if it exists, passes and keeps its value in that column for the whole
+    /// walk. A cheap request finishes before this returns. Others run on a pool.
     pub fn scroll(&self, scroll: Scroll, cancel: Cancel, done: Done<Page>) {
         let (limit, max) = (scroll.limit, limits::FETCH_ROWS_MAX);
         if limit == 0 || limit > max {
@@ -99,7 +98,7 @@ impl CollectionHandle {
     }
 }
 
-/// About how long it takes to find a page and to read its rows, beside the filter.
+/// Estimated time to find a page and read its rows, not counting the filter.
 fn walk_nanos(reading: &Reading, scroll: &Scroll) -> u64 {
     let limit = scroll.limit as u64;
     let passed = |segment: &SegmentView| match segment {
@@ -117,7 +116,7 @@ fn page(
     cancel: &Cancel,
 ) -> Result<Page> {
     let schema = &reading.live.info.spec.schema;
-    // Beside the rows there are names and the cursor.
+    // Leave room for the names and the cursor.
     let bytes_max = answer_bytes_max / 4 * 3;
     let wanted = Wanted::new(schema, &scroll.columns)?;
     let frame = Frame { reading, wanted: &wanted, rows_max: scroll.limit, bytes_max };
@@ -132,7 +131,7 @@ fn page(
     Ok(Page { rows: fetch(schema, &wanted, sources), next, memory })
 }
 
-/// What a page is made of, and how large it may get.
+/// The source and the size limits of a page.
 struct Frame<'a> {
     reading: &'a Reading,
     wanted: &'a Wanted<'a>,
@@ -141,8 +140,8 @@ struct Frame<'a> {
 }
 
 impl Frame<'_> {
-    /// How many of some rows, each a segment and its row, are on the page: the first is,
-    /// however large.
+    /// How many of the given (segment, row) pairs fit on the page. The first always fits, however
+    /// large.
     fn fitting(&self, places: impl Iterator<Item = (usize, u32)> + Clone) -> usize {
         let source = |(segment, row)| source(&self.reading.view, segment, row);
         let sources = places.take(self.rows_max).map(source);
@@ -212,14 +211,14 @@ fn next_stops(
     Ok(first.stops.into_sorted())
 }
 
-/// The first stops behind one.
+/// Collects the first stops after a cursor.
 struct FirstStops<'a> {
     stops: TopN<Stop>,
     after: Option<&'a (u64, RowId)>,
 }
 
 impl FirstStops<'_> {
-    /// Whether a row of that hash cannot be among them.
+    /// Whether a row with this hash comes too late to be kept.
     fn is_beyond(&self, hash: u64) -> bool {
         self.stops.end().is_some_and(|last| hash > last.hash)
     }

@@ -19,7 +19,7 @@ impl<'a> Scalar<'a> {
         Ok(Self { column, scalar })
     }
 
-    /// The values of some rows: an array, and where in it they are.
+    /// The values of some rows, as an array and the positions in it.
     pub(crate) fn values<'b>(&self, rows: &Rows, batch: &'b [u32]) -> (ArrayRef, Cow<'b, [u32]>) {
         match rows.scalars(self.column.id) {
             Some(array) => (array.clone(), Cow::Borrowed(batch)),
@@ -35,7 +35,7 @@ impl<'a> Scalar<'a> {
 /// The scalar column of that name.
 ///
 /// # Errors
-/// `Invalid` with the names that there are.
+/// `Invalid`, listing the existing names.
 pub(crate) fn scalar_column<'a>(
     schema: &'a Schema,
     name: &str,
@@ -54,14 +54,14 @@ pub(crate) fn scalar_column<'a>(
 /// The column that rows are grouped by.
 ///
 /// # Errors
-/// `Invalid` if there is no such column, or its values are no keys.
+/// `Invalid` if there is no such column, or its values cannot be group keys.
 pub(crate) fn group_column<'a>(schema: &'a Schema, name: &str) -> Result<(&'a Column, ScalarType)> {
     let by = Scalar::named(schema, name)?;
     check_key(by, None)?;
     Ok((by.column, by.scalar))
 }
 
-/// Whether the values of a column are keys of groups.
+/// Checks that a column's values can be group keys.
 pub(crate) fn check_key(
     Scalar { column, scalar }: Scalar<'_>,
     unit: Option<TimeUnit>,

@@ -8,8 +8,8 @@ use vicinal_segment::SegmentView;
 use vicinal_shard::Shard;
 use vicinal_types::{Cancel, Error, Result};
 
-/// Somebody waits for a flush or a merge, which take milliseconds or minutes: the pauses
-/// between two looks, the first and the longest.
+/// The first and the longest pause when polling for a flush or a merge, which may take milliseconds
+/// or minutes.
 const PAUSE_MIN: Duration = Duration::from_micros(250);
 const PAUSE_MAX: Duration = Duration::from_millis(5);
 
@@ -28,8 +28,8 @@ impl Pause {
 }
 
 impl CollectionHandle {
-    /// Seals what is growing and waits until it is in files, and indexed if
-    /// asked for; returns the number of sealed segments.
+    /// Seals the growing segment and waits until its rows are in files, and indexed if requested.
+    /// Returns the number of sealed segments.
     ///
     /// # Errors
     /// `NotFound` if the collection is dropped, `Deadline` or `Cancelled` when `cancel` says
@@ -69,13 +69,13 @@ impl CollectionHandle {
         Ok(shard.view().sealed_count() as u64)
     }
 
-    /// Merges segments until no merge is worth its work; returns the number of sealed
-    /// segments then.
+    /// Merges segments until no further merge pays off. Returns the resulting number of sealed
+    /// segments.
     ///
     /// # Errors
-    /// `NotFound` if the collection is dropped, `Deadline` or `Cancelled` when `cancel` says
-    /// so, `Unavailable` if a flush or merge fails, `Exhausted` if there is no room for those
-    /// that are left.
+    /// `NotFound` if the collection is dropped, `Deadline` or `Cancelled` when `cancel` says so,
+    /// `Unavailable` if a flush or merge fails, `Exhausted` if there is no room for the remaining
+    /// merges.
     pub fn compact(&self, cancel: &Cancel) -> Result<u64> {
         let mut pause = Pause::new();
         loop {
@@ -96,8 +96,8 @@ impl CollectionHandle {
         }
     }
 
-    /// Waits until files hold everything written before the call, and no longer:
-    /// writers that go on must not keep a snapshot from beginning.
+    /// Waits until files hold everything written before the call. It does not wait for later
+    /// writes, which could keep a snapshot from ever starting.
     pub(crate) fn seal_all(&self, shard: &Arc<Shard>, cancel: &Cancel) -> Result<()> {
         shard.forget_flush_failure();
         let Some(position) = shard.freeze_up_to_now() else {

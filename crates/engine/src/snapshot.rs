@@ -1,8 +1,7 @@
-//! Snapshots: what of a collection is copied away, and how it comes back.
+//! Snapshots: copying a collection out, and restoring it.
 //!
-//! Sealed files never change, so a snapshot is a list of them with the state that
-//! names them. The engine hands them out and takes them in; where they are kept is
-//! its caller's business.
+//! Sealed files never change, so a snapshot is a list of them plus the state that names them. The
+//! engine exports and imports the files. The caller decides where they are stored.
 
 mod restore;
 
@@ -16,7 +15,7 @@ use vicinal_shard::document::Feature;
 use vicinal_storage::SectionFile;
 use vicinal_types::{Cancel, CollectionSpec, Error, Result};
 
-/// What a snapshot says of a collection, beside its files.
+/// A snapshot's metadata about a collection.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SnapshotCollection {
     /// The database it was in.
@@ -37,7 +36,7 @@ pub struct SnapshotCollection {
 /// A collection at one moment: its files stay readable while this lives, whatever
 /// is written, compacted or dropped meanwhile.
 pub struct Pinned {
-    /// What it is.
+    /// The collection's metadata.
     pub collection: SnapshotCollection,
     /// Its files.
     pub files: Vec<PinnedFile>,
@@ -63,7 +62,7 @@ impl PinnedFile {
         self.file.bytes()
     }
 
-    /// Reads all of it and checks that it is what was written.
+    /// Reads the whole file and checks it for damage.
     ///
     /// # Errors
     /// `Corrupt` naming the file and what is wrong with it.
@@ -73,8 +72,8 @@ impl PinnedFile {
 }
 
 impl CollectionHandle {
-    /// Holds on to the collection as it is now: everything acknowledged before the
-    /// call is in it. Waits until that is in files; writes go on.
+    /// Pins the collection as it is now, including every write acknowledged before the call. Waits
+    /// until those writes are in files. New writes continue meanwhile.
     ///
     /// # Errors
     /// `NotFound` if it was dropped, `Corrupt` if rows of it are damaged,
@@ -85,7 +84,7 @@ impl CollectionHandle {
         shard.view().check_whole()?;
         self.seal_all(shard, cancel)?;
         let pinned = shard.pin()?;
-        // Taken after the files: it knows every column that rows of them have.
+        // Read the declaration after the files, so that it knows every column of their rows.
         let catalogue = self.engine.catalogue();
         let (spec, schema_version, next_column) =
             catalogue.read(|state| Ok::<_, Error>(state.entry(live.info.id)?.declaration()))?;

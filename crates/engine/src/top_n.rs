@@ -1,8 +1,8 @@
-//! The first so many of all that are offered.
+//! Selects the first N of all offered items.
 
 use std::collections::BinaryHeap;
 
-/// Keeps the first so many of all that are offered; the last of them on top.
+/// Keeps the first `limit` of all offered items, with the last of them on top of the heap.
 pub(crate) struct TopN<T> {
     kept: BinaryHeap<T>,
     limit: usize,
@@ -14,8 +14,7 @@ impl<T: Ord> TopN<T> {
         Self { kept: BinaryHeap::new(), limit }
     }
 
-    /// The last of those kept, once there is no room: what is behind it need not be
-    /// offered.
+    /// The last kept item, once the limit is reached. Items that sort after it need not be offered.
     pub(crate) fn end(&self) -> Option<&T> {
         self.kept.peek().filter(|_| self.kept.len() == self.limit)
     }
@@ -27,7 +26,7 @@ impl<T: Ord> TopN<T> {
         }
     }
 
-    /// Those kept, in their order.
+    /// The kept items, in order.
     pub(crate) fn into_sorted(self) -> Vec<T> {
         self.kept.into_sorted_vec()
     }

@@ -1,7 +1,7 @@
-//! Trying an index beside the live one: built over the largest segments, held against
-//! theirs with the queries that users asked lately, and declared if it wins.
+//! Tries an index next to the live one. It is built over the largest segments, compared with their
+//! indexes on recent user queries, and declared if it wins.
 //!
-//! A trial is nowhere but in memory: a restart forgets it, and removes its files.
+//! A trial's state is only in memory. A restart forgets it and removes its files.
 
 mod replay;
 
@@ -21,39 +21,39 @@ use vicinal_types::{
     Cancel, ColumnId, Error, IndexObjective, IndexParams, IndexSpec, Result, VectorType,
 };
 
-/// Which index is tried, and what it must find.
+/// The index to try, and the recall that it must reach.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TrialRequest {
     /// A vector column.
     pub column: String,
-    /// The index; its objective says what it is to be better in.
+    /// The index. Its objective is the measure by which it must be better.
     pub index: IndexSpec,
-    /// The part of the true neighbours that it must find.
+    /// The share of the true neighbours that the index must find.
     pub min_recall: f32,
 }
 
-/// A trial; others look at it while it runs.
+/// A trial. Other threads can inspect it while it runs.
 pub struct Trial {
     request: TrialRequest,
     collection: CollectionHandle,
     column: ColumnId,
     kind: VectorType,
     shard: Arc<Shard>,
-    /// Stops with the shard, or alone.
+    /// Cancelled when the shard stops, or on its own.
     cancel: Cancel,
-    /// Guards what is known so far. Rank: a leaf.
+    /// Guards the results so far. Rank: a leaf.
     report: Mutex<TrialReport>,
-    /// How far the build at hand is. Rank: a leaf.
+    /// The progress of the current build. Rank: a leaf.
     building: Mutex<Arc<Progress>>,
 }
 
-/// How far a trial is.
+/// The stage of a trial.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub enum TrialState {
     /// Indexes are being built.
     #[default]
     Building,
-    /// Queries are being asked of both.
+    /// Queries are being run on both indexes.
     Replaying,
     /// The new index won and is declared; segments get it in the background.
     Won,
@@ -63,56 +63,56 @@ pub enum TrialState {
     Failed(String),
 }
 
-/// What is known of a trial.
+/// The progress and results of a trial.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct TrialReport {
-    /// How far it is.
+    /// The current stage.
     pub state: TrialState,
     /// Segments that it is tried on.
     pub segments: u32,
-    /// Those of them that have the new index beside the old one.
+    /// Segments that have the new index next to the old one.
     pub built_segments: u32,
-    /// How far the build at hand is, 0 to 1.
+    /// The progress of the current build, 0 to 1.
     pub progress: f64,
-    /// Rows of these segments.
+    /// Rows in the trial's segments.
     pub rows: u64,
-    /// Queries of users that were asked again.
+    /// Queries of users that were rerun.
     pub recorded_queries: u32,
-    /// Queries made of rows, for want of others.
+    /// Queries generated from rows, because too few were recorded.
     pub made_queries: u32,
-    /// Neighbours of each.
+    /// Neighbours per query.
     pub k: u32,
-    /// What the live indexes come to; none until queries were asked.
+    /// The results of the live indexes. `None` until the queries were run.
     pub live: Option<TrialFigures>,
-    /// What the new ones come to.
+    /// The results of the new indexes.
     pub tried: Option<TrialFigures>,
 }
 
-/// What an index comes to over the segments of a trial.
+/// The results of an index over the segments of a trial.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct TrialFigures {
-    /// What it is, in the largest segment.
+    /// The name of the index in the largest segment.
     pub index: String,
     /// The part of the true neighbours found.
     pub recall: f32,
-    /// What a query takes in these segments, one after another.
+    /// Time for one query to search the trial's segments in sequence.
     pub query_us: f64,
     /// Bytes of indexes and vectors.
     pub bytes: u64,
 }
 
 impl Trial {
-    /// The collection that it is about.
+    /// The collection of the trial.
     pub fn collection(&self) -> &CollectionHandle {
         &self.collection
     }
 
-    /// What is tried.
+    /// The request that started the trial.
     pub fn request(&self) -> &TrialRequest {
         &self.request
     }
 
-    /// What is known of it now.
+    /// The current progress and results.
     pub fn report(&self) -> TrialReport {
         let mut report = self.report.lock().clone();
         if report.state == TrialState::Building {
@@ -139,12 +139,12 @@ impl Trial {
         change(&mut self.report.lock());
     }
 
-    /// What the segment would get.
+    /// The index that the segment would get.
     fn choice(&self, segment: &SealedView) -> IndexParams {
         self.shard.would_have(segment, (self.column, self.kind), &self.request.index)
     }
 
-    /// The new indexes, one for each segment; none where a scan takes its place.
+    /// Builds the new index of each segment, or `None` for a segment that would be scanned.
     fn build(&self, segments: &[SealedView]) -> Result<Vec<Option<Shadow>>> {
         let mut shadows = Vec::new();
         for segment in segments {
@@ -169,8 +169,8 @@ impl CollectionHandle {
     /// Prepares a trial; [`run_trial`](Engine::run_trial) runs it.
     ///
     /// # Errors
-    /// `NotFound` for the column or if the collection was dropped, `Invalid` for the index, or
-    /// where no segment would get another one than it has.
+    /// `NotFound` for the column or if the collection was dropped. `Invalid` for the index, or if
+    /// no segment's index would change.
     pub fn prepare_trial(&self, request: TrialRequest) -> Result<Trial> {
         let live = self.live()?;
         let mut spec = live.info.spec.clone();
@@ -215,8 +215,8 @@ impl CollectionHandle {
 }
 
 impl Engine {
-    /// Runs a trial to its end: builds, replays, and declares the index if it won. What
-    /// came of it is in its report.
+    /// Runs a trial to its end: builds, replays, and declares the index if it won. The outcome is
+    /// in the trial's report.
     pub fn run_trial(&self, trial: &Trial) {
         // A panic would leave it "running" for ever.
         let run = AssertUnwindSafe(|| self.try_index(trial));
@@ -280,7 +280,7 @@ impl Engine {
     }
 }
 
-/// Whether the new index is clearly better at what it is for.
+/// Whether the new index is clearly better by its objective.
 fn is_better(request: &TrialRequest, tried: &TrialFigures, live: &TrialFigures) -> bool {
     let figures = |of: &TrialFigures| Figures {
         recall: f64::from(of.recall),
@@ -289,7 +289,7 @@ fn is_better(request: &TrialRequest, tried: &TrialFigures, live: &TrialFigures) 
         build_s: 0.0,
     };
     let (tried, live) = (figures(tried), figures(live));
-    // The smallest index of all is none, and slow.
+    // Require a minimum speed, because otherwise a slow scan without any index would be smallest.
     let min_rate = match request.index.objective {
         IndexObjective::Memory => live.rate / 2.0,
         IndexObjective::Latency | IndexObjective::Throughput => 0.0,

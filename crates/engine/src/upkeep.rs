@@ -16,10 +16,10 @@ use vicinal_segment::{MemoryBudget, Pressure, SegmentView, View};
 use vicinal_shard::command::CommandClock;
 use vicinal_shard::{Background, Shard};
 
-/// Growing segments below this are not sealed early: their files would be many.
+/// Growing segments below this size are not sealed early, which would create too many files.
 const SEALED_EARLY_MIN: u64 = 1 << 20;
 
-/// Everybody who holds memory, and whom jobs ask for more.
+/// All components that hold memory, and the budget that jobs request more from.
 pub(crate) struct Upkeep {
     pub(crate) catalogue: Arc<Catalogue>,
     pub(crate) node: Node<Group>,
@@ -58,14 +58,14 @@ impl Upkeep {
             ("writes on their way", waiting as u64),
         ];
         components.extend(self.budget().others());
-        // Builds, answers and clients take more than anybody counts, and the system ends a
-        // process for what it has.
+        // Builds, answers and clients use more than is counted, and the system kills a process for
+        // its real usage.
         let counted = components.iter().map(|(_, bytes)| bytes).sum();
         components.push(("everything else", self.budget().uncounted(counted)));
         components
     }
 
-    /// Counts everything anew, and lets go of what can be spared if it is too much.
+    /// Recounts everything. If usage is too high, releases memory that can be spared.
     pub(crate) fn round(&self) {
         self.resources.filter_cache.tidy();
         self.catalogue.shards().iter().for_each(|shard| shard.tidy_partial_indexes());
@@ -87,8 +87,8 @@ impl Upkeep {
         seal_largest(&shards);
     }
 
-    /// Where the disk has no room for writes, what is in memory goes into files: these take
-    /// less than the log that is kept for it.
+    /// Seals rows in memory when the disk has no room for writes. Their files are smaller than the
+    /// log entries kept for them.
     fn seal_for_the_disk(&self) {
         let (shards, room) = (self.catalogue.shards(), self.background.disk_room());
         room.set_unsealed(shards.iter().map(|shard| shard.unsealed_bytes()).sum());
@@ -103,7 +103,7 @@ impl Upkeep {
     }
 }
 
-/// Seals the growing segment that has the most, unless that is little.
+/// Seals the largest growing segment, unless it is small.
 fn seal_largest(shards: &[Arc<Shard>]) {
     let growing = |shard: &Arc<Shard>| shard.growing_bytes();
     let largest = shards.iter().filter(|shard| !shard.has_frozen()).max_by_key(|of| growing(of));
@@ -113,7 +113,7 @@ fn seal_largest(shards: &[Arc<Shard>]) {
     }
 }
 
-/// What a collection holds.
+/// The rows, memory and disk space that a collection holds.
 pub(crate) fn holding(live: &LiveCollection) -> Holding {
     let Ok(shard) = &live.shard else { return Holding::default() };
     let view = shard.view();
@@ -131,13 +131,13 @@ pub(crate) fn holding(live: &LiveCollection) -> Holding {
         SegmentView::Memory(memory) => memory.bytes() as u64,
         SegmentView::Sealed(_) => 0,
     });
-    // They are about to become files.
+    // Rows in memory are about to become files.
     let disk_bytes = disk_bytes + in_memory.sum::<u64>();
     Holding { rows: view.live_count(), memory_bytes, disk_bytes }
 }
 
-/// Bytes of rows and graphs of segments in memory, and of what leads to those of sealed ones
-/// until they have their index.
+/// Bytes of the rows and graphs of segments in memory, plus the interim structures of sealed
+/// segments that have no index yet.
 fn growing_bytes(view: &View) -> u64 {
     let of_segment = |segment: &SegmentView| match segment {
         SegmentView::Memory(memory) => memory.bytes() as u64,

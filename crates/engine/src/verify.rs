@@ -1,5 +1,5 @@
-//! Looking at a data directory without a server: every checksum, and what files say
-//! of each other. Nothing is changed.
+//! Checks a data directory without a server: every checksum, and the consistency between files.
+//! Nothing is changed.
 
 mod damage;
 
@@ -16,7 +16,7 @@ use vicinal_shard::{FileRole, Findings, ShardFiles, VerifiedFile, check_log_tail
 use vicinal_storage::{Disk, IDENTITY_FILE, Identity, LogInspection, LogPosition};
 use vicinal_types::{Error, GroupId, Result};
 
-/// What was found in a data directory.
+/// The result of checking a data directory.
 #[derive(Clone, Debug, Default)]
 pub struct Verification {
     /// Every file that was looked at.
@@ -35,8 +35,8 @@ impl Verification {
 /// Checks all files of a data directory that no server uses.
 ///
 /// # Errors
-/// `Unavailable` if there is no such directory, or a server uses it. Damage is no
-/// error here: the report says it.
+/// `Unavailable` if there is no such directory, or a server uses it. Damage is listed in the report
+/// and is not an error.
 pub fn verify(disk: &Arc<dyn Disk>, directory: &Path) -> Result<Verification> {
     check_directory(&**disk, directory)?;
     let _lock = disk.lock(directory)?;
@@ -47,7 +47,7 @@ pub fn verify(disk: &Arc<dyn Disk>, directory: &Path) -> Result<Verification> {
     check_machine(&mut findings, directory)?;
     let (log, groups) = (directory.join("log"), directory.join(GROUPS_DIRECTORY));
     let own = groups.join(GroupId::CATALOGUE.to_string());
-    // The first start ended before it had made more.
+    // The first start was interrupted before it created any more files.
     if !findings.exists(&log)? && !findings.has_manifest(&own)? {
         return Ok(Verification { files: findings.files, later_release });
     }
@@ -91,8 +91,7 @@ pub(crate) fn check_directory(disk: &dyn Disk, directory: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Enters the machine's figures. Damage to them costs nothing: it is told, but no
-/// problem.
+/// Adds the machine's figures to the report. Damage to them is harmless, so it is only a note.
 fn check_machine(findings: &mut Findings, directory: &Path) -> Result<()> {
     let loaded = load(&*findings.disk, directory, &Machine::detect());
     let note = match loaded.map_err(|error| unlisted(directory, &error))? {
@@ -135,8 +134,8 @@ fn check_log(findings: &mut Findings, dir: &Path) -> Result<Option<LogInspection
     }
 }
 
-/// The catalogue as a server would have it after a start; none if what is wrong
-/// with it leaves nobody to say what the other files should be.
+/// The catalogue as a server would have it after a start. `None` if it is too damaged to tell which
+/// other files should exist.
 fn check_catalogue(
     findings: &mut Findings,
     dir: &Path,
@@ -162,7 +161,7 @@ fn check_catalogue(
         let (envelope, parts) = format::decode(&entry.data).map_err(|e| e.to_string())?;
         let text = decode_text(&parts).map_err(|e| e.to_string())?;
         let change: CatalogueCommand = serde_json::from_slice(text).map_err(|e| e.to_string())?;
-        // What was refused when it was applied is refused again.
+        // A command that was refused originally is refused again here.
         drop(state.apply(position, envelope.request, change));
         Ok(())
     }) {

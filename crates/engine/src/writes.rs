@@ -18,13 +18,13 @@ use vicinal_types::{CollectionSpec, Error, GroupId, RequestId, Result, limits};
 pub(crate) struct Proposal {
     pub(crate) group: GroupId,
     pub(crate) command: Bytes,
-    /// What it takes of quotas until there is an outcome; none if it is not limited.
+    /// The quota share reserved until the write has an outcome. `None` if no quota limits it.
     pub(crate) share: Option<Share>,
 }
 
 impl CollectionHandle {
-    /// Writes to the collection; `done` hears the outcome once it is durable and
-    /// visible. Never waits for the disk.
+    /// Writes to the collection. `done` gets the outcome once the write is durable and visible.
+    /// Never waits for the disk.
     pub fn write(&self, write: Write, request: Option<RequestId>, done: Done<WriteOutcome>) {
         match self.proposal(&write, request) {
             Err(error) => done(Err(error)),
@@ -32,10 +32,10 @@ impl CollectionHandle {
         }
     }
 
-    /// [`write`](Self::write) for callers that have nothing else to do.
+    /// Like [`write`](Self::write), but waits for the outcome.
     ///
     /// # Errors
-    /// What the outcome is.
+    /// The error in the write's outcome.
     pub fn write_blocking(&self, write: Write, request: Option<RequestId>) -> Result<WriteOutcome> {
         let (sender, receiver) = mpsc::sync_channel(1);
         let done = move |outcome| {
@@ -81,11 +81,11 @@ impl CollectionHandle {
         Ok(Proposal { group: shard.group, command, share })
     }
 
-    /// Deletes the rows that expired an hour ago, if the wall clock has run evenly since;
-    /// returns how many. This happens by itself once a minute.
+    /// Deletes the rows that expired at least an hour ago, if the wall clock has not jumped since.
+    /// Returns how many. This also runs automatically once a minute.
     ///
     /// # Errors
-    /// `NotFound` if the collection was dropped, and those of a write.
+    /// `NotFound` if the collection was dropped, and the errors of a write.
     pub fn purge_expired(&self) -> Result<u64> {
         let live = self.live()?;
         let shard = live.shard()?;
@@ -106,7 +106,7 @@ impl CollectionHandle {
     }
 }
 
-/// A write as it is proposed, checked, and the bytes of rows that it copies beside its own.
+/// Checks and encodes a write. Also returns the bytes that it copies from existing rows.
 fn encode(
     header: &Header,
     spec: &CollectionSpec,
@@ -155,7 +155,7 @@ impl Engine {
     pub(crate) fn propose(&self, proposal: Proposal, done: Done<WriteOutcome>) {
         let Proposal { group, command, share } = proposal;
         let done = move |outcome| {
-            // Before the caller hears of it and sends the next.
+            // Release the share before the caller gets the outcome and sends its next write.
             drop(share);
             done(match outcome {
                 Ok(Outcome::Shard(outcome)) => {
@@ -170,8 +170,8 @@ impl Engine {
         self.node().propose(group, command, Box::new(done));
     }
 
-    /// What a write of so many bytes takes of the quotas of its collection and database;
-    /// none if they do not limit what is stored.
+    /// Reserves a write of `bytes` bytes in the quotas of its collection and database. `None` if
+    /// they do not limit storage.
     fn share_of(&self, live: &LiveCollection, write: &Write, bytes: u64) -> Result<Option<Share>> {
         if !self.quotas().limits_growth(&live.info) {
             return Ok(None);
@@ -182,7 +182,7 @@ impl Engine {
             }
             Write::Insert(rows) | Write::Upsert(rows) | Write::UpsertIf(rows, _) => {
                 let shard = live.shard()?;
-                // In this order: a row that is deleted in between counts as gone.
+                // With this order, a row that is deleted in between counts as gone.
                 let before = shard.deletions().count();
                 let there = shard.locate(&rows.ids).1.len() as u64;
                 let replaced = Replaced::new(there, shard.deletions().clone(), before);
@@ -194,11 +194,11 @@ impl Engine {
         self.share(&live.info, Coming { adds, replaced }).map(Some)
     }
 
-    /// What something that is coming takes of the quotas of its collection and database, until
-    /// it is there or has failed.
+    /// Reserves pending growth in the quotas of a collection and its database, until the data is
+    /// stored or the operation fails.
     ///
     /// # Errors
-    /// `Exhausted` naming the quota, what there is and what it allows.
+    /// `Exhausted`, naming the quota, its usage and its limit.
     pub(crate) fn share(&self, collection: &Collection, coming: Coming) -> Result<Share> {
         let (quotas, names) = (self.quotas(), || self.catalogue().names());
         let mut share = Share::new(coming);

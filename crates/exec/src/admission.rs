@@ -1,13 +1,13 @@
-//! Which search runs next, and how much may wait: by predicted cost, fair between
-//! tenants. Other reads that look at many rows are searches here.
+//! Decides which search runs next and how much may wait, by predicted cost and fairly between
+//! tenants. Other reads over many rows count as searches here.
 //!
-//! Start-time fair queueing: a search begins, in virtual time, when its tenant's last one
-//! ends there, at the earliest now; the one that begins first runs next. So a tenant with
-//! a thousand searches waiting delays another's by little more than one of its own. What a
-//! tenant may have waiting or running is bounded by what all leave free, as memory of a
-//! switch is shared between its ports: one alone has half of the limit, two a third each,
-//! and there is room left for whoever comes next. Before anybody is refused, those give up that
-//! have waited beyond their deadline.
+//! This is start-time fair queueing. A search's virtual start is the end of its tenant's previous
+//! search, or now if that is later. The earliest start runs next. So a tenant with a thousand
+//! waiting searches delays another tenant by little more than one of them. A tenant's waiting and
+//! running work is limited to the capacity that is still free, as a network switch shares memory
+//! between ports. One tenant alone gets half of the limit and two get a third each, which leaves
+//! room for a newcomer. Before a search is refused, waiting searches past their deadline are
+//! dropped.
 
 use parking_lot::{Mutex, MutexGuard};
 use std::collections::{BTreeMap, HashMap};
@@ -17,29 +17,29 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use vicinal_types::{Cancel, Error, Stopped};
 
-/// Tenants that are known without being asked whether they are still of interest.
+/// Number of tenants that are tracked before idle ones are removed.
 const TENANTS_KEPT: usize = 64;
 
-/// Nobody is told to come again sooner: that costs more than it saves.
+/// The shortest retry delay. Earlier retries cost more than they save.
 const RETRY_MIN: Duration = Duration::from_millis(1);
 
-/// A queue before the search pools; clones are handles of the same.
+/// The queue in front of the search pools. Clones are handles to the same queue.
 #[derive(Clone, Debug)]
 pub struct Admission {
     inner: Arc<Inner>,
 }
 
-/// The part of a search in what is bounded, given back when dropped.
+/// A search's share of the limit, released when dropped.
 #[derive(Debug)]
 pub struct Permit {
     inner: Arc<Inner>,
     tenant: Arc<str>,
     nanos: u64,
-    /// When it begins, in virtual time.
+    /// The search's start in virtual time.
     begins: u64,
 }
 
-/// Too much waits or runs already.
+/// Too much work is already waiting or running.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the request is predicted to take {} ms of a thread and was refused: those of database `{tenant}` that wait or run take {} ms, those of all databases {} ms, of at most {} ms (search.max_waiting_us for each thread); come again in {} ms or ask for less",
@@ -47,28 +47,28 @@ pub struct Permit {
     .retry_after.as_millis()
 )]
 pub struct Overloaded {
-    /// What the search should take.
+    /// Predicted time of the refused search.
     pub nanos: u64,
-    /// Who asked for it.
+    /// The tenant that sent the search.
     pub tenant: String,
-    /// What those of this tenant should take.
+    /// Predicted time of this tenant's waiting and running searches.
     pub tenant_nanos: u64,
-    /// What those of all should take.
+    /// Predicted time of all tenants' waiting and running searches.
     pub all_nanos: u64,
-    /// What they may take.
+    /// The limit on the total predicted time.
     pub limit_nanos: u64,
     /// When there should be room.
     pub retry_after: Duration,
 }
 
-/// What waits and runs.
+/// Statistics of the waiting and running searches.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct AdmissionStats {
     /// Searches that wait for a thread.
     pub waiting: u64,
-    /// What those that wait or run should take.
+    /// Predicted time of the waiting and running searches.
     pub nanos: u64,
-    /// What they may take.
+    /// The limit on the total predicted time.
     pub limit_nanos: u64,
     /// Searches refused since the start.
     pub refused: u64,
@@ -77,7 +77,7 @@ pub struct AdmissionStats {
 impl Add for AdmissionStats {
     type Output = Self;
 
-    /// What waits before several pools.
+    /// Sums the statistics of several queues.
     fn add(self, other: Self) -> Self {
         Self {
             waiting: self.waiting + other.waiting,
@@ -90,8 +90,7 @@ impl Add for AdmissionStats {
 
 type Job = Box<dyn FnOnce(Result<Permit, Stopped>) + Send>;
 
-/// When a search runs, as to others of its pool: by its begin in virtual time, then by its
-/// number.
+/// A search's position in its pool's queue: its virtual start time, then its number.
 type Turn = (u64, u64);
 
 #[derive(Debug)]
@@ -104,12 +103,12 @@ struct Inner {
 
 #[derive(Default)]
 struct State {
-    /// By pool: what waits there.
+    /// The waiting searches of each pool.
     lanes: Vec<BTreeMap<Turn, Waiting>>,
-    /// Where those wait that have a deadline, by it and their number.
+    /// The queue positions of searches with a deadline, keyed by deadline and number.
     deadlines: BTreeMap<(Instant, u64), (usize, Turn)>,
     tenants: HashMap<Arc<str>, Account>,
-    /// When the search that ran last began, in virtual time.
+    /// The virtual start time of the search that ran last.
     now: u64,
     /// Numbers searches in the order in which they came.
     next: u64,
@@ -117,16 +116,16 @@ struct State {
     refused: u64,
     /// When the last of all searches ends, in virtual time.
     latest: u64,
-    /// Tenants from which on those are forgotten that nothing is known of.
+    /// The tenant count at which idle tenants are removed.
     tenants_max: usize,
 }
 
-/// What a tenant has.
+/// The state of one tenant.
 #[derive(Clone, Copy, Debug, Default)]
 struct Account {
     /// When its last search ends, in virtual time.
     ends: u64,
-    /// What its searches that wait or run should take.
+    /// Predicted time of the tenant's waiting and running searches.
     nanos: u64,
 }
 
@@ -138,7 +137,7 @@ struct Waiting {
 }
 
 impl Admission {
-    /// Lets searches in that are predicted to take `limit` on so many threads of so many
+    /// Admits searches up to a total predicted time of `limit`, for `threads` threads in `pools`
     /// pools.
     pub fn new(limit: Duration, threads: usize, pools: usize) -> Self {
         let state = State {
@@ -154,7 +153,8 @@ impl Admission {
         Self { inner: Arc::new(inner) }
     }
 
-    /// Lets a search of a tenant in; never waits. Runs the jobs of those that give up for it.
+    /// Admits a tenant's search without waiting. If expired searches are dropped to make room,
+    /// their jobs run in this call.
     ///
     /// # Errors
     /// [`Overloaded`] if too much waits or runs.
@@ -185,9 +185,9 @@ impl Admission {
         Ok(Permit { inner: Arc::clone(&self.inner), tenant, nanos, begins })
     }
 
-    /// Queues a search that was let in for a pool. Whoever does gives the pool a task
-    /// that [runs the next](Self::run_next). Its job runs there when it is its turn; or, with
-    /// why it is too late for that, wherever another search wants its room.
+    /// Queues an admitted search for a pool. The caller must give the pool a task that [runs the
+    /// next](Self::run_next) search. The job runs on the pool when its turn comes. If it expires
+    /// and another search needs its room, it runs on that search's thread and gets the error.
     ///
     /// # Panics
     /// If there is no such pool.
@@ -207,7 +207,7 @@ impl Admission {
         state.lanes[pool].insert(turn, Waiting { job: Box::new(job), permit, cancel });
     }
 
-    /// Runs the search of a pool whose turn it is, if one waits.
+    /// Runs the next search of a pool, if one is waiting.
     pub fn run_next(&self, pool: usize) {
         let mut state = self.inner.state.lock();
         let Some(((begins, number), next)) = state.lanes[pool].pop_first() else { return };
@@ -219,7 +219,7 @@ impl Admission {
         (next.job)(Ok(next.permit));
     }
 
-    /// What waits and runs.
+    /// Statistics of the waiting and running searches.
     pub fn stats(&self) -> AdmissionStats {
         let state = self.inner.state.lock();
         AdmissionStats {
@@ -232,8 +232,8 @@ impl Admission {
 }
 
 impl Inner {
-    /// Why a search is not let in, if it is not. One that takes more than all may have
-    /// passes where its tenant has none.
+    /// Why a search must be refused, if it must. A search larger than the whole limit can pass if
+    /// its tenant has no other.
     fn refusal(&self, state: &State, tenant: &str, nanos: u64) -> Option<Overloaded> {
         let account = state.tenants.get(tenant).copied().unwrap_or_default();
         let wanted = if account.nanos == 0 { 1 } else { account.nanos.saturating_add(nanos) };
@@ -254,7 +254,7 @@ impl Inner {
 }
 
 impl State {
-    /// Takes out those that have waited beyond their deadline.
+    /// Removes the waiting searches whose deadline has passed.
     fn take_late(&mut self) -> Vec<(Waiting, Stopped)> {
         let mut late = Vec::new();
         while let Some(first) = self.deadlines.first_entry() {
@@ -267,7 +267,7 @@ impl State {
         late
     }
 
-    /// Makes a tenant known, and forgets those of whom nothing is left to know.
+    /// Registers a tenant, and removes tenants that have no work left.
     fn meet(&mut self, tenant: &str) -> Arc<str> {
         if self.tenants.len() >= self.tenants_max {
             let now = self.now;
@@ -279,12 +279,12 @@ impl State {
 }
 
 impl Permit {
-    /// Says that the search takes longer than was thought when it was let in.
+    /// Raises the search's predicted time to `cost` after admission.
     pub fn raise(&mut self, cost: Duration) {
         self.raise_by(Duration::from_nanos(nanos(cost).saturating_sub(self.nanos)));
     }
 
-    /// Says that the search takes so much longer than was thought.
+    /// Raises the search's predicted time by `more`.
     pub fn raise_by(&mut self, more: Duration) {
         let more = nanos(more);
         let mut state = self.inner.state.lock();
@@ -305,7 +305,7 @@ impl Drop for Permit {
         let mut state = self.inner.state.lock();
         state.nanos -= self.nanos;
         if state.nanos == 0 {
-            // Nobody is ahead of anybody when all rest.
+            // When all tenants are idle, none stays ahead of another.
             state.now = state.now.max(state.latest);
         }
         if let Some(account) = state.tenants.get_mut(&self.tenant) {
@@ -315,7 +315,7 @@ impl Drop for Permit {
 }
 
 impl Waiting {
-    /// Says to whoever waits that it is too late.
+    /// Releases the permit and tells the job why the search was stopped.
     fn give_up(self, stopped: Stopped) {
         drop(self.permit);
         (self.job)(Err(stopped));
@@ -341,7 +341,7 @@ fn nanos(time: Duration) -> u64 {
     u64::try_from(time.as_nanos()).unwrap_or(u64::MAX / 4).min(u64::MAX / 4)
 }
 
-/// Milliseconds with what is left of them, for messages.
+/// Fractional milliseconds, for messages.
 fn millis(nanos: u64) -> f64 {
     (nanos / 1_000) as f64 / 1_000.0
 }

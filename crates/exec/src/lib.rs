@@ -1,8 +1,8 @@
 //! Where work runs: worker pools that know the machine's NUMA nodes, a fair queue
 //! bounded by predicted cost, and threads for jobs in the background.
 //!
-//! It is not a place that knows what a task computes, nor one with deadlines of
-//! its own: tasks look at their `Cancel` between blocks of work.
+//! This crate does not know what a task computes, and has no deadlines of its own. Tasks check
+//! their `Cancel` between blocks of work.
 //!
 //! # Invariants
 //! * Search threads stay on the cores of their NUMA node, as far as the process

@@ -1,5 +1,4 @@
-//! How much memory the process may use: the machine's, or what its control group
-//! leaves it.
+//! How much memory the process may use: the machine's memory, or its control group's limit.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,21 +6,21 @@ use std::path::{Path, PathBuf};
 /// Where control groups are mounted.
 const MOUNT: &str = "/sys/fs/cgroup";
 
-/// Bytes of memory that the process may use: the least of the machine's memory and
-/// the limits of its control group and all groups above it: version 2 `memory.max`, and
-/// `memory.high`, beyond which the system slows the process down rather than give it more;
-/// version 1 `memory.limit_in_bytes`.
+/// Bytes of memory that the process may use. This is the least of the machine's memory and the
+/// limits of the process's control group and its ancestors. The limits of version 2 are
+/// `memory.max` and `memory.high`, above which the system throttles the process. The limit of
+/// version 1 is `memory.limit_in_bytes`.
 pub fn memory_limit() -> u64 {
     let system = rustix::system::sysinfo();
     let total = system.totalram as u64 * u64::from(system.mem_unit.max(1));
     let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
     let files = limit_files(Path::new(MOUNT), &groups);
-    // A file that is missing is a limit that was not set.
+    // A missing file means that the limit is not set.
     let limits = files.into_iter().filter_map(|file| fs::read_to_string(file).ok());
     limits.filter_map(|text| limit_in(&text)).fold(total, u64::min)
 }
 
-/// The files that may hold a limit, of the group itself and of those above it.
+/// The files that may hold a limit, for the group and its ancestors.
 fn limit_files(mount: &Path, groups: &str) -> Vec<PathBuf> {
     let mut files = Vec::new();
     for line in groups.lines() {
@@ -42,7 +41,7 @@ fn limit_files(mount: &Path, groups: &str) -> Vec<PathBuf> {
     files
 }
 
-/// The limit that a file names; version 2 says `max` where there is none.
+/// Parses a limit file. Version 2 writes `max` if there is no limit.
 fn limit_in(text: &str) -> Option<u64> {
     text.trim().parse().ok()
 }

@@ -1,4 +1,4 @@
-//! What lies on which NUMA node, and from where it is searched.
+//! Tracks which data is on which NUMA node, and from where it is searched.
 
 use crate::topology::{NumaNode, Topology};
 use parking_lot::Mutex;
@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 thread_local! {
-    /// The place of the node that this thread is pinned to, if it is.
+    /// The position of the node that this thread is pinned to, if any.
     static PINNED: Cell<Option<usize>> = const { Cell::new(None) };
 }
 
@@ -17,18 +17,19 @@ thread_local! {
 pub(crate) struct Nodes {
     nodes: Vec<NumaNode>,
     counts: Vec<Counts>,
-    /// What lies where. Rank: a leaf.
+    /// The data placed on each node. Rank: a leaf.
     held: Mutex<Vec<Held>>,
 }
 
-/// What lies on a node.
+/// The data placed on one node.
 #[derive(Clone, Copy, Debug, Default)]
 struct Held {
     pieces: u64,
     bytes: u64,
 }
 
-/// Searches by threads of a node; on cache lines of its own, since all of them count.
+/// Counts searches by a node's threads. It has its own cache lines, because all these threads
+/// update it.
 #[derive(Debug, Default)]
 #[repr(align(128))]
 struct Counts {
@@ -44,7 +45,7 @@ pub struct Home {
     bytes: u64,
 }
 
-/// A NUMA node and what was done there.
+/// A NUMA node and its statistics.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeStats {
     /// The operating system's number of the node.
@@ -53,9 +54,9 @@ pub struct NodeStats {
     pub cores: Vec<usize>,
     /// Threads of its search pool.
     pub search_threads: usize,
-    /// Pieces of data that lie on it, and their bytes.
+    /// Pieces of data placed on the node.
     pub pieces: u64,
-    /// See [`pieces`](Self::pieces).
+    /// Total bytes of the node's [`pieces`](Self::pieces).
     pub bytes: u64,
     /// Searches of its own pieces by its threads.
     pub local_searches: u64,
@@ -71,12 +72,12 @@ impl Nodes {
         Arc::new(Self { nodes, counts, held })
     }
 
-    /// Says that the calling thread never leaves a node.
+    /// Records that the calling thread is pinned to a node.
     pub(crate) fn pinned_to(node: usize) {
         PINNED.set(Some(node));
     }
 
-    /// The node that the calling thread is on; none if it is on none of these.
+    /// The calling thread's node, or `None` if that is not in the topology.
     pub(crate) fn here(&self) -> Option<usize> {
         if self.nodes.len() == 1 {
             return Some(0);
@@ -88,7 +89,7 @@ impl Nodes {
         self.nodes.iter().position(|node| node.cores.binary_search(&core).is_ok())
     }
 
-    /// Finds a home for some bytes: the node that has the least for each of its cores.
+    /// Places `bytes` on the node that has the fewest bytes per core.
     pub(crate) fn place(self: &Arc<Self>, bytes: u64) -> Home {
         let mut held = self.held.lock();
         let load = |at: usize| {
@@ -101,7 +102,7 @@ impl Nodes {
         Home { nodes: Arc::clone(self), node, bytes }
     }
 
-    /// Counts a search of a piece of that node's by the calling thread.
+    /// Counts a search by the calling thread of data on the node `home`.
     pub(crate) fn count_search(&self, home: usize) {
         let Some(here) = self.here() else { return };
         let counts = &self.counts[here];
@@ -150,7 +151,7 @@ impl Drop for Home {
 
 /// A thread that stays on some cores, until this is dropped.
 struct Stay {
-    /// Where it ran before; none if it could not be moved.
+    /// The thread's previous cores, or `None` if it could not be moved.
     before: Option<CpuSet>,
 }
 
@@ -174,7 +175,7 @@ impl Drop for Stay {
     }
 }
 
-/// Keeps the calling thread on some cores; whether the system did.
+/// Binds the calling thread to some cores. Returns whether that worked.
 pub(crate) fn bind(cores: &[usize]) -> bool {
     let mut set = CpuSet::new();
     let known = cores.iter().filter(|&&core| core < CpuSet::MAX_CPU);

@@ -1,6 +1,6 @@
-//! The pools: one for search on each NUMA node, one for reads that look at many rows and are
-//! no searches, one for what searches go by until an index is built, one for building indexes,
-//! one for merging segments.
+//! The thread pools. Each NUMA node has a search pool. There is also one pool each for other large
+//! reads, for the interim structures that searches use until an index is built, for index builds,
+//! and for merges.
 
 use crate::nodes::{Home, NodeStats, Nodes, bind};
 use crate::topology::{NumaNode, Topology};
@@ -13,12 +13,12 @@ use std::any::Any;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// The nice value of threads that make what searches go by until an index is built: below
-/// searches, and above index builds, since every search reads the more until they are done.
+/// The nice value of threads that build interim structures. Their priority is below searches but
+/// above index builds, because every search reads more until they are done.
 pub const GROW_NICE: i32 = 5;
 
-/// The nice value of build threads: below searches, which take longer until what was
-/// flushed has its index. Against searches that want all cores they have a tenth.
+/// The nice value of build threads. Their priority is below searches, which are slower until
+/// flushed rows have their index. When searches want all cores, builds get a tenth.
 const BUILD_NICE: i32 = 10;
 
 /// The nice value of threads that merge: the lowest ordinary priority, since nothing waits
@@ -29,14 +29,14 @@ const MERGE_NICE: i32 = 19;
 /// How many threads the pools have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct PoolOptions {
-    /// Threads that search, over all NUMA nodes, and as many for other reads; 0: one for each
-    /// core that the process may use. Every node has at least one.
+    /// Search threads across all NUMA nodes, with at least one per node. Other reads get the same
+    /// number. 0 means one for each core that the process may use.
     pub search_threads: usize,
-    /// Threads that build indexes, as many that make what searches go by until then, and as
-    /// many that merge segments; 0: one for each core that the process may use.
+    /// Threads that build indexes. Interim structures and merges each get the same number. 0 means
+    /// one for each core that the process may use.
     pub build_threads: usize,
-    /// Whether search threads stay on the cores of their node: each on one of its
-    /// own if there is one thread a core, else on any of the node's.
+    /// Whether search threads are pinned to their node's cores. With one thread per core, each gets
+    /// its own. Otherwise they may use any core of the node.
     pub pin: bool,
 }
 
@@ -48,16 +48,16 @@ pub struct PoolOptions {
 pub struct PoolError {
     /// The pool.
     pub name: String,
-    /// Its threads.
+    /// The pool's thread count.
     pub threads: usize,
-    /// What rayon said.
+    /// The error from rayon.
     pub source: rayon::ThreadPoolBuildError,
 }
 
 /// The worker threads of the process.
 ///
-/// A task given to `spawn` that panics is counted and logged; a panic within
-/// `install` or `scope` goes to whoever called it.
+/// A panic in a task given to `spawn` is counted and logged. A panic within `install` or `scope`
+/// propagates to the caller.
 pub struct Pools {
     search: Vec<ThreadPool>,
     read: ThreadPool,
@@ -79,11 +79,11 @@ impl Pools {
     /// Starts all threads, named `search-NODE-THREAD`, `read-THREAD`, `grow-THREAD`,
     /// `build-THREAD` and `merge-THREAD`.
     ///
-    /// A thread that may not be pinned or made nicer runs on as it is, and says
-    /// so in the log: some containers forbid it.
+    /// Some containers forbid pinning a thread or lowering its priority. The thread then logs this
+    /// and runs unchanged.
     ///
     /// # Errors
-    /// [`PoolError`] if the operating system gives no thread.
+    /// [`PoolError`] if the operating system cannot start a thread.
     pub fn new(topology: &Topology, options: &PoolOptions) -> Result<Self, PoolError> {
         let counters = Arc::new(Counters::default());
         let or_all = |threads: usize| match threads {
@@ -130,8 +130,8 @@ impl Pools {
         self.search.iter().map(ThreadPool::current_num_threads).sum()
     }
 
-    /// The pool that makes what searches go by until an index is built, at a priority
-    /// between theirs and that of builds.
+    /// The pool that builds the interim structures that searches use until an index is built. Its
+    /// priority is between searches and builds.
     pub fn grow(&self) -> &ThreadPool {
         &self.grow
     }
@@ -141,11 +141,11 @@ impl Pools {
         &self.build
     }
 
-    /// A new pool like that one. The system shares the cores between two pools, whereas within one a
-    /// long task keeps others waiting.
+    /// A new pool like the build pool. The system shares the cores between two pools, whereas in a
+    /// single pool a long task keeps others waiting.
     ///
     /// # Errors
-    /// [`PoolError`] if the operating system gives no thread.
+    /// [`PoolError`] if the operating system cannot start a thread.
     pub fn another_build(&self) -> Result<ThreadPool, PoolError> {
         let threads = self.build.current_num_threads();
         pool("build".into(), threads, |_| be_nice(BUILD_NICE), &self.counters)
@@ -161,7 +161,7 @@ impl Pools {
         self.search[self.next_node()].spawn(task);
     }
 
-    /// The node whose turn it is to be given a task that has no home.
+    /// The next node in rotation, for a task that has no home.
     pub fn next_node(&self) -> usize {
         self.next_node.fetch_add(1, Ordering::Relaxed) % self.search.len()
     }
@@ -174,15 +174,15 @@ impl Pools {
         self.search[node].spawn(task);
     }
 
-    /// Gives a task to the pool of reads that are no searches. These may take seconds, and a
-    /// search that waits for its parts does other tasks of its pool meanwhile.
+    /// Gives a task to the pool for reads other than searches. Such reads may take seconds. In a
+    /// search pool, a search waiting for its parts could pick one up and be delayed.
     pub fn spawn_read(&self, task: impl FnOnce() + Send + 'static) {
         self.read.spawn(task);
     }
 
-    /// Has the threads of all search pools do units of work, each those of its own node
-    /// first; returns when none is left to be taken, some may still run. The calling
-    /// thread, one of a search pool, takes part.
+    /// Runs units of work on all search pools. Each thread takes its own node's units first. The
+    /// caller, a search pool thread, takes part. Returns when all units are taken, so some may
+    /// still be running.
     pub fn share_units(&self, units: Units, work: impl Fn(usize) + Send + Sync + 'static) {
         let here = self.node_here().unwrap_or(0);
         let shared = Arc::new((units, work));
@@ -202,19 +202,19 @@ impl Pools {
         }
     }
 
-    /// The place in the topology of the node that the calling thread is on; none if
-    /// that is no node of the topology.
+    /// The position of the calling thread's node in the topology, or `None` if the node is not in
+    /// it.
     pub fn node_here(&self) -> Option<usize> {
         self.nodes.here()
     }
 
-    /// Finds a home for some bytes: the node that has the least for each of its cores.
+    /// Places `bytes` on the node that has the fewest bytes per core.
     pub fn place(&self, bytes: u64) -> Home {
         self.nodes.place(bytes)
     }
 
-    /// Does work while the calling thread stays on the cores of a node: memory that it
-    /// touches first is that node's.
+    /// Runs work with the calling thread bound to a node's cores, so that memory it touches first
+    /// is allocated on that node.
     ///
     /// # Panics
     /// If `node` is not below [`node_count`](Self::node_count).
@@ -227,7 +227,7 @@ impl Pools {
         self.nodes.count_search(home);
     }
 
-    /// The nodes and what was done there.
+    /// The statistics of each node.
     pub fn node_stats(&self) -> Vec<NodeStats> {
         let threads = |at: usize| self.search[at].current_num_threads();
         let stats = self.nodes.stats().into_iter().enumerate();
@@ -267,7 +267,7 @@ fn pool(
     Ok(pool)
 }
 
-/// Deals threads out to nodes by their cores, at least one to each.
+/// Distributes threads to nodes in proportion to their cores, at least one to each.
 fn shares(nodes: &[NumaNode], threads: usize) -> Vec<usize> {
     let mut cores_left: usize = nodes.iter().map(|node| node.cores.len()).sum();
     let mut threads_left = threads;
@@ -281,15 +281,15 @@ fn shares(nodes: &[NumaNode], threads: usize) -> Vec<usize> {
     nodes.iter().map(share).collect()
 }
 
-/// Where a search thread stays.
+/// The cores that a search thread is pinned to.
 enum Place {
     Core(usize),
     AnyOf(Vec<usize>),
 }
 
-/// One core for each thread if they come out even. Else the node's cores for all:
-/// with fewer threads the scheduler knows better which cores are free, and
-/// with more no core should have two while another has one.
+/// Gives each thread its own core if the counts match. Otherwise all threads share the node's
+/// cores. With fewer threads, the scheduler knows best which cores are free. With more, fixed
+/// pinning would give some cores two threads and others one.
 fn places(node: &NumaNode, threads: usize) -> Vec<Place> {
     if threads == node.cores.len() {
         return node.cores.iter().map(|&core| Place::Core(core)).collect();
@@ -298,7 +298,7 @@ fn places(node: &NumaNode, threads: usize) -> Vec<Place> {
 }
 
 impl Place {
-    /// Whether the calling thread stays there from now on.
+    /// Pins the calling thread. Returns whether that worked.
     fn bind(&self, counters: &Counters) -> bool {
         let (is_bound, cores) = match self {
             Self::Core(core) => {
@@ -322,14 +322,14 @@ pub(crate) fn own_cores() -> Vec<usize> {
     (0..rustix::thread::CpuSet::MAX_CPU).filter(|&core| set.is_set(core)).collect()
 }
 
-/// Linux keeps nice values by thread, whatever POSIX says.
+/// Unlike POSIX, Linux keeps a nice value per thread.
 pub(crate) fn be_nice(nice: i32) {
     if let Err(error) = setpriority_process(Some(gettid()), nice) {
         tracing::warn!(%error, "a background thread could not lower its priority");
     }
 }
 
-/// The words of a panic, if it has any.
+/// The message of a panic, if it has one.
 pub(crate) fn panic_text(panic: &(dyn Any + Send)) -> &str {
     match (panic.downcast_ref::<&str>(), panic.downcast_ref::<String>()) {
         (Some(text), _) => text,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
-/// More than any machine has: a list up to it is made without harm.
+/// More cores than any machine has, yet few enough to list safely.
 const CORES_MAX: usize = 65_535;
 
 /// The NUMA nodes that the process may run on, each with at least one core.
@@ -27,22 +27,22 @@ pub enum TopologyError {
     /// hwloc did not understand the description or found nothing.
     #[error("hwloc gives no topology for {description:?}: {reason}")]
     Hwloc {
-        /// What was asked for.
+        /// The requested topology.
         description: String,
-        /// What hwloc said.
+        /// The error from hwloc.
         reason: String,
     },
-    /// A list of cores is not one that can be used.
+    /// A list of cores is invalid.
     #[error("{list:?} {reason}")]
     Cores {
         /// The list.
         list: String,
-        /// What is wrong with it.
+        /// Why the list is invalid.
         reason: String,
     },
 }
 
-/// The cores of a list as Linux writes them; none if it is no such list.
+/// Parses a list of cores in Linux's format. Returns `None` if it is malformed.
 fn cores_of(list: &str) -> Option<BTreeSet<usize>> {
     let mut cores = BTreeSet::new();
     for part in list.split(',') {
@@ -57,14 +57,14 @@ fn cores_of(list: &str) -> Option<BTreeSet<usize>> {
 }
 
 impl Topology {
-    /// The machine, cut down to the cores in the process's affinity mask. Where
-    /// hwloc knows nothing, the machine is one node.
+    /// The machine's topology, restricted to the cores in the process's affinity mask. If hwloc
+    /// finds nothing, the machine counts as one node.
     pub fn detect() -> Self {
         let allowed: BTreeSet<usize> = match core_affinity::get_core_ids() {
             Some(cores) => cores.into_iter().map(|core| core.id).collect(),
             None => (0..Self::parallelism()).collect(),
         };
-        // hwloc reads hundreds of files for what does not change: once is enough.
+        // hwloc reads hundreds of files and the result never changes, so do it only once.
         static MACHINE: OnceLock<Result<Vec<NumaNode>, TopologyError>> = OnceLock::new();
         match MACHINE.get_or_init(machine_nodes) {
             Ok(nodes) => Self::restricted(nodes.clone(), allowed),
@@ -75,10 +75,10 @@ impl Topology {
         }
     }
 
-    /// A machine described in hwloc's words, for example `node:2 core:4 pu:1`.
+    /// A topology from an hwloc description, for example `node:2 core:4 pu:1`.
     ///
     /// # Errors
-    /// [`TopologyError::Hwloc`] if hwloc does not understand them.
+    /// [`TopologyError::Hwloc`] if hwloc does not understand the description.
     #[cfg(feature = "numa")]
     pub fn from_synthetic(description: &str) -> Result<Self, TopologyError> {
         let nodes = hwloc::synthetic_nodes(description)?;
@@ -86,10 +86,10 @@ impl Topology {
         Ok(Self::restricted(nodes, all))
     }
 
-    /// The part that is of some cores, named as Linux lists them: `0-3,8`.
+    /// Restricts the topology to some cores, given in Linux's list format: `0-3,8`.
     ///
     /// # Errors
-    /// [`TopologyError::Cores`] if the text is no list, or a core is none of these.
+    /// [`TopologyError::Cores`] if the list is malformed or names a core outside this topology.
     pub fn only(&self, list: &str) -> Result<Self, TopologyError> {
         let refused = |reason: String| TopologyError::Cores { list: list.to_owned(), reason };
         let wanted = cores_of(list).ok_or_else(|| refused("is no list such as 0-3,8".into()))?;
@@ -129,7 +129,7 @@ impl Topology {
         std::thread::available_parallelism().map_or(1, usize::from)
     }
 
-    /// Keeps the allowed cores; those that no node names go to the first one.
+    /// Keeps the allowed cores. Cores that belong to no node go to the first one.
     fn restricted(nodes: Vec<NumaNode>, allowed: BTreeSet<usize>) -> Self {
         let mut homeless = allowed.clone();
         let mut kept: Vec<NumaNode> = Vec::with_capacity(nodes.len());

@@ -1,4 +1,4 @@
-//! Work in units that are best done on one node or another.
+//! Units of work that each prefer a NUMA node.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 /// another node that has none left.
 #[derive(Debug)]
 pub struct Units {
-    /// One for each node, and last those without a home.
+    /// One list per node, then one for the units without a home.
     lists: Vec<List>,
 }
 
@@ -17,11 +17,11 @@ struct List {
 }
 
 impl Units {
-    /// Units from 0 by their homes, for a machine of so many nodes. They are taken in
-    /// this order: the longest should come first.
+    /// Units numbered from 0 with the given homes, for a machine with `nodes` nodes. They are taken
+    /// in this order, so the longest should come first.
     ///
     /// # Panics
-    /// If a home is no node.
+    /// If a home is not a valid node.
     pub fn new(nodes: usize, homes: impl IntoIterator<Item = Option<usize>>) -> Self {
         let mut lists: Vec<_> = (0..=nodes).map(|_| List::default()).collect();
         for (unit, home) in homes.into_iter().enumerate() {
@@ -30,13 +30,13 @@ impl Units {
         Self { lists }
     }
 
-    /// How many there are, taken ones included.
+    /// The number of units, including those already taken.
     pub fn count(&self) -> usize {
         self.lists.iter().map(|list| list.units.len()).sum()
     }
 
-    /// The next one for a thread of a node: of its own, else one without a home, else
-    /// of the nodes behind it.
+    /// The next unit for a thread of a node. Prefers the node's own units, then units without a
+    /// home, then those of the following nodes.
     pub fn take(&self, node: usize) -> Option<usize> {
         let nodes = self.lists.len() - 1;
         let others = (1..nodes).map(|step| (node + step) % nodes);
@@ -49,7 +49,7 @@ impl List {
         if self.taken.load(Ordering::Relaxed) >= self.units.len() {
             return None;
         }
-        // What a unit works on was shared before the list was.
+        // Relaxed is enough: a unit's data was shared before the list was.
         self.units.get(self.taken.fetch_add(1, Ordering::Relaxed)).copied()
     }
 }

@@ -15,8 +15,8 @@ type Job = Box<dyn FnOnce() + Send>;
 /// Dropping it stops it as [`stop`](Self::stop) does.
 pub struct Workers {
     shared: Arc<Shared>,
-    /// Guards the threads' handles, taken by whoever stops the workers. Rank:
-    /// held while joining, and no other lock is.
+    /// Guards the threads' handles. The caller that stops the workers takes them. Rank: held while
+    /// joining, with no other lock.
     threads: Mutex<Vec<JoinHandle<()>>>,
     thread_ids: Vec<ThreadId>,
 }
@@ -24,7 +24,7 @@ pub struct Workers {
 /// Why a job was not taken; it was dropped.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SubmitError {
-    /// As many jobs wait as may.
+    /// The queue has reached its limit of jobs.
     #[error("{limit} jobs wait for the workers `{name}`, which is the limit; retry later")]
     Full {
         /// The workers.
@@ -57,20 +57,20 @@ struct State {
 }
 
 impl Workers {
-    /// Starts `threads` threads named `NAME-0`, `NAME-1`, … in front of which at
-    /// most `queue_max` jobs wait.
+    /// Starts `threads` threads named `NAME-0`, `NAME-1`, … with a queue of at most `queue_max`
+    /// jobs.
     ///
     /// # Errors
-    /// The operating system's, if it gives no thread.
+    /// The operating system's error, if it cannot start a thread.
     ///
     /// # Panics
-    /// If there are to be no threads: nothing would ever run.
+    /// If `threads` is zero, since nothing would ever run.
     pub fn new(name: &str, threads: usize, queue_max: usize) -> std::io::Result<Self> {
         Self::nice(name, 0, threads, queue_max)
     }
 
-    /// [`new`](Self::new) with threads of another priority: the higher the nice value,
-    /// the more they leave to others.
+    /// Like [`new`](Self::new), with another thread priority. A higher nice value means a lower
+    /// priority.
     ///
     /// # Errors
     /// As [`new`](Self::new).
@@ -90,7 +90,7 @@ impl Workers {
         for at in 0..threads {
             let shared = Arc::clone(&shared);
             let builder = thread::Builder::new().name(format!("{name}-{at}"));
-            // On an error the drop of `workers` ends the threads there are.
+            // On an error, dropping `workers` ends the threads started so far.
             let thread = builder.spawn(move || {
                 if nice != 0 {
                     be_nice(nice);
@@ -138,8 +138,8 @@ impl Workers {
         self.shared.state.lock().panics
     }
 
-    /// Takes no more jobs, finishes those queued and joins the threads. Called
-    /// from a job it joins nothing: the job's own thread is among them.
+    /// Stops accepting jobs, finishes the queued ones and joins the threads. A call from a job does
+    /// not join, because it runs on one of these threads.
     pub fn stop(&self) {
         self.shared.state.lock().is_stopping = true;
         self.shared.changed.notify_all();

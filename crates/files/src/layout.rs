@@ -161,7 +161,7 @@ impl Layout {
         spec
     }
 
-    /// Bytes of a row's vectors on their way.
+    /// Bytes of a row's vectors on the wire.
     pub fn vector_bytes(&self) -> usize {
         self.vectors.iter().map(|vector| vector.sent.row_bytes(vector.kind.dim())).sum()
     }

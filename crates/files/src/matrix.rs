@@ -183,7 +183,7 @@ impl<T: Copy> Matrix<T> {
         &self.values[row * self.dim..(row + 1) * self.dim]
     }
 
-    /// Takes so many rows out, which stand evenly among all: files may be in some order.
+    /// Removes and returns `count` rows. They are evenly spaced, because the file may be sorted.
     pub fn take_some(&mut self, count: usize) -> Self {
         let Self { rows, dim, .. } = *self;
         let is_taken = |row: usize| (row + 1) * count / rows > row * count / rows;

@@ -132,7 +132,7 @@ impl Profile {
         self.values.scalar()
     }
 
-    /// The type of ids that the values can be.
+    /// The id type that this column could supply, if any.
     pub(crate) fn id_type(&self) -> Option<IdType> {
         if self.values.are_all(&[Kind::Int, Kind::Whole]) {
             return Some(IdType::Int64);

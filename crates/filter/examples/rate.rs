@@ -1,4 +1,4 @@
-//! How many rows a second a core filters: `cargo run --release --example rate`.
+//! Measures rows filtered per second on one core: `cargo run --release --example rate`.
 
 use arrow_array::builder::{ListBuilder, StringBuilder};
 use arrow_array::{ArrayRef, Float32Array, Float64Array, Int8Array, Int64Array, StringArray};
@@ -91,7 +91,7 @@ fn columns() -> (Schema, Columns) {
     (Schema::new(IdType::Int64, declared).expect("a right schema"), columns)
 }
 
-/// Seconds of processor time of this thread: others on the machine do not count.
+/// This thread's CPU time in seconds, which excludes other load on the machine.
 fn seconds() -> f64 {
     let time = clock_gettime(ClockId::ThreadCPUTime);
     time.tv_sec as f64 + time.tv_nsec as f64 / 1e9

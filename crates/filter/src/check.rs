@@ -1,4 +1,4 @@
-//! Names and types: from a tree to a plan.
+//! Checks names and types, and turns a tree into a plan.
 
 mod compare;
 mod lists;
@@ -71,7 +71,7 @@ impl<'a> Checker<'a> {
         Err(FilterError::new(self.text, span, what))
     }
 
-    /// The plan for where a node is true, or where it is false if `is_negated`.
+    /// The plan that selects rows where a node is true, or where it is false if `is_negated`.
     fn condition(&mut self, node: &'a Node, is_negated: bool) -> Result<Plan, FilterError> {
         let NodeKind::Call(operator, operands) = node.kind() else {
             return self.bare(node, is_negated);
@@ -122,7 +122,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// A value that stands where a condition does: right if it is a bool.
+    /// Checks a value used as a condition. It must be a bool or a JSON value.
     fn bare(&mut self, node: &'a Node, is_negated: bool) -> Result<Plan, FilterError> {
         let operand = self.operand(node)?;
         if !matches!(operand.kind(), Kind::Bool | Kind::Json) {
@@ -246,7 +246,7 @@ impl<'a> Checker<'a> {
         Ok(text_plan(operand, test, is_negated))
     }
 
-    /// Patterns with `_` are regular expressions inside.
+    /// Patterns with `_` count as regular expressions, because they compile to one.
     fn count_like(&mut self, pattern: &str, span: &Span) -> Result<(), FilterError> {
         if pattern.contains('_') { self.count_pattern(span) } else { Ok(()) }
     }

@@ -1,4 +1,4 @@
-//! What evaluating a filter takes, by its kinds of tests.
+//! Estimates a filter's evaluation time from its kinds of tests.
 //!
 //! Measured on one core with short values: `cargo run --release --example rate`. Long
 //! strings and documents take longer.
@@ -6,14 +6,14 @@
 use crate::operand::Operand;
 use crate::plan::{Condition, Leaf, Plan, Set, Test};
 
-/// Picoseconds for a row of a test that an index answers: a bit is copied.
+/// Picoseconds per row for a test that an index answers, which only copies a bit.
 const ANSWERED: u64 = 100;
 
 impl Plan {
     /// Picoseconds that a row takes; `is_answered` says which tests an index answers.
     ///
-    /// Chains take what their parts do: how many rows the first leave to the last is known
-    /// in the end only.
+    /// A chain costs the sum of its parts, because it is not known in advance how many rows reach
+    /// the later ones.
     pub(crate) fn picos(&self, is_answered: &dyn Fn(&Leaf) -> bool) -> u64 {
         match self {
             Self::Constant(_) => 0,

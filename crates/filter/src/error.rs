@@ -1,4 +1,4 @@
-//! What is wrong with a filter, and where in its text.
+//! Filter errors, with their position in the text.
 
 use std::fmt;
 use std::ops::Range;
@@ -6,12 +6,12 @@ use std::ops::Range;
 /// Characters of the text that an error shows.
 const EXCERPT_CHARS_MAX: usize = 76;
 
-/// Bytes of a text that something stands in.
+/// A byte range in a filter's text.
 pub(crate) type Span = Range<usize>;
 
-/// Why a text is no filter of a collection: one sentence, and the place.
+/// Why a text is not a valid filter for a collection: a message and a position.
 ///
-/// It prints as two more lines: the place's line of the text, and carets below it.
+/// The position prints as two more lines: the line of the text, and carets below it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FilterError {
     message: String,
@@ -50,7 +50,7 @@ impl FilterError {
         }
     }
 
-    /// The sentence, without the place.
+    /// The message, without the position.
     pub fn message(&self) -> &str {
         &self.message
     }

@@ -1,8 +1,7 @@
-//! Evaluation: block by block of rows, test by test, each into a bit a row.
+//! Evaluates a filter on blocks of rows, one test at a time. Each test yields one bit per row.
 //!
-//! A chain gives each of its parts the rows that are still undecided, and stops where
-//! there are none. Tests of numbers look at whole blocks without a branch, all others
-//! at the rows that they are given.
+//! A chain passes the undecided rows to each of its parts, and stops when none are left. Numeric
+//! tests process whole blocks without branching. Other tests examine only the rows they are given.
 
 mod arrays;
 mod bits;
@@ -20,7 +19,7 @@ use leaf::LeafTask;
 use std::mem::take;
 use vicinal_types::{Bitmap, Cancel, ScalarType, Stopped};
 
-/// Rows that are looked at between two looks at the deadline.
+/// Rows evaluated between two deadline checks.
 const ROWS_PER_LOOK: usize = 4 * BLOCK_ROWS;
 
 /// The columns of some rows, as Arrow arrays of one length.
@@ -28,25 +27,25 @@ const ROWS_PER_LOOK: usize = 4 * BLOCK_ROWS;
 pub struct Columns {
     row_count: usize,
     arrays: Vec<(ColumnRef, ArrayRef)>,
-    /// Those that have one value in every row, as arrays of that one.
+    /// Columns with the same value in every row, as arrays of length one.
     repeated: Vec<(ColumnRef, ArrayRef)>,
 }
 
-/// What an evaluation knows that had to stop, and with which it goes on later: on the same
-/// rows, of which the same were asked for.
+/// The progress of a stopped evaluation. It can be resumed on the same rows, with the same
+/// selection of rows asked for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Begun {
-    /// Whether they pass, of all rows before the first that was not looked at.
+    /// The result bits of the rows evaluated so far.
     words: Vec<u64>,
 }
 
-/// Why a filter was not evaluated on some rows: not the fault of who wrote it.
+/// Why a valid filter could not be evaluated on some rows.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EvaluateError {
     /// A column that the filter reads is not there.
     #[error("{0} is read by the filter and is not among the columns given")]
     Missing(ColumnRef),
-    /// An array of another type than its column.
+    /// An array's type differs from its column's.
     #[error("{column} has values of type {found}, its type {scalar} is held as another")]
     Type {
         /// The column.
@@ -56,17 +55,17 @@ pub enum EvaluateError {
         /// The array's type.
         found: String,
     },
-    /// An array or a set of rows of another length.
+    /// An array or row set has the wrong length.
     #[error("{what} ranges over {found} rows, the filter is evaluated on {expected}")]
     Rows {
-        /// What it is.
+        /// Names the array or set.
         what: &'static str,
-        /// Its rows.
+        /// Its row count.
         found: usize,
         /// The rows of the columns.
         expected: usize,
     },
-    /// Nobody waits for the answer any more.
+    /// The caller stopped waiting for the answer.
     #[error(transparent)]
     Stopped(#[from] Stopped),
 }
@@ -88,7 +87,7 @@ impl Begun {
 }
 
 impl Columns {
-    /// No columns, of so many rows.
+    /// An empty set of columns for `row_count` rows.
     pub fn new(row_count: usize) -> Self {
         Self { row_count, arrays: Vec::new(), repeated: Vec::new() }
     }
@@ -103,11 +102,11 @@ impl Columns {
         Ok(())
     }
 
-    /// Adds a column that has one value in every row, as an array of that one: however many
-    /// rows there are, it takes no more.
+    /// Adds a column with the same value in every row, given as an array of length one. Its size
+    /// does not depend on the row count.
     ///
     /// # Errors
-    /// [`EvaluateError::Rows`] if the array has another length than 1.
+    /// [`EvaluateError::Rows`] if the array's length is not 1.
     pub fn insert_repeated(
         &mut self,
         column: ColumnRef,
@@ -128,7 +127,7 @@ impl Columns {
         self.repeated.iter().any(|(own, _)| *own == column)
     }
 
-    /// Whether a plan is true, if all that it reads is the same in every row.
+    /// Evaluates a plan just once, if every column it reads is the same in all rows.
     fn answer_once(&self, plan: &Plan) -> Result<Option<bool>, EvaluateError> {
         let mut is_one = !self.repeated.is_empty();
         plan.columns(&mut |column| is_one &= self.is_repeated(column));
@@ -165,7 +164,7 @@ pub(crate) fn evaluate(
     let words = &mut begun.words;
     words.reserve(row_count.div_ceil(64).saturating_sub(words.len()));
     for start in (first_row..row_count).step_by(BLOCK_ROWS) {
-        // Some rows at least, so that whoever goes on gets on.
+        // Always evaluate some rows first, so that each resumption makes progress.
         if start > first_row && start % ROWS_PER_LOOK == 0 {
             cancel.check()?;
         }

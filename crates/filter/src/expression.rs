@@ -30,11 +30,11 @@ impl Expression {
         Ok(Self { text: text.to_owned(), root: parse::parse(text, grammar)? })
     }
 
-    /// Takes a tree; its text is the one that it prints as, which errors point into.
+    /// Wraps a tree. Its printed form becomes the text that errors point into.
     ///
     /// # Errors
-    /// [`FilterError`] if the tree is beyond a limit, an operator has too many or too
-    /// few operands, or a name is none.
+    /// [`FilterError`] if the tree exceeds a limit, an operator has the wrong number of operands,
+    /// or a name is invalid.
     pub fn new(root: Node) -> Result<Self, FilterError> {
         let max = limits::FILTER_DEPTH_MAX;
         if root.height() > max {
@@ -58,7 +58,7 @@ impl Expression {
         &self.root
     }
 
-    /// The names of the columns that it speaks of, as often as it does.
+    /// The names of the columns it refers to, including repeats.
     pub fn column_names(&self) -> Vec<&str> {
         let mut names = Vec::new();
         self.root.visit(&mut |kind| {
@@ -79,7 +79,7 @@ impl Expression {
     }
 }
 
-/// In the one spelling that each tree has.
+/// Prints the tree's canonical form.
 impl fmt::Display for Expression {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut text = String::new();

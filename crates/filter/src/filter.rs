@@ -17,8 +17,8 @@ pub struct Filter {
 }
 
 impl Filter {
-    /// Checks a filter against a schema. `now` is what `now()` is, in microseconds since
-    /// 1970: the time of the command, so that every replica sees the same.
+    /// Checks a filter against a schema. `now` is the value of `now()`, in microseconds since 1970.
+    /// It is the time of the command, so that every replica gets the same result.
     ///
     /// # Errors
     /// [`FilterError`] at the name, operand or parameter that does not fit; also for a
@@ -58,22 +58,21 @@ impl Filter {
         leaves
     }
 
-    /// About how many nanoseconds evaluating it on so many rows takes; `is_answered` says
-    /// which tests an index answers.
+    /// Estimates the nanoseconds needed to evaluate `rows` rows. `is_answered` says which tests an
+    /// index answers.
     pub fn nanos(&self, rows: u64, is_answered: &dyn Fn(&Leaf) -> bool) -> u64 {
         rows.saturating_mul(self.plan.picos(is_answered)) / 1_000
     }
 
     /// The rows that pass.
     ///
-    /// `within` are the rows that are asked for; others do not pass and are looked at
-    /// only where that is cheaper. `index` may answer a leaf: with the rows where its
-    /// test is true, all of them and no others; rows where the column is null are known
-    /// from the column.
+    /// Only rows in `within` can pass. Other rows are examined only where that is cheaper than
+    /// skipping them. `index` may answer a leaf by returning exactly the rows where its test is
+    /// true. Nulls are taken from the column.
     ///
     /// # Errors
-    /// [`EvaluateError`] if a column is missing or is not as the schema says, or a set
-    /// ranges over another number of rows.
+    /// [`EvaluateError`] if a column is missing or does not match the schema, or if a set has the
+    /// wrong number of rows.
     pub fn evaluate(
         &self,
         columns: &Columns,
@@ -83,11 +82,12 @@ impl Filter {
         self.evaluate_until((&Cancel::never(), &mut Begun::default()), columns, within, index)
     }
 
-    /// [`evaluate`](Self::evaluate) for somebody who may stop waiting: what is known then is
-    /// in `begun`, and who gives that again goes on from there.
+    /// A cancellable [`evaluate`](Self::evaluate). If it is stopped, `begun` holds the progress.
+    /// Pass it again to resume.
     ///
     /// # Errors
-    /// Those of [`evaluate`](Self::evaluate), and [`EvaluateError::Stopped`] soon after he did.
+    /// The errors of [`evaluate`](Self::evaluate), and [`EvaluateError::Stopped`] soon after
+    /// cancellation.
     pub fn evaluate_until(
         &self,
         (cancel, begun): (&Cancel, &mut Begun),

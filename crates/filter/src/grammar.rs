@@ -1,4 +1,4 @@
-//! How strongly operators bind, and which words are no names.
+//! Operator precedence and reserved words.
 
 use crate::tree::Operator;
 
@@ -54,7 +54,7 @@ pub(crate) fn precedence(operator: Operator) -> Precedence {
     }
 }
 
-/// Words that are no names without backticks.
+/// Words that need backticks to be used as names.
 pub(crate) const KEYWORDS: [&str; 13] = [
     "and", "or", "not", "in", "between", "like", "escape", "regex", "matches", "is", "null",
     "true", "false",
@@ -65,12 +65,12 @@ pub(crate) fn is_reserved(name: &str) -> bool {
     keyword(name).is_some()
 }
 
-/// The keyword that a word is, in any case.
+/// Matches a word against the keywords, ignoring case.
 pub(crate) fn keyword(word: &str) -> Option<&'static str> {
     KEYWORDS.into_iter().find(|keyword| keyword.eq_ignore_ascii_case(word))
 }
 
-/// The operator that a keyword between two operands is.
+/// The operator for an infix keyword.
 pub(crate) fn infix_operator(keyword: &str) -> Option<Operator> {
     match keyword {
         "in" => Some(Operator::In),

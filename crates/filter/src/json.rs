@@ -1,4 +1,4 @@
-//! Values within JSON documents: only what lies on the path is looked at.
+//! Finds values in JSON documents, examining only the parts on the path.
 
 use serde::Deserializer;
 use serde::de::{DeserializeSeed, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
@@ -6,8 +6,8 @@ use std::borrow::Cow;
 use std::fmt;
 use vicinal_types::limits;
 
-/// Where a value is in a document: `$.name`, `$[0]`, `$["any name"]` and what follows
-/// from them.
+/// The location of a value in a document: `$.name`, `$[0]`, `$["any name"]`, or a chain of such
+/// steps.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Path {
     steps: Vec<Step>,
@@ -19,11 +19,10 @@ enum Step {
     Index(usize),
 }
 
-/// What stands there. A number is an int if it is written without point and exponent
-/// and has 64 bits.
+/// The value at a path. A number is an int if it has no point or exponent and fits in 64 bits.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Found<'a> {
-    /// `null`, nothing, or no JSON at all.
+    /// `null`, a missing value, or invalid JSON.
     Null,
     Bool(bool),
     Int(i64),
@@ -45,7 +44,7 @@ impl Path {
     /// Reads a path.
     ///
     /// # Errors
-    /// The sentence that says what is wrong with it.
+    /// A message that explains why the path is invalid.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let Some(mut rest) = text.strip_prefix('$') else {
             return Err("a path into json begins with `$`, as in '$.name[0]'".to_owned());
@@ -63,7 +62,7 @@ impl Path {
         Ok(Self { steps })
     }
 
-    /// What stands there in a document.
+    /// The value at this path in a document.
     pub(crate) fn find<'a>(&self, document: &'a str, items: Items) -> Found<'a> {
         let mut deserializer = serde_json::Deserializer::from_str(document);
         let seek = Seek { steps: &self.steps, items };
@@ -97,7 +96,7 @@ fn next_step(path: &str) -> Result<(Step, &str), String> {
     Ok((Step::Index(index), &rest[end + 1..]))
 }
 
-/// Goes the rest of a path.
+/// Follows the remaining steps of a path.
 #[derive(Clone, Copy)]
 struct Seek<'p> {
     steps: &'p [Step],
@@ -173,7 +172,7 @@ impl<'de> Visitor<'de> for Seek<'_> {
         Ok(found)
     }
 
-    /// Of names that come twice the last one counts, as in other readers.
+    /// For duplicate keys the last one wins, as in other parsers.
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Found<'de>, A::Error> {
         let (key, steps) = match self.steps.split_first() {
             Some((Step::Key(key), steps)) => (Some(key.as_str()), steps),
@@ -200,7 +199,7 @@ impl Seek<'_> {
         loop {
             let more = match self.items {
                 Items::Counted => items.next_element::<IgnoredAny>()?.map(|_| ()),
-                // What is within the items is not asked for: one level, whatever comes.
+                // Read only one level: the contents of nested items are never needed.
                 Items::Read => {
                     let inner = Seek { steps: &[], items: Items::Counted };
                     items.next_element_seed(inner)?.map(|item| read.push(item))
@@ -214,7 +213,7 @@ impl Seek<'_> {
     }
 }
 
-/// Whether a key is the one.
+/// Tests whether a key is the wanted one.
 struct IsKey<'p>(Option<&'p str>);
 
 impl<'de> DeserializeSeed<'de> for IsKey<'_> {

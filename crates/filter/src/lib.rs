@@ -5,11 +5,12 @@
 //!     and json_get(meta, "$.a") is not null and created > now() - interval '7 days'
 //! ```
 //!
-//! It is not a query language: it says which rows, not in which order and which columns
-//! of them. It knows nothing of files, threads and clocks.
+//! A filter only selects rows; it does not sort them or choose columns. The crate knows nothing of
+//! files, threads or clocks.
 //!
 //! # Grammar
-//! Weakest first; keywords and functions in any case, names of columns as declared.
+//! Lowest precedence first. Keywords and functions ignore case, but column names must be spelled as
+//! declared.
 //!
 //! | | |
 //! |---|---|
@@ -34,8 +35,8 @@
 //! | `interval'1 day 2 hours'` | weeks to microseconds; months have no fixed length |
 //! | `{name}` | a value given with the filter, never read as text |
 //!
-//! A column's name is letters, digits, `_` and `.`; any other, and one that is a keyword,
-//! stands in backticks. `id` is the primary id.
+//! A plain column name consists of letters, digits, `_` and `.`. Other names, and names that are
+//! keywords, need backticks. `id` is the primary id.
 //!
 //! # What it means
 //! * **Unknown.** Logic has three values, as in SQL: comparing with null is unknown,

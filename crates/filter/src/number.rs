@@ -1,10 +1,10 @@
-//! Integers and floats compared as the numbers they are.
+//! Exact comparisons between integers and floats.
 //!
 //! Nothing here rounds an integer to a float to compare it: 2⁵³ + 1 is not 2⁵³.
 
 use std::cmp::Ordering;
 
-/// How values are compared; the other comparisons are these, swapped or negated.
+/// The basic comparisons. The others are derived by swapping or negating.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Comparison {
     Equal,
@@ -13,7 +13,7 @@ pub(crate) enum Comparison {
 }
 
 impl Comparison {
-    /// Whether it holds between values that stand so.
+    /// Whether the comparison holds for this ordering.
     pub(crate) fn holds(self, ordering: Ordering) -> bool {
         match self {
             Self::Equal => ordering.is_eq(),
@@ -33,7 +33,7 @@ pub(crate) enum Side {
 /// 2⁶³, the first float above every integer.
 const ABOVE_INTS: f64 = 9_223_372_036_854_775_808.0;
 
-/// How an integer stands to a finite float.
+/// Compares an integer with a finite float.
 pub(crate) fn compare(int: i64, float: f64) -> Ordering {
     if float >= ABOVE_INTS {
         return Ordering::Less;
@@ -46,13 +46,13 @@ pub(crate) fn compare(int: i64, float: f64) -> Ordering {
     int.cmp(&to_int(floor)).then(has_rest)
 }
 
-/// The integer that a float is, if it is one of 64 bits.
+/// The float as a 64-bit integer, if that is exact.
 pub(crate) fn exact_int(float: f64) -> Option<i64> {
     let is_int = float.trunc() == float && (-ABOVE_INTS..ABOVE_INTS).contains(&float);
     is_int.then(|| to_int(float))
 }
 
-/// The float that an integer is, if there is one.
+/// The integer as a float, if that is exact.
 pub(crate) fn exact_float(int: i64) -> Option<f64> {
     let float = nearest_float(int);
     compare(int, float).is_eq().then_some(float)
@@ -63,20 +63,19 @@ fn to_int(float: f64) -> i64 {
     float as i64
 }
 
-/// The float that arithmetic takes for an integer.
+/// Converts an integer for float arithmetic.
 pub(crate) fn nearest_float(int: i64) -> f64 {
     int as f64
 }
 
-/// The float of 32 bits that a column stores for a constant; the constant itself where
-/// it is beyond them.
+/// Rounds a constant as a 32-bit float column would. A constant beyond that range is unchanged.
 #[expect(clippy::cast_possible_truncation, reason = "rounding is what a 32-bit column does")]
 pub(crate) fn stored_f32(float: f64) -> f64 {
     let stored = float as f32;
     if stored.is_finite() { f64::from(stored) } else { float }
 }
 
-/// The integers that stand so to an integer: the least and the greatest.
+/// The inclusive range of integers that satisfy the comparison with an integer constant.
 pub(crate) fn ints_to_int(comparison: Comparison, side: Side, constant: i64) -> (i64, i64) {
     let none = (i64::MAX, i64::MIN);
     match (comparison, side) {
@@ -94,7 +93,7 @@ pub(crate) fn ints_to_int(comparison: Comparison, side: Side, constant: i64) -> 
     }
 }
 
-/// The integers that stand so to a finite float.
+/// The range of integers that satisfy the comparison with a finite float.
 pub(crate) fn ints_to_float(comparison: Comparison, side: Side, constant: f64) -> (i64, i64) {
     let none = (i64::MAX, i64::MIN);
     if let Some(int) = exact_int(constant) {
@@ -113,7 +112,7 @@ pub(crate) fn ints_to_float(comparison: Comparison, side: Side, constant: f64) -
     }
 }
 
-/// The floats that stand so to a finite float.
+/// The range of floats that satisfy the comparison with a finite float.
 pub(crate) fn floats_to_float(comparison: Comparison, side: Side, constant: f64) -> (f64, f64) {
     match (comparison, side) {
         (Comparison::Equal, _) => (constant, constant),
@@ -124,7 +123,7 @@ pub(crate) fn floats_to_float(comparison: Comparison, side: Side, constant: f64)
     }
 }
 
-/// The floats that stand so to an integer.
+/// The range of floats that satisfy the comparison with an integer.
 pub(crate) fn floats_to_int(comparison: Comparison, side: Side, constant: i64) -> (f64, f64) {
     if let Some(float) = exact_float(constant) {
         return floats_to_float(comparison, side, float);

@@ -1,4 +1,4 @@
-//! What is compared: constants, columns, and what is computed of them.
+//! Operands of comparisons: constants, columns and computed values.
 
 use crate::json::Path;
 use crate::number;
@@ -6,7 +6,7 @@ use crate::time::TimeUnit;
 use crate::value::Value;
 use vicinal_types::{ColumnId, ScalarType};
 
-/// What a test reads of a row.
+/// The column that a test reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum ColumnRef {
     /// The primary id.
@@ -15,7 +15,7 @@ pub enum ColumnRef {
     Column(ColumnId),
 }
 
-/// What is compared, of one row.
+/// An operand, which has one value per row.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Operand {
     Constant(Value),
@@ -55,20 +55,19 @@ pub(crate) enum Arithmetic {
 }
 
 impl Arithmetic {
-    /// On integers: rounds toward zero; none for what 64 bits do not hold and for a
-    /// division by zero.
+    /// Integer arithmetic, rounding toward zero. `None` on 64-bit overflow or division by zero.
     pub(crate) fn ints(self, left: i64, right: i64) -> Option<i64> {
         match self {
             Self::Add => left.checked_add(right),
             Self::Subtract => left.checked_sub(right),
             Self::Multiply => left.checked_mul(right),
             Self::Divide => left.checked_div(right),
-            // The least integer % -1 is 0, whatever the division does.
+            // The smallest integer % -1 is 0, although the division overflows.
             Self::Remainder => (right != 0).then(|| left.wrapping_rem(right)),
         }
     }
 
-    /// On floats: none for what is not finite.
+    /// Float arithmetic. `None` if the result is not finite.
     pub(crate) fn floats(self, left: f64, right: f64) -> Option<f64> {
         let result = match self {
             Self::Add => left + right,
@@ -115,7 +114,7 @@ impl Kind {
         }
     }
 
-    /// What it is, for messages.
+    /// The type's name, for messages.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Bool => "a bool",
@@ -130,7 +129,7 @@ impl Kind {
         }
     }
 
-    /// A value of this type that is an integer inside.
+    /// Wraps an integer as a value of this type.
     fn of_int(self, value: i64) -> Value {
         match self {
             Self::Timestamp => Value::Timestamp(value),
@@ -154,7 +153,7 @@ pub(crate) fn int_inside(value: &Value) -> Option<i64> {
     }
 }
 
-/// The number as arithmetic on floats takes it.
+/// The number converted for float arithmetic.
 fn float_inside(value: &Value) -> Option<f64> {
     match value {
         Value::Float(value) => Some(*value),
@@ -187,7 +186,8 @@ impl Operand {
         }
     }
 
-    /// Arithmetic of that result, computed now if both operands are constants.
+    /// An arithmetic operand with result type `kind`. It is computed now if both operands are
+    /// constants.
     pub(crate) fn arithmetic(operator: Arithmetic, kind: Kind, left: Self, right: Self) -> Self {
         match (&left, &right) {
             (Self::Constant(a), Self::Constant(b)) => {

@@ -1,7 +1,7 @@
 //! From tokens to a tree, with two stacks and no recursion.
 //!
-//! Operands that are complete wait on one stack, operators and brackets that are not
-//! on the other. An operator completes those before it that bind at least as strongly.
+//! One stack holds complete operands, the other incomplete operators and brackets. A new operator
+//! completes the earlier ones that bind at least as strongly.
 
 use crate::error::{FilterError, Span, suggestion};
 use crate::grammar::{KEYWORDS, Precedence, infix_operator, keyword, precedence};
@@ -11,7 +11,7 @@ use crate::tree::{FUNCTIONS, Grammar, Node, NodeKind, Operator};
 use crate::value::Value;
 use vicinal_types::limits;
 
-/// Reads a filter of a grammar.
+/// Parses a filter with the given grammar.
 ///
 /// # Errors
 /// At the token that does not fit.
@@ -39,19 +39,19 @@ fn first(text: &str) -> Result<Node, FilterError> {
     }
 }
 
-/// What is to be read.
+/// The kind of token that the parser expects next.
 enum Next {
     Operand,
     Operator,
     Done(Node),
 }
 
-/// What is not complete yet.
+/// An incomplete operator or bracket.
 struct Pending {
     kind: Kind,
     /// How many operands an operator has or is about to have.
     count: usize,
-    /// Whether there is a `not` in its middle.
+    /// Whether the operator has an infix `not`.
     is_negated: bool,
     span: Span,
 }
@@ -62,7 +62,7 @@ enum Kind {
     Operator(Operator),
     /// A parenthesis around one operand.
     Group,
-    /// What is between these brackets, from this place of the operands on.
+    /// A bracketed list of operands, which start at index `first` of the operand stack.
     Call { operator: Operator, first: usize, close: &'static str },
 }
 
@@ -72,12 +72,12 @@ struct Parser<'a> {
     at: usize,
     operands: Vec<Node>,
     pending: Vec<Pending>,
-    /// Brackets and prefixes among the pending: what bounds their number.
+    /// The number of pending brackets and prefix operators. Limiting it bounds the stack.
     open: usize,
 }
 
 impl<'a> Parser<'a> {
-    /// The next token; at the end again and again `End`.
+    /// The next token. Keeps returning `End` at the end.
     fn next(&mut self) -> (Token<'a>, Span) {
         let last = self.tokens.len() - 1;
         let at = self.at.min(last);
@@ -129,7 +129,7 @@ impl<'a> Parser<'a> {
         Some(popped)
     }
 
-    /// Reads where a value is expected; says whether one still is.
+    /// Reads a token where a value is expected. Returns whether a value is still expected.
     fn operand(&mut self) -> Result<bool, FilterError> {
         let (token, span) = self.next();
         match token {
@@ -387,7 +387,8 @@ impl<'a> Parser<'a> {
         Ok(Next::Operand)
     }
 
-    /// Completes what binds stronger than a comparison; refuses a second one.
+    /// Completes operators that bind more strongly than a comparison, and rejects chained
+    /// comparisons.
     fn comparison(&mut self, span: &Span) -> Result<(), FilterError> {
         self.complete(Precedence::Sum)?;
         if self.binding() == Some(Precedence::Comparison) {

@@ -21,7 +21,7 @@ impl Regex {
     /// Compiles a pattern.
     ///
     /// # Errors
-    /// The sentence that says what is wrong with it.
+    /// A message that explains why the pattern is invalid.
     pub(crate) fn new(pattern: &str) -> Result<Self, String> {
         let max = limits::FILTER_PATTERN_BYTES_MAX;
         let compiled = bytes::RegexBuilder::new(pattern)
@@ -36,7 +36,7 @@ impl Regex {
             }
             Err(error) => {
                 let text = error.to_string();
-                // The library draws the place over several lines; its last line says why.
+                // The library's error spans several lines. The last one gives the reason.
                 let why = text.lines().last().unwrap_or_default();
                 let why = why.trim_start_matches("error: ");
                 Err(format!("the pattern is no regular expression: {why}"))
@@ -44,18 +44,18 @@ impl Regex {
         }
     }
 
-    /// How it is spelled.
+    /// The pattern's source text.
     pub fn pattern(&self) -> &str {
         &self.pattern
     }
 
-    /// Whether it finds something in a text.
+    /// Whether it matches anywhere in a text.
     pub fn is_match(&self, text: &[u8]) -> bool {
         self.compiled.is_match(text)
     }
 }
 
-/// The pattern of a `like`: strings that follow each other, with anything between them.
+/// A `like` pattern: a sequence of literal strings with wildcards between them.
 #[derive(Clone, Debug)]
 pub struct Like {
     prefix: String,
@@ -66,9 +66,9 @@ pub struct Like {
 
 #[derive(Clone, Debug)]
 enum Search {
-    /// For each string of the middle.
+    /// One finder for each middle string.
     Finders(Vec<Finder<'static>>),
-    /// With `_` somewhere.
+    /// For patterns that contain `_`.
     Regex(Regex),
 }
 
@@ -83,7 +83,7 @@ impl PartialEq for Like {
     }
 }
 
-/// What a pattern asks for.
+/// The kind of match that a pattern needs.
 pub(crate) enum LikeShape {
     /// No wildcard: the whole string.
     Whole(String),
@@ -103,11 +103,11 @@ enum Part {
 }
 
 impl Like {
-    /// Reads a pattern: `%` is any text, `_` any character, `escape` takes the meaning
-    /// from what follows it.
+    /// Parses a pattern. `%` matches any text and `_` any character. `escape` makes the next
+    /// character literal.
     ///
     /// # Errors
-    /// The sentence that says what is wrong with it.
+    /// A message that explains why the pattern is invalid.
     pub(crate) fn shape(pattern: &str, escape: char) -> Result<LikeShape, String> {
         let mut parts = parts(pattern, escape)?;
         if let [] | [Part::Literal(_)] = parts[..] {
@@ -145,7 +145,7 @@ impl Like {
         }))
     }
 
-    /// A pattern with `_`, which a regular expression answers.
+    /// Compiles a pattern with `_` to a regular expression.
     fn with_single(parts: &[Part]) -> Result<Self, String> {
         let mut pattern = String::from(r"(?s)\A");
         for part in parts {
@@ -170,22 +170,22 @@ impl Like {
         })
     }
 
-    /// What a string that is like this begins with; may be empty.
+    /// The prefix of every matching string; may be empty.
     pub fn prefix(&self) -> &str {
         &self.prefix
     }
 
-    /// What it contains behind its prefix, in this order.
+    /// The strings that a match contains after its prefix, in order.
     pub fn middle(&self) -> &[String] {
         &self.middle
     }
 
-    /// What it ends with; may be empty.
+    /// The suffix of every matching string; may be empty.
     pub fn suffix(&self) -> &str {
         &self.suffix
     }
 
-    /// The search for the one string that a text must contain, if that is all.
+    /// The substring finder, if the pattern requires only one substring.
     pub(crate) fn only_contains(&self) -> Option<&Finder<'static>> {
         match &self.search {
             Search::Finders(finders) if self.prefix.is_empty() && self.suffix.is_empty() => {
@@ -199,7 +199,7 @@ impl Like {
         }
     }
 
-    /// Whether a text is like this.
+    /// Whether a text matches.
     pub fn is_match(&self, text: &[u8]) -> bool {
         let finders = match &self.search {
             Search::Regex(regex) => return regex.is_match(text),
@@ -217,7 +217,7 @@ impl Like {
     }
 }
 
-/// Cuts a pattern at its wildcards; neighbouring `%` are one.
+/// Splits a pattern at its wildcards. Adjacent `%` are merged.
 fn parts(pattern: &str, escape: char) -> Result<Vec<Part>, String> {
     let mut parts = Vec::new();
     let mut literal = String::new();

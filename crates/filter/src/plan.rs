@@ -1,10 +1,10 @@
-//! A filter in the form that is evaluated: tests of single columns where that is
-//! possible, other conditions where not, `and` and `or` above them, no `not`.
+//! A filter in the form that is evaluated: a tree of `and` and `or`, without `not`. Its leaves are
+//! tests of single columns where possible, and general conditions otherwise.
 //!
-//! SQL's logic has three values. A row passes only if the filter is true, so what is
-//! needed of a condition is where it is true, or, below a `not`, where it is false;
-//! `not (a and b)` is true where `a` is false or `b` is. So each `not` moves down to
-//! the tests, and everything above them has two values.
+//! SQL's logic has three values, but a row passes only if the filter is true. It is therefore
+//! enough to know where a condition is true or, below a `not`, where it is false. For example,
+//! `not (a and b)` is true where `a` or `b` is false. Each `not` is pushed down to the tests, and
+//! everything above them has two values.
 
 use crate::number::Comparison;
 use crate::operand::{ColumnRef, Operand};
@@ -12,13 +12,13 @@ use crate::pattern::{Like, Regex};
 use std::ops::Bound;
 use vicinal_types::ScalarType;
 
-/// A test of one column against constants: what an index of the column can answer.
+/// A test of one column against constants. An index of the column can answer it.
 ///
-/// It is true or false where the column has a value and unknown where it is null,
-/// but for [`Test::IsNull`].
+/// It is true or false where the column has a value. Where the column is null it is unknown, except
+/// for [`Test::IsNull`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Leaf {
-    /// What is tested.
+    /// The tested column.
     pub column: ColumnRef,
     /// The type of its values; `id` is an int64 or a string.
     pub scalar: ScalarType,
@@ -30,54 +30,54 @@ pub struct Leaf {
 /// floats of both widths are floats.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Test {
-    /// It is null.
+    /// The value is null.
     IsNull,
-    /// It is one of these.
+    /// The value is in this set.
     In(Set),
-    /// It is not below `min` and not above `max`; never empty.
+    /// The value is between `min` and `max`, inclusive. The range is never empty.
     IntRange {
-        /// The least.
+        /// The lower bound.
         min: i64,
-        /// The greatest.
+        /// The upper bound.
         max: i64,
     },
-    /// It is not below `min` and not above `max`; infinite where there is no such
-    /// bound, never empty.
+    /// The value is between `min` and `max`, inclusive. A missing bound is infinite. The range is
+    /// never empty.
     FloatRange {
-        /// The least.
+        /// The lower bound.
         min: f64,
-        /// The greatest.
+        /// The upper bound.
         max: f64,
     },
-    /// It is within these bounds, by bytes.
+    /// The string is within these bounds, compared by bytes.
     TextRange {
         /// Where the range begins.
         min: Bound<String>,
-        /// Where it ends.
+        /// Where the range ends.
         max: Bound<String>,
     },
-    /// It begins with this.
+    /// The string begins with this prefix.
     Prefix(String),
-    /// It is like a pattern that is neither a whole string nor a prefix.
+    /// The string matches a `like` pattern that is neither a whole string nor a prefix.
     Like(Like),
-    /// A regular expression finds something in it.
+    /// The regular expression matches somewhere in the string.
     Matches(Regex),
-    /// Any item of the array is one of these.
+    /// The array contains at least one member of this set.
     ContainsAny(Set),
-    /// Each of these is an item of the array.
+    /// The array contains every member of this set.
     ContainsAll(Set),
 }
 
-/// Different constants of one type, ascending.
+/// Distinct constants of one type, ascending.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Set {
-    /// Of a column of bools.
+    /// For a bool column.
     Bools(Vec<bool>),
-    /// Of a column of integers or timestamps.
+    /// For an integer or timestamp column.
     Ints(Vec<i64>),
-    /// Of a column of floats.
+    /// For a float column.
     Floats(Vec<f64>),
-    /// Of a column of strings.
+    /// For a string column.
     Texts(Vec<String>),
 }
 
@@ -103,16 +103,16 @@ impl Set {
 pub(crate) enum Condition {
     Compare(Comparison, Operand, Operand),
     In(Operand, Constants),
-    /// A test of strings, of a string within JSON.
+    /// A string test on a value within JSON.
     Text(Operand, Test),
     IsNull(Operand),
-    /// Of a JSON array.
+    /// A test of a JSON array.
     ContainsAny(Operand, Constants),
     ContainsAll(Operand, Constants),
 }
 
-/// Constants of several types, each list ascending and without doubles. A number that
-/// is an integer is among the ints.
+/// Constants of several types. Each list is ascending and has no duplicates. Whole numbers are
+/// stored among the ints.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Constants {
     pub(crate) bools: Vec<bool>,
@@ -121,7 +121,8 @@ pub(crate) struct Constants {
     pub(crate) texts: Vec<String>,
 }
 
-/// What is evaluated. `is_negated`: where the test is false, not where it is unknown.
+/// The tree that is evaluated. `is_negated` selects rows where a test is false, but not where it is
+/// unknown.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Plan {
     /// All rows or none.
@@ -139,8 +140,8 @@ pub(crate) enum Plan {
 }
 
 impl Plan {
-    /// Where all are true, or any is: without constants, without chains of its own
-    /// kind, ranges of one column made one.
+    /// Builds an `and` or `or` of plans. Folds constants, flattens nested chains of the same kind,
+    /// and merges ranges on one column.
     pub(crate) fn chain(plans: Vec<Self>, is_and: bool) -> Self {
         let mut kept: Vec<Self> = Vec::with_capacity(plans.len());
         for plan in plans {
@@ -166,7 +167,7 @@ impl Plan {
         }
     }
 
-    /// A range that does not hold, as the range that does, if it is open at one end.
+    /// Rewrites a negated range as its complement, if it is unbounded at one end.
     fn complemented(mut self) -> Self {
         let Self::Leaf { leaf, is_negated } = &mut self else { return self };
         if !*is_negated {
@@ -210,14 +211,14 @@ impl Plan {
     }
 }
 
-/// Adds a plan to a chain, or narrows a range that is there. Both ranges hold in an
-/// `and` where they overlap; both fail to hold in an `or` likewise, negated.
+/// Adds a plan to a chain, or narrows an existing range. An `and` of two ranges is their overlap.
+/// An `or` of two negated ranges is their negated overlap.
 fn meet(kept: &mut Vec<Plan>, plan: Plan, is_and: bool) {
     let plan = if is_and { plan.complemented() } else { plan };
     if let Plan::Leaf { leaf, is_negated } = &plan
         && *is_negated != is_and
     {
-        // Only the last few: chains may be long, and bounds stand side by side.
+        // Check only the last few: chains may be long, and related bounds are usually adjacent.
         for other in kept.iter_mut().rev().take(8) {
             if let Plan::Leaf { leaf: there, is_negated: there_negated } = other
                 && there_negated == is_negated
@@ -266,8 +267,7 @@ impl Test {
 }
 
 impl Plan {
-    /// With what is cheap in front of what is not, so that the latter looks at the rows
-    /// only that the former left.
+    /// Puts cheap tests first, so that expensive ones see only the remaining rows.
     pub(crate) fn ordered(self) -> Self {
         let sort = |plans: Vec<Self>| {
             let mut plans: Vec<Self> = plans.into_iter().map(Self::ordered).collect();

@@ -1,4 +1,4 @@
-//! The one spelling that a tree has; reading it gives the tree again.
+//! Prints a tree in its canonical form, which parses back to the same tree.
 
 use crate::grammar::{Precedence, is_reserved, precedence};
 use crate::token::is_word_start;
@@ -6,7 +6,7 @@ use crate::tree::{FUNCTIONS, Node, NodeKind, Operator};
 use crate::value::Value;
 use std::fmt::Write;
 
-/// Appends the spelling of a tree.
+/// Appends the text of a tree.
 pub(crate) fn print(node: &Node, out: &mut String) {
     at_least(node, Precedence::Or, out);
 }
@@ -32,7 +32,7 @@ fn binding(node: &Node) -> Precedence {
     }
 }
 
-/// The operand of a `not` that is written in its middle: `a not in b`.
+/// The operand of a `not` that is written infix, as in `a not in b`.
 fn negated_infix(operands: &[Node]) -> Option<(Operator, &[Node])> {
     let NodeKind::Call(operator, inner) = operands.first()?.kind() else { return None };
     let is_infix = matches!(

@@ -3,7 +3,7 @@
 use crate::expression::Expression;
 use crate::value::Parameters;
 
-/// Which rows: a condition as it was written, and the values of its parameters.
+/// A row filter: a condition as it was written, and the values of its parameters.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RowFilter {
     /// The condition.
@@ -18,7 +18,7 @@ impl RowFilter {
         Self { expression, parameters: Parameters::new() }
     }
 
-    /// A text that filters have in common which say the same.
+    /// A key that is equal for filters with the same expression and parameters.
     pub fn key(&self) -> String {
         let values = self.parameters.iter().map(|(name, value)| format!("\n{name} = {value}"));
         let mut values: Vec<_> = values.collect();

@@ -39,7 +39,7 @@ const SHORT: [(&str, &str); 10] = [
     ("us", "microseconds"),
 ];
 
-/// What `date_trunc` cuts to.
+/// The unit that `date_trunc` truncates to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TimeUnit {
     /// A second.
@@ -73,8 +73,8 @@ impl TimeUnit {
         ("year", Self::Year),
     ];
 
-    /// The last moment up to `micros` at which a unit began; weeks begin on Monday.
-    /// None if 64 bits do not hold it.
+    /// Truncates `micros` to the start of its unit. Weeks begin on Monday. `None` if the result
+    /// overflows 64 bits.
     pub fn truncate(self, micros: i64) -> Option<i64> {
         let day = micros.div_euclid(DAY);
         match self {
@@ -163,9 +163,9 @@ pub fn parse_timestamp_in(text: &str, order: Option<DateOrder>) -> Result<i64, T
     })
 }
 
-/// A timestamp from `2026-01-31`, or that with `T12:00`, `T12:00:00` or up to six
-/// digits of a second's fraction, and `Z` (the default) or an offset such as
-/// `+02:00`; a space may stand for the `T`.
+/// Parses a timestamp. The date `2026-01-31` may be followed by `T12:00` or `T12:00:00`, with up to
+/// six fractional digits. The zone is `Z` (the default) or an offset such as `+02:00`. A space may
+/// replace the `T`.
 fn parse_iso(text: &str) -> Result<i64, &'static str> {
     const SHAPE: &str = "a timestamp is written 2026-01-31, 2026-01-31T12:00:00Z or \
                          2026-01-31T12:00:00.5+02:00";
@@ -219,7 +219,7 @@ impl Reader<'_> {
         Some(self)
     }
 
-    /// Microseconds of what stands behind a point, if there is one.
+    /// Reads the fraction after a decimal point, if any, as microseconds.
     fn fraction(&mut self) -> Option<i64> {
         let Some(rest) = self.rest.strip_prefix('.') else { return Some(0) };
         let len = rest.bytes().take_while(u8::is_ascii_digit).count();
@@ -256,7 +256,7 @@ pub(crate) fn print_interval(micros: i64) -> String {
 /// An interval from one or more of `7 days`, `-1 hour 30 minutes`, `500ms`.
 ///
 /// # Errors
-/// The sentence that says what is wrong.
+/// A message that explains why the text is invalid.
 pub(crate) fn parse_interval(text: &str) -> Result<i64, &'static str> {
     let mut rest = text.trim();
     let mut sum = 0_i64;

@@ -1,9 +1,9 @@
-//! A text as words, values and symbols.
+//! Splits a text into words, values and symbols.
 
 use crate::error::{FilterError, Span};
 use vicinal_types::limits;
 
-/// The smallest part of a filter's text that means something.
+/// A token of a filter's text.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Token<'a> {
     /// A name, keyword or function.
@@ -18,10 +18,10 @@ pub(crate) enum Token<'a> {
     Float(f64),
     /// The name between braces.
     Parameter(&'a str),
-    /// An operator, bracket or comma; `==`, `<>`, `&&`, `||` and `!` in their
-    /// other spelling.
+    /// An operator, bracket or comma. `==`, `<>`, `&&`, `||` and `!` are normalized to their other
+    /// spelling.
     Symbol(&'static str),
-    /// Behind everything else.
+    /// The end of the text.
     End,
 }
 
@@ -141,7 +141,7 @@ impl<'a> Lexer<'a> {
         self.fail(start, format!("{first:?} means nothing here; strings stand in quotes"))
     }
 
-    /// What stands between the character here and `close`.
+    /// Reads the text between the current character and `close`.
     fn enclosed(&mut self, close: char, what: &str) -> Result<&'a str, FilterError> {
         let start = self.at;
         let inner = &self.rest()[1..];
@@ -200,7 +200,7 @@ impl<'a> Lexer<'a> {
             match c {
                 '\\' => self.escape(&mut content)?,
                 _ if c != quote => content.push(c),
-                // A doubled quote is one, as in SQL.
+                // A doubled quote stands for one quote, as in SQL.
                 _ if self.rest().starts_with(quote) => {
                     self.at += 1;
                     content.push(quote);
@@ -211,7 +211,7 @@ impl<'a> Lexer<'a> {
         self.fail(start, format!("the string is not closed with {quote}"))
     }
 
-    /// What stands behind a backslash.
+    /// Reads the escape sequence after a backslash.
     fn escape(&mut self, content: &mut String) -> Result<(), FilterError> {
         let start = self.at - 1;
         let Some(c) = self.rest().chars().next() else { return Ok(()) };
@@ -304,7 +304,7 @@ pub(crate) fn is_parameter_name(name: &str) -> bool {
     name.starts_with(is_word_start) && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
-/// Whether a name can start with this without backticks.
+/// Whether a name without backticks can start with this character.
 pub(crate) fn is_word_start(c: char) -> bool {
     c.is_ascii_alphabetic() || c == '_'
 }

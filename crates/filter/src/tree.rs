@@ -4,7 +4,7 @@ use crate::error::Span;
 use crate::token::is_parameter_name;
 use crate::value::Value;
 
-/// What is done with operands.
+/// An operator or function.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Operator {
     /// `a or b or …`
@@ -51,7 +51,7 @@ pub enum Operator {
     Divide,
     /// `a % b`
     Remainder,
-    /// `-a`, but not in front of a number, which is a negative number
+    /// `-a`. A minus before a number literal is part of that number instead.
     Negate,
     /// `[a, …]`
     List,
@@ -77,7 +77,7 @@ pub(crate) const FUNCTIONS: [(&str, Operator); 7] = [
 ];
 
 impl Operator {
-    /// How few and how many operands it takes.
+    /// The minimum and maximum number of operands.
     fn operands(self) -> (usize, usize) {
         match self {
             Self::Or | Self::And => (2, usize::MAX),
@@ -107,7 +107,7 @@ impl Operator {
         }
     }
 
-    /// How few operands it takes.
+    /// The minimum number of operands.
     pub(crate) fn least(self) -> usize {
         self.operands().0
     }
@@ -119,7 +119,7 @@ impl Operator {
     }
 }
 
-/// A part of a filter. Two are equal if they say the same, wherever they stand.
+/// A node of a filter's tree. Equality ignores its position in the text.
 #[derive(Clone, Debug)]
 pub struct Node {
     kind: NodeKind,
@@ -127,7 +127,7 @@ pub struct Node {
     pub(crate) span: Span,
 }
 
-/// What a part of a filter is.
+/// The kind of a node, with its contents.
 #[derive(Clone, Debug, PartialEq)]
 pub enum NodeKind {
     /// A column, or `id` for the primary id.
@@ -162,8 +162,8 @@ impl Node {
         Self::leaf(NodeKind::Parameter(name.into()), 0..0)
     }
 
-    /// An operator or function and its operands. The operands of an `and` in an
-    /// `and`, or an `or` in an `or`, become its own.
+    /// An operator or function with its operands. An `and` within an `and`, or an `or` within an
+    /// `or`, is flattened.
     pub fn call(operator: Operator, operands: Vec<Self>) -> Self {
         Self::call_at(operator, operands, 0..0)
     }
@@ -181,17 +181,17 @@ impl Node {
         Self { kind: NodeKind::Call(operator, operands), height, span }
     }
 
-    /// What it is.
+    /// The node's kind.
     pub fn kind(&self) -> &NodeKind {
         &self.kind
     }
 
-    /// The nodes on the longest way down, this one included.
+    /// The number of nodes on the longest path down, including this one.
     pub(crate) fn height(&self) -> usize {
         self.height
     }
 
-    /// Shows each node below and including this one.
+    /// Visits this node and all nodes below it.
     pub(crate) fn visit<'a>(&'a self, show: &mut impl FnMut(&'a NodeKind)) {
         show(&self.kind);
         if let NodeKind::Call(_, operands) = &self.kind {
@@ -203,7 +203,7 @@ impl Node {
         matches!(&self.kind, NodeKind::Call(own, _) if *own == operator)
     }
 
-    /// Checks what the text of a filter could not say.
+    /// Rejects trees that no filter text could express.
     pub(crate) fn check(&self) -> Result<(), String> {
         match &self.kind {
             NodeKind::Column(name) if name.trim().is_empty() || name.contains('`') => {
@@ -227,8 +227,8 @@ impl Node {
     }
 }
 
-/// Puts the operands of operands of the same kind in their place. A chain that is read
-/// from left to right grows its first operand.
+/// Flattens nested uses of the same operator. A chain parsed from left to right extends its first
+/// operand in place.
 fn flatten(operator: Operator, operands: Vec<Node>) -> Vec<Node> {
     let mut flat = Vec::new();
     for operand in operands {
@@ -244,17 +244,17 @@ fn flatten(operator: Operator, operands: Vec<Node>) -> Vec<Node> {
     flat
 }
 
-/// A version of the language. A text that is stored is read by the one that it was written in,
-/// for ever: whatever changes the meaning of a text that was right is a new one.
+/// A version of the language. A stored text is always parsed with the version it was written in.
+/// Any change to the meaning of a valid text needs a new version.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Grammar {
-    /// That of stored texts without a number.
+    /// The version of stored texts that have no number.
     #[default]
     First,
 }
 
 impl Grammar {
-    /// The one that users write.
+    /// The version used for new filters.
     pub const CURRENT: Self = Self::First;
 
     /// The number by which it is stored; the first has none.
@@ -264,7 +264,7 @@ impl Grammar {
         }
     }
 
-    /// The grammar of a stored number; none if it is of a later program.
+    /// The grammar for a stored number; `None` if a newer program wrote it.
     pub fn from_number(number: Option<u32>) -> Option<Self> {
         [Self::First].into_iter().find(|grammar| grammar.number() == number)
     }

@@ -1,4 +1,4 @@
-//! Values in filters: literals and what is given for parameters.
+//! Values in filters: literals and parameter values.
 
 use crate::time;
 use serde::{Deserialize, Serialize};
@@ -70,7 +70,7 @@ fn quote(text: &str, f: &mut fmt::Formatter<'_>) -> fmt::Result {
 }
 
 impl Value {
-    /// What it is, for messages.
+    /// The name of the value's type, for messages.
     pub(crate) fn kind(&self) -> &'static str {
         match self {
             Self::Bool(_) => "a bool",

@@ -1,5 +1,5 @@
-//! Compiles every kernel without a device: for the compute capabilities named, or once
-//! ahead, as PTX in a folder for machines without NVRTC.
+//! Compiles every kernel without a device. It either targets the given compute capabilities, or
+//! builds PTX ahead of time into a folder for machines without NVRTC.
 //!
 //! `cargo run -p vicinal-gpu --example compile -- 80 90 100`
 //! `cargo run -p vicinal-gpu --example compile -- ahead FOLDER 80`

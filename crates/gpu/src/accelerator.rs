@@ -24,20 +24,20 @@ struct Slot<D: Device> {
     budget_bytes: u64,
     /// Rank 1: never held while the device works.
     pool: Mutex<Pool<D>>,
-    /// Rank 0: one search at a time; memory that searches use again.
+    /// Rank 0. Memory reused between searches; the lock allows one search at a time.
     scratch: Mutex<Option<Buffer<D>>>,
 }
 
 struct Pool<D: Device> {
-    /// Used longest ago first.
+    /// Least recently used first.
     resident: Vec<Arc<Resident<D>>>,
-    /// Taken by rows that are on their way.
+    /// Bytes reserved for rows that are being loaded.
     promised_bytes: u64,
     is_lost: bool,
 }
 
 impl<D: Device> Pool<D> {
-    /// What rows take that are there, and their lists.
+    /// Memory used by the resident rows and their lists.
     fn taken(&self) -> Taken {
         self.resident.iter().map(|rows| rows.taken()).sum()
     }
@@ -58,7 +58,7 @@ impl<D: Device> Slot<D> {
         Self { device, budget_bytes, pool: Mutex::new(pool), scratch: Mutex::new(None) }
     }
 
-    /// Gives up what was used longest ago until there is room, and takes that.
+    /// Evicts the least recently used rows until there is room, then reserves `bytes`.
     fn promise(&self, bytes: u64) -> Result<Vec<Arc<Resident<D>>>, AcceleratorError> {
         let (wanted_bytes, budget_bytes) = (bytes, self.budget_bytes);
         let mut pool = self.pool.lock();
@@ -73,7 +73,7 @@ impl<D: Device> Slot<D> {
         Ok(given_up)
     }
 
-    /// Takes room that nothing has.
+    /// Reserves free memory without evicting anything.
     fn promise_free(&self, wanted_bytes: u64) -> Result<(), AcceleratorError> {
         let mut pool = self.pool.lock();
         let budget_bytes = self.budget_bytes.saturating_sub(pool.used_bytes());
@@ -86,7 +86,7 @@ impl<D: Device> Slot<D> {
 
     fn load(&self, rows: &Vectors, kind: Kind) -> Result<(), AcceleratorError> {
         let bytes = kind.taken(self.device.facts(), rows.len()).bytes;
-        // Searches under way keep theirs; the memory is given back behind them.
+        // Running searches keep evicted rows alive; the memory is freed when they finish.
         drop(self.promise(bytes)?);
         let loaded = Resident::load(&self.device, rows, kind);
         let mut pool = self.pool.lock();
@@ -144,8 +144,8 @@ impl<D: Device> Devices<D> {
         Self { slots: slots.collect() }
     }
 
-    /// Has resident rows read so many times: what any search of them must do, and no
-    /// more. The bytes that were read.
+    /// Reads resident rows `times` times, which is the minimum work of any search over them.
+    /// Returns the number of bytes read.
     ///
     /// # Errors
     /// [`AcceleratorError`] if there are no such rows or the device fails.
@@ -157,8 +157,8 @@ impl<D: Device> Devices<D> {
         bytes
     }
 
-    /// Has the tensor cores multiply elements of resident rows' type for so many rounds,
-    /// and do no more. The multiplications and additions.
+    /// Runs `rounds` rounds of bare tensor core products in the resident rows' element type.
+    /// Returns the number of multiplications and additions.
     ///
     /// # Errors
     /// [`AcceleratorError`] if there are no such rows or the device fails.
@@ -170,16 +170,16 @@ impl<D: Device> Devices<D> {
         flops
     }
 
-    /// The device of a number.
+    /// The device with the given number.
     pub fn device(&self, at: usize) -> Option<&D> {
         self.slots.get(at).map(|slot| &*slot.device)
     }
 
-    /// The rows that a search of all brings back, with the device's own keys: what its
-    /// arithmetic is held against.
+    /// The rows that a full search returns, with the device's own keys. Used to check the device's
+    /// arithmetic.
     ///
     /// # Errors
-    /// [`AcceleratorError`], as a search has it.
+    /// [`AcceleratorError`], as for a search.
     pub fn keys(
         &self,
         rows: &Vectors,

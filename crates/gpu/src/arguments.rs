@@ -1,5 +1,5 @@
-//! What kernels are given, laid out as the structures of the same names in the
-//! sources. Addresses are the device's.
+//! Kernel arguments, laid out like the structures of the same names in the kernel sources. All
+//! addresses are device addresses.
 
 use zerocopy::{Immutable, IntoBytes};
 
@@ -7,25 +7,25 @@ use zerocopy::{Immutable, IntoBytes};
 #[derive(Clone, Copy, Debug, IntoBytes, Immutable)]
 #[repr(C)]
 pub struct FlatArgs {
-    /// Row after row, `words` of four bytes each, zeros behind the elements.
+    /// Contiguous rows, each padded with zeros to `words` four-byte words.
     pub rows: u64,
-    /// Queries, laid out the same.
+    /// Queries, laid out like the rows.
     pub queries: u64,
-    /// One bit a row, or 0: all are allowed.
+    /// A bitmap of the allowed rows, or 0 if all are allowed.
     pub allowed: u64,
     /// Squares of the rows' lengths; only tiles of squared distances read them.
     pub row_norms: u64,
-    /// Those of the queries.
+    /// Squared lengths of the queries.
     pub query_norms: u64,
     /// Room for `capacity` rows for each query and block.
     pub lists: u64,
-    /// How many there are.
+    /// The number of rows in each of the `lists`.
     pub counts: u64,
-    /// For each query, all ones before the first block.
+    /// One threshold per query, set to all ones before the first block runs.
     pub thresholds: u64,
-    /// Rows in all.
+    /// Total number of rows.
     pub row_count: u32,
-    /// Queries in all.
+    /// Total number of queries.
     pub query_count: u32,
     /// Words of a vector, a multiple of eight.
     pub words: u32,
@@ -33,7 +33,7 @@ pub struct FlatArgs {
     pub k: u32,
     /// Rows that a list has room for, a power of two.
     pub capacity: u32,
-    /// Lists that there is shared memory to sort at once.
+    /// Number of lists that can be sorted at once in shared memory.
     pub places: u32,
 }
 
@@ -43,11 +43,11 @@ pub struct FlatArgs {
 pub struct NormsArgs {
     /// Vectors.
     pub rows: u64,
-    /// Their squared lengths, floats or ints.
+    /// The vectors' squared lengths, as floats or ints.
     pub norms: u64,
-    /// How many.
+    /// Number of vectors.
     pub row_count: u32,
-    /// Words of each.
+    /// Words per vector.
     pub words: u32,
 }
 
@@ -57,17 +57,17 @@ pub struct NormsArgs {
 pub struct SelectArgs {
     /// Lists as [`FlatArgs`] has them.
     pub lists: u64,
-    /// Their lengths.
+    /// The lengths of the lists.
     pub counts: u64,
-    /// The `k` nearest for each query, all ones where there are fewer.
+    /// The `k` nearest rows of each query, padded with all ones.
     pub out: u64,
-    /// Lists of each query.
+    /// Lists per query.
     pub list_count: u32,
-    /// Room of a list.
+    /// Capacity of a list.
     pub capacity: u32,
     /// Rows wanted.
     pub k: u32,
-    /// Nothing.
+    /// Unused.
     pub padding: u32,
 }
 
@@ -81,7 +81,7 @@ pub struct RerankArgs {
     pub queries: u64,
     /// `count` candidates for each query.
     pub candidates: u64,
-    /// The `k` nearest of these.
+    /// The `k` nearest candidates.
     pub out: u64,
     /// Words of a vector.
     pub words: u32,
@@ -89,7 +89,7 @@ pub struct RerankArgs {
     pub count: u32,
     /// Rows wanted.
     pub k: u32,
-    /// Nothing.
+    /// Unused.
     pub padding: u32,
 }
 
@@ -107,9 +107,9 @@ pub struct AssignArgs {
     pub row_count: u32,
     /// Centroids.
     pub centroid_count: u32,
-    /// Floats of each.
+    /// Floats per vector.
     pub dim: u32,
-    /// Nothing.
+    /// Unused.
     pub padding: u32,
 }
 
@@ -121,13 +121,13 @@ pub struct MeansArgs {
     pub rows: u64,
     /// Rows, cluster after cluster.
     pub members: u64,
-    /// Where those of each cluster begin, and the end.
+    /// The start offset of each cluster's members, followed by the end offset.
     pub starts: u64,
-    /// Floats, moved to the means.
+    /// The centroids as floats; the kernel moves them to the means.
     pub centroids: u64,
-    /// Floats of each.
+    /// Floats per vector.
     pub dim: u32,
-    /// Nothing.
+    /// Unused.
     pub padding: u32,
 }
 
@@ -137,33 +137,33 @@ pub struct MeansArgs {
 pub struct IvfRowsArgs {
     /// Row after row, as [`FlatArgs`] has them.
     pub rows: u64,
-    /// Queries, laid out the same.
+    /// Queries, laid out like the rows.
     pub queries: u64,
-    /// One bit a row, or 0: all are allowed.
+    /// A bitmap of the allowed rows, or 0 if all are allowed.
     pub allowed: u64,
     /// Lists of each query, ranked by the keys of their centroids.
     pub probes: u64,
-    /// Where the members of each list begin, and the end.
+    /// The start offset of each list's members, followed by the end offset.
     pub starts: u64,
     /// Rows, list after list.
     pub members: u64,
     /// Room for `capacity` rows for each query and block.
     pub lists: u64,
-    /// How many there are.
+    /// The number of rows in each of the `lists`.
     pub counts: u64,
-    /// For each query, all ones before the first block.
+    /// One threshold per query, set to all ones before the first block runs.
     pub thresholds: u64,
     /// Words of a vector.
     pub words: u32,
-    /// Queries in all.
+    /// Total number of queries.
     pub query_count: u32,
     /// Lists of a query that are searched.
     pub probe_count: u32,
-    /// Places for lists that a query has.
+    /// Slots per query in `probes`.
     pub stride: u32,
     /// Rows that are kept.
     pub k: u32,
-    /// Rows that there is room for, a power of two.
+    /// Capacity in rows, a power of two.
     pub capacity: u32,
 }
 
@@ -177,7 +177,7 @@ pub struct IvfCodesArgs {
     pub codebook: u64,
     /// Rotated queries, floats.
     pub queries: u64,
-    /// One bit a row, or 0: all are allowed.
+    /// A bitmap of the allowed rows, or 0 if all are allowed.
     pub allowed: u64,
     /// Lists of each query, ranked by the keys of their centroids.
     pub probes: u64,
@@ -187,13 +187,13 @@ pub struct IvfCodesArgs {
     pub row_counts: u64,
     /// Squares of the centroids' lengths where rows have length one, else 0.
     pub list_norms: u64,
-    /// Those of the queries.
+    /// Squared lengths of the queries.
     pub query_norms: u64,
     /// Room for `capacity` rows for each query and block.
     pub lists: u64,
-    /// How many there are.
+    /// The number of rows in each of the `lists`.
     pub counts: u64,
-    /// For each query, all ones before the first block.
+    /// One threshold per query, set to all ones before the first block runs.
     pub thresholds: u64,
     /// Floats of a query.
     pub dim: u32,
@@ -203,17 +203,17 @@ pub struct IvfCodesArgs {
     pub planes: u32,
     /// Words of a block.
     pub block_words: u32,
-    /// Queries in all.
+    /// Total number of queries.
     pub query_count: u32,
     /// Lists of a query that are searched.
     pub probe_count: u32,
-    /// Places for lists that a query has.
+    /// Slots per query in `probes`.
     pub stride: u32,
     /// Rows that are kept.
     pub k: u32,
-    /// Rows that there is room for, a power of two.
+    /// Capacity in rows, a power of two.
     pub capacity: u32,
-    /// Nothing.
+    /// Unused.
     pub padding: u32,
 }
 
@@ -225,7 +225,7 @@ pub struct ReadArgs {
     pub quads: u64,
     /// A word for each thread.
     pub out: u64,
-    /// How many pieces.
+    /// Number of 16-byte pieces.
     pub count: u64,
 }
 
@@ -239,6 +239,6 @@ pub struct MultiplyArgs {
     pub out: u64,
     /// Rounds of products.
     pub rounds: u32,
-    /// Nothing.
+    /// Unused.
     pub padding: u32,
 }

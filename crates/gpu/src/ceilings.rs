@@ -1,4 +1,4 @@
-//! How fast a device reads and multiplies where it does nothing else.
+//! Measures the peak read and multiply throughput of a device.
 
 use crate::arguments::{MultiplyArgs, ReadArgs};
 use crate::device::{Buffer, Device};
@@ -11,11 +11,10 @@ use zerocopy::IntoBytes;
 /// Products of two tiles that a warp makes in a round.
 const PRODUCTS: u64 = 8;
 
-/// Multiplications and additions of such a product where each row has one element: 16 rows
-/// by 8 columns.
+/// Multiplications and additions of one tile product per row element: 16 rows by 8 columns.
 const TILE_FLOPS: u64 = 2 * 16 * 8;
 
-/// Has all rows read so many times; the bytes.
+/// Reads all rows `times` times and returns the number of bytes read.
 pub(crate) fn read<D: Device>(
     device: &Arc<D>,
     resident: &Resident<D>,
@@ -26,15 +25,15 @@ pub(crate) fn read<D: Device>(
     let bytes = u64::from(resident.vectors.len()) * resident.kind.pitch() as u64;
     let args = ReadArgs { quads: resident.rows.address(), out: out.address(), count: bytes / 16 };
     for _ in 0..times {
-        // SAFETY: there are as many rows, of whole quads, and a word for each thread; both
-        // stay until the download below.
+        // SAFETY: the rows have the stated size, in whole quads, and the output has a word per
+        // thread. Both stay allocated until the download below.
         unsafe { device.launch(&launch, args.as_bytes())? };
     }
     out.download(0, &mut [0; 4])?;
     Ok(bytes * u64::from(times))
 }
 
-/// Has the tensor cores multiply elements of the rows' type for so many rounds; the
+/// Runs `rounds` rounds of tensor core products in the rows' element type. Returns the number of
 /// multiplications and additions.
 pub(crate) fn multiply<D: Device>(
     device: &Arc<D>,
@@ -43,7 +42,7 @@ pub(crate) fn multiply<D: Device>(
 ) -> Result<u64, AcceleratorError> {
     let launch = ceiling_multiply(device.facts(), resident.kind.element);
     let out = Buffer::new(device, (launch.grid.0 * BLOCK_THREADS) as usize * 4)?;
-    // The first word of the rows: zeros would let the device run faster than it does.
+    // Use the first word of the rows, because zeros would make the device unrealistically fast.
     let args =
         MultiplyArgs { operand: resident.rows.address(), out: out.address(), rounds, padding: 0 };
     // SAFETY: there is a row, and a word for each thread; both stay until the download.

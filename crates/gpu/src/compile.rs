@@ -6,7 +6,7 @@ use std::ffi::{CStr, CString};
 use std::fmt;
 use std::path::PathBuf;
 
-/// What kernels are compiled for.
+/// The compilation target of a kernel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Target {
     /// Machine code of devices of one compute capability: 90 for 9.0.
@@ -25,7 +25,7 @@ impl fmt::Display for Target {
 }
 
 impl Target {
-    /// What names of files end with.
+    /// The file extension.
     pub(crate) fn ending(self) -> &'static str {
         match self {
             Self::Machine(_) => ".cubin",
@@ -45,7 +45,7 @@ pub enum CompileError {
     NotKept {
         /// The folder.
         folder: PathBuf,
-        /// What the system says.
+        /// The system's error message.
         reason: String,
     },
     /// NVRTC refused the source.
@@ -53,9 +53,9 @@ pub enum CompileError {
     Refused {
         /// The module.
         module: String,
-        /// What for.
+        /// The target architecture.
         architecture: String,
-        /// What NVRTC says.
+        /// NVRTC's log.
         log: String,
     },
 }
@@ -72,7 +72,7 @@ pub(crate) fn compiler_version() -> Option<(i32, i32)> {
         return None;
     }
     let (mut major, mut minor) = (0, 0);
-    // SAFETY: the library is there, and both places are written before this returns.
+    // SAFETY: the library is present, and both outputs are written before the call returns.
     let asked = unsafe { sys::nvrtcVersion(&raw mut major, &raw mut minor) };
     asked.result().ok().map(|()| (major, minor))
 }
@@ -99,7 +99,7 @@ pub fn compile(module: Module, target: Target) -> Result<Vec<u8>, CompileError> 
     let options = [
         format!("--gpu-architecture={architecture}"),
         "--std=c++17".to_owned(),
-        // Every file has the whole of what is common.
+        // Every file includes all the common code, even the parts it does not use.
         "--diag-suppress=177".to_owned(),
     ];
     // SAFETY: the program was made above and is destroyed when `program` is dropped.
@@ -118,7 +118,7 @@ struct Program(sys::nvrtcProgram);
 
 impl Program {
     fn log(&self) -> String {
-        // SAFETY: the program is there until `self` is dropped.
+        // SAFETY: the program lives until `self` is dropped.
         let Ok(log) = (unsafe { result::get_program_log(self.0) }) else { return String::new() };
         let bytes: Vec<u8> = log.iter().map(|letter| letter.to_ne_bytes()[0]).collect();
         let text = CStr::from_bytes_until_nul(&bytes);
@@ -135,9 +135,9 @@ impl Program {
         Ok(code)
     }
 
-    /// Its text, without the zero behind it.
+    /// The PTX text, without the terminating zero.
     fn portable(&self) -> Result<Vec<u8>, result::NvrtcError> {
-        // SAFETY: the program is there until `self` is dropped.
+        // SAFETY: the program lives until `self` is dropped.
         let letters = unsafe { result::get_ptx(self.0)? };
         let bytes = letters.iter().map(|letter| letter.to_ne_bytes()[0]);
         Ok(bytes.take_while(|byte| *byte != 0).collect())

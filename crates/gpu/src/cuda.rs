@@ -1,7 +1,7 @@
-//! Devices by CUDA's driver, which is looked for at run time.
+//! Devices accessed through the CUDA driver, which is looked up at run time.
 //!
-//! Of cudarc only the bare calls are taken, each of them after the look whether the
-//! library is there: a missing one would be a panic.
+//! Only cudarc's low-level calls are used. They panic if the library is missing, so its presence is
+//! checked first.
 
 mod profile;
 
@@ -18,12 +18,12 @@ use std::ffi::{CString, c_void};
 use std::sync::atomic::{AtomicBool, Ordering};
 use vicinal_index::AcceleratorError;
 
-/// Dynamic shared memory that a kernel may have without being told: of 48 KiB in all, the
-/// kernels have some of their own.
+/// Dynamic shared memory that a kernel may use without opting in. The limit is 48 KiB in total,
+/// including the kernel's static share.
 const SHARED_BYTES_PLAIN: u32 = 32 * 1024;
 
-/// What the driver gives memory out in. Pages need not lie side by side for a piece that
-/// takes several, and what it lets small pieces share is not counted on.
+/// The driver's allocation granularity. The pages of a large allocation need not be contiguous. We
+/// do not rely on small allocations sharing a page.
 const PAGE_BYTES: u64 = 2 << 20;
 
 /// Why no device can be used.
@@ -32,7 +32,7 @@ pub enum NoDevices {
     /// There is no driver.
     #[error("there is no CUDA driver (libcuda) on this machine")]
     NoDriver,
-    /// There is nothing that compiles kernels.
+    /// There is no compiler for kernels.
     #[error(
         "there is a CUDA driver, but no libnvrtc and no folder of kernels built ahead: install \
          CUDA's NVRTC, or set LD_LIBRARY_PATH to its folder"
@@ -43,7 +43,7 @@ pub enum NoDevices {
     Driver(String),
 }
 
-/// A device by CUDA's driver.
+/// A device accessed through the CUDA driver.
 pub struct Cuda {
     facts: DeviceFacts,
     /// Where compiled kernels are kept, if anywhere.
@@ -52,11 +52,11 @@ pub struct Cuda {
     context: sys::CUcontext,
     /// Kernels and downloads, in order.
     work: sys::CUstream,
-    /// Uploads; what waits there holds up no search.
+    /// Uploads have their own stream, so they do not delay searches.
     copies: sys::CUstream,
     /// Rank 0.
     loaded: Mutex<Loaded>,
-    /// Rank 1, where launches are timed.
+    /// Rank 1. Set while launches are timed.
     profile: Mutex<Option<Profile>>,
     is_lost: AtomicBool,
 }
@@ -67,8 +67,8 @@ struct Loaded {
     functions: HashMap<Kernel, sys::CUfunction>,
 }
 
-// SAFETY: the handles are numbers of the driver, which any thread may use; every method
-// makes the context that of its thread first.
+// SAFETY: the driver's handles may be used from any thread. Every method first makes the context
+// current on its thread.
 unsafe impl Send for Cuda {}
 // SAFETY: as above; the driver orders calls on one stream by itself.
 unsafe impl Sync for Cuda {}
@@ -83,8 +83,8 @@ impl Cuda {
         Self::find(None)
     }
 
-    /// The same, with a folder where compiled kernels are kept. What was built ahead is
-    /// taken from there where this machine has no NVRTC that knows the device.
+    /// Like `all`, with a folder that caches compiled kernels. If no NVRTC on this machine supports
+    /// the device, kernels built ahead of time are loaded from the folder.
     ///
     /// # Errors
     /// [`NoDevices`] says what is missing.
@@ -92,8 +92,8 @@ impl Cuda {
         Self::find(Some(kernels))
     }
 
-    /// What is known of the devices that [`all_with`](Self::all_with) gives, which are left
-    /// alone: a process that searches with them notices nothing.
+    /// Describes the devices that [`all_with`](Self::all_with) would return, without opening them.
+    /// A process that searches on them is not affected.
     ///
     /// # Errors
     /// [`NoDevices`] says what is missing.
@@ -129,7 +129,7 @@ impl Cuda {
     fn open(ordinal: i32, kernels: Option<KernelFolder>) -> Result<Self, DriverError> {
         let handle = result::device::get(ordinal)?;
         let facts = facts(handle)?;
-        // SAFETY: the handle is of a device; the context is released when `self` is dropped.
+        // SAFETY: the handle refers to a device; the context is released when `self` is dropped.
         let context = unsafe { result::primary_ctx::retain(handle)? };
         // SAFETY: the context was retained above.
         unsafe { result::ctx::set_current(context)? };
@@ -139,7 +139,7 @@ impl Cuda {
         Ok(Self { facts, kernels, handle, context, work, copies, loaded, profile, is_lost })
     }
 
-    /// Makes the device that of this thread.
+    /// Makes the device current on this thread.
     fn enter(&self) -> Result<(), AcceleratorError> {
         if self.is_lost.load(Ordering::Relaxed) {
             let (device, reason) = (self.facts.name.clone(), "it was lost before".to_owned());
@@ -149,16 +149,16 @@ impl Cuda {
         unsafe { result::ctx::set_current(self.context) }.map_err(|error| self.lost(error))
     }
 
-    /// An error of a kernel, a copy or a wait sticks to the context: nothing works on it
-    /// from then on.
+    /// Marks the device as lost. An error in a kernel, a copy or a wait is sticky and makes the
+    /// context unusable.
     fn lost(&self, error: DriverError) -> AcceleratorError {
         self.is_lost.store(true, Ordering::Relaxed);
         let (device, reason) = (self.facts.name.clone(), format!("{error:?}"));
         AcceleratorError::Lost { device, reason }
     }
 
-    /// A shape that the device does not take says nothing of the device; other errors are
-    /// of kernels before.
+    /// Classifies a launch error. A rejected launch shape does not mean that the device is lost.
+    /// Other errors come from earlier kernels.
     fn not_started(&self, launch: &Launch, error: DriverError) -> AcceleratorError {
         let Launch { kernel, grid, shared_bytes } = launch;
         let refused = [
@@ -202,7 +202,7 @@ impl Cuda {
             let most =
                 sys::CUfunction_attribute_enum::CU_FUNC_ATTRIBUTE_MAX_DYNAMIC_SHARED_SIZE_BYTES;
             let bytes = i32::try_from(shared).unwrap_or(i32::MAX);
-            // SAFETY: the function is of a loaded module.
+            // SAFETY: the function belongs to a loaded module.
             unsafe { result::function::set_function_attribute(function, most, bytes) }.map_err(
                 |error| self.failed(format!("{shared} bytes of shared memory: {error:?}")),
             )?;
@@ -223,8 +223,8 @@ impl Cuda {
         Ok(image)
     }
 
-    /// Loads machine code, or what was built ahead where there is none that this driver
-    /// takes: one older than NVRTC does not.
+    /// Loads machine code, or falls back to the PTX built ahead of time. A driver older than NVRTC
+    /// rejects the machine code.
     fn load(&self, module: Module) -> Result<sys::CUmodule, String> {
         let (folder, capability) = (self.kernels.as_ref(), self.facts.capability);
         let own = machine_code(folder, module, capability).map_err(|error| error.to_string());
@@ -248,7 +248,7 @@ impl Cuda {
     }
 }
 
-/// How many devices the driver knows, if there is all that searches on them need.
+/// Checks that everything searches need is installed, and returns the driver's device count.
 fn count(kernels: Option<&KernelFolder>) -> Result<i32, NoDevices> {
     // SAFETY: it only looks for the library.
     if !unsafe { sys::is_culib_present() } {
@@ -275,10 +275,10 @@ fn some<T>(devices: Vec<T>) -> Result<Vec<T>, NoDevices> {
 
 fn load_image(module: Module, image: Image) -> Result<sys::CUmodule, String> {
     let (target, mut bytes) = (image.target, image.bytes);
-    // Text ends with a zero; behind machine code it is nothing.
+    // PTX text must end with a zero. After machine code the zero is harmless.
     bytes.push(0);
-    // SAFETY: the image is a whole one by NVRTC, as its hash says where it was kept, and
-    // the driver refuses those of other devices.
+    // SAFETY: the image is complete NVRTC output, verified by its hash if it was cached. The driver
+    // rejects images for other devices.
     let loaded = unsafe { result::module::load_data(bytes.as_ptr().cast()) };
     loaded.map_err(|error| {
         format!("the driver does not load kernels {} for {target}: {error:?}", module.name())
@@ -288,7 +288,7 @@ fn load_image(module: Module, image: Image) -> Result<sys::CUmodule, String> {
 fn facts(handle: sys::CUdevice) -> Result<DeviceFacts, DriverError> {
     use sys::CUdevice_attribute_enum as Attribute;
     let attribute = |of| {
-        // SAFETY: the handle is of a device.
+        // SAFETY: the handle refers to a device.
         let value = unsafe { result::device::get_attribute(handle, of)? };
         Ok::<u32, DriverError>(u32::try_from(value).unwrap_or(0))
     };
@@ -296,7 +296,7 @@ fn facts(handle: sys::CUdevice) -> Result<DeviceFacts, DriverError> {
     let minor = attribute(Attribute::CU_DEVICE_ATTRIBUTE_COMPUTE_CAPABILITY_MINOR)?;
     Ok(DeviceFacts {
         name: result::device::get_name(handle)?,
-        // SAFETY: the handle is of a device.
+        // SAFETY: the handle refers to a device.
         memory_bytes: unsafe { result::device::total_mem(handle)? } as u64,
         page_bytes: PAGE_BYTES,
         multiprocessors: attribute(Attribute::CU_DEVICE_ATTRIBUTE_MULTIPROCESSOR_COUNT)?,
@@ -312,7 +312,7 @@ impl Device for Cuda {
 
     fn alloc(&self, bytes: usize) -> Result<u64, AcceleratorError> {
         self.enter()?;
-        // SAFETY: what is in the memory is read by nobody before it is written.
+        // SAFETY: the memory is never read before it is written.
         match unsafe { result::malloc_sync(bytes) } {
             Ok(address) => Ok(address),
             Err(DriverError(sys::CUresult::CUDA_ERROR_OUT_OF_MEMORY)) => {
@@ -329,8 +329,8 @@ impl Device for Cuda {
         if self.enter().and_then(|()| self.wait(self.work)).is_err() {
             return;
         }
-        // SAFETY: the address came from `alloc`, by the caller's promise, and the work that
-        // may have used it is done.
+        // SAFETY: the caller guarantees that the address came from `alloc`. Any work that used it
+        // has finished.
         if let Err(error) = unsafe { result::free_sync(address) } {
             tracing::warn!(device = self.facts.name, ?error, "device memory is not given back");
         }
@@ -338,7 +338,7 @@ impl Device for Cuda {
 
     unsafe fn upload(&self, to: u64, bytes: &[u8]) -> Result<(), AcceleratorError> {
         self.enter()?;
-        // SAFETY: the caller's promise; `bytes` stay until the wait below has returned.
+        // SAFETY: guaranteed by the caller; `bytes` stays valid until the wait below has returned.
         unsafe { result::memcpy_htod_async(to, bytes, self.copies) }
             .map_err(|error| self.lost(error))?;
         self.wait(self.copies)
@@ -346,7 +346,7 @@ impl Device for Cuda {
 
     unsafe fn download(&self, from: u64, to: &mut [u8]) -> Result<(), AcceleratorError> {
         self.enter()?;
-        // SAFETY: the caller's promise; `to` stays until the wait below has returned.
+        // SAFETY: guaranteed by the caller; `to` stays valid until the wait below has returned.
         unsafe { result::memcpy_dtoh_async(to, from, self.work) }
             .map_err(|error| self.lost(error))?;
         self.wait(self.work)
@@ -365,8 +365,8 @@ impl Device for Cuda {
         let mut parameters = [aligned.as_mut_ptr().cast::<c_void>()];
         let (grid, block) = ((launch.grid.0, launch.grid.1, 1), (BLOCK_THREADS, 1, 1));
         let (shared, stream) = (launch.shared_bytes, self.work);
-        // SAFETY: every kernel takes one structure, whose bytes these are, by the caller's
-        // promise, as are the addresses in it.
+        // SAFETY: every kernel takes one structure. The caller guarantees that these are its bytes
+        // and that the addresses in it are valid.
         let mut start = || unsafe {
             result::launch_kernel(function, grid, block, shared, stream, &mut parameters)
         };

@@ -1,4 +1,4 @@
-//! What is asked of a device, and memory on it.
+//! The device interface, and device memory.
 
 use crate::launch::{DeviceFacts, Launch};
 use std::iter::Sum;
@@ -8,50 +8,51 @@ use vicinal_index::AcceleratorError;
 
 /// A device: memory, copies, kernels. Implemented for CUDA, and by tests for this CPU.
 ///
-/// Every method blocks until the device has done what it says, but for launches, which
-/// are done by the next download.
+/// Every method blocks until the device has finished, except launches. These complete by the next
+/// download.
 pub trait Device: Send + Sync {
-    /// What is known of it.
+    /// The device's properties.
     fn facts(&self) -> &DeviceFacts;
 
-    /// Memory for so many bytes, at least one, aligned to 256; what is in it is unknown.
+    /// Allocates `bytes` of uninitialised memory, at least one byte, aligned to 256.
     ///
     /// # Errors
-    /// [`AcceleratorError::OutOfMemory`] if there is none, others if the device fails.
+    /// [`AcceleratorError::OutOfMemory`] if there is not enough memory, other errors if the device
+    /// fails.
     fn alloc(&self, bytes: usize) -> Result<u64, AcceleratorError>;
 
-    /// Gives memory back; what the device still does with it is done before.
+    /// Frees memory after the device's pending work on it has finished.
     ///
     /// # Safety
-    /// The address is one of [`alloc`](Self::alloc) and is not used again.
+    /// The address came from [`alloc`](Self::alloc) and is not used again.
     unsafe fn free(&self, address: u64);
 
     /// Copies bytes to the device; searches go on meanwhile.
     ///
     /// # Safety
-    /// As many bytes are allocated there, and no launch uses them.
+    /// The whole destination range is allocated, and no launch uses it.
     ///
     /// # Errors
     /// [`AcceleratorError`] if the device fails.
     unsafe fn upload(&self, to: u64, bytes: &[u8]) -> Result<(), AcceleratorError>;
 
-    /// Copies bytes from the device, behind all launches.
+    /// Copies bytes from the device after all launches have finished.
     ///
     /// # Safety
-    /// As many bytes are allocated there.
+    /// The whole source range is allocated.
     ///
     /// # Errors
-    /// [`AcceleratorError`] if the device, or a launch before, fails.
+    /// [`AcceleratorError`] if the device or an earlier launch fails.
     unsafe fn download(&self, from: u64, to: &mut [u8]) -> Result<(), AcceleratorError>;
 
-    /// Starts a kernel behind those that were started before.
+    /// Queues a kernel after those started earlier.
     ///
     /// # Safety
     /// `arguments` is the structure that the kernel takes; its addresses stay allocated
     /// until the next download returns, as large as the kernel expects.
     ///
     /// # Errors
-    /// [`AcceleratorError`] if the kernel cannot be had or the device fails.
+    /// [`AcceleratorError`] if the kernel cannot be loaded or the device fails.
     unsafe fn launch(&self, launch: &Launch, arguments: &[u8]) -> Result<(), AcceleratorError>;
 
     /// Times launches from now on, by the device's own clock.
@@ -60,33 +61,34 @@ pub trait Device: Send + Sync {
     /// [`AcceleratorError`] if the device is lost.
     fn start_profile(&self) -> Result<(), AcceleratorError>;
 
-    /// What the launches since then took, in order; nothing where the device cannot tell.
+    /// The durations of the launches since profiling started, in order. Empty if the device cannot
+    /// time them.
     ///
     /// # Errors
     /// [`AcceleratorError`] if a launch, or the device, failed.
     fn end_profile(&self) -> Result<Vec<KernelTime>, AcceleratorError>;
 }
 
-/// A launch and what it took.
+/// A launch and its duration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KernelTime {
     /// The kernel's name.
     pub kernel: &'static str,
-    /// From its start to its end.
+    /// The time from the kernel's start to its end.
     pub took: Duration,
 }
 
-/// What pieces of memory take of a device.
+/// The device memory that allocations use.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Taken {
-    /// Whole pages.
+    /// Total bytes, in whole pages.
     pub(crate) bytes: u64,
-    /// What is left over at their ends.
+    /// Bytes lost by rounding up to whole pages.
     pub(crate) rounding_bytes: u64,
 }
 
 impl Taken {
-    /// What pieces of so many bytes take, each of them pages of its own.
+    /// The memory used by allocations of the given sizes, each on its own pages.
     pub(crate) fn by(facts: &DeviceFacts, pieces: impl IntoIterator<Item = u64>) -> Self {
         let of_piece = |piece: u64| {
             let bytes = piece.max(1).next_multiple_of(facts.page_bytes);
@@ -119,7 +121,7 @@ impl<D: Device> Buffer<D> {
         Ok(Self { device: Arc::clone(device), address, bytes })
     }
 
-    /// What is known of the device that it lies on.
+    /// The properties of the buffer's device.
     pub(crate) fn facts(&self) -> &DeviceFacts {
         self.device.facts()
     }
@@ -132,28 +134,28 @@ impl<D: Device> Buffer<D> {
         self.bytes
     }
 
-    /// Copies bytes to a place in it.
+    /// Copies bytes into the buffer at an offset.
     ///
     /// # Safety
-    /// No launch uses the place meanwhile.
+    /// No launch uses that range meanwhile.
     pub(crate) unsafe fn upload(&self, at: usize, bytes: &[u8]) -> Result<(), AcceleratorError> {
         assert!(at + bytes.len() <= self.bytes, "{at} and {} of {}", bytes.len(), self.bytes);
-        // SAFETY: the place is within this memory, as was checked; the rest is promised.
+        // SAFETY: the range is within the buffer, as checked above; the caller guarantees the rest.
         unsafe { self.device.upload(self.address + at as u64, bytes) }
     }
 
-    /// Copies bytes from a place in it, behind all launches.
+    /// Copies bytes from an offset in the buffer, after all launches have finished.
     pub(crate) fn download(&self, at: usize, to: &mut [u8]) -> Result<(), AcceleratorError> {
         assert!(at + to.len() <= self.bytes, "{at} and {} of {}", to.len(), self.bytes);
-        // SAFETY: the place is within this memory, as was checked.
+        // SAFETY: the range is within the buffer, as checked above.
         unsafe { self.device.download(self.address + at as u64, to) }
     }
 }
 
 impl<D: Device> Drop for Buffer<D> {
     fn drop(&mut self) {
-        // SAFETY: the address came from `alloc`, and nobody has it any more: those who
-        // launch with it keep this buffer until they have downloaded.
+        // SAFETY: the address came from `alloc` and is no longer in use. Code that launches with it
+        // keeps this buffer until its download is done.
         unsafe { self.device.free(self.address) }
     }
 }

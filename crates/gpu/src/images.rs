@@ -1,15 +1,15 @@
-//! Compiled kernels in a folder: what NVRTC made is kept, and what was built ahead is
-//! there where NVRTC is not.
+//! A folder of compiled kernels. It caches NVRTC's output and holds kernels built ahead of time for
+//! machines without NVRTC.
 //!
-//! A file is the image as CUDA's own tools read it. Its name says what it is of and ends
-//! with the hash of what is in it, so that a torn or damaged file is known by itself:
+//! Each file is an image that CUDA's own tools can read. Its name identifies the image and ends
+//! with a hash of the contents, so a torn or damaged file can be detected:
 //!
 //! | name | for |
 //! |---|---|
 //! | `MODULE.sm_90.SOURCE.nvrtc13.0.HASH.cubin` | devices of compute capability 9.0 |
 //! | `MODULE.compute_80.SOURCE.HASH.ptx` | those of 8.0 and all newer ones, whose driver compiles it |
 //!
-//! `SOURCE` is the hash of the text that was compiled: another text has other files.
+//! `SOURCE` is the hash of the compiled text, so a changed source gets different files.
 
 use crate::compile::{CompileError, Target, compile, compiler_version};
 use crate::sources::{Module, hex};
@@ -29,7 +29,7 @@ pub struct KernelFolder {
 /// A compiled module.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Image {
-    /// What it was compiled for.
+    /// The target that the module was compiled for.
     pub target: Target,
     /// Machine code, or the text of PTX.
     pub bytes: Vec<u8>,
@@ -42,13 +42,13 @@ impl fmt::Debug for Image {
 }
 
 impl KernelFolder {
-    /// A folder that need not exist yet. One that cannot be written keeps nothing, and
-    /// that is no error: kernels are compiled at every start then.
+    /// The folder need not exist yet. An unwritable folder is not an error: kernels are then
+    /// compiled at every start.
     pub fn new(disk: Arc<dyn Disk>, path: impl Into<PathBuf>) -> Self {
         Self { disk, path: path.into() }
     }
 
-    /// Where it is.
+    /// The folder's path.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -68,8 +68,8 @@ impl KernelFolder {
         Ok(bytes.len())
     }
 
-    /// Machine code for a compute capability: what was kept, or what `make` makes, which
-    /// is kept then. `compiler` is the version of NVRTC; `None`: any that made it.
+    /// Returns cached machine code for a compute capability, or calls `make` and caches the result.
+    /// `compiler` is the NVRTC version; `None` accepts any version.
     fn machine_code(
         &self,
         module: Module,
@@ -105,7 +105,7 @@ impl KernelFolder {
         Module::all().into_iter().all(|module| self.portable(module, 80).is_some())
     }
 
-    /// The image whose name begins so. Damaged ones are removed.
+    /// Finds the image with the matching name prefix. Removes damaged images.
     fn find(&self, module: Module, target: Target, version: &str) -> Option<Vec<u8>> {
         let start = format!("{}{}.{version}", start_of(module, target), module.hash());
         for name in self.names() {
@@ -124,7 +124,7 @@ impl KernelFolder {
         None
     }
 
-    /// Keeps an image in place of those of the same module and target.
+    /// Stores an image, replacing others of the same module and target.
     fn keep(&self, module: Module, target: Target, version: &str, bytes: &[u8]) -> io::Result<()> {
         self.disk.create_dir_all(&self.path)?;
         let start = start_of(module, target);
@@ -162,7 +162,7 @@ impl KernelFolder {
     }
 }
 
-/// What the names of all images of a module for a target begin with.
+/// The name prefix of all images of a module for a target.
 fn start_of(module: Module, target: Target) -> String {
     format!("{}.{target}.", module.name())
 }
@@ -170,7 +170,7 @@ fn start_of(module: Module, target: Target) -> String {
 /// Machine code of a module for a device, compiled if it is not in the folder.
 ///
 /// # Errors
-/// [`CompileError`] if there is no NVRTC and nothing was kept, or it refuses.
+/// [`CompileError`] if there is neither NVRTC nor a cached image, or NVRTC rejects the source.
 pub(crate) fn machine_code(
     folder: Option<&KernelFolder>,
     module: Module,
@@ -213,7 +213,7 @@ mod tests {
             (&made, Ok(&[1, 2, 3][..]))
         );
         assert_eq!(folder(&disk).machine_code(module(), 90, None, refuse), made, "by any NVRTC");
-        // Another device, compiler or source is another image.
+        // A different device, compiler or source needs a different image.
         let folder = folder(&disk);
         assert!(folder.machine_code(module(), 100, COMPILER, refuse).is_err());
         assert!(folder.machine_code(module(), 90, Some((13, 1)), refuse).is_err());

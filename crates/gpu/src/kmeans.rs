@@ -1,7 +1,8 @@
 //! Rounds of k-means on a device.
 //!
-//! The rows stay there; which centroid is nearest comes back, the CPU sorts the rows into
-//! clusters, and the device takes the means: the same sums in the same order as on the CPU.
+//! The rows stay on the device. It returns each row's nearest centroid, the CPU sorts the rows into
+//! clusters, and the device computes the means. The sums and their order are the same as on the
+//! CPU.
 
 use crate::arguments::{AssignArgs, MeansArgs};
 use crate::device::{Buffer, Device, Taken};
@@ -11,7 +12,7 @@ use vicinal_index::{AcceleratorError, Clustering, DeviceWorkError};
 use vicinal_types::Cancel;
 use zerocopy::IntoBytes;
 
-/// What a round needs on the device.
+/// The device buffers that a round needs.
 struct Rounds<D: Device> {
     device: Arc<D>,
     rows: Buffer<D>,
@@ -20,14 +21,14 @@ struct Rounds<D: Device> {
     nearest: Buffer<D>,
     /// Rows, cluster after cluster.
     members: Buffer<D>,
-    /// Where those of each cluster begin, and the end.
+    /// The start offset of each cluster's members, followed by the end offset.
     starts: Buffer<D>,
     row_count: usize,
     count: usize,
     dim: usize,
 }
 
-/// What training takes of a device: the pieces of [`Rounds`].
+/// The device memory that training needs: the buffers of [`Rounds`].
 pub(crate) fn taken(facts: &DeviceFacts, clustering: &Clustering) -> Taken {
     let Clustering { rows: ref values, dim, count, .. } = *clustering;
     let rows = values.len() / dim.max(1);
@@ -35,7 +36,7 @@ pub(crate) fn taken(facts: &DeviceFacts, clustering: &Clustering) -> Taken {
     Taken::by(facts, words.map(|words| 4 * words as u64))
 }
 
-/// The centroids of a sample that has rows.
+/// Trains the centroids of a non-empty sample.
 pub(crate) fn train<D: Device>(
     device: &Arc<D>,
     clustering: &Clustering,
@@ -96,7 +97,7 @@ impl<D: Device> Rounds<D> {
         Ok(nearest)
     }
 
-    /// Moves the centroids that were uploaded last, where they have rows.
+    /// Moves the most recently uploaded centroids to their means, except those without rows.
     fn means(&self, members: &[Vec<u32>], centroids: &mut [f32]) -> Result<(), AcceleratorError> {
         let mut starts = vec![0];
         starts.extend(members.iter().scan(0, |end, members| {
@@ -111,8 +112,8 @@ impl<D: Device> Rounds<D> {
             dim: count_u32(self.dim),
             padding: 0,
         };
-        // SAFETY: the launch before has ended with a download; every row is a member of one
-        // cluster, and each of these has a start.
+        // SAFETY: the previous launch ended with a download. Every row is a member of one cluster,
+        // and every cluster has a start offset.
         unsafe {
             self.members.upload(0, members.concat().as_bytes())?;
             self.starts.upload(0, starts.as_bytes())?;

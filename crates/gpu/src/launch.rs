@@ -1,36 +1,36 @@
 //! How kernels are started: which of them, how many blocks, how much memory.
 //!
-//! Pure: what a device is comes in, numbers come out.
+//! These are pure functions from device properties to numbers.
 
 use crate::sources::{Element, Family, Kernel, Module};
 
 /// Threads of every block.
 pub const BLOCK_THREADS: u32 = 256;
 
-/// Rows that a block compares before it looks at its lists; a list needs as many
-/// places more than it keeps.
+/// Rows that a block compares before it checks its lists. A list needs this many slots in addition
+/// to the rows it keeps.
 pub(crate) const STEP_ROWS: u32 = 128;
 
-/// Rows that a list may keep at most: with a step there are 4,096 places, which is
-/// what selecting and sorting have room for.
+/// Maximum rows kept per list. With room for a step, a list has 4,096 slots, the limit for
+/// selecting and sorting.
 pub const LIST_ROWS_MAX: u32 = 2_048;
 
-/// Places of the shortest list: shorter ones are sorted too often.
+/// Minimum capacity of a list. Shorter lists would be sorted too often.
 const CAPACITY_MIN: u32 = 256;
 
-/// From so many queries on, rows are multiplied by the tensor cores.
+/// Minimum number of queries for using the tensor cores.
 const TILES_MIN: u32 = 9;
 
-/// From so many on, 128 queries are a tile; until then 32.
+/// Minimum number of queries for tiles of 128 queries instead of 32.
 const WIDE_TILES_MIN: u32 = 65;
 
-/// Bytes of a vector in a stage of a tile, two of which are in shared memory.
+/// Bytes per vector in one stage of a tile. Shared memory holds two stages.
 const CHUNK_STRIDE: u32 = 96;
 
-/// Shared memory that a block of a scan should make do with, so that several fit.
+/// Target shared memory per scan block, small enough that several blocks fit.
 const SCAN_SHARED_BYTES: u32 = 48 * 1024;
 
-/// Shared memory that a kernel has beside what is asked for, at most.
+/// Upper bound on a kernel's static shared memory.
 pub(crate) const SHARED_BYTES_OWN: u32 = 2 * 1024;
 
 /// Blocks for each multiprocessor.
@@ -40,14 +40,14 @@ const TILE_BLOCKS: u32 = 2;
 /// The compute capability that the kernels need: 8.0.
 pub(crate) const CAPABILITY_MIN: u32 = 80;
 
-/// What is known of a device.
+/// The properties of a device.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeviceFacts {
-    /// As its maker calls it.
+    /// The manufacturer's name for the device.
     pub name: String,
-    /// Memory in all.
+    /// Total memory.
     pub memory_bytes: u64,
-    /// Memory is given out in pages of so many bytes: a piece takes whole ones.
+    /// The page size. Each allocation takes whole pages.
     pub page_bytes: u64,
     /// Multiprocessors.
     pub multiprocessors: u32,
@@ -58,7 +58,7 @@ pub struct DeviceFacts {
 }
 
 impl DeviceFacts {
-    /// Whether it has what the kernels need.
+    /// Whether the device has the compute capability that the kernels need.
     pub(crate) fn is_new_enough(&self) -> bool {
         self.capability >= CAPABILITY_MIN
     }
@@ -67,11 +67,11 @@ impl DeviceFacts {
 /// A kernel and the shape of its launch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Launch {
-    /// What runs.
+    /// The kernel to run.
     pub kernel: Kernel,
     /// Blocks.
     pub grid: (u32, u32),
-    /// Dynamic shared memory of each.
+    /// Dynamic shared memory per block.
     pub shared_bytes: u32,
 }
 
@@ -84,18 +84,18 @@ pub enum Compare {
     Dot,
 }
 
-/// A search to be shaped.
+/// The size of a search, from which its launch is planned.
 #[derive(Clone, Copy, Debug)]
 pub struct FlatSize {
     /// The type of the elements.
     pub element: Element,
-    /// How they are compared.
+    /// How vectors are compared.
     pub compare: Compare,
     /// Rows.
     pub rows: u32,
     /// Queries.
     pub queries: u32,
-    /// Words of four bytes of a vector.
+    /// Four-byte words per vector.
     pub words: u32,
     /// Rows that lists keep.
     pub k: u32,
@@ -110,7 +110,7 @@ pub struct FlatPlan {
     pub queries: u32,
     /// Lists of each query.
     pub lists: u32,
-    /// Places of a list.
+    /// Capacity of a list.
     pub capacity: u32,
     /// Lists sorted at once.
     pub places: u32,
@@ -120,7 +120,7 @@ pub struct FlatPlan {
 }
 
 impl FlatPlan {
-    /// Shapes a search of at least one row and query for at most [`LIST_ROWS_MAX`] rows.
+    /// Plans a search with at least one row and one query, keeping at most [`LIST_ROWS_MAX`] rows.
     pub fn new(facts: &DeviceFacts, size: FlatSize) -> Self {
         let capacity = (size.k.min(LIST_ROWS_MAX) + STEP_ROWS).next_power_of_two();
         let capacity = capacity.max(CAPACITY_MIN);
@@ -145,13 +145,13 @@ impl FlatPlan {
         Self { launch, queries, lists, capacity, places, is_tiles }
     }
 
-    /// Bytes that the lists of so many queries take.
+    /// Bytes needed for the lists of `queries` queries.
     pub fn list_bytes(&self, queries: u32) -> u64 {
         u64::from(queries) * u64::from(self.lists) * u64::from(self.capacity) * 8
     }
 }
 
-/// The kernel for so many queries, and how many of them a block has.
+/// Picks the kernel for the number of queries. Also returns the queries per block.
 fn kernel_of(facts: &DeviceFacts, size: FlatSize, capacity: u32) -> (&'static str, u32) {
     // Long vectors may not fit beside a list.
     let fit = |queries: u64| {
@@ -199,13 +199,13 @@ fn ceiling(facts: &DeviceFacts, element: Element, name: &'static str) -> Launch 
     Launch { kernel, grid: (facts.multiprocessors * SCAN_BLOCKS, 1), shared_bytes: 0 }
 }
 
-/// Merging the lists of so many queries.
+/// The launch that merges the lists of `queries` queries.
 pub fn select(queries: u32) -> Launch {
     let kernel = Kernel { module: Module::plain(Family::SelectTopk), name: "select_topk_merge" };
     Launch { kernel, grid: (queries, 1), shared_bytes: 0 }
 }
 
-/// Comparing the candidates of so many queries anew.
+/// The launch that reranks the candidates of `queries` queries.
 pub fn rerank(element: Element, compare: Compare, queries: u32) -> Launch {
     let name = match compare {
         Compare::L2 => "rerank_l2",
@@ -215,13 +215,13 @@ pub fn rerank(element: Element, compare: Compare, queries: u32) -> Launch {
     Launch { kernel, grid: (queries, 1), shared_bytes: 0 }
 }
 
-/// Finding the nearest centroid of so many rows.
+/// The launch that finds the nearest centroid for `rows` rows.
 pub fn assign(rows: u32) -> Launch {
     let kernel = Kernel { module: Module::plain(Family::Kmeans), name: "kmeans_assign_rows" };
     Launch { kernel, grid: (rows.div_ceil(64).max(1), 1), shared_bytes: 0 }
 }
 
-/// Moving so many centroids.
+/// The launch that moves `centroids` centroids to their means.
 pub fn means(centroids: u32) -> Launch {
     let kernel = Kernel { module: Module::plain(Family::Kmeans), name: "kmeans_cluster_means" };
     Launch { kernel, grid: (centroids, 1), shared_bytes: 0 }

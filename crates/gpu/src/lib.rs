@@ -3,12 +3,11 @@
 //! The binary carries the sources of the kernels. The driver and NVRTC are looked for
 //! when the process starts: without them there is no device, and nothing fails.
 //!
-//! [`Devices`] are an [`Accelerator`](vicinal_index::Accelerator): rows are loaded into a
-//! pool of memory with a budget, batches of queries run over them, and candidates with a
-//! bound for all other rows come back.
+//! [`Devices`] implements [`Accelerator`](vicinal_index::Accelerator). Rows are loaded into a
+//! memory pool with a budget, and batches of queries run over them. A search returns candidates and
+//! a bound for all other rows.
 //!
-//! It knows no network and no clock, and of files only the folder where compiled kernels are
-//! kept.
+//! The crate uses no network and no clock. Its only files are in the folder of compiled kernels.
 
 mod accelerator;
 mod arguments;

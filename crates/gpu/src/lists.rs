@@ -1,7 +1,7 @@
 //! Searching the lists of an IVF index on a device.
 //!
-//! The centroids are rows like others: which lists a query needs is a search of them. What
-//! the lists hold is read by kernels of their own; rows that codes have found are compared.
+//! Centroids are stored like ordinary rows, and searching them picks the lists for a query.
+//! Separate kernels scan the lists. Rows found through codes are reranked.
 
 use crate::arguments::{IvfCodesArgs, IvfRowsArgs, RerankArgs, SelectArgs};
 use crate::device::{Buffer, Device};
@@ -17,8 +17,8 @@ use vicinal_index::{AcceleratorError, Batch, Ivf};
 use vicinal_types::Metric;
 use zerocopy::IntoBytes;
 
-/// Rows kept for each that comes back, and at least, where codes have one number a group,
-/// which says little, and where they have more.
+/// Pairs of (rows kept per row returned, minimum rows kept). The first is for coarse codes with one
+/// number per group, the second for codes with more.
 const CODED_ROWS: [(u32, u32); 2] = [(32, 512), (8, 256)];
 
 /// A batch over the lists of an index.
@@ -41,7 +41,7 @@ struct Queries {
     rotated: Vec<f32>,
 }
 
-/// Where what lists need lies, behind what the search of the centroids needs.
+/// Memory layout for searching lists. It follows the layout for searching the centroids.
 struct Parts {
     near: Layout,
     queries: usize,
@@ -56,18 +56,18 @@ struct Parts {
     bytes: usize,
 }
 
-/// How a batch is cut and what is kept.
+/// How a batch is split, and how many rows are kept.
 struct ListsPlan {
     near: Plan,
     probe: ProbePlan,
     probes: u32,
-    /// Rows that the blocks keep, and that come back.
+    /// The numbers of rows that the blocks keep and that are returned.
     kept: u32,
     returned: u32,
     queries: usize,
 }
 
-/// The nearest rows of each query that its lists have, nearest first by the device's keys.
+/// The nearest rows in each query's lists, nearest first by the device's keys.
 pub(crate) fn search_lists<D: Device>(
     device: &Arc<D>,
     resident: &Resident<D>,
@@ -87,7 +87,8 @@ pub(crate) fn search_lists<D: Device>(
         let part = Probing { batch: &batch, ..*probing };
         let ranked =
             launches(device, resident, lists, &part, &plan, scratch).inspect_err(|_| {
-                // What was started may still write there: it is given back behind that.
+                // Started kernels may still write to this memory. Dropping it frees it after they
+                // finish.
                 drop(scratch.take());
             })?;
         all.extend(ranked.chunks_exact(plan.returned as usize).map(|ranked| rows(found(ranked))));
@@ -161,7 +162,7 @@ impl ListsPlan {
 }
 
 impl Parts {
-    /// What is sent for the lists.
+    /// The bytes to upload for searching the lists.
     fn sent(&self, asked: &Queries, allowed: Option<&[u8]>) -> Vec<u8> {
         let mut sent = vec![0; self.sent.len()];
         let mut put = |at: usize, bytes: &[u8]| {
@@ -225,7 +226,7 @@ fn launches<D: Device>(
     Ok(ranked)
 }
 
-/// Starts what comes behind the search of the centroids.
+/// Starts the kernels that follow the search of the centroids.
 ///
 /// # Safety
 /// The parts are the plan's for that many queries, in memory that is there, with the rows and
@@ -260,8 +261,8 @@ unsafe fn start_lists<D: Device>(
         k: plan.returned,
         padding: 0,
     };
-    // SAFETY: every address is a place of the parts, which have room for this plan and as
-    // many queries, or of the rows and lists; all stay until the next download.
+    // SAFETY: every address points into the rows, the lists or `parts`, which is sized for this
+    // plan and query count. All stay allocated until the next download.
     unsafe {
         match &lists.source {
             Source::Rows { members } => {

@@ -11,27 +11,27 @@ const CODED_ROWS: u32 = 256;
 /// Blocks that a launch may have in the direction of its queries.
 const GRID_Y_MAX: u32 = 65_535;
 
-/// What a search of lists reads.
+/// The data that a search of lists reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProbeSource {
-    /// Rows, of so many words.
+    /// Rows, with the number of words per row.
     Rows(Compare, u32),
-    /// Codes of so many groups.
+    /// Codes, with the number of groups.
     Codes(u32),
 }
 
-/// A search of lists to be shaped.
+/// The size of a search of lists, from which its launch is planned.
 #[derive(Clone, Copy, Debug)]
 pub struct ProbeSize {
     /// The type of the rows' elements.
     pub element: Element,
-    /// What is read.
+    /// The data to read.
     pub source: ProbeSource,
     /// Queries.
     pub queries: u32,
-    /// Lists of each that are searched.
+    /// Lists searched per query.
     pub probes: u32,
-    /// Rows that are kept of each.
+    /// Rows kept per query.
     pub k: u32,
 }
 
@@ -40,15 +40,15 @@ pub struct ProbeSize {
 pub struct ProbePlan {
     /// The kernel and its blocks.
     pub launch: Launch,
-    /// Blocks, and so lists kept, of each query.
+    /// Blocks per query. Each block keeps one result list.
     pub blocks: u32,
-    /// Places of these.
+    /// Capacity of each result list.
     pub capacity: u32,
 }
 
 impl ProbePlan {
-    /// Shapes a search of at least one list for at most [`LIST_ROWS_MAX`] rows; `None`
-    /// where a block has too little memory for the tables of such codes.
+    /// Plans a search of at least one list, keeping at most [`LIST_ROWS_MAX`] rows. Returns `None`
+    /// if a block has too little memory for the code tables.
     pub fn new(facts: &DeviceFacts, size: ProbeSize) -> Option<Self> {
         let (name, own_bytes, step) = match size.source {
             ProbeSource::Rows(Compare::L2, words) => ("ivf_scan_rows_l2", words * 4, STEP_ROWS),
@@ -71,7 +71,7 @@ impl ProbePlan {
         Some(Self { launch: Launch { kernel, grid, shared_bytes }, blocks, capacity })
     }
 
-    /// Queries that one launch takes where their lists may have so many bytes.
+    /// Maximum queries per launch if their lists may use `lists_bytes`.
     pub fn queries_max(&self, lists_bytes: u64) -> usize {
         let each = u64::from(self.blocks) * u64::from(self.capacity) * 8;
         let queries = (lists_bytes / each).clamp(1, u64::from(GRID_Y_MAX));

@@ -13,13 +13,13 @@ use vicinal_index::{AcceleratorError, Ivf, Vectors};
 use vicinal_types::{ElementType, Metric, VectorType};
 use zerocopy::{FromBytes, IntoBytes};
 
-/// Vectors are padded to as many bytes: a step of the tensor cores.
+/// Vectors are padded to a multiple of this many bytes, one tensor core step.
 const PITCH: usize = 32;
 
 /// Bytes copied at once where rows must be padded.
 const STAGED_BYTES: usize = 8 << 20;
 
-/// What kernels need to know of a type of vectors.
+/// The properties of a vector type that kernels need.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Kind {
     pub(crate) vector: VectorType,
@@ -35,12 +35,12 @@ pub(crate) struct Resident<D: Device> {
     pub(crate) norms: Buffer<D>,
     /// The squares of the lengths of the shortest and the longest row.
     pub(crate) norm_bounds: (f32, f32),
-    /// Those of an index of the rows, if there are any, and what they take. Rank 2.
+    /// The lists of an index over these rows, if loaded, and their memory use. Rank 2.
     pub(crate) lists: Mutex<Option<(Arc<Lists<D>>, Taken)>>,
 }
 
 impl Kind {
-    /// `None` if there are no kernels for it.
+    /// `None` if there are no kernels for this vector type.
     pub(crate) fn of(vector: VectorType) -> Option<Self> {
         let element = match vector.element() {
             ElementType::F32 => Element::F32,
@@ -83,7 +83,7 @@ impl Kind {
         (self.pitch() / 4) as u32
     }
 
-    /// Vectors with zeros behind each.
+    /// Pads each vector with zeros.
     pub(crate) fn padded(self, stored: &[u8]) -> Vec<u8> {
         let mut padded = Vec::with_capacity(stored.len() / self.vector.row_bytes() * self.pitch());
         for row in stored.chunks_exact(self.vector.row_bytes()) {
@@ -93,12 +93,12 @@ impl Kind {
         padded
     }
 
-    /// Bytes of the pieces of memory that rows lie in: themselves, and their lengths.
+    /// Sizes in bytes of the two allocations: the rows and their lengths.
     pub(crate) fn pieces(self, rows: u32) -> [u64; 2] {
         [self.pitch() as u64, 4].map(|each| u64::from(rows) * each)
     }
 
-    /// What rows take on a device.
+    /// The device memory that `rows` rows need.
     pub(crate) fn taken(self, facts: &DeviceFacts, rows: u32) -> Taken {
         Taken::by(facts, self.pieces(rows))
     }
@@ -128,13 +128,13 @@ impl<D: Device> Resident<D> {
         Ok(Self { vectors, kind, rows, norms, norm_bounds, lists })
     }
 
-    /// The lists of an index, if they are there and no other's.
+    /// The loaded lists, if they belong to this index.
     pub(crate) fn lists_of(&self, ivf: &Ivf) -> Option<Arc<Lists<D>>> {
         let lists = self.lists.lock().as_ref().map(|(lists, _)| Arc::clone(lists))?;
         lists.are_of(ivf).then_some(lists)
     }
 
-    /// What it takes of the device, with its lists.
+    /// The device memory used by the rows and their lists.
     pub(crate) fn taken(&self) -> Taken {
         let lists = self.lists.lock().as_ref().map(|(_, taken)| *taken);
         std::iter::once(self.kind.taken(self.rows.facts(), self.vectors.len())).chain(lists).sum()
@@ -156,8 +156,8 @@ fn measure<D: Device>(
         words: kind.words(),
     };
     let launch = norms(device.facts(), kind.element, count);
-    // SAFETY: there are `count` rows of so many words and four bytes for each; the download
-    // below is behind the launch.
+    // SAFETY: there are `count` rows of the stated number of words, and four output bytes per row.
+    // The download below waits for the launch.
     unsafe { device.launch(&launch, args.as_bytes())? };
     let mut lengths = vec![0u32; count as usize];
     norms_of.download(0, lengths.as_mut_bytes())?;

@@ -11,10 +11,10 @@ use vicinal_index::{AcceleratorError, Batch, Candidates, Neighbor};
 use vicinal_types::{Metric, VectorType};
 use zerocopy::IntoBytes;
 
-/// Neighbours, or lists, that may be asked for: twice as many are kept.
+/// Maximum number of neighbours or lists per query. Twice as many are kept.
 pub(crate) const K_MAX: usize = 1_024;
 
-/// Bytes that the lists of a launch take at most; more queries go one after another.
+/// Maximum bytes for the lists of one launch. Larger batches are split into consecutive launches.
 pub(crate) const LISTS_BYTES_MAX: u64 = 256 << 20;
 
 /// No row.
@@ -32,8 +32,8 @@ pub(crate) struct Plan {
     is_reranked: bool,
 }
 
-/// Where what a launch needs lies in one piece of memory: what is sent in front, what
-/// comes back at the end, so that each takes one copy.
+/// The layout of a launch's data in one allocation. Inputs are at the front and results at the end,
+/// so each takes one copy.
 pub(crate) struct Layout {
     queries: usize,
     thresholds: usize,
@@ -47,7 +47,7 @@ pub(crate) struct Layout {
     pub(crate) bytes: usize,
 }
 
-/// Places one behind the other, each aligned as the device's memory is.
+/// Hands out consecutive regions, each aligned like device memory.
 #[derive(Default)]
 pub(crate) struct Places {
     pub(crate) bytes: usize,
@@ -61,8 +61,8 @@ impl Places {
     }
 }
 
-/// Rows that come back where `k` are asked for: what rounding may have put in another
-/// order, too.
+/// Rows returned when `k` are requested. The extra ones cover rows that rounding may have
+/// reordered.
 pub(crate) fn returned(k: u32) -> u32 {
     k + (k / 4).max(6)
 }
@@ -106,7 +106,7 @@ impl Plan {
         Self { flat, kept, returned, queries, is_reranked }
     }
 
-    /// `allowed_bytes` are those of a bitmap, if there is one.
+    /// `allowed_bytes` is the size of the bitmap, if there is one.
     pub(crate) fn layout(
         &self,
         kind: Kind,
@@ -137,8 +137,7 @@ impl Plan {
         }
     }
 
-    /// Where the best that is known of each query's nearest rows lies, and how many places
-    /// there are for them.
+    /// The offset of the most accurate results, and the number of slots per query.
     pub(crate) fn nearest(&self, layout: &Layout) -> (usize, u32) {
         if self.is_reranked {
             (layout.reranked, self.returned)
@@ -185,8 +184,8 @@ pub(crate) fn keys<D: Device>(
     })
 }
 
-/// What `answer` makes of each query, the rows selected for it and, if some were compared
-/// anew, these.
+/// Calls `answer` with each query, its selected rows and its reranked rows, if any, and collects
+/// the results.
 fn each<D: Device, T>(
     device: &Arc<D>,
     resident: &Resident<D>,
@@ -204,7 +203,8 @@ fn each<D: Device, T>(
     for queries in batch.queries.chunks(plan.queries * row_bytes) {
         let part = Batch { queries, ..*batch };
         let found = launches(device, resident, &part, &plan, scratch).inspect_err(|_| {
-            // What was started may still write there: it is given back behind that.
+            // Started kernels may still write to this memory. Dropping it frees it after they
+            // finish.
             drop(scratch.take());
         })?;
         let selected = found.selected.chunks_exact(plan.kept as usize);
@@ -215,7 +215,7 @@ fn each<D: Device, T>(
     Ok(all)
 }
 
-/// Memory of at least so many bytes.
+/// Returns scratch memory of at least `bytes` bytes.
 pub(crate) fn room<'a, D: Device>(
     device: &Arc<D>,
     scratch: &'a mut Option<Buffer<D>>,
@@ -261,7 +261,7 @@ fn launches<D: Device>(
 }
 
 impl Layout {
-    /// What is sent before the first launch.
+    /// The bytes to upload before the first launch.
     pub(crate) fn sent(&self, queries: &[u8], count: usize, allowed: Option<&[u8]>) -> Vec<u8> {
         let mut sent = vec![0; self.sent_bytes];
         sent[self.queries..][..queries.len()].copy_from_slice(queries);
@@ -276,8 +276,8 @@ impl Layout {
 /// Starts all kernels of a search.
 ///
 /// # Safety
-/// The layout is the plan's for `count` queries, in memory that is there, with the rows,
-/// until the next download.
+/// `layout` is the plan's layout for `count` queries. Its memory and the rows stay allocated until
+/// the next download.
 pub(crate) unsafe fn start<D: Device>(
     device: &Arc<D>,
     resident: &Resident<D>,
@@ -315,8 +315,8 @@ pub(crate) unsafe fn start<D: Device>(
     // The last launch may have fewer queries than the plan was made for.
     let mut scan = plan.flat.launch;
     scan.grid.1 = queries.div_ceil(plan.flat.queries);
-    // SAFETY: every address is a place of the layout, which has room for this plan and as
-    // many queries, or of the resident rows; both stay until the next download.
+    // SAFETY: every address points into the resident rows or the layout, which is sized for this
+    // plan and query count. Both stay allocated until the next download.
     unsafe {
         device.launch(&norms(device.facts(), kind.element, queries), lengths.as_bytes())?;
         device.launch(&scan, flat.as_bytes())?;
@@ -328,7 +328,7 @@ pub(crate) unsafe fn start<D: Device>(
     Ok(())
 }
 
-/// What runs behind the comparing of all rows, and where it writes.
+/// The arguments of the kernels that run after the scan of all rows.
 fn behind(plan: &Plan, flat: &FlatArgs, address: u64, layout: &Layout) -> (SelectArgs, RerankArgs) {
     let merged = SelectArgs {
         lists: flat.lists,
@@ -352,15 +352,15 @@ fn behind(plan: &Plan, flat: &FlatArgs, address: u64, layout: &Layout) -> (Selec
     (merged, again)
 }
 
-/// How far the keys of a query and the rows of a device may be from the CPU's.
+/// Bounds on how far a query's keys on the device may differ from the CPU's.
 struct Bounds {
     kind: Kind,
-    /// The product of the query's length and that of the longest row.
+    /// The query's length times the longest row's length.
     lengths: f32,
-    /// The sum of their squares.
+    /// The sum of the squared lengths of the query and the longest row.
     squares: f32,
-    /// Cosine, which the device takes for the inner product: the product of the query's length
-    /// and that of the shortest row.
+    /// The query's length times the shortest row's length. Only set for cosine, which the device
+    /// treats as an inner product.
     least_lengths: Option<f32>,
 }
 
@@ -375,13 +375,13 @@ impl Bounds {
         Self { kind, lengths, squares: query + longest, least_lengths }
     }
 
-    /// A rounding for every element, in both sums; those of lengths are two more.
+    /// One rounding per element in each of the two sums. Computing lengths adds two more sums.
     fn rounding(&self) -> f32 {
         let sums = if self.least_lengths.is_some() { 4.0 } else { 2.0 };
         sums * (self.kind.vector.dim() + 8) as f32 * f32::EPSILON
     }
 
-    /// The least key of the CPU for a bound of what the device computes.
+    /// Converts a bound on the device's result into a lower bound on the CPU's key.
     fn least_key(&self, bound: f32) -> f32 {
         finite(match self.least_lengths {
             Some(least) => bound / if bound < 0.0 { least } else { self.lengths },
@@ -389,8 +389,7 @@ impl Bounds {
         })
     }
 
-    /// The least key that the CPU can have where the device's, of single comparisons, is
-    /// `key`.
+    /// A lower bound on the CPU's key, given the device's `key` from a single comparison.
     fn below_exact(&self, key: f32) -> f32 {
         if self.kind.is_integer() {
             return key;
@@ -402,12 +401,12 @@ impl Bounds {
         self.least_key(key - error)
     }
 
-    /// The same where the device's key is of a tile.
+    /// A lower bound on the CPU's key, given the device's key from a tile.
     fn below_tile(&self, key: f32) -> f32 {
         if self.kind.is_integer() {
             return key;
         }
-        // Two operands of 11 bits each, cut off.
+        // Both operands are truncated to 11 bits.
         let cut = if self.kind.element == Element::F32 { 1.0 / 512.0 } else { 0.0 };
         let dot = 1.1 * (cut + 2.0 * self.rounding()) * self.lengths;
         let error = match self.kind.compare {
@@ -425,7 +424,7 @@ impl Bounds {
 
     fn reranked(&self, selected: &[u64], reranked: &[u64]) -> Candidates {
         let found_again = found(reranked);
-        // Rows that the tiles left out, and rows that comparing anew left out.
+        // Bound both the rows that the tiles dropped and the rows that reranking dropped.
         let beyond_tiles = last_of_full(selected, found(selected)).map(|key| self.below_tile(key));
         let is_cut = found(selected).len() > found_again.len();
         let beyond = is_cut.then(|| last_of_full(reranked, found_again)).flatten();
@@ -437,7 +436,7 @@ impl Bounds {
     }
 }
 
-/// What is no number bounds nothing.
+/// A non-finite bound proves nothing, so it becomes minus infinity.
 fn finite(bound: f32) -> f32 {
     if bound.is_finite() { bound } else { f32::NEG_INFINITY }
 }
@@ -453,7 +452,7 @@ fn square_of(kind: Kind, query: &[u8]) -> f32 {
     Comparer::new(by_distance, kernels()).key(query, &vec![0; query.len()])
 }
 
-/// The ranked rows that are there.
+/// The ranked rows without the empty slots.
 pub(crate) fn found(ranked: &[u64]) -> &[u64] {
     &ranked[..ranked.partition_point(|row| *row != NONE)]
 }

@@ -1,11 +1,11 @@
-//! The kernels' sources, which the binary carries, as the modules that are compiled.
+//! The kernel sources embedded in the binary, grouped into modules for compilation.
 
 use xxhash_rust::xxh3::xxh3_128;
 
-/// What every source begins with.
+/// The header that every source begins with.
 const COMMON: &str = include_str!("../../../kernels/common.cuh");
 
-/// The line that stands for it.
+/// The line that is replaced by the common header.
 const INCLUDE: &str = "#include \"common.cuh\"";
 
 /// A file of kernels.
@@ -17,11 +17,11 @@ pub enum Family {
     SelectTopk,
     /// Searching the lists of near rows.
     Ivf,
-    /// Comparing candidates anew.
+    /// Reranking candidates.
     Rerank,
     /// Rounds of k-means.
     Kmeans,
-    /// Reading and multiplying alone.
+    /// Measuring peak read and multiply throughput.
     Ceilings,
 }
 
@@ -40,7 +40,7 @@ pub enum Element {
     U8,
 }
 
-/// What is compiled and loaded at once: a file, for one element type if it has any.
+/// A unit that is compiled and loaded at once: a file, plus one element type if the file is typed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Module {
     family: Family,
@@ -141,7 +141,7 @@ impl Module {
         }
     }
 
-    /// The text to compile; nothing else belongs to it.
+    /// The complete, self-contained text to compile.
     pub fn source(self) -> String {
         let text = self.family.text().replacen(INCLUDE, COMMON, 1);
         match self.element {
@@ -150,7 +150,7 @@ impl Module {
         }
     }
 
-    /// Names the source: another text has another one.
+    /// A hash that identifies the source text.
     pub fn hash(self) -> String {
         hex(self.source().as_bytes())
     }

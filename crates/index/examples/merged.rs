@@ -1,12 +1,12 @@
-//! What it takes to build a graph from those that its rows were in, and what is found.
+//! Measures the time and recall of building a graph from the graphs that held its rows before.
 //!
 //! ```text
 //! cargo run --release --workspace --example merged -- sift1m.base.u8.npy 100000
 //! ```
 //!
-//! takes so many rows of a `.npy` file of bytes (as f32, by L2) or halves (by cosine), and
-//! 500 behind them as queries. It prints a line for each way to come by a graph over the
-//! rows: the seconds, and for a few efforts recall@10 and the mean of vertices expanded.
+//! reads the given number of rows from a `.npy` file of bytes (as f32, by L2) or halves (by
+//! cosine), and the next 500 as queries. It prints one line per way of building the graph: the
+//! seconds taken and, for a few efforts, recall@10 and the mean number of vertices expanded.
 
 #![expect(clippy::print_stdout, reason = "the table is for whoever runs it")]
 
@@ -90,7 +90,7 @@ impl Data {
         Self::new(part(&all, 0, rows)?, part(&all, rows, end)?)
     }
 
-    /// The same without every second row.
+    /// This data with every second row removed.
     fn without_odd(&self) -> Result<Self> {
         let rows = (0..self.rows.len()).step_by(2);
         let bytes: Vec<u8> = rows.flat_map(|row| self.rows.row(row).to_vec()).collect();

@@ -1,9 +1,9 @@
 //! Searching whole segments on a device beside the CPU.
 //!
-//! A device sums in another order and with fewer bits, so it does not answer: it names
-//! [`Candidates`] and a bound for all other rows. [`settle`] compares the candidates by
-//! the CPU's kernels and says whether the bound proves them to be the answer. What is
-//! proven is bit for bit what a scan finds; what is not, the caller scans for.
+//! A device sums in a different order and with fewer bits, so its result is not final. It returns
+//! [`Candidates`] and a bound for all other rows. [`settle`] compares the candidates with the CPU's
+//! kernels and checks whether the bound proves that they contain the answer. A proven answer equals
+//! a scan's bit for bit. Otherwise the caller scans.
 
 mod question;
 mod simulated;
@@ -16,30 +16,29 @@ pub use simulated::{Faults, SimulatedAccelerator};
 
 /// Devices that hold rows and search all of them for many queries at once.
 ///
-/// Rows are those of [`Vectors`]: clones that share their bytes are the same rows.
+/// Rows are identified by their [`Vectors`]: clones that share their bytes are the same rows.
 pub trait Accelerator: IndexWork + Send + Sync {
     /// The devices and what they hold.
     fn devices(&self) -> Vec<DeviceState>;
 
-    /// Whether rows of a type can be searched for so many neighbours, or in so many lists.
+    /// Whether rows of this type can be searched for `k` neighbours, or in `k` lists.
     fn takes(&self, vector: VectorType, k: usize) -> bool;
 
-    /// The place among the [`devices`](Self::devices) of the one that has the rows and
-    /// works.
+    /// The index in [`devices`](Self::devices) of the working device that holds the rows.
     fn home(&self, rows: &Vectors) -> Option<usize>;
 
-    /// Memory that the rows take on a device, whether they are there or not; 0 if none takes
-    /// such rows.
+    /// The device memory that the rows need, whether loaded or not. 0 if no device supports such
+    /// rows.
     fn bytes(&self, rows: &Vectors) -> u64;
 
-    /// Copies the rows to a device, which gives up others that were used longer ago, if
-    /// it must. Rows that are there already stay.
+    /// Copies the rows to a device, evicting the least recently used rows if necessary. Rows that
+    /// are already loaded stay.
     ///
     /// # Errors
-    /// [`AcceleratorError`]; nothing is resident then that was not before.
+    /// [`AcceleratorError`]; no new rows are resident in that case.
     fn load(&self, rows: &Vectors) -> Result<(), AcceleratorError>;
 
-    /// Forgets the rows; those that are not there are forgotten already.
+    /// Evicts the rows. Does nothing if they are not loaded.
     fn evict(&self, rows: &Vectors);
 
     /// Candidates for each query, in order.
@@ -54,24 +53,25 @@ pub trait Accelerator: IndexWork + Send + Sync {
     ) -> Result<Vec<Candidates>, AcceleratorError>;
 }
 
-/// What devices do for indexes, beside searching rows.
+/// The work that devices do for indexes, besides searching rows.
 pub trait IndexWork {
-    /// The centroids of a sample, found as [`Clustering::train_by`] does. It takes room that
-    /// nothing else has, until it is done; searches go on meanwhile.
+    /// Trains the centroids of a sample as [`Clustering::train_by`] does. It uses only free memory
+    /// and releases it when done. Searches continue meanwhile.
     ///
     /// # Errors
     /// [`DeviceWorkError`] if no device has room, it fails, or training is cancelled.
     fn train(&self, clustering: &Clustering, cancel: &Cancel) -> Result<Vec<f32>, DeviceWorkError>;
 
-    /// Copies the lists of an index of the rows to the device that has these, into room that
-    /// nothing else has, in the place of another index's. They are given up with the rows.
+    /// Copies an index's lists to the device that holds its rows, replacing another index's lists.
+    /// Uses only free memory. The lists are evicted with the rows.
     ///
     /// # Errors
     /// [`AcceleratorError`] if the rows are not resident or there is no room beside them.
     fn load_lists(&self, rows: &Vectors, ivf: &Ivf) -> Result<(), AcceleratorError>;
 
-    /// Rows near each query: some more than `k` of those in its nearest `probes` lists, or in
-    /// all if there are fewer. Where these have fewer allowed rows, there are fewer.
+    /// Returns slightly more than `k` near rows per query from its nearest `probes` lists, or from
+    /// all lists if there are fewer. Returns fewer rows if those lists do not have enough allowed
+    /// ones.
     ///
     /// # Errors
     /// [`AcceleratorError`] if rows or these lists are not resident, more neighbours or lists
@@ -90,13 +90,13 @@ pub trait IndexWork {
 pub struct Batch<'a> {
     /// Stored vectors of the rows' type, contiguous.
     pub queries: &'a [u8],
-    /// Neighbours of each.
+    /// Neighbours per query.
     pub k: usize,
-    /// Rows that count; `None`: all.
+    /// The allowed rows; `None` allows all.
     pub allowed: Option<&'a Bitmap>,
 }
 
-/// Where a query's neighbours are.
+/// The candidates for a query's neighbours.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Candidates {
     /// Allowed rows, each once.
@@ -109,31 +109,31 @@ pub struct Candidates {
 /// A device and what it holds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeviceState {
-    /// As its maker calls it.
+    /// The manufacturer's name for the device.
     pub name: String,
-    /// Memory in all.
+    /// Total memory.
     pub memory_bytes: u64,
-    /// How much of it rows may take.
+    /// The memory that rows may use.
     pub budget_bytes: u64,
-    /// How much they take, in whole pages.
+    /// The memory that rows use, in whole pages.
     pub used_bytes: u64,
-    /// How much of this is left over at the ends of pages.
+    /// The part of `used_bytes` lost by rounding up to whole pages.
     pub rounding_bytes: u64,
     /// Sets of rows that it holds.
     pub resident: usize,
-    /// Whether it is gone until the process starts anew.
+    /// Whether the device is unusable until the process restarts.
     pub is_lost: bool,
 }
 
 /// Why a device did not do what it was asked for.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AcceleratorError {
-    /// There is no room, whatever may be given up.
+    /// There is no room, even after all permitted evictions.
     #[error("{wanted_bytes} bytes do not fit the {budget_bytes} of a device")]
     OutOfMemory {
-        /// What was to be loaded.
+        /// The size of the data to load.
         wanted_bytes: u64,
-        /// What can be had.
+        /// The most that is available.
         budget_bytes: u64,
     },
     /// More is asked for than a search of lists on a device can keep.
@@ -144,12 +144,12 @@ pub enum AcceleratorError {
     TooMany {
         /// Lists or neighbours.
         what: &'static str,
-        /// So many of them.
+        /// The number requested.
         wanted: usize,
-        /// What can be had.
+        /// The most that is available.
         max: usize,
     },
-    /// The rows are on no device that works.
+    /// No working device holds the rows.
     #[error("the rows are on no device")]
     NotResident,
     /// The device is gone, and all that it held.
@@ -157,23 +157,23 @@ pub enum AcceleratorError {
     Lost {
         /// Its name.
         device: String,
-        /// What the driver says.
+        /// The driver's error message.
         reason: String,
     },
-    /// This did not work; another time may.
+    /// The operation failed, but a retry may work.
     #[error("device {device} failed: {reason}")]
     Failed {
         /// Its name.
         device: String,
-        /// What the driver says.
+        /// The driver's error message.
         reason: String,
     },
 }
 
-/// Why longer work on a device did not come to its end.
+/// Why long-running work on a device did not finish.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DeviceWorkError {
-    /// The device does not do it.
+    /// The device refused or failed.
     #[error(transparent)]
     Device(#[from] AcceleratorError),
     /// It was stopped.
@@ -181,11 +181,11 @@ pub enum DeviceWorkError {
     Stopped(#[from] Stopped),
 }
 
-/// The `k` nearest of the candidates, if these are proven to be the nearest of all; of equally
-/// near ones those that come first in an order.
+/// The `k` nearest candidates, if they are proven to be the nearest of all rows. Ties are broken by
+/// `order`.
 ///
 /// # Panics
-/// If a candidate is no row, or `query` not one stored vector.
+/// If a candidate is out of range, or `query` is not one stored vector.
 pub fn settle(
     vectors: &Vectors,
     query: &[u8],
@@ -208,7 +208,7 @@ pub fn settle(
     is_proven.then(|| top.into_sorted())
 }
 
-/// Whether two handles are of the same rows.
+/// Whether two handles refer to the same rows.
 pub fn are_same_rows(a: &Vectors, b: &Vectors) -> bool {
     a.bytes().as_ptr() == b.bytes().as_ptr()
         && a.len() == b.len()

@@ -1,9 +1,8 @@
-//! How far ahead of its need a walk asks for memory, chosen by measuring.
+//! The prefetch distance of a graph walk, chosen by measuring.
 //!
-//! What a core can wait for at once, and how soon, differs from CPU to CPU and with
-//! the rows' size. So, where a large graph is opened, some searches for its own rows
-//! are timed under each of a few distances. Whatever is chosen, a search finds the
-//! same rows by the same steps.
+//! The number and latency of outstanding loads vary with the CPU and the row size. So when a large
+//! graph is opened, searches for its own rows are timed at a few distances. The choice changes
+//! neither the rows a search finds nor its steps.
 
 use crate::random::mix;
 use crate::{Index, Scratch, Search, Vectors};
@@ -11,47 +10,46 @@ use std::fmt;
 use std::time::Duration;
 use vicinal_types::{Cancel, Clock};
 
-/// Smaller graphs are in the caches whatever one asks for.
+/// Smaller graphs stay in the caches regardless of prefetching.
 const BYTES_MIN: usize = 64 * 1024 * 1024;
 
-/// What measuring may take.
+/// The time budget for measuring.
 const BUDGET: Duration = Duration::from_millis(8);
 
-/// Searches under each distance.
+/// Searches per distance.
 const ROUNDS: usize = 34;
 
-/// The first of them find memory that nobody has touched, and do not count.
+/// Warm-up searches, which touch cold memory and do not count.
 const ROUNDS_COLD: usize = 2;
 
 /// With fewer searches in one of the two samples, nothing is chosen.
 const SAMPLE_MIN: usize = 8;
 
-/// A distance is taken if it needs less than this part of the default one's time
-/// in both samples: the rest is noise.
+/// A distance is chosen only if it needs less than this fraction of the default's time in both
+/// samples. Smaller gains are noise.
 const GAIN: f64 = 0.97;
 
 /// The searches that are timed.
 const K: usize = 10;
 const EFFORT: usize = 48;
 
-/// How far ahead a walk asks for memory.
+/// How far ahead a walk prefetches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ahead {
-    /// How many of the unit.
+    /// The distance, counted in `unit`.
     pub count: usize,
-    /// What is asked for.
+    /// The unit of prefetching.
     pub unit: AheadUnit,
-    /// Whether it was chosen by measuring; by the size of the rows otherwise.
+    /// Whether the distance was measured rather than derived from the row size.
     pub is_measured: bool,
 }
 
-/// What a walk asks for before it needs it.
+/// The data that a walk prefetches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AheadUnit {
-    /// Cache lines of the next vertex's record; more than it has: of the candidate
-    /// behind it, too.
+    /// Cache lines of the next vertex's record. Any excess goes to the candidate after it.
     Lines,
-    /// The rows, or their codes, of neighbours.
+    /// The neighbours' rows or their codes.
     Rows,
 }
 
@@ -66,8 +64,8 @@ impl fmt::Display for Ahead {
 }
 
 impl Index {
-    /// How far ahead a walk asks for memory; `None` for what is not walked, or not
-    /// by our code, or from disk.
+    /// How far ahead a walk prefetches. `None` if the index is not walked, is walked by third-party
+    /// code, or is walked on disk.
     pub fn ahead(&self, vectors: &Vectors) -> Option<Ahead> {
         let (unit, (count, is_measured)) = match self {
             Self::Graph(graph) => (AheadUnit::Lines, graph.ahead()),
@@ -82,8 +80,8 @@ impl Index {
         Some(Ahead { count, unit, is_measured })
     }
 
-    /// Chooses how far ahead a walk asks for memory by timing some searches for
-    /// rows of its own, if it is large; takes a few milliseconds.
+    /// Chooses the prefetch distance of a large index by timing searches for its own rows. Takes a
+    /// few milliseconds.
     pub fn measure_ahead(&mut self, vectors: &Vectors, clock: &dyn Clock) {
         self.set_ahead(None);
         let Some(Ahead { count: default, unit, .. }) = self.ahead(vectors) else { return };
@@ -99,8 +97,8 @@ impl Index {
         self.set_ahead(choose(&options, &nanos));
     }
 
-    /// The times of an expansion under each distance, which take turns: the medians
-    /// of two samples; infinity if there is no time for enough searches.
+    /// Times an expansion at each distance, alternating between them. Returns the medians of two
+    /// samples, or infinity if there was no time for enough searches.
     fn time<const N: usize>(
         &mut self,
         vectors: &Vectors,
@@ -157,7 +155,7 @@ fn choose(options: &[usize], nanos: &[[f64; 2]]) -> Option<usize> {
     best.map(|(_, count)| *count)
 }
 
-/// Infinity if there are too few.
+/// Returns infinity if there are too few samples.
 fn median(mut nanos: Vec<f64>) -> f64 {
     let middle = nanos.len() / 2;
     if nanos.len() < SAMPLE_MIN {

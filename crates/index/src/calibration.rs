@@ -15,23 +15,24 @@ use vicinal_types::{
     Among, Bitmap, Cancel, ElementType, FaissParams, Metric, RecallCurve, Stopped,
 };
 
-/// The efforts of a curve; from one on that reaches [`RECALL_ENOUGH`] they are not measured.
+/// The efforts of a curve. Measuring stops at the first one that reaches [`RECALL_ENOUGH`].
 const EFFORTS: [u32; 14] = [10, 16, 24, 32, 48, 64, 96, 128, 192, 256, 384, 512, 768, 1024];
 
-/// The same among some of the rows, where a search costs several times as much.
+/// The efforts for a subset of the rows, where a search costs several times as much.
 const EFFORTS_AMONG: [u32; 7] = [10, 16, 32, 64, 128, 256, 512];
 
-/// The same for lists probed, of which fewer do.
+/// The efforts for indexes of lists. They count lists probed, so smaller values suffice.
 const LIST_EFFORTS: [u32; 16] = [1, 2, 4, 6, 8, 12, 16, 24, 32, 48, 64, 96, 128, 192, 256, 512];
 
-/// The same among some of the rows.
+/// The efforts for indexes of lists when searching a subset of the rows.
 const LIST_EFFORTS_AMONG: [u32; 8] = [1, 4, 8, 16, 32, 64, 128, 256];
 
-/// A share of the rows that is not worth a walk.
+/// Below this share of the rows, a walk is not worthwhile.
 const FEW: f64 = 0.1;
 
-/// Beyond this, more effort would measure the sample's luck: greater efforts find as much at
-/// least. They are on the curve nevertheless, for queries that are unlike rows and need them.
+/// Above this recall, further measurements would only show sampling noise, since greater efforts
+/// find at least as much. Those efforts stay on the curve, because queries that are unlike the rows
+/// need them.
 const RECALL_ENOUGH: f32 = 0.999;
 
 /// One curve to be measured.
@@ -41,15 +42,15 @@ pub struct Calibration {
     pub k: usize,
     /// Which rows count.
     pub among: Among,
-    /// Queries, at most.
+    /// Maximum number of queries.
     pub queries: usize,
 }
 
-/// What recall is measured with.
+/// A query for measuring recall.
 struct Query<'a> {
     /// As vectors are stored.
     stored: Cow<'a, [u8]>,
-    /// The row that it is and its vertex, if searches leave it out.
+    /// The query's own row and vertex, if searches leave them out.
     own: Option<Own<'a>>,
 }
 
@@ -58,19 +59,19 @@ struct Own<'a> {
     row: u32,
     /// Other rows of its vertex, which are left out with it.
     copies: &'a [u32],
-    /// Of a graph of records; of others a vertex is its row.
+    /// The vertex in a graph of records. In other graphs it equals the row.
     vertex: u32,
 }
 
-/// Measures recall at growing efforts, a curve for each wish, with stored rows as queries.
+/// Measures recall at increasing efforts, with stored rows as queries. Returns one curve per entry
+/// of `wishes`.
 ///
-/// A query's own row is taken out of the truth and of the graph, as if it had
-/// never been inserted. Where a vertex cannot be taken out of the graph, its links
-/// would be the answer: there the query is the row's nearest neighbour mirrored at
-/// the row, which is as far from it as neighbours are and not stored. A row found
-/// counts if it is as near as the `k`-th true neighbour, so ties do not matter.
-/// FLAT gives no curve: it is exact. Among less than a tenth of the rows only graphs of
-/// records are measured, which look at their codes: other indexes are left aside there.
+/// A query's own row is removed from the ground truth and the graph, as if it had never been
+/// inserted. If a graph cannot hide a vertex, its links would give the answer away. The query is
+/// then the row's nearest neighbour mirrored at the row: a vector at a typical neighbour distance
+/// that is not stored. A result counts if it is as near as the `k`-th true neighbour, so ties do
+/// not matter. FLAT is exact and has no curve. For subsets below a tenth of the rows, only graphs
+/// of records are measured, which scan their codes. Other indexes are not used there.
 ///
 /// # Errors
 /// [`SearchError`] when `cancel` says so, or an engine fails.
@@ -117,7 +118,7 @@ pub fn calibrate(
     })
 }
 
-/// What is measured of an index among all rows and among some; nothing if it is exact.
+/// The efforts to measure over all rows and over subsets. `None` for exact indexes.
 fn efforts(index: &Index) -> Option<(&'static [u32], &'static [u32])> {
     match index {
         Index::Flat(_) | Index::FlatCoded(_) => None,
@@ -150,9 +151,9 @@ pub fn truths(
     Ok(tops.into_iter().map(TopK::into_sorted).collect())
 }
 
-/// The recall of one query, whose neighbours are `truth`, at each effort of a curve, among all
-/// rows, deleted or not; and how many times as much it visited as the curve says, 1 if that says
-/// nothing.
+/// Measures one query, whose neighbours are `truth`, over all rows including deleted ones. Returns
+/// its recall at each effort of a curve, and the ratio of its visits to the curve's. The ratio is 1
+/// if the curve has no visit counts.
 ///
 /// # Errors
 /// [`SearchError`] when `cancel` says so, or an engine fails.
@@ -184,12 +185,12 @@ pub fn recall_of(
     Ok((recalls, if usual > 0.0 { visited / usual } else { 1.0 }))
 }
 
-/// What a search visited: see [`RecallCurve::visits`].
+/// The visit count of a search: see [`RecallCurve::visits`].
 fn visits_of(index: &Index, work: &Work) -> u64 {
     match index {
         Index::Graph(_) => work.expanded,
         Index::Ivf(_) if work.estimates > 0 => work.estimates,
-        // It does not tell.
+        // faiss does not report its visits.
         Index::Faiss(_) => 0,
         Index::Flat(_)
         | Index::FlatCoded(_)
@@ -200,10 +201,10 @@ fn visits_of(index: &Index, work: &Work) -> u64 {
     }
 }
 
-/// Recalls by effort, and what queries visited with the first of these.
+/// Recalls by effort, and the mean visits for the first few efforts.
 type Measured = (Vec<(u32, f32)>, Vec<f32>);
 
-/// The recall of growing efforts, until it is enough, and what queries visited on average.
+/// Measures recall and mean visits at increasing efforts, until recall is high enough.
 fn curve(
     index: &Index,
     vectors: &Vectors,
@@ -215,7 +216,7 @@ fn curve(
 ) -> Result<Measured, SearchError> {
     let bounds: Vec<_> = truth.iter().map(|truth| bound(truth)).collect();
     let (mut points, mut visits) = (Vec::new(), Vec::new());
-    // Candidates for more neighbours are as many times more.
+    // Scale the number of candidates with the number of neighbours.
     let times = match index {
         Index::Graph(_) | Index::Hnsw(_) | Index::Paged(_) | Index::HnswRs(_) => {
             (wanted.k / EFFORTS[0] as usize).max(1)
@@ -252,7 +253,7 @@ fn curve(
                 |a, b| Ok::<_, SearchError>((a.0 + b.0, a.1 + b.1, a.2 + b.2)),
             )?;
         let recall = right as f32 / count.max(1) as f32;
-        // Where few rows pass an index may leave its way: that is not counted.
+        // If few rows pass, an index may switch to another method. Those searches are not counted.
         if visited > 0 && visits.len() == points.len() {
             visits.push(visited as f32 / queries.len() as f32);
         }
@@ -325,14 +326,14 @@ fn queries<'a>(
     }
 }
 
-/// A vector that is as far from `row` as `other` is, on the other side of it: with the row's
-/// nearest neighbour a query that is not stored.
+/// Mirrors `other` at `row`. With the row's nearest neighbour as `other`, this gives a query that
+/// is not stored.
 pub fn mirrored(vectors: &Vectors, row: u32, other: u32) -> Vec<u8> {
     let vector = vectors.vector_type();
     let (row, other) = (vectors.row(row), vectors.row(other));
     let mut stored = row.to_vec();
     if vector.element() == ElementType::Binary {
-        // As many other bits differ.
+        // Flip the same number of bits, at other positions.
         let differing = row.iter().zip(other).map(|(a, b)| a ^ b).cycle().skip(1);
         stored.iter_mut().zip(differing).for_each(|(byte, other)| *byte ^= other);
         return stored;
@@ -352,8 +353,8 @@ pub fn mirrored(vectors: &Vectors, row: u32, other: u32) -> Vec<u8> {
     stored
 }
 
-/// At most `sample` different rows, ascending; of a graph, whose copies share a
-/// vertex, only those that share it with no other, or in a graph of records with a few.
+/// Picks at most `sample` distinct rows, ascending. In graphs, copies share a vertex, so only rows
+/// without copies are picked. A graph of records allows a few copies.
 fn rows(index: &Index, rows: u32, sample: usize, seed: u64) -> Vec<u32> {
     let mut queries: Vec<u32> = if sample >= rows as usize {
         (0..rows).collect()
@@ -393,7 +394,8 @@ struct Wanted<'a> {
     mask: Option<&'a Bitmap>,
 }
 
-/// The true neighbours, by what is wanted and query: one pass over the rows.
+/// Finds the true neighbours in one pass over the rows, indexed by `wanted` entry and then by
+/// query.
 fn truth(
     vectors: &Vectors,
     queries: &[Query<'_>],
@@ -402,7 +404,7 @@ fn truth(
 ) -> Result<Vec<Vec<Vec<Neighbor>>>, Stopped> {
     let stored: Vec<u8> = queries.iter().flat_map(|query| &*query.stored).copied().collect();
     let blocks = (vectors.len() as usize).div_ceil(BLOCK_ROWS);
-    // Some more: the query's own rows are there, too.
+    // Keep extra rows, because the query's own rows are found too.
     let nothing = || -> Vec<Vec<TopK>> {
         wanted
             .iter()

@@ -1,8 +1,7 @@
 //! Vectors as codes: smaller, and faster to compare.
 //!
-//! A code decodes to a vector near the true one; what is known about the
-//! difference stands beside the code, so that a search knows how far to trust it
-//! and compares the rows themselves where it must.
+//! A code decodes to a vector near the true one. Information about the error is stored with the
+//! code, so a search knows how far to trust it and when to compare the row itself.
 
 pub(crate) mod blocks;
 pub(crate) mod coded;

@@ -45,7 +45,7 @@ impl Duplicates {
         Self::of_pairs(pairs, vectors.len())
     }
 
-    /// Takes every copy behind its vertex.
+    /// Takes pairs of (vertex, copy).
     pub(crate) fn of_pairs(mut pairs: Vec<(u32, u32)>, rows: u32) -> Self {
         pairs.sort_unstable();
         let words = pairs.iter().map(|pair| pair.0).chain(pairs.iter().map(|pair| pair.1));

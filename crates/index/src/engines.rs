@@ -1,16 +1,15 @@
 //! Foreign engines behind the same interface: the crate `hnsw_rs`, always there,
 //! and the library faiss, behind the cargo feature `faiss`.
 //!
-//! An engine gets the rows as 32-bit floats, which it copies, and gives rows;
-//! keys, masks, duplicates and the order of equal rows are ours: what it found is
-//! compared again by the stored rows, and where it cannot fill an answer, the
-//! allowed rows are scanned. It is loaded by copy from checked bytes, since
-//! loaders exit, assert or believe what they read.
+//! An engine copies the rows as 32-bit floats and returns row numbers. We handle keys, masks,
+//! duplicates and the order of ties. The engine's results are reranked by the stored rows, and if
+//! there are too few, the allowed rows are scanned. An engine is loaded from a copy of validated
+//! bytes, because its loader may exit, assert or trust bad input.
 //!
-//! The loader of `hnsw_rs` knows files only: its bytes pass through a private
-//! temporary folder that is gone when opening returns, the one exception to this
-//! crate's knowing no files. Both engines bring threads of their own to a build,
-//! `hnsw_rs` by rayon, faiss by OpenMP, no more than the pool has.
+//! The loader of `hnsw_rs` only reads files. Its bytes pass through a private temporary folder that
+//! is removed before opening returns. This is the crate's only use of files. Both engines use their
+//! own threads for a build, `hnsw_rs` through rayon and faiss through OpenMP, but no more than the
+//! pool has.
 
 #[cfg(not(feature = "faiss"))]
 mod absent;
@@ -29,18 +28,17 @@ pub use absent::Faiss;
 pub use faiss::Faiss;
 pub use hnsw_rs::HnswRs;
 
-// What is searched is shared by many threads.
+// Indexes are shared between searching threads.
 const _: () = {
     const fn shared<T: Send + Sync>() {}
     shared::<HnswRs>();
     shared::<Faiss>();
 };
 
-/// What a search asks of an engine once the mask and the number of rows are
-/// taken into account.
+/// The parameters passed to an engine, adjusted for the mask and the number of rows.
 #[derive(Clone, Copy)]
 struct ForeignSearch<'a> {
-    /// At most as many as may be found.
+    /// Neighbours wanted, capped at the number of passing rows.
     k: usize,
     /// At least `k`.
     effort: usize,
@@ -62,9 +60,8 @@ impl<'a> ForeignSearch<'a> {
     /// Whether walking a graph of `rows` rows is likely to be cheaper than
     /// comparing with every passing row.
     ///
-    /// A walk expands about `rows / passing` vertices for one that passes; an
-    /// expansion of a foreign graph, with its heaps and hash tables, costs some
-    /// sixty comparisons of a scan.
+    /// A walk expands about `rows / passing` vertices for each one that passes. One expansion in a
+    /// foreign graph, with its heaps and hash tables, costs about sixty comparisons of a scan.
     fn walk_pays(&self, rows: u32) -> bool {
         const SCANNED_PER_VERTEX: u64 = 64;
         let walked = self.effort as u64 * u64::from(rows) / self.passing.max(1) as u64;
@@ -91,8 +88,8 @@ impl<'a> ForeignSearch<'a> {
         Ok(Found { neighbors: top.into_sorted(), work })
     }
 
-    /// The nearest of what an engine found, by our own keys; rows that do not pass
-    /// are left out. Compares with every allowed row if too few are left.
+    /// Ranks an engine's results by our own keys and drops rows that do not pass. Compares with
+    /// every allowed row if too few are left.
     fn rank(
         &self,
         vectors: &Vectors,

@@ -40,7 +40,7 @@ pub enum IndexError {
     Codes {
         /// The codes asked for.
         codes: HnswCodes,
-        /// What the vectors are made of.
+        /// The vectors' element type.
         element: ElementType,
     },
     /// More memory than the system has.
@@ -51,18 +51,18 @@ pub enum IndexError {
         /// Bytes asked for.
         bytes: usize,
     },
-    /// Lists or FLAT codes of vectors that have no means.
+    /// Lists or FLAT codes were requested for binary vectors, which have no means.
     #[error("binary vectors have neither centroids nor codes; use HNSW or FLAT without codes")]
     BinaryLists,
-    /// Nearest rows of other vectors.
+    /// The precomputed nearest rows belong to other vectors.
     #[error("nearest rows of {found} rows do not go with {rows} vectors; find them anew")]
     NearRows {
-        /// Rows that have theirs.
+        /// Number of rows with precomputed neighbours.
         found: usize,
         /// Vectors given.
         rows: u32,
     },
-    /// Centroids of other lists.
+    /// The precomputed centroids belong to other lists.
     #[error(
         "centroids of {found} floats do not go with {expected} of these lists; train them anew"
     )]
@@ -77,7 +77,7 @@ pub enum IndexError {
     Unreadable {
         /// The section's kind.
         section: u32,
-        /// Why.
+        /// The underlying error.
         #[source]
         source: Error,
     },
@@ -98,7 +98,7 @@ pub enum IndexError {
     Damaged {
         /// The section's kind.
         section: u32,
-        /// What is wrong.
+        /// A description of the damage.
         reason: String,
     },
     /// A foreign engine that this build does not have.
@@ -114,9 +114,9 @@ pub enum IndexError {
     EngineRefuses {
         /// The engine.
         engine: &'static str,
-        /// What it does not take.
+        /// The unsupported input.
         what: String,
-        /// What it takes instead.
+        /// The suggested alternative.
         way_out: &'static str,
     },
     /// A foreign engine failed.
@@ -124,9 +124,9 @@ pub enum IndexError {
     EngineFailed {
         /// The engine.
         engine: &'static str,
-        /// What it was asked to do.
+        /// The operation that failed.
         task: &'static str,
-        /// What it said.
+        /// The engine's error message.
         reason: String,
     },
     /// The work was stopped.
@@ -134,7 +134,7 @@ pub enum IndexError {
     Stopped(#[from] Stopped),
 }
 
-/// Why a search gave nothing.
+/// Why a search failed.
 #[derive(Debug, thiserror::Error)]
 pub enum SearchError {
     /// It was stopped.

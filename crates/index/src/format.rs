@@ -1,14 +1,13 @@
-//! What all stored indexes have in common.
+//! The parts of the format that all stored indexes share.
 //!
-//! An index is some sections. Its [`section::HEADER`] begins, in every version, with the number
-//! of its [`Form`]; the rest is said in the `format.rs` of that form.
+//! An index consists of sections. In every version, its [`section::HEADER`] begins with the number
+//! of its [`Form`]. The rest is described in that form's `format.rs`.
 //!
-//! Each form has a version of its own, which all sections of such an index carry: a new one
-//! leaves the indexes of other forms what they are. The version stands for more than bytes.
-//! Code makes from the header what is not stored: rotations from the seed, sizes of records,
-//! how many subvectors there are where nobody declared it. Whoever changes how that is done gives
-//! a new version to each form that it is part of, and goes on doing what was done before for
-//! indexes of the old one. Tests hold what version 1 does.
+//! Each form has its own version, which all its sections carry, so a new version does not affect
+//! other forms. The version also covers values that code derives from the header: rotations from
+//! the seed, record sizes, and the default number of subvectors. If you change such a derivation,
+//! give each affected form a new version and keep the old behaviour for the old version. Tests pin
+//! the behaviour of version 1.
 
 use crate::IndexError;
 use crate::words::Words;
@@ -16,7 +15,7 @@ use bytes::Bytes;
 
 /// The kinds of sections that indexes are stored as.
 pub mod section {
-    /// What kind of index it is and its parameters; every index has it.
+    /// The index's kind and parameters. Every index has this section.
     pub const HEADER: u32 = 1;
     /// HNSW: the links of the ground layer.
     pub const HNSW_GROUND: u32 = 2;
@@ -40,7 +39,7 @@ pub mod section {
     pub const IVF_CODEBOOK: u32 = 22;
     /// IVF: the rows and codes of the lists.
     pub const IVF_BLOCKS: u32 = 23;
-    /// FLAT over codes: what the codes are relative to.
+    /// FLAT over codes: the center that the codes are relative to.
     pub const FLAT_CENTER: u32 = 30;
     /// FLAT over codes: the codes.
     pub const FLAT_BLOCKS: u32 = 31;
@@ -93,7 +92,7 @@ impl Form {
     /// The form of the index that has this header.
     ///
     /// # Errors
-    /// [`IndexError::Damaged`] if there is none.
+    /// [`IndexError::Damaged`] if the header names no known form.
     pub(crate) fn of(header: &[u8]) -> Result<Self, IndexError> {
         let found = header.first_chunk().map(|word| u32::from_le_bytes(*word));
         let form = FORMS.iter().find(|(_, number, _)| Some(*number) == found);
@@ -103,7 +102,7 @@ impl Form {
         })
     }
 
-    /// What the header begins with.
+    /// The number that the header begins with.
     pub(crate) fn number(self) -> u32 {
         self.entry().0
     }

@@ -1,4 +1,4 @@
-//! Memory for what every search touches.
+//! Memory for data that every search touches.
 
 use bytes::Bytes;
 use memmap2::{Advice, MmapMut};
@@ -6,9 +6,8 @@ use memmap2::{Advice, MmapMut};
 /// Bytes of a large page.
 const LARGE_PAGE: usize = 2 * 1024 * 1024;
 
-/// Zeroed memory of its own, in large pages where the system has them: a walk
-/// through a graph touches so many places that ordinary pages cost it a tenth of
-/// its time in address translation alone.
+/// A zeroed mapping, in large pages if the system has them. With ordinary pages, a graph walk's
+/// scattered reads spend a tenth of its time on address translation.
 #[derive(Debug)]
 pub(crate) struct Hot {
     map: MmapMut,
@@ -20,7 +19,7 @@ impl Hot {
     /// `None` if the system has no memory for it.
     pub(crate) fn new(len: usize) -> Option<Self> {
         let map = MmapMut::map_anon(len.checked_add(LARGE_PAGE)?).ok()?;
-        // Only a wish: without large pages everything works, slower.
+        // This is only a hint: without large pages, everything works but is slower.
         let _wish = map.advise(Advice::HugePage);
         let start = map.as_ptr().align_offset(LARGE_PAGE);
         Some(Self { map, start, len })
@@ -30,7 +29,7 @@ impl Hot {
         &mut self.map[self.start..][..self.len]
     }
 
-    /// The memory as it is now, shared from here on.
+    /// Turns the memory into shared, immutable bytes.
     pub(crate) fn freeze(self) -> Bytes {
         let range = self.start..self.start + self.len;
         Bytes::from_owner(self.map).slice(range)

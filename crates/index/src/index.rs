@@ -60,12 +60,11 @@ impl Index {
         Self::build_knowing(params, (vectors, Known::Nothing), pool, progress, cancel)
     }
 
-    /// The same where something is known already: the answer to the
-    /// [`Question`](crate::Question) of these parameters and rows. What is of no use to them
-    /// is left aside.
+    /// Like `build`, with precomputed results: the answer to the [`Question`](crate::Question) for
+    /// these parameters and rows. Results that do not apply are ignored.
     ///
     /// # Errors
-    /// As [`build`](Self::build), and if what is known goes with other rows.
+    /// As [`build`](Self::build), and if the precomputed results belong to other rows.
     pub fn build_knowing(
         params: &IndexParams,
         (vectors, known): (&Vectors, Known<'_>),
@@ -124,8 +123,8 @@ impl Index {
     /// foreign engine fails.
     ///
     /// # Panics
-    /// If `query` is not one stored vector, the mask has not one bit a row, or
-    /// `vectors` are not those of the index.
+    /// If `query` is not one stored vector, the mask does not have one bit per row, or `vectors`
+    /// are not the index's own.
     pub fn search(
         &self,
         vectors: &Vectors,
@@ -154,11 +153,11 @@ impl Index {
         Ok(found)
     }
 
-    /// What makes searches among the rows of a set quicker, if anything does; to find it out
-    /// takes as long as a few of them.
+    /// Prepares a set of rows for faster searches, if this index can. Takes as long as a few
+    /// searches.
     ///
     /// # Panics
-    /// If the set has not one bit a row.
+    /// If the set does not have one bit per row.
     pub fn know(&self, rows: &Bitmap) -> Option<KnownRows> {
         match self {
             Self::Graph(graph) => Some(graph.know(rows)),
@@ -278,8 +277,8 @@ impl Index {
         }
     }
 
-    /// Opens a stored index over the vectors it was built for. The bytes are
-    /// searched where they lie; copied only if they are not aligned to 4.
+    /// Opens a stored index over the vectors it was built for. The bytes are searched in place, and
+    /// copied only if they are not aligned to 4.
     ///
     /// `read` gives the version and bytes of a section by its kind.
     ///
@@ -327,8 +326,8 @@ impl Index {
         }
     }
 
-    /// The stored bytes of which a search reads some pages here and there, if it
-    /// leaves most of them alone: reading ahead in their file would be a waste.
+    /// The stored bytes of which a search reads only a few scattered pages, if any. Readahead on
+    /// their file would be wasted.
     pub fn scattered(&self) -> Option<&Bytes> {
         match self {
             Self::Paged(graph) => Some(graph.mapped().0),
@@ -342,9 +341,9 @@ impl Index {
         }
     }
 
-    /// The stored bytes that searches read here and there, and what is known of how much of
-    /// them is on disk alone. None of indexes that have no such bytes, and of those whose walks
-    /// read all over: these are of use in memory only.
+    /// The stored bytes that searches read in scattered pieces, and how much of them is known to be
+    /// only on disk. `None` if there are no such bytes, or if walks read so widely that the index
+    /// is only useful in memory.
     pub fn mapped(&self) -> Option<(&Bytes, &OnDisk)> {
         match self {
             Self::Graph(graph) => Some(graph.mapped()),
@@ -418,8 +417,8 @@ impl Index {
 }
 
 impl<'a> Former<'a> {
-    /// Of an index, unless it has no such graph: its rows `kept`, ascending, are those from
-    /// `first_row` on in the new one.
+    /// The graph of an index, or `None` if it is not a graph of records. Its rows `kept`,
+    /// ascending, become the new rows from `first_row` on.
     pub fn of(index: &'a Index, kept: &'a [u32], first_row: u32) -> Option<Self> {
         let Index::Graph(graph) = index else { return None };
         Some(Self::built(graph, kept, first_row))

@@ -1,9 +1,8 @@
 //! Lists of near rows: every row is in the list of its nearest centroid, and a
 //! search probes the lists of the centroids nearest to the query.
 //!
-//! A list's rows lie one behind the other, as codes in blocks (or as copies of
-//! the rows themselves), so that probing it is one sequential read. What its
-//! codes cannot rule out is compared by the rows.
+//! A list's rows are stored contiguously, as blocks of codes or as copies of the rows, so probing
+//! it is one sequential read. Rows that the codes cannot rule out are compared exactly.
 
 mod build;
 mod format;
@@ -28,20 +27,20 @@ pub struct Ivf {
     params: IvfParams,
     rows: u32,
     coarse: Coarse,
-    /// For every list its rows, then for every list its radius.
+    /// The row count of every list, followed by the radius of every list.
     lists: Words,
     /// The first block of every list, and the end of the last.
     starts: Vec<usize>,
     /// The squared length of every centroid.
     norms: Vec<f32>,
-    /// What queries are seen from.
+    /// The origin that is subtracted from queries.
     origin: Vec<f32>,
     coded: Coded,
-    /// How much of the lists is on disk alone.
+    /// How much of the lists is only on disk.
     on_disk: OnDisk,
 }
 
-/// Memory of a search, used again by the next.
+/// Scratch memory reused between searches.
 #[derive(Debug, Default)]
 pub(crate) struct IvfScratch {
     coarse: CoarseScratch,
@@ -65,7 +64,7 @@ impl Ivf {
         pool.install(|| build::build(params, vectors, centroids, progress, cancel))
     }
 
-    /// What a build of such lists learns the centroids from.
+    /// The sample from which a build with these parameters learns its centroids.
     pub(crate) fn clustering(
         params: IvfParams,
         vectors: &Vectors,
@@ -97,7 +96,7 @@ impl Ivf {
             + self.coded.codec.bytes()
     }
 
-    /// The lists' codes, and how much of them is on disk alone.
+    /// The lists' codes, and how much of them is only on disk.
     pub(crate) fn mapped(&self) -> (&Bytes, &OnDisk) {
         (self.coded.blocks.words().bytes(), &self.on_disk)
     }

@@ -3,12 +3,12 @@
 //! The same centroids for the same sample and seed, on any number of threads:
 //! rows are assigned one by one and summed up cluster by cluster, in order.
 //!
-//! Many clusters are found in two levels: a row is compared with the square root
-//! of their number, and then with those that share its cluster of clusters. A
-//! few rounds over all of them, through codes, put right what that misses.
+//! Large numbers of clusters are found in two levels. For n clusters, a row is compared with √n
+//! top-level centroids, and then with the centroids within its top-level cluster. A few rounds over
+//! all centroids, using codes, correct the errors of this.
 //!
-//! Who compares faster, as a device does, trains by [`Clustering::train_by`]: one level,
-//! the same starts and rounds.
+//! Faster hardware, such as a device, trains through [`Clustering::train_by`]. That uses one level,
+//! with the same starting points and rounds.
 
 pub(crate) mod coarse;
 
@@ -23,7 +23,7 @@ use std::collections::BinaryHeap;
 use vicinal_types::{Cancel, ElementType, Metric, Stopped, VectorType};
 use zerocopy::IntoBytes;
 
-/// From so many clusters on, they are found in two levels.
+/// Minimum number of clusters for training in two levels.
 const TWO_LEVELS_MIN: usize = 512;
 
 /// Rounds of Lloyd's, on one level.
@@ -61,7 +61,7 @@ pub struct Clustering {
     pub dim: usize,
     /// Clusters wanted.
     pub count: usize,
-    /// Where the centroids start.
+    /// The seed that picks the initial centroids.
     pub seed: u64,
 }
 
@@ -74,12 +74,12 @@ impl Clustering {
         train(Rows { values: &self.rows, dim: self.dim }, self.count, self.seed, cancel)
     }
 
-    /// The centroids, where `nearest` finds each row's, ranked as one integer (the key's
-    /// ordered bits above the centroid), and `means` moves those of clusters, given by
-    /// their rows, that have any.
+    /// Trains the centroids with the caller's steps. `nearest` returns each row's nearest centroid
+    /// as one integer, with the key's ordered bits above the centroid number. `means` gets each
+    /// cluster's rows and moves the centroids of non-empty clusters.
     ///
     /// # Errors
-    /// What these return.
+    /// Any error from `nearest` or `means`.
     pub fn train_by<E>(
         &self,
         mut nearest: impl FnMut(&[f32]) -> Result<Vec<u64>, E>,
@@ -96,7 +96,7 @@ impl Clustering {
     }
 }
 
-/// Floats as vectors that are compared by their squared distance.
+/// Wraps floats as vectors that are compared by `metric`.
 pub(crate) fn vectors(values: &[f32], dim: usize, metric: Metric) -> Vectors {
     let dim = u32::try_from(dim).expect("a dimension is at most DIM_MAX");
     let kind = VectorType::new(dim, ElementType::F32, metric).expect("floats take any metric");
@@ -191,7 +191,7 @@ fn lloyd(
     lloyd_by(sample, centroids, rounds, |centroids| assign(sample, centroids, cancel), means)
 }
 
-/// The same, wherever rows are assigned and means are taken.
+/// Lloyd's rounds, with the caller's functions for assigning rows and computing means.
 fn lloyd_by<E>(
     sample: Rows<'_>,
     mut centroids: Vec<f32>,

@@ -5,22 +5,22 @@ use crate::graph::inlined::Hints;
 use crate::near_rows::NearRows;
 use vicinal_types::IndexParams;
 
-/// What is known before a build.
+/// Results that are available before a build.
 #[derive(Clone, Debug, Default)]
 pub enum Known<'a> {
-    /// The build finds everything out.
+    /// The build computes everything itself.
     #[default]
     Nothing,
     /// The centroids of an index of lists.
     Centroids(Vec<f32>),
     /// The nearest rows of every row of a graph.
     Near(NearRows),
-    /// Graphs that rows of a new one were in.
+    /// Earlier graphs that held rows of the new one.
     Formers(Vec<Former<'a>>),
 }
 
 impl<'a> Known<'a> {
-    /// What graphs know that `rows` rows were in; nothing if that is of no use to an index
+    /// Uses the earlier graphs for a new index of `rows` rows, unless they would not help an index
     /// with these parameters.
     pub fn of(formers: Vec<Former<'a>>, params: &IndexParams, rows: u32) -> Self {
         let IndexParams::Graph(params) = params else { return Self::Nothing };

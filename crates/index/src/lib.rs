@@ -1,12 +1,11 @@
 //! Vector indexes: scans, lists of near rows (IVF), graphs, and those of other libraries.
 //!
-//! An [`Index`] is built over the [`Vectors`] of a segment, searched with a
-//! number of neighbours, an effort and an optional mask of allowed rows, and
-//! stored as sections of bytes that are searched as they lie.
+//! An [`Index`] is built over the [`Vectors`] of a segment. A search takes a number of neighbours,
+//! an effort and an optional mask of allowed rows. An index is stored as sections of bytes that are
+//! searched in place.
 //!
-//! It knows no files, no clock and no threads of its own: bytes in and out, a
-//! rayon pool as a parameter, a [`Cancel`](vicinal_types::Cancel) that says when
-//! to stop.
+//! The crate has no files, clock or threads of its own. It takes and returns bytes, and callers
+//! pass a rayon pool and a [`Cancel`](vicinal_types::Cancel) that says when to stop.
 //!
 //! # Floors
 //! | floor | modules |

@@ -1,31 +1,31 @@
-//! The nearest rows of every row, by a device, for the build of a graph.
+//! Finds the nearest rows of every row on a device, for building a graph.
 
 /// For every row some of the nearest others, in no order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NearRows {
-    /// Where those of each row end.
+    /// The end offset of each row's neighbours.
     ends: Vec<usize>,
     rows: Vec<u32>,
 }
 
 impl NearRows {
-    /// Adds the next row's.
+    /// Adds the next row's neighbours.
     pub fn push(&mut self, near: &[u32]) {
         self.rows.extend_from_slice(near);
         self.ends.push(self.rows.len());
     }
 
-    /// How many rows have theirs.
+    /// The number of rows whose neighbours were added.
     pub fn len(&self) -> usize {
         self.ends.len()
     }
 
-    /// Whether no row has.
+    /// Whether no row was added.
     pub fn is_empty(&self) -> bool {
         self.ends.is_empty()
     }
 
-    /// Those of a row, which may be among them.
+    /// The neighbours of a row, which may include the row itself.
     pub fn of(&self, row: u32) -> &[u32] {
         let row = row as usize;
         let start = row.checked_sub(1).map_or(0, |before| self.ends[before]);

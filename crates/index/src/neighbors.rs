@@ -15,7 +15,7 @@ pub struct Neighbor {
     pub key: f32,
 }
 
-/// What a search did.
+/// The work that a search did.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Work {
     /// Vectors compared with the query.
@@ -26,9 +26,9 @@ pub struct Work {
     pub estimates: u64,
     /// Lists of an IVF index that were probed.
     pub lists: u64,
-    /// Different pages of 4 KiB that a graph in pages was read from.
+    /// Distinct 4 KiB pages read from a paged graph.
     pub pages: u64,
-    /// The deadline ended it before it was done.
+    /// Whether the deadline cut the search short.
     pub is_cut: bool,
 }
 
@@ -46,26 +46,26 @@ impl AddAssign for Work {
 /// The keys that a search wants.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct KeyRange {
-    /// No key below it.
+    /// The smallest key, inclusive.
     pub least: f32,
-    /// No key above it.
+    /// The largest key, inclusive.
     pub most: f32,
 }
 
 /// Which of two equally near rows comes first.
 pub type RowOrder<'a> = dyn Fn(u32, u32) -> Ordering + 'a;
 
-/// Ties that may wait to be settled; more do where more rows are kept.
+/// The number of ties collected before they are settled, or `k` if that is larger.
 const TIES_MAX: usize = 1_024;
 
-/// The `k` nearest rows seen so far; of equally near ones the lower row, unless a scan was
-/// told of another order.
+/// The `k` nearest rows seen so far. Ties go to the lower row, unless a scan was given another
+/// order.
 #[derive(Clone, Debug, Default)]
 pub struct TopK {
     k: usize,
     keys: KeyRange,
     heap: BinaryHeap<Ranked>,
-    /// Rows turned away that were as near as the worst kept: some of them may come before it.
+    /// Rejected rows that tie with the worst kept row. Some may come before it in the tie order.
     ties: Vec<Ranked>,
 }
 
@@ -81,7 +81,7 @@ pub(crate) struct Ranked(u64);
 const SIGN: u32 = 1 << 31;
 
 impl Ranked {
-    /// Behind everything that has a key.
+    /// Sorts after every real key.
     pub(crate) const FARTHEST: Self = Self(u64::MAX);
 
     /// The integers themselves.
@@ -129,7 +129,7 @@ impl KeyRange {
     /// Every key.
     pub const ALL: Self = Self { least: f32::NEG_INFINITY, most: f32::INFINITY };
 
-    /// Whether the key is one of them.
+    /// Whether the key is in the range.
     #[inline]
     pub fn contains(&self, key: f32) -> bool {
         key >= self.least && key <= self.most
@@ -161,7 +161,7 @@ impl TopK {
         }
     }
 
-    /// [`push`](Self::push) for those who will [settle](Self::settle) ties.
+    /// [`push`](Self::push) for callers that will [settle](Self::settle) ties.
     #[inline]
     pub(crate) fn push_tied(&mut self, key: f32, row: u32) {
         let ranked = Ranked::new(key, row);
@@ -176,8 +176,8 @@ impl TopK {
         }
     }
 
-    /// Keeps of the rows that are as near as the worst one those that come first: for the end,
-    /// after scans that were told of the order.
+    /// Breaks ties with the worst row by `order`. Call this at the end, after scans that were given
+    /// the order.
     pub fn settle(&mut self, order: &RowOrder<'_>) {
         if self.ties.is_empty() {
             return;
@@ -191,7 +191,8 @@ impl TopK {
         self.heap = rows.into();
     }
 
-    /// The same once many ties wait; so each costs about as much as comparing with its row.
+    /// Settles ties once many have accumulated, so each costs about as much as comparing with its
+    /// row.
     #[inline]
     pub(crate) fn settle_many(&mut self, order: &RowOrder<'_>) {
         if self.ties.len() >= self.k.max(TIES_MAX) {
@@ -199,8 +200,8 @@ impl TopK {
         }
     }
 
-    /// The key above which a row has no chance: the greatest that is wanted until
-    /// `k` rows are there.
+    /// The key above which a row is rejected. Until `k` rows are kept, this is the largest wanted
+    /// key.
     #[inline]
     pub fn threshold(&self) -> f32 {
         match self.heap.peek() {
@@ -240,7 +241,7 @@ impl TopK {
         }
     }
 
-    /// The worst row kept, once `k` are.
+    /// The worst row kept, once there are `k` rows.
     #[inline]
     pub(crate) fn worst_of_full(&self) -> Option<Ranked> {
         if self.heap.len() < self.k { None } else { self.heap.peek().copied() }
@@ -313,7 +314,7 @@ mod tests {
             top.settle_many(&backwards);
         }
         assert!(top.ties.len() < TIES_MAX);
-        // What is nearer takes the place of one of them, and what is farther none.
+        // A nearer row replaces one of the tied rows; a farther one does not.
         top.push_tied(2.0, 9_000);
         top.push_tied(0.5, 0);
         top.settle(&backwards);

@@ -1,18 +1,16 @@
-//! How much of the bytes in a file's map is on disk alone.
+//! Tracks how much of a mapped file is only on disk.
 //!
-//! Who touches a page of a map that is not in memory waits for the disk, one page after the
-//! other, and the system reads what stands around it as well. So where some of the bytes are
-//! known to be missing, searches ask for those that they will need before they need them.
-//! Where none are, that would cost a call of the system for nothing.
+//! A thread that touches a non-resident page waits for the disk, page by page, and the system also
+//! reads the surrounding pages. So if some bytes are known to be missing, searches prefetch the
+//! pages they will need. If none are missing, that would waste a system call.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-/// The part from which searches ask.
+/// The smallest missing fraction at which searches prefetch.
 const PART_MIN: f32 = 0.01;
 
-/// The part of some stored bytes that was not in memory when somebody looked last; clones
-/// share it.
+/// The fraction of some stored bytes that was not in memory at the last check. Clones share it.
 #[derive(Clone, Debug, Default)]
 pub struct OnDisk(Arc<AtomicU32>);
 
@@ -23,13 +21,14 @@ impl OnDisk {
         f32::from_bits(self.0.load(Ordering::Relaxed))
     }
 
-    /// Says what was seen. Very little counts as nothing: to ask would take longer than to wait.
+    /// Records the observed fraction. A tiny one counts as zero, because prefetching would take
+    /// longer than waiting.
     pub fn set_part(&self, part: f32) {
         let part = if part < PART_MIN { 0.0 } else { part.min(1.0) };
         self.0.store(part.to_bits(), Ordering::Relaxed);
     }
 
-    /// Whether any are missing.
+    /// Whether any bytes are missing from memory.
     #[inline]
     pub(crate) fn is_any(&self) -> bool {
         self.0.load(Ordering::Relaxed) != 0

@@ -11,8 +11,8 @@ use vicinal_types::limits;
 /// Elements of the smallest buffers.
 const LEN_MIN: usize = 64;
 
-/// Size classes: buffers of the largest take the longest vector and the most
-/// neighbours that a search may ask for.
+/// The number of size classes. The largest fits the longest vector and the maximum number of
+/// neighbours.
 const CLASSES: usize = 10;
 
 const LEN_MAX: usize = LEN_MIN << (CLASSES - 1);
@@ -39,7 +39,7 @@ impl Default for ScratchOptions {
     }
 }
 
-/// What a thread's pools of buffers did, for others to read.
+/// Counters of a thread's buffer pools, which other threads can read.
 #[derive(Debug, Default)]
 pub struct ScratchCounters {
     taken: AtomicU64,
@@ -48,12 +48,12 @@ pub struct ScratchCounters {
     free_bytes: AtomicU64,
 }
 
-/// What pools of buffers did.
+/// Statistics of buffer pools.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ScratchStats {
     /// Buffers taken.
     pub taken: u64,
-    /// Buffers given back and kept; others were one too many and freed.
+    /// Buffers given back and kept. Surplus buffers are freed and not counted.
     pub returned: u64,
     /// Buffers taken that had to be allocated.
     pub missed: u64,
@@ -61,7 +61,7 @@ pub struct ScratchStats {
     pub free_bytes: u64,
 }
 
-/// What searches of every kind need: buffers, and a place for the nearest rows.
+/// The scratch that all kinds of searches need: buffers, and a list of the nearest rows.
 #[derive(Debug)]
 pub(crate) struct Pools {
     results: Pool<Neighbor>,
@@ -140,7 +140,7 @@ impl Pools {
         pools
     }
 
-    /// An empty buffer for so many rows.
+    /// An empty buffer with room for `len` rows.
     pub(crate) fn results(&mut self, len: usize) -> Vec<Neighbor> {
         self.results.take(len, &self.counters)
     }
@@ -149,7 +149,7 @@ impl Pools {
         self.results.put(buffer, self.bytes_max, &self.counters);
     }
 
-    /// A buffer with so many zeros.
+    /// A buffer of `dim` zeros.
     pub(crate) fn vector(&mut self, dim: usize) -> Vec<f32> {
         let mut vector = self.vectors.take(dim, &self.counters);
         vector.resize(dim, 0.0);
@@ -190,7 +190,7 @@ impl<T> Pool<T> {
     /// Keeps a buffer, unless there are enough.
     fn put(&mut self, mut buffer: Vec<T>, bytes_max: usize, counters: &ScratchCounters) {
         let bytes = counters.free_bytes.load(Ordering::Relaxed) + bytes_of(&buffer);
-        // A buffer that has grown belongs to the class that it is sure to serve.
+        // A buffer that has grown goes to the largest class that it can fully serve.
         let capacity = if buffer.capacity() < LEN_MIN { 0 } else { 1 << buffer.capacity().ilog2() };
         let Some(free) = self.class(capacity) else { return };
         if free.len() < FREE_MAX && bytes <= bytes_max as u64 {
@@ -201,7 +201,7 @@ impl<T> Pool<T> {
         }
     }
 
-    /// The free buffers of a capacity; those of others are not kept.
+    /// The free buffers for a capacity, or `None` if buffers of that size are not kept.
     fn class(&mut self, capacity: usize) -> Option<&mut Vec<Vec<T>>> {
         let class = capacity.checked_div(LEN_MIN)?.checked_ilog2()? as usize;
         self.0.get_mut(class)
@@ -253,7 +253,7 @@ mod tests {
     #[test]
     fn free_buffers_stay_below_their_bound() {
         let bytes_max = 3 * LEN_MIN * size_of::<f32>();
-        // A buffer for rows and one for a vector are as much at the start.
+        // One initial result buffer and one vector buffer already reach the limit.
         for (buffers, returned) in [(0, 3), (16, 1)] {
             let mut scratch = Scratch::new(ScratchOptions { bytes_max, buffers });
             let vectors: Vec<_> = (0..9).map(|_| scratch.pools.vector(3)).collect();

@@ -1,8 +1,7 @@
-//! What the vectors of a segment are like, from a sample of them.
+//! Statistics of a segment's vectors, computed from a sample.
 //!
-//! All distances are Euclidean, of the numbers as they are stored; binary vectors are
-//! taken for zeros and ones, so that a squared distance is the number of differing bits.
-//! Everything is a function of the rows.
+//! All distances are Euclidean, over the stored values. Binary vectors count as zeros and ones, so
+//! a squared distance is the number of differing bits. The results depend only on the rows.
 
 mod codes;
 mod neighbors;
@@ -18,10 +17,10 @@ use vicinal_types::{Cancel, ElementType, Stopped, VectorProfile};
 /// Rows looked at, at most.
 const SAMPLE_ROWS: usize = 4_096;
 
-/// Numbers looked at, at most, but for the least rows.
+/// Maximum number of values sampled, unless the minimum number of rows needs more.
 const SAMPLE_VALUES: usize = 4 * 1024 * 1024;
 
-/// Rows looked at in any case, if there are so many.
+/// Minimum number of rows sampled, if there are that many.
 const SAMPLE_ROWS_MIN: usize = 512;
 
 /// Profiles vectors by a sample of them: at most some tenths of a second.
@@ -55,8 +54,8 @@ fn sampled_rows(vectors: &Vectors) -> usize {
     by_values.clamp(SAMPLE_ROWS_MIN, SAMPLE_ROWS).min(vectors.len() as usize)
 }
 
-/// A figure as it is kept: a number, whatever rows of the largest numbers and nearest ones
-/// at no distance come to, since JSON has no infinity. Sums are of binary64.
+/// Converts a binary64 result to a finite float, since JSON has no infinity. Huge values or
+/// neighbours at distance zero can give non-finite results.
 #[expect(clippy::cast_possible_truncation, reason = "figures have fewer digits than binary32")]
 fn narrow(figure: f64) -> f32 {
     if figure.is_nan() { 0.0 } else { figure.clamp(f32::MIN.into(), f32::MAX.into()) as f32 }

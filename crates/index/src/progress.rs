@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// How far a build is; others read it while it runs.
+/// The progress of a build, which other threads read while it runs.
 #[derive(Debug, Default)]
 pub struct Progress {
     done: AtomicU64,

@@ -1,17 +1,17 @@
-//! All rows within a distance, from an index that knows only "the nearest so many".
+//! Range search on top of an index that only finds the k nearest rows.
 //!
-//! A graph has no distance at which it could stop: what it costs goes by how many
-//! rows are wanted. So a few are asked for, then four times as many while all that
-//! come are near enough. The last search costs more than all before it together, and
-//! a bound within which few rows are costs what so few rows do, whatever `k` is.
+//! A graph cannot stop at a distance; its cost depends on the number of rows requested. So we
+//! request a few rows, then four times as many, for as long as all results are in range. The last
+//! search costs more than all earlier ones together. A range with few rows is therefore cheap,
+//! whatever `k` is.
 
 use crate::pools::Memory;
 use crate::{Found, Search, Work};
 
-/// Rows asked for at first, unless the effort is above.
+/// Rows requested at first, or the effort if that is larger.
 const FIRST: usize = 32;
 
-/// How many times as many are asked for when all that came are within the bound.
+/// The factor by which the request grows when all results are within the bound.
 const GROWTH: usize = 4;
 
 /// Finds with `find` the nearest `search.k` rows within `search.within`, asking for

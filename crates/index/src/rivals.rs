@@ -1,36 +1,35 @@
-//! What a query has found in other segments of its collection.
+//! Rivals: a query's results from other segments of its collection.
 //!
-//! Segments are searched one after another for the same query. Each for itself, a walk
-//! goes on until the `effort` nearest of its own segment are behind it, and many segments
-//! cost as many times what one graph of all their rows would. Together, the nearest of
-//! all segments count: a walk ends when no candidate is below the `effort` nearest found
-//! anywhere, as it would in the one graph.
+//! Segments are searched one after another for the same query. On its own, each walk runs until it
+//! has the `effort` nearest of its segment, so n segments cost n times as much as one graph of all
+//! rows. With rivals, a walk ends when no candidate beats the `effort` nearest found in any
+//! segment, as it would in one graph.
 //!
-//! The first walk has no rivals, and finds what it would find alone. Of the others each must
-//! have found some of its own first: a walk begins far from where it goes, and in a small
-//! neighbourhood it may be stuck. With three eighths of the effort, four segments of records
-//! together find what one graph of their rows finds with that effort, within half a percent
-//! (wordnet384, GloVe). A graph that grows has no estimates, of which a walk sees several of
-//! one vertex, and needs twice as many. Where a segment has a small part of the rows, as small
-//! a part of the nearest is missed with what is missed there, and fewer are enough; if the
-//! nearest are there nevertheless, no rival ends it.
+//! The first walk has no rivals and runs as it would alone. Later walks must first find some
+//! results of their own, because a walk starts far from its goal and may be stuck in a small
+//! neighbourhood. With three eighths of the effort, four segments of records match the recall of
+//! one graph at that effort within half a percent (wordnet384, GloVe). A growing graph needs twice
+//! as many, because it lacks estimates, of which a walk sees several per vertex. A small segment
+//! needs fewer, since its misses are a small share of the answer. If it does hold the nearest rows,
+//! no rival ends its walk.
 
 use crate::neighbors::{Neighbor, Ranked};
 use vicinal_distance::Kernels;
 
-/// Of its own a walk finds at least so many before rivals end it, and in a small segment.
+/// The minimum number of own results before rivals may end a walk: in general, and in a small
+/// segment.
 const OWN_MIN: usize = 16;
 const OWN_OF_FEW_MIN: usize = 6;
 
 /// A segment is small if it has less than this part of all rows searched so far.
 const FEW: f64 = 0.25;
 
-/// Of what a walk finds with its effort, how many eighths it must have found itself.
+/// The own results that a walk must find, in eighths of its effort.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Own {
-    /// Of a graph of records.
+    /// For a graph of records.
     Records = 3,
-    /// Of a graph that grows.
+    /// For a growing graph.
     Growing = 6,
 }
 
@@ -40,26 +39,26 @@ pub(crate) struct Rivals {
     effort: usize,
     /// Whether anything was found before the walk under way.
     has_others: bool,
-    /// Of the walk under way so many count at least.
+    /// The number of own results that the current walk must find.
     own_max: usize,
     /// Rows of the segments searched so far.
     searched: u64,
-    /// Rows found so far; those alone that may have a part in the answer are counted.
+    /// Rows found so far, counting only those that may be in the answer.
     rows: usize,
     /// The `effort` nearest, in order; their numbers mean nothing.
     near: Vec<Ranked>,
-    /// The nearest of the walk under way.
+    /// The nearest results of the current walk.
     own: Vec<Ranked>,
 }
 
 impl Rivals {
-    /// Another query comes.
+    /// Resets for a new query.
     pub(crate) fn forget(&mut self) {
         self.near.clear();
         (self.rows, self.searched) = (0, 0);
     }
 
-    /// A walk begins that keeps `effort`, in a segment of so many rows.
+    /// Starts a walk that keeps `effort` candidates in a segment of `rows` rows.
     pub(crate) fn begin(&mut self, effort: usize, own: Own, rows: u32) {
         self.effort = effort.max(1);
         self.near.truncate(self.effort);
@@ -77,7 +76,7 @@ impl Rivals {
         self.own_max = of_few.max(OWN_OF_FEW_MIN).min(self.effort);
     }
 
-    /// What is farther has no part in the answer any more; `None` until that is known.
+    /// The bound beyond which candidates cannot be in the answer. `None` until it is known.
     #[inline]
     pub(crate) fn end(&self) -> Option<Ranked> {
         if !self.has_others || self.rows < self.effort {
@@ -87,7 +86,7 @@ impl Rivals {
         Some(*near.max(own))
     }
 
-    /// Adds what the walk under way found.
+    /// Adds a result of the current walk.
     #[inline]
     pub(crate) fn add(&mut self, kernels: &Kernels, found: Ranked) {
         self.rows += 1;
@@ -95,7 +94,7 @@ impl Rivals {
         insert(kernels, &mut self.own, found, self.own_max);
     }
 
-    /// Adds what was found without regard to rivals.
+    /// Adds results of a search that ignored rivals.
     pub(crate) fn add_found(&mut self, found: &[Neighbor]) {
         self.rows += found.len();
         self.near.extend(found.iter().map(|found| Ranked::new(found.key, found.row)));
@@ -121,7 +120,7 @@ mod tests {
     use super::*;
     use vicinal_distance::kernels;
 
-    /// Where walks of an effort end that find such keys, segment by segment.
+    /// For each segment, the bound at which a walk ends after finding the given keys.
     fn ends(effort: usize, segments: &[&[f32]]) -> Vec<Option<f32>> {
         let mut rivals = Rivals::default();
         let walk = |keys: &&[f32]| {

@@ -6,10 +6,10 @@ use vicinal_types::{Among, Cancel, RecallCurve, Result};
 
 const CALIBRATION: [Calibration; 1] = [Calibration { k: 10, among: Among::All, queries: 128 }];
 
-/// Builds each index over about so many rows and measures its recall by effort, if it has one.
+/// Builds each index over about `rows` rows and measures its recall curve, if it has one.
 ///
 /// # Errors
-/// Those of a build, and when `cancel` says to stop.
+/// If a build fails, or `cancel` says to stop.
 pub fn sample_curves<const N: usize>(
     vectors: &Vectors,
     rows: u32,

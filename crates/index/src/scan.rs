@@ -11,18 +11,18 @@ use vicinal_types::{Bitmap, Cancel, Density, Stopped};
 pub(crate) use many::{BLOCK_ROWS, meet};
 pub use many::{scan_many, scan_many_by};
 
-/// Bytes of the rows compared between two looks at the clock: small beside the
-/// first cache, so that the loop over keys finds them there.
+/// Bytes of rows compared between two deadline checks. Blocks are small so that the loop over keys
+/// finds them in the first-level cache.
 const BLOCK_BYTES: usize = 64 * 1024;
 
-/// Rows of a block at most: the keys stand on the stack.
+/// Maximum rows per block, since the keys are on the stack.
 const BLOCK_ROWS_MAX: usize = 512;
 
-/// Masked rows, and words of the mask, gone through between two looks at the clock.
+/// Masked rows, and mask words, processed between two deadline checks.
 const ROWS_PER_CHECK: u32 = 512;
 
-/// Scattered rows that are gathered from the mask before they are compared: each is asked for
-/// while those before it are, however few a word has.
+/// Scattered rows gathered from the mask before comparing. This lets each be prefetched while
+/// earlier ones are compared, however few a word has.
 const GATHERED_MAX: usize = 256;
 
 /// Rows of one word of a bitmap.
@@ -36,7 +36,7 @@ const WORD_ROWS: u32 = u64::BITS;
 /// segment's rows.
 ///
 /// # Errors
-/// [`Stopped`] as soon as `cancel` says so; looked at between blocks of rows.
+/// [`Stopped`] if `cancel` says so, which is checked between blocks of rows.
 ///
 /// # Panics
 /// If `query` is not one stored vector, or `allowed` ends before the rows do.
@@ -52,12 +52,11 @@ pub fn scan(
     scan_by(None, vectors, query, (allowed, base_row), top, work, cancel)
 }
 
-/// [`scan`] with an order of equally near rows, of all that `top` has: whoever is done with
-/// scanning lets it [settle](TopK::settle) the last ties by it. Without one the lower rows are
-/// kept.
+/// [`scan`] with a tie order, which must cover all rows in `top`. After the last scan, the caller
+/// uses it to [settle](TopK::settle) the remaining ties. Without an order, the lower rows are kept.
 ///
 /// # Errors
-/// As of [`scan`].
+/// As for [`scan`].
 ///
 /// # Panics
 /// As [`scan`] does.
@@ -98,7 +97,7 @@ impl Scan<'_> {
         Ok(())
     }
 
-    /// Between two blocks: whether to go on.
+    /// Checks between two blocks whether to continue.
     fn pause(&mut self, cancel: &Cancel) -> Result<(), Stopped> {
         if let Some(order) = self.order {
             self.top.settle_many(order);
@@ -179,7 +178,7 @@ impl Scan<'_> {
         Ok(())
     }
 
-    /// Compares rows, asking for each of them early.
+    /// Compares scattered rows, prefetching each.
     fn scattered(&mut self, rows: &[u32]) {
         self.vectors.ask_disk(rows.iter().copied());
         let ahead = self.vectors.rows_ahead();

@@ -1,4 +1,4 @@
-//! Memory that searches of one thread use again and again.
+//! Memory that one thread reuses between searches.
 //!
 //! Every kind of index keeps what it needs of its own, which grows to the largest
 //! index searched. All kinds share the pools of buffers and the rivals.
@@ -13,10 +13,10 @@ use crate::pools::{Memory, Pools, ScratchCounters, ScratchOptions};
 use crate::rivals::Rivals;
 use std::sync::Arc;
 
-/// Memory that searches of one thread use again and again.
+/// Memory that one thread reuses between searches.
 ///
-/// A search takes the buffer for what it finds from here;
-/// [`give_back`](Self::give_back) lets the next search have it.
+/// A search takes its result buffer from here. [`give_back`](Self::give_back) returns it for the
+/// next search.
 #[derive(Debug, Default)]
 pub struct Scratch {
     kinds: Kinds,
@@ -40,13 +40,13 @@ impl Scratch {
         Self { pools: Pools::new(options), ..Self::default() }
     }
 
-    /// Another query comes: what searches found does not count for those that
-    /// [compete](crate::Search::competes) from now on.
+    /// Starts a new query. Earlier results no longer count for searches that
+    /// [compete](crate::Search::competes).
     pub fn forget_rivals(&mut self) {
         self.rivals.forget();
     }
 
-    /// Lets what was found without competing count.
+    /// Adds the results of a non-competing search to the rivals.
     pub fn add_rivals(&mut self, found: &[Neighbor]) {
         self.rivals.add_found(found);
     }
@@ -56,7 +56,7 @@ impl Scratch {
         self.pools.put_results(neighbors);
     }
 
-    /// What its pools did; keeps counting.
+    /// The live counters of the buffer pools.
     pub fn counters(&self) -> &Arc<ScratchCounters> {
         &self.pools.counters
     }

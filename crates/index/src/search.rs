@@ -3,7 +3,7 @@
 use crate::{Neighbor, Work};
 use vicinal_types::{Bitmap, Stopped};
 
-/// What to search for.
+/// The parameters of a search.
 #[derive(Clone, Copy, Debug)]
 pub struct Search<'a> {
     /// Neighbours wanted.
@@ -12,22 +12,21 @@ pub struct Search<'a> {
     pub effort: usize,
     /// The rows that may be found; all if there is no mask.
     pub allowed: Option<&'a Bitmap>,
-    /// How many these are, if that is known: counting takes a moment.
+    /// The number of allowed rows, if known. It saves counting them.
     pub allowed_count: Option<usize>,
     /// What `Index::know` of this index made of a set that all allowed rows are in; the
     /// search finds the same without, and takes longer.
     pub known: Option<&'a KnownRows>,
-    /// Only rows whose key is at most this are found; infinity for all. Rows are
-    /// looked for up to there, so that `k` may be large without costing what so
-    /// many rows would.
+    /// The largest key to return; infinity for no limit. The search looks no further, so a large
+    /// `k` need not be expensive.
     pub within: f32,
     /// What searches with the same scratch found since
     /// `Scratch::forget_rivals` counts among the nearest: those were of the same
     /// query, in other segments.
     pub competes: bool,
-    /// At the deadline the search ends with what it has found by then, instead of an error, and
-    /// [says so](Work::is_cut). One that began anew, as few rows near the query are allowed, ends
-    /// with what it found since. Foreign engines cannot.
+    /// At the deadline, return the results so far instead of an error, and [report the
+    /// cut](Work::is_cut). A search that restarted because few rows near the query are allowed
+    /// returns only its results since then. Foreign engines do not support this.
     pub partial_ok: bool,
 }
 
@@ -70,8 +69,7 @@ impl Search<'_> {
             .map_or(rows as usize, |allowed| self.allowed_count.unwrap_or_else(|| allowed.count()))
     }
 
-    /// Goes on with what there is if it was the deadline that stopped the search, and that is
-    /// wanted.
+    /// Turns a deadline error into success with partial results, if these are allowed.
     pub(crate) fn cut(&self, ended: Result<(), Stopped>, work: &mut Work) -> Result<(), Stopped> {
         match ended {
             Err(Stopped::Deadline) if self.partial_ok => {
@@ -84,17 +82,17 @@ impl Search<'_> {
 }
 
 impl Found {
-    /// Leaves out what is farther.
+    /// Drops neighbours farther than `within`.
     pub(crate) fn cut(&mut self, within: f32) {
         let count = self.neighbors.partition_point(|found| found.key <= within);
         self.neighbors.truncate(count);
     }
 }
 
-/// What one graph makes of a set of rows.
+/// A set of rows prepared for one graph.
 #[derive(Debug)]
 pub struct KnownRows {
-    /// The vertices that have such rows.
+    /// The vertices that have a row in the set.
     pub(crate) vertices: Bitmap,
     /// How many rows the set has.
     pub(crate) count: usize,
@@ -103,7 +101,8 @@ pub struct KnownRows {
 }
 
 impl KnownRows {
-    /// The rows, if they are listed and `count` of them are allowed: all.
+    /// The rows, if they are listed and all of them are allowed. `count` is the number of allowed
+    /// rows.
     pub(crate) fn listed(&self, count: usize) -> Option<&[u32]> {
         (self.count == count && self.rows.len() == count).then_some(&self.rows)
     }

@@ -4,9 +4,9 @@ use crate::{FlatCoded, Found, GrowingHnsw, GrowingRecords, Scratch, Search, Vect
 use vicinal_types::{Cancel, Stopped};
 
 impl GrowingRecords {
-    /// Finds the nearest of the rows below `visible`, all of which are inserted: at most
-    /// [`inserted`](Self::inserted) as read before, so that the caller can compare with the
-    /// others itself. A mask may range over more rows.
+    /// Finds the nearest rows below `visible`, which must not exceed an earlier result of
+    /// [`inserted`](Self::inserted). The caller can compare with the remaining rows itself. A mask
+    /// may cover more rows.
     ///
     /// # Errors
     /// [`Stopped`] when `cancel` says so.
@@ -34,9 +34,9 @@ impl GrowingRecords {
 }
 
 impl GrowingHnsw {
-    /// Finds the nearest of the rows below `visible`, all of which are inserted:
-    /// at most [`inserted`](Self::inserted) as read before, so that the caller
-    /// can compare with the others itself. A mask may range over more rows.
+    /// Finds the nearest rows below `visible`, which must not exceed an earlier result of
+    /// [`inserted`](Self::inserted). The caller can compare with the remaining rows itself. A mask
+    /// may cover more rows.
     ///
     /// # Errors
     /// [`Stopped`] when `cancel` says so.
@@ -64,8 +64,7 @@ impl GrowingHnsw {
 }
 
 impl FlatCoded {
-    /// Finds the nearest rows among those allowed; what is farther than `within` may be left
-    /// out.
+    /// Finds the nearest allowed rows. Rows farther than `within` may be left out.
     ///
     /// # Errors
     /// [`Stopped`] when `cancel` says so.

@@ -1,4 +1,4 @@
-//! The stored vectors that an index is about.
+//! The stored vectors that an index covers.
 
 use crate::{IndexError, OnDisk};
 use bytes::Bytes;
@@ -6,8 +6,7 @@ use std::ops::Range;
 use vicinal_distance::{Comparer, kernels, prefetch_far, prefetch_pages};
 use vicinal_types::{VectorType, limits};
 
-/// Bytes asked for before they are compared: about the cache lines that a core
-/// can wait for at once.
+/// Bytes prefetched ahead: about as many cache lines as a core can have in flight.
 const BYTES_AHEAD: usize = 2_048;
 
 /// Rows up to this size are asked for whole.
@@ -15,7 +14,7 @@ const SHORT_ROW_BYTES: usize = 512;
 
 const PAGE_BYTES: usize = 4_096;
 
-/// Bytes that are read from the disk at once for who goes through all rows.
+/// Bytes read from disk at once during a sequential scan.
 const WINDOW_BYTES: usize = 1024 * 1024;
 
 /// Stored vectors, row after row, contiguous; clones share the bytes.
@@ -55,7 +54,7 @@ impl Vectors {
         self.len
     }
 
-    /// Whether there are none.
+    /// Whether there are no rows.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
@@ -75,7 +74,7 @@ impl Vectors {
         &self.bytes
     }
 
-    /// How much of the rows is on disk alone.
+    /// How much of the rows is only on disk.
     #[inline]
     pub fn on_disk(&self) -> &OnDisk {
         &self.on_disk
@@ -84,7 +83,7 @@ impl Vectors {
     /// The vectors of consecutive rows.
     ///
     /// # Panics
-    /// If there are fewer rows.
+    /// If the range extends beyond the rows.
     pub fn some(&self, rows: Range<u32>) -> Self {
         let bytes = rows.start as usize * self.row_bytes..rows.end as usize * self.row_bytes;
         Self { len: rows.end - rows.start, bytes: self.bytes.slice(bytes), ..self.clone() }
@@ -104,7 +103,7 @@ impl Vectors {
         prefetch_far(&row[row.len() - 1..]);
     }
 
-    /// Has rows read that are compared soon, if some are on disk alone.
+    /// Prefetches rows that will be compared soon, if some rows are only on disk.
     #[inline]
     pub(crate) fn ask_disk(&self, rows: impl IntoIterator<Item = u32>) {
         if self.on_disk.is_any() {
@@ -112,8 +111,8 @@ impl Vectors {
         }
     }
 
-    /// The same for who compares with all rows in their order, and comes to `first` after
-    /// `block` rows before it: now and then has those read that follow.
+    /// Periodically reads ahead from disk for a sequential scan, which has reached row `first` in
+    /// steps of `block` rows.
     #[inline]
     pub(crate) fn ask_disk_in_order(&self, first: u32, block: usize) {
         if self.on_disk.is_any() {
@@ -136,7 +135,7 @@ impl Vectors {
         &self.comparer
     }
 
-    /// How many scattered rows to ask for before they are compared.
+    /// How many scattered rows to prefetch.
     #[inline]
     pub(crate) fn rows_ahead(&self) -> usize {
         (BYTES_AHEAD / self.row_bytes).clamp(2, 16)

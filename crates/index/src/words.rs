@@ -1,4 +1,4 @@
-//! Stored words that are read where they lie.
+//! Stored words that are read in place.
 
 use crate::hot::Hot;
 use bytes::Bytes;
@@ -8,10 +8,10 @@ use zerocopy::{FromBytes, FromZeros, IntoBytes};
 /// Words of a page.
 pub(crate) const PAGE_WORDS: usize = 1_024;
 
-/// Words of a cache line: blocks that begin on one span fewest.
+/// Words per cache line. Blocks span the fewest lines if they are aligned to one.
 pub(crate) const LINE_WORDS: usize = 16;
 
-/// So many words get memory in large pages: searches touch them anywhere.
+/// Buffers of at least this many words use large pages, because searches access them at random.
 const HOT_WORDS: usize = 1 << 20;
 
 /// Little-endian words, aligned to be read in place.
@@ -42,8 +42,8 @@ impl Words {
         })
     }
 
-    /// Lays `count` zeros out from the beginning of a cache line on, many of them in
-    /// large pages, and lets `fill` write over them.
+    /// Allocates `count` zeroed words, aligned to a cache line, and lets `fill` write them. Large
+    /// buffers use large pages.
     pub(crate) fn filled(count: usize, fill: impl FnOnce(&mut [u32])) -> Self {
         if count >= HOT_WORDS
             && let Some(mut hot) = Hot::new(count * size_of::<u32>())
@@ -59,7 +59,7 @@ impl Words {
         Hot::copy(&self.0).map(Self)
     }
 
-    /// Lays `count` words out from the beginning of a cache line on.
+    /// Stores `count` words, aligned to a cache line.
     pub(crate) fn aligned(count: usize, words: impl Iterator<Item = u32>) -> Self {
         Self::at_multiple(count, LINE_WORDS, |places| {
             for (place, word) in places.iter_mut().zip(words) {
@@ -68,8 +68,7 @@ impl Words {
         })
     }
 
-    /// Lays `count` words out from a multiple of `align` words on, zero before
-    /// `fill` writes them.
+    /// Allocates `count` zeroed words, aligned to `align` words, and lets `fill` write them.
     pub(crate) fn at_multiple(count: usize, align: usize, fill: impl FnOnce(&mut [u32])) -> Self {
         let mut buffer = vec![0u32; count + align];
         let start = buffer.as_ptr().align_offset(align * size_of::<u32>()).min(align);
@@ -78,7 +77,7 @@ impl Words {
         Self(Bytes::from_owner(Buffer(buffer)).slice(bytes))
     }
 
-    /// Records of `record` words each, some of them, in another order.
+    /// Copies the records listed in `order`. Each has `record` words.
     pub(crate) fn gathered(&self, order: &[u32], record: usize) -> Self {
         let words = order.iter().flat_map(|&at| &self.get()[at as usize * record..][..record]);
         Self::aligned(order.len() * record, words.copied())

@@ -1,11 +1,11 @@
-//! Which machine this is, as far as figures of it are good for it alone.
+//! Identifies the machine that measured figures are valid for.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::fs;
 use vicinal_exec::Topology;
 
-/// What figures are bound to: on another of these they are measured anew.
+/// The properties that figures depend on. If they change, the figures are measured again.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Machine {
@@ -15,15 +15,14 @@ pub struct Machine {
     pub isa: String,
     /// Cores that the process may use.
     pub cores: usize,
-    /// Bytes of the last cache that a core has, alone or with others; 0 if the system
-    /// does not say.
+    /// Bytes of a core's last-level cache, which may be shared. 0 if the system does not report it.
     pub last_cache_bytes: u64,
 }
 
 impl Machine {
-    /// This one.
+    /// Detects the current machine.
     pub fn detect() -> Self {
-        // What the system does not show stays unknown, and the same at the next start.
+        // Anything that the system does not report stays unknown, so it matches at the next start.
         let cpuinfo = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
         Self {
             cpu: cpu_name(&cpuinfo),
@@ -41,8 +40,7 @@ impl fmt::Display for Machine {
     }
 }
 
-/// The CPU in the words of `/proc/cpuinfo`: its name, or numbers where it has none
-/// (aarch64).
+/// The CPU's name from `/proc/cpuinfo`, or its id numbers if it has no name (aarch64).
 fn cpu_name(cpuinfo: &str) -> String {
     let value = |wanted: &str| {
         let fields = cpuinfo.lines().filter_map(|line| line.split_once(':'));
@@ -62,7 +60,7 @@ fn last_cache_bytes() -> u64 {
     (0..8).map_while(size).filter_map(|text| bytes(&text)).max().unwrap_or(0)
 }
 
-/// The size of a cache in the system's words, `32768K`.
+/// Parses a cache size as the system writes it, such as `32768K`.
 fn bytes(text: &str) -> Option<u64> {
     let text = text.trim();
     let (number, unit) = match text.strip_suffix('K') {

@@ -1,4 +1,4 @@
-//! The file of a data directory that keeps what was measured.
+//! The file in a data directory that stores the measurements.
 
 mod format;
 
@@ -13,13 +13,14 @@ use vicinal_storage::{Disk, read_file, replace_file};
 /// The name of the file in a data directory.
 pub const MACHINE_FILE: &str = "MACHINE";
 
-/// How far repetitions may be from the fastest, in the middle, of a machine at rest.
+/// The largest spread between the median and the fastest repetition on an idle machine.
 const RESTING_SPREAD: f64 = 0.25;
 
-/// A thread that takes longer to wake up has waited for a core. At rest it takes some 15 µs.
+/// A thread that takes longer than this to wake up has waited for a core. On an idle machine it
+/// takes about 15 µs.
 const RESTING_HAND_OFF_NANOS: f64 = 300_000.0;
 
-/// What was measured, when, and on which machine.
+/// The measured figures, with their time and machine.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Measured {
@@ -29,11 +30,11 @@ pub struct Measured {
     pub unix_micros: u64,
     /// How long it took.
     pub took_millis: u64,
-    /// How much longer than the fastest repetition the middle one took, as a part of it:
-    /// of half of all measurements less. At least the time spent waiting for a core, as a part
-    /// of the time spent computing.
+    /// How much slower the median repetition was than the fastest, as a fraction. This is the
+    /// median over all measurements, but at least the ratio of time spent waiting for a core to
+    /// time spent computing.
     pub spread: f64,
-    /// What is worth knowing of single figures.
+    /// Remarks on individual figures.
     pub notes: Vec<String>,
     /// The figures.
     pub profile: MachineProfile,
@@ -61,22 +62,21 @@ impl Measured {
     }
 }
 
-/// What a data directory has of this machine.
+/// The result of loading a data directory's figures.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Loaded {
     /// Figures of this machine.
     Measured(Box<Measured>),
     /// No file.
     Missing,
-    /// A file that is damaged, of another machine or of another program; why.
+    /// The file is damaged, or comes from another machine or program. Holds the reason.
     Unusable(String),
 }
 
-/// Reads the figures of a data directory; those of another machine than `machine` are
-/// of no use.
+/// Reads the figures of a data directory. They are unusable unless they were measured on `machine`.
 ///
 /// # Errors
-/// The disk's. Damage is no error: who finds it measures again.
+/// Disk errors. A damaged file is not an error: the caller measures again.
 pub fn load(disk: &dyn Disk, directory: &Path, machine: &Machine) -> io::Result<Loaded> {
     let path = directory.join(MACHINE_FILE);
     if !disk.exists(&path)? {
@@ -96,10 +96,10 @@ pub fn load(disk: &dyn Disk, directory: &Path, machine: &Machine) -> io::Result<
     })
 }
 
-/// Keeps figures in a data directory, in place of those that are there.
+/// Stores figures in a data directory, replacing any existing ones.
 ///
 /// # Errors
-/// The disk's: then the old figures are there or the new ones.
+/// Disk errors. The file then holds either the old or the new figures.
 pub fn store(disk: &dyn Disk, directory: &Path, measured: &Measured) -> io::Result<()> {
     let bytes = format::encode(measured)?;
     replace_file(disk, &directory.join(MACHINE_FILE), &bytes).map_err(|error| error.into_source())

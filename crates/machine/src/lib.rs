@@ -1,12 +1,11 @@
 //! How fast this machine is: [`measure`] finds out, [`store`] and [`load`] keep it in
 //! the file [`MACHINE_FILE`] of a data directory.
 //!
-//! The figures are what [`MachineProfile`] has room for. They are measured with the
-//! kernels, the pools and the disk that the server runs on, in about a second, and they
-//! are those of a machine at rest: of many repetitions the fastest counts, and how far
-//! the others are from it says whether the machine was at rest.
+//! The figures are the fields of [`MachineProfile`]. They are measured in about a second, with the
+//! server's own kernels, pools and disk. They describe an idle machine, because the fastest of many
+//! repetitions counts. The spread of the others shows whether the machine really was idle.
 //!
-//! It decides nothing: what the figures mean for a search is the planner's.
+//! This crate only measures. The planner decides what the figures mean for a search.
 //!
 //! # Invariants
 //! * What [`load`] gives was measured on this machine, with this program's kernels.

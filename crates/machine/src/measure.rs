@@ -1,8 +1,7 @@
 //! Measuring this machine.
 //!
-//! Of the repetitions of one measurement the fastest counts: whatever else the machine
-//! does makes code slower, never faster. Waits for others, that is pages of the disk and
-//! sleeping threads, have no such floor: there the middle one counts.
+//! The fastest repetition of a measurement counts, because other load can only slow code down.
+//! Waits for disk pages and sleeping threads have no such floor, so their median counts.
 
 mod disk;
 mod hand_off;
@@ -20,16 +19,16 @@ use vicinal_planner::{Gpu, MachineProfile};
 use vicinal_storage::Disk;
 use vicinal_types::{Cancel, Clock, Stopped};
 
-/// Repetitions further from the fastest than this part of it get a note.
+/// A measurement whose spread exceeds this fraction of its fastest repetition gets a note.
 const NOTED_SPREAD: f64 = 0.5;
 
-/// What is measured.
+/// The resources to measure.
 pub struct Setup<'a> {
     /// Where pages are read from.
     pub disk: &'a dyn Disk,
-    /// A directory there, in which a file is made and removed.
+    /// A directory on the disk, in which a file is created and removed.
     pub directory: &'a Path,
-    /// What times are read from.
+    /// The clock used for timing.
     pub clock: Arc<dyn Clock>,
     /// The threads that tasks are given to.
     pub pools: &'a Pools,
@@ -38,23 +37,23 @@ pub struct Setup<'a> {
 /// Why there are no figures.
 #[derive(Debug, thiserror::Error)]
 pub enum MeasureError {
-    /// Nobody waits for them any more.
+    /// The caller no longer waits for the figures.
     #[error("measuring the machine was stopped: {0}")]
     Stopped(#[from] Stopped),
     /// The clock does not move, or moves back.
     #[error("the clock stands still: {what} took no time")]
     Clock {
-        /// What was measured.
+        /// The measurement that failed.
         what: &'static str,
     },
 }
 
-/// Measures the machine, on the calling thread but for what is given to the pools.
+/// Measures the machine. Runs on the calling thread, apart from the tasks given to the pools.
 ///
-/// It takes about a second of one core, [`working_bytes`] of memory (four times the last
-/// cache, 64 to 256 MiB, and at most an eighth of what the process may use), and 8 MiB of
-/// disk. Where the disk or the system refuses what measuring pages takes, a note says so and
-/// the times of a typical disk stand in.
+/// It takes about a second of one core, 8 MiB of disk and [`working_bytes`] of memory. That is four
+/// times the last-level cache, 64 to 256 MiB, and at most an eighth of the process's limit. If the
+/// disk or the system prevents measuring pages, a note says so and the times of a typical disk are
+/// used.
 ///
 /// # Errors
 /// [`MeasureError`]; then there are no figures.
@@ -94,14 +93,14 @@ pub fn measure(setup: &Setup<'_>, cancel: &Cancel) -> Result<Measured, MeasureEr
     })
 }
 
-/// Bytes of memory that [`measure`] takes: so many that most are far from the caches.
+/// Bytes of memory that [`measure`] uses, enough for most of them to be outside the caches.
 pub fn working_bytes(machine: &Machine) -> u64 {
     const MIB: u64 = 1024 * 1024;
     let wanted = machine.last_cache_bytes.saturating_mul(4).clamp(64 * MIB, 256 * MIB);
     wanted.min((vicinal_exec::memory_limit() / 8).max(MIB))
 }
 
-/// The time that this thread has had a core.
+/// The CPU time of this thread.
 fn computed_nanos() -> f64 {
     let time = clock_gettime(ClockId::ThreadCPUTime);
     time.tv_sec as f64 * 1e9 + time.tv_nsec as f64

@@ -1,48 +1,48 @@
-//! What is measured of an index, which of several is best, and which are beaten by none.
+//! Measurements of indexes: ranking them, and finding those that no other beats.
 
 use vicinal_types::IndexObjective;
 
-/// What an index comes to at one effort.
+/// The measurements of an index at one effort.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Figures {
     /// The part of the true neighbours that it finds.
     pub recall: f64,
     /// Queries answered in a second.
     pub rate: f64,
-    /// What it holds, with the rows.
+    /// The size of the index, including the rows.
     pub bytes: u64,
-    /// What building it takes.
+    /// Build time in seconds.
     pub build_s: f64,
 }
 
-/// What an index is to be good for, and what it must keep.
+/// The objective of an index and its constraints.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Wishes {
-    /// What counts.
+    /// The quantity to optimise.
     pub objective: IndexObjective,
-    /// The least recall.
+    /// The minimum recall.
     pub min_recall: f64,
-    /// The least queries in a second; 0: any.
+    /// Minimum queries per second; 0 for no limit.
     pub min_rate: f64,
-    /// The most bytes, with the rows; none: any.
+    /// Maximum bytes including the rows, if limited.
     pub max_bytes: Option<u64>,
-    /// The longest build in seconds; none: any.
+    /// Maximum build time in seconds, if limited.
     pub max_build_s: Option<f64>,
 }
 
-/// What breaking a wish costs: more than keeping all.
+/// The penalty for violating a constraint. It exceeds any cost without violations.
 const BROKEN: f64 = 1e9;
 
-/// What a recall that is too low costs beside a figure that is as far from its bound: the
-/// last hundredth of recall is dear.
+/// The weight of a recall shortfall relative to other violations. The last hundredth of recall is
+/// expensive.
 const RECALL_WEIGHT: f64 = 20.0;
 
-/// The part by which a rate or a size must be better to count as such.
+/// The fraction by which a rate or size must improve to count as better.
 const MARGIN: f64 = 0.05;
 
 impl Wishes {
-    /// What figures cost: the less, the better. Those that break a wish cost more than any
-    /// that keep all, the more the farther they are from it.
+    /// The cost of these figures; lower is better. Figures that violate a constraint cost more than
+    /// any that meet all, and the cost grows with the violation.
     pub fn cost(&self, figures: &Figures) -> f64 {
         let short = (self.min_recall - figures.recall).max(0.0) * RECALL_WEIGHT
             + beyond(self.min_rate, figures.rate)
@@ -57,29 +57,27 @@ impl Wishes {
         }
     }
 
-    /// Whether an index is clearly better than the one that there is: by more than what
-    /// measurements differ by.
+    /// Whether a new index beats the old one by more than measurement noise.
     pub fn prefer(&self, new: &Figures, old: &Figures) -> bool {
         self.are_kept(new) && self.cost(new) < self.cost(old) * (1.0 - MARGIN)
     }
 
-    /// Whether figures keep all wishes.
+    /// Whether the figures meet all constraints.
     pub fn are_kept(&self, figures: &Figures) -> bool {
         self.cost(figures) < BROKEN
     }
 }
 
-/// How often `more` doubles `bound`, if it is above it.
+/// The number of doublings by which `more` exceeds `bound`, or 0.
 fn beyond(more: f64, bound: f64) -> f64 {
     if more <= bound { 0.0 } else { (more / bound.max(1e-9)).log2() }
 }
 
-/// The places of those figures that no others beat in one and match in the others, by
-/// ascending recall, the fastest first.
+/// The positions of the Pareto-optimal figures, by ascending recall and then fastest first.
 ///
-/// What differs by less than measurements do counts as equal: a thousandth of recall, a
-/// twentieth of the rate, a hundredth of the bytes, a fifth of the build's time. Of equal
-/// ones the first stays.
+/// Differences within measurement noise count as equal: a thousandth of recall, a twentieth of the
+/// rate, a hundredth of the bytes, a fifth of the build time. Among equal figures, the first is
+/// kept.
 pub fn front(all: &[Figures]) -> Vec<usize> {
     let steps: Vec<_> = all.iter().map(steps).collect();
     let is_beaten = |at: usize| {
@@ -96,7 +94,7 @@ pub fn front(all: &[Figures]) -> Vec<usize> {
     front
 }
 
-/// Figures in steps as wide as they are uncertain; more is better.
+/// Rounds figures to steps the size of their uncertainty; higher is better.
 fn steps(figures: &Figures) -> [i64; 4] {
     #[expect(clippy::cast_possible_truncation, reason = "some thousand steps at most")]
     let step = |value: f64| value.round() as i64;
@@ -136,7 +134,7 @@ mod tests {
             figures(0.90, 5_000.0, 500, 10.0),
             // The same as the first, as far as one can tell.
             figures(0.9901, 1_010.0, 501, 10.5),
-            // Built sooner.
+            // Built faster.
             figures(0.90, 5_000.0, 500, 2.0),
         ];
         assert_eq!(front(&all), [5, 0, 2]);

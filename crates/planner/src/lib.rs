@@ -1,8 +1,8 @@
 //! Pure functions from statistics to plans: which index a segment gets, how a search
 //! goes through it, which segments are merged, and which parameters are tried next.
 //!
-//! It does no IO, keeps nothing itself and starts nothing: the engine asks, decides by
-//! the answer, and acts.
+//! The crate does no IO, keeps no state and starts no work. The engine calls it and acts on the
+//! answer.
 //!
 //! # Example
 //! ```

@@ -1,12 +1,12 @@
 //! How fast a machine is, as far as plans depend on it.
 //!
-//! Here are the figures and what follows from them; others measure.
+//! This module holds the figures and derives costs from them. They are measured elsewhere.
 
 use serde::{Deserialize, Serialize};
 use vicinal_types::{ElementType, Metric, VectorType};
 
-/// Bytes that are in the caches whatever else is done, and bytes of which hardly any are:
-/// between them a part is. Of a machine with 32 MiB of the last cache.
+/// Data up to the first size is always cached, and data beyond the second hardly ever. In between,
+/// a share is. Assumes a last-level cache of 32 MiB.
 const CACHED_BYTES: f64 = 8.0 * 1024.0 * 1024.0;
 
 const UNCACHED_BYTES: f64 = 32.0 * 1024.0 * 1024.0;
@@ -32,12 +32,13 @@ pub const KERNELS: [(ElementType, Metric); 12] = [
     (ElementType::Binary, Metric::Jaccard),
 ];
 
-/// Cores that read as fast as the memory of a usual server gives, where that was not measured.
+/// The number of cores that saturate a typical server's memory bandwidth. Used if that was not
+/// measured.
 const CORES_THAT_FILL_MEMORY: f64 = 8.0;
 
-/// What things take on one core of a machine.
+/// The timings of basic operations on one core of a machine.
 ///
-/// All figures are nanoseconds of a machine with nothing else to do.
+/// All figures are nanoseconds on an otherwise idle machine.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MachineProfile {
@@ -47,13 +48,13 @@ pub struct MachineProfile {
     pub memory: MemoryTimes,
     /// Reading pages of files.
     pub disk: DiskTimes,
-    /// From giving a task to a search thread that sleeps to its beginning.
+    /// The time from handing a task to a sleeping search thread until it starts.
     pub hand_off_nanos: f64,
-    /// What computes beside the cores.
+    /// The machine's accelerator.
     pub gpu: Gpu,
 }
 
-/// What comparing takes by the vectors' dimension.
+/// The time of a comparison as a function of the dimension.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct KernelTime {
@@ -65,95 +66,96 @@ pub struct KernelTime {
     pub time: Line,
 }
 
-/// What reading memory beyond the caches takes.
+/// The timings of memory reads that miss the caches.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MemoryTimes {
-    /// A byte of many in a row.
+    /// The time per byte of a sequential read.
     pub sequential_byte_nanos: f64,
-    /// The same by all search threads of a NUMA node at once: a byte of all that they read.
-    /// None in figures from before it was measured.
+    /// The time per byte, over all bytes read, when all search threads of a NUMA node read
+    /// sequentially at once. `None` in older profiles.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub together_byte_nanos: Option<f64>,
-    /// A read whose place the one before tells.
+    /// The time of a read whose address depends on the previous read.
     pub dependent_nanos: f64,
-    /// A vector at a place that is known some vectors ahead; sizes are bytes.
+    /// The time to read a vector whose address is known a few vectors ahead; sizes are bytes.
     pub scattered: Line,
 }
 
-/// What a mapped page of a file takes.
+/// The timings of accessing a mapped page of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DiskTimes {
     /// The first touch of a page that the system has in memory.
     pub cached_page_nanos: f64,
-    /// The first touch of one that comes from the disk; none where the system would not let
-    /// pages go.
+    /// The first touch of a page that must be read from disk. `None` if the system would not evict
+    /// pages.
     pub read_page_nanos: Option<f64>,
-    /// One of several, here and there, that the disk was asked for together. None in figures
-    /// from before it was measured, and where the one above is.
+    /// The time per page when several scattered pages are requested together. `None` in older
+    /// profiles, and if `read_page_nanos` is `None`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub together_page_nanos: Option<f64>,
-    /// One of many in a row that it was asked for together; none where the one above is.
+    /// The time per page when many consecutive pages are requested together. `None` if
+    /// `together_page_nanos` is `None`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_page_nanos: Option<f64>,
 }
 
-/// What computes beside the cores.
+/// The machine's accelerator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Gpu {
-    /// No figures: what a device takes is measured on the rows that it holds.
+    /// No figures are stored, because a device is timed on the rows that it holds.
     None,
 }
 
-/// A time that grows with a size along a straight line.
+/// A time that grows linearly with a size.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Line {
-    /// What any size takes.
+    /// The fixed time.
     pub base_nanos: f64,
-    /// What each unit adds.
+    /// The additional time per unit.
     pub unit_nanos: f64,
 }
 
-/// What comparing with one row of a vector column takes.
+/// The cost of comparing with one row of a vector column.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct RowCost {
-    /// A row of many in a row.
+    /// The time per row in a sequential scan.
     pub scanned_nanos: f64,
-    /// A row somewhere in memory that was asked for ahead of its turn.
+    /// The time per prefetched row at a random address.
     pub scattered_nanos: f64,
-    /// A row in the nearest cache.
+    /// The time per row in the nearest cache.
     pub computed_nanos: f64,
-    /// Reading so many bytes somewhere in memory that were asked for ahead.
+    /// The time of a prefetched read at a random address, by its size in bytes.
     pub scattered: Line,
     /// The first touch of a page of a file that the system has in memory.
     pub page_nanos: f64,
-    /// What is on disk alone, and what reading it takes.
+    /// How much is only on disk, and the cost of reading it.
     pub disk: DiskReads,
-    /// Queries that read rows together where these are compared one after the other.
+    /// The number of queries that share the reads of a sequential scan.
     pub queries: f64,
-    /// How long computing takes beside where the figures of indexes were taken.
+    /// Compute time relative to the machine on which the index figures were measured.
     pub speed: f64,
-    /// Its dimensions.
+    /// Dimensions of a row.
     pub dim: f64,
-    /// Its bytes.
+    /// Bytes of a row.
     pub bytes: u64,
 }
 
-/// What a segment's searches read from the disk.
+/// The disk reads of a segment's searches.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct DiskReads {
-    /// The part of its rows that is not in memory,
+    /// The fraction of the segment's rows that is not in memory.
     pub rows: f64,
-    /// and that of its index.
+    /// The fraction of the segment's index that is not in memory.
     pub index: f64,
     /// Rows that a search wants.
     pub wanted: f64,
-    /// A page of several here and there.
+    /// The time per page when several scattered pages are read together.
     pub together_page_nanos: f64,
-    /// A page of many in a row.
+    /// The time per page in a sequential read.
     pub next_page_nanos: f64,
 }
 
@@ -195,8 +197,8 @@ impl MachineProfile {
         }
     };
 
-    /// What comparing with a row takes: the computing or the waiting for memory,
-    /// whichever is longer, since each hides behind the other.
+    /// The cost of comparing with a row. Computing and waiting for memory overlap, so the longer of
+    /// the two counts.
     pub fn row_cost(&self, vector: VectorType) -> RowCost {
         let (dim, bytes) = (vector.dim() as f64, vector.row_bytes() as f64);
         let computing = self.kernel(vector).nanos(dim);
@@ -214,13 +216,13 @@ impl MachineProfile {
         }
     }
 
-    /// What a byte of memory in a row takes of all that so many cores read at once.
+    /// The time per byte, over all bytes read, when `cores` cores read sequentially at once.
     pub(crate) fn shared_byte_nanos(&self, cores: f64) -> f64 {
         let cores = cores.min(CORES_THAT_FILL_MEMORY);
         self.memory.together_byte_nanos.unwrap_or(self.memory.sequential_byte_nanos / cores)
     }
 
-    /// What comparing in the nearest cache takes; sizes are dimensions.
+    /// The time of a comparison in the nearest cache; sizes are dimensions.
     pub fn kernel(&self, vector: VectorType) -> Line {
         let metric = match vector.metric() {
             Metric::Cosine => Metric::InnerProduct,
@@ -229,12 +231,12 @@ impl MachineProfile {
             }
         };
         let wanted = (vector.element(), metric);
-        // Every pair that a vector type has is there.
+        // The table has every valid pair of element type and metric.
         let at = KERNELS.iter().position(|kernel| *kernel == wanted).unwrap_or(0);
         self.kernels[at].time
     }
 
-    /// Whether every figure is a time and stands where it should.
+    /// Whether every figure is a valid time and the kernels are in the right order.
     pub fn is_sound(&self) -> bool {
         let is_time = |nanos: f64| nanos.is_finite() && nanos > 0.0;
         let is_line = |line: Line| {
@@ -287,7 +289,7 @@ impl Line {
     }
 }
 
-/// The part of reads that wait for memory, of data of so many bytes.
+/// The fraction of reads that miss the caches, for data of `bytes` bytes.
 pub(crate) fn share_beyond_caches(bytes: f64) -> f64 {
     ((bytes - CACHED_BYTES) / (UNCACHED_BYTES - CACHED_BYTES)).clamp(0.0, 1.0)
 }

@@ -1,57 +1,55 @@
 //! Which sealed segments are merged into one.
 //!
-//! Three reasons: a segment has many deleted rows, or much of it is of columns that were
-//! dropped, and bytes come back when it is written anew; or several segments are small,
-//! and every search goes through each.
-//! While rows come, small ones wait until there are several of about one size: a row is
-//! then copied, and its index built, once for each of the few sizes there are. Where
-//! nobody writes any more, all that fit into one are merged: searches of one segment
-//! cost less than half of what those of four do.
+//! There are three reasons to merge. A segment with many deleted rows, or with many bytes in
+//! dropped columns, is rewritten to reclaim space. Small segments are merged because every search
+//! visits each one. While writes continue, small segments wait until there are several of similar
+//! size. A row is then copied and indexed only once for each of a few size tiers. Once writes stop,
+//! all segments that fit into one are merged, because searching one segment costs less than half as
+//! much as searching four.
 
 use vicinal_types::{SegmentId, limits};
 
-/// A segment is written anew when more than one row in so many is deleted: files
-/// then take at most 1.25 times the bytes of the rows that live, and for each row
-/// that goes four are copied. At one in ten these would be nine, at one in three
-/// files would take half as much again.
+/// A segment is rewritten when more than one in this many rows is deleted. Files then take at most
+/// 1.25 times the bytes of the live rows, and four rows are copied per row removed. At one in ten,
+/// nine would be copied. At one in three, files would take 1.5 times the bytes.
 pub const DELETED_ONE_IN: u64 = 5;
 
-/// A segment is written anew when more than one byte in so many is of columns that were
-/// dropped: the reckoning is that of deleted rows.
+/// A segment is rewritten when more than one in this many bytes belongs to dropped columns. The
+/// trade-off is the same as for deleted rows.
 pub const DROPPED_ONE_IN: u64 = DELETED_ONE_IN;
 
-/// Segments that are written anew because of what is deleted are merged while they have so few
-/// rows that live. A larger one goes alone: a graph that only loses rows is made in a third of
-/// the time that joining it to another takes, and its bytes come back before the next begins.
+/// Segments rewritten because of deletions are merged only up to this many live rows. A larger one
+/// is rewritten alone. Removing rows from a graph takes a third of the time of joining it to
+/// another, and the space is reclaimed before the next rewrite begins.
 const REWRITTEN_ROWS: u64 = 1 << 16;
 
-/// Segments of about one size that are merged, at least: so many times more rows does
-/// the merged one have, so a row is copied as often as the logarithm to this base says.
+/// Minimum number of similar-sized segments in a merge. Each merge grows a segment by this factor,
+/// so the number of times a row is copied is a logarithm to this base.
 const SEGMENTS_MIN: usize = 4;
 
-/// Of segments that are merged while nobody writes, the largest has at most so many times
-/// the rows of the others together: for each of their rows so many are copied.
+/// In a merge after writes have stopped, the largest segment has at most this many times the rows
+/// of the others together. This bounds the rows copied for each of theirs.
 const LARGEST_TO_OTHERS: u64 = 8;
 
-/// Segments that are merged, at most: all of them are read at the same time.
+/// Maximum number of segments in a merge, since all are read at the same time.
 const SEGMENTS_MAX: usize = 8;
 
-/// Live rows below which all segments count as of one size: none of them has an index
-/// worth the name, and copying so few costs nothing.
+/// Segments with fewer live rows than this all count as one size. They have no substantial index,
+/// and copying them costs almost nothing.
 const SMALL_ROWS: u64 = 4_096;
 
-/// What the policy looks at of a sealed segment.
+/// The figures of a sealed segment that the merge policy uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SegmentFigures {
-    /// Which.
+    /// The segment's id.
     pub id: SegmentId,
     /// Its rows, deleted ones included.
     pub rows: u64,
-    /// Deleted rows, as far as a merge may leave them out.
+    /// Deleted rows that a merge may leave out.
     pub deleted_rows: u64,
     /// Bytes of its rows' file.
     pub bytes: u64,
-    /// Of these, bytes of dropped columns, as far as a merge may leave them out.
+    /// The part of `bytes` in dropped columns that a merge may leave out.
     pub dropped_bytes: u64,
     /// Bytes of the largest column of ids or scalars, as the next file would have it.
     pub column_bytes: u64,
@@ -69,9 +67,9 @@ pub struct SegmentTarget {
 /// Segments to be merged into one, or into nothing if none of their rows lives.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Merge {
-    /// Which, oldest first.
+    /// The segments to merge, oldest first.
     pub segments: Vec<SegmentId>,
-    /// Why.
+    /// The reason for the merge.
     pub reason: MergeReason,
 }
 
@@ -80,26 +78,25 @@ pub struct Merge {
 pub enum MergeReason {
     /// Many of their rows are deleted.
     Deleted,
-    /// Much of them is of columns that were dropped.
+    /// Many of their bytes belong to dropped columns.
     Dropped,
     /// They are small.
     Small,
 }
 
-/// Whether rows come to the segments that are there.
+/// Whether new rows are still being written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Writes {
-    /// There will be more.
+    /// More writes are expected.
     Going,
-    /// None for a while, or it was said that everything be merged.
+    /// There were no writes for a while, or a full merge was requested.
     Quiet,
 }
 
 /// The next merge, if any is worth its work.
 ///
-/// Deleted rows go first, the segment with the largest part of them before all. A
-/// segment that has the target's size is left alone until its rows are deleted or its
-/// columns dropped.
+/// Deleted rows have priority, starting with the segment that has the largest share of them. A
+/// segment of the target size is left alone until its rows are deleted or its columns dropped.
 pub fn choose_merge(
     segments: &[SegmentFigures],
     target: SegmentTarget,
@@ -112,7 +109,7 @@ pub fn choose_merge(
 
 fn deleted(segments: &[SegmentFigures], target: SegmentTarget) -> Option<Merge> {
     let mut heavy: Vec<_> = segments.iter().filter(|segment| segment.is_heavy()).collect();
-    // By the part of rows that live, in millionths: whole numbers have an order.
+    // Sort by the share of live rows, in millionths, because integers are totally ordered.
     heavy.sort_by_key(|segment| (segment.live_rows() * 1_000_000 / segment.rows, segment.id));
     let fitting = rewritten(&heavy, target);
     (!fitting.is_empty()).then(|| merge(fitting, MergeReason::Deleted))
@@ -124,7 +121,7 @@ fn dropped(segments: &[SegmentFigures], target: SegmentTarget) -> Option<Merge> 
     (!fitting.is_empty()).then(|| merge(fitting, MergeReason::Dropped))
 }
 
-/// The first to be written anew, and others with it if they are small.
+/// The first segment to rewrite, together with others if they are small.
 fn rewritten<'a>(heavy: &[&'a SegmentFigures], target: SegmentTarget) -> Vec<&'a SegmentFigures> {
     fitting(heavy, SegmentTarget { rows: target.rows.min(REWRITTEN_ROWS), ..target })
 }
@@ -142,7 +139,7 @@ fn small(segments: &[SegmentFigures], target: SegmentTarget, writes: Writes) -> 
     (chosen.len() > 1).then(|| merge(chosen, MergeReason::Small))
 }
 
-/// The smallest of which there are several of about one size.
+/// The smallest group of several segments of similar size.
 fn several_of_a_size<'a>(
     ascending: &[&'a SegmentFigures],
     target: SegmentTarget,
@@ -156,7 +153,7 @@ fn several_of_a_size<'a>(
     several.map(|same| fitting(same, target)).find(|same| same.len() > 1).unwrap_or_default()
 }
 
-/// The smallest that fit, without those that are too large beside the others.
+/// The smallest segments that fit into one, except any that are too large relative to the others.
 fn all_that_pay<'a>(
     ascending: &[&'a SegmentFigures],
     target: SegmentTarget,
@@ -172,9 +169,8 @@ fn all_that_pay<'a>(
     fitting
 }
 
-/// As many of the first as make one segment of at most one and a half times the
-/// target: two halves that came out a row too large still fit together. The first is
-/// always among them.
+/// The longest prefix that fits into one and a half times the target, so that two slightly
+/// oversized halves still fit together. It always includes the first segment.
 fn fitting<'a>(segments: &[&'a SegmentFigures], target: SegmentTarget) -> Vec<&'a SegmentFigures> {
     let (mut rows, mut bytes, mut column_bytes) = (0, 0, 0_u64);
     let mut fitting: Vec<&SegmentFigures> = Vec::new();
@@ -205,17 +201,17 @@ impl SegmentFigures {
         self.rows.saturating_sub(self.deleted_rows)
     }
 
-    /// Whether so many rows are deleted that it should be written anew.
+    /// Whether enough rows are deleted to rewrite the segment.
     pub fn is_heavy(&self) -> bool {
         self.deleted_rows * DELETED_ONE_IN > self.rows
     }
 
-    /// Whether so much of it is of dropped columns that it should be written anew.
+    /// Whether enough bytes belong to dropped columns to rewrite the segment.
     pub fn has_many_dropped(&self) -> bool {
         self.dropped_bytes * DROPPED_ONE_IN > self.bytes
     }
 
-    /// Bytes of the rows that live, if all take the same.
+    /// Bytes of the live rows, assuming all rows have the same size.
     pub fn live_bytes(&self) -> u64 {
         let bytes = self.bytes.saturating_sub(self.dropped_bytes);
         let part = u128::from(bytes) * u128::from(self.live_rows());

@@ -11,55 +11,54 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use tpe::{TpeOptimizer, histogram_estimator, parzen_estimator};
 
-/// Points that may be passed over before the space counts as seen: some microseconds each.
+/// Points that may be skipped before the space counts as exhausted. Each takes a few microseconds.
 const ATTEMPTS_MAX: usize = 100_000;
 
-/// Points that a model may suggest in vain before chance decides.
+/// Unusable points that a model may suggest before one is picked at random.
 const SUGGESTIONS_MAX: usize = 16;
 
-/// Trials at random before there is a model: of three or four parameters fewer say nothing,
-/// more are missing in the end.
+/// Random trials before the model is used. With three or four parameters, fewer would be
+/// uninformative, and more would leave too few for the model.
 const TRIALS_AT_RANDOM: usize = 6;
 
-/// The part of the trials that counts as good in the model: of some dozen trials the three
-/// or four best.
+/// The fraction of trials that the model counts as good: the best three or four of a dozen or so.
 const GOOD_PART: f64 = 0.2;
 
 /// How the next point is found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Strategy {
-    /// Every point once, each far from the one before: what was seen when the budget ends
-    /// is spread over all.
+    /// Every point once, each far from the previous one, so the trials are spread over the whole
+    /// space when the budget ends.
     Grid,
-    /// By chance.
+    /// At random.
     Random,
     /// Where the good trials were dense and the others were not (Bergstra and others, 2011).
     #[default]
     Bayesian,
 }
 
-/// A parameter: what it may be is in a list that the tuner need not know.
+/// A parameter. Its values are in a list that the tuner need not know.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Parameter {
     /// How many values there are.
     pub values: usize,
     /// Whether neighbours in the list are alike: numbers are, names are not.
     pub is_ordered: bool,
-    /// Where it has an effect; everywhere if there is no such condition.
+    /// The condition under which the parameter has an effect. `None` means always.
     pub only_with: Option<OnlyWith>,
 }
 
 /// Some values of another parameter.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OnlyWith {
-    /// The place of the other one in the space: before the one with the condition.
+    /// The index of the other parameter, which must come earlier in the space.
     pub parameter: usize,
-    /// Places in its list.
+    /// Indexes into the other parameter's list of values.
     pub values: Vec<usize>,
 }
 
-/// The place of a value for each parameter; none where it has no effect.
+/// The index of a value for each parameter, or `None` if the parameter has no effect.
 pub type Point = Vec<Option<usize>>;
 
 /// When a search ends.
@@ -92,7 +91,7 @@ impl Tuner {
     /// A search that has not begun.
     ///
     /// # Panics
-    /// If a parameter has no value, or its condition names none before it.
+    /// If a parameter has no value, or its condition does not name an earlier parameter.
     pub fn new(space: Vec<Parameter>, strategy: Strategy, budget: Budget, seed: u64) -> Self {
         for (at, parameter) in space.iter().enumerate() {
             assert!(parameter.values > 0, "parameter {at} has no value");
@@ -129,7 +128,7 @@ impl Tuner {
         None
     }
 
-    /// Says what a point cost; what cannot be compared costs most.
+    /// Reports the cost of a point. NaN counts as infinite.
     pub fn tell(&mut self, point: &Point, cost: f64) {
         let cost = if cost.is_nan() { f64::INFINITY } else { cost };
         self.told += 1;
@@ -181,7 +180,7 @@ impl Tuner {
         models.map(suggest).collect()
     }
 
-    /// Leaves out what has no effect, so that points that come to the same are the same.
+    /// Clears parameters without effect, so that equivalent points compare equal.
     fn without_idle(&self, values: Vec<usize>) -> Point {
         let mut point = Point::with_capacity(values.len());
         for (parameter, value) in self.space.iter().zip(values) {
@@ -201,8 +200,8 @@ fn model(parameter: &Parameter) -> TpeOptimizer {
     options.gamma(GOOD_PART).build(estimator, range).expect("a part of the trials is good")
 }
 
-/// A step that comes to every number below `size` before one comes again, and to none near
-/// the last few: about the golden section.
+/// A step near the golden section of `size`. It visits every number below `size` once before
+/// repeating, each far from the last few.
 fn stride(size: u64) -> u64 {
     let golden = u64::try_from(u128::from(size) * 618 / 1_000).expect("smaller than the size");
     (golden.max(1)..).find(|step| greatest_divisor(*step, size) == 1).unwrap_or(1)

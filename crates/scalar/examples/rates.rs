@@ -1,5 +1,5 @@
-//! How long an index takes to answer, and the column without one, in milliseconds for a
-//! million rows: `cargo run --release -p vicinal-scalar --example rates`.
+//! Measures filters with and without an index, in milliseconds for a million rows: `cargo run
+//! --release -p vicinal-scalar --example rates`.
 
 use arrow_array::builder::{ListBuilder, StringBuilder};
 use arrow_array::{ArrayRef, Int64Array, StringArray};

@@ -65,7 +65,7 @@ pub(crate) fn build(
     Ok(parts)
 }
 
-/// Places in the order of their values; equal values in that of their places.
+/// Sorts positions by their values, breaking ties by position.
 fn sorted(values: &Values, places: Vec<u32>) -> Vec<u32> {
     let keyed = places.into_iter().map(|place| (values.rough_key(place as usize), place));
     let mut keyed: Vec<(u64, u32)> = keyed.collect();
@@ -78,7 +78,7 @@ fn sorted(values: &Values, places: Vec<u32>) -> Vec<u32> {
     keyed.into_iter().map(|(_, place)| place).collect()
 }
 
-/// A place of each different value, in their order, and the rows of each.
+/// One position of each distinct value, in value order, and the rows of each value.
 fn keyed(
     values: &Values,
     places: Vec<u32>,

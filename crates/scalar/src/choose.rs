@@ -8,23 +8,23 @@ use hashbrown::HashTable;
 use vicinal_types::{ColumnIndex, ScalarType};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// Rows from which on a column gets an index by itself: fewer are looked at in a few
+/// Minimum rows for a column to get an index automatically. Fewer are scanned in a few
 /// microseconds.
 pub const AUTO_ROWS_MIN: usize = 4_096;
 
-/// Different values from which on their order is kept instead of the rows of each: with
-/// fewer, their rows take 2 bytes each at most, and an order takes 4.
+/// Beyond this many distinct values, a sorted index replaces the bitmap. With fewer, a bitmap takes
+/// at most 2 bytes per row, while a sorted index takes 4.
 pub const BITMAP_VALUES_MAX: usize = 1_024;
 
-/// What is known of a column's values before an index is chosen.
+/// The statistics of a column that its index is chosen by.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Profile {
-    /// Its rows.
+    /// The number of rows.
     pub rows: usize,
-    /// How many of them are null.
+    /// The number of null rows.
     pub nulls: usize,
-    /// Its different values; [`BITMAP_VALUES_MAX`] + 1 if there are more than that. Of
-    /// arrays and of JSON they are not counted: 0.
+    /// The number of distinct values, capped at [`BITMAP_VALUES_MAX`] + 1. It is 0 for arrays and
+    /// JSON, which are not counted.
     pub distinct: usize,
 }
 
@@ -70,7 +70,7 @@ fn hash(key: &Key<'_>) -> u64 {
 
 /// The index that a column gets, if it gets one.
 ///
-/// Bools get none by themselves: the column is what a bitmap would be.
+/// Bools get no automatic index, because the column already is a bitmap.
 pub fn choose(declared: ColumnIndex, scalar: ScalarType, profile: &Profile) -> Option<Kind> {
     let kind = match declared {
         ColumnIndex::None => None,

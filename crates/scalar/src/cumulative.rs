@@ -1,9 +1,9 @@
-//! Ranges of an order as rows, in a time that hardly grows with the range.
+//! Converts a range of the sort order to a set of rows, in nearly constant time.
 //!
-//! Plainly: turn the row of every place of the range. Trick: for sixteen places of the
-//! order it is kept which rows are before them, a bit each. The rows between two of these
-//! places are the difference of their bits; what a range has beyond, or less, is at most
-//! a thirty-second of the rows at either end.
+//! Plainly: flip the row's bit for every position in the range. Trick: at sixteen checkpoints in
+//! the order, store a bitmap of all earlier rows. The rows between two checkpoints are the
+//! difference of their bitmaps. Each end of a range then needs a correction of at most a
+//! thirty-second of the rows.
 
 use crate::error::OpenError;
 use crate::postings::{Merge, Postings};
@@ -11,28 +11,28 @@ use crate::words;
 use arrow_buffer::ScalarBuffer;
 use std::ops::Range;
 
-/// Places for which bits are kept: 2 bytes a row in all.
+/// The number of checkpoints. Their bitmaps take 2 bytes per row in total.
 const STEPS: usize = 16;
-/// Rows from which on bits are kept; fewer are turned one by one in no time.
+/// Minimum rows for storing checkpoints. Fewer rows are quickly flipped one by one.
 const ROWS_MIN: usize = 1 << 14;
 
-/// Rows before some places of an order.
+/// Bitmaps of the rows before some checkpoints in an order.
 #[derive(Clone, Debug)]
 pub(crate) struct Cumulative {
-    /// Ascending; the last is the end of the order.
+    /// The checkpoints, ascending. The last is the end of the order.
     pub(crate) places: ScalarBuffer<u32>,
-    /// A bit a row for each of them.
+    /// One bitmap of rows per checkpoint.
     pub(crate) words: ScalarBuffer<u64>,
 }
 
-/// Places of an order, each with rows that no other place has.
+/// The positions of an order. Each row belongs to only one position.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Places<'a> {
-    /// A row each.
+    /// Each position holds one row.
     Rows(&'a [u32]),
-    /// That row each, of so many.
+    /// Position i holds row i, for this many rows.
     InOrder(usize),
-    /// The rows of a key each.
+    /// Each position holds the rows of one key.
     Keys(&'a Postings),
 }
 
@@ -53,7 +53,7 @@ impl Places<'_> {
         }
     }
 
-    /// Turns the rows of a range of places.
+    /// Flips the bits of the rows in a range of positions.
     fn flip(self, range: Range<usize>, words: &mut [u64]) {
         match self {
             Self::Rows(rows) => rows[range].iter().for_each(|row| words::flip(words, *row)),
@@ -68,7 +68,7 @@ impl Cumulative {
         Self { places: Vec::new().into(), words: Vec::new().into() }
     }
 
-    /// Keeps bits for the places of an order of `rows` rows.
+    /// Builds the checkpoints for an order of `rows` rows.
     pub(crate) fn build(order: Places<'_>, rows: usize) -> Self {
         let len = order.len();
         let total = order.weight(0..len);
@@ -91,13 +91,13 @@ impl Cumulative {
         Self { places: places.into(), words: kept.into() }
     }
 
-    /// Turns the rows of a range of places; says how many it turned one by one.
+    /// Flips the bits of the rows in a range of positions. Returns how many were flipped one by
+    /// one.
     pub(crate) fn flip(&self, order: Places<'_>, range: Range<usize>, words: &mut [u64]) -> usize {
         let weight = order.weight(range.clone());
         let (start, end) = (self.nearest(order, range.start), self.nearest(order, range.end));
         let edges = order.weight(start.edge.clone()) + order.weight(end.edge.clone());
-        // Two rows of bits are read in the time in which about as many rows are turned as
-        // each has words.
+        // Reading two bitmaps costs about as much as flipping one row per word of a bitmap.
         if start.step == end.step || edges + words.len() > weight {
             order.flip(range, words);
             return weight;
@@ -112,7 +112,7 @@ impl Cumulative {
         edges
     }
 
-    /// What is kept nearest to a place, by rows.
+    /// The checkpoint nearest to a position, measured in rows.
     fn nearest(&self, order: Places<'_>, place: usize) -> Nearest {
         let after = self.places.partition_point(|kept| *kept as usize <= place);
         let before = after.checked_sub(1);
@@ -128,11 +128,11 @@ impl Cumulative {
         }
     }
 
-    /// Checks that the places have the rows of `valid`, each once, and that what is kept
-    /// is what they have.
+    /// Checks that the order holds each row of `valid` exactly once, and that the checkpoints match
+    /// it.
     ///
     /// # Errors
-    /// [`OpenError::Wrong`] naming what is not.
+    /// [`OpenError::Wrong`] naming the invalid part.
     pub(crate) fn check(&self, order: Places<'_>, valid: &[u64]) -> Result<(), OpenError> {
         let wrong = Err(OpenError::Wrong("list of cumulative bits"));
         let len = order.len();
@@ -151,7 +151,7 @@ impl Cumulative {
             before = *place as usize;
         }
         order.flip(before..len, &mut now);
-        // A row that comes twice is turned back, so there are fewer than were turned.
+        // A duplicate row is flipped back, so fewer bits are set than were flipped.
         if now != valid || order.weight(0..len) != words::count(valid) {
             return Err(OpenError::Wrong("set of rows"));
         }
@@ -159,7 +159,7 @@ impl Cumulative {
     }
 }
 
-/// A step, none before the first place, and what lies between it and a place.
+/// A checkpoint, or `None` for the start of the order, and the range between it and a position.
 struct Nearest {
     step: Option<usize>,
     edge: Range<usize>,
@@ -169,7 +169,7 @@ struct Nearest {
 mod tests {
     use super::*;
 
-    /// How many rows are turned one by one is the time that a range takes.
+    /// The number of rows flipped one by one determines the time that a range takes.
     #[test]
     fn no_range_turns_more_than_a_few_rows() {
         let rows = 100_000_u32;

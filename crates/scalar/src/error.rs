@@ -6,7 +6,7 @@ use vicinal_types::ScalarType;
 /// Why an index cannot be built.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BuildError {
-    /// An index that is not for columns of that type.
+    /// The index kind does not support the column's type.
     #[error("a column of type {scalar} has no {kind} index")]
     Kind {
         /// The index.
@@ -14,7 +14,7 @@ pub enum BuildError {
         /// The column's type.
         scalar: ScalarType,
     },
-    /// An array of another type than its column.
+    /// The array's type differs from the column's.
     #[error("a column of type {scalar} is held as an array of {found}")]
     Column {
         /// The column's type.
@@ -22,12 +22,12 @@ pub enum BuildError {
         /// The array's type.
         found: String,
     },
-    /// More than its numbers can count.
+    /// The column has more values than the index can address.
     #[error("the column has too many values for an index; choose none, or smaller segments")]
     TooLarge,
 }
 
-/// Why bytes are no index of a column.
+/// Why stored bytes are not a valid index of a column.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OpenError {
     /// Fewer bytes than the header says.
@@ -38,7 +38,7 @@ pub enum OpenError {
         /// Bytes that should be there.
         needed: usize,
     },
-    /// Another version.
+    /// An unsupported version.
     #[error("the index has version {found}, this program reads {supported}")]
     Version {
         /// The version found.
@@ -46,7 +46,7 @@ pub enum OpenError {
         /// The version that is read.
         supported: u8,
     },
-    /// Bytes that no program writes for this column.
+    /// The bytes are invalid for this column.
     #[error("the index's {0} is wrong")]
     Wrong(&'static str),
 }

@@ -27,10 +27,11 @@ use arrow_buffer::{ArrowNativeType, Buffer, ScalarBuffer};
 use bytes::Bytes;
 
 const HEADER_BYTES: usize = 64;
-/// Where parts begin.
+/// The alignment of each part.
 const ALIGNMENT: usize = 64;
 
-/// The number of each kind and the version of its bytes: a new one leaves the others readable.
+/// The number and format version of each kind. A new version of one kind leaves the others
+/// readable.
 const KINDS: [(u8, Kind, u8); 4] =
     [(1, Kind::Bitmap, 1), (2, Kind::Sorted, 1), (3, Kind::Inverted, 1), (4, Kind::Trigram, 1)];
 
@@ -78,12 +79,11 @@ fn put<T: Copy>(bytes: &mut Vec<u8>, values: &[T], write: impl Fn(T, &mut Vec<u8
     bytes.resize(bytes.len().next_multiple_of(ALIGNMENT), 0);
 }
 
-/// Reads what [`encode`] wrote, without copying it; what the parts say of each other and
-/// of the column is for others to check.
+/// Reads the output of [`encode`] without copying. The caller must check that the parts agree with
+/// each other and with the column.
 ///
 /// # Errors
-/// [`OpenError`] if it is too short or too long, of another version, or has bytes that
-/// none writes.
+/// [`OpenError`] if the bytes are too short, too long, of another version, or invalid.
 pub(crate) fn decode(bytes: &Bytes) -> Result<Parts, OpenError> {
     let short = OpenError::Short { len: bytes.len(), needed: HEADER_BYTES };
     let header = bytes.get(..HEADER_BYTES).ok_or(short)?;

@@ -21,11 +21,10 @@ use vicinal_types::{Bitmap, ScalarType};
 
 pub use spread::Spread;
 
-/// Candidates whose strings are looked at: more, and it is faster to look at all strings
-/// in their order.
+/// If more than one in this many rows is a candidate, scanning all strings in order is faster.
 const ROWS_PER_CANDIDATE: usize = 16;
 
-/// An index of a column: answers tests of it with rows.
+/// An index of a column. It returns the rows that pass a test.
 #[derive(Clone)]
 pub struct ScalarIndex {
     scalar: ScalarType,
@@ -34,7 +33,7 @@ pub struct ScalarIndex {
     nulls: Option<NullBuffer>,
 }
 
-/// What the index reads of the column itself.
+/// The column data that the index reads.
 #[derive(Clone, Debug)]
 enum Column {
     /// Single values, or an array's items.
@@ -43,7 +42,7 @@ enum Column {
     Texts(StringArray),
 }
 
-/// Without its parts: there may be millions.
+/// Omits the parts, which may have millions of entries.
 impl fmt::Debug for ScalarIndex {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} index of {} {} values", self.kind(), self.parts.rows, self.scalar)
@@ -54,7 +53,7 @@ impl ScalarIndex {
     /// Builds an index over a column, in its [`ScalarType::arrow`] type.
     ///
     /// # Errors
-    /// [`BuildError`] if the kind is not for that type or the array is of another.
+    /// [`BuildError`] if the kind does not support the type, or the array has another type.
     pub fn build(kind: Kind, scalar: ScalarType, column: &ArrayRef) -> Result<Self, BuildError> {
         let parts = build::build(kind, scalar, column)?;
         let read = Column::of(kind, scalar, column);
@@ -68,9 +67,9 @@ impl ScalarIndex {
         format::encode(&self.parts)
     }
 
-    /// Opens an index over the column that it was built from; large parts stay where
-    /// their bytes are. That every row is there once, and nothing beyond the column, is
-    /// checked; whether values are in their order is not.
+    /// Opens an index over the column that it was built from, reading large parts in place. Checks
+    /// that every row appears once and none is out of range. Does not check that the values are in
+    /// order.
     ///
     /// # Errors
     /// [`OpenError`] naming what is wrong.
@@ -111,7 +110,7 @@ impl ScalarIndex {
         }
     }
 
-    /// What it is made of.
+    /// The kind of index.
     pub fn kind(&self) -> Kind {
         self.parts.kind
     }
@@ -129,8 +128,8 @@ impl ScalarIndex {
         }
     }
 
-    /// The rows for which a test is true, none of which is null; `None` if the index does
-    /// not say, or not before all rows are looked at.
+    /// The rows for which a test is true, none of them null. `None` if the index cannot answer, or
+    /// is no faster than scanning all rows.
     pub fn answer(&self, leaf: &Leaf) -> Option<Bitmap> {
         let words = match (self.scalar == leaf.scalar, self.kind()) {
             (false, _) => return None,
@@ -309,7 +308,7 @@ impl ScalarIndex {
     }
 }
 
-/// Whether rows that have the pattern's one trigram are sure to be like it.
+/// Whether every row that has the pattern's single trigram is sure to match.
 fn is_one_trigram(like: &Like) -> bool {
     let is_open = like.prefix().is_empty() && like.suffix().is_empty();
     match like.middle() {

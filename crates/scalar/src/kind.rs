@@ -3,7 +3,7 @@
 use std::fmt;
 use vicinal_types::{ColumnIndex, ScalarType};
 
-/// What an index is made of.
+/// The kind of a scalar index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Kind {
     /// The rows of each value.
@@ -12,7 +12,7 @@ pub enum Kind {
     Sorted,
     /// The rows of each item of arrays.
     Inverted,
-    /// The rows of each three bytes that follow each other in strings.
+    /// The rows of each sequence of three bytes in strings.
     Trigram,
 }
 

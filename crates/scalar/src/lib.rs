@@ -1,9 +1,8 @@
 //! Indexes of scalar columns: from a test of one column to the rows that pass, as a
 //! bitmap, without reading the column.
 //!
-//! It is not a filter language: which test of which column is `vicinal-filter`'s to say,
-//! and its evaluation asks here before it reads a column. It knows nothing of files and
-//! threads: bytes in, bytes out.
+//! The filter language is in `vicinal-filter`, which decides which tests to run and asks this crate
+//! before it reads a column. This crate takes and returns bytes and uses no files or threads.
 //!
 //! | kind | what it has | bytes | answers |
 //! |---|---|---|---|
@@ -12,8 +11,8 @@
 //! | inverted | the rows of each item | to 2 an item, 14 an item that is there once | `contains`, `contains_any`, `contains_all` |
 //! | trigram | the rows of each three bytes | to 2 a byte | `like`, prefixes and `=` of three bytes or more |
 //!
-//! The 2 bytes a row that bitmap and sorted have besides make ranges of any width take
-//! the same time: which rows come before each sixteenth of the order, a bit each.
+//! Bitmap and sorted indexes use 2 extra bytes per row so that ranges of any width take the same
+//! time. These hold a bitmap of the rows before each sixteenth of the order.
 //!
 //! # Invariants
 //! * Values are not stored again: an index reads those of its column, at places it has.

@@ -1,15 +1,15 @@
-//! Places of values in the order of these values, and where in it a test is true.
+//! The sort order of a column's values, and the ranges in it where a test is true.
 
 use crate::values::{Key, Values, float_key};
 use std::ops::{Bound, Range};
 use vicinal_filter::{Set, Test};
 
-/// Members of a set that are searched one by one, at least; more only if the set is
-/// small for the rows, else reading the column is faster.
+/// Sets of up to this size are always looked up member by member. Larger sets must be small
+/// relative to the rows, or reading the column is faster.
 const MEMBERS_MIN: usize = 64;
 const ROWS_PER_MEMBER: usize = 256;
 
-/// Values in ascending order, as the places where they are.
+/// The positions of values, in ascending order of value.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Order<'a> {
     pub(crate) values: &'a Values,
@@ -49,8 +49,8 @@ impl<'a> Order<'a> {
         low
     }
 
-    /// Where the test of single values is true, ascending and apart; none if that is not
-    /// for an order to say, or takes longer than to look at all of `rows` rows.
+    /// The ascending, disjoint ranges where a test of single values is true. `None` if an order
+    /// cannot answer the test, or scanning all `rows` rows is faster.
     pub(crate) fn ranges(&self, test: &Test, rows: usize) -> Option<Vec<Range<usize>>> {
         let between = |min: Key<'_>, max: Key<'_>| {
             let start = self.first_not_below(0, min);
@@ -87,7 +87,7 @@ impl<'a> Order<'a> {
         start..end
     }
 
-    /// Where strings begin with that.
+    /// The range of strings that begin with `prefix`.
     pub(crate) fn prefix(&self, prefix: &[u8]) -> Range<usize> {
         let start = self.first_not_below(0, Key::Text(prefix));
         let begins = |key: Key<'_>| match key {
@@ -126,7 +126,7 @@ impl<'a> Order<'a> {
         Some(ranges)
     }
 
-    /// Those of some places whose strings pass.
+    /// The ranges within `places` whose strings pass.
     pub(crate) fn passing(
         &self,
         places: Range<usize>,

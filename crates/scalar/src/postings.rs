@@ -1,9 +1,9 @@
-//! The rows of each of many keys, compressed as in roaring bitmaps (Chambi and others,
-//! 2016): per key and chunk of 65,536 rows a container, which lists the rows' lower 16
-//! bits if they are few and has a bit for each row if not.
+//! The rows of each of many keys, compressed as in roaring bitmaps (Chambi and others, 2016). There
+//! is one container per key and chunk of 65,536 rows. It lists the rows' lower 16 bits if they are
+//! few, and is a bitmap otherwise.
 //!
-//! Containers are read where they are mapped. The crate `roaring` has the same layout
-//! and copies each of them to the heap; what is needed of them here is one loop.
+//! Containers are read in place from the mapping. The crate `roaring` has the same layout but
+//! copies each container to the heap, and we need only one loop over them.
 
 use crate::error::{BuildError, OpenError};
 use crate::words;
@@ -14,7 +14,7 @@ use std::ops::Range;
 const CHUNK_ROWS: usize = 1 << 16;
 /// Words of a container that has a bit for each row.
 pub(crate) const CONTAINER_WORDS: usize = CHUNK_ROWS / 64;
-/// Rows of a container that lists them, at most: from there on bits are smaller.
+/// Maximum rows in a list container. Beyond that, a bitmap is smaller.
 const LISTED_MAX: usize = 4_096;
 
 /// The rows of each key.
@@ -36,7 +36,7 @@ struct Container {
     chunk: usize,
     /// At least one.
     count: usize,
-    /// Where its rows are: in the lists, or which of the bits.
+    /// The offset into the lists, or the number of the bitmap.
     at: usize,
 }
 
@@ -54,12 +54,12 @@ impl Container {
     }
 }
 
-/// Which rows of the words come out of those that were there and those of a key.
+/// How a key's rows are combined with the rows already in a bitmap.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Merge {
-    /// Those of either.
+    /// Rows in either set.
     Or,
-    /// Those of one alone.
+    /// Rows in exactly one of the sets.
     Flip,
 }
 
@@ -82,12 +82,12 @@ impl Postings {
         self.containers[range].iter().map(|packed| Container::unpack(*packed))
     }
 
-    /// Rows of keys; one that several of them have counts for each.
+    /// Counts the rows of a range of keys. A row under several keys counts once for each.
     pub(crate) fn count(&self, keys: Range<usize>) -> usize {
         self.containers(keys).map(|container| container.count).sum()
     }
 
-    /// Brings the rows of keys into a bit a row.
+    /// Merges the rows of a range of keys into a bitmap.
     pub(crate) fn merge(&self, keys: Range<usize>, how: Merge, words: &mut [u64]) {
         match how {
             Merge::Or => self.merge_with(keys, words, |word, bits| *word |= bits),
@@ -120,10 +120,10 @@ impl Postings {
         &self.bits[container.at * CONTAINER_WORDS..][..CONTAINER_WORDS]
     }
 
-    /// Checks that all that is read later is there and is about `rows` rows.
+    /// Checks that everything read later is in bounds and refers to one of `rows` rows.
     ///
     /// # Errors
-    /// [`OpenError::Wrong`] naming the first part that is not.
+    /// [`OpenError::Wrong`] naming the first invalid part.
     pub(crate) fn check(&self, rows: usize) -> Result<(), OpenError> {
         let is_rising = self.starts.windows(2).all(|pair| pair[0] < pair[1]);
         let ends = (self.starts.first(), self.starts.last());
@@ -179,7 +179,7 @@ impl Builder {
     /// Adds rows of a key, ascending and each once; a key comes once for each chunk.
     ///
     /// # Errors
-    /// [`BuildError::TooLarge`] if there are more rows than places have numbers.
+    /// [`BuildError::TooLarge`] if there are more rows than offsets can address.
     pub(crate) fn push(&mut self, key: u32, rows: &[u32]) -> Result<(), BuildError> {
         for part in rows.chunk_by(|a, b| a >> 16 == b >> 16) {
             let count = part.len();
@@ -205,7 +205,7 @@ impl Builder {
     /// The keys, ascending, and their rows.
     ///
     /// # Errors
-    /// [`BuildError::TooLarge`] if there are more containers than have numbers.
+    /// [`BuildError::TooLarge`] if the number of containers does not fit in 32 bits.
     pub(crate) fn finish(mut self) -> Result<(Vec<u32>, Postings), BuildError> {
         self.containers.sort_unstable_by_key(|(key, packed)| (*key, packed & 0xffff));
         let total = u32::try_from(self.containers.len()).map_err(|_| BuildError::TooLarge)?;

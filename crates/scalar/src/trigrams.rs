@@ -1,4 +1,4 @@
-//! Trigrams: the three bytes that follow each other in strings.
+//! Trigrams: sequences of three consecutive bytes in strings.
 //!
 //! A string that contains a text contains the text's trigrams. So rows that have all of
 //! them are candidates, and the strings of these are looked at.
@@ -12,8 +12,8 @@ use arrow_array::{Array, StringArray};
 const GATHERED_MAX: usize = 8 << 20;
 /// Rows that go into a container together.
 const CHUNK_ROWS: usize = 1 << 16;
-/// Trigrams that are asked for are brought in until a candidate that would be saved
-/// costs less than they do: so many rows of postings are read while one string is.
+/// Checking one string costs as much as reading this many rows of postings. Further trigrams are
+/// intersected only while that is cheaper than checking the candidates they would remove.
 const ROWS_PER_STRING: usize = 32;
 
 /// The trigrams of a text.
@@ -59,8 +59,8 @@ fn low_half(pair: u64) -> u32 {
     pair as u32
 }
 
-/// Rows whose strings may contain all of these texts: a bit each, of `rows`. None if no
-/// text has a trigram.
+/// A bitmap, over `rows` rows, of those that may contain all the texts. `None` if no text has a
+/// trigram.
 pub(crate) fn candidates(
     codes: &[u32],
     postings: &Postings,

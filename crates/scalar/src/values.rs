@@ -6,8 +6,7 @@ use arrow_array::{Array, ArrayRef, StringArray};
 use arrow_buffer::{BooleanBuffer, ScalarBuffer};
 use vicinal_types::ScalarType;
 
-/// Values of one type, without copying them; what stands in place of nulls means
-/// nothing.
+/// Values of one type, shared without copying. The values at null positions are meaningless.
 #[derive(Clone, Debug)]
 pub(crate) enum Values {
     Bools(BooleanBuffer),
@@ -20,7 +19,7 @@ pub(crate) enum Values {
     Texts(StringArray),
 }
 
-/// A value as it is ordered. Those of one column are of one variant.
+/// A value in comparable form. All keys of one column have the same variant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Key<'a> {
     /// A number, by [`float_key`] if it is a float.
@@ -29,8 +28,7 @@ pub(crate) enum Key<'a> {
 }
 
 impl Values {
-    /// The values of an array of that type; none if it is another, or if its values are
-    /// no single ones.
+    /// The values of an array. `None` if it has another type or does not hold single values.
     pub(crate) fn of(scalar: ScalarType, array: &ArrayRef) -> Option<Self> {
         Some(match scalar {
             ScalarType::Bool => Self::Bools(array.as_boolean_opt()?.values().clone()),
@@ -78,8 +76,8 @@ impl Values {
         }
     }
 
-    /// A number that is in the order of the values where it differs; values whose
-    /// numbers do not differ may: [`key`](Self::key) tells.
+    /// A number that sorts like the value. Values with equal numbers may still differ;
+    /// [`key`](Self::key) decides then.
     #[inline]
     pub(crate) fn rough_key(&self, at: usize) -> u64 {
         match self.key(at) {
@@ -93,13 +91,13 @@ impl Values {
         }
     }
 
-    /// Whether [`rough_key`](Self::rough_key) says all.
+    /// Whether [`rough_key`](Self::rough_key) alone determines the order.
     pub(crate) fn are_numbers(&self) -> bool {
         !matches!(self, Self::Texts(_))
     }
 }
 
-/// A float as an integer in the same order; zeros of both signs are one.
+/// Maps a float to an integer with the same order. Both zeros map to the same integer.
 #[inline]
 pub(crate) fn float_key(value: f64) -> i64 {
     let bits = (value + 0.0).to_bits().cast_signed();

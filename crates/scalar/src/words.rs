@@ -1,4 +1,4 @@
-//! A bit a row, lowest row first, and how many rows are set or cleared at once.
+//! Bulk operations on bitmaps with one bit per row, lowest row first.
 
 use std::ops::Range;
 
@@ -12,13 +12,13 @@ pub(crate) fn count(words: &[u64]) -> usize {
     words.iter().map(|word| word.count_ones() as usize).sum()
 }
 
-/// Turns a row.
+/// Flips a row's bit.
 #[inline]
 pub(crate) fn flip(words: &mut [u64], row: u32) {
     words[row as usize / 64] ^= 1 << (row % 64);
 }
 
-/// Turns rows that follow each other.
+/// Flips the bits of consecutive rows.
 pub(crate) fn flip_range(words: &mut [u64], rows: Range<usize>) {
     if rows.is_empty() {
         return;

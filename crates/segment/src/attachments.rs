@@ -1,9 +1,9 @@
-//! Values that belong to something shared, for as long as that is there.
+//! Values attached to a shared object for as long as the object lives.
 
 use arc_swap::ArcSwap;
 use std::sync::{Arc, Weak};
 
-/// A value for each of a few things; those of things that are gone are forgotten in time.
+/// Maps a few shared objects to values. The values of dropped objects are removed eventually.
 #[derive(Debug)]
 pub struct Attachments<K, V>(ArcSwap<Vec<(Weak<K>, Arc<V>)>>);
 
@@ -14,7 +14,7 @@ impl<K, V> Default for Attachments<K, V> {
 }
 
 impl<K, V> Attachments<K, V> {
-    /// What belongs to a thing.
+    /// The value attached to an object.
     #[inline]
     pub fn get(&self, to: &Arc<K>) -> Option<Arc<V>> {
         let all = self.0.load();
@@ -27,12 +27,12 @@ impl<K, V> Attachments<K, V> {
         self.0.load().iter().map(|(_, value)| Arc::clone(value)).collect()
     }
 
-    /// Lets go of all values.
+    /// Drops all values.
     pub fn clear(&self) {
         self.0.store(Arc::default());
     }
 
-    /// Attaches a value in place of the one that was there.
+    /// Attaches a value, replacing any previous one.
     pub fn put(&self, to: &Arc<K>, value: V) {
         let new = (Arc::downgrade(to), Arc::new(value));
         self.0.rcu(|all| {
@@ -41,7 +41,7 @@ impl<K, V> Attachments<K, V> {
         });
     }
 
-    /// Lets go of the values of things that are gone.
+    /// Drops the values of objects that no longer exist.
     pub fn tidy(&self) {
         if !self.0.load().iter().all(|(of, _)| is_there(of)) {
             let there = |all: &Arc<Vec<_>>| {

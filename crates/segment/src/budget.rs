@@ -1,12 +1,12 @@
 //! One account of everything large in memory, and what happens when it fills.
 //!
-//! Below the first mark nothing does. From it on caches and builds give way: copies of
-//! indexes are given back one by one and no more are made, builds wait, growing segments
-//! are sealed early, and writes wait a little longer the fuller it is. From the second
-//! mark on writes are refused; deletes, reads and drops go on.
+//! Below the first mark nothing happens. From there on, copies of indexes are released one by one
+//! and no new ones are made. Builds wait, growing segments are sealed early, and writes are delayed
+//! more as memory fills. From the second mark on, writes are refused. Deletes, reads and drops
+//! continue.
 //!
-//! The components are counted anew every round of the ticker; in between, what writes
-//! bring is added as it comes.
+//! The components are recounted in every round of the ticker. Between rounds, the bytes of each
+//! write are added as it arrives.
 
 mod answers;
 mod texts;
@@ -20,22 +20,23 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use vicinal_types::{Error, Result};
 
-/// What a write waits for just below the mark from which writes are refused.
+/// The delay of a write just below the mark at which writes are refused.
 const DELAY_MAX: Duration = Duration::from_secs(1);
 
-/// When a refused write may succeed: flushes take about so long.
+/// Retry delay for a refused write. A flush takes about this long.
 const RETRY_AFTER: Duration = Duration::from_secs(2);
 
-/// Copies of indexes leave so much of the room below the first mark, in percent:
-/// what was given back is not taken again at once.
+/// Copies of indexes are made only up to this percentage of the first mark, so that released memory
+/// is not taken again at once.
 const COPIES_PERCENT: u64 = 90;
 
 /// How much memory may be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MemoryOptions {
-    /// Bytes; 0: the machine's memory or the control group's limit, whichever is less.
+    /// The limit in bytes. 0 means the machine's memory or the control group's limit, whichever is
+    /// less.
     pub limit_bytes: u64,
-    /// Percent of it from which caches and builds give way and writes are slowed down.
+    /// Percent of the limit at which caches shrink, builds wait and writes are slowed down.
     pub slow_percent: u64,
     /// Percent of it from which writes are refused.
     pub refuse_percent: u64,
@@ -52,29 +53,29 @@ impl Default for MemoryOptions {
 pub enum Pressure {
     /// Below the first mark.
     Calm,
-    /// Caches and builds give way, writes wait.
+    /// Caches shrink, builds wait and writes are delayed.
     Tight,
     /// Writes are refused.
     Full,
 }
 
-/// What others than the engine hold.
+/// Reports bytes held outside the engine.
 pub type MemorySource = Box<dyn Fn() -> u64 + Send + Sync>;
 
-/// The account.
+/// The node's memory account.
 pub struct MemoryBudget {
     limit: u64,
     slow: u64,
     refuse: u64,
     /// All components as of the last count.
     counted: AtomicU64,
-    /// What came since.
+    /// Bytes added since the last count.
     since: AtomicU64,
-    /// Bytes that work waits for which is alone: since the last count, and before it.
+    /// Bytes that a job is waiting for while no other runs: since the last count, and before it.
     wanted: [AtomicU64; 2],
     /// Rank: a leaf.
     sources: Mutex<Vec<(&'static str, MemorySource)>>,
-    /// What the process has, whoever holds it.
+    /// Reports the memory of the whole process.
     process: OnceLock<MemorySource>,
 }
 
@@ -104,23 +105,23 @@ impl MemoryBudget {
         }
     }
 
-    /// Counts what somebody else holds from now on.
+    /// Registers memory held outside the engine.
     pub fn add_source(&self, name: &'static str, source: MemorySource) {
         self.sources.lock().push((name, source));
     }
 
-    /// Counts what nobody counts from now on: what the process has beyond that.
+    /// Registers the process's total, so that memory outside all components is counted too.
     pub fn set_process(&self, bytes: MemorySource) {
-        // A second one would say the same.
+        // A second source would report the same value.
         let _second = self.process.set(bytes);
     }
 
-    /// What the process has beyond what is counted.
+    /// Bytes of the process beyond the counted ones.
     pub fn uncounted(&self, counted: u64) -> u64 {
         self.process.get().map_or(0, |bytes| bytes().saturating_sub(counted))
     }
 
-    /// What others hold, by name.
+    /// Bytes held outside the engine, by name.
     pub fn others(&self) -> Vec<(&'static str, u64)> {
         self.sources.lock().iter().map(|(name, source)| (*name, source())).collect()
     }
@@ -133,8 +134,8 @@ impl MemoryBudget {
         before.store(since.swap(0, Ordering::Relaxed), Ordering::Relaxed);
     }
 
-    /// Says that work waits for so many bytes: copies make room for it. To be said again while
-    /// it waits.
+    /// Reports that a job waits for `bytes` bytes, so that copies make room. Repeat the call while
+    /// the job waits.
     pub fn want(&self, bytes: u64) {
         self.wanted[0].store(bytes, Ordering::Relaxed);
     }
@@ -145,19 +146,18 @@ impl MemoryBudget {
         since.load(Ordering::Relaxed).max(before.load(Ordering::Relaxed))
     }
 
-    /// Whether work waits for memory that copies may have.
+    /// Whether a job waits for memory that copies may be holding.
     pub fn is_wanted(&self) -> bool {
         let wanted = self.wanted();
         wanted > 0 && !self.has_room(wanted)
     }
 
-    /// Counts bytes that come between two counts.
+    /// Adds bytes allocated between two counts.
     pub fn add(&self, bytes: u64) {
         self.since.fetch_add(bytes, Ordering::Relaxed);
     }
 
-    /// Counts bytes that are given back between two counts: who waits for them need not wait for
-    /// the next.
+    /// Subtracts bytes released between two counts, so that they can be used before the next count.
     pub fn release(&self, bytes: u64) {
         let mut left = bytes;
         for counter in [&self.since, &self.counted] {
@@ -172,7 +172,7 @@ impl MemoryBudget {
         self.counted.load(Ordering::Relaxed).saturating_add(self.since.load(Ordering::Relaxed))
     }
 
-    /// Bytes that there may be.
+    /// The limit in bytes.
     pub fn limit(&self) -> u64 {
         self.limit
     }
@@ -186,20 +186,20 @@ impl MemoryBudget {
         }
     }
 
-    /// What a write should wait for: nothing below the first mark, then longer in
-    /// proportion, up to [`DELAY_MAX`] at the second.
+    /// How long to delay a write. Zero below the first mark, then rising linearly to [`DELAY_MAX`]
+    /// at the second.
     pub fn write_delay(&self) -> Duration {
         let beyond = self.used().saturating_sub(self.slow);
         delay(beyond, self.refuse.saturating_sub(self.slow))
     }
 
-    /// Whether a copy of so many bytes leaves room.
+    /// Whether a copy of `bytes` bytes leaves enough room.
     pub(crate) fn has_room_for_copy(&self, bytes: u64) -> bool {
         let used = self.used().saturating_add(self.wanted());
         used.saturating_add(bytes) <= self.slow / 100 * COPIES_PERCENT
     }
 
-    /// Refuses what adds data while memory is full.
+    /// Refuses requests that add data while memory is full.
     ///
     /// # Errors
     /// `Exhausted` with the figures.
@@ -219,7 +219,7 @@ impl MemoryBudget {
         self.used().saturating_add(bytes) <= self.refuse
     }
 
-    /// What is left for a job below that mark when so many of the bytes in use are given back.
+    /// Bytes left for a job below the refusal mark, if `spare` bytes were released.
     pub fn room_without(&self, spare: u64) -> u64 {
         self.refuse.saturating_sub(self.used().saturating_sub(spare))
     }
@@ -239,7 +239,8 @@ impl MemoryBudget {
     }
 }
 
-/// What a write waits for `beyond` a mark, when it would be refused `room` beyond it.
+/// The delay of a write when usage is `beyond` bytes past a mark, and writes are refused `room`
+/// bytes past it.
 pub fn delay(beyond: u64, room: u64) -> Duration {
     DELAY_MAX.mul_f64((beyond as f64 / room.max(1) as f64).min(1.0))
 }

@@ -1,4 +1,4 @@
-//! Scalar columns as Arrow arrays: made, gathered, measured.
+//! Builds, gathers and measures scalar columns as Arrow arrays.
 
 mod constant;
 pub mod format;
@@ -111,21 +111,21 @@ pub fn value_bytes(array: &ArrayRef, row: usize) -> usize {
     values_bytes(array, row..row + 1)
 }
 
-/// Bytes of the values at rows that follow each other. No offset within them is larger.
+/// Bytes of the values in a range of rows. No offset within these values is larger.
 pub(crate) fn values_bytes(array: &ArrayRef, rows: Range<usize>) -> usize {
     let Some(lists) = array.as_list_opt::<i32>() else { return span_bytes(array, rows) };
     let at = |place: usize| offset(lists.value_offsets()[place]);
     span_bytes(lists.values(), at(rows.start)..at(rows.end))
 }
 
-/// Bytes of values that are no lists.
+/// Bytes of non-list values.
 fn span_bytes(array: &ArrayRef, rows: Range<usize>) -> usize {
     match array.as_string_opt::<i32>() {
         Some(texts) => {
             let at = |place: usize| offset(texts.value_offsets()[place]);
             at(rows.end) - at(rows.start) + rows.len() * size_of::<i32>()
         }
-        // Bools have bits alone.
+        // Bools are stored as bits and have no byte width.
         None => rows.len() * array.data_type().primitive_width().unwrap_or(1),
     }
 }

@@ -1,4 +1,4 @@
-//! The columns of rows found: from wherever their segments hold them.
+//! Fetches the columns of found rows from their segments.
 
 mod ahead;
 mod size;
@@ -23,8 +23,7 @@ use vicinal_types::{
 #[derive(Clone, Debug)]
 pub struct Wanted<'a> {
     columns: Vec<&'a Column>,
-    /// What the default of each column takes that rows have which are older; empty until it
-    /// is asked for.
+    /// The size of each column's default, for rows older than the column. Computed on first use.
     defaults: Vec<OnceLock<Size>>,
     /// Whether cosine vectors come as the floats that are stored with the same bits again.
     is_export: bool,
@@ -34,7 +33,7 @@ impl<'a> Wanted<'a> {
     /// Resolves names; `*` is every scalar column, `**` every column.
     ///
     /// # Errors
-    /// `Invalid` naming a column that there is not.
+    /// `Invalid`, naming the unknown column.
     pub fn new(schema: &'a Schema, names: &[String]) -> Result<Self> {
         let mut columns: Vec<&Column> = Vec::new();
         for name in names {
@@ -97,8 +96,7 @@ pub fn id_of(view: &View, segment: usize, row: u32) -> IdRef<'_> {
     id_ref(&rows.ids, row as usize)
 }
 
-/// Nearer ones first, and those that are equally near by id, wherever they lie: no id has two
-/// rows that live.
+/// Orders candidates by distance, and ties by id regardless of segment. No id has two live rows.
 pub fn by_distance(view: &View) -> impl Fn(&Candidate, &Candidate) -> Ordering {
     let id = |of: &Candidate| id_of(view, of.segment, of.row);
     move |a, b| a.key.total_cmp(&b.key).then_with(|| id(a).cmp(&id(b)))

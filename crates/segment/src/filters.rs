@@ -1,4 +1,4 @@
-//! Filters over the rows of segments: compiled once a request, evaluated once a segment.
+//! Filters over the rows of segments, compiled once per request and evaluated once per segment.
 
 mod cache;
 
@@ -19,36 +19,38 @@ use vicinal_types::{
     Bitmap, Cancel, Column, ColumnId, ColumnType, Density, Error, Result, ScalarType, Schema,
 };
 
-/// Rows of a chunk from which what passes is kept: fewer are evaluated in microseconds.
+/// Minimum rows of a chunk for its filter result to be cached. Smaller chunks are evaluated in
+/// microseconds.
 const CACHED_CHUNK_ROWS: u32 = 2_048;
 
-/// A filter that fits a schema, which also says what rows have that lack a column.
+/// A filter checked against a schema. The schema also supplies the values for rows that lack a
+/// column.
 pub struct CompiledFilter {
     filter: Filter,
     /// The columns that it reads.
     columns: Vec<Column>,
-    /// What rows must pass besides.
+    /// Another filter that rows must also pass.
     also: Option<Box<Self>>,
-    /// Where what passes is kept, if it is.
+    /// The cache and key for the results, if they are cached.
     cached: Option<(Arc<FilterCache>, FilterKey)>,
 }
 
 /// The rows of a segment that may be found: not deleted, and passing the filter.
 #[derive(Clone, Debug, Default)]
 pub struct Passing {
-    /// None: all. May range over more rows than the segment has.
+    /// `None` means all rows. The bitmap may be longer than the segment.
     pub rows: Option<Arc<Bitmap>>,
     /// How many they are.
     pub count: u64,
     /// How they stand.
     pub density: Density,
-    /// What searches among them find, if what passes is kept.
+    /// Statistics of searches among these rows, if the filter result is cached.
     pub found: Option<Arc<FilterHistory>>,
-    /// An index of them alone, to be searched instead of the segment's.
+    /// An index of only these rows, to be searched instead of the segment's.
     pub partial: Option<Arc<PartialIndex>>,
 }
 
-/// Rows that pass, and what searches among them find.
+/// The rows that pass, and the statistics of searches among them.
 pub type Known = (Arc<Bitmap>, Option<Arc<FilterHistory>>);
 
 impl Passing {
@@ -62,7 +64,7 @@ impl Passing {
         Self { rows: live.clone(), count: density.count, density, found: None, partial: None }
     }
 
-    /// Those of a set.
+    /// The rows of a set.
     pub fn some(rows: Arc<Bitmap>, found: Option<Arc<FilterHistory>>) -> Self {
         let density = match &found {
             Some(found) => found.density_of(&rows),
@@ -79,7 +81,7 @@ impl fmt::Debug for CompiledFilter {
 }
 
 impl CompiledFilter {
-    /// Checks a filter against a schema; `now_micros` is what `now()` is.
+    /// Checks a filter against a schema. `now_micros` is the value of `now()`.
     ///
     /// # Errors
     /// `Invalid` with the place in the filter's text.
@@ -91,23 +93,23 @@ impl CompiledFilter {
         Ok(Self { filter, columns, also: None, cached: None })
     }
 
-    /// The same, which keeps what passes for those who ask the same.
+    /// Makes the filter cache its results for later requests with the same filter.
     pub fn cached(self, cache: Arc<FilterCache>, asked: FilterKey) -> Self {
         Self { cached: Some((cache, asked)), ..self }
     }
 
-    /// A filter that rows pass which pass both; what passes each is kept by itself.
+    /// A filter for the rows that pass both filters. The result of each is cached separately.
     pub fn and(self, other: Self) -> Self {
         Self { also: Some(Box::new(other)), ..self }
     }
 
-    /// Whether it asks the same of rows as another one, now and later.
+    /// Whether both filters select the same rows, now and later.
     pub fn is_same(&self, other: &Self) -> bool {
         let both = self.cached.as_ref().zip(other.cached.as_ref());
         both.is_some_and(|((_, own), (_, other))| own == other)
     }
 
-    /// Whether the same rows pass it now.
+    /// Whether both filters select the same rows at this moment.
     pub fn passes_the_same(&self, other: &Self) -> bool {
         let is_same_besides = match (&self.also, &other.also) {
             (None, None) => true,
@@ -123,7 +125,7 @@ impl CompiledFilter {
         self.columns.iter().chain(also).map(|column| column.id)
     }
 
-    /// About how long evaluating it on all segments takes.
+    /// Estimated time to evaluate the filter on all segments.
     pub fn estimated_nanos(&self, view: &View) -> u64 {
         let nanos = |segment: &SegmentView| match segment {
             SegmentView::Memory(memory) => {
@@ -142,12 +144,12 @@ impl CompiledFilter {
         nanos.saturating_add(self.also.as_ref().map_or(0, |also| also.estimated_nanos(view)))
     }
 
-    /// Whether what passes of a sealed segment is remembered.
+    /// Whether the result for a sealed segment is cached.
     pub fn remembers(&self, sealed: &SealedView) -> bool {
         self.is_kept(Part::Sealed(sealed.file.id))
     }
 
-    /// How many rows of a sealed segment pass, deleted or not, if that is remembered.
+    /// How many rows of a sealed segment pass, including deleted ones, if the result is cached.
     pub fn kept_count(&self, sealed: &SealedView) -> Option<u64> {
         let (cache, asked) = self.cached.as_ref().filter(|_| self.also.is_none())?;
         cache.count(asked, Part::Sealed(sealed.file.id))
@@ -172,17 +174,17 @@ impl CompiledFilter {
             SegmentView::Sealed(sealed) => self.passing_of_sealed(sealed, cancel)?,
         };
         let passing = Passing::some(rows, found);
-        // As without a filter: who has no bitmap to look into is faster.
+        // If all rows pass, act as if there were no filter. Searching without a bitmap is faster.
         let is_all = passing.count == segment.live_count();
         Ok(if is_all { Passing::live(segment) } else { passing })
     }
 
-    /// The live rows of a sealed segment that pass, and what searches among them find.
+    /// The live rows of a sealed segment that pass, and the statistics of searches among them.
     pub fn passing_of_sealed(&self, sealed: &SealedView, cancel: &Cancel) -> Result<Known> {
         self.known_of_sealed(sealed, cancel).map_err(unanswered)
     }
 
-    /// Which of some live rows pass, by their places among these.
+    /// Which of the given live rows pass, by position in `sources`.
     pub fn passing_sources(&self, sources: &[Source<'_>]) -> Result<Bitmap> {
         if sources.is_empty() {
             return Ok(Bitmap::new(0));
@@ -271,7 +273,7 @@ impl CompiledFilter {
         Ok(Arc::new(all))
     }
 
-    /// Which of some rows pass, by their places among these.
+    /// Which of the given rows pass, by position in `sources`.
     pub fn of_sources(&self, sources: &[Source<'_>]) -> Result<Bitmap, EvaluateError> {
         let (blocks, places) = by_block(sources);
         let mut columns = Columns::new(sources.len());
@@ -298,7 +300,7 @@ impl CompiledFilter {
         Ok(passing)
     }
 
-    /// The rows that pass; indexes answer what they can.
+    /// The rows that pass. Indexes are used where possible.
     fn evaluate(
         &self,
         rows: &Rows,
@@ -326,7 +328,7 @@ impl CompiledFilter {
         self.filter.evaluate_until((cancel, begun), &columns, within, &mut index)
     }
 
-    /// What every row has in a column that it lacks.
+    /// The value of a column for rows that lack it.
     fn default(&self, column: ColumnRef) -> Result<ArrayRef, EvaluateError> {
         let own = match column {
             ColumnRef::Id => None,
@@ -364,7 +366,7 @@ fn is_answered(sealed: &SealedView, leaf: &Leaf) -> bool {
     index.is_some_and(|index| is_of_items || index.count(leaf).is_some())
 }
 
-/// What a caller hears who gets no rows.
+/// Converts an evaluation failure to the caller's error.
 fn unanswered(error: EvaluateError) -> Error {
     match error {
         EvaluateError::Stopped(stopped) => stopped.into(),

@@ -1,9 +1,9 @@
-//! Memory for copies of what searches touch most.
+//! Memory for copies of the data that searches touch most.
 //!
-//! A file map has small pages; a walk through a graph touches so many of them
-//! that address translation costs a sixth of its time. Indexes that fit the
-//! limit are copied to memory with large pages, in the background, and what fits the
-//! CPU at hand is measured on the copy: in a file's map that would read cold pages.
+//! A file map has small pages. A graph walk touches so many of them that address translation takes
+//! a sixth of its time. Indexes that fit the limit are copied to memory with large pages in the
+//! background. Tuning for this CPU is measured on the copy, because on the file map it would read
+//! cold pages.
 
 use crate::budget::MemoryBudget;
 use std::sync::Arc;
@@ -11,10 +11,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use vicinal_index::{Index, Vectors};
 use vicinal_types::Clock;
 
-/// The part of all memory that copies take at most, whatever the limit.
+/// Copies take at most all memory divided by this number, whatever the limit.
 const MEMORY_PART: u64 = 4;
 
-/// What copies may take, and what they do.
+/// The memory limit of copies, and their current usage.
 #[derive(Debug)]
 pub struct HotMemory {
     limit: u64,
@@ -22,7 +22,7 @@ pub struct HotMemory {
     budget: Arc<MemoryBudget>,
 }
 
-/// An index with its own memory, which is given back with it.
+/// An index with its own memory, which is released when it is dropped.
 #[derive(Debug)]
 pub struct HotIndex {
     index: Index,
@@ -31,8 +31,8 @@ pub struct HotIndex {
 }
 
 impl HotMemory {
-    /// At most `limit` bytes and a quarter of what the budget allows, while there is
-    /// room in it.
+    /// Allows at most `limit` bytes and at most a quarter of the budget, as long as the budget has
+    /// room.
     pub fn new(limit: u64, budget: Arc<MemoryBudget>) -> Arc<Self> {
         let limit = limit.min(budget.limit() / MEMORY_PART);
         Arc::new(Self { limit, used: AtomicU64::new(0), budget })
@@ -43,7 +43,7 @@ impl HotMemory {
         self.used.load(Ordering::Relaxed)
     }
 
-    /// Whether there is room for so many bytes.
+    /// Whether there is room for `bytes` more bytes.
     pub fn has_room(&self, bytes: u64) -> bool {
         self.used() + bytes <= self.limit && self.budget.has_room_for_copy(bytes)
     }
@@ -54,7 +54,7 @@ impl HotMemory {
         bytes > 0 && self.has_room(bytes)
     }
 
-    /// Copies an index, if there is room for it and for so many bytes that go with it.
+    /// Copies an index, if there is room for it and for `beside` extra bytes.
     pub fn copy(self: &Arc<Self>, index: &Index, beside: usize) -> Option<HotIndex> {
         let bytes = (index.hot_bytes() + beside) as u64;
         let room = |used: u64| used.checked_add(bytes).filter(|used| *used <= self.limit);
@@ -81,7 +81,7 @@ impl HotIndex {
         self.bytes
     }
 
-    /// Chooses how far ahead searches ask for memory.
+    /// Chooses how far ahead searches prefetch memory.
     pub fn measure_ahead(&mut self, vectors: &Vectors, clock: &dyn Clock) {
         self.index.measure_ahead(vectors, clock);
     }

@@ -22,11 +22,11 @@ use std::sync::Arc;
 use vicinal_storage::LogPosition;
 use vicinal_types::{Bitmap, ColumnId, SegmentId, Version};
 
-/// Rows above which chunks are not put together any more: large enough for a
-/// scan to run at the speed of memory, small enough to copy between two writes.
+/// Chunks above this many rows are no longer merged. The size is large enough to scan at memory
+/// speed, and small enough to copy between two writes.
 const CHUNK_ROWS_MAX: u32 = 8_192;
 
-/// What a search sees of a segment in memory.
+/// A search's view of a segment in memory.
 #[derive(Clone, Debug)]
 pub struct MemoryView {
     /// The segment's number in its shard.
@@ -40,11 +40,12 @@ pub struct MemoryView {
     pub chunks: Vec<PlacedChunk>,
     /// Its rows, deleted ones included.
     pub row_count: u32,
-    /// The rows that are not deleted, if any is; may range over more rows.
+    /// The rows that are not deleted, or `None` if no row is deleted. The bitmap may be longer than
+    /// the segment.
     pub live: Option<Arc<Bitmap>>,
     /// The number of deleted rows.
     pub deleted_count: u32,
-    /// Graphs over its vector columns, as far as it is large enough for them.
+    /// Graphs over the vector columns, once the segment is large enough.
     pub graphs: Vec<Arc<GrowingGraph>>,
 }
 
@@ -68,11 +69,11 @@ pub struct MemorySegment {
     /// Bytes of the commands applied while it grew: the log holds them until it
     /// is sealed.
     pub command_bytes: u64,
-    /// Bytes of rows that its commands did not bring, but copied from others.
+    /// Bytes of rows that commands copied from existing rows instead of carrying them.
     pub copied_bytes: u64,
-    /// Of all its rows.
+    /// The column sizes of all rows.
     pub sizes: ColumnSizes,
-    /// Deletions since it was frozen; those before are not sealed at all.
+    /// Deletions since the segment was frozen. Rows deleted earlier are not sealed at all.
     pub late_tombstones: Vec<Tombstone>,
 }
 
@@ -113,14 +114,14 @@ impl MemoryView {
         self.chunks.iter().map(|placed| placed.chunk.bytes()).sum()
     }
 
-    /// Bytes of the rows in memory, and of what leads to them.
+    /// Bytes of the rows, graphs and deletion bitmap.
     pub fn bytes(&self) -> usize {
         let graphs: usize = self.graphs.iter().map(|graph| graph.bytes()).sum();
         self.row_bytes() + graphs + self.live.as_ref().map_or(0, |live| live.len() / 8)
     }
 
-    /// Where the vectors of a column lie in some rows; nowhere those of rows that were
-    /// written after the column was dropped.
+    /// The stretches that hold a column's vectors for a range of rows. Rows written after the
+    /// column was dropped are skipped.
     pub fn stretches(
         &self,
         column: ColumnId,
@@ -239,7 +240,7 @@ impl MemorySegment {
             if left + right > CHUNK_ROWS_MAX || left > 2 * right {
                 break;
             }
-            // A column came or went between them.
+            // A column was added or dropped between the two chunks.
             if !a.chunk.rows.has_columns_of(&b.chunk.rows) {
                 break;
             }

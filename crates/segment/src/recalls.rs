@@ -1,9 +1,10 @@
-//! What searches of a graph find, by queries that it was not built around: of one that grows,
-//! and of others among the rows that pass a filter.
+//! Measures a graph's recall with queries that are not part of it. Used for growing graphs, and for
+//! filtered searches of other graphs.
 //!
-//! Queries that users asked are asked again, exactly and with growing effort. So is a row that
-//! is about to be inserted, now and then, among those before it. These cost about a twentieth
-//! of inserting, however many rows there are: as many are asked while these double.
+//! Users' queries are rerun, exactly and with increasing effort. Occasionally a row that is about
+//! to be inserted is also run as a query, against the rows before it. The same number of rows is
+//! sampled each time the graph doubles, so at any size this costs about a twentieth of the insert
+//! time.
 
 use arc_swap::{ArcSwapOption, Guard};
 use parking_lot::Mutex;
@@ -11,7 +12,7 @@ use std::sync::Arc;
 use vicinal_index::Neighbor;
 use vicinal_types::{Among, RecallCurve};
 
-/// The curve of what was asked; none while that is too little.
+/// The measured recall curve. Empty until there were enough queries.
 pub type AskedCurve = Guard<Option<Arc<RecallCurve>>>;
 
 /// Recall by effort.
@@ -22,46 +23,47 @@ pub struct Recalls {
     curve: ArcSwapOption<RecallCurve>,
 }
 
-/// What was missed, later queries counting more.
+/// Counts missed neighbours, giving more weight to recent queries.
 #[derive(Debug, Default)]
 struct Tally {
     queries: f32,
-    /// How many of these were rows.
+    /// How many of the queries were rows.
     rows: f32,
-    /// The sum of what each missed of its neighbours, 0 to 1, by effort.
+    /// For each effort, the sum of the shares (0 to 1) of neighbours that the queries missed.
     missed: [f32; EFFORTS.len()],
 }
 
-/// The efforts asked with, until all is found.
+/// The efforts tried in turn, until all neighbours are found.
 const EFFORTS: [u32; 12] = [10, 14, 20, 28, 40, 56, 80, 112, 160, 224, 320, 512];
 
-/// Rows asked for while their number doubles.
+/// Rows sampled as queries each time the row count doubles.
 const ROWS_ASKED: u32 = 256;
 
-/// Queries from which a curve is made.
+/// Minimum number of queries for a curve.
 const QUERIES_MIN: f32 = 128.0;
 
-/// Queries from which those so far count half: the graph has grown since, and recall falls.
+/// At this many queries, their weight is halved. The graph has grown since, and recall falls as it
+/// grows.
 const QUERIES_MAX: f32 = 512.0;
 
 impl Recalls {
     /// Neighbours that are asked for.
     pub const K: u32 = 10;
 
-    /// Rows below which none is asked for: what few rows teach is soon wrong.
+    /// No queries are run below this row count, because results on few rows are soon out of date.
     pub const ROWS_MIN: u32 = 1_024;
 
-    /// Whether the row is one of those that are asked for.
+    /// Whether this row is sampled as a query.
     pub(crate) fn wants(row: u32) -> bool {
         row >= Self::ROWS_MIN && row.is_multiple_of((1 << row.ilog2()) / ROWS_ASKED)
     }
 
-    /// What was found so far.
+    /// The recall measured so far.
     pub fn curve(&self) -> AskedCurve {
         self.curve.load()
     }
 
-    /// Queries that were asked lately.
+    /// The number of recent queries.
     pub fn queries(&self) -> f32 {
         self.tally.lock().queries
     }
@@ -71,7 +73,8 @@ impl Recalls {
         self.tally.lock().rows += 1.0;
     }
 
-    /// Takes in what a query finds whose neighbours are `truth`, as `search` says by effort.
+    /// Records the recall of a query whose true neighbours are `truth`. `search` returns its
+    /// results for a given effort.
     pub fn ask<E>(
         &self,
         truth: &[Neighbor],
@@ -81,7 +84,7 @@ impl Recalls {
         let mut missed = [0.0; EFFORTS.len()];
         for (missed, effort) in missed.iter_mut().zip(EFFORTS) {
             let found = search(effort as usize)?;
-            // Of equally near ones any will do.
+            // Any of several equally near rows counts as right.
             let right = found.iter().filter(|found| found.key <= last.key).count();
             *missed = 1.0 - right.min(truth.len()) as f32 / truth.len() as f32;
             if *missed == 0.0 {
@@ -139,7 +142,7 @@ mod tests {
     fn later_queries_count_more_and_few_make_no_curve() {
         let recalls = Recalls::default();
         let truth = [0.0, 1.0].map(|key| Neighbor { row: 0, key });
-        // Finds nothing below an effort, then one that is as near as the last and the first.
+        // The search finds nothing below the effort `from`, and the true neighbours from there on.
         let ask = |from: usize, count: usize| {
             for _ in 0..count {
                 let search = |effort| Ok(if effort < from { Vec::new() } else { truth.to_vec() });

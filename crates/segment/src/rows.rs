@@ -23,20 +23,20 @@ pub struct Rows {
     pub versions: Versions,
     /// The vector columns that these rows have. Each row has a vector in each of them.
     pub vectors: Vec<(ColumnId, VectorPart)>,
-    /// Those that the collection had when the rows were written: a column added
-    /// since is missing, and every row has its default or null; one dropped
-    /// since is still here, for deletes by filter that are applied again.
+    /// The scalar columns that existed when the rows were written. A column added since is missing,
+    /// and every row has its default or null. A column dropped since is still here, for replayed
+    /// deletes by filter.
     pub scalars: Vec<(ColumnId, ArrayRef)>,
 }
 
 /// The vectors of one column.
 #[derive(Clone, Debug)]
 pub struct VectorPart {
-    /// As compared: of length 1 under cosine.
+    /// The vectors as they are compared. Under cosine they have length 1.
     pub vectors: Vectors,
-    /// Cosine: the length that each had.
+    /// Under cosine, the original length of each vector.
     pub norms: Option<Arc<[f32]>>,
-    /// By which they are scanned.
+    /// The codes used to scan the vectors.
     pub codes: Codes,
 }
 
@@ -144,7 +144,7 @@ impl Rows {
 }
 
 impl VectorPart {
-    /// Vectors with the lengths that they had, if that counts.
+    /// Vectors with their original lengths, if the metric needs them.
     pub fn new(vectors: Vectors, norms: Option<Arc<[f32]>>) -> Self {
         Self { vectors, norms, codes: Codes::default() }
     }
@@ -193,7 +193,7 @@ impl VectorPart {
 }
 
 impl Versions {
-    /// Those of all rows of one command.
+    /// The versions of all rows of one command.
     pub fn of_command(index: u64, rows: u32) -> Self {
         let first = Version { index, ordinal: 0 };
         let run = Run { first_row: 0, first };
@@ -219,7 +219,7 @@ impl Versions {
         }
     }
 
-    /// Those of some of the rows, in the order given.
+    /// The versions of the given rows, in the order given.
     pub fn take(&self, rows: &[u32]) -> Self {
         let mut taken = Self::default();
         for (to, &row) in (0..).zip(rows) {

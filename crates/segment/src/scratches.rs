@@ -1,7 +1,7 @@
-//! Memory that searches use again and again, of its own for each thread.
+//! Per-thread memory that searches reuse.
 //!
-//! Threads of the search pools have theirs from the start, others from their first
-//! search on. No thread ever waits for another.
+//! Threads of the search pools get their scratch at start, other threads at their first search. No
+//! thread ever waits for another.
 
 use parking_lot::Mutex;
 use std::cell::RefCell;
@@ -15,7 +15,7 @@ use vicinal_index::{Neighbor, Scratch, ScratchCounters, ScratchOptions, ScratchS
 pub struct Scratches {
     options: ScratchOptions,
     workers: ThreadLocal<RefCell<Worker>>,
-    /// Of all workers; locked when a thread searches for the first time and when
+    /// The counters of all workers. Locked when a thread searches for the first time and when
     /// statistics are read.
     counters: Mutex<Vec<Arc<ScratchCounters>>>,
 }
@@ -76,7 +76,7 @@ impl Scratches {
         scratches
     }
 
-    /// Lends this thread's scratch, without candidates or competition. What runs with it must not
+    /// Lends this thread's scratch, with no candidates and with competition off. `work` must not
     /// wait in a pool, which might run another search on this thread meanwhile.
     pub fn with<T>(&self, work: impl FnOnce(&mut Worker) -> T) -> T {
         let worker = self.workers.get_or(|| {
@@ -91,7 +91,7 @@ impl Scratches {
         worker.candidates.clear();
         worker.buffers.competes = false;
         let done = work(&mut worker);
-        // A search of many segments for many rows takes more than is worth keeping.
+        // A search for many rows in many segments leaves a buffer too large to keep.
         let kept = self.options.bytes_max / size_of::<Candidate>();
         if worker.candidates.capacity() > kept {
             worker.candidates.clear();
@@ -100,18 +100,18 @@ impl Scratches {
         done
     }
 
-    /// What the pools of all threads did.
+    /// The combined statistics of all threads' buffer pools.
     pub fn stats(&self) -> ScratchStats {
         self.counters.lock().iter().map(|counters| counters.stats()).sum()
     }
 }
 
-/// What one thread does of a search.
+/// The part of a search that one thread runs.
 #[derive(Clone, Debug)]
 pub struct Portion {
     /// The segment's position in the view.
     pub segment: usize,
-    /// Rows to compare with, one by one; `None`: the segment as it was planned.
+    /// The rows to scan. `None` means the whole segment, searched as planned.
     pub rows: Option<Range<u32>>,
 }
 

@@ -44,7 +44,7 @@ pub struct SegmentFile {
     id_range: Option<RangeInclusive<i64>>,
     /// The size of the file.
     pub file_bytes: u64,
-    /// Of these, bytes of each column.
+    /// Bytes of each column in the file.
     column_bytes: Vec<(ColumnId, u64)>,
     /// The sizes of the columns.
     pub sizes: ColumnSizes,
@@ -58,7 +58,7 @@ pub(crate) struct IdIndex {
     pub(crate) rows: ScalarBuffer<u32>,
 }
 
-/// The index that was chosen for a vector column of a segment, and from what.
+/// The index chosen for a vector column of a segment, and the inputs to that choice.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ColumnChoice {
     /// The vector column.
@@ -75,18 +75,19 @@ pub struct ColumnChoice {
     pub choice: IndexChoice,
 }
 
-/// What a search sees of a sealed segment.
+/// A search's view of a sealed segment.
 #[derive(Clone, Debug)]
 pub struct SealedView {
     /// The rows.
     pub file: Arc<SegmentFile>,
-    /// At most one for each vector column, perhaps interim; a column without is scanned.
+    /// At most one index per vector column, possibly an interim one. A column without an index is
+    /// scanned.
     pub indexes: Vec<Arc<BuiltIndex>>,
-    /// Those of scalar columns; a column without is read.
+    /// The indexes of scalar columns. A column without an index is read directly.
     pub scalar_indexes: Arc<ScalarIndexes>,
     /// The indexes that its vector columns should have.
     pub choices: Arc<[ColumnChoice]>,
-    /// The rows that are not deleted, if any is.
+    /// The rows that are not deleted, or `None` if no row is deleted.
     pub live: Option<Arc<Bitmap>>,
     /// The number of deleted rows.
     pub deleted_count: u32,
@@ -115,8 +116,8 @@ impl SegmentFile {
         Ok(Self { id, rows, ids, id_range, file_bytes, column_bytes, sizes, home })
     }
 
-    /// The NUMA node that it lies on and is searched by: the one that had the least to
-    /// hold when this was first asked.
+    /// The NUMA node that holds and searches this segment. The first call picks the node that holds
+    /// the least data.
     pub fn node(&self, pools: &Pools) -> usize {
         if pools.node_count() == 1 {
             return 0;
@@ -124,22 +125,22 @@ impl SegmentFile {
         self.home.get_or_init(|| pools.place(self.file_bytes)).node()
     }
 
-    /// Bytes of columns that the schema has not any more.
+    /// Bytes of the columns that are no longer in the schema.
     pub fn dropped_bytes(&self, schema: &Schema) -> u64 {
         let is_there = |id: ColumnId| schema.columns().iter().any(|column| column.id == id);
         let dropped = self.column_bytes.iter().filter(|(id, _)| !is_there(*id));
         dropped.map(|(_, bytes)| bytes).sum()
     }
 
-    /// Bytes of the scalar column that has the most.
+    /// Bytes of the largest scalar column.
     pub fn largest_scalar_bytes(&self, schema: &Schema) -> u64 {
         let is_scalar = |id: ColumnId| schema.scalars().any(|(column, ..)| column.id == id);
         let scalars = self.column_bytes.iter().filter(|(id, _)| is_scalar(*id));
         scalars.map(|(_, bytes)| *bytes).max().unwrap_or(0)
     }
 
-    /// The rows of an id, deleted ones included: an id has one row here, but
-    /// several ids may share a hash.
+    /// The row of an id, even if deleted. An id has at most one row here, but several ids may share
+    /// a hash.
     #[inline]
     pub fn find(&self, hash: u64, id: IdRef<'_>) -> Option<u32> {
         if let (IdRef::Int(id), Some(range)) = (id, &self.id_range)
@@ -160,8 +161,8 @@ impl SegmentFile {
         hashes.zip(self.ids.rows[first..].iter().copied())
     }
 
-    /// Hashes are spread evenly, so the place is guessed from the value, and a
-    /// few steps that double lead to it; then binary search.
+    /// Hashes are spread evenly, so the position is first guessed from the value. A few doubling
+    /// steps bracket it, then a binary search finds it.
     fn first_at_or_after(&self, hash: u64) -> usize {
         let hashes = &self.ids.hashes[..];
         let len = hashes.len();
@@ -194,14 +195,14 @@ impl SealedView {
         u64::from(self.file.rows.len() - self.deleted_count)
     }
 
-    /// Bytes of its rows' file and its indexes'.
+    /// Bytes of the row file and the index files.
     pub fn file_bytes(&self) -> u64 {
         let vectors = self.indexes.iter().map(|index| index.file_bytes).sum::<u64>();
         self.file.file_bytes + vectors + self.scalar_indexes.file_bytes
     }
 
-    /// Bytes of a file of the rows that live and of some that are deleted, but for the padding
-    /// of its sections. Texts and arrays count by their lengths: those that are left may be the
+    /// The size of a file with the live rows and the given deleted rows, without section padding.
+    /// Strings and arrays count with their actual lengths, because the remaining ones may be the
     /// long ones.
     pub fn merged_bytes(&self, deleted: &[u32], schema: &Schema) -> u64 {
         let rows = &self.file.rows;
@@ -240,13 +241,13 @@ impl SealedView {
         }
     }
 
-    /// Forgets what led to its rows until it had its indexes.
+    /// Drops the interim structures that stood in for the indexes.
     pub fn forget_interims(&mut self) {
         self.retained = None;
         self.indexes.retain(|index| !index.is_interim);
     }
 
-    /// Whether anything in memory leads to its rows until it has its indexes.
+    /// Whether any interim structure in memory stands in for an index.
     pub fn has_interims(&self) -> bool {
         self.retained.is_some() || self.indexes.iter().any(|index| index.is_interim)
     }
@@ -256,8 +257,7 @@ impl SealedView {
         self.indexes.iter().map(|index| index.copied_bytes()).sum()
     }
 
-    /// Bytes of what leads to its rows until it has its indexes: rows that stayed in memory,
-    /// codes and lists.
+    /// Bytes of the interim structures: rows that stayed in memory, codes and lists.
     pub fn interim_bytes(&self) -> u64 {
         let rows = self.retained.as_ref().map_or(0, |retained| retained.bytes() as u64);
         let codes = self.file.rows.vectors.iter().map(|(_, part)| part.codes.bytes() as u64);
@@ -275,7 +275,7 @@ impl SealedView {
         self.choices.iter().find(|choice| choice.column == column)
     }
 
-    /// What the index over a vector column is, and whether it is to stay.
+    /// The name of a vector column's index, with a note if it is an interim one.
     pub fn index_name(&self, column: ColumnId) -> String {
         if self.file.rows.vectors(column).is_none() {
             return "none".to_owned();
@@ -290,13 +290,13 @@ impl SealedView {
         }
     }
 
-    /// The index over a vector column, if it is built, or what leads to its rows until then.
+    /// The index over a vector column, or its interim index until that is built.
     #[inline]
     pub fn index(&self, column: ColumnId) -> Option<&BuiltIndex> {
         self.shared_index(column).map(Arc::as_ref)
     }
 
-    /// The same, to be kept.
+    /// Like `index`, as a shared pointer that the caller can keep.
     #[inline]
     pub fn shared_index(&self, column: ColumnId) -> Option<&Arc<BuiltIndex>> {
         self.indexes.iter().find(|index| index.column == column)

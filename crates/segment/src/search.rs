@@ -71,7 +71,7 @@ impl SegmentPlan {
         Self { plan, nanos, computing_nanos, recall, passing }
     }
 
-    /// How many rows the segment is asked for of which `k` are wanted.
+    /// The number of rows to request from the segment when `k` are wanted.
     pub fn k_of(&self, k: usize) -> usize {
         k.min(usize::try_from(self.passing.count).unwrap_or(usize::MAX))
     }
@@ -179,7 +179,7 @@ impl Question {
         if nearest.work.is_cut { Err(Stopped::Deadline) } else { Ok(nearest.work.distances) }
     }
 }
-/// Logs and counts that an engine failed, whose rows are scanned then.
+/// Logs and counts the failure of an index engine. The segment is then scanned instead.
 fn go_on_without(error: SearchError, sealed: &SealedView, index: &Index) -> Result<(), Stopped> {
     match error {
         SearchError::Stopped(stopped) => Err(stopped),

@@ -43,7 +43,7 @@ pub fn write_tombstones(
 /// Reads the tombstones of a segment of `rows` rows.
 ///
 /// # Errors
-/// `Corrupt` if the file is not what was written.
+/// `Corrupt` if the file is damaged.
 pub fn read_tombstones(
     disk: &dyn Disk,
     path: &Path,

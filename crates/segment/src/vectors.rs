@@ -1,4 +1,4 @@
-//! Vectors at the door: checked, converted to the column's type, normalised.
+//! Checks incoming vectors, converts them to the column's type, and normalises them.
 
 mod originals;
 
@@ -8,10 +8,12 @@ use bytes::Bytes;
 use half::{bf16, f16};
 use vicinal_types::{Bitmap, ElementType, Error, Metric, Result, VectorInput, VectorType};
 
-/// How long a vector may be under L2 and inner product: the distance of any two is finite.
+/// Maximum vector length under L2 and inner product. It keeps the distance of any two vectors
+/// finite.
 const LENGTH_MAX: f64 = 9.2e18;
 
-/// No vector of smaller numbers is as long, whatever its dimensions: 2 to the power of 55.
+/// 2 to the power of 55. A vector of smaller numbers is within `LENGTH_MAX`, whatever its
+/// dimensions.
 const LARGE: f32 = 36_028_797_018_963_968.0;
 
 /// Vectors as they are stored.
@@ -92,7 +94,7 @@ pub fn encode_with_nulls(
 
 /// The original vectors of a cosine column, from unit vectors and lengths.
 pub(crate) fn denormalise(element: ElementType, dim: usize, unit: &[u8], norms: &[f32]) -> Vec<u8> {
-    // Some rows at a time: an answer may be large, and the floats of all of it once more.
+    // Convert a few rows at a time, to avoid a second copy of a large answer as floats.
     const ROWS: usize = 64;
     let mut out = Vec::with_capacity(unit.len());
     let blocks = unit.chunks(ROWS * element.row_bytes(dim)).zip(norms.chunks(ROWS));
@@ -101,7 +103,7 @@ pub(crate) fn denormalise(element: ElementType, dim: usize, unit: &[u8], norms: 
         for (row, norm) in floats.chunks_exact_mut(dim).zip(norms) {
             row.iter_mut().for_each(|x| *x *= norm);
         }
-        // A length whose product overflows f16 was refused when the vector came.
+        // A length whose product overflows f16 was refused when the vector was written.
         match from_floats(element, &floats) {
             Ok(bytes) => out.extend(bytes),
             Err(_) => out.extend_from_slice(unit),
@@ -225,7 +227,8 @@ fn from_floats(element: ElementType, floats: &[f32]) -> Result<Vec<u8>, usize> {
     Ok(out)
 }
 
-/// Brings each vector to length 1; returns the lengths, or a row and why its length is none.
+/// Scales each vector to length 1. Returns the original lengths, or a row and why its length is
+/// unusable.
 fn normalise(floats: &mut [f32], dim: usize) -> Result<Vec<f32>, (usize, String)> {
     let mut norms = Vec::with_capacity(floats.len() / dim);
     for (at, row) in floats.chunks_exact_mut(dim).enumerate() {
@@ -242,7 +245,7 @@ fn normalise(floats: &mut [f32], dim: usize) -> Result<Vec<f32>, (usize, String)
         if norm.is_normal() {
             row.iter_mut().for_each(|x| *x /= norm);
         } else {
-            // So short a length has few digits, and would not bring the vector to 1.
+            // Such a tiny length has too few significant digits to scale the vector to 1.
             #[expect(clippy::cast_possible_truncation, reason = "parts of the length are below 1")]
             row.iter_mut().for_each(|x| *x = (f64::from(*x) / sum.sqrt()) as f32);
         }
@@ -251,8 +254,8 @@ fn normalise(floats: &mut [f32], dim: usize) -> Result<Vec<f32>, (usize, String)
     Ok(norms)
 }
 
-/// Refuses numbers that are none, and vectors so long that distances from them are infinite:
-/// they could not be told from each other.
+/// Refuses non-finite numbers, and vectors whose distances would be infinite and so
+/// indistinguishable.
 fn check_numbers(kind: VectorType, floats: &[f32]) -> Result<(), (usize, String)> {
     let is_large = |x: &f32| x.abs() >= LARGE || x.is_nan();
     for (at, row) in floats.chunks_exact(kind.dim()).enumerate() {
@@ -280,7 +283,7 @@ fn has_large(element: ElementType, bytes: &[u8]) -> bool {
     fn any<T>(items: &[T], is_large: impl Fn(&T) -> bool + Copy) -> bool {
         items.chunks(1_024).any(|block| block.iter().fold(false, |any, item| any | is_large(item)))
     }
-    // Without its sign, a float's bits have its order.
+    // Without the sign bit, floats order like their bit patterns.
     match element {
         ElementType::F32 => {
             let large = LARGE.to_bits();
@@ -356,8 +359,8 @@ mod tests {
         assert!(back.iter().zip(1u8..).all(|(x, n)| (x - f32::from(n)).abs() < 1e-4), "{back:?}");
     }
 
-    /// Rows of files are searched for by vectors that are encoded today: a vector must become
-    /// the same bytes in every version, or it is no longer found to be equal to itself.
+    /// Stored rows are compared with newly encoded queries. So a vector must encode to the same
+    /// bytes in every version, or it no longer matches itself.
     #[test]
     fn cosine_vectors_are_stored_as_they_always_were() {
         let input = VectorInput::Floats((1..=8u8).map(|x| f32::from(x) / 3.0).collect());

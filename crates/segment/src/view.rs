@@ -1,4 +1,4 @@
-//! What a search sees: all segments of a shard at one moment.
+//! A search's view: all segments of a shard at one moment.
 
 use crate::columns::id_ref;
 use crate::memory::MemoryView;
@@ -7,8 +7,8 @@ use crate::sealed::SealedView;
 use std::cmp::Ordering;
 use vicinal_types::{ColumnId, Error, Result, SegmentId};
 
-/// What can be done where a segment is damaged. Its files are left where they are: the
-/// next start tries them again, perhaps with a copy of them in their place.
+/// The advice given when a segment is damaged. Its files are left in place, so the next start tries
+/// them again, or a good copy that replaced them.
 pub const WAY_OUT: &str = "reads with partial_ok answer without these rows and name them; to have them back, put undamaged files in their place and restart, or restore a snapshot; to go on without them, stop the server and run `vicinal verify --give-up-damaged`";
 
 /// The segments of a shard after some write; it never changes.

@@ -1,16 +1,15 @@
 //! The process's memory allocator: jemalloc, since it gives memory back.
 //!
-//! Segments are built in memory and then freed by the hundred megabytes; with the
-//! system's allocator most of that stayed with the process. A background thread
-//! returns free pages within ten seconds.
+//! Segments are built in memory and then freed, hundreds of megabytes at a time. The system
+//! allocator keeps most of that in the process. jemalloc's background thread returns free pages
+//! within ten seconds.
 
 #[cfg(feature = "jemalloc")]
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
-/// Bytes that the allocator holds beyond what is allocated: free pages that are
-/// not returned yet, rounding up to size classes, its own tables. 0 if the
-/// allocator's figures cannot be had.
+/// The allocator's overhead in bytes: free pages not yet returned, rounding to size classes, and
+/// its own tables. 0 if its statistics are unavailable.
 #[cfg(feature = "jemalloc")]
 pub fn held_bytes() -> u64 {
     use tikv_jemalloc_ctl::{epoch, stats};
@@ -19,7 +18,7 @@ pub fn held_bytes() -> u64 {
     held.map_or(0, |(resident, allocated)| resident.saturating_sub(allocated) as u64)
 }
 
-/// The system's allocator does not tell.
+/// Always 0, because the system allocator reports no statistics.
 #[cfg(not(feature = "jemalloc"))]
 pub fn held_bytes() -> u64 {
     0
@@ -34,7 +33,8 @@ mod tests {
             tikv_jemalloc_ctl::stats::allocated::read().expect("figures")
         };
         let before = allocated();
-        // More than tests beside it free meanwhile; looked at, or the compiler leaves it out.
+        // Allocate more than concurrent tests can free. `black_box` stops the compiler from
+        // removing it.
         let block = std::hint::black_box(vec![1_u8; 256 << 20]);
         let after = allocated();
         assert!(after >= before + block.len() / 2, "{before} {after}");

@@ -1,5 +1,5 @@
-//! Request bodies, counted against one budget for all connections and given a
-//! time to arrive; answers that keep their request's place until they are sent.
+//! Request and response bodies. Request bodies count against one budget for all connections, and
+//! must arrive in time. Responses hold their request's slot until they are sent.
 //!
 //! A message is buffered whole before it is decoded: without a budget, clients
 //! that each stay below the limit of one message would fill the memory together.
@@ -16,13 +16,13 @@ use std::time::Duration;
 use tokio::time::Sleep;
 use tonic::Status;
 
-/// A request as hyper hands it over, its body counted.
+/// A request from hyper, with a metered body.
 pub(crate) type Request = http::Request<Metered<Incoming>>;
 
-/// An answer as tonic makes it.
+/// A response from tonic.
 pub(crate) type Response = http::Response<tonic::body::Body>;
 
-/// Bytes of request messages in memory, and how many there may be.
+/// The bytes of request messages in memory, and their limit.
 pub(crate) struct Budget {
     bytes: AtomicUsize,
     bytes_max: usize,
@@ -40,14 +40,14 @@ impl Budget {
     }
 }
 
-/// What one request took from the budget; dropping it gives it back.
+/// One request's share of the budget, released on drop.
 pub(crate) struct Charge {
     budget: Arc<Budget>,
     bytes: AtomicUsize,
 }
 
 impl Charge {
-    /// Nothing taken yet.
+    /// An empty charge.
     pub(crate) fn new(budget: Arc<Budget>) -> Self {
         Self { budget, bytes: AtomicUsize::new(0) }
     }
@@ -77,7 +77,7 @@ impl Drop for Charge {
     }
 }
 
-/// A body that takes what it yields from the budget, and must come in time.
+/// A body that charges its bytes to the budget, and must arrive in time.
 pub(crate) struct Metered<B> {
     body: B,
     charge: Arc<Charge>,
@@ -86,11 +86,11 @@ pub(crate) struct Metered<B> {
 
 /// How long a request's body may take.
 enum Arrival {
-    /// As long as it likes: it is a stream.
+    /// No limit, because the request is a stream.
     Unbounded,
     /// This long, counted from the first time it is waited for.
     Within(Duration),
-    /// Until this is over.
+    /// Until this timer fires.
     Until(Pin<Box<Sleep>>),
 }
 
@@ -153,11 +153,11 @@ where
     }
 }
 
-/// From so many bytes on a part of an answer is held itself: the connection takes all of it at
-/// once, and sends it as fast as the client reads.
+/// A response chunk of at least this size holds the request's resources itself. The connection
+/// takes the whole chunk at once, but sends it only as fast as the client reads.
 const HELD_BYTES_MIN: usize = 64 << 10;
 
-/// An answer's body, and what must be kept until it is sent.
+/// A response body, with a value that is kept alive until it is sent.
 pub(crate) struct Held<T> {
     body: tonic::body::Body,
     kept: T,
@@ -165,7 +165,7 @@ pub(crate) struct Held<T> {
     stream: Option<Arc<Record>>,
 }
 
-/// A part of an answer, with what must be kept as long as it is there.
+/// A response chunk, with a value that is kept alive until the chunk is dropped.
 struct HeldBytes<T> {
     bytes: Bytes,
     _kept: T,

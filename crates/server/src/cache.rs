@@ -1,8 +1,7 @@
-//! Answers of searches, kept until what they were computed from changes.
+//! Caches search results until their underlying data changes.
 //!
-//! The key holds the number of the snapshot that the search saw, so a write
-//! needs to tell nobody: the next search has another key, and old answers fall
-//! out by age and weight.
+//! The key includes the number of the snapshot that the search saw, so writes need not invalidate
+//! anything. The next search has a different key, and old answers are evicted by age and weight.
 
 use moka::sync::Cache;
 use prost::Message as _;
@@ -20,9 +19,9 @@ pub(crate) struct CacheKey {
     query: Query,
     k: usize,
     offset: usize,
-    /// The column and the rows of a group.
+    /// The grouping column and the group size.
     group_by: Option<(String, usize)>,
-    /// By their bits.
+    /// The radius, as the bits of its float.
     radius: Option<u32>,
     inner_radius: Option<u32>,
     effort: EffortKey,
@@ -34,7 +33,7 @@ pub(crate) struct CacheKey {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum Query {
     Packed(&'static str, bytes::Bytes),
-    /// Floats by their bits: a key is the same or it is not.
+    /// Floats are stored as bits, so that keys compare exactly.
     Floats(Vec<u32>),
 }
 
@@ -96,8 +95,8 @@ impl CacheKey {
     }
 }
 
-/// A cache of answers with a bound on its memory; clones are handles of the same. The answer to a
-/// single query is that of a batch of one.
+/// A cache of answers with bounded memory. Clones share it. A single query's answer is stored as a
+/// batch of one.
 #[derive(Clone)]
 pub(crate) struct ResultCache(Cache<CacheKey, v1::SearchBatchResponse>);
 
@@ -126,7 +125,7 @@ impl ResultCache {
         self.0.invalidate_all();
     }
 
-    /// Bytes of the answers kept, about.
+    /// The approximate size of the cached answers, in bytes.
     pub(crate) fn bytes(&self) -> u64 {
         self.0.weighted_size()
     }

@@ -9,10 +9,10 @@ use vicinal_access::{Object, Principal, Right};
 use vicinal_engine::{AnswerMemory, CollectionHandle, Engine, KeyQuota, Terms};
 use vicinal_types::{Cancel, Clock, Error, Phase, Result, check_object_name};
 
-/// What the gate knows of a request.
+/// The gate's state for one request.
 ///
-/// Work that outlives the request's future (a write in the log's queue, a
-/// blocking call) holds the context, and with it the request's place.
+/// Work that outlives the request's future, such as a queued write or a blocking call, holds the
+/// context. That keeps the request's slot occupied.
 pub(crate) struct Context {
     pub(crate) record: Arc<Record>,
     pub(crate) timeout: Option<Duration>,
@@ -29,7 +29,7 @@ pub(crate) struct Call {
 }
 
 impl Call {
-    /// Takes a request apart.
+    /// Splits a request into its context and its message.
     ///
     /// # Errors
     /// [`Internal`](vicinal_types::ErrorKind::Internal) if it did not come through the gate.
@@ -45,9 +45,9 @@ impl Call {
         Ok((Self { context }, request.into_inner()))
     }
 
-    /// The collection of that name or alias. The request does everything with this handle, so
-    /// that it stays with one collection when the name moves. From here on logs and metrics
-    /// name it, and its quotas are charged with the request.
+    /// Resolves a collection by name or alias. The request uses this handle throughout, so it stays
+    /// with one collection even if the name is reassigned. From here on, logs and metrics name the
+    /// collection, and the request counts against its quotas.
     ///
     /// # Errors
     /// `Denied`, `NotFound`, or `Exhausted` naming the quota.
@@ -145,8 +145,8 @@ impl Call {
         self.record().facts.lock().object = Some(object.to_string());
     }
 
-    /// The deadline: the header's, the options' or the default's, whichever is
-    /// set and first.
+    /// The deadline: the earlier of the header's and the options' timeouts, or the default if
+    /// neither is set.
     pub(crate) fn cancel(
         &self,
         clock: &Arc<dyn Clock>,
@@ -161,11 +161,11 @@ impl Call {
 
     /// Keeps the memory of the answer until it is sent.
     pub(crate) fn keep(&self, memory: AnswerMemory) {
-        // There is one answer, and what came twice is given back.
+        // A request has one answer, so a second reservation is released.
         let _second = self.context.answer.set(memory);
     }
 
-    /// What work that outlives the request must hold.
+    /// The context, which work that outlives the request must hold.
     pub(crate) fn place(&self) -> Arc<Context> {
         Arc::clone(&self.context)
     }
@@ -178,7 +178,7 @@ pub(crate) struct CancelOnDrop {
 }
 
 impl CancelOnDrop {
-    /// What the work looks at.
+    /// The token that the work checks.
     pub(crate) fn cancel(&self) -> &Cancel {
         &self.cancel
     }
@@ -186,7 +186,7 @@ impl CancelOnDrop {
     /// Waits for the work, but not beyond the deadline.
     ///
     /// # Errors
-    /// [`Deadline`](vicinal_types::ErrorKind::Deadline), and what the work failed with.
+    /// [`Deadline`](vicinal_types::ErrorKind::Deadline), or the work's own error.
     pub(crate) async fn wait<T>(&self, work: impl Future<Output = Result<T>>) -> Result<T> {
         let Some(deadline) = self.cancel.deadline() else {
             return work.await;

@@ -1,7 +1,7 @@
 //! The settings of a server: a YAML file, then environment variables, checked.
 //!
-//! `configs/vicinal.yaml` lists every setting with its meaning; a test asserts
-//! that it says exactly what [`Config::default`] says.
+//! `configs/vicinal.yaml` documents every setting. A test asserts that its values equal
+//! [`Config::default`].
 
 mod access;
 mod check;
@@ -44,23 +44,23 @@ pub struct Config {
     pub storage: StorageConfig,
     /// The search pool.
     pub search: SearchConfig,
-    /// GPUs that take a part in searches.
+    /// GPUs used for searches.
     pub gpu: GpuConfig,
-    /// Segment limits of collections that name none.
+    /// Default segment limits for collections.
     pub segments: SegmentLimits,
-    /// Index parameters of vector columns that name none.
+    /// Default index parameters for vector columns.
     pub index: IndexSpec,
-    /// Writes on their way through the Raft log.
+    /// Limits on writes that wait for the Raft log.
     pub raft: RaftConfig,
     /// Sealing segments and building indexes.
     pub flush: FlushConfig,
     /// How much memory may be used.
     pub memory: MemoryConfig,
-    /// What databases and collections may use.
+    /// Resource limits for databases and collections.
     pub quotas: Quotas,
-    /// What one client, and all together, may ask for.
+    /// Request limits, per client and in total.
     pub limits: LimitsConfig,
-    /// Copies of collections elsewhere.
+    /// Snapshot stores and transfer rates.
     pub snapshots: SnapshotsConfig,
     /// The result cache.
     pub cache: CacheConfig,
@@ -82,9 +82,9 @@ pub struct ServerConfig {
     pub worker_threads: usize,
     /// How long a new connection may take to send the first bytes of HTTP/2.
     pub handshake_timeout_ms: u64,
-    /// How often an idle connection is asked whether it lives; 0: never.
+    /// How often an idle connection is pinged; 0 for never.
     pub keepalive_interval_ms: u64,
-    /// How long the answer may take before the connection is closed.
+    /// How long to wait for the reply to a ping before closing the connection.
     pub keepalive_timeout_ms: u64,
     /// How long a shutdown waits for requests in flight.
     pub shutdown_grace_ms: u64,
@@ -94,16 +94,15 @@ pub struct ServerConfig {
     pub tls: TlsConfig,
 }
 
-/// Copies of collections elsewhere.
+/// Snapshot stores and transfer rates.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct SnapshotsConfig {
-    /// The store of requests that name none; empty: `snapshots` in the data directory.
+    /// The default store. Empty means `snapshots` in the data directory.
     pub store: String,
     /// Whether requests may name other stores.
     pub other_stores: bool,
-    /// Bytes in a second that each snapshot, restore or verification moves at
-    /// most; 0: as many as it can.
+    /// Maximum bytes per second for each snapshot, restore or verification; 0 for no limit.
     pub bytes_per_second: u64,
 }
 
@@ -125,15 +124,15 @@ pub struct HttpConfig {
 pub struct StorageConfig {
     /// The data directory; one server at a time.
     pub directory: PathBuf,
-    /// Size from which the log goes on in a new file.
+    /// The size at which the log starts a new file.
     pub log_file_bytes: u64,
-    /// Size of the whole log from which segments are sealed early.
+    /// The total log size above which segments are sealed early.
     pub log_max_bytes: u64,
     /// Recent log entries kept in memory.
     pub log_cache_bytes: usize,
     /// Free disk space below which writes are refused.
     pub disk_reserve_bytes: u64,
-    /// Whether segment and index files are mapped; else they are read, all of each.
+    /// Whether segment and index files are mapped. Otherwise they are read in full.
     pub mmap: bool,
 }
 
@@ -143,16 +142,16 @@ pub struct StorageConfig {
 pub struct SearchConfig {
     /// Threads that search; 0: one per core.
     pub threads: usize,
-    /// Whether each is bound to its core.
+    /// Whether each search thread is pinned to a core.
     pub pin_threads: bool,
     /// The cores that search threads may use, as `0-3,8`; empty: all.
     pub cores: String,
-    /// Whether segments lie on NUMA nodes and are searched there.
+    /// Whether segments are placed on NUMA nodes and searched there.
     pub numa: bool,
-    /// Predicted microseconds of a thread of searches that run or wait, for each
-    /// thread; more get RESOURCE_EXHAUSTED.
+    /// Limit on the predicted work of running and waiting searches, in microseconds per thread.
+    /// Further searches get RESOURCE_EXHAUSTED.
     pub max_waiting_us: u64,
-    /// Queries of one request, or of searches that wait, that go over rows together.
+    /// Maximum queries that share one scan, from one request or from waiting searches.
     pub batch_queries: usize,
     /// See [`vicinal_engine::EngineOptions::hot_index_bytes`].
     pub hot_index_bytes: u64,
@@ -160,19 +159,19 @@ pub struct SearchConfig {
     pub partial_index_bytes: u64,
     /// Bytes of free buffers that each thread keeps for its searches.
     pub scratch_bytes: usize,
-    /// Buffers of each size that it begins with.
+    /// Buffers of each size that a thread starts with.
     pub scratch_buffers: usize,
-    /// Whether searches are planned by how fast this machine is.
+    /// Whether the planner uses this machine's measured speed.
     pub profile_machine: bool,
 }
 
-/// Writes on their way through the Raft log.
+/// Limits on writes that wait for the Raft log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct RaftConfig {
     /// Writes of a collection that wait for the log; more get RESOURCE_EXHAUSTED.
     pub max_waiting: usize,
-    /// Bytes of writes that wait, of all collections.
+    /// Maximum bytes of waiting writes, over all collections.
     pub max_waiting_bytes: usize,
 }
 
@@ -186,7 +185,7 @@ pub struct FlushConfig {
     pub build_workers: usize,
     /// Threads that build indexes; 0: one per core.
     pub build_threads: usize,
-    /// Flushes, builds and merges that wait, of each kind.
+    /// Maximum waiting jobs of each kind: flushes, builds and merges.
     pub max_waiting: usize,
     /// Whether sealed segments are merged when it is worth it.
     pub compaction: bool,
@@ -198,17 +197,17 @@ pub struct FlushConfig {
 pub struct MemoryConfig {
     /// Bytes; 0: the machine's memory or its control group's limit.
     pub limit_bytes: u64,
-    /// Percent of it from which caches and builds give way and writes slow down.
+    /// Percent of the limit at which caches and builds give up memory and writes slow down.
     pub slow_percent: u64,
-    /// Percent of it from which writes are refused.
+    /// Percent of the limit at which writes are refused.
     pub refuse_percent: u64,
 }
 
-/// What one client, and all together, may ask for.
+/// Request limits, per client and in total.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct LimitsConfig {
-    /// gRPC connections at once; more are closed at once.
+    /// Maximum open gRPC connections. Further ones are closed immediately.
     pub max_connections: usize,
     /// Requests in flight on one connection.
     pub max_streams_per_connection: u32,
@@ -223,7 +222,7 @@ pub struct LimitsConfig {
     pub receive_timeout_ms: u64,
     /// Bytes of the headers of one request.
     pub header_bytes: u32,
-    /// Deadline of requests that name none; 0: none.
+    /// The timeout of requests that set none; 0 for no timeout.
     pub default_timeout_ms: u64,
 }
 
@@ -248,7 +247,7 @@ pub struct MetricsConfig {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct LogConfig {
-    /// Least level shown, by target: `info`, `info,vicinal_server=debug`.
+    /// The lowest level logged, by target: `info`, `info,vicinal_server=debug`.
     pub level: String,
     /// How lines look.
     pub format: LogFormat,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Connections of the port, with room for so many.
+/// Counts and limits the port's connections.
 pub(crate) struct Connections {
     free: Arc<Semaphore>,
     max: usize,

@@ -1,8 +1,8 @@
-//! The one conversion between protobuf and our own words, each field once.
+//! Conversions between protobuf and our own types. Each field is converted in one place.
 //!
-//! Parsing ends here: shapes, lengths, counts and names are checked before
-//! anything is allocated for them, so that behind the door no byte string has a
-//! wrong length. What the values mean is the engine's business.
+//! All parsing happens here. Shapes, lengths, counts and names are checked before anything is
+//! allocated for them, so later code never sees a byte string of the wrong length. The engine
+//! checks what the values mean.
 
 mod access;
 mod aggregate;

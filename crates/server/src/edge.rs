@@ -1,7 +1,7 @@
-//! The gRPC port: connections, their bounds and their end.
+//! The gRPC port: accepts, limits and closes connections.
 //!
-//! tonic's own server answers an expired deadline as CANCELLED and bounds
-//! neither connections nor handshakes, so the accept loop over hyper is ours.
+//! We run our own accept loop over hyper. tonic's server reports an expired deadline as CANCELLED,
+//! and limits neither connections nor handshakes.
 
 mod connection;
 
@@ -41,10 +41,10 @@ const SEND_BUFFER_BYTES: usize = 1024 * 1024;
 /// Wait after accept failed (too many open files), so as not to spin.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
-/// Between two looks whether requests are in flight while the server stops.
+/// How often shutdown checks for requests in flight.
 const QUIET_LOOK: Duration = Duration::from_millis(100);
 
-/// Looks without any request after which connections are closed: peers that live
+/// Connections are closed after this many consecutive checks without a request. Responsive peers
 /// have hung up by then.
 const QUIET_LOOKS: u32 = 10;
 
@@ -132,8 +132,8 @@ impl Edge {
         tasks.shutdown().await;
     }
 
-    /// Returns when no request has been in flight for a while. A peer that hangs
-    /// would otherwise hold up the shutdown for all of the grace.
+    /// Returns when no request has been in flight for a while. A hung peer would otherwise delay
+    /// shutdown for the whole grace period.
     async fn quiet(&self) {
         let mut looks = 0;
         while looks < QUIET_LOOKS {
@@ -194,7 +194,7 @@ impl Edge {
     }
 }
 
-/// Returns when the server is told to stop, or nobody is left to tell it.
+/// Returns when the server is told to stop, or the sender is dropped.
 async fn stopped(stop: &mut watch::Receiver<bool>) {
     drop(stop.wait_for(|stop| *stop).await);
 }

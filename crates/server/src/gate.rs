@@ -1,8 +1,8 @@
 //! What every request passes: a record, the check of its caller, a place among those in flight,
 //! a deadline, a measured end.
 //!
-//! A panic in a handler ends here as INTERNAL; the connection and all other
-//! requests go on.
+//! A panic in a handler is caught here and becomes INTERNAL. The connection and all other requests
+//! continue.
 
 mod timeout;
 
@@ -29,10 +29,10 @@ use tonic::{Code, Status};
 use tracing::{Instrument as _, field};
 use vicinal_types::Phase;
 
-/// An answer that keeps its request's place among those in flight until it is sent.
+/// A response that holds its request's in-flight slot until it is sent.
 type HeldResponse = http::Response<Held<Option<Arc<Context>>>>;
 
-/// The name under which an answer carries its request id.
+/// The response header with the request id.
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
 /// The gate in front of all services.
@@ -45,14 +45,14 @@ pub(crate) struct Gate {
     budget: Arc<Budget>,
 }
 
-/// What the gate lets through at once.
+/// The gate's admission limits.
 #[derive(Clone, Copy)]
 pub(crate) struct GateLimits {
-    /// Requests.
+    /// Requests in flight.
     pub requests: usize,
     /// Bytes of request messages.
     pub request_bytes: usize,
-    /// Bytes of one of them; each service looks at it itself.
+    /// Bytes of one request message. Each service enforces this itself.
     pub message_bytes: usize,
     /// Time for one request message to arrive.
     pub receive_timeout: Duration,
@@ -76,18 +76,18 @@ impl Gate {
         }
     }
 
-    /// Bytes of request messages in memory, as they change.
+    /// Returns a function that reads the current bytes of request messages in memory.
     pub(crate) fn request_bytes(&self) -> impl Fn() -> u64 + Send + Sync + 'static {
         let budget = Arc::clone(&self.budget);
         move || budget.used()
     }
 
-    /// Whether no request is in flight; watching health is none.
+    /// Whether no request is in flight. Health watches do not count.
     pub(crate) fn is_idle(&self) -> bool {
         self.in_flight.available_permits() == self.limits.requests
     }
 
-    /// Answers a request; every failure is an answer, too.
+    /// Answers a request. Failures also become responses.
     pub(crate) async fn answer(
         &self,
         request: http::Request<Incoming>,
@@ -116,7 +116,7 @@ impl Gate {
         if let Ok(id) = HeaderValue::try_from(format!("{id:016x}")) {
             response.headers_mut().insert(REQUEST_ID, id);
         }
-        // Watching health is no request in flight, however long it lasts.
+        // A health watch holds no in-flight slot, however long it lasts.
         let kept = context.filter(|_| rpc.is_ours());
         response.map(|body| Held::new(body, kept, rpc.is_stream().then_some(record)))
     }
@@ -240,7 +240,7 @@ impl Gate {
     }
 }
 
-/// A future whose panics are values.
+/// A future that returns panics as errors.
 struct CatchPanic<F>(F);
 
 impl<F: Future + Unpin> Future for CatchPanic<F> {

@@ -1,4 +1,4 @@
-//! The GPUs of this machine, as the settings say: found, or opened.
+//! Finds and opens this machine's GPUs according to the settings.
 
 use crate::config::{Config, ConfigError, GpuConfig, GpuUse};
 use std::path::Path;
@@ -12,29 +12,29 @@ use vicinal_storage::{Disk, FileDisk};
 /// A GPU that a server would use.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FoundGpu {
-    /// As its maker calls it.
+    /// The manufacturer's name for the device.
     pub name: String,
-    /// Memory in all.
+    /// Total device memory.
     pub memory_bytes: u64,
-    /// How much of it rows may take.
+    /// The device memory that rows may use.
     pub budget_bytes: u64,
 }
 
 /// Why a server would use no GPU.
 #[derive(Debug, thiserror::Error)]
 pub enum NoGpus {
-    /// None are wanted.
+    /// GPUs are disabled.
     #[error("`gpu.enabled` is off")]
     Off,
-    /// There is none, or something is missing.
+    /// There is no GPU, or something needed to use it is missing.
     #[error(transparent)]
     Missing(#[from] NoDevices),
-    /// The settings name one that is not there.
+    /// The settings name a GPU that does not exist.
     #[error(transparent)]
     Config(#[from] ConfigError),
 }
 
-/// The GPUs that a server with these settings would use; none is touched.
+/// Lists the GPUs that a server with these settings would use, without opening them.
 ///
 /// # Errors
 /// [`NoGpus`] says why there are none.
@@ -52,10 +52,10 @@ pub fn find_gpus(config: &Config) -> Result<Vec<FoundGpu>, NoGpus> {
     Ok(wanted.collect())
 }
 
-/// The devices that searches may use; none where there are none or none are wanted.
+/// The devices that searches may use; `None` if there are none or GPUs are disabled.
 ///
 /// # Errors
-/// [`ConfigError`] if one is named that is not there, or there must be one and is not.
+/// [`ConfigError`] if a named GPU does not exist, or if a GPU is required and none is available.
 pub(crate) fn open(
     config: &GpuConfig,
     kernels: KernelFolder,
@@ -85,7 +85,7 @@ pub(crate) fn open(
     Ok(Some(Arc::new(Devices::new(devices.collect()))))
 }
 
-/// Those of all devices that the settings name.
+/// Selects the devices that the settings name.
 fn wanted<T>(config: &GpuConfig, devices: Vec<T>) -> Result<Vec<T>, ConfigError> {
     let count = devices.len();
     if let Some(missing) = config.devices.iter().find(|device| **device >= count) {
@@ -115,7 +115,7 @@ pub(crate) fn options(config: &GpuConfig) -> DeviceOptions {
     }
 }
 
-/// What rows may take of a device's memory: searches need some, too.
+/// The device memory that rows may use. Searches need the rest.
 fn budget(config: &GpuConfig, memory_bytes: u64) -> u64 {
     match config.memory_bytes {
         0 => memory_bytes / 100 * config.memory_percent,

@@ -1,4 +1,4 @@
-//! The gRPC services: one file each, thin between conversion and engine.
+//! The gRPC services, one per file. Each is a thin layer between conversion and the engine.
 
 mod access;
 mod admin;
@@ -30,7 +30,7 @@ use vicinal_api::v1;
 use vicinal_engine::{CollectionHandle, Done, Engine};
 use vicinal_types::{Cancel, Clock, Error, IndexSpec, Result, SegmentLimits};
 
-/// What the handlers of all services share.
+/// State shared by the handlers of all services.
 pub(crate) struct Node {
     /// The database.
     pub engine: Engine,
@@ -40,23 +40,23 @@ pub(crate) struct Node {
     pub clock: Arc<dyn Clock>,
     /// When the server started.
     pub started: Instant,
-    /// Segment limits of collections that name none.
+    /// Default segment limits for collections.
     pub segments: SegmentLimits,
-    /// Index parameters of columns that name none.
+    /// Default index parameters for columns.
     pub index: IndexSpec,
-    /// Deadline of requests that name none.
+    /// The timeout of requests that set none.
     pub default_timeout: Option<Duration>,
     /// Bytes of one message.
     pub message_bytes: usize,
-    /// Copies of collections elsewhere.
+    /// Creates and restores snapshots.
     pub snapshots: Snapshots,
-    /// Bytes in a second that each of them moves at most; 0: as many as it can.
+    /// Maximum bytes per second for each snapshot job; 0 for no limit.
     pub snapshot_rate: u64,
-    /// Indexes that are or were tried.
+    /// Running and finished index trials.
     pub trials: RunningTrials,
     /// The places of running exports.
     pub exports: RunningExports,
-    /// Answers kept, if the configuration wants it.
+    /// The result cache, if one is configured.
     pub cache: Option<ResultCache>,
     /// Connections of the gRPC port.
     pub connections: Arc<Connections>,
@@ -71,7 +71,7 @@ impl Node {
         call.cancel(&self.clock, timeout_ms, self.default_timeout)
     }
 
-    /// Runs a blocking call of the engine on tokio's pool for such.
+    /// Runs a blocking engine call on tokio's blocking pool.
     async fn blocking<T: Send + 'static>(
         &self,
         call: &Call,
@@ -133,7 +133,7 @@ impl Node {
         let (sender, receiver) = oneshot::channel();
         let place = call.place();
         let done: Done<T> = Box::new(move |outcome| {
-            // Nobody waits any more when the client went away or gave up.
+            // The receiver is gone if the client disconnected or gave up.
             drop(sender.send(outcome));
             drop(place);
         });
@@ -141,7 +141,7 @@ impl Node {
         cancel.wait(async { receiver.await.unwrap_or_else(|_| Err(shutting_down())) }).await
     }
 
-    /// Refuses an answer that is too large for a message, with a way out.
+    /// Refuses an answer that is too large for a message. The error says how to avoid it.
     fn fits<M: prost::Message>(&self, answer: M) -> Result<M> {
         let (bytes, max) = (answer.encoded_len(), self.message_bytes);
         if bytes <= max {
@@ -153,7 +153,7 @@ impl Node {
     }
 }
 
-/// What an answer is without, for those who asked for one all the same.
+/// The rows missing from the answer, if the caller allowed a partial one.
 fn missing_rows(
     collection: &CollectionHandle,
     options: Option<&v1::ReadOptions>,
@@ -161,12 +161,12 @@ fn missing_rows(
     if convert::partial_ok_in(options) { collection.missing_rows() } else { Ok(Vec::new()) }
 }
 
-/// What a caller hears whose work was dropped on the way down.
+/// The error for work that was dropped during shutdown.
 fn shutting_down() -> Error {
     Error::unavailable("the server is shutting down; try again")
 }
 
-/// Says of a write that ran out of time what the caller may conclude.
+/// Extends a write's deadline error to say that the write may still happen.
 fn write_error(error: Error) -> Error {
     if error.kind() == vicinal_types::ErrorKind::Deadline {
         return Error::deadline(

@@ -37,7 +37,7 @@ const HEADER_BYTES_MAX: usize = 16 * 1024;
 /// Wait after accept failed (too many open files), so as not to spin.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
-/// How far the server is.
+/// The server's lifecycle phase.
 #[derive(Clone)]
 pub(crate) enum Phase {
     /// The engine reads its files and replays the log.
@@ -50,7 +50,7 @@ pub(crate) enum Phase {
 
 /// Everything that the port shows.
 pub(crate) struct Observer {
-    /// How far the server is.
+    /// The server's lifecycle phase.
     pub phase: watch::Receiver<Phase>,
     /// The process's counters and histograms.
     pub recorder: PrometheusHandle,

@@ -1,8 +1,8 @@
 //! The server process: configuration, gRPC, metrics, wiring.
 //!
-//! It is not the database: what a request means is the engine's business. Here
-//! bytes from the network become the words of `vicinal-types`, checked at the
-//! door, and answers become messages again.
+//! The database itself is the engine, which gives requests their meaning. This crate validates
+//! network input, converts it to the types of `vicinal-types`, and converts answers back to
+//! messages.
 //!
 //! # Invariants
 //! * Only this crate and the client know `async` and protobuf.

@@ -9,7 +9,7 @@ use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
-/// What turns events into lines.
+/// The subscriber that turns events into lines.
 type Lines = Box<dyn Subscriber + Send + Sync>;
 
 /// Whether text lines are coloured.
@@ -22,7 +22,7 @@ enum Colours {
 /// Starts logging for the whole process.
 ///
 /// # Errors
-/// [`StartError::Logs`] if the filter is none, or logging was started before.
+/// [`StartError::Logs`] if the filter is invalid, or logging was already started.
 pub(crate) fn start(config: &LogConfig) -> Result<(), StartError> {
     let colours = if std::io::stderr().is_terminal() { Colours::On } else { Colours::Off };
     let lines = lines(config, std::io::stderr, colours)?;

@@ -12,8 +12,8 @@ use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use std::sync::OnceLock;
 use std::time::Duration;
 
-/// How often recorded values are folded into histograms, so that memory stays
-/// bounded when nobody scrapes.
+/// How often recorded values are folded into histograms, so that memory stays bounded without
+/// scrapes.
 const UPKEEP: Duration = Duration::from_secs(5);
 
 /// Bounds of the buckets of request latencies, in seconds: 50 µs to 10 s.
@@ -29,13 +29,13 @@ const PHASE_SECONDS: [f64; 7] = [0.000_01, 0.000_1, 0.001, 0.01, 0.1, 1.0, 10.0]
 const OTHER_SECONDS: [f64; 14] =
     [0.000_1, 0.000_3, 0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1.0, 3.0, 10.0, 60.0, 300.0, 1_800.0];
 
-/// The recorder is one for the process: engines report to it through a global.
+/// There is one recorder per process, because engines report to it through a global.
 static RECORDER: OnceLock<Option<PrometheusHandle>> = OnceLock::new();
 
 /// The handle of the process's recorder, installed on the first call.
 ///
 /// # Errors
-/// [`StartError::Metrics`] if somebody else has installed another recorder.
+/// [`StartError::Metrics`] if a different recorder is already installed.
 pub(crate) fn recorder() -> Result<PrometheusHandle, StartError> {
     let handle = RECORDER.get_or_init(|| {
         let requests = Matcher::Full(requests::SECONDS.to_owned());

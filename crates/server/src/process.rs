@@ -1,4 +1,4 @@
-//! What the operating system says about this process.
+//! The operating system's statistics and limits for this process.
 
 use rustix::process::{Resource, getrlimit, setrlimit};
 use rustix::time::{ClockId, clock_gettime};
@@ -16,7 +16,7 @@ pub(crate) struct ProcessMemory {
     pub large_page_bytes: Option<u64>,
 }
 
-/// Open files that are no connections: the log, segments, indexes.
+/// Open files other than connections: the log, segments and indexes.
 const OTHER_FILES: u64 = 1_024;
 
 /// Reads resident memory from the kernel's account.
@@ -33,7 +33,7 @@ pub(crate) fn memory() -> Result<ProcessMemory> {
         .ok_or_else(|| Error::internal(format!("{path} has no RssAnon or RssFile")))
 }
 
-/// Anonymous memory alone, which the system tells at once.
+/// Reads only the anonymous memory, which is fast.
 pub(crate) fn anonymous_bytes() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     parse_memory(&status, "").map_or(0, |memory| memory.anonymous_bytes)
@@ -64,9 +64,8 @@ pub(crate) fn isa() -> &'static str {
     vicinal_distance::kernels().isa().name()
 }
 
-/// Raises the number of files that may be open to what the process may have;
-/// connections and mapped segments all count. Says so if that is less than so many
-/// connections need.
+/// Raises the open file limit to its maximum. Connections and mapped segments both count against
+/// it. Warns if it is too low for `connections`.
 pub(crate) fn raise_open_files(connections: usize) {
     let limit = getrlimit(Resource::Nofile);
     if limit.current != limit.maximum {
@@ -81,7 +80,7 @@ pub(crate) fn raise_open_files(connections: usize) {
     }
 }
 
-/// What to say if so many open files, none: any number, are too few.
+/// The warning to log if the limit `files` is too low. `None` for `files` means no limit.
 fn too_few_files(files: Option<u64>, connections: usize) -> Option<String> {
     let needed = connections as u64 + OTHER_FILES;
     let files = files.filter(|files| *files < needed)?;

@@ -28,7 +28,8 @@ pub(crate) struct Records {
     clock: Arc<dyn Clock>,
     /// By RPC and phase. A series appears with its first value.
     phases: Vec<[OnceLock<Histogram>; Phase::ALL.len()]>,
-    /// Request ids are a mixed counter: unique in a process, unlike those of the next.
+    /// Request ids are a counter mixed with this seed. They are unique within a process, and differ
+    /// between processes.
     id_seed: u64,
     ids: AtomicU64,
 }

@@ -38,8 +38,8 @@ const LEFTOVERS_TIMEOUT: Duration = Duration::from_secs(2);
 /// A server that has not started.
 pub struct Server;
 
-/// A server that serves; dropped without [`shutdown`](Self::shutdown) it takes no
-/// new connections, but its engine is not closed.
+/// A running server. If dropped without [`shutdown`](Self::shutdown), it stops accepting
+/// connections, but its engine is not closed.
 pub struct Running {
     grpc_addr: SocketAddr,
     http_addr: SocketAddr,
@@ -56,7 +56,7 @@ pub struct Running {
 impl Server {
     /// Opens the data directory and serves it; returns when requests are answered.
     ///
-    /// Logging is the caller's business; metrics are one recorder for the process.
+    /// The caller sets up logging. Metrics go to one recorder for the whole process.
     ///
     /// # Errors
     /// [`StartError`], in one line that says what to do.
@@ -152,7 +152,7 @@ impl Running {
         tracing::info!("stopped: everything acknowledged is on stable storage");
     }
 
-    /// Serves until SIGTERM or SIGINT, then shuts down; at a second signal at once.
+    /// Serves until SIGTERM or SIGINT, then shuts down. A second signal stops it immediately.
     ///
     /// # Errors
     /// [`StartError::Runtime`] if signals cannot be listened to.
@@ -199,7 +199,7 @@ impl Running {
     }
 }
 
-/// Serves until SIGTERM or SIGINT: logging, runtime, server and all.
+/// Sets up logging and the runtime, then serves until SIGTERM or SIGINT.
 ///
 /// # Errors
 /// [`StartError`], in one line that says what to do.
@@ -228,8 +228,7 @@ pub fn run(config: Config) -> Result<(), StartError> {
     outcome
 }
 
-/// Checks what a start would refuse, as far as that takes neither a port nor the data
-/// directory.
+/// Runs the startup checks that need neither a port nor the data directory.
 ///
 /// # Errors
 /// [`StartError`], in one line that says what to do.
@@ -335,15 +334,15 @@ fn memory(config: &Config) -> MemoryOptions {
     }
 }
 
-/// A file in the data directory that is there for the room it takes.
+/// A file in the data directory that only reserves space.
 const SPARE_FILE: &str = "SPARE";
 
-/// It is one in so many bytes of `storage.disk_reserve_bytes`, and at most so large: as much as
-/// deletes write until merges have made room.
+/// The spare file's size is `storage.disk_reserve_bytes` divided by this, up to `SPARE_BYTES_MAX`.
+/// That covers the writes of deletes until merges have freed space.
 const SPARE_PART: u64 = 16;
 const SPARE_BYTES_MAX: u64 = 32 << 20;
 
-/// How the engine is opened, but for its GPUs.
+/// The engine's options, except for its GPUs.
 fn engine_options(config: &Config, clock: Arc<dyn Clock>) -> Result<EngineOptions, ConfigError> {
     let directory = config.storage.directory.clone();
     let mut disk: Arc<dyn Disk> =
@@ -393,7 +392,7 @@ fn engine_options(config: &Config, clock: Arc<dyn Clock>) -> Result<EngineOption
 
 async fn open(config: &Config, clock: Arc<dyn Clock>) -> Result<Engine, StartError> {
     let mut options = engine_options(config, clock)?;
-    // It may take a second, in which nothing else is to be done yet.
+    // This may block for a second, but there is no other work yet.
     options.accelerator = gpu::open(&config.gpu, gpu::kernels(config, &options.disk))?;
     // Ids of a new directory and election timeouts differ from server to server.
     options.seed = RandomState::new().hash_one(std::process::id());
@@ -446,7 +445,7 @@ fn gate(config: &Config, dispatch: Dispatch, auth: Arc<Auth>) -> Gate {
     Gate::new(dispatch, auth, requests, limits)
 }
 
-/// Counts what the server itself holds as memory of its engine.
+/// Adds the server's own memory to the engine's accounting.
 fn count_memory(engine: &Engine, gate: &Gate, cache: Option<&ResultCache>) {
     engine.count_memory("allocator: free and overhead", allocator::held_bytes);
     engine.count_memory("request messages", gate.request_bytes());
@@ -457,7 +456,7 @@ fn count_memory(engine: &Engine, gate: &Gate, cache: Option<&ResultCache>) {
     }
 }
 
-/// What reflection tells of: our services and health.
+/// Reflection for our services and for health.
 fn reflection<'a>() -> reflection::Builder<'a> {
     reflection::Builder::configure()
         .register_encoded_file_descriptor_set(vicinal_api::DESCRIPTORS)

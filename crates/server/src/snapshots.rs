@@ -1,8 +1,8 @@
 //! Snapshots in a directory or an object store.
 //!
-//! The engine hands files out and takes them in; here they travel. A file is kept
-//! under its SHA-256, so that what a store has is never written again, and a
-//! manifest is written last: a snapshot that was interrupted is none.
+//! The engine exports and imports files, and this module transfers them. Files are stored under
+//! their SHA-256, so a store never receives the same file twice. The manifest is written last, so
+//! an interrupted snapshot never appears.
 
 mod create;
 mod delete;
@@ -40,9 +40,8 @@ pub(crate) struct Snapshots {
     config: SnapshotsConfig,
     /// Bytes that snapshots leave free on a disk.
     reserve: u64,
-    /// Held while files are written to or removed from a store: what one finds
-    /// there, the other must not remove. Held across IO, and no other lock is
-    /// taken under it.
+    /// Held while files are written to or removed from a store, so that a delete cannot remove a
+    /// file that a new snapshot reuses. Held across IO, and no other lock is taken under it.
     changes: Mutex<()>,
 }
 
@@ -99,7 +98,7 @@ fn id_in(text: &str) -> Result<SnapshotId> {
     })
 }
 
-/// Runs what blocks on tokio's threads for such.
+/// Runs work on tokio's blocking pool.
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T> + Send + 'static,
 ) -> Result<T> {

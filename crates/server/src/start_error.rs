@@ -11,7 +11,7 @@ pub enum StartError {
     /// A setting is wrong.
     #[error(transparent)]
     Config(#[from] ConfigError),
-    /// A port cannot be had.
+    /// A port cannot be bound.
     #[error("cannot listen on {address} ({key}): {source}")]
     Listen {
         /// The setting.
@@ -29,13 +29,13 @@ pub enum StartError {
         /// Why.
         source: Error,
     },
-    /// Threads or signal handlers cannot be had.
+    /// Threads or signal handlers cannot be set up.
     #[error("cannot start the runtime: {0}")]
     Runtime(std::io::Error),
     /// Logs cannot be written.
     #[error("cannot start logging: {0}")]
     Logs(String),
-    /// The environment asks for an instruction set that cannot be had.
+    /// The environment asks for an unavailable instruction set.
     #[error(transparent)]
     Isa(#[from] vicinal_distance::SelectError),
     /// Another recorder is installed in this process.

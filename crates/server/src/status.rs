@@ -10,9 +10,9 @@ use vicinal_types::{Error, ErrorKind};
 /// of headers by default.
 const MESSAGE_BYTES_MAX: usize = 2_048;
 
-/// Turns an error into what the client sees: its code and its sentence.
+/// Turns an error into the code and message that the client sees.
 ///
-/// Causes stay in the log: they speak of files and of ourselves.
+/// Causes go only to the log, because they mention files and internals.
 pub(crate) fn status(error: &Error) -> Status {
     let code = code(error.kind());
     if is_ours(code) {
@@ -27,8 +27,8 @@ pub(crate) fn status(error: &Error) -> Status {
     }
 }
 
-/// The answer to a request whose message is too long: the library says OUT_OF_RANGE, which by the
-/// gRPC documentation no library says, and clients expect RESOURCE_EXHAUSTED.
+/// Corrects the status for a request message that is too long. tonic returns OUT_OF_RANGE, which
+/// the gRPC documentation says libraries never return. Clients expect RESOURCE_EXHAUSTED.
 pub(crate) fn too_long(answer: &Status, message_bytes: usize) -> Option<Status> {
     (answer.code() == Code::OutOfRange).then(|| {
         Status::resource_exhausted(format!(
@@ -112,7 +112,7 @@ pub(crate) fn code_name(code: Code) -> &'static str {
     }
 }
 
-/// What a panic said.
+/// A panic's message.
 pub(crate) fn panic_text(panic: &(dyn Any + Send)) -> &str {
     let text = panic.downcast_ref::<&str>().copied();
     text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no text")

@@ -1,14 +1,13 @@
-//! YAML that people write: any encoding that editors and shells give it, names in any letter
-//! case, and errors with a line and in words of YAML.
+//! Reads YAML written by people. Accepts the encodings that editors and shells produce, and enum
+//! values in any letter case. Errors give the line and use YAML terms.
 
 use serde::de::DeserializeOwned;
 use serde_saphyr::{Error, UserMessageFormatter};
 
-/// The text of a file: UTF-8, or UTF-16 with its mark in front, as some shells of Windows write
-/// it.
+/// Decodes a file as UTF-8, or as UTF-16 with a byte order mark, which some Windows shells write.
 ///
 /// # Errors
-/// The line that has something else, and what it may be.
+/// A message with the line that cannot be decoded, and its likely encoding.
 pub fn yaml_text(file: Vec<u8>) -> Result<String, String> {
     let is_little = match file.get(..2) {
         Some([0xff, 0xfe]) => true,
@@ -40,10 +39,10 @@ fn utf8(file: Vec<u8>) -> Result<String, String> {
     })
 }
 
-/// Reads YAML. Names that are one of a few may have any letter case.
+/// Reads YAML. Enum values may have any letter case.
 ///
 /// # Errors
-/// One line that says where and what.
+/// A one-line message with the position and the problem.
 pub fn parse_yaml<T: DeserializeOwned>(text: &str) -> Result<T, String> {
     let mut text = text.to_owned();
     loop {
@@ -51,7 +50,7 @@ pub fn parse_yaml<T: DeserializeOwned>(text: &str) -> Result<T, String> {
             Ok(value) => return Ok(value),
             Err(error) => error,
         };
-        // Each turn puts one name right, so this ends.
+        // Each iteration corrects one name, so the loop ends.
         match named_otherwise(&text, error.without_snippet()) {
             Some((start, name)) => text.replace_range(start..start + name.len(), name),
             None => return Err(reason(&text, error.without_snippet())),
@@ -59,7 +58,7 @@ pub fn parse_yaml<T: DeserializeOwned>(text: &str) -> Result<T, String> {
     }
 }
 
-/// The place of a name that is refused for its letter case alone, and how it is written.
+/// The position and correct spelling of a name that was refused only for its letter case.
 fn named_otherwise(text: &str, error: &Error) -> Option<(usize, &'static str)> {
     let Error::SerdeUnknownVariant { variant, expected, location } = error else { return None };
     let name = expected.iter().find(|name| name.eq_ignore_ascii_case(variant))?;
@@ -112,7 +111,7 @@ fn way_out(text: &str, error: &Error) -> Option<&'static str> {
     }
 }
 
-/// What people call a type of this program.
+/// Describes a Rust type in plain words.
 fn wanted(ty: &str) -> &str {
     match ty.as_bytes().first() {
         Some(b'u') => "a whole number from 0 on",
@@ -123,13 +122,13 @@ fn wanted(ty: &str) -> &str {
     }
 }
 
-/// Whether nothing but a remark stands behind the colon of a line.
+/// Whether a line has nothing but a comment after its colon.
 fn has_no_value(line: &str) -> bool {
     let said = line.split(" #").next().unwrap_or_default();
     said.trim_end().ends_with(':')
 }
 
-/// The first line with a space that only looks like one, comments aside.
+/// The first line with non-ASCII whitespace outside comments.
 fn odd_space(text: &str) -> Option<usize> {
     let is_odd = |letter: char| letter.is_whitespace() && !letter.is_ascii();
     let has_odd = |line: &str| line.split('#').next().is_some_and(|said| said.contains(is_odd));

@@ -11,43 +11,44 @@ use vicinal_planner::{MachineProfile, estimate_build_bytes, estimate_file_bytes}
 use vicinal_segment::{HotMemory, MemoryBudget};
 use vicinal_types::{Error, IndexParams, Result, VectorType};
 
-/// The part of all memory that index builds and merges take together.
+/// Index builds and merges together take at most all memory divided by this number.
 const MEMORY_PART: u64 = 4;
 
-/// Collections that may build an index beside the queue at once.
+/// Number of collections that may build an index outside the queue at once.
 const SIDE_BUILDS: usize = 3;
 
 /// Where an index is built.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Lane {
-    /// In turn, on the pool of builds.
+    /// In queue order, on the build pool.
     Queue,
-    /// On threads of its own, because another collection has the queue. One for each shard.
+    /// On separate threads, because another collection occupies the queue. At most one such build
+    /// per shard.
     Side,
 }
 
 /// Memory and disk for index builds and merges that run side by side.
 pub struct WorkBudget {
     limit: u64,
-    /// Guards what is taken of the memory. Rank: a leaf.
+    /// Guards the reserved bytes of memory. Rank: a leaf.
     taken: Mutex<u64>,
     memory: Arc<MemoryBudget>,
     disk: Arc<DiskRoom>,
 }
 
-/// What a job takes, estimated.
+/// The estimated memory and disk usage of a job.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct WorkBytes {
     /// Bytes of memory while it runs.
     pub memory: u64,
     /// Bytes of the files that it writes.
     pub disk: u64,
-    /// Bytes of files that go when these are there.
+    /// Bytes of the files that the new ones replace.
     pub(crate) given_back: u64,
 }
 
 impl WorkBytes {
-    /// What building an index over so many rows takes.
+    /// The estimate for building an index over `rows` rows.
     pub(crate) fn of_index(rows: u64, vector: VectorType, params: &IndexParams) -> Self {
         Self {
             memory: estimate_build_bytes(rows, vector, params),
@@ -62,7 +63,7 @@ impl WorkBytes {
     }
 }
 
-/// A part of the budget, given back with it.
+/// A share of the budget, released when dropped.
 pub struct WorkShare {
     budget: Arc<WorkBudget>,
     bytes: u64,
@@ -93,7 +94,7 @@ pub struct BackgroundOptions {
     pub devices: Option<Arc<Devices>>,
 }
 
-/// The workers of a node, and what they need of the rest of it.
+/// The workers of a node, and the parts of the node that they need.
 pub struct Background {
     flushers: Workers,
     builders: Workers,
@@ -106,19 +107,20 @@ pub struct Background {
     hot_memory: Arc<HotMemory>,
     partial_memory: Arc<HotMemory>,
     budget: Arc<MemoryBudget>,
-    /// Bytes that searches keep busy of the indexes that were chosen of all shards.
+    /// The working set of searches in the chosen indexes of all shards, in bytes.
     index_bytes: AtomicU64,
     machine: ArcSwap<MachineProfile>,
     devices: Option<Arc<Devices>>,
 }
 
 impl Background {
-    /// Starts the options' threads for flushes, those that run index builds on the build
-    /// pool and as many that merge segments there, one that inserts into graphs, and one that builds indexes of scalar columns: they take less than a
-    /// second and do not wait for the others.
+    /// Starts the worker threads. The options give the number for flushes and for index builds, and
+    /// merges get as many as builds. Builds and merges run on the build pool. One thread inserts
+    /// into graphs. Another builds scalar indexes, which take less than a second and should not
+    /// wait for other jobs.
     ///
     /// # Errors
-    /// `Exhausted` if the operating system gives no thread.
+    /// `Exhausted` if the operating system cannot start a thread.
     pub fn new(options: BackgroundOptions) -> Result<Self> {
         let failed = |error: std::io::Error| {
             Error::exhausted("no thread could be started for maintenance").caused_by(error)
@@ -159,8 +161,8 @@ impl Background {
         &self.builders
     }
 
-    /// Where a shard's next build goes, given the lane of those that it has under way. None: it
-    /// asks again later.
+    /// The lane for a shard's next build, given the lane of its current builds. `None` means that
+    /// the shard must ask again later.
     pub(crate) fn lane(&self, under_way: Option<Lane>) -> Option<Lane> {
         match under_way {
             Some(Lane::Side) => None,
@@ -169,7 +171,7 @@ impl Background {
         }
     }
 
-    /// Has a build run, if there is room for it; says whether.
+    /// Starts a build if there is room for it. Returns whether it did.
     pub(crate) fn start_build(
         &self,
         lane: Lane,
@@ -199,8 +201,8 @@ impl Background {
         &self.mergers
     }
 
-    /// The worker that makes what searches go by until there is an index: codes, lists, and
-    /// graphs over segments in memory.
+    /// The worker that builds the interim structures that searches use until there is an index:
+    /// codes, lists, and graphs over segments in memory.
     pub(crate) fn growers(&self) -> &Workers {
         &self.growers
     }
@@ -210,7 +212,7 @@ impl Background {
         &self.scalar_builders
     }
 
-    /// What index builds and merges may take together.
+    /// The budget that index builds and merges share.
     pub fn work(&self) -> &Arc<WorkBudget> {
         &self.work
     }
@@ -220,12 +222,12 @@ impl Background {
         &self.pools
     }
 
-    /// Where copies of indexes lie.
+    /// The memory for copies of indexes.
     pub fn hot_memory(&self) -> &Arc<HotMemory> {
         &self.hot_memory
     }
 
-    /// Where indexes of the rows alone lie that pass usual filters.
+    /// The memory for partial indexes of frequent filters.
     pub fn partial_memory(&self) -> &Arc<HotMemory> {
         &self.partial_memory
     }
@@ -233,7 +235,7 @@ impl Background {
     /// Refuses a job that would not fit, even alone.
     ///
     /// # Errors
-    /// `Exhausted` with the figures of what is too little.
+    /// `Exhausted`, with the figures of the resource that is short.
     pub fn check_job(&self, what: &str, work: WorkBytes) -> Result<()> {
         self.budget.check_job(what, work.memory)?;
         self.disk_room().check_job(what, work.disk, work.given_back)
@@ -244,7 +246,7 @@ impl Background {
         &self.work.disk
     }
 
-    /// The account of memory.
+    /// The memory budget.
     pub fn budget(&self) -> &Arc<MemoryBudget> {
         &self.budget
     }
@@ -254,27 +256,27 @@ impl Background {
         self.budget.room_without(self.hot_memory.used() + self.work.taken())
     }
 
-    /// Bytes that searches keep busy of the indexes of all shards, as of the last count.
+    /// The working set of searches in the indexes of all shards, in bytes, as of the last count.
     pub fn index_bytes(&self) -> u64 {
         self.index_bytes.load(Ordering::Relaxed)
     }
 
-    /// Counts what was chosen since.
+    /// Adds the bytes of an index chosen since the last count.
     pub(crate) fn add_index_bytes(&self, bytes: u64) {
         self.index_bytes.fetch_add(bytes, Ordering::Relaxed);
     }
 
-    /// Takes a new count of these.
+    /// Replaces the index bytes with a new count.
     pub fn set_index_bytes(&self, bytes: u64) {
         self.index_bytes.store(bytes, Ordering::Relaxed);
     }
 
-    /// How fast this machine is, by which indexes are chosen.
+    /// The machine's speed profile, used to choose indexes.
     pub(crate) fn machine(&self) -> Arc<MachineProfile> {
         self.machine.load_full()
     }
 
-    /// Takes what was measured.
+    /// Sets a newly measured profile.
     pub fn set_machine(&self, machine: Arc<MachineProfile>) {
         self.machine.store(machine);
     }
@@ -301,15 +303,15 @@ impl WorkBudget {
         Arc::new(Self { limit, taken, memory, disk })
     }
 
-    /// A share of so many bytes, if there is room. Work that is alone has it whatever
-    /// its part of the memory is, as long as writes would not be refused for it; work that
-    /// takes none never waits for any.
+    /// Reserves a share for a job, if there is room. A job that runs alone may exceed the jobs'
+    /// memory limit, as long as writes would not be refused. A job that needs no memory never waits
+    /// for memory.
     pub fn take(self: &Arc<Self>, work: WorkBytes) -> Option<WorkShare> {
         self.take_within(work, self.limit)
     }
 
-    /// The same for work that must not wait for the others. If it is small, it goes beyond their
-    /// part of the memory, as long as writes would not be refused for it.
+    /// Like `take`, for a job that must not wait for the others. A small job may exceed the jobs'
+    /// memory limit, as long as writes would not be refused.
     pub(crate) fn take_beside(self: &Arc<Self>, work: WorkBytes) -> Option<WorkShare> {
         let is_small = work.memory <= self.limit / (SIDE_BUILDS as u64 + 1);
         self.take_within(work, if is_small { u64::MAX } else { self.limit })
@@ -332,7 +334,7 @@ impl WorkBudget {
         Some(WorkShare { budget: Arc::clone(self), bytes, _disk: disk })
     }
 
-    /// Bytes of memory that work takes or waits with for its turn.
+    /// Bytes of memory reserved by running and queued jobs.
     pub fn taken(&self) -> u64 {
         *self.taken.lock()
     }

@@ -1,4 +1,4 @@
-//! Commands: what goes through the Raft log, from request to apply.
+//! The commands that go through the Raft log, from request to apply.
 
 mod clock;
 mod filter;
@@ -40,7 +40,7 @@ pub struct CheckedRows {
     pub scalars: Vec<(ColumnId, ArrayRef)>,
 }
 
-/// What a command carries besides its rows.
+/// The fields of a command other than its rows.
 #[derive(Clone, Copy, Debug)]
 pub struct Header {
     /// The database.
@@ -70,7 +70,7 @@ impl Header {
     }
 }
 
-/// Writes an insert or upsert, and what guards it.
+/// Encodes an insert or upsert with its guard.
 pub fn encode_rows(header: &Header, kind: Kind, rows: &CheckedRows, guard: Vec<Part>) -> Bytes {
     let mut parts = vec![part(PartKind::Ids, ColumnId(0), &ids_to_array(&rows.ids))];
     push_columns(&mut parts, &rows.vectors, &rows.scalars);
@@ -103,14 +103,14 @@ fn push_columns(
     }
 }
 
-/// Writes a delete, and what guards it.
+/// Encodes a delete with its guard.
 pub fn encode_delete(header: &Header, ids: &Ids, guard: Vec<Part>) -> Bytes {
     let mut parts = vec![part(PartKind::Ids, ColumnId(0), &ids_to_array(ids))];
     parts.extend(guard);
     format::encode(&header.envelope(Kind::Delete, ids.len()), &parts)
 }
 
-/// Writes a catalogue command that a node of a feature level is able to apply.
+/// Encodes a catalogue command that needs the given feature level.
 pub fn encode_text(header: &Header, level: u32, text: String) -> Bytes {
     let part = Part { kind: PartKind::Text, column: ColumnId(0), bytes: text.into() };
     format::encode(&Envelope { level, ..header.envelope(Kind::Catalogue, 0) }, &[part])
@@ -141,9 +141,9 @@ pub(crate) fn decode_ids(parts: &[Part], schema: &Schema) -> Result<Ids, Command
 
 /// The rows of an insert or upsert, sharing the entry's bytes.
 ///
-/// The schema may be newer than the one that the command was checked against:
-/// rows lack columns added since, as all that are older. Scalar columns that were dropped since
-/// are kept: a delete by filter that comes behind in the log may read them.
+/// The schema may be newer than the one that the command was checked against. Like all older rows,
+/// these rows lack the columns added since. Scalar columns dropped since are kept, because a delete
+/// by filter later in the log may read them.
 pub(crate) fn decode_rows(
     envelope: &Envelope,
     parts: &[Part],
@@ -219,7 +219,7 @@ impl<'a> Parts<'a> {
         Ok(VectorPart::new(vectors, norms))
     }
 
-    /// None if the command does not bring the column.
+    /// `None` if the command does not contain the column.
     fn scalars(
         &self,
         column: &Column,

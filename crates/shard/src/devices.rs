@@ -1,8 +1,8 @@
-//! Devices that hold rows: what they have of them, and the batches that run there.
+//! Accelerator devices: the rows that they hold and the batches that run on them.
 //!
-//! Each has a thread that runs one batch after another, and one that gives queries back
-//! which should not wait any more. Another thread copies rows to them. No thread that
-//! searches ever waits for a device. Builds of indexes ask them for what they do faster.
+//! Each device has a thread that runs its batches in turn, and one that hands back queries that
+//! should wait no longer. Another thread copies rows to the devices. Search threads never wait for
+//! a device. Index builds use devices for the steps that are faster there.
 
 mod builds;
 mod lane;
@@ -26,13 +26,13 @@ use vicinal_planner::Line;
 use vicinal_segment::SegmentFile;
 use vicinal_types::{Bitmap, Clock, ColumnId, Error, Result, VectorType, limits};
 
-/// Between two looks at which rows should be on a device.
+/// Pause between two checks of which rows should be on a device.
 const ROUND: Duration = Duration::from_millis(250);
 
-/// Queries that are tried when rows are on a device: one, and as many as make a batch.
+/// Queries in the trial batch that is timed after rows are loaded. A single query is timed, too.
 const TRIED_QUERIES: usize = 64;
 
-/// Closing waits so long for a batch that runs; a device that hangs is left alone.
+/// How long closing waits for a running batch. A device that hangs is abandoned.
 const CLOSE_MAX: Duration = Duration::from_secs(5);
 
 /// How searches share devices.
@@ -40,31 +40,31 @@ const CLOSE_MAX: Duration = Duration::from_secs(5);
 pub struct DeviceOptions {
     /// How long the first query of a batch waits for others over the same rows.
     pub gather: Duration,
-    /// Queries of a batch, as long as no single request has more.
+    /// Maximum queries per batch, unless a single request has more.
     pub batch_queries_max: usize,
-    /// Queries that wait for one device; the CPU searches for others.
+    /// Maximum queries waiting for one device. Further queries run on the CPU.
     pub queries_waiting_max: usize,
 }
 
 /// A device and its queue.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeviceFigures {
-    /// What it is and holds.
+    /// The device's description and contents.
     pub state: DeviceState,
-    /// Queries that wait for it.
+    /// Queries waiting for the device.
     pub queries_waiting: u64,
 }
 
-/// Where and when a device would be done.
+/// The device that could run a search, and when it would finish.
 #[derive(Clone, Debug)]
 pub struct Offer {
     /// The number of the device.
     pub lane: usize,
     /// The predicted time by the number of queries.
     pub pace: Line,
-    /// What it would look through; none: all rows.
+    /// The lists that the device would probe. `None` means all rows.
     pub probes: Option<Probes>,
-    /// From now on.
+    /// Predicted time from now until the search finishes.
     pub nanos: f64,
 }
 
@@ -72,14 +72,14 @@ pub struct Offer {
 pub struct Devices {
     accelerator: Arc<dyn Accelerator>,
     clock: Arc<dyn Clock>,
-    /// What searches wait for that the CPU does.
+    /// Admission control for searches on the CPU.
     admission: Admission,
     /// One for each device.
     lanes: Vec<Lane>,
     residence: Residence,
-    /// Whether one has kept a build waiting for too long: none is asked for more of that.
+    /// Whether a device has kept a build waiting too long. If so, builds no longer use any device.
     hangs: AtomicBool,
-    /// Guards whether to end. Rank: a leaf.
+    /// Guards the stop flag. Rank: a leaf.
     is_stopping: Mutex<bool>,
     stopped: Condvar,
     threads: Mutex<Vec<JoinHandle<()>>>,
@@ -99,7 +99,7 @@ impl Devices {
     /// Starts the threads.
     ///
     /// # Errors
-    /// `Exhausted` if the operating system gives no thread.
+    /// `Exhausted` if the operating system cannot start a thread.
     pub fn start(
         accelerator: Arc<dyn Accelerator>,
         options: DeviceOptions,
@@ -142,7 +142,7 @@ impl Devices {
         Ok(())
     }
 
-    /// Gives back what waits and ends the threads, but for one whose device hangs.
+    /// Hands back the waiting jobs and ends the threads, except a thread whose device hangs.
     pub fn stop(&self) {
         *self.is_stopping.lock() = true;
         self.stopped.notify_all();
@@ -160,12 +160,12 @@ impl Devices {
         }
     }
 
-    /// How many there are.
+    /// The number of devices.
     pub fn count(&self) -> usize {
         self.lanes.len()
     }
 
-    /// What they are, hold and have waiting.
+    /// The state and queue length of each device.
     pub fn figures(&self) -> Vec<DeviceFigures> {
         let states = self.accelerator.devices().into_iter();
         let waiting = self.lanes.iter().map(|lane| lane.queries_waiting() as u64);
@@ -173,19 +173,20 @@ impl Devices {
         figures.map(|(state, queries_waiting)| DeviceFigures { state, queries_waiting }).collect()
     }
 
-    /// Whether rows of a type can be searched for so many neighbours.
+    /// Whether the devices can search this vector type for `k` neighbours.
     pub fn takes(&self, vector: VectorType, k: usize) -> bool {
         self.accelerator.takes(vector, k)
     }
 
-    /// What searches that wait for the CPU or run there are predicted to take.
+    /// Predicted time of the searches that wait for the CPU or run on it.
     pub fn cpu_nanos(&self) -> f64 {
         self.admission.stats().nanos as f64
     }
 
-    /// When a device would be done with so many queries over a column that would take the
-    /// CPU so long, by the lists that the CPU would probe or over all rows; none if no device
-    /// has these. They are copied to one in the background, if that is asked often enough.
+    /// Predicts when a device would finish `queries` queries over a column, which would take the
+    /// CPU `cpu_nanos`. The device searches the lists that the CPU would probe, or all rows.
+    /// Returns `None` if no device holds the rows. Rows that are requested often enough are copied
+    /// to a device in the background.
     pub fn offer(
         &self,
         place: (&Arc<SegmentFile>, ColumnId),
@@ -202,7 +203,7 @@ impl Devices {
         Some(Offer { lane, pace, probes, nanos })
     }
 
-    /// Has a device do a job; gives it back at once if too many wait.
+    /// Queues a job on a device. Hands it back at once if the queue is full.
     pub fn push(&self, lane: usize, job: Job) {
         self.lanes[lane].push(job);
     }
@@ -224,7 +225,7 @@ impl Devices {
                     }
                 }
                 Err(error) => {
-                    // Rows may have been given up for others meanwhile.
+                    // The rows may have been evicted for others meanwhile.
                     if error != AcceleratorError::NotResident {
                         metrics::counter!("vicinal_gpu_failures_total").increment(1);
                         tracing::error!(%error, "the CPU searches instead");
@@ -256,7 +257,7 @@ impl Devices {
         Ok(found)
     }
 
-    /// Copies rows to devices and gives them up, round by round.
+    /// Copies rows to devices and evicts them, in rounds.
     fn load(&self) {
         let mut is_stopping = self.is_stopping.lock();
         while !*is_stopping {
@@ -289,7 +290,7 @@ impl Devices {
         }
     }
 
-    /// Copies lists beside rows, as far as there is room.
+    /// Copies index lists to the devices that hold their rows, while there is room.
     fn round_of_lists(&self) {
         while !*self.is_stopping.lock() {
             let Some((key, rows, index)) = self.residence.next_lists() else { return };
@@ -300,8 +301,8 @@ impl Devices {
         }
     }
 
-    /// Copies rows to a device and searches them there, which has the kernels for them
-    /// compiled before anybody waits, and says what a batch takes.
+    /// Copies rows to a device and runs trial searches. This compiles the kernels before a request
+    /// needs them, and measures the time of a batch.
     fn hold(&self, rows: &Vectors) -> Result<Held, AcceleratorError> {
         self.accelerator.load(rows)?;
         let lane = self.accelerator.home(rows).ok_or(AcceleratorError::NotResident)?;
@@ -319,7 +320,7 @@ impl Devices {
         Ok(Held { rows: rows.clone(), lane, pace, lists: None })
     }
 
-    /// What a search takes the second time.
+    /// Runs a search twice and returns the time of the second run.
     fn timed(
         &self,
         search: impl Fn() -> Result<(), AcceleratorError>,
@@ -331,7 +332,7 @@ impl Devices {
     }
 }
 
-/// Makes an error of a panic: drivers' libraries may lack a call.
+/// Turns a panic into an error, because a driver's library may lack a function.
 fn guarded<T, E: From<AcceleratorError>>(work: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|_| {
         let (device, reason) = ("of the node".to_owned(), "its driver panicked".to_owned());

@@ -1,14 +1,14 @@
-//! How much room the data directory's disk has, and who gives way before it is full.
+//! Tracks free space on the data directory's disk, and holds back work before it fills.
 //!
-//! Rows and deletions in memory are files to come, so their bytes count as taken: else they could
-//! not be sealed on a full disk, and the log could not forget them. Beside these there are three
-//! marks, all from `disk_reserve_bytes`:
+//! Rows and deletions in memory will become files, so their bytes count as used. Otherwise they
+//! could not be sealed on a full disk, and the log could not drop them. There are also three marks,
+//! all derived from `disk_reserve_bytes`:
 //! * From twice the reserve on writes wait, the less is free the longer.
 //! * Below the reserve writes are refused, and what is in memory is sealed early.
 //! * Files that are made in the background, by merges and index builds, leave half of it. Merges
 //!   that give back more than they write leave an eighth.
 //!
-//! What is left then is the log's: while it cannot be written, every write waits.
+//! The remaining space is for the log. While the log cannot be written, every write waits.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use vicinal_segment::delay;
 use vicinal_storage::Disk;
 use vicinal_types::{Error, Result};
 
-/// When a write that the disk has no room for may succeed: merges take about so long.
+/// Retry delay for a write refused for lack of disk space. A merge takes about this long.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 
 /// The room on a disk.
@@ -26,7 +26,7 @@ pub struct DiskRoom {
     disk: Arc<dyn Disk>,
     directory: PathBuf,
     reserve: u64,
-    /// Free bytes as of the last look.
+    /// Free bytes as of the last check.
     available: AtomicU64,
     /// Bytes of files that are being made.
     promised: AtomicU64,
@@ -54,7 +54,7 @@ impl DiskRoom {
         Arc::new(room)
     }
 
-    /// Asks the disk anew. One that cannot say what is free is not refused for that.
+    /// Refreshes the free space. A disk that cannot report it is not treated as full.
     pub fn look(&self) {
         if let Ok(bytes) = self.disk.available_bytes(&self.directory) {
             self.available.store(bytes, Ordering::Relaxed);
@@ -66,19 +66,19 @@ impl DiskRoom {
         }
     }
 
-    /// Takes a new count of the bytes of rows and deletions in memory.
+    /// Updates the byte count of rows and deletions in memory.
     pub fn set_unsealed(&self, bytes: u64) {
         self.unsealed.store(bytes, Ordering::Relaxed);
     }
 
-    /// What must be free for writes.
+    /// Bytes that must be free for writes to be accepted.
     fn needed(&self) -> u64 {
         let unsealed = if self.reserve == 0 { 0 } else { self.unsealed.load(Ordering::Relaxed) };
         self.reserve.saturating_add(unsealed)
     }
 
-    /// Refuses what adds data while the disk is nearly full; reads go on, and so does what
-    /// makes room.
+    /// Refuses requests that add data while the disk is nearly full. Reads and requests that free
+    /// space continue.
     ///
     /// # Errors
     /// `Exhausted` with the figures.
@@ -94,16 +94,16 @@ impl DiskRoom {
         .retry_after(RETRY_AFTER))
     }
 
-    /// What a write should wait for: nothing while twice the reserve is free.
+    /// How long to delay a write. Zero while twice the reserve is free.
     pub fn write_delay(&self) -> Duration {
         let available = self.available.load(Ordering::Relaxed);
         let from = self.needed().saturating_add(self.reserve);
         delay(from.saturating_sub(available), self.reserve)
     }
 
-    /// Room for a file of so many bytes that gives back so many, if there is. While it is
-    /// written it counts twice, as promised and as no longer free: others wait rather than fill
-    /// the disk.
+    /// Reserves room, if available, for a file of `bytes` that will free `given_back` bytes. While
+    /// the file is written it counts twice, as promised and as no longer free. So other jobs wait
+    /// instead of filling the disk.
     pub fn take(self: &Arc<Self>, bytes: u64, given_back: u64) -> Option<DiskShare> {
         let room = self.room(bytes, given_back);
         let fits = |all: &u64| bytes == 0 || *all <= room;
@@ -127,8 +127,8 @@ impl DiskRoom {
         )))
     }
 
-    /// Refuses to begin a file of rows in memory that has no room: a part of it would take the
-    /// last bytes, which are the log's.
+    /// Refuses a flush whose file would not fit. A partial file would use up the last bytes, which
+    /// the log needs.
     ///
     /// # Errors
     /// `Exhausted` with the figures.
@@ -143,7 +143,7 @@ impl DiskRoom {
         )))
     }
 
-    /// Whether a file of so many bytes has room, if no others are made. Nothing always has.
+    /// Whether a file of `bytes` fits if no other files are written. Zero bytes always fit.
     pub fn has_room(&self, bytes: u64, given_back: u64) -> bool {
         bytes <= self.room(bytes, given_back)
     }
@@ -161,7 +161,7 @@ impl DiskRoom {
 
 impl Drop for DiskShare {
     fn drop(&mut self) {
-        // The file is there by now, most likely, and the next look is still to come.
+        // The file most likely exists by now, but the free space has not been refreshed yet.
         let less = |available: u64| match available {
             u64::MAX => None,
             bytes => Some(bytes.saturating_sub(self.bytes)),
@@ -183,7 +183,7 @@ mod tests {
     use super::*;
     use vicinal_storage::SimDisk;
 
-    /// A disk with so many bytes free, of which 1,000 are the reserve.
+    /// A disk with `free` free bytes, of which 1,000 are the reserve.
     fn room(free: u64) -> (SimDisk, Arc<DiskRoom>) {
         let disk = SimDisk::new(1);
         disk.create_dir_all("data".as_ref()).expect("an empty disk");

@@ -1,4 +1,4 @@
-//! Documents: what is stored as JSON, and read by programs of other versions too.
+//! Documents: data stored as JSON, which other versions of the program read too.
 //!
 //! These are the catalogue and the manifests of shards and of snapshots. A later version may
 //! add to them in two ways:
@@ -16,7 +16,7 @@ use vicinal_types::{Error, Result};
 /// The version of the documents that this program writes, and the highest that it reads.
 pub const VERSION: u32 = 1;
 
-/// The features that this program has, of those that documents may need.
+/// The document features that this program supports.
 const FEATURES: [Feature; 2] = [ACCESS, VECTOR_OPTIONS];
 
 /// An older program would ignore them and serve everybody.
@@ -36,10 +36,10 @@ pub struct Feature {
 /// Fields that this program does not know, by their names.
 pub type Later = BTreeMap<String, serde_json::Value>;
 
-/// What is read of a document before everything else.
+/// The fields that are read before the rest of a document.
 #[derive(Deserialize)]
 struct Head {
-    /// Documents inside of others have none.
+    /// Nested documents have no version.
     #[serde(default)]
     version: u32,
     #[serde(default)]
@@ -48,7 +48,7 @@ struct Head {
 
 #[derive(Deserialize)]
 struct Need {
-    /// In words.
+    /// The feature's name, in plain words.
     feature: String,
     /// The first version of Vicinal that has it.
     since: String,
@@ -73,7 +73,7 @@ pub fn encode_document(document: &impl Serialize, needs: impl Iterator<Item = Fe
 /// Reads a document; `name` is for errors: `the catalogue in data/groups/0`.
 ///
 /// # Errors
-/// `Corrupt` for what no program writes, `Invalid` for what a later one wrote.
+/// `Corrupt` if the document is malformed, `Invalid` if a later version wrote it.
 pub fn decode<T: DeserializeOwned>(name: &str, bytes: &[u8]) -> Result<T> {
     check_document(name, bytes)?;
     serde_json::from_slice(bytes).map_err(|error| unreadable(name, error))
@@ -82,7 +82,7 @@ pub fn decode<T: DeserializeOwned>(name: &str, bytes: &[u8]) -> Result<T> {
 /// Checks that this program can read a document, whatever else is in it.
 ///
 /// # Errors
-/// `Invalid` naming the version that can, `Corrupt` if it is no document at all.
+/// `Invalid`, naming the version that can read it. `Corrupt` if the bytes are not a document.
 pub fn check_document(name: &str, bytes: &[u8]) -> Result<()> {
     let head: Head = serde_json::from_slice(bytes).map_err(|error| unreadable(name, error))?;
     let missing =
@@ -111,7 +111,7 @@ fn unreadable(name: &str, error: serde_json::Error) -> Error {
     Error::corrupt(format!("{name} cannot be read")).caused_by(error)
 }
 
-/// Whether a number says nothing: documents leave it out, as those of version 0.1.0 do.
+/// Whether a number is zero. Documents then omit the field, as those of version 0.1.0 do.
 pub fn is_zero(number: &u64) -> bool {
     *number == 0
 }

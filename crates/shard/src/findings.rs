@@ -13,24 +13,24 @@ pub struct VerifiedFile {
     pub path: PathBuf,
     /// What it is.
     pub kind: FileRole,
-    /// Its bytes; none if it cannot be opened.
+    /// The file's size, or `None` if it cannot be opened.
     pub bytes: Option<u64>,
     /// What is wrong with it.
     pub problem: Option<String>,
-    /// What is worth knowing, though nothing is wrong.
+    /// A remark that is not a problem.
     pub note: Option<String>,
 }
 
-/// What a file of a data directory holds.
+/// The role of a file in a data directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FileRole {
-    /// Whose directory it is.
+    /// The identity of the directory's owner.
     Identity,
     /// How fast the machine is.
     Machine,
     /// Writes that no segment holds yet.
     Log,
-    /// What is in force of a group.
+    /// The current durable state of a group.
     Manifest,
     /// The rows of a segment.
     Rows,
@@ -44,12 +44,12 @@ pub enum FileRole {
     Requests,
     /// A file of a restore that the next start completes.
     Staged,
-    /// What nobody names: a crash left it, the next start removes it.
+    /// An unreferenced file left by a crash. The next start removes it.
     Leftover,
 }
 
 impl FileRole {
-    /// The word for it.
+    /// The role's name.
     pub fn name(self) -> &'static str {
         match self {
             Self::Identity => "identity",
@@ -72,8 +72,8 @@ pub fn unlisted(directory: &Path, error: &std::io::Error) -> Error {
     Error::unavailable(format!("{} cannot be read: {error}", directory.display()))
 }
 
-/// Shows each command that the log holds behind a position; says if some are in
-/// neither.
+/// Calls `command` for each command in the log after a position. Fails if some entries are neither
+/// in the files nor in the log.
 pub fn check_log_tail(
     log: &LogInspection,
     group: GroupId,
@@ -89,7 +89,7 @@ pub fn check_log_tail(
     }
     for entry in log.entries_after(group, applied.index) {
         let entry = entry.map_err(|error| error.to_string())?;
-        // The others are raft's own.
+        // Other entries are raft's own.
         if entry.kind == 0 && !entry.data.is_empty() {
             let index = entry.index;
             command(&entry)
@@ -119,13 +119,13 @@ pub struct Findings {
 }
 
 impl Findings {
-    /// Enters a file.
+    /// Adds a file to the report.
     pub fn file(&mut self, path: PathBuf, kind: FileRole, problem: Option<String>) {
         let bytes = self.disk.open(&path).and_then(|file| file.bytes_len()).ok();
         self.files.push(VerifiedFile { path, kind, bytes, problem, note: None });
     }
 
-    /// Adds to what is wrong with a file, which may not be there.
+    /// Adds a problem to a file's entry. The file may be missing.
     pub fn problem(&mut self, path: &Path, kind: FileRole, problem: String) {
         match self.files.iter_mut().find(|file| file.path == path) {
             Some(VerifiedFile { problem: Some(text), .. }) => {
@@ -150,7 +150,8 @@ impl Findings {
         self.disk.list(dir).map_err(|error| unlisted(dir, &error))
     }
 
-    /// Enters the manifests of a directory; the newest with its body, if it is good.
+    /// Adds a directory's manifests to the report. Returns the newest with its body, if it is
+    /// intact.
     pub fn manifests(&mut self, dir: &Path) -> Result<Option<(PathBuf, Vec<u8>)>> {
         if self.names(dir)?.is_empty() {
             return Ok(None);
@@ -164,13 +165,13 @@ impl Findings {
         Ok(newest.and_then(|manifest| Some((manifest.path, manifest.body.ok()?))))
     }
 
-    /// Whether a manifest says what a directory holds.
+    /// Whether a directory has a manifest.
     pub fn has_manifest(&self, dir: &Path) -> Result<bool> {
         let names = self.names(dir)?;
         Ok(names.iter().any(|name| name.starts_with("MANIFEST-") && !name.ends_with(".tmp")))
     }
 
-    /// Directories below `dir` that nobody knows.
+    /// Reports the files of unknown directories below `dir` as leftovers.
     pub fn strays(&mut self, dir: &Path, is_known: impl Fn(&str) -> bool) -> Result<()> {
         for name in self.names(dir)? {
             if !is_known(&name) {

@@ -33,15 +33,15 @@ use vicinal_types::{
 };
 use write::State;
 
-/// Segments waiting for their files above which writes are refused: a disk that
-/// is slower than the writers must not fill the memory.
+/// Writes are refused when this many segments wait for their files. Otherwise a disk that is slower
+/// than the writers would fill the memory.
 const FROZEN_SEGMENTS_MAX: usize = 8;
 
 /// Segments that may wait for their files before writes are slowed down.
 const FROZEN_SEGMENTS_EASY: usize = 2;
 
-/// What writes wait for each time the number of waiting segments doubles it: the
-/// last step before refusal is 3.2 s, in which any disk writes a segment.
+/// The base write delay, doubled for each additional waiting segment. The last step before refusal
+/// is 3.2 s, in which any disk writes a segment.
 const WRITE_DELAY: Duration = Duration::from_millis(50);
 
 const _: () = assert!(FROZEN_SEGMENTS_EASY < FROZEN_SEGMENTS_MAX, "slow down before refusing");
@@ -50,13 +50,13 @@ const _: () = assert!(FROZEN_SEGMENTS_EASY < FROZEN_SEGMENTS_MAX, "slow down bef
 /// whole file or takes minutes of CPU.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
 
-/// What of a collection's declaration may change while it lives.
+/// The parts of a collection's declaration that can change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// At least as new as that of any write that is applied, see
     /// `Catalogue::reconcile`.
     pub schema: Arc<Schema>,
-    /// Scalar columns that the schema had.
+    /// Scalar columns that were dropped from the schema.
     pub dropped: Vec<Column>,
     /// When segments are sealed and merged.
     pub segments: SegmentLimits,
@@ -65,8 +65,8 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// The scalar columns that there are, each with its type, and those that were and may be
-    /// large in a file: with a default of some length, which older rows have.
+    /// The current scalar columns with their types, plus dropped columns with a string or array
+    /// default. Older rows get that default, which can make a dropped column large in a file.
     fn scalars(&self) -> impl Iterator<Item = (&Column, ScalarType)> {
         let dropped =
             self.dropped.iter().filter_map(|column| match (column.kind, &column.default) {
@@ -90,7 +90,7 @@ pub struct ShardLog {
     pub is_purged: Box<dyn Fn(LogPosition) -> bool + Send + Sync>,
 }
 
-/// What a shard is made of from the start.
+/// The options for opening a shard.
 pub struct ShardOptions {
     /// The shard's Raft group.
     pub group: GroupId,
@@ -121,9 +121,9 @@ pub struct Shard {
     clock: Arc<dyn Clock>,
     background: Weak<Background>,
     log: ShardLog,
-    /// Held while what is sealed changes, rank 0: by a flush from what it takes
-    /// of the state to what it puts back, by a merge while it puts its segment in
-    /// place of others. A flush's tombstones are of the segments that it saw.
+    /// Held while the set of sealed segments changes, rank 0. A flush holds it from reading the
+    /// state until it updates the state, because its tombstones refer to the segments that it saw.
+    /// A merge holds it while it swaps in its segment.
     sealing: Mutex<()>,
     /// Guards the manifest and its file, rank 1: held while a manifest is
     /// written, never while the state is locked.
@@ -131,25 +131,25 @@ pub struct Shard {
     /// Guards segments and id maps, rank 2: never held across IO.
     state: RwLock<State>,
     view: ArcSwap<View>,
-    /// Those of the state.
+    /// The deletion counter, shared with the state.
     deletions: Deletions,
-    /// The last applied command's place in the order of times.
+    /// The ordering timestamp of the last applied command.
     applied_micros: AtomicU64,
     /// A flush of this shard is queued or runs; there is one at a time.
     is_flushing: AtomicBool,
-    /// Whether a job that copies indexes is on its way.
+    /// Whether a job that copies indexes is queued or running.
     is_copying: AtomicBool,
     /// Queries that users asked lately.
     recorded: recall::Recorded,
-    /// When they are asked again.
+    /// Schedules the reruns of recorded queries.
     learning: recall::Learning,
-    /// Queries and writes, by what they ask for.
+    /// Counts of queries and writes, by kind.
     counted: indexes::Counted,
     /// Whether indexes are being chosen anew.
     choosing: indexes::Choosing,
-    /// Whether a job that inserts rows into graphs is on its way.
+    /// Whether a job that inserts rows into graphs is queued or running.
     is_growing: AtomicBool,
-    /// The growing segment at the last look. Rank: a leaf.
+    /// The growing segment as of the last check. Rank: a leaf.
     seen_growing: Mutex<indexes::Seen>,
     /// When and why the last flush failed; cleared by one that succeeds. Rank: a leaf.
     flush_failure: Mutex<Option<(Instant, String)>>,
@@ -158,19 +158,19 @@ pub struct Shard {
     /// Merges that are queued or run, and files that merges replaced. Ranks: leaves.
     merges: Mutex<merge::Merges>,
     retired: Mutex<Vec<files::Retired>>,
-    /// Segments whose scalar indexes are. Rank: a leaf.
+    /// Segments whose scalar indexes are queued or being built. Rank: a leaf.
     scalar_builds: Mutex<indexes::ScalarBuilds>,
     /// Set when the shard is dropped or the node stops: builds end early.
     cancel: Cancel,
 }
 
 impl Shard {
-    /// What searches see now.
+    /// The current view for searches.
     pub fn view(&self) -> Arc<View> {
         self.view.load_full()
     }
 
-    /// The last applied command's place in the order of times.
+    /// The ordering timestamp of the last applied command.
     pub fn applied_micros(&self) -> u64 {
         self.applied_micros.load(Ordering::Acquire)
     }
@@ -195,12 +195,12 @@ impl Shard {
         self.settings.store(Arc::new(settings));
     }
 
-    /// Ends builds early; the shard goes away.
+    /// Cancels builds because the shard is closing.
     pub fn stop(&self) {
         self.cancel.cancel();
     }
 
-    /// Why writes cannot be taken now, if so.
+    /// Checks that the shard can accept writes now.
     ///
     /// # Errors
     /// `Corrupt` when a segment is damaged, `Exhausted` when segments wait for
@@ -225,8 +225,8 @@ impl Shard {
         .retry_after(Duration::from_secs(1)))
     }
 
-    /// How long a write should wait: nothing while few segments wait for their
-    /// files, then twice as long for each more, up to where writes are refused.
+    /// How long to delay a write. Zero while few segments wait for their files. Each further
+    /// segment doubles the delay, until writes are refused.
     pub fn write_delay(&self) -> Duration {
         let frozen = self.view.load().frozen_count();
         let beyond = frozen.min(FROZEN_SEGMENTS_MAX).saturating_sub(FROZEN_SEGMENTS_EASY);
@@ -251,7 +251,7 @@ impl Shard {
         self.has_frozen()
     }
 
-    /// Freezes what is growing now, whatever its size.
+    /// Freezes the growing segment now, whatever its size.
     pub fn freeze(&self) {
         let mut state = self.state.write();
         if state.first_change.is_some() {
@@ -260,8 +260,8 @@ impl Shard {
         }
     }
 
-    /// Whether frozen segments get their files. Not while one is damaged: what deleted rows
-    /// of it must stay in the log, for when it is whole again.
+    /// Whether frozen segments may be flushed. They may not while a segment is damaged: the
+    /// commands that deleted its rows must stay in the log until it is repaired.
     pub fn is_flushed(&self) -> bool {
         self.view.load().damaged.is_empty()
     }
@@ -271,8 +271,8 @@ impl Shard {
         self.view.load().frozen_count() > 0
     }
 
-    /// Forgets an earlier failure: the next flush is tried at once, and if it
-    /// fails, that is news.
+    /// Forgets an earlier failure, so the next flush is tried at once and any failure seen
+    /// afterwards is new.
     pub fn forget_flush_failure(&self) {
         *self.flush_failure.lock() = None;
     }
@@ -294,8 +294,8 @@ impl Shard {
         self.view.load().growing().map(|growing| growing.bytes() as u64).sum()
     }
 
-    /// Bytes that the next flushes write: of rows that no file has but the log, and of deletions
-    /// and request ids, whose files are written anew.
+    /// Bytes that the next flushes will write: rows that are only in the log, plus deletions and
+    /// request ids, whose files are rewritten.
     pub fn unsealed_bytes(&self) -> u64 {
         let history = self.state.read().history_bytes() as u64;
         let of_segment = |segment: &SegmentView| match segment {

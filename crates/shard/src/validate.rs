@@ -1,5 +1,4 @@
-//! Writes at the door: checked against the schema before they are proposed, so
-//! that applying them cannot fail.
+//! Checks writes against the schema before they are proposed, so that applying them cannot fail.
 
 use crate::command::{CheckedRows, CheckedUpdate};
 use crate::write::{Selection, Update};
@@ -82,7 +81,7 @@ fn encode_vectors(
     vectors::encode_with_nulls(name, kind, nulls, input)
 }
 
-/// What rows have in a column that they leave out.
+/// The values of a column that the write leaves out.
 fn defaults(column: &Column, scalar: ScalarType, rows: usize) -> Result<ArrayRef> {
     let default = column.default.as_ref();
     let one = columns::constant(scalar, default, 1);
@@ -96,7 +95,7 @@ fn defaults(column: &Column, scalar: ScalarType, rows: usize) -> Result<ArrayRef
     Ok(columns::constant(scalar, default, rows))
 }
 
-/// Checks what an update sets and brings it into stored form.
+/// Checks an update's new values and converts them to stored form.
 ///
 /// # Errors
 /// `Invalid` naming column, row and limit.
@@ -132,9 +131,9 @@ pub fn update(schema: &Schema, update: &Update) -> Result<CheckedUpdate> {
     Ok(CheckedUpdate { rows_max, vectors, scalars, copied_bytes })
 }
 
-/// Bytes that an update writes for each row, as far as they are known before it is: its
-/// vectors, defaults that rows may have yet to get, and the one value of all rows that a
-/// filter selects.
+/// Bytes that an update writes per row, as far as known before it is applied. This counts vectors,
+/// defaults that rows may still lack, and the single value that an update by filter gives to all
+/// rows.
 fn updated_row_bytes(schema: &Schema, update: &Update) -> usize {
     let of_vectors: usize = schema.vectors().map(|(_, kind)| kind.row_bytes()).sum();
     let is_by_filter = matches!(update.rows, Selection::Where(_));
@@ -265,7 +264,7 @@ fn check_scalars(
     }
 }
 
-/// What is wrong with a value.
+/// Why a value is invalid.
 enum Wrong {
     NotFinite,
     Bytes(usize),
@@ -273,7 +272,7 @@ enum Wrong {
 }
 
 impl Wrong {
-    /// Says it of the value at a place.
+    /// The message for the value at a given position.
     fn of(&self, place: &str, at: usize) -> String {
         match self {
             Self::NotFinite => format!("holds NaN or an infinity in {place} {at}"),
@@ -286,7 +285,7 @@ impl Wrong {
     }
 }
 
-/// The first value that is wrong, and what is.
+/// Finds the first invalid value and the reason.
 fn check_values(scalar: ScalarType, array: &ArrayRef) -> Result<(), (usize, Wrong)> {
     let not_finite = |row: Option<usize>| row.map_or(Ok(()), |row| Err((row, Wrong::NotFinite)));
     match scalar {

@@ -11,28 +11,26 @@ pub enum Write {
     Insert(RowBatch),
     /// Adds rows, replacing those of the same id.
     Upsert(RowBatch),
-    /// The same, as far as a condition lets; rows that it does not are left out and named
-    /// in the outcome.
+    /// Upserts the rows that meet a condition. The others are left out and named in the outcome.
     UpsertIf(RowBatch, UpsertCondition),
     /// Deletes rows by id.
     Delete(Ids),
     /// Deletes the rows that pass a filter when the write is applied.
     DeleteWhere(RowFilter),
-    /// Sets columns of rows that are there.
+    /// Sets columns of existing rows.
     Update(Update),
 }
 
 /// Which rows of an upsert are written.
 #[derive(Clone, Debug)]
 pub struct UpsertCondition {
-    /// What the row that is there must pass, as it is when the write is applied; none:
-    /// any does.
+    /// A filter that the existing row must pass when the write is applied. `None` accepts any row.
     pub filter: Option<RowFilter>,
-    /// What becomes of rows whose ids have none.
+    /// How to treat rows whose ids do not exist yet.
     pub missing: Missing,
 }
 
-/// What an upsert does with a row whose id has none yet.
+/// How an upsert treats a row whose id does not exist yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Missing {
     /// It is added.
@@ -41,7 +39,7 @@ pub enum Missing {
     LeaveOut,
 }
 
-/// New values of some columns; rows keep what is not given.
+/// New values for some columns. The other columns keep their values.
 #[derive(Clone, Debug)]
 pub struct Update {
     /// The rows.
@@ -58,27 +56,28 @@ pub struct Update {
 /// Rows to be changed.
 #[derive(Clone, Debug)]
 pub enum Selection {
-    /// Those of the ids; columns have a value for each.
+    /// The rows with these ids. Each column has one value per id.
     Ids(Ids),
-    /// Those of the ids that pass when the write is applied; columns have a value for
-    /// each id.
+    /// The rows with these ids that pass the filter when the write is applied. Each column has one
+    /// value per id.
     IdsIf(Ids, RowFilter),
-    /// Those that pass when the write is applied; columns have one value for all.
+    /// The rows that pass the filter when the write is applied. Each column has one value for all
+    /// rows.
     Where(RowFilter),
 }
 
-/// What a write did.
+/// The result of a write.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct WriteOutcome {
     /// Rows that are new.
     pub inserted: u64,
     /// Rows that replaced one of the same id, or were updated.
     pub replaced: u64,
-    /// Rows that are gone.
+    /// Rows that were deleted.
     pub deleted: u64,
-    /// Places in the batch of rows that were left out: an insert's whose ids exist, an
-    /// update's whose ids do not, and those that did not pass a condition.
+    /// Batch positions of the rows that were left out: existing ids in an insert, missing ids in an
+    /// update, and rows that failed a condition.
     pub left_out: Vec<u32>,
-    /// Where the write stands in the history of each shard it touched.
+    /// The write's position in the history of each shard it touched.
     pub positions: Vec<(ShardId, u64)>,
 }

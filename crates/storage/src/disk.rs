@@ -1,7 +1,7 @@
-//! The seam to the file system: [`Disk`], the real one, with or without maps, and the
-//! simulated one.
+//! The file system abstraction [`Disk`], with real implementations (mapped or not) and a simulated
+//! one.
 //!
-//! What a crash leaves behind, and what callers may therefore rely on:
+//! Callers may rely on the following after a crash:
 //! * bytes of a file are durable once [`DiskFile::sync`] returned;
 //! * names (creation, rename, removal) are durable once [`Disk::sync_dir`] of
 //!   their directory returned;
@@ -39,7 +39,7 @@ use std::path::{Path, PathBuf};
 use thiserror::Error;
 use vicinal_types::{Error, ErrorKind};
 
-/// A file system, as thin as the formats of this crate need it.
+/// The minimal file system interface that this crate's formats need.
 ///
 /// Every implementation passes [`check_disk`].
 pub trait Disk: Send + Sync + fmt::Debug {
@@ -47,7 +47,7 @@ pub trait Disk: Send + Sync + fmt::Debug {
     /// The name is durable after [`Disk::sync_dir`] of its directory.
     fn create_new(&self, path: &Path) -> io::Result<Box<dyn DiskFile>>;
 
-    /// Creates a file that takes so many bytes of the disk, whatever they are.
+    /// Creates a file that occupies `bytes` of disk space. Its contents are unspecified.
     fn create_allocated(&self, path: &Path, bytes: u64) -> io::Result<()> {
         let mut file = self.create_new(path)?;
         let block = [0; 64 * 1024];
@@ -60,8 +60,8 @@ pub trait Disk: Send + Sync + fmt::Debug {
         Ok(())
     }
 
-    /// Keeps room for when the disk is full, where this disk does that; to be asked now and
-    /// then while there is some.
+    /// Reserves space for when the disk is full, if this disk supports that. Call it periodically
+    /// while space is available.
     fn keep_room(&self) -> io::Result<()> {
         Ok(())
     }
@@ -69,12 +69,12 @@ pub trait Disk: Send + Sync + fmt::Debug {
     /// Opens an existing file for reading and appending; fails with `NotFound`.
     fn open(&self, path: &Path) -> io::Result<Box<dyn DiskFile>>;
 
-    /// Gives the whole file, read-only, mapped or read, starting on a page boundary. Whoever
-    /// maps a file promises not to change or truncate it while the bytes live.
+    /// Returns the whole file, read-only and page-aligned, either mapped or read. The caller must
+    /// not change or truncate the file while the bytes live.
     fn map(&self, path: &Path) -> io::Result<Bytes>;
 
-    /// Memory that files given by [`Disk::map`] take as long as their bytes live: none
-    /// where they are maps, whose pages the system takes back when it needs them.
+    /// Memory held by the live results of [`Disk::map`]. Zero for real maps, whose pages the system
+    /// can reclaim.
     fn held_bytes(&self) -> u64 {
         0
     }
@@ -84,7 +84,7 @@ pub trait Disk: Send + Sync + fmt::Debug {
         false
     }
 
-    /// Gives the file a new name in one step, replacing what had that name.
+    /// Renames a file atomically, replacing any file with the new name.
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
 
     /// Removes a file; open handles and maps of it stay usable.
@@ -110,11 +110,11 @@ pub trait Disk: Send + Sync + fmt::Debug {
     /// Bytes that can still be written below the directory.
     fn available_bytes(&self, dir: &Path) -> io::Result<u64>;
 
-    /// Takes the directory for this process, until the lock is dropped or the
-    /// process ends. The holder's process id stands in the file `LOCK`.
+    /// Locks the directory until the lock is dropped or the process ends. The file `LOCK` contains
+    /// the holder's process id.
     ///
     /// # Errors
-    /// [`LockError::Held`] if somebody has it, naming the holder.
+    /// [`LockError::Held`] naming the holder, if the directory is already locked.
     fn lock(&self, dir: &Path) -> Result<DirLock, LockError>;
 
     /// The bug that a test planted, if any.
@@ -126,9 +126,9 @@ pub trait Disk: Send + Sync + fmt::Debug {
 
 /// An open file of a [`Disk`].
 ///
-/// After a failed [`append`](DiskFile::append) or [`sync`](DiskFile::sync) the
-/// contents behind the last successful sync are unknown; syncing again proves
-/// nothing, because the kernel may have dropped the pages.
+/// After a failed [`append`](DiskFile::append) or [`sync`](DiskFile::sync), everything written
+/// since the last successful sync is in an unknown state. Syncing again proves nothing, because the
+/// kernel may have dropped the pages.
 pub trait DiskFile: Send + fmt::Debug {
     /// Writes all bytes at the end of the file.
     fn append(&mut self, bytes: &[u8]) -> io::Result<()>;
@@ -136,10 +136,9 @@ pub trait DiskFile: Send + fmt::Debug {
     /// Makes all bytes and the length durable.
     fn sync(&mut self) -> io::Result<()>;
 
-    /// Writes the bytes from the offset to the end once more, as they are read
-    /// now. After a failed sync the kernel takes pages for saved that are not;
-    /// whoever finds them after a restart of the process alone makes them
-    /// durable with this and a sync.
+    /// Rewrites the current bytes from the offset to the end. After a failed sync the kernel treats
+    /// unsaved pages as clean, and a restarted process can still read them. This call, followed by
+    /// a sync, makes them durable.
     fn rewrite(&mut self, from: u64) -> io::Result<()>;
 
     /// Fills the buffer from the offset; `UnexpectedEof` if the file is shorter.
@@ -148,11 +147,11 @@ pub trait DiskFile: Send + fmt::Debug {
     /// Bytes in the file now.
     fn bytes_len(&self) -> io::Result<u64>;
 
-    /// Cuts the file; durable after [`sync`](DiskFile::sync).
+    /// Truncates the file. This is durable after [`sync`](DiskFile::sync).
     fn truncate(&mut self, bytes: u64) -> io::Result<()>;
 }
 
-/// A directory taken for this process; dropping it gives the directory back.
+/// A lock on a directory, released on drop.
 pub struct DirLock {
     _guard: Box<dyn Any + Send + Sync>,
 }
@@ -172,10 +171,10 @@ impl fmt::Debug for DirLock {
 /// The name of the lock file in a data directory.
 pub const LOCK_FILE: &str = "LOCK";
 
-/// Why a directory could not be taken.
+/// Why a directory could not be locked.
 #[derive(Debug, Error)]
 pub enum LockError {
-    /// Another holder has it.
+    /// The directory is already locked.
     #[error(
         "directory {} is in use by {}: stop it, or choose another directory",
         dir.display(),
@@ -192,7 +191,7 @@ pub enum LockError {
     Io {
         /// The directory asked for.
         dir: PathBuf,
-        /// What the system said.
+        /// The system's error.
         source: io::Error,
     },
 }
@@ -207,7 +206,7 @@ impl From<LockError> for Error {
     }
 }
 
-/// The kind that a failed disk call has for the upper crates.
+/// The error kind that the upper crates see for a failed disk call.
 pub(crate) fn kind_of(error: &io::Error) -> ErrorKind {
     if is_full(error) { ErrorKind::Exhausted } else { ErrorKind::Unavailable }
 }
@@ -217,7 +216,7 @@ pub(crate) fn is_full(error: &io::Error) -> bool {
     full.contains(&error.kind())
 }
 
-/// The directory that a file stands in.
+/// The directory that contains a file.
 pub(crate) fn parent_of(path: &Path) -> &Path {
     match path.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => parent,
@@ -228,7 +227,7 @@ pub(crate) fn parent_of(path: &Path) -> &Path {
 /// The whole contents of a file.
 ///
 /// # Errors
-/// The disk's.
+/// Any error from the disk.
 pub fn read_file(disk: &dyn Disk, path: &Path) -> io::Result<Vec<u8>> {
     let file = disk.open(path)?;
     let len = usize::try_from(file.bytes_len()?).map_err(io::Error::other)?;

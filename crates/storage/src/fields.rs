@@ -1,4 +1,4 @@
-//! Little-endian integers at a byte range: the alphabet of every `format.rs`.
+//! Reads and writes little-endian integers at a byte range. Every `format.rs` uses these.
 
 use std::ops::Range;
 
@@ -28,7 +28,7 @@ integers! {
     put_u64 get_u64 u64,
 }
 
-/// A length in memory as the 64 bits that stand on disk.
+/// Converts an in-memory length to its 64-bit form on disk.
 pub(crate) fn to_u64(bytes: usize) -> u64 {
     u64::try_from(bytes).expect("memory addresses have at most 64 bits")
 }

@@ -1,4 +1,4 @@
-//! Who a data directory belongs to.
+//! The cluster and node that a data directory belongs to.
 //!
 //! Peers remember the incarnation, so that a node that comes back with an empty
 //! disk under its old number is noticed.
@@ -32,14 +32,14 @@ pub enum IdentityError {
     /// A disk call failed.
     #[error("cannot {action} {}: {source}", path.display())]
     Io {
-        /// What was tried: create, find, read, replace, sync.
+        /// The failed action: create, find, read, replace or sync.
         action: &'static str,
         /// The file or directory.
         path: PathBuf,
-        /// What the system said.
+        /// The system's error.
         source: io::Error,
     },
-    /// The file is not what was written.
+    /// The file is damaged.
     #[error(
         "identity file {} is damaged: {reason}; restore it from a copy, \
          or start this node anew with an empty directory and another number",
@@ -48,7 +48,7 @@ pub enum IdentityError {
     Damaged {
         /// The file.
         path: PathBuf,
-        /// What is wrong.
+        /// A description of the damage.
         reason: String,
     },
     /// The file is of another format version.

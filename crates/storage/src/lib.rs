@@ -1,4 +1,4 @@
-//! Bytes that survive: the log, section files, manifests and the disk seam.
+//! Durable storage: the log, section files, manifests and the disk abstraction.
 //!
 //! * [`Disk`] is the file system, real ([`FileDisk`]) or simulated ([`SimDisk`]).
 //! * [`Log`] is the write-ahead log of a node, for all its Raft groups.
@@ -7,8 +7,8 @@
 //! * [`ManifestStore`] replaces a group's manifest as a whole.
 //! * [`Identity`] says whose directory it is, [`Disk::lock`] who uses it.
 //!
-//! It is not a place for meaning: what an entry, a section or a manifest says is
-//! its owner's business. There is no async here, no thread and no clock.
+//! This crate does not interpret entries, sections or manifests; their owners do. It has no async
+//! code, threads or clocks.
 //!
 //! # Invariants
 //! 1. Nothing unchecked is served: every byte read from disk has passed a

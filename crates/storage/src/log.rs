@@ -1,10 +1,10 @@
 //! The write-ahead log of a node: one log for all its Raft groups.
 //!
 //! # Writing
-//! Records are gathered in memory; [`Log::sync`] writes them with one call and
-//! makes them durable with one `fdatasync`, for all groups together. After any
-//! failed write or sync the log is poisoned: what is on disk is unknown, nothing
-//! is retried, and only a restart, which reads the disk, goes on.
+//! Records are gathered in memory. [`Log::sync`] writes them with one call and makes them durable
+//! with one `fdatasync`, for all groups together. A failed write or sync poisons the log, because
+//! the state on disk is unknown. Nothing is retried, and only a restart, which rereads the disk,
+//! can continue.
 //!
 //! # Purging
 //! A file is removed, oldest first, when no group needs it:
@@ -52,25 +52,24 @@ use std::path::Path;
 use std::sync::Arc;
 use vicinal_types::GroupId;
 
-/// Bounds of [`LogOptions::file_bytes`]: offsets have 32 bits, and a file ends
-/// with the record that passes the size.
+/// Bounds of [`LogOptions::file_bytes`]. Offsets have 32 bits, and a file's last record may extend
+/// past the size.
 const FILE_BYTES: std::ops::RangeInclusive<u64> = 1024..=1024 * 1024 * 1024;
 
-/// How many files the oldest one is behind the newest when entries are moved.
+/// Entries are moved once the oldest file is this many files behind the newest.
 pub const MOVE_FILES_BEHIND: u32 = 2;
 
-/// Bytes of a group's entries that are moved at most: one small write.
+/// Maximum bytes of a group's entries that are moved, so that a move is one small write.
 pub const MOVE_GROUP_BYTES_MAX: u64 = 1024 * 1024;
 
 /// How a log uses disk and memory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogOptions {
-    /// Bytes after which the log goes on in a new file.
+    /// The size at which the log starts a new file.
     pub file_bytes: u64,
     /// Bytes of recent entries kept in memory, over all groups.
     pub cache_bytes: usize,
-    /// Whether a full disk is a [`LogError::Full`], after which syncs may be tried again, and
-    /// not the end.
+    /// Whether a full disk gives a retryable [`LogError::Full`] instead of poisoning the log.
     pub waits_for_room: bool,
 }
 
@@ -87,13 +86,13 @@ pub struct LogEntry {
     pub index: u64,
     /// The term it was proposed in.
     pub term: u64,
-    /// What it is; the log does not look at it.
+    /// Its kind, which the log does not interpret.
     pub kind: u8,
     /// Its bytes; the log does not look inside.
     pub data: Bytes,
 }
 
-/// What a group must remember besides its entries: Raft's hard state.
+/// Raft's hard state, which a group must persist along with its entries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct VoteState {
     /// The latest term seen.
@@ -113,18 +112,18 @@ pub struct LogPosition {
     pub term: u64,
 }
 
-/// What a log holds and has done since it was opened.
+/// A log's current size, and its counters since it was opened.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LogStats {
     /// Files on disk.
     pub files: usize,
-    /// Bytes of these files, with what is gathered for the next write.
+    /// Bytes of all log files, including those gathered for the next write.
     pub bytes: u64,
     /// Entries held, over all groups.
     pub entries: u64,
     /// Groups known.
     pub groups: usize,
-    /// Of the groups whose entries keep the oldest file the one that has most.
+    /// The largest of the groups whose entries pin the oldest file.
     pub oldest: Option<GroupId>,
     /// Memory of cached entries.
     pub cache_bytes: usize,
@@ -150,7 +149,7 @@ pub struct Log {
     groups: BTreeMap<GroupId, GroupLog>,
     cache: Cache,
     poisoned: Option<String>,
-    /// Groups whose entries cannot all be read, with the reason: they stay where they are.
+    /// Groups with unreadable entries, and the reason. Their entries are not moved.
     stuck: BTreeMap<GroupId, String>,
     moved_entries: u64,
     freed_bytes: u64,
@@ -188,9 +187,8 @@ impl Log {
             freed_bytes: 0,
         };
         log.files.waits_for_room = log.options.waits_for_room;
-        // What was read may be in the page cache only: the process was killed
-        // before its sync, or the sync had failed. It must be durable before
-        // anybody acts on it.
+        // The recovered data may be only in the page cache, if the process was killed before its
+        // sync or the sync failed. Make it durable before anything relies on it.
         if log.files.count() > 0 {
             log.files.sync_found(recovered.durable)?;
         }
@@ -225,7 +223,7 @@ impl Log {
     /// Gathers a group's vote; durable after the next [`Log::sync`].
     ///
     /// # Errors
-    /// [`LogError::Io`] if the disk fails, [`LogError::Poisoned`] ever after.
+    /// [`LogError::Io`] if the disk fails, and [`LogError::Poisoned`] for all later calls.
     pub fn set_vote(&mut self, group: GroupId, vote: VoteState) -> Result<(), LogError> {
         self.check_alive()?;
         self.groups.entry(group).or_default().vote = Some(vote);
@@ -236,8 +234,8 @@ impl Log {
     /// Makes everything gathered so far durable, for all groups.
     ///
     /// # Errors
-    /// [`LogError::Io`] if the disk fails: nothing since the last successful
-    /// sync may be acknowledged. [`LogError::Poisoned`] ever after.
+    /// [`LogError::Io`] if the disk fails. Nothing since the last successful sync may then be
+    /// acknowledged. All later calls return [`LogError::Poisoned`].
     pub fn sync(&mut self) -> Result<(), LogError> {
         self.check_alive()?;
         #[cfg(feature = "seeded-bugs")]
@@ -290,7 +288,7 @@ impl Log {
         self.groups.keys().copied().collect()
     }
 
-    /// What the log holds and has done.
+    /// The log's size and counters.
     #[must_use]
     pub fn stats(&self) -> LogStats {
         let oldest = Some(self.files.oldest());
@@ -311,8 +309,8 @@ impl Log {
         }
     }
 
-    /// Groups whose entries keep old files, since some of them cannot be read to be copied, with
-    /// the reason.
+    /// Groups that pin old files because some of their entries cannot be read for copying, with the
+    /// reason.
     pub fn stuck(&self) -> &BTreeMap<GroupId, String> {
         &self.stuck
     }
@@ -388,7 +386,7 @@ impl Log {
     fn push_record(&mut self, record: Record<'_>) -> Result<Slot, LogError> {
         if self.is_full() {
             match self.rotate() {
-                // It goes on in this one until there is room.
+                // Keep using the current file until there is room.
                 Err(LogError::Full { .. }) => {}
                 outcome => outcome?,
             }
@@ -400,7 +398,7 @@ impl Log {
         self.files.newest_bytes() >= self.options.file_bytes
     }
 
-    /// Goes on in a new file that starts with every group's state.
+    /// Starts a new file, beginning with every group's state.
     fn rotate(&mut self) -> Result<(), LogError> {
         self.files.rotate()?;
         self.push_states()?;

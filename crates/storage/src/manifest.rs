@@ -1,13 +1,12 @@
 //! Manifests: one document per Raft group, replaced as a whole.
 //!
-//! Every commit is a new file `MANIFEST-<sequence>`, written aside, synced,
-//! renamed and its directory synced; the last two are kept. Opening takes the
-//! newest. If that one is damaged, opening fails although an older one is there:
-//! a manifest gets its name after it was synced, so a bad one under a final name
-//! is no leftover of a crash but damage of something that others already built
-//! on: the log may be purged behind it, files named by the older one removed.
-//! Falling back silently would lose acknowledged rows. Leftovers of crashes have
-//! temporary names and are removed.
+//! Every commit creates a file `MANIFEST-<sequence>`. It is written under a temporary name, synced
+//! and renamed, and then its directory is synced. The last two are kept, and opening uses the
+//! newest. If that one is damaged, opening fails even if an older one exists. A manifest is renamed
+//! only after its sync, so a crash cannot leave a bad one under a final name. Other state may
+//! already depend on it: the log may be purged, and files named by the older one removed. Falling
+//! back silently would lose acknowledged rows. Leftovers of crashes have temporary names and are
+//! removed.
 
 mod format;
 
@@ -19,8 +18,7 @@ use std::sync::Arc;
 use thiserror::Error;
 use vicinal_types::{Error, ErrorKind};
 
-/// Manifests that are kept: the one in force and its predecessor, for a look
-/// back after an accident.
+/// Manifests that are kept: the current one, and its predecessor for investigating accidents.
 const KEPT: usize = 2;
 
 /// Why a manifest could not be read or replaced.
@@ -29,14 +27,14 @@ pub enum ManifestError {
     /// A disk call failed. The manifest in force is still the old one.
     #[error("cannot {action} {}: {source}", path.display())]
     Io {
-        /// What was tried: create, list, read, replace, remove.
+        /// The failed action: create, list, read, replace or remove.
         action: &'static str,
         /// The file or directory.
         path: PathBuf,
-        /// What the system said.
+        /// The system's error.
         source: io::Error,
     },
-    /// The newest manifest is not what was written.
+    /// The newest manifest is damaged.
     #[error(
         "manifest {} is damaged: {reason}; restore this group from a copy or a snapshot",
         path.display()
@@ -44,7 +42,7 @@ pub enum ManifestError {
     Damaged {
         /// The file.
         path: PathBuf,
-        /// What is wrong.
+        /// A description of the damage.
         reason: String,
     },
     /// The newest manifest is of another format version.
@@ -88,7 +86,7 @@ impl ManifestError {
         move |source| Self::Io { action, path: path.to_owned(), source }
     }
 
-    /// What the caller should do next.
+    /// The error's kind, which tells the caller what to do next.
     #[must_use]
     pub fn kind(&self) -> ErrorKind {
         match self {
@@ -127,11 +125,11 @@ pub struct ManifestStore {
 }
 
 impl ManifestStore {
-    /// Opens the manifests in a directory, creating it if it is missing, and
-    /// gives the body in force; none if nothing was ever committed.
+    /// Opens the manifests in a directory, creating it if it is missing. Returns the current body,
+    /// or `None` if nothing was ever committed.
     ///
     /// # Errors
-    /// [`ManifestError::Damaged`] if the newest manifest is not what was written.
+    /// [`ManifestError::Damaged`] if the newest manifest is damaged.
     pub fn open(disk: Arc<dyn Disk>, dir: &Path) -> Result<(Self, Option<Vec<u8>>), ManifestError> {
         disk.create_dir_all(dir).map_err(ManifestError::io("create", dir))?;
         let names = disk.list(dir).map_err(ManifestError::io("list", dir))?;
@@ -152,8 +150,8 @@ impl ManifestStore {
             return Ok((store, None));
         };
         let body = store.read(newest)?;
-        // After a killed process the name may be in the page cache only; it must
-        // be durable before anybody builds on it.
+        // After a killed process the name may be only in the page cache. Make it durable before
+        // anything relies on it.
         store.disk.sync_dir(dir).map_err(ManifestError::io("sync", dir))?;
         store.remove_old()?;
         Ok((store, Some(body)))
@@ -179,14 +177,13 @@ impl ManifestStore {
         Ok(store.sequences.iter().map(inspected).collect())
     }
 
-    /// Puts a new body in force and returns its sequence. Old or new is in force
-    /// after a crash at any moment; the new one once this returned.
+    /// Commits a new body and returns its sequence. A crash during the call leaves either the old
+    /// or the new body. After it returns, the new one is durable.
     ///
     /// # Errors
-    /// [`ManifestError::Io`] if the disk fails before the new one gets its name:
-    /// the old one stays and the commit may be tried again. A failure at the
-    /// name itself leaves it open which one is in force: every later commit is
-    /// [`ManifestError::Poisoned`].
+    /// [`ManifestError::Io`] if the disk fails before the rename. The old manifest then stays, and
+    /// the commit can be retried. If the rename step fails, it is unknown which one is current, and
+    /// every later commit returns [`ManifestError::Poisoned`].
     pub fn commit(&mut self, body: &[u8]) -> Result<u64, ManifestError> {
         if let Some(reason) = self.poisoned.clone() {
             let dir = self.dir.clone();
@@ -217,7 +214,7 @@ impl ManifestStore {
         Ok(sequence)
     }
 
-    /// Why no commit succeeds until a restart; `None` while they may.
+    /// The failure that blocks all commits until a restart; `None` if there is none.
     #[must_use]
     pub fn failure(&self) -> Option<&str> {
         self.poisoned.as_deref()
@@ -245,8 +242,8 @@ impl ManifestStore {
         }
     }
 
-    /// Removes all but the last two. That need not be durable: what comes back
-    /// is older than the newest and is removed again.
+    /// Removes all but the last two. This need not be durable: a file that reappears is older than
+    /// the newest, and is removed again.
     fn remove_old(&mut self) -> Result<(), ManifestError> {
         while self.sequences.len() > KEPT {
             let path = self.path(self.sequences[0]);

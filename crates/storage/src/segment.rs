@@ -1,9 +1,8 @@
 //! Section files: immutable, checksummed, memory-mapped.
 //!
-//! Row files, index files and tombstone files of segments are all section files;
-//! what a section means is its owner's business. A file is written aside and gets
-//! its name when it is complete and durable, so a file under its final name that
-//! does not open is damage, never a leftover of a crash.
+//! Row files, index files and tombstone files of segments are all section files. Their owners
+//! interpret the sections. A file gets its final name only when it is complete and durable. So if a
+//! file with a final name fails to open, it is damaged, and not a leftover of a crash.
 
 mod error;
 mod format;

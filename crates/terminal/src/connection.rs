@@ -62,7 +62,7 @@ pub fn block_on<T>(command: impl Future<Output = Result<T, Failure>>) -> Result<
     result.expect("the command came to its end")
 }
 
-/// Compiled once, whatever the commands return.
+/// Not generic over the result, so that it is compiled only once.
 fn run(command: Pin<&mut dyn Future<Output = ()>>) -> Result<(), Failure> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()

@@ -3,14 +3,14 @@
 use std::fmt;
 use std::path::Path;
 
-/// The one line that a user reads, or the wish to end quietly.
+/// A one-line error for the user, or a signal to exit quietly.
 #[derive(Debug)]
 pub enum Failure {
     /// A sentence that says what to do.
     Message(String),
-    /// What this machine lacks: there is no GPU to be used.
+    /// This machine has no usable GPU.
     NoDevice(String),
-    /// Whoever read the output went away (`vicinal list | head`): no error.
+    /// The reader closed the output (`vicinal list | head`). This is not an error.
     OutputClosed,
 }
 
@@ -20,7 +20,7 @@ impl Failure {
         Self::Message(message.into())
     }
 
-    /// What went wrong with a file.
+    /// A failure that concerns a file.
     pub fn file(path: &Path, error: impl fmt::Display) -> Self {
         Self::Message(format!("{}: {error}", path.display()))
     }
@@ -29,7 +29,7 @@ impl Failure {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            // A place in a filter is marked below its text.
+            // Keep the lines of a filter error, which marks a position below the filter's text.
             Self::Message(message) if message.ends_with('^') => f.write_str(message),
             // One line, whatever a library put into its message.
             Self::Message(message) | Self::NoDevice(message) => {

@@ -4,15 +4,16 @@ use crate::failure::Failure;
 use vicinal_client::proto::{CollectionSpec, IdType};
 use vicinal_client::{Effort, ElementType, Metric};
 
-/// How hard to try: at most one of the three.
+/// How hard to search. At most one of the three flags is allowed.
 #[derive(Clone, Copy, Debug, clap::Args)]
 #[group(multiple = false)]
 pub struct EffortArgs {
-    /// Candidates that indexes keep.
+    /// Number of candidates that indexes keep while searching.
     #[arg(long, value_name = "N")]
     pub effort: Option<u32>,
 
-    /// Mean recall that the server chooses the effort for; if nothing is said, what the column declares, or 0.95.
+    /// Target mean recall, from which the server chooses the effort. Default: the column's declared
+    /// recall, or 0.95.
     #[arg(long, value_name = "RECALL")]
     pub min_recall: Option<f32>,
 
@@ -22,7 +23,7 @@ pub struct EffortArgs {
 }
 
 impl EffortArgs {
-    /// What was named, if anything.
+    /// The effort given by the flags, if any.
     pub fn effort(self) -> Option<Effort> {
         match (self.effort, self.min_recall) {
             (Some(effort), _) => Some(Effort::Candidates(effort as usize)),

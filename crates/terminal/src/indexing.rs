@@ -8,7 +8,7 @@ use vicinal_client::{Collection, proto};
 /// How often the server is asked.
 const POLL: Duration = Duration::from_millis(200);
 
-/// Waits, behind a bar, until nothing is left to be sealed or indexed.
+/// Waits with a progress bar until nothing is left to be sealed or indexed.
 pub async fn wait(collection: &Collection) -> Result<(), Failure> {
     let bar = output::bar(0, "indexing");
     loop {
@@ -24,7 +24,7 @@ pub async fn wait(collection: &Collection) -> Result<(), Failure> {
     }
 }
 
-/// Rows under their final index, and rows that shall be.
+/// Rows that have their final index, and total rows to index.
 fn progress(segments: &[proto::SegmentDescription]) -> (u64, u64) {
     let mut done = 0.0;
     let mut total = 0;

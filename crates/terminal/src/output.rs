@@ -45,13 +45,13 @@ pub fn json(value: &impl Serialize) -> Result<(), Failure> {
     line(text)
 }
 
-/// Says something that is not the result to standard error.
+/// Prints a note to standard error, apart from the result.
 pub fn note(text: impl std::fmt::Display) {
-    // There is nobody left to tell if standard error is closed.
+    // If standard error is closed, there is nowhere to report that.
     let _closed = writeln!(std::io::stderr(), "{text}");
 }
 
-/// Whether a person looks at standard output.
+/// Whether standard output is a terminal.
 pub fn is_terminal() -> bool {
     Term::stdout().is_term()
 }
@@ -62,7 +62,7 @@ fn terminal_width() -> Option<u16> {
     is_terminal().then_some(columns)
 }
 
-/// The start of a long text: what a line has room for beside `others` columns.
+/// Truncates a text to fit a line in which `others` columns are already taken.
 pub fn cut(text: &str, others: usize) -> String {
     let width = terminal_width().map_or(WIDTH_ELSEWHERE, usize::from);
     let room = width.saturating_sub(others).max(20);
@@ -74,7 +74,7 @@ pub fn cut(text: &str, others: usize) -> String {
     start
 }
 
-/// How a column of a [`Grid`] is set.
+/// The alignment of a [`Grid`] column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Align {
     /// For text.
@@ -97,7 +97,7 @@ impl Grid {
         if let Some(width) = terminal_width() {
             table.set_content_arrangement(ContentArrangement::Dynamic).set_width(width);
         } else {
-            // Who pipes a table wants all of it.
+            // Do not truncate piped output.
             table.set_content_arrangement(ContentArrangement::Disabled);
         }
         let aligns: Vec<_> = columns.iter().map(|(_, align)| *align).collect();
@@ -107,7 +107,7 @@ impl Grid {
         grid
     }
 
-    /// Adds a row; what does not fit is cut, so that a row stays a line.
+    /// Adds a row. Cells are truncated to keep it on one line.
     pub fn row(&mut self, cells: impl IntoIterator<Item = String>) {
         let mut row = self.cells(cells);
         row.max_height(1);
@@ -169,7 +169,7 @@ pub fn bytes_bar(what: &str) -> ProgressBar {
     bar
 }
 
-/// A value as a cell of a table, where an empty one would not say that it is null.
+/// Formats a value for a table cell. Null is spelled out, since an empty cell would be ambiguous.
 pub fn cell(value: &Value<'_>) -> String {
     if matches!(value, Value::Null) { "null".to_owned() } else { text(value) }
 }
@@ -188,7 +188,7 @@ pub fn text(value: &Value<'_>) -> String {
     }
 }
 
-/// A float as it is written: with an exponent where it would be a long row of zeros.
+/// Formats a float, with an exponent if it would otherwise have many zeros.
 fn float(value: f64, written: &(impl std::fmt::Display + std::fmt::LowerExp)) -> String {
     let is_short = value == 0.0 || (1e-7..1e16).contains(&value.abs());
     if is_short { written.to_string() } else { format!("{written:e}") }
@@ -198,7 +198,7 @@ fn list(items: impl Iterator<Item = String>) -> String {
     format!("[{}]", items.collect::<Vec<_>>().join(","))
 }
 
-/// A value as JSON; a JSON column's document as itself.
+/// Converts a value to JSON. A JSON column's document is embedded as it is.
 pub fn value_json(value: &Value<'_>) -> serde_json::Value {
     match value {
         Value::Null => serde_json::Value::Null,
@@ -213,12 +213,12 @@ pub fn value_json(value: &Value<'_>) -> serde_json::Value {
     }
 }
 
-/// A count with its thousands set apart.
+/// Formats a count with thousands separators.
 pub fn count(count: u64) -> String {
     indicatif::HumanCount(count).to_string()
 }
 
-/// A rounded number with its thousands set apart.
+/// Formats a rounded number with thousands separators.
 #[expect(
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,

@@ -1,22 +1,22 @@
 //! A set of row offsets as bits: allowed rows, deleted rows.
 
-/// How the rows of a set stand: together, or here and there.
+/// How densely the rows of a set are packed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Density {
-    /// How many there are.
+    /// Rows in the set.
     pub count: u64,
-    /// Blocks of 64 rows with so many of them that comparing with all 64 takes no longer.
+    /// Blocks of 64 rows that are dense enough that comparing all 64 costs no extra time.
     pub blocks: u64,
-    /// How many are in other blocks.
+    /// Rows of the set outside the dense blocks.
     pub alone: u64,
 }
 
 impl Density {
-    /// Rows of a block of 64 from which comparing with all takes no longer: in order they stream
-    /// in about three times as fast as one by one.
+    /// With at least this many rows in a block of 64, comparing all of them costs no extra time.
+    /// Sequential reads are about three times as fast as individual ones.
     pub const DENSE: u32 = 20;
 
-    /// So many of some rows, as if chosen by lot.
+    /// The density of `count` rows chosen at random from `rows`.
     pub fn strewn(count: u64, rows: u64) -> Self {
         let is_dense = u128::from(count) * 64 >= u128::from(rows) * u128::from(Self::DENSE);
         let (blocks, alone) = if is_dense { (rows.div_ceil(64), 0) } else { (0, count) };
@@ -46,11 +46,11 @@ impl Bitmap {
         Self { words, len }
     }
 
-    /// The set whose bits these are, as [`words`](Self::words) gives them; bits past
-    /// the end are cleared.
+    /// Builds a set from bits in the format of [`words`](Self::words). Bits past the end are
+    /// cleared.
     ///
     /// # Panics
-    /// If there are not as many words as `len` rows take.
+    /// If the number of words does not match `len`.
     pub fn from_words(mut words: Vec<u64>, len: usize) -> Self {
         assert_eq!(words.len(), len.div_ceil(64), "words for {len} rows");
         if let (Some(last), rest @ 1..) = (words.last_mut(), len % 64) {
@@ -59,8 +59,7 @@ impl Bitmap {
         Self { words, len }
     }
 
-    /// Lets the set range over `len` rows, if it ranges over fewer; the new rows
-    /// are in it.
+    /// Extends the set to `len` rows if it is shorter. The new rows are members.
     pub fn extend_full(&mut self, len: usize) {
         let old = self.len;
         if len <= old {
@@ -90,7 +89,7 @@ impl Bitmap {
         self.words.iter().map(|word| word.count_ones() as usize).sum()
     }
 
-    /// How its rows stand.
+    /// How densely its rows are packed.
     pub fn density(&self) -> Density {
         let add = |mut all: Density, word: &u64| {
             let count = word.count_ones();
@@ -137,7 +136,7 @@ impl Bitmap {
         *word != was
     }
 
-    /// Adds the rows of another set, each `first` rows further on.
+    /// Adds the rows of another set, shifted by `first`.
     ///
     /// # Panics
     /// If the other set ends beyond this one.

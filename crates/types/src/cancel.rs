@@ -1,4 +1,4 @@
-//! How a running search learns that nobody waits for it any more.
+//! Cancellation and deadlines for running work.
 
 use crate::clock::TestClock;
 use crate::{Clock, Error};
@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-/// A deadline and a flag, looked at between blocks of work.
+/// A deadline and a flag, checked between blocks of work.
 ///
 /// Clones share the flag: the server sets it when the client disconnects.
 #[derive(Clone)]
@@ -15,9 +15,9 @@ pub struct Cancel {
     clock: Arc<dyn Clock>,
     deadline: Option<Instant>,
     cancelled: Arc<AtomicBool>,
-    /// What this is a part of, if of anything.
+    /// The parent token, if any.
     whole: Option<Arc<Self>>,
-    /// Those who wait for it, if they are several.
+    /// The tokens of all callers, if several wait for this work.
     waiting: Option<Arc<[Self]>>,
 }
 
@@ -38,22 +38,22 @@ impl Cancel {
         Self { clock, deadline, cancelled: Arc::default(), whole: None, waiting: None }
     }
 
-    /// Work that nobody interrupts.
+    /// A token for work that is never interrupted.
     pub fn never() -> Self {
         Self::new(Arc::new(crate::SystemClock), None)
     }
 
-    /// Work that is a part of this: it stops with the whole, or alone.
+    /// A child token. It stops when its parent does, and can also be cancelled alone.
     #[must_use]
     pub fn part(&self) -> Self {
         let clock = Arc::clone(&self.clock);
         Self { whole: Some(Arc::new(self.clone())), ..Self::new(clock, self.deadline) }
     }
 
-    /// Work that several wait for: it stops when nobody does any more.
+    /// A token for work that several callers wait for. It stops once all of them have stopped.
     ///
     /// # Panics
-    /// If there is nobody.
+    /// If `all` is empty.
     pub fn of_all<'a>(all: impl Iterator<Item = &'a Self>) -> Self {
         let all: Vec<Self> = all.cloned().collect();
         let latest = |latest: Option<Instant>, one: &Self| Some(latest?.max(one.deadline?));
@@ -63,7 +63,7 @@ impl Cancel {
         Self { waiting: Some(all.into()), ..own }
     }
 
-    /// The time until the deadline; the longest there is without one.
+    /// The time until the deadline, or `Duration::MAX` if there is none.
     pub fn time_left(&self) -> Duration {
         let left = |deadline: Instant| deadline.saturating_duration_since(self.clock.now());
         self.deadline.map_or(Duration::MAX, left)
@@ -96,8 +96,8 @@ impl Cancel {
         }
     }
 
-    /// The same, with a tenth of the time that is left, at most `most`, kept back for what
-    /// comes after the work.
+    /// A copy with an earlier deadline, which reserves time for steps after the work. It reserves a
+    /// tenth of the remaining time, up to `most`.
     pub fn keeping_back(&self, most: Duration) -> Self {
         let keep = |deadline: Instant| {
             let left = deadline.saturating_duration_since(self.clock.now());
@@ -131,7 +131,7 @@ impl From<Stopped> for Error {
 }
 
 impl TestClock {
-    /// Work that may look at the time so often before its deadline.
+    /// A token whose deadline passes after `count` reads of the clock.
     pub fn looks(count: u32) -> Cancel {
         let tick = Duration::from_millis(1);
         let (clock, start) = Self::ticking(1_000);

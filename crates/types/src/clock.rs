@@ -1,12 +1,11 @@
-//! Time as a parameter, so that a run can be a function of its seed.
+//! An injectable clock, so that a run can be reproduced from its seed.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-/// Where time comes from.
+/// A source of time.
 ///
-/// `now` never goes back. `unix_micros` does when the system's clock is set, and was ahead
-/// until then.
+/// `now` never goes back. `unix_micros` can, when a system clock that was ahead is corrected.
 pub trait Clock: Send + Sync {
     /// A monotonic instant, for deadlines and latencies.
     fn now(&self) -> Instant;
@@ -37,7 +36,7 @@ impl Clock for SystemClock {
 pub struct TestClock {
     start: Instant,
     elapsed_micros: AtomicU64,
-    /// By which it moves whenever somebody looks.
+    /// How far the clock advances each time it is read.
     tick_micros: u64,
 }
 

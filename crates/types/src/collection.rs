@@ -1,4 +1,4 @@
-//! What a user declares: a collection, its segments' limits and its indexes.
+//! The declaration of a collection, with its segment limits and indexes.
 
 use crate::schema::check_name;
 use crate::{Column, ColumnType, Error, IndexSpec, Result, ScalarType, Schema, limits};
@@ -17,24 +17,24 @@ pub struct CollectionSpec {
     /// Index parameters by vector column name; a column without an entry has
     /// [`IndexSpec::default`].
     pub indexes: BTreeMap<String, IndexSpec>,
-    /// Until when rows live; none: until they are deleted.
+    /// When rows expire. With `None` they stay until they are deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ttl: Option<Ttl>,
 }
 
-/// Rows that end by themselves: each at the time that it has in a column.
+/// Row expiry: each row expires at the time stored in one of its columns.
 ///
-/// A row is not found any more from the first whole second on that is not before its
-/// time; one whose time is null lives until it is deleted.
+/// A row disappears at its expiry time, rounded up to a whole second. A row whose time is null
+/// stays until it is deleted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Ttl {
-    /// The name of the column, one of timestamps.
+    /// The name of the timestamp column.
     pub column: String,
 }
 
-/// When a growing segment is frozen and sealed: whichever comes first, and at the latest
-/// before a column has more than [`limits::COLUMN_BYTES_MAX`].
+/// A growing segment is frozen and sealed when it reaches any of these limits. It is also sealed
+/// before a column would exceed [`limits::COLUMN_BYTES_MAX`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct SegmentLimits {
@@ -64,7 +64,7 @@ impl CollectionSpec {
         }
     }
 
-    /// Checks what the types alone do not.
+    /// Checks the rules that the types alone do not enforce.
     ///
     /// # Errors
     /// [`Invalid`](crate::ErrorKind::Invalid) naming the field and its limit.
@@ -98,7 +98,7 @@ impl CollectionSpec {
         )))
     }
 
-    /// The column that says until when rows live, if there is one.
+    /// The column with the rows' expiry times, if there is one.
     pub fn ttl_column(&self) -> Option<&Column> {
         self.ttl.as_ref().and_then(|ttl| self.schema.column(&ttl.column))
     }
@@ -127,7 +127,7 @@ impl SegmentLimits {
     }
 }
 
-/// Checks the name of a database or alias like that of a collection.
+/// Checks a database or alias name by the rules for collection names.
 ///
 /// # Errors
 /// [`Invalid`](crate::ErrorKind::Invalid) naming the rule that was broken.

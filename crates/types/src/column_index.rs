@@ -4,25 +4,24 @@ use crate::{Error, Result, ScalarType};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// The index of a scalar column in sealed segments: filters that test the column ask it
-/// instead of reading the column.
+/// The index of a scalar column in sealed segments. Filters use it instead of reading the column.
 ///
-/// Its name is how YAML, flags, messages and stored schemas spell it.
+/// YAML, flags, messages and stored schemas all use its name.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "&'static str")]
 pub enum ColumnIndex {
-    /// By the type and by the values of the segment.
+    /// Chosen from the column's type and the segment's values.
     #[default]
     Auto,
-    /// None: the column is read.
+    /// No index: filters read the column.
     None,
-    /// The rows of each value: for few different values.
+    /// Maps each value to its rows. Suits few distinct values.
     Bitmap,
-    /// The rows in the order of their values: for many different values.
+    /// The rows sorted by value. Suits many distinct values.
     Sorted,
-    /// The rows of each item: for arrays.
+    /// Maps each array item to its rows.
     Inverted,
-    /// The rows of each three bytes that follow each other: for parts of strings.
+    /// Maps each sequence of three bytes to its rows, for substring matches.
     Trigram,
 }
 
@@ -43,7 +42,7 @@ impl ColumnIndex {
         }
     }
 
-    /// Whether columns of that type can have it.
+    /// Whether columns of type `scalar` support this index.
     pub fn takes(self, scalar: ScalarType) -> bool {
         match self {
             Self::Auto | Self::None => true,
@@ -53,10 +52,10 @@ impl ColumnIndex {
         }
     }
 
-    /// Checks that columns of that type can have it.
+    /// Checks that columns of type `scalar` support this index.
     ///
     /// # Errors
-    /// [`Invalid`](crate::ErrorKind::Invalid) naming what they can have.
+    /// [`Invalid`](crate::ErrorKind::Invalid) naming the indexes that the type supports.
     pub fn check(self, scalar: ScalarType) -> Result<()> {
         if self.takes(scalar) {
             return Ok(());
@@ -69,7 +68,7 @@ impl ColumnIndex {
         )))
     }
 
-    /// Whether it is what a column has that says nothing.
+    /// Whether this is the default index.
     #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks this of a reference")]
     pub(crate) fn is_auto(&self) -> bool {
         *self == Self::Auto

@@ -1,4 +1,4 @@
-//! The one error of the upper crates: a kind to act on, a sentence to read.
+//! The error type shared by the upper crates: a kind for programs and a message for people.
 
 use std::fmt;
 use std::time::Duration;
@@ -13,7 +13,7 @@ pub enum ErrorKind {
     NotFound,
     /// The named thing exists already.
     AlreadyExists,
-    /// Someone changed it first: read again, then decide.
+    /// A concurrent change came first: read again, then decide.
     Conflict,
     /// A limit was reached: ask for less, or later.
     Exhausted,
@@ -78,7 +78,7 @@ impl Error {
         denied => Denied,
     }
 
-    /// Keeps what caused this error, for logs and `source()`.
+    /// Attaches the cause of this error, for logs and `source()`.
     #[must_use]
     pub fn caused_by(mut self, source: impl std::error::Error + Send + Sync + 'static) -> Self {
         self.source = Some(Box::new(source));

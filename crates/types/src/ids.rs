@@ -1,4 +1,4 @@
-//! Names of things as types, so that a segment is never taken for a shard.
+//! Typed ids, so that a segment id cannot be mistaken for a shard id.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -54,8 +54,8 @@ impl GroupId {
     pub const CATALOGUE: Self = Self(0);
 }
 
-/// A key that makes a retried write exactly once: the same id within the
-/// remembered window gives the first attempt's outcome.
+/// A key that makes a retried write apply exactly once. Repeating an id within the remembered
+/// window returns the first attempt's outcome.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct RequestId(pub [u8; 16]);
@@ -69,8 +69,8 @@ impl fmt::Debug for RequestId {
     }
 }
 
-/// Where a write stands in its shard's history: the Raft index of its command,
-/// then its place in the command. Later versions of an id replace earlier ones.
+/// The position of a write in its shard's history: the Raft index of its command, then its place in
+/// the command. Later versions of an id replace earlier ones.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Default, Serialize, Deserialize,
 )]
@@ -84,9 +84,9 @@ pub struct Version {
 /// A primary id.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum RowId {
-    /// Of a collection with [`IdType::Int64`](crate::IdType::Int64).
+    /// An id in a collection with [`IdType::Int64`](crate::IdType::Int64).
     Int(i64),
-    /// Of a collection with [`IdType::String`](crate::IdType::String).
+    /// An id in a collection with [`IdType::String`](crate::IdType::String).
     Str(String),
 }
 

@@ -1,4 +1,4 @@
-//! Ids from what callers have at hand.
+//! Conversions from vectors and arrays to ids.
 
 use crate::Ids;
 

@@ -16,27 +16,27 @@ pub use params::{GraphParams, HnswCodes, HnswParams, IndexParams};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum IndexKind {
-    /// FLAT below [`IndexSpec::flat_below_rows`], from there on what is predicted to be best.
+    /// FLAT below [`IndexSpec::flat_below_rows`], otherwise the index predicted to be best.
     #[default]
     Auto,
     /// Compare with every row; over codes first, if there are any.
     Flat,
     /// Lists of near rows; the nearest lists are compared row by row.
     IvfFlat,
-    /// Lists of 8-bit codes, the best compared again by their rows.
+    /// Lists of 8-bit codes. The best candidates are rescored with full vectors.
     IvfSq8,
-    /// Lists of product codes (Jégou and others, 2011), the best compared again.
+    /// Lists of product codes (Jégou and others, 2011), with rescoring of the best candidates.
     IvfPq,
-    /// Lists of 1-bit codes (RaBitQ; Gao and Long, 2024), the best compared again.
+    /// Lists of 1-bit codes (RaBitQ; Gao and Long, 2024), with rescoring of the best candidates.
     IvfRabitq,
-    /// Lists of product codes that weigh errors along the vector more (Guo and
-    /// others, 2020), the best compared again.
+    /// Lists of product codes that give more weight to errors along the vector (Guo and others,
+    /// 2020). The best candidates are rescored.
     Scann,
     /// A navigable small-world graph (Malkov and Yashunin, 2016).
     Hnsw,
 }
 
-/// Whose code builds and searches an index.
+/// The implementation that builds and searches an index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum IndexEngine {
@@ -50,20 +50,20 @@ pub enum IndexEngine {
     Faiss,
 }
 
-/// What FLAT and HNSW compare with before they look at the rows themselves.
+/// The codes that FLAT and HNSW compare before they read the full vectors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum IndexCodes {
-    /// What [`IndexSpec::objective`] asks for.
+    /// Chosen to suit [`IndexSpec::objective`].
     #[default]
     Auto,
-    /// The rows alone.
+    /// No codes, only the full vectors.
     None,
-    /// 8 bits a dimension.
+    /// 8 bits per dimension.
     Sq8,
-    /// 4 bits a dimension.
+    /// 4 bits per dimension.
     Sq4,
-    /// 1 bit a dimension (RaBitQ; Gao and Long, 2024).
+    /// 1 bit per dimension (RaBitQ; Gao and Long, 2024).
     Rabitq,
     /// HNSW: 1-bit codes of a vertex's neighbours inside its own record.
     Inlined,
@@ -73,18 +73,18 @@ pub enum IndexCodes {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum IndexLayout {
-    /// For memory: links apart from rows.
+    /// For memory: links are stored separately from rows.
     #[default]
     Memory,
     /// For disk: a vertex's links and row in one page.
     Paged,
 }
 
-/// What an index is chosen for.
+/// The goal that an index is optimized for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum IndexObjective {
-    /// Short searches.
+    /// Low latency per search.
     #[default]
     Latency,
     /// Many searches at once.
@@ -93,23 +93,23 @@ pub enum IndexObjective {
     Memory,
 }
 
-/// Index parameters of a vector column. Those of other kinds than the one named
-/// are kept and have no effect.
+/// Index parameters of a vector column. Parameters that belong to other kinds are kept, but have no
+/// effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct IndexSpec {
     /// Which index.
     pub kind: IndexKind,
-    /// Whose code builds and searches it.
+    /// The implementation that builds and searches the index.
     pub engine: IndexEngine,
-    /// What AUTO and AUTO parameters are chosen for.
+    /// The goal by which an AUTO index and AUTO parameters are chosen.
     pub objective: IndexObjective,
-    /// The recall of searches that name none; AUTO chooses for it.
+    /// The default recall target of searches. AUTO chooses the index for it.
     pub min_recall: RecallTarget,
-    /// AUTO: bytes of memory that searches of the column's sealed segments may keep busy;
-    /// 0: what all other indexes leave of 60 % of the server's memory.
+    /// AUTO: limit in bytes on the working set of searches in the column's sealed segments. 0 means
+    /// 60 % of the server's memory, minus the share of all other indexes.
     pub memory_budget: u64,
-    /// FLAT and HNSW: what is compared before the rows themselves.
+    /// FLAT and HNSW: the codes that are compared before the full vectors.
     pub codes: IndexCodes,
     /// HNSW: how the graph is laid out.
     pub layout: IndexLayout,
@@ -117,12 +117,12 @@ pub struct IndexSpec {
     pub m: u32,
     /// HNSW: candidates kept while a vertex is linked.
     pub ef_construction: u32,
-    /// IVF and SCANN: lists that the rows are sorted into; 0: by the rows.
+    /// IVF and SCANN: number of lists. 0 derives it from the row count.
     pub lists: u32,
-    /// IVF_PQ: bits of a product code, 4 or 8; IVF_RABITQ: bits a dimension, 1 to 8.
-    /// 0: 4 and 1.
+    /// IVF_PQ: bits per product code, 4 or 8 (0 means 4). IVF_RABITQ: bits per dimension, 1 to 8 (0
+    /// means 1).
     pub pq_bits: u32,
-    /// IVF_PQ and SCANN: product codes of a row; 0: by the dimension.
+    /// IVF_PQ and SCANN: product codes per row. 0 derives it from the dimension.
     pub pq_subvectors: u32,
     /// AUTO: segments with fewer rows stay FLAT.
     pub flat_below_rows: u64,
@@ -189,7 +189,7 @@ impl IndexEngine {
         }
     }
 
-    /// The kinds that it has; every engine takes AUTO.
+    /// The kinds that this engine supports. All support AUTO.
     pub fn kinds(self) -> &'static [IndexKind] {
         match self {
             Self::Native => &IndexKind::ALL,
@@ -249,8 +249,7 @@ impl IndexSpec {
     /// they are for.
     ///
     /// # Errors
-    /// [`Invalid`](crate::ErrorKind::Invalid) naming the parameter, its value,
-    /// and what would do.
+    /// [`Invalid`](crate::ErrorKind::Invalid) naming the parameter, its value and the valid values.
     pub fn check(&self, vector: VectorType) -> Result<()> {
         let dim = u32::try_from(vector.dim()).unwrap_or(u32::MAX);
         range("m", self.m, 2, limits::GRAPH_M_MAX)?;
@@ -363,7 +362,7 @@ impl IndexSpec {
         }
     }
 
-    /// Bits have no codes and no means.
+    /// Binary vectors support neither codes nor centroids.
     fn check_elements(&self, element: ElementType) -> Result<()> {
         if element != ElementType::Binary {
             return Ok(());
@@ -397,8 +396,8 @@ fn names(kinds: &[IndexKind]) -> String {
     kinds.iter().map(|kind| kind.name()).collect::<Vec<_>>().join(", ")
 }
 
-/// The kind and the parameters that have an effect on it: numbers always,
-/// choices where they are not the default.
+/// Shows the kind and the parameters that affect it. Numbers are always shown, other options only
+/// if they differ from the default.
 impl fmt::Display for IndexSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.kind)?;

@@ -1,23 +1,23 @@
-//! Whether a text is a JSON document that a column takes.
+//! Validation of JSON documents for columns.
 
 use crate::limits;
 
-/// Why a text is no JSON document that a column takes.
+/// Why a JSON column rejects a text.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum JsonError {
     /// More levels than [`limits::JSON_DEPTH_MAX`].
     #[error("is JSON nested deeper than {} levels", limits::JSON_DEPTH_MAX)]
     Depth,
-    /// Not the grammar of JSON.
+    /// Invalid JSON syntax.
     #[error("is not JSON: {0}")]
     Grammar(String),
 }
 
-/// Checks a JSON document: depth first, without recursion, so that none can
-/// exhaust the stack; then the grammar.
+/// Checks a JSON document's depth, then its grammar. The depth check does not recurse, so no
+/// document can exhaust the stack.
 ///
 /// # Errors
-/// [`JsonError`], as what the document is.
+/// [`JsonError`], worded to follow the document's name in a message.
 pub fn check_json(text: &str) -> Result<(), JsonError> {
     let (mut depth, mut in_string, mut escaped) = (0_usize, false, false);
     for byte in text.bytes() {

@@ -1,7 +1,7 @@
 //! The vocabulary of Vicinal: plain data checked at construction.
 //!
-//! It is not a place for behaviour: nothing here reads files, opens sockets,
-//! starts threads or knows protobuf. Every other crate speaks in these words.
+//! It has no behaviour: nothing here reads files, opens sockets, starts threads or knows protobuf.
+//! Every other crate uses these types.
 //!
 //! # Glossary
 //! * **database**: a namespace of collections; `default` exists from the start.

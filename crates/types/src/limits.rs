@@ -31,9 +31,8 @@ pub const STRING_BYTES_MAX: usize = 64 * 1024;
 /// Levels of nesting in a JSON value.
 pub const JSON_DEPTH_MAX: usize = 64;
 
-/// Items of an array: room for every tag of a document, and few enough that a
-/// page of rows with a full array in each of them is refused by its bytes, not
-/// by its items.
+/// Items of an array. This is enough for all tags of a document. It is also small enough that a
+/// page of full arrays is limited by its bytes, not by its item count.
 pub const ARRAY_ITEMS_MAX: usize = 4_096;
 
 /// Collections of a node, over all databases.
@@ -49,9 +48,9 @@ pub const WRITE_ROWS_MAX: usize = 65_536;
 /// client. Must fit a gRPC message and a log record.
 pub const COMMAND_BYTES_MAX: usize = 48 * 1024 * 1024;
 
-/// Bytes of rows that one update may write anew, whether it brings them or copies what
-/// it does not bring: so long the shard's other writes wait. Far below the two GiB to
-/// which the offsets of texts in one array reach.
+/// Bytes of rows that one update may rewrite, counting both supplied and copied values. The shard's
+/// other writes wait meanwhile. This is far below the two GiB that string offsets in one array can
+/// address.
 pub const UPDATED_BYTES_MAX: usize = 4 * COMMAND_BYTES_MAX;
 
 /// Bytes of a gRPC message in either direction.
@@ -71,7 +70,7 @@ pub const GRAPH_M_MAX: u32 = 256;
 /// hours and graphs get no better.
 pub const EF_CONSTRUCTION_MAX: u32 = 4_096;
 
-/// Bits a dimension of IVF_RABITQ.
+/// Bits per dimension of IVF_RABITQ.
 pub const RABITQ_BITS_MAX: u32 = 8;
 
 /// Lists of an IVF index: sixteen times the square root of a segment's rows.
@@ -86,17 +85,17 @@ pub const HITS_MAX: usize = 1_048_576;
 /// Rows fetched by one get or scroll page.
 pub const FETCH_ROWS_MAX: usize = 16_384;
 
-/// Groups of an aggregation, those that its limit leaves out included: all of them are
-/// in memory until the last row was seen.
+/// Groups of an aggregation, including those cut off by its limit. All stay in memory until the
+/// last row has been read.
 pub const GROUPS_MAX: usize = 65_536;
 
 /// Columns that rows are grouped by.
 pub const GROUP_COLUMNS_MAX: usize = 8;
 
-/// Figures of each group.
+/// Aggregates per group.
 pub const FIGURES_MAX: usize = 32;
 
-/// Bytes of the texts that groups have as keys or figures: [`GROUPS_MAX`] words.
+/// Bytes of the strings in group keys and aggregates: enough for [`GROUPS_MAX`] words.
 pub const GROUP_BYTES_MAX: usize = 16 * 1024 * 1024;
 
 /// Bytes of a filter's text: programs write long ones, and longer lists go into
@@ -106,8 +105,7 @@ pub const FILTER_BYTES_MAX: usize = 256 * 1024;
 /// Words, values and symbols of a filter's text.
 pub const FILTER_TOKENS_MAX: usize = 65_536;
 
-/// Levels of a filter's tree: what walks over it may recurse, and protobuf decodes
-/// a hundred.
+/// Levels of a filter's tree. Traversals may recurse, and protobuf decodes up to a hundred levels.
 pub const FILTER_DEPTH_MAX: usize = 64;
 
 /// Values of a list in a filter, written or given as a parameter.
@@ -116,7 +114,7 @@ pub const FILTER_LIST_MAX: usize = 65_536;
 /// Regular expressions in a filter.
 pub const FILTER_PATTERNS_MAX: usize = 64;
 
-/// Bytes of a compiled regular expression, and of what a search by it caches.
+/// Bytes of a compiled regular expression, and of its search cache.
 pub const FILTER_PATTERN_BYTES_MAX: usize = 1024 * 1024;
 
 /// Rows of one segment: row offsets are 32 bits and tombstone maps are dense.
@@ -126,13 +124,13 @@ pub const SEGMENT_ROWS_MAX: usize = 16_777_216;
 /// 31 bits.
 pub const COLUMN_BYTES_MAX: usize = i32::MAX as usize;
 
-/// Log entries of a shard within which a retry is recognised by its request id. At 10,000
-/// writes a second that is 52 seconds: an attempt of the client may take 30, and its waits
-/// between attempts add up to three. A remembered request takes about a hundred bytes.
+/// A retry is recognised by its request id within this many log entries of a shard. At 10,000
+/// writes per second that is 52 seconds. A client's attempt may take 30 seconds, and its waits
+/// between attempts add up to three. Each remembered request takes about a hundred bytes.
 pub const REQUEST_IDS_KEPT: u64 = 524_288;
 
-/// Rows that were left out by writes since, as far as retries are recognised: they are
-/// remembered one by one, and take 64 MiB.
+/// Skipped rows that are remembered for retries, over all remembered writes. They are stored one by
+/// one, and take 64 MiB.
 pub const REQUEST_PLACES_KEPT: u64 = 16 * 1024 * 1024;
 
 /// Writes waiting for one group's log: beyond this, writers get RESOURCE_EXHAUSTED.

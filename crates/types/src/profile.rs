@@ -1,71 +1,71 @@
-//! What the vectors of a segment are like, as a sample of them tells.
+//! Statistics of a segment's vectors, estimated from a sample.
 
 use serde::{Deserialize, Serialize};
 
-/// What vectors are like.
+/// Statistics of a set of vectors.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct VectorProfile {
-    /// Rows that there are.
+    /// Total number of rows.
     pub rows: u32,
-    /// Rows that were looked at.
+    /// Rows in the sample.
     pub sampled: u32,
-    /// The part of these that is equal to an earlier one.
+    /// The fraction of sampled rows that equal an earlier one.
     pub duplicates: f32,
-    /// The part of their numbers that is zero.
+    /// The fraction of sampled elements that are zero.
     pub zeros: f32,
-    /// Their lengths.
+    /// The lengths of the sampled vectors.
     pub norms: Spread,
     /// The standard deviations of the dimensions.
     pub deviations: Spread,
-    /// The root of the mean squared correlation of two dimensions: 0 of independent ones,
-    /// 1 of such that tell the same.
+    /// The root mean square correlation between two dimensions: 0 if they are independent, 1 if
+    /// they are fully correlated.
     pub correlation: f32,
-    /// How many uncorrelated dimensions of one deviation would spread as much: the
-    /// participation ratio of the covariance. At most the dimension.
+    /// The participation ratio of the covariance: the number of uncorrelated dimensions of equal
+    /// deviation that would have the same spread. At most the dimension.
     pub effective_dims: f32,
-    /// How near the rows are to each other; none where fewer than a hundred differ.
+    /// How near the rows are to each other; `None` with fewer than a hundred distinct rows.
     pub neighborhood: Option<Neighborhood>,
-    /// What codes leave out; none of binary vectors, and where all rows are one.
+    /// The quantization errors of codes; `None` for binary vectors, or if all rows are equal.
     pub codes: Option<CodeErrors>,
 }
 
-/// The least, the mean and the greatest of some numbers.
+/// The minimum, mean and maximum of some numbers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Spread {
-    /// The least.
+    /// The minimum.
     pub least: f32,
     /// The mean.
     pub mean: f32,
-    /// The greatest.
+    /// The maximum.
     pub greatest: f32,
 }
 
 /// How near rows of the sample are to each other.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Neighborhood {
-    /// The local intrinsic dimension: the exponent with which the number of rows grows
-    /// with the distance, around a row (maximum likelihood of Levina and Bickel, pooled as
-    /// by MacKay and Ghahramani). Low for a sample of data of many dimensions.
+    /// The local intrinsic dimension: the exponent with which the number of rows around a row grows
+    /// with distance. This is Levina and Bickel's maximum likelihood estimate, pooled as by MacKay
+    /// and Ghahramani. A sample underestimates it for high-dimensional data.
     pub intrinsic_dim: f32,
-    /// The mean distance of two rows over the mean distance of a row and its nearest
-    /// (relative contrast of He, Kumar and Chang): near 1 where nothing is near.
+    /// The mean distance between two rows divided by the mean distance to the nearest row (relative
+    /// contrast of He, Kumar and Chang). Near 1 if no row has close neighbours.
     pub contrast: f32,
-    /// How much nearer rows are to rows than points are whose dimensions are each taken
-    /// from another row, from 0 to 1 (after Hopkins): 0.5 where dimensions are independent,
-    /// near 1 of dense groups.
+    /// Clustering tendency from 0 to 1 (after Hopkins). It compares how near rows are to other rows
+    /// with how near synthetic points are, which take each dimension from a different row. It is
+    /// 0.5 for independent dimensions, and near 1 for dense clusters.
     pub clustering: f32,
 }
 
-/// What codes leave out of a row less the mean, as a part of its squared length; of codes
-/// around the mean of all rows, without the lists that make residuals smaller.
+/// The quantization error of a mean-centered row, as a fraction of its squared length. Codes are
+/// centered on the mean of all rows, without the lists that would make residuals smaller.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct CodeErrors {
-    /// A byte a dimension, of one range for all.
+    /// One byte per dimension, with one range for all dimensions.
     pub sq8: f32,
-    /// Half a byte a dimension, of the same range.
+    /// Half a byte per dimension, with the same range as `sq8`.
     pub sq4: f32,
-    /// A bit a dimension after a random rotation (RaBitQ).
+    /// One bit per dimension after a random rotation (RaBitQ).
     pub rabitq1: f32,
-    /// Four bits a dimension after a random rotation.
+    /// Four bits per dimension after a random rotation.
     pub rabitq4: f32,
 }

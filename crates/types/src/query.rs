@@ -1,8 +1,8 @@
-//! What a search asks for and what it finds.
+//! Search options and results.
 
 use crate::{Error, Metric, Result, limits};
 
-/// How fresh a read must be. On a single node every level is the strongest.
+/// How fresh a read must be. On a single node every level behaves like the strongest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum Consistency {
     /// Everything acknowledged before the read began.
@@ -21,15 +21,15 @@ pub enum Consistency {
 pub enum Effort {
     /// Compare with every row.
     Exact,
-    /// Keep this many candidates, at least k; where several segments are searched one
-    /// after another, in all of them.
+    /// Keep this many candidates, at least k. Segments that are searched one after another share
+    /// this number.
     Candidates(usize),
-    /// Whatever reaches this mean recall by the segment's calibration curve.
+    /// Use the effort that reaches this mean recall on the segment's calibration curve.
     MinRecall(f32),
 }
 
 impl Effort {
-    /// What a search asks for that names nothing, of a column that names no
+    /// The effort used if the search sets none and the column declares no
     /// [`min_recall`](crate::IndexSpec::min_recall).
     pub const DEFAULT: Self = Self::MinRecall(0.95);
 
@@ -51,7 +51,7 @@ impl Effort {
     }
 }
 
-/// Which way scores point.
+/// Whether lower or higher scores are nearer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Nearer {
     /// The lowest score is nearest.

@@ -1,9 +1,9 @@
-//! What a database or a collection may use of a server.
+//! Resource limits for databases and collections.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Limits of one database or collection; what is left out is not limited.
+/// Limits of one database or collection. An omitted field means no limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Quota {
@@ -17,14 +17,14 @@ pub struct Quota {
     /// Bytes of segment and index files, and of rows that are about to become files.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub disk_bytes: Option<u64>,
-    /// The part of all search threads' time that its searches, aggregates and counts may
-    /// take, above 0 and at most 1.
+    /// The fraction of total search thread time that its searches, aggregates and counts may use;
+    /// above 0 and at most 1.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cpu_share: Option<f64>,
-    /// Requests a second.
+    /// Requests per second.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub requests_per_s: Option<f64>,
-    /// Bytes of request messages a second.
+    /// Bytes of request messages per second.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bytes_per_s: Option<f64>,
 }

@@ -1,16 +1,16 @@
-//! How much searches find: what is asked for, and what was measured of an index.
+//! Recall targets, and the recall curves measured for indexes.
 
 use crate::{Error, Result};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A mean recall that is asked for: above 0 and at most 1, in millionths.
+/// A target mean recall, above 0 and at most 1. Stored in millionths.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "f32", into = "f32")]
 pub struct RecallTarget(u32);
 
 impl RecallTarget {
-    /// What searches ask for that name nothing, of columns that name nothing.
+    /// The target used if neither the search nor the column sets one.
     pub const DEFAULT: Self = Self(950_000);
 
     /// Checks the bounds.
@@ -32,7 +32,7 @@ impl RecallTarget {
         Ok(Self(millionths as u32))
     }
 
-    /// As a part of 1.
+    /// The target as a fraction.
     #[expect(clippy::cast_possible_truncation, reason = "six digits are what binary32 has")]
     pub fn get(self) -> f32 {
         (f64::from(self.0) / 1e6) as f32
@@ -64,15 +64,14 @@ impl fmt::Display for RecallTarget {
 pub enum Among {
     /// All of them.
     All,
-    /// So many in a hundred, strewn over all, as by a filter that has nothing to do with
-    /// what vectors are about.
+    /// This percentage of the rows, scattered as by a filter that is unrelated to the vectors.
     Strewn(u8),
-    /// So many in a hundred, in clumps of rows that are near each other.
+    /// This percentage of the rows, in clumps of rows that are near each other.
     Clumps(u8),
 }
 
 impl Among {
-    /// The part of the rows that count, 0 to 1.
+    /// The fraction of rows that count, 0 to 1.
     #[must_use]
     pub fn share(self) -> f64 {
         match self {
@@ -82,21 +81,21 @@ impl Among {
     }
 }
 
-/// The mean recall of growing efforts, for so many neighbours among some rows.
+/// Mean recall by effort, for one `k` and one selection of rows.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RecallCurve {
     /// Neighbours that were asked for.
     pub k: u32,
     /// Which rows counted.
     pub among: Among,
-    /// Queries that were asked: rows of the segment, left out of their own answers.
+    /// Number of the segment's rows used as queries. Each is excluded from its own answer.
     pub queries: u32,
-    /// Queries of users that were asked again, exactly, and tell of the recall, too.
+    /// Number of user queries that also contribute, after being replayed as exact searches.
     pub live: u32,
     /// Effort and recall, 0 to 1, by ascending effort.
     pub points: Vec<(u32, f32)>,
-    /// What a query visited on average with each of these efforts: records that a graph of
-    /// records expanded, rows or codes that others compared with. Fewer than points where the
-    /// greater efforts were not tried, none where it was not counted.
+    /// Mean visits per query at each effort in `points`. A graph of records counts expanded
+    /// records; other indexes count compared rows or codes. Shorter than `points` if the larger
+    /// efforts were not tried, and empty if visits were not counted.
     pub visits: Vec<f32>,
 }

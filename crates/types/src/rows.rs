@@ -1,4 +1,4 @@
-//! Rows on their way in and out, column by column.
+//! Row batches for writes and reads, stored by column.
 
 use crate::{Bitmap, ColumnId, ElementType, RowId};
 use arrow_array::ArrayRef;
@@ -7,9 +7,9 @@ use bytes::Bytes;
 /// Primary ids of a batch, in row order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Ids {
-    /// Of a collection with integer ids.
+    /// Integer ids.
     Int(Vec<i64>),
-    /// Of a collection with string ids.
+    /// String ids.
     Str(Vec<String>),
 }
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 /// The type of a scalar column.
 ///
-/// Its name is how YAML, flags, messages and stored schemas spell it.
+/// YAML, flags, messages and stored schemas all use its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "&'static str")]
 pub enum ScalarType {
@@ -60,8 +60,8 @@ pub enum ArrayItem {
     Timestamp,
 }
 
-/// One value, as a declaration or a request spells it; which type it is of says
-/// the column, see [`ScalarType::value`].
+/// One value as written in a declaration or request. The column determines its type, see
+/// [`ScalarType::value`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum ScalarValue {
@@ -77,7 +77,7 @@ pub enum ScalarValue {
     Array(Vec<ScalarValue>),
 }
 
-/// Why a value is none of a column's type.
+/// Why a value does not fit a column's type.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum ValueError {
     /// A value of another type.
@@ -85,7 +85,7 @@ pub enum ValueError {
     Type {
         /// The value.
         value: ScalarValue,
-        /// What was wanted.
+        /// The expected type.
         scalar: ScalarType,
     },
     /// An integer that is too large or too small.
@@ -93,42 +93,42 @@ pub enum ValueError {
     Range {
         /// The value.
         value: i64,
-        /// What was wanted.
+        /// The expected type.
         scalar: ScalarType,
-        /// The least that it takes.
+        /// The type's minimum.
         min: i64,
-        /// The greatest that it takes.
+        /// The type's maximum.
         max: i64,
     },
-    /// NaN, an infinity, or beyond what a float of 32 bits can be.
+    /// NaN, an infinity, or a value outside the range of a 32-bit float.
     #[error("{value:?} is no finite {scalar}")]
     NotFinite {
         /// The value.
         value: f64,
-        /// What was wanted.
+        /// The expected type.
         scalar: ScalarType,
     },
-    /// Too long a text.
+    /// A text that is too long.
     #[error("a text has at most {} bytes, this one has {len}", limits::STRING_BYTES_MAX)]
     Bytes {
-        /// Its bytes.
+        /// Its length in bytes.
         len: usize,
     },
-    /// Too long an array.
+    /// An array that is too long.
     #[error("an array has at most {} items, this one has {len}", limits::ARRAY_ITEMS_MAX)]
     Items {
-        /// Its items.
+        /// Its number of items.
         len: usize,
     },
-    /// A text that is no JSON document.
+    /// A text that is not valid JSON.
     #[error("the value {0}")]
     Json(JsonError),
     /// A wrong item of an array.
     #[error("item {at}: {reason}")]
     Item {
-        /// Its place, from 0.
+        /// The item's zero-based index.
         at: usize,
-        /// What is wrong with it.
+        /// Why the item is invalid.
         reason: Box<ValueError>,
     },
 }
@@ -197,7 +197,7 @@ impl ScalarType {
         }
     }
 
-    /// The type of an array's items; none if this is no array.
+    /// The type of an array's items; `None` if this is not an array.
     pub fn item(self) -> Option<ArrayItem> {
         match self {
             Self::Array(item) => Some(item),
@@ -214,12 +214,12 @@ impl ScalarType {
         }
     }
 
-    /// The arrays whose items are of this type; none if there are no such arrays.
+    /// The array type with items of this type, if one exists.
     pub fn array(self) -> Option<Self> {
         Self::ALL.into_iter().find(|array| array.item().is_some_and(|item| item.scalar() == self))
     }
 
-    /// The least and the greatest integer; none if this is no type of integers.
+    /// The minimum and maximum of an integer type; `None` for other types.
     pub fn int_range(self) -> Option<(i64, i64)> {
         match self {
             Self::Int8 => Some((i8::MIN.into(), i8::MAX.into())),
@@ -235,8 +235,8 @@ impl ScalarType {
         }
     }
 
-    /// The value as this type has it: integers become floats where floats are
-    /// wanted, and floats of 32 bits are rounded to them.
+    /// Converts a value to this type. Float types accept integers, and the 32-bit float type rounds
+    /// its values.
     ///
     /// # Errors
     /// [`ValueError`] with the value and the limit.
@@ -309,7 +309,7 @@ fn nearest_float(value: i64) -> f64 {
 }
 
 impl ArrayItem {
-    /// The type that a single item is of.
+    /// The scalar type of one item.
     pub fn scalar(self) -> ScalarType {
         match self {
             Self::Bool => ScalarType::Bool,
@@ -324,7 +324,7 @@ impl ArrayItem {
         }
     }
 
-    /// The field of Arrow's list whose items these are; they are never null.
+    /// The Arrow field for list items of this type. Items are never null.
     pub fn field(self) -> Arc<Field> {
         Arc::new(Field::new("item", self.scalar().arrow(), false))
     }
@@ -342,7 +342,7 @@ impl ArrayItem {
     }
 }
 
-/// Floats are equal if their bits are: a declaration is what was written.
+/// Floats are compared by their bits, so that declarations compare exactly as written.
 impl PartialEq for ScalarValue {
     fn eq(&self, other: &Self) -> bool {
         match (self, other) {
@@ -360,7 +360,7 @@ impl PartialEq for ScalarValue {
 
 impl Eq for ScalarValue {}
 
-/// As JSON spells it.
+/// Formats the value as JSON.
 impl fmt::Display for ScalarValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

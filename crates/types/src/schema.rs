@@ -15,13 +15,13 @@ pub enum IdType {
     String,
 }
 
-/// What a column holds.
+/// The type of a column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ColumnType {
     /// One vector a row, unless [`VectorOptions::nullable`] is set.
     Vector(VectorType),
-    /// One value a row.
+    /// One value per row.
     Scalar {
         /// The type of the values.
         scalar: ScalarType,
@@ -35,13 +35,13 @@ pub enum ColumnType {
 pub struct Column {
     /// Its number, unique in the collection for ever.
     pub id: ColumnId,
-    /// Its name, unique among the living columns.
+    /// Its name, unique among the columns that have not been dropped.
     pub name: String,
-    /// What it holds.
+    /// Its type.
     pub kind: ColumnType,
-    /// The value, as [`ScalarType::value`] makes it, of a row that was written
-    /// without the column; none: null if the column is nullable, else every
-    /// write must bring it. Vector columns have none.
+    /// The value for rows written without this column, converted by [`ScalarType::value`]. Without
+    /// a default, a nullable column is null, and any other column is required in every write.
+    /// Vector columns have no default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub default: Option<ScalarValue>,
     /// The index of a scalar column; it may change. Vector columns have theirs in
@@ -156,9 +156,8 @@ impl Schema {
     /// Checks names, numbers, counts and defaults.
     ///
     /// # Errors
-    /// [`Invalid`](crate::ErrorKind::Invalid) if there is no vector column, too
-    /// many columns, a name or number that is wrong or used twice, or a default
-    /// that is no value of its column.
+    /// [`Invalid`](crate::ErrorKind::Invalid) if there is no vector column, too many columns, an
+    /// invalid or duplicate name or number, or a default that does not fit its column.
     pub fn new(id_type: IdType, columns: Vec<Column>) -> Result<Self> {
         let max = limits::COLUMNS_MAX;
         if columns.len() > max {

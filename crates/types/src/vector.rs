@@ -1,4 +1,4 @@
-//! What a vector is made of and how two of them are compared.
+//! Element types and metrics of vectors.
 
 use crate::{Error, Result, limits};
 use serde::{Deserialize, Serialize};
@@ -17,8 +17,8 @@ pub enum Metric {
     Cosine,
     /// Differing bits of binary vectors; smaller is nearer.
     Hamming,
-    /// The part of the bits set in either of two binary vectors that is not set
-    /// in both; 0 if none is set. Smaller is nearer.
+    /// Differing bits divided by the bits set in either binary vector; 0 if no bit is set. Smaller
+    /// is nearer.
     Jaccard,
 }
 
@@ -102,7 +102,7 @@ impl ElementType {
 }
 
 impl VectorType {
-    /// Checks the three against each other.
+    /// Checks that dimension, element type and metric fit together.
     ///
     /// # Errors
     /// [`Invalid`](crate::ErrorKind::Invalid) if the dimension is 0 or above

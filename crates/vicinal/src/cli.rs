@@ -34,7 +34,7 @@ enum Command {
     #[command(after_help = demo::EXAMPLES)]
     Demo(demo::Args),
 
-    /// Make a collection be as a YAML file declares it.
+    /// Create or update a collection from a YAML file.
     #[command(after_help = apply::EXAMPLES)]
     Apply(apply::Args),
 
@@ -54,7 +54,7 @@ enum Command {
     #[command(after_help = search::EXAMPLES)]
     Search(search::Args),
 
-    /// Say how a search would go, what the ways not taken would cost, and what it took.
+    /// Show a search's plan, the cost of the alternatives, and optionally timings.
     #[command(after_help = explain::EXAMPLES)]
     Explain(explain::Args),
 
@@ -62,7 +62,7 @@ enum Command {
     #[command(after_help = get::EXAMPLES)]
     Get(get::Args),
 
-    /// Show rows of a collection, perhaps in the order of a column.
+    /// List the rows of a collection, optionally sorted by a column.
     #[command(after_help = scroll::EXAMPLES)]
     Scroll(scroll::Args),
 
@@ -70,7 +70,7 @@ enum Command {
     #[command(after_help = count::EXAMPLES)]
     Count(count::Args),
 
-    /// Count rows by value, and compute figures of each group.
+    /// Group rows by value, and compute counts and other aggregates.
     #[command(after_help = aggregate::EXAMPLES)]
     Aggregate(aggregate::Args),
 
@@ -94,19 +94,19 @@ enum Command {
     #[command(after_help = drop::EXAMPLES)]
     Drop(drop::Args),
 
-    /// Seal what is growing, and perhaps wait until it is indexed.
+    /// Seal the growing segments, and optionally wait for their indexes.
     #[command(after_help = flush::EXAMPLES)]
     Flush(flush::Args),
 
-    /// Show what the server uses: memory by component, log, collections.
+    /// Show the server's resource use: memory by component, log, collections.
     #[command(after_help = stats::EXAMPLES)]
     Stats(stats::Args),
 
-    /// Say whether a server can serve: for health checks.
+    /// Check whether a server is ready to serve.
     #[command(after_help = health::EXAMPLES)]
     Health(health::Args),
 
-    /// Copy collections to a directory or a bucket, and bring them back.
+    /// Back up collections to a directory or a bucket, and restore them.
     #[command(after_help = snapshot::EXAMPLES)]
     Snapshot(snapshot::Args),
 
@@ -130,19 +130,19 @@ enum Command {
     #[command(subcommand, after_help = audit::EXAMPLES)]
     Audit(audit::Command),
 
-    /// Check every checksum and invariant of a data directory that no server uses.
+    /// Check every checksum and invariant in a stopped server's data directory.
     #[command(after_help = verify::EXAMPLES)]
     Verify(verify::Args),
 
-    /// Show how fast this machine is, by which searches are planned.
+    /// Show the machine speed measurements used to plan searches.
     #[command(after_help = machine::EXAMPLES)]
     Machine(machine::Args),
 
-    /// Measure how fast this machine is, for a data directory that no server uses.
+    /// Measure this machine's speed for a stopped server's data directory.
     #[command(after_help = calibrate::EXAMPLES)]
     Calibrate(calibrate::Args),
 
-    /// Find the index parameters that are best for some vectors.
+    /// Find the best index parameters for a collection or a file of vectors.
     #[command(after_help = tune::EXAMPLES)]
     Tune(tune::Args),
 
@@ -222,8 +222,7 @@ mod tests {
         }
     }
 
-    /// As a shell splits a line: what stands in quotes is one word. Two spaces begin a
-    /// remark.
+    /// Splits a line like a shell: quoted text is one word. Two spaces begin a comment.
     fn words(line: &str) -> Vec<String> {
         let command = line.split("  ").next().unwrap_or_default();
         let mut words = vec![String::new()];

@@ -28,7 +28,7 @@ pub(crate) struct CollectionFile {
     default_vector: Option<String>,
     #[serde(default)]
     columns: Vec<ColumnEntry>,
-    /// None: what the server's configuration says.
+    /// `None` uses the server's configuration.
     #[serde(default)]
     segments: Option<SegmentLimits>,
     /// None: rows do not expire.
@@ -52,7 +52,7 @@ struct VectorEntry {
     metric: Metric,
     #[serde(default)]
     nullable: bool,
-    /// None: what the server's configuration says.
+    /// `None` uses the server's configuration.
     #[serde(default)]
     index: Option<IndexSpec>,
 }
@@ -80,7 +80,7 @@ fn f32() -> ElementType {
 }
 
 impl CollectionFile {
-    /// Reads a file; a wrong one is named with line and key.
+    /// Reads a file. Errors name the line and key.
     pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
         let file = std::fs::read(path).map_err(|error| Failure::file(path, error))?;
         let file = yaml_text(file).and_then(|text| Self::parse(&text));
@@ -164,7 +164,7 @@ impl CollectionFile {
     }
 }
 
-/// The value as the column has it, moments as microseconds.
+/// Converts a default to the column's type, with timestamps as microseconds.
 fn default_of(scalar: ScalarType, value: ScalarValue) -> Result<ScalarValue, String> {
     let is_of_moments = scalar.item().map_or(scalar, ArrayItem::scalar) == ScalarType::Timestamp;
     let value = if is_of_moments { moment_of(value)? } else { value };

@@ -1,4 +1,4 @@
-//! One file a command: its flags and what it does.
+//! One file per command, with its flags and implementation.
 
 pub(crate) mod access;
 pub(crate) mod aggregate;

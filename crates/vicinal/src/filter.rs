@@ -3,15 +3,15 @@
 use crate::failure::Failure;
 use vicinal_client::{Filter, FilterValue, ScalarType, ScalarValue};
 
-/// Which rows.
+/// Flags that select rows.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct FilterArgs {
-    /// Only rows that pass, for example `pos = {pos} and length(word) < 8`.
+    /// Select only rows that pass this filter, for example `pos = {pos} and length(word) < 8`.
     #[arg(long, value_name = "TEXT")]
     filter: Option<String>,
 
-    /// The value of a `{name}` in the filter: a number, `true`, a JSON list, or else a
-    /// string; text in quotes is a string in any case.
+    /// The value of a `{name}` in the filter: a number, `true`, a JSON list, or else a string.
+    /// Quoted text is always a string.
     #[arg(long = "param", value_name = "NAME=VALUE", requires = "filter")]
     parameters: Vec<String>,
 }
@@ -23,7 +23,7 @@ impl FilterArgs {
     }
 }
 
-/// What a row must pass that is there, for another to take its place.
+/// The condition that an existing row must pass to be replaced.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct ConditionArgs {
     /// With --upsert or --update: change an existing row only if it passes this filter, for
@@ -31,8 +31,8 @@ pub(crate) struct ConditionArgs {
     #[arg(long = "if", value_name = "TEXT", requires = "overwriting")]
     condition: Option<String>,
 
-    /// The value of a `{name}` in --if: a number, `true`, a JSON list, or else a string;
-    /// text in quotes is a string in any case.
+    /// The value of a `{name}` in --if: a number, `true`, a JSON list, or else a string. Quoted
+    /// text is always a string.
     #[arg(long = "param", value_name = "NAME=VALUE", requires = "condition")]
     parameters: Vec<String>,
 }

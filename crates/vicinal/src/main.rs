@@ -1,9 +1,9 @@
 //! `vicinal`, the one binary: the server, the commands that talk to one, and the
 //! benchmarks.
 //!
-//! Results go to standard output, everything else to standard error; an error is
-//! one line that says what to do. Exit code 1: it failed; 2: wrong usage;
-//! 3: `bench gpu` found no device.
+//! Results go to standard output, and everything else to standard error. An error is one line that
+//! says what to do. The exit code is 1 for a failure, 2 for wrong usage, and 3 if `bench gpu` found
+//! no device.
 
 mod cli;
 mod commands;

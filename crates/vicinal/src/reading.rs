@@ -1,4 +1,4 @@
-//! What a read may leave out, and how long it may take.
+//! Flags for partial answers and read timeouts.
 
 use crate::connection::Target;
 use crate::failure::Failure;
@@ -14,17 +14,17 @@ const ON_ITS_WAY: Duration = Duration::from_secs(1);
 /// The options of every read.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub(crate) struct ReadArgs {
-    /// Answer without the rows of damaged segments, and a search also with what it has found
-    /// when --timeout is over; what is missing is said. Else both are errors.
+    /// Return a partial answer instead of an error, and report what is missing. Rows of damaged
+    /// segments are skipped, and a search that reaches --timeout returns its hits so far.
     #[arg(long)]
     partial_ok: bool,
 
-    /// How long the answer may take, for example `50ms` or `2s`; 30 seconds if not said.
+    /// How long to wait for the answer, for example `50ms` or `2s`. Default: 30 seconds.
     #[arg(long, value_name = "TIME", value_parser = millis)]
     timeout: Option<u32>,
 }
 
-/// A time on the command line.
+/// Parses a duration into milliseconds.
 pub(crate) fn millis(text: &str) -> Result<u32, &'static str> {
     let number = text.trim_end_matches(|letter: char| letter.is_ascii_alphabetic());
     let factor = match &text[number.len()..] {
@@ -38,11 +38,11 @@ pub(crate) fn millis(text: &str) -> Result<u32, &'static str> {
 }
 
 impl ReadArgs {
-    /// The collection, waited for as long as its answers may take.
+    /// Connects to the collection, with a client timeout that covers --timeout.
     pub(crate) async fn connect(self, target: &Target) -> Result<Collection, Failure> {
         let mut client = target.connection.connect().await?;
         if let Some(millis) = self.timeout {
-            // The server keeps the time, so that there is somebody to send what was found.
+            // Wait past the server's deadline, so that a partial answer can still arrive.
             let timeout = Duration::from_millis(millis.into()) + ON_ITS_WAY;
             client = client.with_timeout(Some(timeout));
         }
@@ -58,8 +58,7 @@ impl ReadArgs {
     }
 }
 
-/// Says behind an answer which rows it is without: a line for each damaged segment, or one of
-/// JSON for all.
+/// Prints the rows missing from an answer: one line per damaged segment, or a single line of JSON.
 pub(crate) fn print_missing(missing_rows: &[String], form: output::Form) -> Result<(), Failure> {
     if form == output::Form::Json && !missing_rows.is_empty() {
         return output::json(&json!({ "missing_rows": missing_rows }));

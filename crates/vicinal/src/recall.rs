@@ -2,7 +2,7 @@
 
 use vicinal_client::proto::{ExpectedRecall, RecallGrounds};
 
-/// What a server expects of its searches, as one clause.
+/// Describes a server's expected recall in one clause.
 pub(crate) fn told(recall: &ExpectedRecall) -> String {
     let ExpectedRecall { mean, at_least, queries, .. } = recall;
     let grounds = match recall.grounds() {

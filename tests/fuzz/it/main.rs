@@ -1,4 +1,4 @@
-//! The fuzz targets on random inputs, and on those that once found something.
+//! Runs the fuzz targets on random inputs, and on inputs that once found a bug.
 
 use std::path::Path;
 
@@ -16,7 +16,7 @@ fn target(name: &str) -> Target {
     *TARGETS.iter().find(|target| target.0 == name).expect("there is such a target")
 }
 
-/// Edits, each of which may go anywhere.
+/// Runs a target on random edits.
 fn check_random(name: &str) {
     let (_, run, inputs) = target(name);
     run(&[]);

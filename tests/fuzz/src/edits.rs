@@ -1,9 +1,9 @@
-//! Changes of bytes, as bytes.
+//! Edits to stored bytes, decoded from a fuzzer's input.
 
 /// Bytes of an edit: part and kind (4 bits each), place (24 bits), value (32 bits).
 const EDIT_BYTES: usize = 8;
 
-/// Edits of one input: more of them hide from each other.
+/// Maximum edits per input. More would mask each other.
 const EDITS_MAX: usize = 12;
 
 /// Numbers that arithmetic on lengths and floats stumbles over.
@@ -42,7 +42,7 @@ pub(crate) fn edits(data: &[u8]) -> impl Iterator<Item = Edit> {
 }
 
 impl Edit {
-    /// Which of `count` parts it is about.
+    /// Which of `count` parts the edit applies to.
     pub(crate) fn part(self, count: usize) -> usize {
         self.part % count.max(1)
     }
@@ -86,7 +86,7 @@ impl Edit {
     }
 }
 
-/// Overwrites what there is room for.
+/// Overwrites as many bytes as fit.
 fn put(bytes: &mut [u8], at: usize, new: &[u8]) {
     bytes[at..].iter_mut().zip(new).for_each(|(place, &byte)| *place = byte);
 }

@@ -19,10 +19,10 @@ use vicinal_types::{
 const DIR: &str = "data";
 const NAME: &str = "points";
 
-/// A file of the directory, in the pieces that edits are about.
+/// A file of the directory, split into the parts that edits apply to.
 #[derive(Clone)]
 enum Stored {
-    /// Its sections, by kind and version, of the file with that number.
+    /// The file's number, and its sections with their kind and version.
     Sections(u64, Vec<(u32, u16, Vec<u8>)>),
     Whole(Vec<u8>),
 }
@@ -145,8 +145,8 @@ fn in_pieces(disk: &SimDisk, path: PathBuf, bytes: Vec<u8>) -> (PathBuf, Stored)
 
 /// Edits to a data directory, which is then opened, read, searched and written to.
 ///
-/// A log entry that is no command ends in a panic that the node catches; any
-/// other panic is for the caller to see.
+/// A log entry that is not a command causes a panic that the node catches. Any other panic reaches
+/// the caller.
 pub fn engine(data: &[u8]) {
     let mut stored = DIRECTORY.clone();
     for edit in edits(data) {
@@ -161,7 +161,7 @@ pub fn engine(data: &[u8]) {
     }
 }
 
-/// Section by section and file by file, each is a part of its own.
+/// Applies an edit. Each section, and each file without sections, is one part.
 fn apply(edit: Edit, stored: &mut [(PathBuf, Stored)]) {
     let parts = stored.iter_mut().flat_map(|(_, stored)| match stored {
         Stored::Sections(_, sections) => {
@@ -199,8 +199,8 @@ fn written(stored: &[(PathBuf, Stored)]) -> SimDisk {
     disk
 }
 
-/// Everything that reads rows, then writes that replace and delete some. What is
-/// not `whole` may hold other ids under right checksums: then nothing is counted.
+/// Runs every kind of read, then writes that replace and delete rows. A store that is not `whole`
+/// may hold other ids under valid checksums, so its counts are not checked.
 fn use_engine(engine: &Engine, whole: bool) -> vicinal_types::Result<()> {
     let all = ["**".to_owned()];
     let count = engine.count("", NAME);

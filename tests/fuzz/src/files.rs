@@ -15,7 +15,7 @@ pub(crate) type Files = Vec<(PathBuf, Vec<u8>)>;
 
 const DIR: &str = "dir";
 
-/// Small, so that a log of a few entries is a row of files.
+/// Small, so that a log of a few entries spans several files.
 const LOG: LogOptions = LogOptions { file_bytes: 4_096, cache_bytes: 0, waits_for_room: false };
 
 const SECTIONS: u64 = 7;
@@ -110,7 +110,7 @@ pub(crate) fn disk_of(files: &Files) -> SimDisk {
 /// again. The first byte chooses the kind and whether checksums are made right.
 ///
 /// # Panics
-/// If what was opened cannot be used.
+/// If files that opened successfully cannot be used.
 pub fn files(data: &[u8]) {
     let (&chosen, data) = data.split_first().unwrap_or((&0, &[]));
     let kind = usize::from(chosen % 4);
@@ -149,7 +149,7 @@ fn use_log(disk: &SimDisk) {
         assert!(entries.iter().map(|entry| entry.index).eq(first..=last));
         let term = entries.last().map_or(log.purged(group).term, |entry| entry.term);
         let next = LogEntry { index: last + 1, term, kind: 0, data: Bytes::from_static(b"next") };
-        // Behind the highest index there is none.
+        // Appending fails after the highest possible index.
         if log.append(group, std::slice::from_ref(&next)).is_ok() {
             kept.push((group, next));
         }
@@ -173,8 +173,8 @@ fn use_manifest(disk: &SimDisk) {
     }
 }
 
-/// Makes the checksums of a file right, so that what they protect is looked at.
-/// The places are those of the tables in storage's `format.rs` files.
+/// Recomputes a file's checksums, so that decoders reach the data they protect. The offsets come
+/// from the tables in storage's `format.rs` files.
 pub(crate) fn right_checksums(path: &Path, bytes: &mut [u8]) {
     let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
     if let Some(number) = name.strip_suffix(".log").and_then(|number| number.parse().ok()) {
@@ -248,7 +248,7 @@ fn number<const N: usize>(bytes: &[u8], at: usize) -> Option<usize> {
 mod tests {
     use super::*;
 
-    /// What is valid stays as it is: these are the right places and the right sums.
+    /// Valid files stay unchanged, which confirms the offsets and the checksums.
     #[test]
     fn valid_files_have_right_checksums_already() {
         for files in &*DIRECTORIES {

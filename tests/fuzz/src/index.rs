@@ -98,7 +98,7 @@ fn store(params: IndexParams, vectors: Vectors, pool: &ThreadPool) -> Stored {
 /// opened again. The first byte chooses the index.
 ///
 /// # Panics
-/// If a search finds less than there is, or rows that it must not find.
+/// If a search returns too few rows, or rows that it must not find.
 pub fn index(data: &[u8]) {
     let (&chosen, data) = data.split_first().unwrap_or((&0, &[]));
     let stored = &STORED[usize::from(chosen) % STORED.len()];
@@ -127,7 +127,7 @@ fn open(sections: &[Section], vectors: &Vectors) -> Result<Index, IndexError> {
     Index::open(&mut read, vectors)
 }
 
-/// Searches in all the ways that take another path.
+/// Runs searches that cover every code path.
 fn check(index: &Index, stored: &Stored) {
     let Stored { vectors, half, .. } = stored;
     let (rows, never, mut scratch) = (ROWS as usize, Cancel::never(), Scratch::default());

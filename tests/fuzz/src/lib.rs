@@ -1,9 +1,8 @@
 //! Hostile stored bytes against every decoder.
 //!
-//! A target is a function of bytes that must return, whatever they are. It does
-//! not take them for a file: that would test checksums only. They are a list of
-//! [`Edit`](edits::Edit)s to something valid that the target has made itself, and
-//! checksums are made right again behind them; no edits are a valid store.
+//! A target is a function that must return for any input bytes. Treating the input as a file would
+//! only test checksums. Instead, it is a list of [`Edit`](edits::Edit)s to a valid store that the
+//! target built, and checksums are recomputed afterwards. An empty list leaves the store valid.
 //!
 //! `make fuzz` runs the targets in libFuzzer, which looks for edits that reach
 //! code not yet reached; the tests beside this run some thousand random ones.

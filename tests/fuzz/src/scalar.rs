@@ -9,7 +9,7 @@ use vicinal_filter::{ColumnRef, Leaf, Set, Test};
 use vicinal_scalar::{Kind, ScalarIndex};
 use vicinal_types::{ArrayItem, ColumnId, ScalarType};
 
-/// Enough for bits that are kept, and not a multiple of a word.
+/// Enough rows for cumulative bitmaps, and not a multiple of a word.
 const ROWS: i64 = 17_001;
 
 /// An index that can be opened.

@@ -1,4 +1,4 @@
-//! What the other kernels' rates are held against does what it says.
+//! Checks that the peak throughput kernels, the baseline for the others, do the work they claim.
 
 use crate::data::rng;
 use crate::run::{address, address_mut, launch};
@@ -24,7 +24,7 @@ fn every_word_is_read_once() {
 
 #[test]
 fn products_are_made_as_often_as_asked_for() {
-    // Elements of one half, or of three; 32 bytes of them are a column.
+    // Every element is 0.5 or 3. A column is 32 bytes of them.
     let half = |bits: u32| bits << 16 | bits;
     for (element, operand, rounds, expected) in [
         (Element::F32, 0.5f32.to_bits(), 3, (3.0f32 * 32.0 * 8.0 * 0.25).to_bits()),

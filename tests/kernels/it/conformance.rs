@@ -1,5 +1,5 @@
-//! What every accelerator does alike: simulated, by the kernels on this CPU, and by CUDA
-//! where there is a device.
+//! Behaviour common to all accelerators: the simulated one, the kernels on this CPU, and CUDA if
+//! there is a device.
 
 use crate::data::{Stored, rng};
 use bytes::Bytes;
@@ -14,7 +14,7 @@ use vicinal_types::{Bitmap, Cancel, ElementType, Metric, VectorType};
 
 const BUDGET_BYTES: u64 = 1 << 20;
 
-/// The same where the least piece of memory has 2 MiB.
+/// The budget for CUDA, whose smallest allocation is 2 MiB.
 const CUDA_BUDGET_BYTES: u64 = 96 << 20;
 
 fn vectors(kind: VectorType, rows: u32, seed: u64) -> Vectors {
@@ -33,8 +33,8 @@ fn scanned(rows: &Vectors, query: &[u8], batch: &Batch<'_>) -> Vec<Neighbor> {
     top.into_sorted()
 }
 
-/// Holds candidates against all rows: each allowed, each once, none nearer left out; what
-/// is settled is what a scan finds. Whether it was settled.
+/// Checks that candidates are allowed and distinct, that no nearer row is left out, and that a
+/// settled answer equals a scan's. Returns whether the answer was settled.
 fn check(rows: &Vectors, query: &[u8], batch: &Batch<'_>, found: &Candidates) -> bool {
     let is_allowed = |row: u32| batch.allowed.is_none_or(|allowed| allowed.contains(row));
     let mut named = found.rows.clone();
@@ -128,7 +128,7 @@ fn empty_and_missing(accelerator: &dyn Accelerator) {
     assert_eq!(accelerator.search(&few, &batch), Err(AcceleratorError::NotResident));
 }
 
-/// What was used longest ago gives way; what is larger than all never fits.
+/// The least recently used rows are evicted. Rows larger than the whole budget never fit.
 fn makes_room(accelerator: &dyn Accelerator, budget_bytes: u64) {
     let kind = kind(32, ElementType::U8, Metric::L2);
     let third = u32::try_from(budget_bytes / 3 / 40).expect("a few rows");
@@ -166,7 +166,7 @@ fn kernels_on_this_cpu_conform() {
     conforms(&Devices::new(vec![(HostDevice::new(0), BUDGET_BYTES)]), BUDGET_BYTES);
 }
 
-/// Without a device nothing runs, and why is said; no call panics.
+/// Without a device, nothing runs and the error gives the reason. No call panics.
 #[test]
 fn cuda_devices_conform_or_say_why_there_are_none() {
     match Cuda::all() {
@@ -180,7 +180,7 @@ fn cuda_devices_conform_or_say_why_there_are_none() {
     }
 }
 
-/// Whatever launch fails: an error, then no resident rows, and memory is given back.
+/// Whichever launch fails, it returns an error, no rows stay resident, and memory is freed.
 #[test]
 fn a_lost_device_says_so_and_holds_nothing() {
     let kind = kind(16, ElementType::F32, Metric::L2);

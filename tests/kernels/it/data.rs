@@ -1,4 +1,4 @@
-//! Random stored vectors, and what the definition says of them.
+//! Random stored vectors, and their reference results.
 
 use half::{bf16, f16};
 use rand::rngs::SmallRng;
@@ -7,7 +7,7 @@ use vicinal_distance::{Comparer, Isa, Kernels, available};
 use vicinal_gpu::Element;
 use vicinal_types::{ElementType, Metric, VectorType};
 
-/// Stored vectors as a device has them: zeros behind each, to 32 bytes.
+/// Stored vectors as on a device, each padded with zeros to a multiple of 32 bytes.
 pub(crate) struct Stored {
     pub(crate) kind: VectorType,
     pub(crate) bytes: Vec<u8>,
@@ -69,14 +69,14 @@ impl Stored {
     }
 }
 
-/// The definition.
+/// The reference comparer, which uses the scalar kernels.
 pub(crate) fn comparer(kind: VectorType) -> Comparer {
     let scalar: Option<&'static Kernels> = available().find(|table| table.isa() == Isa::Scalar);
     Comparer::new(kind, scalar.expect("the scalar table runs everywhere"))
 }
 
-/// How far a key may be from the definition's: sums of so many floats in other orders,
-/// and for tiles of floats what is cut off and what lengths cancel.
+/// How far a key may be from the reference. Allows for a different summation order and, for float
+/// tiles, for truncation and the cancellation of lengths.
 pub(crate) fn tolerance(kind: VectorType, is_tiles: bool) -> f32 {
     let is_integer = matches!(kind.element(), ElementType::I8 | ElementType::U8);
     if is_integer {

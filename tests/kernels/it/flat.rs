@@ -1,11 +1,11 @@
-//! Comparing all rows, merging the lists, comparing candidates anew.
+//! Tests scanning all rows, merging the lists, and reranking candidates.
 
 use crate::data::{ELEMENTS, Stored, comparer, rng, tolerance};
 use crate::run::{FlatRun, NONE, unranked};
 use rand::Rng;
 use vicinal_types::{ElementType, Metric, VectorType};
 
-/// What a case is made of.
+/// The parameters of a test case.
 #[derive(Clone, Copy, Debug)]
 struct Case {
     dim: u32,
@@ -56,8 +56,8 @@ fn check(case: Case, element: ElementType, metric: Metric, seed: u64) {
     }
 }
 
-/// Whether a list has the nearest of the allowed rows, in order, as many as there are;
-/// keys may be off by `slack`. The rows.
+/// Checks that a list holds the full number of nearest allowed rows, in order. Keys may be off by
+/// `slack`. Returns the rows.
 fn check_list(
     what: &str,
     found: &[u64],
@@ -161,7 +161,7 @@ fn ties_go_to_the_lower_row() {
     }
 }
 
-/// What overflows has no order: it is infinitely far, not nowhere.
+/// A row whose key overflows counts as infinitely far and is still returned.
 #[test]
 fn overflows_are_infinitely_far() {
     let kind = VectorType::new(2, ElementType::F32, Metric::InnerProduct).expect("a kind");

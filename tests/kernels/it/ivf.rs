@@ -21,7 +21,7 @@ struct Case {
     devices: Devices<HostDevice>,
 }
 
-/// Rows around a few hundred centers: lists say something.
+/// Rows around a few hundred centers, so that lists are meaningful.
 fn clustered(kind: VectorType, rows: u32, seed: u64) -> Vectors {
     let mut rng = rng(seed);
     let any_length = VectorType::new(kind.dim() as u32, kind.element(), Metric::L2);
@@ -107,8 +107,8 @@ impl Case {
     }
 }
 
-/// Searches lists for batches of several sizes; the parts of the true neighbours in these
-/// lists that the device and the CPU's search of the index find.
+/// Searches lists with batches of several sizes. Returns the recall within those lists, for the
+/// device and for the CPU.
 fn recalls(case: &Case, k: usize, probes: usize, allowed: Option<&Bitmap>) -> (f64, f64) {
     case.devices.load(&case.rows).expect("there is room");
     case.devices.load_lists(&case.rows, case.ivf()).expect("there is room");
@@ -232,7 +232,7 @@ fn lists_are_given_up_with_their_rows() {
     assert!(matches!(refused, Err(AcceleratorError::OutOfMemory { .. })), "{refused:?}");
 }
 
-/// Nothing is left out in silence: as many as are asked for, or an error.
+/// Results are never truncated silently: a search returns as many as requested, or an error.
 #[test]
 fn more_lists_than_a_device_finds_are_refused() {
     let case = Case::new(kind(2, ElementType::F32, Metric::L2), 1_300, 1_100, IvfCodes::None);
@@ -261,7 +261,7 @@ fn spread(rows: &[f32], centroids: &[f32], dim: usize) -> f64 {
     rows.clone().map(least).sum::<f64>() / rows.len() as f64
 }
 
-/// Both begin alike and take the same means; only ties of rounding may part them.
+/// Both start alike and compute the same means. Only ties from rounding can make them differ.
 #[test]
 fn training_on_a_device_is_that_of_the_cpu() {
     let devices = Devices::new(vec![(HostDevice::new(0), BUDGET_BYTES)]);

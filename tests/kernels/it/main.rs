@@ -1,4 +1,4 @@
-//! Every kernel against the definition, on sizes that divide by nothing.
+//! Tests every kernel against the scalar reference, on odd sizes.
 
 #![expect(clippy::cast_possible_truncation, reason = "a test's sizes are small")]
 

@@ -30,11 +30,11 @@ pub(crate) unsafe fn launch(launch: &Launch, order: u32, args: &(impl IntoBytes 
         shared_bytes: launch.shared_bytes,
         order,
     };
-    // SAFETY: the caller's promise.
+    // SAFETY: guaranteed by the caller.
     unsafe { vicinal_kernels::launch(&kernel, args.as_bytes()) }
 }
 
-/// A search of all rows: what, and how it runs.
+/// The inputs and settings of a search of all rows.
 pub(crate) struct FlatRun<'a> {
     pub(crate) element: Element,
     pub(crate) rows: &'a Stored,
@@ -74,7 +74,8 @@ impl FlatRun<'_> {
             row_count: count,
             words: self.rows.words(),
         };
-        // SAFETY: there are `count` vectors of so many words and a place for each.
+        // SAFETY: there are `count` vectors of the stated number of words, and an output slot for
+        // each.
         unsafe { launch(&norms(&facts(), self.element, count), self.order, &args) };
         out
     }
@@ -122,7 +123,7 @@ impl FlatRun<'_> {
         out
     }
 
-    /// The `k` nearest of what was found.
+    /// The `k` nearest of the candidates.
     pub(crate) fn rerank(&self, candidates: &[u64], k: u32) -> Vec<u64> {
         let (rows, queries) = (self.rows.padded(), self.queries.padded());
         let mut out = vec![0u64; self.queries.count as usize * k as usize];

@@ -23,7 +23,7 @@ const SIFT_ROWS: usize = 100_000;
 pub(crate) struct Set {
     pub(crate) name: &'static str,
     pub(crate) rows: Vectors,
-    /// By where they come from.
+    /// Sets of queries, named by their source.
     pub(crate) queries: Vec<(&'static str, Queries)>,
 }
 
@@ -33,13 +33,12 @@ pub(crate) struct Queries {
     bounds: Vec<f32>,
 }
 
-/// Says something past the test's captured output.
+/// Prints a line, bypassing the test's output capture.
 pub(crate) fn say(what: &str) {
     writeln!(std::io::stderr(), "{what}").expect("standard error takes a line");
 }
 
-/// The recall of queries at an effort; what is as near as the last true neighbour
-/// counts.
+/// The recall of queries at an effort. Ties with the last true neighbour count as found.
 pub(crate) fn recall(index: &Index, rows: &Vectors, queries: &Queries, effort: usize) -> f64 {
     let (search, never, mut scratch) =
         (Search::new(K, effort), Cancel::never(), Scratch::default());
@@ -116,8 +115,7 @@ pub(crate) fn sift100k(folder: &Path) -> Option<Set> {
     Some(Set { name: "sift1m", rows, queries })
 }
 
-/// At most so many bytes of the elements of a NumPy file, or of one packed with
-/// zstd.
+/// Reads up to `bytes_max` bytes of elements from a NumPy file, which may be compressed with zstd.
 fn array(path: &Path, bytes_max: usize) -> Option<Vec<u8>> {
     let found = match File::open(path) {
         Ok(file) => elements(file, bytes_max),
@@ -127,7 +125,7 @@ fn array(path: &Path, bytes_max: usize) -> Option<Vec<u8>> {
             let child = zstd.args(["-dcq", &packed]).stdout(Stdio::piped()).stderr(Stdio::null());
             child.spawn().ok().and_then(|mut child| {
                 let found = child.stdout.take().and_then(|out| elements(out, bytes_max));
-                // It ends by itself: nobody reads on.
+                // zstd exits by itself once its output is no longer read.
                 child.wait().ok().and(found)
             })
         }

@@ -1,8 +1,8 @@
 //! Floors of recall@10 on real data.
 //!
-//! A slice of WordNet is part of the tree and always searched. Larger sets are
-//! searched where they are: in the folder that `VICINAL_DATASETS` names, or in
-//! `data/`; what is not there is skipped, and standard error says so.
+//! A slice of WordNet is part of the tree and is always searched. Larger sets are read from the
+//! folder that `VICINAL_DATASETS` names, or from `data/`. Missing sets are skipped with a note on
+//! standard error.
 
 mod data;
 

@@ -8,10 +8,10 @@ use vicinal_terminal::failure::Failure;
 use vicinal_types::{Cancel, Clock as _, SystemClock};
 
 impl Searcher<'_> {
-    /// One pass over all queries; before each, the pages that searches read here and
-    /// there are taken out of memory, after it, those that came back are counted.
+    /// Runs one pass over all queries. Evicts the randomly accessed pages before each query, and
+    /// afterwards counts those that were read back.
     ///
-    /// All else (codes, the layers above the ground) stays: a server has it in memory.
+    /// Everything else (codes and upper layers) stays in memory, as it does in a server.
     pub(super) fn measure_cold(&self, k: usize, effort: usize) -> Result<Measurement, Failure> {
         let Some(Segment { vectors, index, .. }) = self.segments.first() else {
             return Err(Failure::new("--cold: there are no rows"));

@@ -1,4 +1,4 @@
-//! What is searched, for what, and what would be right.
+//! The rows, the queries and the ground truth.
 
 use super::Args;
 use super::mask::{Spread, mask, scattered};
@@ -12,8 +12,7 @@ use vicinal_index::{TopK, Vectors};
 use vicinal_terminal::failure::Failure;
 use vicinal_types::Bitmap;
 
-/// Bytes of the rows that a thread's queries are compared with in turn: they stay
-/// in a core's second cache.
+/// Size of the block of rows that a thread compares its queries with. It fits in a core's L2 cache.
 const BLOCK_BYTES: usize = 128 * 1024;
 
 /// Queries that a thread compares with a block before it takes the next one.
@@ -29,12 +28,12 @@ pub struct Dataset {
     pub queries: Vectors,
     /// For each query, the keys of its true neighbours.
     pub truth: Vec<Vec<f32>>,
-    /// Other queries, that an index may be made ready with.
+    /// Separate queries for calibrating an index.
     pub(super) taught: Vectors,
 }
 
 impl Dataset {
-    /// Reads what the flags name.
+    /// Reads the files named by the flags.
     pub(crate) fn read(args: &Args, pool: &rayon::ThreadPool) -> Result<Self, Failure> {
         let base = VectorFile::open(
             &args.base,
@@ -99,8 +98,7 @@ impl Dataset {
         Self { vectors, allowed: None, queries, truth, taught: none }
     }
 
-    /// The rows cut into so many segments of about one size, and which of each may be
-    /// found.
+    /// Splits the rows into `count` segments of about equal size, each with its allowed rows.
     pub(crate) fn segments(&self, count: usize) -> Vec<(Vectors, Option<Bitmap>)> {
         let (rows, kind) = (self.vectors.len() as usize, self.vectors.vector_type());
         let row_bytes = kind.row_bytes();
@@ -191,7 +189,8 @@ struct Candidates<'a> {
     allowed: Option<&'a Bitmap>,
 }
 
-/// The same by comparing every query with every row, on all threads of the pool.
+/// Finds the keys of the true neighbours by comparing every query with every row, on all threads of
+/// the pool.
 fn computed_truth(
     rows: Candidates<'_>,
     queries: &Vectors,
@@ -230,7 +229,7 @@ fn nearest(
     sorted.map(|found| found.into_iter().map(|neighbor| neighbor.key).collect()).collect()
 }
 
-/// The matrix as a column stores it: cosine at unit length, in the element type.
+/// The matrix as a column stores it: in the element type, and normalized for cosine.
 pub fn stored(
     path: &Path,
     matrix: &Matrix<f32>,
@@ -238,7 +237,7 @@ pub fn stored(
     metric: Metric,
 ) -> Result<Vectors, Failure> {
     let dim = u32::try_from(matrix.dim).unwrap_or(u32::MAX);
-    // Bytes are eight bits each.
+    // In binary vectors each byte holds eight dimensions.
     let is_binary = element == ElementType::Binary;
     let dim = if is_binary { dim.saturating_mul(8) } else { dim };
     let kind = VectorType::new(dim, element, metric)?;

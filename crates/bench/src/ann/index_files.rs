@@ -9,15 +9,15 @@ use vicinal_terminal::failure::Failure;
 use vicinal_types::Error;
 use xxhash_rust::xxh3::Xxh3;
 
-/// The section that says how long the build took, in nanoseconds; far from those
-/// of indexes.
+/// The section that holds the build time in nanoseconds. Its number is far from those that indexes
+/// use.
 const BUILD_TIME: u32 = 1_000;
 
-/// The version of that section.
+/// The version of the build time section.
 const VERSION: u16 = 1;
 
-/// What tells an index of these rows from every other: its file's number, which
-/// goes into all checksums.
+/// A hash that identifies an index of these rows. It serves as the file's number, which goes into
+/// all checksums.
 pub(super) fn fingerprint(params: &IndexParams, vectors: &Vectors) -> u64 {
     let kind = vectors.vector_type();
     let mut hasher = Xxh3::new();
@@ -55,8 +55,8 @@ pub(super) fn save(
     Ok(())
 }
 
-/// Opens an index that was saved, with the time its build took; none if none was.
-/// As a server does, copies what every search touches to large pages.
+/// Opens a saved index and returns it with its build time, or `None` if none was saved. Like a
+/// server, it copies the data that every search touches to large pages.
 pub(super) fn load(
     dir: &Path,
     number: u64,

@@ -1,10 +1,9 @@
-//! Which rows may be found, as if a filter had said so.
+//! Row masks that simulate a filter.
 
 use vicinal_index::Vectors;
 use vicinal_types::Bitmap;
 
-/// Clumps that the rows are in: as many as the values of a column that goes with what
-/// vectors are about.
+/// Number of clumps. It models the distinct values of a column that correlates with the vectors.
 const CLUMPS: u32 = 64;
 
 /// Decides which rows pass, and which are held out as queries.
@@ -19,8 +18,8 @@ pub(crate) enum Spread {
     Clumped,
 }
 
-/// About `share` of the rows, always the same ones: strewn over all, or whole clumps of
-/// rows that are near each other.
+/// Picks about `share` of the rows deterministically: either scattered rows, or whole clumps of
+/// nearby rows.
 pub(super) fn mask(vectors: &Vectors, share: f64, spread: Spread) -> Bitmap {
     let rows = vectors.len();
     let mut mask = Bitmap::new(rows as usize);
@@ -32,7 +31,7 @@ pub(super) fn mask(vectors: &Vectors, share: f64, spread: Spread) -> Bitmap {
     mask
 }
 
-/// All rows in an order whose beginnings are such parts of them.
+/// Orders all rows so that each mask is a prefix of the order.
 pub(crate) fn order(vectors: &Vectors, spread: Spread) -> Vec<u32> {
     let mut order: Vec<u32> = (0..vectors.len()).collect();
     let clumps = if spread == Spread::Clumped { clumps(vectors) } else { Vec::new() };
@@ -41,7 +40,7 @@ pub(crate) fn order(vectors: &Vectors, spread: Spread) -> Vec<u32> {
     order
 }
 
-/// Numbers in an order that has nothing to do with theirs (splitmix64).
+/// Maps a number to a pseudo-random one (splitmix64).
 pub(super) fn scattered(number: u64) -> u64 {
     let mut mixed = number.wrapping_add(SEED).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -49,7 +48,7 @@ pub(super) fn scattered(number: u64) -> u64 {
     mixed ^ (mixed >> 31)
 }
 
-/// The clump of each row: its nearest of some rows.
+/// Assigns each row to the clump with the nearest center. The centers are sampled rows.
 fn clumps(vectors: &Vectors) -> Vec<u64> {
     let comparer = vectors.comparer();
     let heart = |clump: u32| {

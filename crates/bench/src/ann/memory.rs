@@ -6,17 +6,17 @@ use vicinal_terminal::failure::Failure;
 /// Asks the program's allocator how many freed bytes it keeps for later.
 pub type HeldBytes = fn() -> u64;
 
-/// Bytes in memory, or by how many they grew.
+/// Resident bytes, or their growth.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Resident {
-    /// The process's own, without what its allocator keeps for later.
+    /// Anonymous memory, excluding memory that the allocator keeps for reuse.
     pub(super) anonymous: i64,
-    /// Of files, which the system may take back at any time.
+    /// File-backed memory, which the system may reclaim at any time.
     pub(super) mapped: i64,
 }
 
 impl Resident {
-    /// What the system says now.
+    /// Reads the current values from the system.
     pub(super) fn now(held: HeldBytes) -> Result<Self, Failure> {
         let path = Path::new("/proc/self/status");
         let text = std::fs::read_to_string(path).map_err(|error| Failure::file(path, error))?;
@@ -57,7 +57,7 @@ mod tests {
             drop(block);
             [with, now().since(before).anonymous]
         };
-        // Tests beside this one take and give memory, too.
+        // Concurrent tests also allocate and free memory.
         let is_right = |grown: [i64; 2]| grown.iter().all(|grown| grown.abs() < OTHERS);
         assert!((0..20).any(|_| is_right(grown())), "{:?}", grown());
     }

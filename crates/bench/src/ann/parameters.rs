@@ -1,10 +1,10 @@
-//! `HNSW,m=16,codes=sq8` as an index.
+//! Parses index descriptions such as `HNSW,m=16,codes=sq8`.
 
 use serde_json::{Map, Value};
 use vicinal_planner::{Hardness, IndexForecast, SegmentFacts, weigh_indexes};
 use vicinal_types::{IndexParams, IndexSpec};
 
-/// The seed of builds that name none.
+/// The default seed for builds.
 const SEED: u64 = 1;
 
 /// Short names of parameters.
@@ -24,7 +24,7 @@ impl NamedIndex {
         Hardness::to_measure(facts, &self.spec)
     }
 
-    /// What such a segment would get.
+    /// The index that a segment with these facts would get.
     pub(super) fn resolve(self, facts: &SegmentFacts<'_>) -> Result<IndexForecast, String> {
         self.spec.check(facts.vector).map_err(|error| format!("--index {}: {error}", self.spec))?;
         let chosen = weigh_indexes(facts, &self.spec).forecasts[0];
@@ -32,7 +32,7 @@ impl NamedIndex {
     }
 }
 
-/// Reads a kind and its parameters: those of configs/collection.yaml.
+/// Parses a kind and its parameters, which are named as in configs/collection.yaml.
 pub(super) fn parse(text: &str) -> Result<NamedIndex, String> {
     let mut parts = text.split(',').map(str::trim);
     let kind = parts.next().unwrap_or_default().to_ascii_uppercase();

@@ -8,17 +8,17 @@ use vicinal_index::{Found, Index, KnownRows, Scratch, Search, SearchError, Vecto
 use vicinal_terminal::failure::Failure;
 use vicinal_types::{Bitmap, Cancel, Clock as _, SystemClock};
 
-/// Indexes with what they are searched for.
+/// The indexes to search, and their queries.
 pub struct Searcher<'a> {
-    /// The segments, one after another all rows.
+    /// The segments, which together hold all rows in order.
     pub segments: &'a [Segment],
-    /// Whether each is searched as if there were no others.
+    /// Whether each segment is searched independently of the others.
     pub apart: bool,
     /// Rows, queries and truth.
     pub data: &'a Dataset,
     /// Passes over all queries; the best counts.
     pub passes: u32,
-    /// Queries handed over together.
+    /// Queries per batch.
     pub batch: usize,
 }
 
@@ -28,38 +28,39 @@ pub struct Segment {
     pub vectors: Vectors,
     /// The rows that may be found; `None`: all.
     pub allowed: Option<Bitmap>,
-    /// What the index makes of these rows, as a server does for usual filters.
+    /// The index's precomputed data for the allowed rows, as a server keeps it for frequent
+    /// filters.
     pub known: Option<KnownRows>,
     /// Their index.
     pub index: Index,
 }
 
 impl Segment {
-    /// The search among the rows that may be found.
+    /// Restricts a search to the allowed rows.
     pub(crate) fn narrow<'a>(&'a self, search: &Search<'a>) -> Search<'a> {
         let (allowed, known) = (self.allowed.as_ref(), self.known.as_ref());
         Search { allowed, known, ..*search }
     }
 }
 
-/// What an effort gives.
+/// The measurements at one effort.
 #[derive(Clone, Copy, Debug)]
 pub struct Measurement {
     /// The mean over all queries.
     pub recall: f64,
     /// Queries a second.
     pub qps: f64,
-    /// Rows or codes compared, by query.
+    /// Rows or codes compared per query.
     pub distances: f64,
-    /// Vertices expanded, by query.
+    /// Vertices expanded per query.
     pub expanded: f64,
-    /// Pages touched, by query.
+    /// Pages touched per query.
     pub pages: f64,
-    /// Pages that came from disk, by query, if they were counted.
+    /// Pages read from disk per query, if they were counted.
     pub pages_read: Option<f64>,
 }
 
-/// What one pass gave.
+/// The totals of one pass.
 #[derive(Default)]
 pub(crate) struct Pass {
     pub(crate) took: Duration,
@@ -91,7 +92,7 @@ impl Pass {
 }
 
 impl Searcher<'_> {
-    /// The best of some passes.
+    /// Runs several passes and returns the best.
     pub fn measure(
         &self,
         k: usize,
@@ -148,7 +149,7 @@ impl Searcher<'_> {
         Ok(all)
     }
 
-    /// Every query timed alone, on this thread: the sum of their times.
+    /// Times each query separately on this thread, and sums the times.
     fn pass_alone(&self, search: &Search<'_>) -> Result<Pass, SearchError> {
         let Dataset { queries, truth, .. } = self.data;
         let (mut scratch, cancel) = (Scratch::default(), Cancel::never());
@@ -164,7 +165,7 @@ impl Searcher<'_> {
         Ok(pass)
     }
 
-    /// Every batch of queries timed alone, on this thread: the sum of their times.
+    /// Times each batch separately on this thread, and sums the times.
     fn pass_batched(&self, search: &Search<'_>) -> Result<Pass, SearchError> {
         let Dataset { queries, truth, .. } = self.data;
         let Some(segment) = self.segments.first() else {
@@ -183,7 +184,7 @@ impl Searcher<'_> {
         Ok(pass)
     }
 
-    /// All queries on all threads of the pool: the time from first to last.
+    /// Runs all queries on all threads of the pool, and measures the elapsed time.
     fn pass_together(
         &self,
         search: &Search<'_>,

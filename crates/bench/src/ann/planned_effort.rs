@@ -1,5 +1,5 @@
-//! The efforts that a server would take for the recalls asked for, held against the fastest of
-//! all that was measured.
+//! Compares the effort that a server would choose for each requested recall with the fastest
+//! measured result.
 
 use super::passes::{Searcher, Segment};
 use super::report::Line;
@@ -12,21 +12,21 @@ use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
 use vicinal_types::{Among, Cancel, Density, Effort, RecallCurve};
 
-/// What a server measures of an index among all rows.
+/// The unfiltered calibrations that a server runs for an index.
 const CALIBRATION: [Calibration; 3] = [
     Calibration { k: 10, among: Among::All, queries: 256 },
     Calibration { k: 100, among: Among::All, queries: 64 },
     Calibration { k: 1_000, among: Among::All, queries: 16 },
 ];
 
-/// An index with what a server would know of it.
+/// An index with the recall curves that a server would have for it.
 pub(super) struct RecallCurves<'a> {
     segment: &'a Segment,
     curves: Vec<RecallCurve>,
 }
 
 impl<'a> RecallCurves<'a> {
-    /// Measures recall by effort, with rows as queries and with some that users may have asked.
+    /// Measures recall by effort, using both rows and simulated user queries.
     pub(super) fn measure(
         segment: &'a Segment,
         asked: &Vectors,
@@ -75,7 +75,7 @@ impl<'a> RecallCurves<'a> {
     }
 }
 
-/// Searches a segment as planned; the effort, 0 of a scan, and what it gave.
+/// Searches a segment as planned. Returns the effort (0 for a scan) and the measurements.
 pub(super) fn search(
     searched: &Searcher<'_>,
     k: usize,
@@ -102,7 +102,7 @@ fn flat(vectors: &Vectors, pool: &rayon::ThreadPool) -> Result<Index, Failure> {
     built.map_err(|error| Failure::new(error.to_string()))
 }
 
-/// Prints what was chosen for each recall beside the fastest that reaches it.
+/// Prints the choice for each recall beside the fastest result that reaches it.
 pub(super) fn print(lines: &[Line]) -> Result<(), Failure> {
     let mut grid = Grid::new(&[
         ("asked", Align::Right),
@@ -132,7 +132,7 @@ pub(super) fn print(lines: &[Line]) -> Result<(), Failure> {
     grid.print()
 }
 
-/// The fastest that reaches a recall, of all that was measured.
+/// The fastest measured result that reaches a recall.
 fn fastest(lines: &[Line], recall: f64) -> Option<&Line> {
     lines.iter().filter(|line| line.recall >= recall).max_by(|a, b| a.qps.total_cmp(&b.qps))
 }

@@ -1,9 +1,8 @@
 //! Recall against queries per second as a picture (SVG).
 //!
-//! Recall runs towards 1 on a stretched axis, because that is where indexes
-//! differ; queries per second are on a logarithmic one. What was measured in this
-//! run is solid, what others measured is dashed. The legend stands beside the
-//! plot, fastest first, so that no label covers a line.
+//! The recall axis is stretched near 1, where indexes differ. Queries per second use a logarithmic
+//! axis. Curves from this run are solid, and others are dashed. The legend lists the fastest first,
+//! and sits beside the plot so that no label covers a line.
 
 mod axes;
 mod style;
@@ -16,24 +15,24 @@ use style::Style;
 use vicinal_client::VectorType;
 use vicinal_terminal::output;
 
-/// Pixels of the picture.
+/// Size of the picture, in pixels.
 const WIDTH: f64 = 1_120.0;
 const HEIGHT_MIN: f64 = 640.0;
 
-/// Pixels around the plot: the legend is at the right.
+/// Margins around the plot, in pixels. The legend is on the right.
 const LEFT: f64 = 84.0;
 const RIGHT: f64 = 330.0;
 const TOP: f64 = 104.0;
 const BOTTOM: f64 = 72.0;
 
-/// Pixels of the legend's lines.
+/// Heights of the legend's lines, in pixels.
 const ENTRY: f64 = 36.0;
 const HEADING: f64 = 26.0;
 
 /// The recall at which the legend is ordered.
 const LEGEND_RECALL: f64 = 0.95;
 
-/// What the picture is about.
+/// Describes the benchmark shown in the picture.
 pub struct Figure {
     /// The data's name.
     pub title: String,
@@ -96,7 +95,7 @@ impl Figure {
     }
 }
 
-/// The processor's name, or what kind it is.
+/// The processor's name, or else its architecture.
 fn processor() -> String {
     let text = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
     let named = text.lines().find(|line| line.starts_with("model name"));
@@ -124,7 +123,7 @@ fn styled(curves: &[Curve]) -> Vec<StyledCurve<'_>> {
 }
 
 fn header(height: f64, right: f64, bottom: f64) -> String {
-    // A mark on the edge is whole.
+    // Leave room so that a marker on the edge is not clipped.
     let (width, inner_width, inner_height) = (WIDTH, right - LEFT + 8.0, bottom - TOP);
     format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" width=\"{width}\" height=\"{height}\">\n\
@@ -218,7 +217,7 @@ fn grouped(qps: f64) -> String {
     output::count(qps.round() as u64)
 }
 
-/// What the legend has room for.
+/// Truncates the parameters to fit the legend.
 fn shortened(params: &str) -> String {
     const ROOM: usize = 44;
     if params.chars().count() <= ROOM {

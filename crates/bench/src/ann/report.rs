@@ -1,4 +1,4 @@
-//! What was measured, as lines of JSON and as tables.
+//! Prints measurements as lines of JSON and as tables.
 
 use crate::curve::{Curve, fastest};
 use serde::Serialize;
@@ -8,8 +8,8 @@ use vicinal_terminal::output::{self, Align, Grid};
 /// The recalls at which curves are compared.
 const RECALLS: [f64; 3] = [0.90, 0.95, 0.99];
 
-/// One effort of one index; where the peers' script has a field of the same
-/// meaning it has the same name.
+/// The result for one index at one effort. Fields shared with the peers' script have the same
+/// names.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Line {
     pub(super) lib: &'static str,
@@ -19,7 +19,7 @@ pub(super) struct Line {
     pub(super) ef: Option<usize>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) nprobe: Option<usize>,
-    /// The mean recall that a server would take this effort for; none: it was named.
+    /// The mean recall for which a server would choose this effort; `None` for an explicit effort.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) min_recall: Option<f32>,
     pub(super) recall: f64,
@@ -28,22 +28,22 @@ pub(super) struct Line {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) forecast_qps: Option<u64>,
     pub(super) build_s: f64,
-    /// The index and the rows, by the index's own account.
+    /// Size of the index and the rows, as reported by the index.
     pub(super) mem_mb: f64,
-    /// How much memory of its own the process had more after the searches than before
-    /// the index was opened or built; the rows were there before.
+    /// Growth of the process's anonymous memory, from before the index was opened or built until
+    /// after the searches. The rows were already loaded.
     pub(super) grown_mb: f64,
-    /// How much more it had of files, which the system may take back at any time.
+    /// Growth of file-backed memory, which the system may reclaim at any time.
     pub(super) mapped_mb: f64,
-    /// Rows or codes compared, by query.
+    /// Rows or codes compared per query.
     pub(super) distances: f64,
-    /// Vertices expanded, by query.
+    /// Vertices expanded per query.
     #[serde(skip_serializing_if = "is_zero")]
     pub(super) expanded: f64,
-    /// Different pages that searches touched, by their own count, by query.
+    /// Distinct pages touched per query, as counted by the searches.
     #[serde(skip_serializing_if = "is_zero")]
     pub(super) pages: f64,
-    /// Pages that came from disk, by the system's count, by query.
+    /// Pages read from disk per query, as counted by the system.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) pages_read: Option<f64>,
     /// The index without the rows.
@@ -51,14 +51,14 @@ pub(super) struct Line {
     pub(super) bytes_per_row: f64,
     pub(super) k: usize,
     pub(super) threads: usize,
-    /// Queries handed over together.
+    /// Queries per batch.
     pub(super) batch: usize,
     pub(super) element: &'static str,
     pub(super) metric: &'static str,
     pub(super) rows: u32,
     #[serde(skip_serializing_if = "is_one")]
     pub(super) segments: usize,
-    /// How many of them may be found, if not all.
+    /// Number of allowed rows, unless all are allowed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) passing: Option<usize>,
     pub(super) dim: usize,
@@ -75,7 +75,7 @@ fn is_zero(number: &f64) -> bool {
     *number == 0.0
 }
 
-/// Prints what was measured; an index is named once.
+/// Prints the measurements, naming each index only once.
 pub(super) fn print_lines(lines: &[Line], k: usize) -> Result<(), Failure> {
     let recall = format!("recall@{k}");
     let is_cold = lines.iter().any(|line| line.pages_read.is_some());

@@ -1,12 +1,12 @@
-//! Rates under filters as a picture (SVG): how many rows pass to the right, the rate
-//! over that without a filter upwards, recall beside each point.
+//! Plots filtered query rates as SVG. The x axis is the share of rows that pass, and the y axis is
+//! the rate relative to no filter. Each point is labelled with its recall.
 
 use super::Line;
 use crate::position::Position;
 use std::fmt::Write as _;
 use vicinal_terminal::output;
 
-/// Pixels of the picture, and around the plot.
+/// Size of the picture and margins of the plot, in pixels.
 const WIDTH: f64 = 960.0;
 const HEIGHT: f64 = 560.0;
 const LEFT: f64 = 76.0;
@@ -14,10 +14,10 @@ const RIGHT: f64 = 40.0;
 const TOP: f64 = 84.0;
 const BOTTOM: f64 = 72.0;
 
-/// The least part of the rows that has a place of its own.
+/// The smallest selectivity on the axis.
 const LEAST: f64 = 0.0005;
 
-/// Parts of the rows that have a tick.
+/// Selectivities that have a tick.
 const TICKS: [f64; 8] = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 0.6, 1.0];
 
 /// The ratio that no filter should fall below.
@@ -63,7 +63,7 @@ pub(super) fn draw(lines: &[Line]) -> String {
                 "<circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"5\" fill=\"#0072b2\" stroke=\"#ffffff\" stroke-width=\"1.4\"/>\n"
             ),
         );
-        // Neighbours' labels stand above and below in turn.
+        // Labels alternate above and below the points.
         let offset = if at % 2 == 0 { -12.0 } else { 22.0 };
         let label = format!("{} ({:.3})", line.name, line.recall);
         text(&mut svg, Position { x, y: y + offset }, "middle", &label);

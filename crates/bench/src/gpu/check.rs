@@ -1,4 +1,4 @@
-//! What a device finds, held against what this CPU finds.
+//! Checks a device's results against the CPU's.
 
 use super::{Scale, failed, kind, random};
 use serde_json::{Value, json};
@@ -10,11 +10,11 @@ use vicinal_types::{Bitmap, Cancel, ElementType, Metric};
 
 const DIMS: [u32; 2] = [96, 131];
 
-/// How far a key may be from its sum of 64 bits, as a part of it; of products, as a part of
-/// the vectors' lengths.
+/// Largest allowed error of a key, relative to the sum computed in 64 bits. For inner products it
+/// is relative to the vectors' lengths.
 const ERROR_MAX: f64 = 1e-5;
 
-/// What came out for one type of vectors.
+/// The result for one vector type.
 pub(super) struct Check {
     element: ElementType,
     metric: Metric,
@@ -37,10 +37,10 @@ impl Check {
     }
 }
 
-/// Compares for every type of elements.
+/// Runs the check for every element type.
 ///
 /// # Errors
-/// If the device fails, one proven answer is not that of the CPU, or a key is wrong.
+/// If the device fails, a proven answer differs from the CPU's, or a key is wrong.
 pub(super) fn all<D: Device>(devices: &Devices<D>, scale: &Scale) -> Result<Vec<Check>, Failure> {
     let mut all = Vec::new();
     let elements =
@@ -89,7 +89,7 @@ fn one<D: Device>(
     Ok(checked)
 }
 
-/// The largest error of the keys that a device has of what it finds.
+/// The largest error among the keys that a device returns.
 fn largest_error<D: Device>(
     devices: &Devices<D>,
     rows: &Vectors,
@@ -114,7 +114,7 @@ fn largest_error<D: Device>(
                     (-sum(|a, b| a * b), (sum(|a, _| a * a) * sum(|_, b| b * b)).sqrt())
                 }
             };
-            // No number is as wrong as can be.
+            // NaN counts as an infinite error.
             let error = (f64::from(found.key) - exact).abs() / size.max(f64::MIN_POSITIVE);
             if error.is_nan() { f64::INFINITY } else { error }
         })

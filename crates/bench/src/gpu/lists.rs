@@ -1,5 +1,4 @@
-//! Searches of an index' lists on a device: whether they find what this CPU finds in the
-//! same lists, and how long they take.
+//! Times IVF searches on a device, and checks them against CPU searches of the same lists.
 
 use super::{Args, Scale, Size, failed, float, kind};
 use bytes::Bytes;
@@ -18,15 +17,15 @@ use vicinal_types::{
 };
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// Points that rows lie around: without them no list is nearer than another.
+/// Number of cluster centers. Without clusters, no list would be nearer than another.
 const CENTERS: u64 = 5_000;
 
-/// How much less than this CPU a device may find in the same lists.
+/// How far a device's recall may fall below the CPU's on the same lists.
 const LESS_MAX: f64 = 0.01;
 
 const CODES: [IvfCodes; 2] = [IvfCodes::None, IvfCodes::Rabitq { bits: 1 }];
 
-/// What a batch over lists took.
+/// The timing of one IVF batch.
 pub(super) struct Timing {
     size: Size,
     codes: IvfCodes,
@@ -105,7 +104,7 @@ pub(super) fn set<D: Device>(
         let (progress, never) = (Progress::default(), Cancel::never());
         let index = Index::build(&params, &rows, &pool, &progress, &never).map_err(failed)?;
         let Index::Ivf(ivf) = &index else { continue };
-        // The lists of the index before go with the rows.
+        // Evicting the rows also evicts the previous index's lists.
         devices.evict(&rows);
         devices.load(&rows).map_err(failed)?;
         devices.load_lists(&rows, ivf).map_err(failed)?;
@@ -123,7 +122,7 @@ pub(super) fn set<D: Device>(
     Ok(timed)
 }
 
-/// The neighbours of the first queries among all rows, by the device and proven.
+/// The exact neighbours of the first queries, found by the device and proven.
 fn exact<D: Device>(
     devices: &Devices<D>,
     rows: &Vectors,
@@ -137,7 +136,7 @@ fn exact<D: Device>(
     let settled = (0..)
         .zip(&found)
         .map(|(query, found)| settle(rows, queries.row(query), k, found, &|a, b| a.cmp(&b)));
-    // What is not proven is no truth: such queries are passed over.
+    // Skip queries whose answer is not proven: it cannot serve as ground truth.
     Ok(settled.map(Option::unwrap_or_default).collect())
 }
 
@@ -146,7 +145,7 @@ impl<D: Device> Lists<'_, D> {
         self.rows.comparer().key(query, self.rows.row(row))
     }
 
-    /// The parts of the true neighbours that the device and this CPU find in as many lists.
+    /// The recalls of the device and of the CPU when both probe `probes` lists.
     fn recalls(&self, probes: usize) -> Result<(f64, f64), Failure> {
         let row_bytes = self.rows.vector_type().row_bytes();
         let queries = &self.queries.bytes()[..self.exact.len() * row_bytes];

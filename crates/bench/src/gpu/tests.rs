@@ -15,7 +15,7 @@ fn args(json: bool) -> Args {
     }
 }
 
-/// Threads of a device take turns here, so every number counts.
+/// The device's threads run one at a time here, so keep every size small.
 const SCALE: Scale =
     Scale { rows: 131, batches: &[(1, 10), (40, 5)], rounds: 8, truths: 8, probes: &[4] };
 
@@ -26,7 +26,7 @@ fn checks_and_timings_run_through() {
     }
 }
 
-/// A device that is lost by any launch ends the benchmark with its reason.
+/// Losing the device at any launch ends the benchmark with the device's error.
 #[test]
 fn lost_devices_are_errors() {
     for lost_at in [1, 9, 130] {

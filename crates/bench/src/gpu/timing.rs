@@ -9,24 +9,24 @@ use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
 use vicinal_types::{Clock as _, ElementType, Metric, SystemClock};
 
-/// How often rows are read to find out how fast that is.
+/// How many times the rows are read to measure read speed.
 const READS: u32 = 20;
 
-/// What a batch took.
+/// The timing of one batch.
 pub(super) struct Timing {
     queries: usize,
     took: Duration,
-    /// Time of the device's kernels; nothing where it cannot tell.
+    /// Time spent in the device's kernels; empty if the device cannot measure it.
     kernels: Vec<KernelTime>,
 }
 
-/// The batches of a set of rows, and what the device does at most.
+/// The timed batches of one data set, and the device's peak rates.
 pub(super) struct Set {
     size: Size,
     pub(super) timed: Vec<Timing>,
-    /// Bytes a second where rows are read and no more.
+    /// Bytes per second when only reading rows.
     read_rate: f64,
-    /// Multiplications and additions a second of the tensor cores where they do no more.
+    /// Multiplications and additions per second when the tensor cores do nothing else.
     multiply_rate: f64,
 }
 
@@ -35,13 +35,13 @@ impl Timing {
         self.queries as f64 / self.took.as_secs_f64()
     }
 
-    /// Seconds that the device was at work, or all where it cannot tell.
+    /// Seconds spent in kernels, or the total time if the device cannot measure that.
     fn seconds(&self) -> f64 {
         let kernels: Duration = self.kernels.iter().map(|time| time.took).sum();
         if kernels.is_zero() { self.took.as_secs_f64() } else { kernels.as_secs_f64() }
     }
 
-    /// Bytes of the rows a second, were they read once.
+    /// Bytes of rows per second, assuming that each row is read once.
     fn bytes_rate(&self, set: &Set) -> f64 {
         f64::from(set.size.rows) * f64::from(set.size.dim) * 4.0 / self.seconds()
     }
@@ -102,7 +102,7 @@ pub(super) fn set<D: Device>(
     Ok(Set { size, timed, read_rate, multiply_rate })
 }
 
-/// How much of something the device does a second, when it has done it once.
+/// Units of work per second, measured after one warm-up run.
 fn rate(work: impl Fn() -> Result<u64, AcceleratorError>) -> Result<f64, Failure> {
     work().map_err(failed)?;
     let started = SystemClock.now();

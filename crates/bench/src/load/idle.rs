@@ -1,4 +1,4 @@
-//! Connections that ask nothing while others do.
+//! Connections that stay idle during the load.
 
 use super::connect;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -15,14 +15,14 @@ pub(super) struct Idle {
 }
 
 impl Idle {
-    /// Opens so many, besides those of `clients`.
+    /// Opens `count` connections in addition to those of `clients`.
     pub(super) async fn open(target: &Target, count: u32, clients: u32) -> Result<Self, Failure> {
         allow_files(u64::from(count) + u64::from(clients) + OTHER_FILES)?;
         Ok(Self { connections: connect(target, count).await? })
     }
 
-    /// How many of them the server still has: all that are open but those of `clients`
-    /// and the observer's own.
+    /// How many idle connections the server still has: its open connections, minus `clients` and
+    /// the observer.
     pub(super) async fn held(&self, observer: &Client, clients: u32) -> Result<u64, Failure> {
         let others = u64::from(clients) + 1;
         let open = observer.stats().await?.connections.saturating_sub(others);
@@ -30,7 +30,7 @@ impl Idle {
     }
 }
 
-/// Lets the process open so many files, if it may.
+/// Raises the process's open file limit to cover `needed`, if permitted.
 fn allow_files(needed: u64) -> Result<(), Failure> {
     let limit = getrlimit(Resource::Nofile);
     if limit.current.is_none_or(|current| current >= needed) {

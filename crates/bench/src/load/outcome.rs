@@ -1,4 +1,4 @@
-//! What the clients got, and what it adds up to.
+//! The clients' results and their totals.
 
 use super::{Latencies, Percentiles};
 use crate::hits;
@@ -8,7 +8,7 @@ use vicinal_client::{Code, Found, Hits, Ids, Nearer};
 use vicinal_files::Matrix;
 use vicinal_terminal::failure::Failure;
 
-/// What one client got.
+/// The results of one client.
 pub(crate) struct Outcome {
     latencies: Latencies,
     answered: u64,
@@ -19,13 +19,13 @@ pub(crate) struct Outcome {
     answers: BTreeMap<usize, Answer>,
 }
 
-/// What recall is computed from, after the clock has stopped.
+/// An answer kept to compute recall after timing ends.
 struct Answer {
     hits: Hits,
     nearer: Nearer,
 }
 
-/// What all clients got.
+/// The results of all clients.
 pub(crate) struct Tally {
     latencies: Latencies,
     answered: u64,
@@ -112,8 +112,8 @@ impl Tally {
         })
     }
 
-    /// The mean of something of the first answer to each query, where it has it; 1 if
-    /// it has it nowhere.
+    /// The mean of `of` over the first answer to each query, ignoring `None`. Returns 1 if there
+    /// are no values.
     pub(crate) fn mean(&self, of: impl Fn(usize, &Hits, Nearer) -> Option<f64>) -> f64 {
         let answers = self.answers.iter().enumerate();
         let found = answers.filter_map(|(query, answer)| {

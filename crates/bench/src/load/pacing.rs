@@ -40,8 +40,8 @@ impl Pacing {
         Self { started, end: started + lasts, next: AtomicU64::new(0), rate }
     }
 
-    /// The number of the next query and the moment from which its latency
-    /// counts; none at the end. Waits until it is due.
+    /// Waits until the next query is due. Returns its number and the moment from which its latency
+    /// counts, or `None` at the end.
     pub(crate) async fn next(&self) -> Option<(u64, Instant)> {
         let Some(rate) = &self.rate else {
             let now = SystemClock.now();
@@ -52,7 +52,8 @@ impl Pacing {
         (number < rate.total).then(|| (number, self.started + rate.period.mul_f64(number as f64)))
     }
 
-    /// Starts what makes queries due; at a client's own pace there is nothing.
+    /// Starts the task that releases queries at the fixed rate. Returns `None` if clients set their
+    /// own pace.
     pub(crate) fn pacer(&self) -> Option<JoinHandle<()>> {
         let rate = self.rate.as_ref()?;
         let (started, period, total) = (self.started, rate.period, rate.total);
@@ -61,8 +62,8 @@ impl Pacing {
     }
 }
 
-/// A thread of its own sleeps to within some 50 µs; the runtime's timer only to
-/// a millisecond, which would be counted as latency.
+/// Runs on its own thread, whose sleeps are accurate to about 50 µs. The runtime's timer is only
+/// accurate to a millisecond, and that error would count as latency.
 fn pace(due: &Semaphore, started: Instant, period: Duration, total: u64) {
     let mut given = 0;
     while given < total {
@@ -76,7 +77,7 @@ fn pace(due: &Semaphore, started: Instant, period: Duration, total: u64) {
         let next = started + period.mul_f64(given as f64);
         std::thread::park_timeout(next.saturating_duration_since(SystemClock.now()));
     }
-    // One more for every client, so that each learns that this was the last.
+    // One more permit per client, so that each sees that the run is over.
     due.add_permits(CLIENTS_MAX);
 }
 

@@ -17,12 +17,12 @@ pub(crate) struct Queries {
 }
 
 impl Queries {
-    /// Reads a file into what the collection's column takes with the least work.
+    /// Reads a file and encodes it in the form that is cheapest for the collection's column.
     pub(crate) fn read(path: &Path, spec: &CollectionSpec, column: &str) -> Result<Self, Failure> {
         Self::new(path, &VectorFile::open(path, Role::Queries, None)?.read()?, spec, column)
     }
 
-    /// The same of queries that were read already; `path` is for messages.
+    /// Encodes queries that were already read. `path` is used in error messages.
     pub(crate) fn new(
         path: &Path,
         matrix: &Matrix<f32>,
@@ -52,7 +52,7 @@ impl Queries {
         Ok(Self { element: wire(kind.element()), vectors })
     }
 
-    /// Checks that the true neighbours are those of these queries.
+    /// Checks that the ground truth fits these queries.
     pub(crate) fn check_truth(
         &self,
         path: &Path,
@@ -78,13 +78,13 @@ impl Queries {
         self.vectors.len()
     }
 
-    /// The query that is sent as the `number`-th: one after another, again and again.
+    /// The index of the `number`-th query to send. The queries repeat in a cycle.
     pub(crate) fn number(&self, number: u64) -> usize {
         let at = number % self.vectors.len() as u64;
         usize::try_from(at).unwrap_or_default()
     }
 
-    /// Those at some places, which may be the same.
+    /// The queries at the given indexes, which may repeat.
     pub(crate) fn some(&self, places: &[usize]) -> Self {
         let vectors = places.iter().map(|at| self.vectors[*at].clone()).collect();
         Self { element: self.element, vectors }
@@ -110,7 +110,7 @@ fn wire(element: ElementType) -> ElementType {
     }
 }
 
-/// A query in the elements of the wire; none if it does not fit.
+/// Encodes a query in the wire's element type; `None` if its values do not fit.
 fn encode(row: &[f32], element: ElementType) -> Option<Bytes> {
     let bytes = match element {
         ElementType::F32 | ElementType::Bf16 => row.iter().flat_map(|v| v.to_le_bytes()).collect(),

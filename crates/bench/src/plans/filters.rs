@@ -1,13 +1,13 @@
-//! Random filters of a collection's columns and of values that rows have.
+//! Generates random filters from a collection's columns and the values in its rows.
 
 use std::fmt::Write as _;
 use vicinal_client::proto::CollectionSpec;
 use vicinal_client::{Ids, Rows, ScalarType, Value, scalar_type};
 
-/// Levels of `and`, `or` and `not` above the tests of columns, at most.
+/// Maximum nesting of `and`, `or` and `not` above the column tests.
 const DEPTH_MAX: u64 = 2;
 
-/// A row that lends its values.
+/// A row that supplies values for a filter.
 #[derive(Clone, Copy)]
 pub(super) struct Model<'a> {
     pub(super) rows: &'a Rows,
@@ -33,7 +33,7 @@ impl Dice {
         (mixed ^ (mixed >> 31)) % sides.max(1)
     }
 
-    /// A place in something that is so long.
+    /// A random index below `len`.
     pub(super) fn place(&mut self, len: usize) -> usize {
         usize::try_from(self.roll(len as u64)).unwrap_or(0)
     }
@@ -48,7 +48,7 @@ impl Filters {
         Self { columns, dice: Dice(seed) }
     }
 
-    /// A filter that takes values of one row, and where it needs others of another.
+    /// Generates a filter with values from `model`. Additional values come from `other`.
     pub(super) fn next(&mut self, model: Model<'_>, other: Model<'_>) -> String {
         let depth = self.dice.roll(DEPTH_MAX + 1);
         self.node(depth, model, other)
@@ -131,7 +131,7 @@ impl Filters {
     }
 }
 
-/// A value as the filter language has it; none if it has no such constants.
+/// Formats a value as a filter constant; `None` if the language has no constants of its type.
 fn constant(value: &Value<'_>) -> Option<String> {
     match value {
         Value::Bool(value) => Some(value.to_string()),

@@ -1,4 +1,4 @@
-//! One filter after another: every way that there is, and what searches find.
+//! Runs every candidate plan for each filter, and measures recall.
 
 use super::Args;
 use super::filters::{Dice, Filters, Model};
@@ -10,42 +10,42 @@ use vicinal_client::{Collection, Explain, Filter, Rows};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
 
-/// Rows that filters take values of, where these are to have nothing to do with the query.
+/// Number of rows that supply filter values unrelated to the query.
 const ROWS_ANYWHERE: u32 = 4_096;
 
-/// Rows near a query of which one lends its values.
+/// Number of rows near the query, one of which supplies filter values.
 const ROWS_NEAR: u32 = 20;
 
-/// What was measured of a filter.
+/// The measurements for one filter.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Line {
     pub(super) filter: String,
-    /// Whether its values are those of a row near the query.
+    /// Whether the filter's values come from a row near the query.
     pub(super) is_near: bool,
     pub(super) passing_rows: u64,
     pub(super) rows: u64,
     /// The mean over the queries searched for; none if no row passes.
     pub(super) recall: Option<f64>,
-    /// Of each segment with rows that pass all ways that were run.
+    /// The plans that were run, for each segment with passing rows.
     pub(super) segments: Vec<Vec<Way>>,
 }
 
-/// A way that was run.
+/// A plan that was run.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Way {
     pub(super) way: String,
     pub(super) is_chosen: bool,
     pub(super) predicted_us: f64,
     pub(super) us: f64,
-    /// Rows that it looks at, as one would count them who knows nothing of indexes.
+    /// A naive estimate of the rows visited, which ignores how indexes work.
     pub(super) rows: f64,
     pub(super) effort: u32,
     pub(super) recall: f32,
 }
 
 impl Line {
-    /// How many times as long the chosen ways took as the fastest; none if there was nothing
-    /// to choose.
+    /// The time of the chosen plans divided by the time of the fastest; `None` if there was no
+    /// choice.
     pub(super) fn times(&self) -> Option<f64> {
         let of = |is: fn(&Way) -> bool| {
             let fastest = |ways: &Vec<Way>| {
@@ -121,7 +121,7 @@ async fn measured(
     Ok(Line { passing_rows, segments, recall, ..line })
 }
 
-/// The mean of what all queries find.
+/// The mean recall over all queries.
 async fn recall(
     args: &Args,
     collection: &Collection,
@@ -138,7 +138,7 @@ async fn recall(
     Ok(recalls.sum::<f64>() / queries.len() as f64)
 }
 
-/// The ways through a segment that were run.
+/// The plans that were run for a segment.
 fn ways(segment: &SegmentPlan) -> Vec<Way> {
     let way = |candidate: &PlanCandidate| {
         let (cost, run) = (candidate.predicted?, candidate.run?);

@@ -1,4 +1,4 @@
-//! How well one row of numbers tells another.
+//! Measures how well one series of numbers predicts another.
 
 /// Spearman's rank correlation, 1 for the same order; equal numbers share their ranks.
 pub(super) fn rank_correlation(pairs: &[(f64, f64)]) -> f64 {
@@ -27,7 +27,7 @@ fn ranks(numbers: &[f64]) -> Vec<f64> {
     ranks
 }
 
-/// The number that such a part of all does not exceed, 0 to 1.
+/// The quantile at `part`, which is 0 to 1.
 pub(super) fn quantile(numbers: impl Iterator<Item = f64>, part: f64) -> f64 {
     let mut numbers: Vec<_> = numbers.collect();
     numbers.sort_unstable_by(f64::total_cmp);

@@ -1,4 +1,4 @@
-//! What all filters say together.
+//! Summarizes the results of all filters.
 
 use super::measure::{Line, Way};
 use super::statistics::{quantile, rank_correlation};
@@ -8,10 +8,10 @@ use vicinal_terminal::output::{self, Align, Grid};
 /// Where bands of selectivity end, in percent of the rows.
 const BANDS: [f64; 10] = [0.1, 0.3, 1.0, 3.0, 10.0, 20.0, 40.0, 60.0, 80.0, 100.0];
 
-/// How much longer than the fastest a way may take that was chosen.
+/// A chosen plan may take this many times as long as the fastest.
 const TIMES_MAX: f64 = 1.3;
 
-/// The filters of one band, by which rows pass.
+/// The filters in one selectivity band.
 fn band(lines: &[Line], at: usize) -> Vec<&Line> {
     let least = if at == 0 { 0.0 } else { BANDS[at - 1] };
     let percent = |line: &Line| 100.0 * line.passing_rows as f64 / line.rows.max(1) as f64;
@@ -26,7 +26,7 @@ fn recall(lines: &[&Line]) -> Option<f64> {
     (!recalls.is_empty()).then(|| recalls.iter().sum::<f64>() / recalls.len() as f64)
 }
 
-/// The part of the filters whose chosen ways took hardly longer than the fastest.
+/// The fraction of filters whose chosen plans were nearly as fast as the fastest.
 fn fast(lines: &[&Line]) -> Option<f64> {
     let times: Vec<_> = lines.iter().filter_map(|line| line.times()).collect();
     let fast = times.iter().filter(|times| **times <= TIMES_MAX).count();
@@ -57,7 +57,7 @@ pub(super) fn print_bands(lines: &[Line], min_recall: f32) -> Result<(), Failure
     grid.print()
 }
 
-/// What was asked, what was chosen, what was predicted.
+/// Summary lines on the requested recall, the chosen plans and the predictions.
 pub(super) fn said(lines: &[Line], min_recall: f32) -> Vec<String> {
     let bands: Vec<_> = (0..BANDS.len()).filter_map(|at| recall(&band(lines, at))).collect();
     let kept = bands.iter().filter(|recall| **recall >= f64::from(min_recall)).count();
@@ -79,7 +79,7 @@ pub(super) fn said(lines: &[Line], min_recall: f32) -> Vec<String> {
     ];
     let ways: Vec<_> = lines.iter().flat_map(|line| line.segments.iter().flatten()).collect();
     said.push(told("predicted times", &ways, |way| way.predicted_us));
-    // Whoever counts rows knows no times: what a row takes is chosen to fit best.
+    // Row counts give no times, so use the time per row that fits best.
     let row = quantile(ways.iter().map(|way| way.us / way.rows), 0.5);
     said.push(told("rows counted", &ways, |way| way.rows * row));
     let mut kinds: Vec<_> = ways.iter().map(|way| &way.way).collect();
@@ -97,7 +97,7 @@ pub(super) fn said(lines: &[Line], min_recall: f32) -> Vec<String> {
     said
 }
 
-/// How well a figure tells what ways take.
+/// Describes how well an estimate predicts the plans' times.
 fn told(what: &str, ways: &[&Way], predicted: impl Fn(&Way) -> f64) -> String {
     let pairs: Vec<_> = ways.iter().map(|way| (predicted(way), way.us)).collect();
     let times = || pairs.iter().map(|(predicted, real)| predicted / real);

@@ -1,4 +1,4 @@
-//! One cell after another: what was promised, and what was found.
+//! Measures the promised and the actual recall of each cell.
 
 use super::Args;
 use super::data::{PLACES, RecallData, VECTOR};
@@ -13,7 +13,7 @@ use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
 use vicinal_types::{Clock as _, SystemClock};
 
-/// What was measured of a cell.
+/// The measurements for one cell.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Cell {
     /// The file of queries.
@@ -21,23 +21,23 @@ pub(super) struct Cell {
     pub(super) query_count: usize,
     pub(super) rows: u64,
     pub(super) k: u32,
-    /// How rows are asked for.
+    /// The kind of search.
     #[serde(default = "nearest")]
     pub(super) form: String,
     /// Which rows pass: `all`, or the filter.
     pub(super) among: String,
     pub(super) passing_rows: u64,
-    /// What was asked for.
+    /// The requested recall.
     pub(super) min_recall: f32,
     /// The mean over the queries.
     pub(super) recall: f64,
-    /// How far that mean is likely to be off, by how much queries differ.
+    /// The standard error of the mean recall over the queries.
     pub(super) standard_error: f64,
-    /// What the server expected.
+    /// The recall that the server expected.
     pub(super) expected: f64,
-    /// Its bound.
+    /// The server's lower bound on the recall.
     pub(super) at_least: f64,
-    /// What both rest on.
+    /// The evidence for `expected` and `at_least`.
     pub(super) grounds: String,
     pub(super) grounds_queries: u32,
 }
@@ -48,7 +48,7 @@ impl Cell {
         self.recall >= self.at_least - ROUNDING
     }
 
-    /// Whether what was asked for was found.
+    /// Whether the requested recall was reached.
     pub(super) fn is_kept(&self) -> bool {
         self.recall >= f64::from(self.min_recall) - ROUNDING
     }
@@ -59,13 +59,13 @@ impl Cell {
     }
 }
 
-/// Between two calls that teach.
+/// The pause between two teaching calls.
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Bounds come as 32-bit floats.
 const ROUNDING: f64 = 1e-6;
 
-/// How rows were asked for before there were other ways.
+/// The default for results that have no `form` field.
 fn nearest() -> String {
     Form::Nearest.name().to_owned()
 }
@@ -74,7 +74,7 @@ fn name(grounds: RecallGrounds) -> String {
     grounds.as_str_name().trim_start_matches("RECALL_GROUNDS_").to_lowercase()
 }
 
-/// The filters, nothing for all rows.
+/// The filters to measure. `None` selects all rows.
 fn filters(shares: &[f64]) -> Vec<Option<String>> {
     let below =
         |column: &str, share: &f64| Some(format!("{column} < {:.0}", share * f64::from(PLACES)));
@@ -150,12 +150,12 @@ async fn measure_some(
     Ok(cells)
 }
 
-/// Each of the numbers of neighbours with each of the recalls.
+/// Every combination of `k` and recall.
 fn each(k: &[u32], recalls: &[f32]) -> impl Iterator<Item = (u32, f32)> {
     k.iter().flat_map(|k| recalls.iter().map(|recall| (*k, *recall)))
 }
 
-/// Asks queries again and again, among all rows.
+/// Repeats the queries without a filter for `seconds`.
 async fn teach(seconds: f64, collection: &Collection, queries: &Queries) -> Result<(), Failure> {
     let started = SystemClock.now();
     let is_over = || SystemClock.now().saturating_duration_since(started).as_secs_f64() >= seconds;
@@ -170,7 +170,7 @@ async fn teach(seconds: f64, collection: &Collection, queries: &Queries) -> Resu
     Ok(())
 }
 
-/// What the searches of a cell ask for.
+/// The search parameters of a cell.
 struct NearestSearch<'a> {
     filter: Option<&'a Filter>,
     k: u32,
@@ -178,7 +178,7 @@ struct NearestSearch<'a> {
 }
 
 impl NearestSearch<'_> {
-    /// Searches for all queries; the cell without its names.
+    /// Runs all queries and returns the cell, with its names still empty.
     async fn measure(
         &self,
         collection: &Collection,
@@ -202,8 +202,8 @@ impl NearestSearch<'_> {
     }
 }
 
-/// The mean of what was found and of what was told with each batch: the server may learn
-/// meanwhile.
+/// Averages the measured recalls and the recalls reported with each batch. The reports can differ
+/// because the server may learn during the run.
 fn cell(recalls: &[f64], told: &[ExpectedRecall]) -> Cell {
     let mean = |values: &mut dyn Iterator<Item = f64>, count: usize| {
         values.sum::<f64>() / count.max(1) as f64

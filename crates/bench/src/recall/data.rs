@@ -1,4 +1,5 @@
-//! The rows, each with its place in two orders whose beginnings are filters, and queries.
+//! The rows and queries. Each row has a rank in two orders, and a filter selects a prefix of one
+//! order.
 
 use super::Args;
 use crate::ann::{Spread, hold_out, order, stored};
@@ -12,7 +13,7 @@ use vicinal_index::Vectors;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::{indexing, output};
 
-/// Values of the columns that filters compare with.
+/// Number of distinct values in the filter columns.
 pub(super) const PLACES: u32 = 10_000;
 
 /// Rows that are read or sent at once.
@@ -24,16 +25,16 @@ pub(super) const VECTOR: &str = "vector";
 /// Rows and queries.
 pub(super) struct RecallData {
     vectors: Vectors,
-    /// By row, 0 to [`PLACES`]: rows below a value are strewn over all.
+    /// One value per row, 0 to [`PLACES`]. The rows below any threshold are scattered.
     strewn: Vec<i32>,
-    /// The same of rows near each other.
+    /// Like `strewn`, but the rows below a threshold form clumps of nearby rows.
     clump: Vec<i32>,
     /// The queries of each file.
     pub(super) sets: Vec<(PathBuf, Matrix<f32>)>,
 }
 
 impl RecallData {
-    /// Reads what the flags name.
+    /// Reads the files named by the flags.
     pub(super) fn read(args: &Args) -> Result<Self, Failure> {
         let mut base = VectorFile::open(&args.base, Role::Rows, None)?
             .read_some(args.limit.unwrap_or(usize::MAX), &mut |_| true)?;
@@ -81,7 +82,7 @@ impl RecallData {
     }
 }
 
-/// The place of each row in an order, as a part of [`PLACES`].
+/// The rank of each row in an order, scaled to [`PLACES`].
 fn places(order: &[u32]) -> Vec<i32> {
     let mut places = vec![0; order.len()];
     for (place, row) in order.iter().enumerate() {

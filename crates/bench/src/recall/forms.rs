@@ -1,4 +1,4 @@
-//! Searches that go on until they have what was asked for: within a radius, for groups, in pages.
+//! Searches that continue until their result is complete: by radius, by groups, or in pages.
 
 use super::data::VECTOR;
 use crate::load::Queries;
@@ -7,39 +7,39 @@ use vicinal_client::proto::ExpectedRecall;
 use vicinal_client::{Collection, Filter, Found, Hits, Ids, One, Search};
 use vicinal_terminal::failure::Failure;
 
-/// How rows are asked for.
+/// The kind of search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(super) enum Form {
-    /// The k nearest.
+    /// The k nearest rows.
     Nearest,
-    /// Those within a radius that k rows are in.
+    /// All rows within a radius that contains k rows.
     Radius,
     /// Two rows of each of the k nearest clumps.
     Groups,
-    /// The k nearest, in five pages.
+    /// The k nearest rows, in five pages.
     Pages,
 }
 
 /// Rows of a group.
 const GROUP_SIZE: u32 = 2;
 
-/// Pages that the rows of a walk come in.
+/// Number of pages in a paged search.
 const PAGES: u32 = 5;
 
-/// Rows allowed beyond those that are expected within a radius: what ends a search is the radius.
+/// Extra rows allowed beyond those expected, so that the radius ends the search rather than k.
 const BEYOND: u32 = 100;
 
-/// What a search asks for, but for its recall.
+/// The parameters of a search, except its recall.
 pub(super) struct FormSearch<'a> {
     pub(super) form: Form,
     pub(super) k: u32,
     pub(super) filter: Option<&'a Filter>,
 }
 
-/// What is true of a query.
+/// The ground truth of a query.
 pub(super) struct QueryTruth {
     rows: HashSet<i64>,
-    /// Of [`Form::Radius`].
+    /// Set for [`Form::Radius`].
     radius: Option<f32>,
 }
 
@@ -50,7 +50,7 @@ pub(super) struct Answers {
 }
 
 impl Form {
-    /// Its name, as it is given.
+    /// Its name on the command line.
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Nearest => "nearest",
@@ -62,7 +62,7 @@ impl Form {
 }
 
 impl FormSearch<'_> {
-    /// What exact searches say of each query.
+    /// Gets each query's ground truth from exact searches.
     pub(super) async fn truth(
         &self,
         collection: &Collection,
@@ -72,7 +72,7 @@ impl FormSearch<'_> {
         for query in 0..queries.len() {
             let search = self.search(collection, queries, query).exact();
             truth.push(match self.form {
-                // One more is where the radius ends.
+                // The score of one extra row sets the radius.
                 Form::Radius => {
                     let hits = search.k(self.k + 1).send().await?.hits;
                     let radius = hits.scores.get(self.k as usize).copied();
@@ -109,7 +109,7 @@ impl FormSearch<'_> {
                         && let Some(page) = pages.next_page().await?
                     {
                         found.extend(ids(&page.hits)?);
-                        // Of all pages so far.
+                        // A page's expected recall covers all pages so far.
                         last = Some(expected(&page)?);
                     }
                     told.extend(last);
@@ -150,7 +150,7 @@ fn ids(hits: &Hits) -> Result<Vec<i64>, Failure> {
     }
 }
 
-/// What the server says that it expects.
+/// The expected recall that the server reported.
 pub(super) fn expected<H>(found: &Found<H>) -> Result<ExpectedRecall, Failure> {
     found.report.recall.ok_or_else(|| {
         Failure::new(

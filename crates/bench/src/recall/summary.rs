@@ -1,4 +1,4 @@
-//! What all cells say together.
+//! Summarizes all cells.
 
 use super::cells::Cell;
 use vicinal_terminal::failure::Failure;

@@ -23,8 +23,7 @@ pub(crate) fn index(index: IndexSpec) -> proto::IndexSpec {
     }
 }
 
-/// The parameters that a message names; none if one has a name that this client
-/// does not know.
+/// A message's index parameters; `None` if one has a value that this client does not know.
 pub(crate) fn index_back(index: &proto::IndexSpec) -> Option<IndexSpec> {
     let default = IndexSpec::default();
     Some(IndexSpec {
@@ -44,7 +43,7 @@ pub(crate) fn index_back(index: &proto::IndexSpec) -> Option<IndexSpec> {
     })
 }
 
-/// A server from before there was one says 0.
+/// Older servers lack this field, so it reads as 0.
 fn min_recall_back(recall: f32, default: RecallTarget) -> Option<RecallTarget> {
     if recall == 0.0 { Some(default) } else { RecallTarget::new(recall).ok() }
 }

@@ -10,26 +10,26 @@ use vicinal_api::v1 as proto;
 #[derive(Clone, Debug, PartialEq)]
 pub struct Scalars {
     kind: Kind,
-    /// One flag a row, or nothing if no row is null.
+    /// One flag per row; empty if no row is null.
     nulls: Vec<bool>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 enum Kind {
-    /// One value a row.
+    /// One value per row.
     Single(Flat),
-    /// An array a row.
+    /// One array per row.
     Array {
-        /// Where the items of each row end among those of all rows.
+        /// The end offset of each row's items.
         ends: Vec<usize>,
-        /// The items of all rows; none: all arrays that came are empty, and their
-        /// type is not known.
+        /// The items of all rows. `None` if all received arrays are empty, so that their type is
+        /// unknown.
         items: Option<Flat>,
     },
 }
 
 impl Scalars {
-    /// Moments in microseconds since 1970-01-01 UTC.
+    /// Timestamps in microseconds since 1970-01-01 UTC.
     pub fn timestamps(micros: Vec<Option<i64>>) -> Self {
         Self::with_nulls(micros, Flat::Timestamp)
     }
@@ -39,7 +39,7 @@ impl Scalars {
         Self::with_nulls(documents, Flat::Json)
     }
 
-    /// Arrays of moments in microseconds since 1970-01-01 UTC.
+    /// Arrays of timestamps in microseconds since 1970-01-01 UTC.
     pub fn timestamp_arrays(micros: Vec<Option<Vec<i64>>>) -> Self {
         Self::arrays(micros, Flat::Timestamp)
     }
@@ -110,7 +110,7 @@ impl Scalars {
         }
     }
 
-    /// Adds values of the same type behind these.
+    /// Appends values of the same type.
     pub(super) fn append(&mut self, other: Self) {
         let (len, more) = (self.len(), other.len());
         if !self.nulls.is_empty() || !other.nulls.is_empty() {
@@ -140,7 +140,7 @@ impl Scalars {
             Kind::Array { ends, items } => {
                 let mut start = 0;
                 let lengths = ends.into_iter().map(|end| {
-                    // A longer one is refused by the server, as any beyond its limit.
+                    // Saturating is safe: the server refuses any array beyond its limit.
                     let len = u32::try_from(end - start).unwrap_or(u32::MAX);
                     start = end;
                     len
@@ -183,7 +183,7 @@ impl Scalars {
     }
 }
 
-/// One flag a row, or nothing if all are there.
+/// One flag per row; empty if no row is null.
 fn nulls_of<T>(values: &[Option<T>]) -> Vec<bool> {
     let has_nulls = values.iter().any(Option::is_none);
     if has_nulls { values.iter().map(Option::is_none).collect() } else { Vec::new() }

@@ -6,7 +6,7 @@ use vicinal_api::v1 as proto;
 /// A value of a row, borrowed from its column.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Value<'a> {
-    /// The row has none.
+    /// The row has no value.
     Null,
     /// true or false.
     Bool(bool),
@@ -29,7 +29,7 @@ pub enum Value<'a> {
 }
 
 impl<'a> Value<'a> {
-    /// A single value of a message; what has no kind is null.
+    /// Converts a message's value. A value without a kind is null.
     pub(crate) fn of(message: &'a proto::Value) -> Self {
         use proto::value::Kind;
         match &message.kind {

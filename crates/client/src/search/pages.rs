@@ -5,9 +5,9 @@ use crate::error::Result;
 
 /// A walk over the nearest rows in pages; made by [`Search::pages`].
 ///
-/// Rows come by score, those of the same score by id. One that is there, and passes, from
-/// the first page to the last comes once if the search is exact, and else if its index
-/// finds it; one whose vector changes meanwhile comes where it is then, if that is ahead.
+/// Rows are ordered by score, then by id. A row that exists and passes the filter throughout
+/// appears once, provided that the search is exact or the index finds it. A row whose vector
+/// changes meanwhile appears at its new position, if that is still ahead.
 ///
 /// ```no_run
 /// # async fn walk(words: vicinal_client::Collection) -> Result<(), vicinal_client::Error> {
@@ -21,7 +21,7 @@ use crate::error::Result;
 #[derive(Clone, Debug)]
 pub struct SearchPages {
     search: Search<One>,
-    /// Where the next page begins; none: the last page was given out.
+    /// Where the next page begins; `None` after the last page.
     cursor: Option<Vec<u8>>,
 }
 
@@ -33,7 +33,7 @@ impl SearchPages {
     /// The next page; none after the last.
     ///
     /// # Errors
-    /// Those of any search; the walk can then be continued by calling again.
+    /// The errors of any search. Call again to continue from the same page.
     pub async fn next_page(&mut self) -> Result<Option<Found<Hits>>> {
         let Some(cursor) = self.cursor.clone() else {
             return Ok(None);

@@ -13,7 +13,7 @@ use tonic::codegen::{BoxFuture, Service, http};
 use tonic::{Request, Response, Status};
 use vicinal_client::proto;
 
-/// What the server does, and what it saw.
+/// The server's scripted behaviour, and a record of its requests.
 #[derive(Default)]
 pub(crate) struct Script {
     failures: AtomicUsize,
@@ -84,8 +84,8 @@ pub(crate) async fn start(script: Script) -> Server {
     Server { address, script }
 }
 
-/// Both services behind one port. tonic's own router would bring a web framework, and with
-/// it other features of tonic than the product has: all that uses it would be compiled twice.
+/// Serves both services on one port. tonic's router would pull in a web framework and change
+/// tonic's feature set, so everything that uses tonic would be compiled twice.
 #[derive(Clone)]
 struct Services {
     rows: proto::rows_server::RowsServer<Scripted>,

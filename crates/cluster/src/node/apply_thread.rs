@@ -12,15 +12,15 @@ use std::sync::Arc;
 use vicinal_storage::{LogEntry, LogPosition};
 use vicinal_types::GroupId;
 
-/// Times [`NodeOptions::commit_bytes_max`](super::NodeOptions): what may wait for
-/// the state machines before the `raft-log` thread rests. It matters at start,
-/// when the log is replayed; later the proposals' own bound is met first.
+/// How much may wait for the state machines before the `raft-log` thread pauses, as a multiple of
+/// [`NodeOptions::commit_bytes_max`](super::NodeOptions). This matters during log replay at start.
+/// Later, the limit on proposals is reached first.
 const QUEUE_BATCHES_MAX: usize = 4;
 
-/// What an entry of the log weighs in the queue beside its bytes.
+/// Bytes counted for each queued log entry in addition to its data.
 const ENTRY_OVERHEAD_BYTES: usize = size_of::<LogEntry>();
 
-/// A committed entry and who waits for it.
+/// A committed entry and the reply to its proposer, if any.
 pub(super) struct ToApply<O> {
     pub(super) entry: LogEntry,
     pub(super) reply: Option<Reply<O>>,
@@ -44,10 +44,10 @@ enum Work<S: StateMachine> {
     Remove { group: GroupId },
 }
 
-/// The queue in front of the `apply` thread. Pushing never waits; the `raft-log`
-/// thread commits nothing more while it [is full](Self::is_full), which bounds
-/// it by a few batches of [`NodeOptions::commit_bytes_max`](super::NodeOptions)
-/// or by what a single round commits, if that is more.
+/// The input queue of the `apply` thread. Pushing never blocks. Instead, the `raft-log` thread
+/// stops committing while the queue [is full](Self::is_full). This bounds the queue to a few
+/// batches of [`NodeOptions::commit_bytes_max`](super::NodeOptions), or to one round's commits if
+/// that is more.
 pub(super) struct ApplyQueue<S: StateMachine> {
     batch_bytes_max: usize,
     /// Guards the work. Rank: a leaf, nothing is called while it is held.
@@ -57,7 +57,7 @@ pub(super) struct ApplyQueue<S: StateMachine> {
 
 struct State<S: StateMachine> {
     work: Vec<Work<S>>,
-    /// Bytes of entries not yet applied, those taken included.
+    /// Bytes of entries not yet applied, including entries already taken from the queue.
     bytes: usize,
     is_stopped: bool,
     is_closed: bool,
@@ -95,7 +95,7 @@ impl<S: StateMachine> ApplyQueue<S> {
         self.arrived.notify_one();
     }
 
-    /// Whether more entries wait than the state machines should be given.
+    /// Whether the waiting entries exceed the queue's limit.
     pub(super) fn is_full(&self) -> bool {
         self.state.lock().bytes > self.full_bytes()
     }
@@ -106,8 +106,7 @@ impl<S: StateMachine> ApplyQueue<S> {
         self.arrived.notify_one();
     }
 
-    /// Nobody takes work any more: what waits and what comes is dropped, which
-    /// answers it.
+    /// Closes the queue. Waiting and future work is dropped, which answers its proposers.
     fn close(&self) {
         let mut state = self.state.lock();
         state.is_closed = true;
@@ -132,7 +131,7 @@ impl<S: StateMachine> ApplyQueue<S> {
         Some(std::mem::take(&mut state.work))
     }
 
-    /// Says whether the queue is no longer full because of this.
+    /// Subtracts applied bytes. Returns whether the queue was full and no longer is.
     fn applied(&self, bytes: usize) -> bool {
         let mut state = self.state.lock();
         let was_full = state.bytes > self.full_bytes();
@@ -234,7 +233,7 @@ impl<S: StateMachine> ApplyThread<'_, S> {
             }
         }
         let Some(machine) = self.machines.get_mut(&group) else {
-            // The group stopped while these were on their way.
+            // The group stopped while these entries were queued.
             let reason = "it stopped before the write was applied".to_owned();
             let error = ProposeError::GroupStopped { group, reason };
             return replies.into_iter().flatten().for_each(|reply| reply.send(Err(error.clone())));
@@ -272,7 +271,7 @@ impl<S: StateMachine> ApplyThread<'_, S> {
     }
 }
 
-/// Applies a batch; the error says why the state is no longer to be trusted.
+/// Applies a batch. An error says why the state can no longer be trusted.
 fn apply_caught<S: StateMachine>(
     state: &mut S,
     commands: &[Committed],
@@ -317,7 +316,7 @@ fn drop_machine<S>(group: GroupId, machine: Machine<S>) {
     }
 }
 
-/// The words of a panic, if it has any.
+/// The message of a panic, if it has one.
 pub(super) fn panic_text(panic: &(dyn Any + Send)) -> String {
     if let Some(text) = panic.downcast_ref::<&str>() {
         (*text).to_owned()

@@ -1,4 +1,4 @@
-//! One group on the `raft-log` thread: its replica and who waits for it.
+//! One group on the `raft-log` thread: its replica and its pending proposals.
 
 use super::inbox::{Proposal, Reply};
 use super::shared::GroupShared;
@@ -9,7 +9,7 @@ use std::sync::Arc;
 use vicinal_storage::{LogEntry, LogPosition};
 use vicinal_types::GroupId;
 
-/// One group as this thread has it.
+/// This thread's state for one group.
 pub(super) struct Group<O> {
     pub(super) replica: Replica,
     pub(super) shared: Arc<GroupShared>,
@@ -17,7 +17,7 @@ pub(super) struct Group<O> {
     pub(super) waiting: VecDeque<Proposal<O>>,
     /// In the log, not yet committed, by position.
     pub(super) proposed: VecDeque<(LogPosition, Reply<O>)>,
-    /// Up to where entries may go as soon as they are applied.
+    /// The position to purge up to, once the entries are applied.
     pub(super) purge_later: Option<LogPosition>,
 }
 
@@ -27,13 +27,13 @@ impl<O> Group<O> {
         Self { replica, shared, waiting, proposed, purge_later: None }
     }
 
-    /// The purge that waited for entries that are applied now.
+    /// The deferred purge, if its entries are now applied.
     pub(super) fn due_purge(&self) -> Option<LogPosition> {
         self.purge_later.filter(|up_to| up_to.index <= self.shared.applied())
     }
 
-    /// Moves waiting commands into the log, as many as the round and raft take but
-    /// at least one; returns how many.
+    /// Moves waiting commands into the log and returns how many. Takes as many as the round and
+    /// raft allow, but at least one.
     pub(super) fn propose_waiting(&mut self, id: GroupId, bytes_max: usize) -> usize {
         if self.waiting.is_empty() {
             return 0;
@@ -67,8 +67,8 @@ impl<O> Group<O> {
         self.replica.has_ready().then(|| self.replica.take_ready())
     }
 
-    /// Who proposed this entry here. Proposals whose place another leader's entry
-    /// took are answered on the way.
+    /// The reply for this entry, if it was proposed on this node. Also answers proposals that
+    /// another leader's entry replaced.
     pub(super) fn take_reply(&mut self, id: GroupId, entry: &LogEntry) -> Option<Reply<O>> {
         while let Some((position, reply)) =
             self.proposed.pop_front_if(|(position, _)| position.index <= entry.index)
@@ -90,7 +90,7 @@ impl<O> Group<O> {
         }
     }
 
-    /// Nobody waits for anything here.
+    /// Whether the group has no pending proposals.
     pub(super) fn is_quiet(&self) -> bool {
         self.waiting.is_empty() && self.proposed.is_empty()
     }

@@ -1,4 +1,4 @@
-//! What the `raft-log` thread is asked to do, in the order it was asked.
+//! Requests to the `raft-log` thread, in order of arrival.
 
 use super::shared::{GroupShared, Ticket};
 use crate::{Done, GroupStart, ProposeError, StateMachine};
@@ -27,25 +27,25 @@ pub(super) enum Command<S: StateMachine> {
         group: GroupId,
         up_to: LogPosition,
     },
-    /// The log is too long, and nobody purges these groups for now.
+    /// The log is too long, and these groups will not be purged soon.
     Shorten {
         kept: Vec<GroupId>,
     },
-    /// The state machine of the group failed; what waits for it must hear so.
+    /// The group's state machine failed, so its pending proposals must be answered.
     Halt {
         group: GroupId,
     },
     Stop,
 }
 
-/// A command and who hears of it.
+/// A command and the reply to its proposer.
 pub(super) struct Proposal<O> {
     pub(super) data: Bytes,
     pub(super) reply: Reply<O>,
 }
 
-/// Who hears of a proposal, exactly once: whoever loses track of a reply answers
-/// [`ProposeError::Stopping`] by dropping it.
+/// Answers a proposal exactly once. Dropping an unsent reply answers with
+/// [`ProposeError::Stopping`].
 pub(super) struct Reply<O> {
     done: Option<Done<O>>,
     ticket: Option<Ticket>,
@@ -89,21 +89,20 @@ impl<O> Drop for Reply<O> {
     }
 }
 
-/// Commands from which on a round is large enough not to wait for more.
+/// A round with this many commands does not wait for more.
 const GATHERED_MAX: usize = 64;
 
-/// Commands that were answered a moment ago: callers who propose one after the
-/// other are about to come back. Waiting for them a fraction of what a sync takes
-/// lets them share the next one; otherwise two crowds form that sync in turn,
-/// each waiting for the other's.
+/// Commands that were just answered. Callers that propose sequentially are about to send their next
+/// one. Waiting for a fraction of a sync's duration lets them share the next sync. Otherwise the
+/// callers split into two sets that sync in turn, each waiting for the other.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Returning {
     pub(super) count: usize,
     pub(super) grace: Duration,
 }
 
-/// The queue in front of the `raft-log` thread. What is in it is bounded by the
-/// tickets that proposals hold; the other commands come one per group and event.
+/// The input queue of the `raft-log` thread. Proposals in it are bounded by their tickets. Other
+/// commands arrive only once per group and event.
 pub(super) struct Inbox<S: StateMachine> {
     /// Guards the commands. Rank: a leaf, nothing is called while it is held.
     state: Mutex<State<S>>,
@@ -113,7 +112,7 @@ pub(super) struct Inbox<S: StateMachine> {
 struct State<S: StateMachine> {
     commands: Vec<Command<S>>,
     is_nudged: bool,
-    /// Nobody reads any more: what is pushed is dropped, which answers it.
+    /// The reader is gone. Pushed commands are dropped, which answers them.
     is_closed: bool,
 }
 
@@ -141,8 +140,7 @@ impl<S: StateMachine> Inbox<S> {
         self.arrived.notify_one();
     }
 
-    /// Takes all commands, waiting for the first one if `wait` says how long, and
-    /// a moment more for those that are on their way back.
+    /// Takes all commands. Waits up to `wait` for the first one, and briefly for returning callers.
     pub(super) fn take(&self, wait: Option<Duration>, returning: Returning) -> Vec<Command<S>> {
         let mut state = self.state.lock();
         let gathered = state.commands.len() + returning.count;
@@ -160,7 +158,7 @@ impl<S: StateMachine> Inbox<S> {
         std::mem::take(&mut state.commands)
     }
 
-    /// Ends the inbox; gives back what nobody will read.
+    /// Closes the inbox and returns the unread commands.
     pub(super) fn close(&self) -> Vec<Command<S>> {
         let mut state = self.state.lock();
         state.is_closed = true;

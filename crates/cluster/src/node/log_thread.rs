@@ -1,8 +1,8 @@
 //! The `raft-log` thread: owns the log and all replicas.
 //!
-//! One round: take what was asked for, propose it, append the entries and votes
-//! of all groups to the log, sync once, tell the replicas, hand what that commits
-//! to the `apply` thread. While this round syncs, that thread applies the last.
+//! A round takes the requests, proposes them, and appends the entries and votes of all groups to
+//! the log. It then syncs once, tells the replicas, and hands the newly committed entries to the
+//! `apply` thread. That thread applies the previous round while this one syncs.
 
 use super::NodeOptions;
 use super::apply_thread::{ApplyQueue, Entries, ToApply, panic_text};
@@ -20,10 +20,10 @@ use std::time::{Duration, Instant};
 use vicinal_storage::{Log, LogEntry, LogError, LogPosition, VoteState};
 use vicinal_types::{Clock, GroupId};
 
-/// What a round waits at most for callers to come back, see [`Returning`].
+/// The longest time a round waits for returning callers, see [`Returning`].
 const GRACE_MAX: Duration = Duration::from_millis(1);
 
-/// Runs until stopped. Whatever ends it, everybody who waits is answered.
+/// Runs until stopped. All pending proposals are answered, however the thread ends.
 pub(super) fn run<S: StateMachine>(
     options: NodeOptions,
     log: Log,
@@ -61,7 +61,7 @@ pub(super) fn run<S: StateMachine>(
     thread.close();
 }
 
-/// Between two attempts to write to a disk that has no room.
+/// Pause between two attempts to write to a full disk.
 const ROOM_PAUSE: Duration = Duration::from_millis(50);
 
 struct LogThread<S: StateMachine> {
@@ -74,11 +74,11 @@ struct LogThread<S: StateMachine> {
     active: BTreeSet<GroupId>,
     /// The log holds something that the last sync did not cover.
     must_sync: bool,
-    /// The last round moved something; if not, only an event helps.
+    /// Whether the last round made progress. If not, the thread must wait for an event.
     has_moved: bool,
-    /// Groups that were told to keep the log long.
+    /// Number of groups already reported as keeping the log long.
     stuck_told: usize,
-    /// Whose commands the last round committed.
+    /// The callers whose commands the last round committed.
     returning: Returning,
     is_stopping: bool,
     shared: Arc<Shared>,
@@ -99,7 +99,7 @@ impl<S: StateMachine> LogThread<S> {
         }
     }
 
-    /// Syncs the log and notes in it that its end is whole.
+    /// Syncs the log and marks its end as complete.
     fn close(mut self) {
         self.groups.clear();
         if self.has_failed() {
@@ -196,7 +196,8 @@ impl<S: StateMachine> LogThread<S> {
         shared.stop(reason);
     }
 
-    /// Tells the log of a group that began elsewhere; once, before its first entry.
+    /// Records the starting position of a group that began elsewhere. This happens once, before its
+    /// first entry.
     fn begin(&mut self, start: &GroupStart) -> Result<(), LogError> {
         let GroupStart { group, begins_at, .. } = *start;
         let mut log = self.log.borrow_mut();
@@ -205,7 +206,7 @@ impl<S: StateMachine> LogThread<S> {
             return Ok(());
         }
         log.purge(group, begins_at)?;
-        // Terms never go back: the group is led in the next one.
+        // Terms never decrease, so the group's leader starts in the next term.
         let vote = VoteState { term: begins_at.term, vote: 0, commit: begins_at.index };
         log.set_vote(group, vote)?;
         self.must_sync = true;
@@ -238,8 +239,8 @@ impl<S: StateMachine> LogThread<S> {
         }));
     }
 
-    /// Purges what is applied. A state machine that asks while it applies is ahead
-    /// of what is known here; that waits for a later tick.
+    /// Purges applied entries. A state machine that asks while applying is ahead of the applied
+    /// index known here, so its purge is deferred to a later tick.
     fn purge(&mut self, id: GroupId, up_to: LogPosition) {
         let Some(group) = self.groups.get_mut(&id) else {
             return;
@@ -257,13 +258,13 @@ impl<S: StateMachine> LogThread<S> {
                 self.active.insert(id);
                 self.tell_stuck();
             }
-            // What the log must note first has no room; the next tick tries again.
+            // There is no room for the record that the log must write first. The next tick retries.
             Err(LogError::Full { .. }) => group.purge_later = Some(up_to),
             Err(error) => self.fail(&error.to_string()),
         }
     }
 
-    /// Says once which groups keep the log long since their entries cannot be read.
+    /// Reports once which groups keep the log long because their entries cannot be read.
     fn tell_stuck(&mut self) {
         let log = self.log.borrow();
         let before = std::mem::replace(&mut self.stuck_told, log.stuck().len());
@@ -272,8 +273,8 @@ impl<S: StateMachine> LogThread<S> {
         }
     }
 
-    /// Writes wait where much is copied, at most for as long as they took to make the log
-    /// that long.
+    /// Writes wait while entries are copied, at most as long as it took to grow the log to this
+    /// size.
     fn shorten(&mut self, kept: &[GroupId]) {
         let shortened = self.log.borrow_mut().shorten(kept);
         match shortened {
@@ -287,7 +288,7 @@ impl<S: StateMachine> LogThread<S> {
         }
     }
 
-    /// The state machine is gone: its group takes no more part.
+    /// Stops a group whose state machine is gone.
     fn halt(&mut self, id: GroupId) {
         let Some(group) = self.groups.remove(&id) else {
             return;
@@ -303,7 +304,7 @@ impl<S: StateMachine> LogThread<S> {
             return Ok(());
         }
         self.tick_if_due();
-        // Rest until the state machines have caught up; what waits is bounded.
+        // Pause until the state machines have caught up. The waiting proposals are bounded.
         if self.queue.is_full() {
             return self.sync();
         }
@@ -345,7 +346,7 @@ impl<S: StateMachine> LogThread<S> {
         if now < self.next_tick {
             return;
         }
-        // After a pause one tick, not many: nobody missed our heartbeats twice.
+        // After a pause, tick only once. Repeating the missed heartbeats would not help.
         self.next_tick = now + self.options.tick;
         let ids: Vec<_> = self.groups.keys().copied().collect();
         for id in ids {
@@ -362,8 +363,8 @@ impl<S: StateMachine> LogThread<S> {
         }
     }
 
-    /// Writes a ready to the log; what earlier rounds made durable goes on to be
-    /// applied without waiting for this round's sync.
+    /// Writes a ready to the log. Entries that earlier rounds made durable are applied without
+    /// waiting for this round's sync.
     fn persist(&mut self, id: GroupId, ready: ToPersist) -> Result<(), LogError> {
         {
             let mut log = self.log.borrow_mut();
@@ -406,7 +407,7 @@ impl<S: StateMachine> LogThread<S> {
         Ok(())
     }
 
-    /// Commands are obeyed meanwhile: some let the log forget, which makes room.
+    /// Keeps handling commands while it waits, because some of them free log space.
     fn wait_for_room(&mut self) {
         std::thread::park_timeout(ROOM_PAUSE);
         for command in self.inbox.take(None, Returning::default()) {
@@ -428,7 +429,7 @@ impl<S: StateMachine> LogThread<S> {
         self.queue.push(Entries { group: id, entries: entries.collect() });
     }
 
-    /// Keeps the group active while it has work, and shows how it is doing.
+    /// Keeps the group active while it has work, and publishes its status.
     fn publish(&mut self, id: GroupId) {
         let Some(group) = self.groups.get_mut(&id) else {
             return;
@@ -447,8 +448,8 @@ impl<S: StateMachine> LogThread<S> {
         });
     }
 
-    /// Runs a step of one group. Raft panics where it cannot go on, for example
-    /// if an entry it needs is damaged: that stops this group, not the others.
+    /// Runs a step of one group. Raft panics when it cannot continue, for example if an entry it
+    /// needs is damaged. Such a panic stops only this group.
     fn with_group<T>(
         &mut self,
         id: GroupId,
@@ -468,7 +469,7 @@ impl<S: StateMachine> LogThread<S> {
         }
     }
 
-    /// The log failed: nothing is written any more, everybody hears why.
+    /// Handles a log failure: stops all writing and reports the reason to all callers.
     fn fail(&mut self, reason: &str) {
         if !self.has_failed() {
             tracing::error!(reason, "the log failed; this node takes no writes until it restarts");

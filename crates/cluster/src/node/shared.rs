@@ -1,4 +1,4 @@
-//! What callers and the two threads see of the node and its groups.
+//! State of the node and its groups, shared between callers and the two threads.
 
 use super::NodeOptions;
 use crate::{CatchUpError, GroupStart, ProposeError};
@@ -10,7 +10,7 @@ use std::time::Duration;
 use vicinal_storage::LogStats;
 use vicinal_types::{Clock, GroupId};
 
-/// How a group on this node is doing.
+/// The status of a group on this node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupStatus {
     /// The current term; 0 until the group has read its log.
@@ -37,13 +37,13 @@ pub(super) struct Shared {
     proposals_waiting: Arc<Waiting>,
     /// Guards the running groups. Rank: 1, before a group's own state.
     groups: RwLock<BTreeMap<GroupId, Arc<GroupShared>>>,
-    /// Guards why proposals are refused. Rank: a leaf.
+    /// Guards the reason for refusing proposals. Rank: a leaf.
     refusal: RwLock<Option<ProposeError>>,
-    /// Guards the log's figures. Rank: a leaf.
+    /// Guards the log's statistics. Rank: a leaf.
     log_stats: Mutex<LogStats>,
 }
 
-/// Commands on their way in the whole node.
+/// Commands in flight in the whole node.
 #[derive(Default)]
 struct Waiting {
     count: AtomicUsize,
@@ -78,10 +78,10 @@ impl Shared {
         }
     }
 
-    /// Makes a group known.
+    /// Registers a group.
     ///
     /// # Panics
-    /// If it is known already.
+    /// If the group is already registered.
     pub(super) fn register(&self, start: GroupStart) -> Arc<GroupShared> {
         let group = Arc::new(GroupShared::new(start, Arc::clone(&self.clock)));
         let before = self.groups.write().insert(start.group, Arc::clone(&group));
@@ -102,7 +102,7 @@ impl Shared {
         self.groups.read().get(&id).cloned()
     }
 
-    /// Gives a command its place in the queue, or says why there is none.
+    /// Reserves a place in the queue for a command, or returns why it is refused.
     pub(super) fn admit(&self, id: GroupId, bytes: usize) -> Result<Ticket, ProposeError> {
         if let Some(refusal) = self.refusal.read().clone() {
             return Err(refusal);
@@ -118,8 +118,8 @@ impl Shared {
         if bytes > limit_bytes {
             return Err(ProposeError::TooLarge { bytes, limit_bytes });
         }
-        // Taken first and given back by the ticket, so that callers who race
-        // cannot pass the limits together.
+        // Count first and let the ticket undo it, so that racing callers cannot exceed the limits
+        // together.
         let node = &self.proposals_waiting;
         let waiting = group.waiting.fetch_add(1, Ordering::AcqRel);
         let waiting_bytes = node.bytes.fetch_add(bytes, Ordering::AcqRel);
@@ -141,8 +141,8 @@ impl Shared {
         (waiting.count.load(Ordering::Acquire), waiting.bytes.load(Ordering::Acquire))
     }
 
-    /// Refuses proposals from now on; the first reason stays, except that a
-    /// failure of the log is said even while stopping.
+    /// Refuses proposals from now on. The first reason is kept, except that a log failure is
+    /// reported even while stopping.
     pub(super) fn refuse(&self, reason: &ProposeError) {
         let mut refusal = self.refusal.write();
         let is_first_failure = matches!(reason, ProposeError::LogFailed { .. })
@@ -152,7 +152,7 @@ impl Shared {
         }
     }
 
-    /// Marks every group as stopped, so that nobody waits for it in vain.
+    /// Marks every group as stopped, so that callers stop waiting for it.
     pub(super) fn stop_groups(&self, reason: &str) {
         for group in self.groups.read().values() {
             group.stop(reason.to_owned());
@@ -179,7 +179,7 @@ impl Shared {
 pub(super) struct GroupShared {
     group: GroupId,
     clock: Arc<dyn Clock>,
-    /// Commands on their way in this group.
+    /// Commands in flight in this group.
     waiting: AtomicUsize,
     /// Guards status and target. Rank: 2, a leaf.
     state: Mutex<GroupState>,
@@ -188,8 +188,8 @@ pub(super) struct GroupShared {
 
 struct GroupState {
     status: GroupStatus,
-    /// The last index that was in the log when the group was added; not known
-    /// before the `raft-log` thread has looked.
+    /// The last index in the log when the group was added. Unknown until the `raft-log` thread has
+    /// read it.
     target: Option<u64>,
 }
 
@@ -199,7 +199,7 @@ impl GroupState {
     }
 }
 
-/// What the `raft-log` thread knows of a group.
+/// The part of a group's status that the `raft-log` thread knows.
 pub(super) struct LogSide {
     pub(super) term: u64,
     pub(super) is_leader: bool,
@@ -288,7 +288,7 @@ impl GroupShared {
         status.last = side.last;
     }
 
-    /// The first reason stays.
+    /// Marks the group as stopped. The first reason is kept.
     pub(super) fn stop(&self, reason: String) {
         self.state.lock().status.stopped.get_or_insert(reason);
         self.moved.notify_all();

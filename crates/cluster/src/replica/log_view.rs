@@ -12,18 +12,18 @@ use vicinal_types::GroupId;
 /// replicas, which live there too: no lock is needed or held across IO.
 pub(crate) type SharedLog = Rc<RefCell<Log>>;
 
-/// What raft calls its storage.
+/// The implementation of raft's storage trait.
 pub(super) struct LogView {
     log: SharedLog,
     group: GroupId,
     voters: Vec<u64>,
     /// The last index that the state machine held at start.
     applied: u64,
-    /// Why the log could not be read; raft only has its debug form for a panic.
+    /// Why the log could not be read. Raft's panic has only the debug form of the error.
     failure: ReadFailure,
 }
 
-/// The first failure to read the log, in words.
+/// The message of the first failure to read the log.
 pub(super) type ReadFailure = Rc<RefCell<Option<String>>>;
 
 impl LogView {
@@ -35,7 +35,7 @@ impl LogView {
         Rc::clone(&self.failure)
     }
 
-    /// Keeps the words of a failure and makes raft's error of it.
+    /// Records the message of a failure and converts it to a raft error.
     fn failed(&self, error: impl std::error::Error + Send + Sync + 'static) -> Error {
         self.failure.borrow_mut().get_or_insert_with(|| error.to_string());
         Error::Store(StorageError::Other(Box::new(error)))
@@ -43,9 +43,9 @@ impl LogView {
 }
 
 impl Storage for LogView {
-    /// The commit index of a group of one is taken back to what is applied: all
-    /// that is durable is committed again once this node leads, and raft would
-    /// otherwise read everything in between into memory before it campaigns.
+    /// In a single-voter group, the commit index is reset to the applied index. Otherwise raft
+    /// would read all entries in between into memory before it campaigns. All durable entries are
+    /// committed again once this node leads.
     fn initial_state(&self) -> Result<RaftState> {
         let log = self.log.borrow();
         let mut hard_state = HardState::default();
@@ -108,8 +108,7 @@ impl Storage for LogView {
         Ok(self.log.borrow().last_index(self.group))
     }
 
-    /// Nobody asks in a group of one; with followers to feed, "later" is the
-    /// answer raft knows how to wait on.
+    /// Never called in a single-voter group. With followers, this error makes raft try again later.
     fn snapshot(&self, _: u64, _: u64) -> Result<Snapshot> {
         Err(Error::Store(StorageError::SnapshotTemporarilyUnavailable))
     }

@@ -4,9 +4,8 @@ use slog::{Drain, KV, Level, OwnedKVList, Record, Serializer};
 use std::convert::Infallible;
 use std::fmt::{Arguments, Write};
 
-/// Raft narrates elections at INFO, which for thousands of groups of one is
-/// noise: everything below a warning becomes DEBUG, and nothing is formatted
-/// that nobody listens to.
+/// Raft logs elections at INFO, which is noise with thousands of single-voter groups. So everything
+/// below a warning becomes DEBUG. Lines of a disabled level are not formatted.
 pub(super) struct TracingDrain;
 
 impl Drain for TracingDrain {

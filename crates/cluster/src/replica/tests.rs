@@ -1,4 +1,4 @@
-//! A replica alone: what it wants persisted, and when it commits.
+//! Tests of a single replica: what it asks to persist, and when it commits.
 
 use super::*;
 use std::cell::RefCell;
@@ -51,8 +51,8 @@ fn raft_is_set_up_to_survive_partitions_and_floods() {
     config.validate().expect("raft takes it");
 }
 
-/// The trap of etcd issue 14370: a group of one must not commit what is only
-/// about to be written.
+/// Guards against etcd issue 14370: a single-voter group must not commit an entry before it is
+/// written.
 #[test]
 fn a_sole_voter_commits_nothing_before_it_is_persisted() {
     let log = log();

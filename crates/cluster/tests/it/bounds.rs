@@ -1,4 +1,4 @@
-//! What waits is bounded, in number and in bytes, and said so.
+//! Waiting commands are limited in number and in bytes, and the error says so.
 
 use crate::rig::*;
 use vicinal_cluster::{Node, NodeOptions, ProposeError, StartError};

@@ -1,4 +1,4 @@
-//! The power goes at every disk call: what was acknowledged is there afterwards.
+//! Cuts the power at every disk call. Acknowledged commands must survive.
 
 use crate::rig::*;
 use std::collections::BTreeMap;
@@ -6,23 +6,23 @@ use vicinal_cluster::Node;
 use vicinal_storage::{LogPosition, SimDisk};
 use vicinal_types::GroupId;
 
-/// What the test keeps beside the disk, like a manifest: everything up to
-/// `applied` is durable elsewhere.
+/// State that the test keeps outside the disk, like a manifest. Everything up to `applied` is
+/// durable elsewhere.
 #[derive(Clone, Default)]
 struct Durable {
     applied: LogPosition,
     commands: Vec<String>,
 }
 
-/// What a run left: by group the durable state and the acknowledged commands.
+/// The result of a run: each group's durable state and acknowledged commands.
 #[derive(Default)]
 struct Promised {
     durable: BTreeMap<GroupId, Durable>,
     acknowledged: BTreeMap<GroupId, Vec<String>>,
 }
 
-/// Rounds of the script; in each, both groups get a few commands of which some
-/// share a sync, and in some, a group is purged.
+/// Rounds of the script. In each, both groups get a few commands, some of which share a sync. Some
+/// rounds also purge a group.
 const ROUNDS: usize = 12;
 
 /// Starts on the disk and runs until done or until the disk fails.
@@ -75,7 +75,7 @@ fn check(disk: &SimDisk, promised: &Promised) -> Result<(), String> {
         let mut found = durable.commands;
         found.extend(texts(&journal));
         let acknowledged = promised.acknowledged.get(&group).cloned().unwrap_or_default();
-        // In order and once each; what was proposed and not answered may follow.
+        // Each command appears once, in order. Unanswered proposals may follow.
         let is_kept = found.starts_with(&acknowledged);
         let is_unique = found.windows(2).all(|pair| pair[0] != pair[1]);
         verdict = verdict.and(caught_up).and(match (is_kept, is_unique) {
@@ -118,8 +118,7 @@ fn a_cut_between_any_two_answers_loses_nothing_acknowledged() {
     }
 }
 
-/// The proof that the tests above would notice: with syncs that do nothing,
-/// acknowledged commands are lost.
+/// Shows that the tests above can fail: if syncs do nothing, acknowledged commands are lost.
 #[test]
 fn a_disk_that_ignores_syncs_is_caught() {
     let caught = (0..20).filter(|&seed| {

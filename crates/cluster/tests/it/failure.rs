@@ -1,4 +1,4 @@
-//! A failing disk stops the node's writing, a failing state machine its group.
+//! A failing disk stops all writes of the node. A failing state machine stops only its group.
 
 use crate::rig::*;
 use std::path::Path;
@@ -141,7 +141,7 @@ fn a_panic_in_a_receiver_harms_nobody() {
     node.stop();
 }
 
-/// An entry that rots while the node runs is found when it is read again.
+/// An entry that is damaged while the node runs is detected when it is read again.
 #[test]
 fn damage_stops_the_group_that_needs_the_bytes_and_no_other() {
     let disk = SimDisk::new(1);

@@ -1,4 +1,4 @@
-//! The node from outside, over the simulated disk and, for speed, a real one.
+//! Tests the node through its public API, on the simulated disk. Speed tests use a real disk.
 
 mod bounds;
 mod crash;

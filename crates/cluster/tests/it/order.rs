@@ -24,7 +24,7 @@ fn commands_are_applied_in_the_order_they_were_proposed() {
     }
     let expected: Vec<_> = (0..100).map(|at| format!("c{at}")).collect();
     assert_eq!(texts(&journal), expected);
-    // Answers may come before the round ends that shows who leads.
+    // Answers may arrive before the end of the round that publishes the leader.
     until("it leads", || node.status(ONE).expect("it runs").is_leader);
     let status = node.status(ONE).expect("it runs");
     assert_eq!((status.applied, status.stopped), (101, None));
@@ -41,7 +41,7 @@ fn nothing_is_applied_or_answered_while_its_sync_waits() {
     let held = hold_syncs(&disk);
     let outcome = propose(&node, ONE, "held");
     until("the sync waits", || disk.syncs_waiting() == 1);
-    // Enough for an apply thread that had got the entry too early.
+    // Long enough for the apply thread to answer, if it had got the entry too early.
     let answered = outcome.recv_timeout(Duration::from_millis(100));
     assert_eq!(answered, Err(RecvTimeoutError::Timeout));
     assert_eq!(texts(&journal), ["before"]);

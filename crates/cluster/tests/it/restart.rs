@@ -1,4 +1,4 @@
-//! What a node knows after it was stopped and started again.
+//! The state of a node after a restart.
 
 use crate::rig::*;
 use std::path::Path;

@@ -16,7 +16,7 @@ pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 pub(crate) const ONE: GroupId = GroupId(1);
 pub(crate) const TWO: GroupId = GroupId(2);
 
-/// What a counter was told, seen from the test.
+/// The calls that a counter received, for the test to inspect.
 #[derive(Default)]
 pub(crate) struct Journal {
     pub(crate) commands: Vec<Committed>,
@@ -138,8 +138,7 @@ pub(crate) fn put(
     wait(&propose(node, group, data))
 }
 
-/// Lets the disk's syncs wait until dropped; a test that fails in between does not
-/// keep its node from stopping.
+/// Blocks the disk's syncs until dropped, so that the node can still stop if the test fails.
 pub(crate) struct HeldSyncs<'a>(&'a SimDisk);
 
 pub(crate) fn hold_syncs(disk: &SimDisk) -> HeldSyncs<'_> {
@@ -153,7 +152,7 @@ impl Drop for HeldSyncs<'_> {
     }
 }
 
-/// Waits until what the log thread does is seen from outside.
+/// Waits until the log thread's work is visible from outside.
 pub(crate) fn until(what: &str, mut holds: impl FnMut() -> bool) {
     let (_keep, never) = mpsc::channel::<()>();
     for _ in 0..PATIENCE.as_millis() {

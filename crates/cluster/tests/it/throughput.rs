@@ -1,5 +1,5 @@
-//! How much passes through one node, on a real disk; printed, and held to a floor
-//! that only a broken design misses.
+//! Throughput of one node on a real disk. It is printed and checked against a minimum that only a
+//! broken design would miss.
 
 use crate::rig::*;
 use bytes::Bytes;
@@ -11,7 +11,7 @@ use vicinal_types::{Clock, NodeId, SystemClock};
 
 const THREADS: usize = 16;
 
-/// Proposes from 16 threads, each with `in_flight` commands on their way.
+/// Proposes from 16 threads, each with `in_flight` pending commands.
 fn measure(bytes: usize, per_thread: usize, in_flight: usize) -> (Duration, u64) {
     let dir = tempfile::tempdir().expect("a directory");
     let disk = Arc::new(FileDisk);

@@ -5,8 +5,8 @@
 //! bytes in 16 bits added to 32-bit sums in pairs, (3) four sums at once, because
 //! an addition takes several cycles, (4) the tail goes to the scalar kernel.
 //!
-//! What is not here, the compiler makes of the plain loops: this instruction set
-//! is the one it compiles for anyway.
+//! The remaining kernels use the plain loops, which the compiler already compiles for this
+//! instruction set.
 
 mod codes;
 mod cosine;
@@ -47,7 +47,7 @@ pub(crate) fn is_detected() -> bool {
     std::arch::is_aarch64_feature_detected!("neon")
 }
 
-/// All call shapes of a pair kernel, the loops over rows compiled with it.
+/// Generates all call shapes of a pair kernel, compiling the loops over rows together with it.
 macro_rules! kernel {
     ($pair:path, $tiles:expr) => {{
         #[target_feature(enable = "neon")]
@@ -134,7 +134,7 @@ fn load_f32(block: &[u8; 16]) -> float32x4_t {
     vreinterpretq_f32_u8(load_bytes(block))
 }
 
-/// The compiler makes one instruction of the four conversions where it may.
+/// The compiler merges the four conversions into one instruction where it can.
 #[inline]
 #[target_feature(enable = "neon")]
 fn load_f16(block: &[u8; 8]) -> float32x4_t {

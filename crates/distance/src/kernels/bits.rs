@@ -5,28 +5,28 @@ use super::Kernels;
 /// Records that [`Kernels::bit_keys`] compares with at once.
 pub const RECORDS_AT_ONCE: usize = 16;
 
-/// Bytes behind a record's code that hold its three floats and one more.
+/// Bytes after a record's code: room for its three floats and one more.
 const TAIL_BYTES: usize = 16;
 
-/// A query as [`Kernels::bit_keys`] compares records with it.
+/// A query prepared for [`Kernels::bit_keys`].
 ///
-/// A record is a code of one bit an element, then three binary32: `add`, `scale`, and how
-/// many bits the code has. Its key is `add - factor · scale · (step · sum + low · bits -
-/// base)`, `sum` being that of the levels whose bit the code has.
+/// A record is a code of one bit per element, then three binary32: `add`, `scale`, and the number
+/// of set bits in the code. Its key is `add - factor · scale · (step · sum + low · bits -
+/// base)`, where `sum` adds up the levels whose bit is set in the code.
 #[derive(Clone, Copy, Debug)]
 pub struct Levels<'a> {
     /// The elements of the query, 0 to 15 each.
     pub levels: &'a [u8],
-    /// The same as planes; see [`Kernels::bit_dot`]. Which of both is read is the
-    /// instruction set's choice.
+    /// The levels as bit planes; see [`Kernels::bit_dot`]. Each instruction set chooses which of
+    /// the two forms it reads.
     pub planes: &'a [u8],
-    /// What the sum of levels counts.
+    /// The weight of the sum of levels.
     pub step: f32,
-    /// What a bit counts.
+    /// The weight of each set bit.
     pub low: f32,
-    /// What is subtracted from the product.
+    /// The offset subtracted from the product.
     pub base: f32,
-    /// What the product counts.
+    /// The weight of the product.
     pub factor: f32,
 }
 
@@ -35,7 +35,7 @@ impl Levels<'_> {
     #[inline]
     pub fn key(&self, [add, scale, bits]: [f32; 3], sum: u32) -> f32 {
         let product = self.step * sum as f32 + self.low * bits - self.base;
-        // Floats read from damaged bytes may be no numbers; keys are.
+        // Floats read from damaged bytes may be NaN, but keys must not be.
         (add - self.factor * scale * product).min(f32::INFINITY)
     }
 }
@@ -43,9 +43,9 @@ impl Levels<'_> {
 impl Kernels {
     /// The inner product of a 4-bit query and a 1-bit code.
     ///
-    /// The query is given as four bit planes behind each other, the lowest bits
-    /// first, each as long as the code: the sum over the planes b of 2^b times
-    /// the bits that are in the plane and in the code.
+    /// The query is given as four consecutive bit planes, lowest first, each as long as the code.
+    /// The result is the sum over the planes b of 2^b times the number of bits set in both the
+    /// plane and the code.
     ///
     /// # Panics
     /// If `planes` is not four times as long as `code`.
@@ -56,14 +56,15 @@ impl Kernels {
         unsafe { (self.bit_dot)(planes, code) }
     }
 
-    /// The keys of those `records` of `record_bytes` bytes that `rows` numbers, at most
-    /// [`RECORDS_AT_ONCE`]. The bits of the answer are the rows whose key is below `bound`.
-    /// The same on every instruction set; `keys` behind the last row's are of no use.
+    /// Computes the keys of the `records` listed in `rows`, at most [`RECORDS_AT_ONCE`]. Each
+    /// record has `record_bytes` bytes. Returns a bit mask of the rows whose key is below `bound`.
+    /// Results are the same on every instruction set. Entries of `keys` after the last row are
+    /// unspecified.
     ///
     /// # Panics
-    /// If there are no or too many rows, there is no record of one of them, the query has
-    /// not 64 levels and their planes or a multiple of that, or records have no room for it
-    /// or are no multiple of 32 bytes.
+    /// If there are no rows or too many, or a row has no record. If the query does not have a
+    /// multiple of 64 levels with matching planes. If records are too short for the query or not a
+    /// multiple of 32 bytes.
     #[inline]
     pub fn bit_keys(
         &self,
@@ -82,8 +83,8 @@ impl Kernels {
         let last = rows.iter().fold(0, |last, row| last.max(*row)) as usize;
         let is_there = (last + 1).checked_mul(record_bytes).is_some_and(|end| end <= records.len());
         assert!(is_there, "row {last} has a record");
-        // SAFETY: the instruction set is present, by the invariant of `Kernels`; what else
-        // is asked for was found just now.
+        // SAFETY: the instruction set is present, by the invariant of `Kernels`; the other
+        // preconditions were checked above.
         unsafe { (self.bit_keys)(query, records, record_bytes, rows, bound, keys) }
     }
 }

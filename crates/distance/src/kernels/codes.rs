@@ -3,29 +3,29 @@
 use super::Kernels;
 use crate::prefetch_far;
 
-/// What [`Kernels::least_keys`] makes keys with.
+/// The parameters of [`Kernels::least_keys`].
 #[derive(Clone, Copy, Debug)]
 pub struct Facts<'a> {
-    /// What a lane's key begins with, beside `base`.
+    /// A term added to each lane's key, in addition to `base`.
     pub biases: &'a [f32; 32],
-    /// What a lane's sum counts.
+    /// The weight of each lane's sum.
     pub scales: &'a [f32; 32],
-    /// How far off a lane's key is.
+    /// The error of each lane's key.
     pub errors: &'a [f32; 32],
-    /// The key that all lanes begin with.
+    /// A term added to the keys of all lanes.
     pub base: f32,
-    /// What sums are multiplied with first.
+    /// The factor applied to the raw sums.
     pub step: f32,
-    /// What is added to them then.
+    /// Added to the sums after they are multiplied by `step`.
     pub offset: f32,
-    /// How much of the errors is subtracted.
+    /// The multiple of the error that is subtracted from each key.
     pub reach: f32,
-    /// Keys up to this are counted in.
+    /// Lanes with keys up to this value pass.
     pub bound: f32,
 }
 
 impl Kernels {
-    /// Sums up table entries for a block of 32 codes of four bits a group.
+    /// Sums table entries for a block of 32 codes with four bits per group.
     ///
     /// A group is 16 bytes of `codes`, whose byte j holds lane j in its low half
     /// and lane j + 16 in its high half, and 16 entries of `tables`. Afterwards
@@ -42,7 +42,7 @@ impl Kernels {
         unsafe { (self.fastscan)(codes, tables, sums) }
     }
 
-    /// [`Self::fastscan`], which asks for `ahead` meanwhile, as [`prefetch_far`] does.
+    /// Like [`Self::fastscan`], but also prefetches `ahead`, as [`prefetch_far`] does.
     ///
     /// # Panics
     /// As [`Self::fastscan`].
@@ -58,19 +58,18 @@ impl Kernels {
         unsafe { scan(codes, tables, ahead, sums) }
     }
 
-    /// Turns the sums of 32 lanes into the least keys that their rows may have:
-    /// `keys[lane] = base + biases[lane] + scales[lane] · (step · sums[lane] +
-    /// offset) - reach · errors[lane]`. The bits of the answer are the lanes whose
-    /// key is at most `bound`. Sums must be below 2^31. The same on every
-    /// instruction set.
+    /// Turns the sums of 32 lanes into lower bounds on the keys of their rows: `keys[lane] = base +
+    /// biases[lane] + scales[lane] · (step · sums[lane] + offset) - reach · errors[lane]`. Returns
+    /// a bit mask of the lanes whose key is at most `bound`. Sums must be below 2^31. Results are
+    /// the same on every instruction set.
     #[inline]
     pub fn least_keys(&self, sums: &[u32; 32], facts: &Facts<'_>, keys: &mut [f32; 32]) -> u32 {
         // SAFETY: the instruction set is present, by the invariant of `Kernels`.
         unsafe { (self.least_keys)(sums, facts, keys) }
     }
 
-    /// For every four values the sums of their sixteen subsets; bit i of an
-    /// entry's index says that value i is in. The same on every instruction set.
+    /// Computes the sixteen subset sums of every four values. Bit i of an entry's index is set if
+    /// value i is included. Results are the same on every instruction set.
     ///
     /// # Panics
     /// If the number of values is not a multiple of four or `out` is not four
@@ -85,8 +84,8 @@ impl Kernels {
     /// [`Self::l2_u4`] of a code and every one of the contiguous `rows`.
     ///
     /// # Panics
-    /// If `query` is empty or `rows` does not hold as many codes of its length as
-    /// `out` has places.
+    /// If `query` is empty, or `rows` does not hold one code of the query's length per entry of
+    /// `out`.
     #[inline]
     pub fn l2_u4_rows(&self, query: &[u8], rows: &[u8], out: &mut [f32]) {
         check_rows(query.len(), rows.len(), out.len());
@@ -97,8 +96,8 @@ impl Kernels {
     /// [`Self::dot_u4`] of a code and every one of the contiguous `rows`.
     ///
     /// # Panics
-    /// If `query` is empty or `rows` does not hold as many codes of its length as
-    /// `out` has places.
+    /// If `query` is empty, or `rows` does not hold one code of the query's length per entry of
+    /// `out`.
     #[inline]
     pub fn dot_u4_rows(&self, query: &[u8], rows: &[u8], out: &mut [f32]) {
         check_rows(query.len(), rows.len(), out.len());
@@ -110,7 +109,7 @@ impl Kernels {
     /// tables of 256 entries each.
     ///
     /// # Panics
-    /// If `tables` has not 256 entries for each part.
+    /// If `tables` does not have 256 entries for each part.
     #[inline]
     pub fn table_sum(&self, tables: &[f32], code: &[u8]) -> f32 {
         assert_eq!(tables.len(), 256 * code.len(), "each part has a table of 256 entries");
@@ -121,8 +120,8 @@ impl Kernels {
     /// [`Self::table_sum`] of every one of the contiguous `codes`.
     ///
     /// # Panics
-    /// If `tables` is empty or not whole tables, or `codes` does not hold as many
-    /// codes of a part for each table as `out` has places.
+    /// If `tables` is empty or not whole tables, or `codes` does not hold one code per entry of
+    /// `out`. A code has one part per table.
     #[inline]
     pub fn table_sum_rows(&self, tables: &[f32], codes: &[u8], out: &mut [f32]) {
         assert!(tables.len().is_multiple_of(256), "each table has 256 entries");

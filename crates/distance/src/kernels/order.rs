@@ -1,10 +1,10 @@
-//! Kernels over sorted numbers, and the smallest of many.
+//! Kernels for sorted insertion and for selecting the smallest numbers.
 
 use super::Kernels;
 
 impl Kernels {
-    /// Puts `number` where it belongs among the ascending `numbers`; the last one
-    /// falls off. Says where it is now: behind all that are not above it.
+    /// Inserts `number` into the ascending `numbers` and drops the last one. Returns its position,
+    /// which is after all smaller or equal numbers.
     ///
     /// # Panics
     /// If there are no numbers.
@@ -15,11 +15,11 @@ impl Kernels {
         unsafe { (self.insert_sorted)(numbers, number) }
     }
 
-    /// Says which keys are at most `bound`: bit i of `words`, 64 bits a word, is
-    /// about `keys[i]`; bits behind the last key are zeros.
+    /// Marks the keys that are at most `bound`. Bit i of `words`, at 64 bits per word, stands for
+    /// `keys[i]`. Bits after the last key are zero.
     ///
     /// # Panics
-    /// If `words` has not 64 bits for every 64 keys, the last ones included.
+    /// If `words` does not have one word per 64 keys, rounded up.
     #[inline]
     pub fn at_most(&self, keys: &[f32], bound: f32, words: &mut [u64]) {
         assert_eq!(words.len(), keys.len().div_ceil(64), "each key has one bit");

@@ -1,40 +1,40 @@
-//! Kernels over 1-bit codes: the signs of a way from one vector to another.
+//! Kernels over 1-bit codes that hold the signs of a *way*: the difference between two vectors.
 
 use super::Kernels;
 
-/// What [`Kernels::way`] sums up.
+/// The sums that [`Kernels::way`] computes.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Way {
-    /// The squared length of the way.
+    /// The squared length of the difference.
     pub squared: f32,
-    /// The sum of its elements' magnitudes.
+    /// The sum of the magnitudes of the difference's elements.
     pub absolute: f32,
-    /// The inner product of the way and where it begins.
+    /// The inner product of the difference and the start vector.
     pub from_dot: f32,
-    /// The elements of where it begins, summed with the signs of the way.
+    /// The elements of the start vector, summed with the signs of the difference.
     pub signed_from: f32,
 }
 
-/// What [`Kernels::estimates`] makes keys with.
+/// The parameters of [`Kernels::estimates`].
 #[derive(Clone, Copy, Debug)]
 pub struct Estimate {
-    /// The key that all lanes begin with.
+    /// A term added to the keys of all lanes.
     pub base: f32,
-    /// What a lane's sum is multiplied with.
+    /// The factor applied to each lane's sum.
     pub scale: f32,
-    /// What is added to it then.
+    /// Added to each lane's sum after scaling.
     pub shift: f32,
-    /// Keys below this are counted in.
+    /// Lanes with keys below this value pass.
     pub bound: f32,
 }
 
 impl Kernels {
-    /// Measures the way from one vector to another. Bit i of `signs` says that
-    /// element i of the way is above zero.
+    /// Measures the difference `to - from`. Bit i of `signs` is set if element i of the difference
+    /// is positive.
     ///
     /// # Panics
-    /// If the vectors differ in length, their length is not a multiple of 16, or
-    /// `signs` has not one bit for each element.
+    /// If the vectors differ in length, their length is not a multiple of 16, or `signs` does not
+    /// have one bit per element.
     #[inline]
     pub fn way(&self, from: &[f32], to: &[f32], signs: &mut [u8]) -> Way {
         assert_eq!(from.len(), to.len(), "a way has two ends of one dimension");
@@ -59,9 +59,8 @@ impl Kernels {
         unsafe { (self.sign_tables)(values, tables) }
     }
 
-    /// `keys[lane] = base + adds[lane] + factors[lane] · (scale · sums[lane] +
-    /// shift)`; the bits of the answer are the lanes whose key is below `bound`.
-    /// Sums must be below 2^31.
+    /// Computes `keys[lane] = base + adds[lane] + factors[lane] · (scale · sums[lane] + shift)`.
+    /// Returns a bit mask of the lanes whose key is below `bound`. Sums must be below 2^31.
     #[inline]
     pub fn estimates(
         &self,

@@ -10,8 +10,8 @@ use crate::{available, scalar, select};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-/// What a kernel of `len` terms may be off, in parts of the sum of the terms'
-/// magnitudes: one rounding a term, and some for the terms themselves.
+/// Checks the error of a sum of `len` terms, relative to the sum of their magnitudes. Allows one
+/// rounding per term, and a few for computing the terms.
 fn assert_within_rounding(found: f32, exact: f64, magnitude: f64, len: usize) {
     let allowed =
         (len as f64 + 4.0) * f64::from(f32::EPSILON) * magnitude + f64::from(f32::MIN_POSITIVE);
@@ -19,7 +19,7 @@ fn assert_within_rounding(found: f32, exact: f64, magnitude: f64, len: usize) {
     assert!(error <= allowed, "{found} is not {exact} ± {allowed} of {len} terms");
 }
 
-/// The values' bits, with one NaN for all.
+/// The values' bits, with all NaNs mapped to one pattern.
 fn bits(values: &[f32]) -> Vec<u32> {
     let one = |value: &f32| if value.is_nan() { f32::NAN.to_bits() } else { value.to_bits() };
     values.iter().map(one).collect()
@@ -90,7 +90,7 @@ fn check_floats<T: Copy>(
     }
 }
 
-/// Besides, a vector has the cosine 1 with itself, whatever its length.
+/// Also checks that a vector has cosine 1 with itself, whatever its length.
 fn check_cosine<T: Copy>(
     (a, b): (&[T], &[T]),
     widen: impl Fn(T) -> f64,
@@ -175,8 +175,8 @@ proptest! {
         }
     }
 
-    /// Whether a result is NaN, which infinity it is, or finite, is the same on
-    /// every instruction set, wherever the special value stands.
+    /// All instruction sets agree on whether a result is NaN, finite, or positive or negative
+    /// infinity, at any position of the special value.
     #[test]
     fn special_values_behave_like_scalar(
         pair in pair(prop_oneof![

@@ -1,14 +1,12 @@
 //! Comparing many vectors with many: each row is read once for all queries.
 //!
-//! Plainly: for each query, for each row, sum over the elements. Tricks: (1) as
-//! many rows as a register has lanes are transposed into a *panel* of 32-bit
-//! words, so that a lane sums up one row and no sum is folded across lanes.
-//! (2) Queries are packed alike; a word of a query is spread over a register and
-//! meets the rows of up to three panels, a tile of sums stays in registers.
-//! (3) A word is one float, widened while packing, or several integers that one
-//! instruction multiplies and adds. (4) The panels of a step stay in the cache
-//! while all queries of a block pass over them, and the next step's rows are
-//! asked for meanwhile.
+//! Plainly: for each query, for each row, sum over the elements. Tricks: (1) One row per register
+//! lane is transposed into a *panel* of 32-bit words. Each lane sums one row, so no sum is folded
+//! across lanes. (2) Queries are packed the same way. A query word is broadcast over a register and
+//! combined with up to three panels, while the tile of sums stays in registers. (3) A word is one
+//! float, widened while packing, or several integers that one instruction multiplies and adds. (4)
+//! The panels of a step stay in the cache while all queries of a block pass over them. Meanwhile
+//! the next step's rows are prefetched.
 
 use super::{Kernel, Rows};
 
@@ -19,8 +17,7 @@ const QUERIES_MAX: usize = 256;
 /// With fewer queries than this, packing rows costs more than it saves.
 const QUERIES_MIN: usize = 4;
 
-/// Bytes of rows that pass over the first-level cache for all queries, where
-/// there are no tiles.
+/// Without tiles: bytes of rows kept in the first-level cache while all queries pass over them.
 const ROWS_BYTES: usize = 16 * 1024;
 
 /// A cache line of packed words.
@@ -36,8 +33,8 @@ pub(crate) const LINE_BYTES: usize = size_of::<Line>();
 
 /// How one instruction set compares tiles of one element type by one metric.
 ///
-/// A packed panel of `lanes` vectors is `words` + 1 registers: a word of each
-/// vector after the other, then what is added to each vector's sum.
+/// A packed panel of `lanes` vectors takes `words` + 1 registers. Each register holds one word of
+/// every vector, except the last, which holds the addend for each vector's sum.
 pub(crate) struct Tiles {
     /// Vectors in a panel: 32-bit lanes of a register.
     pub(crate) lanes: usize,
@@ -49,25 +46,25 @@ pub(crate) struct Tiles {
     pub(crate) bytes_per_word: usize,
     pub(crate) pack_queries: Pack,
     pub(crate) pack_rows: Pack,
-    /// What is added to all sums of a query.
+    /// Computes the term added to all sums of a query.
     pub(crate) query_addend: Option<Addend>,
-    /// What is added to all sums of a row.
+    /// Computes the term added to all sums of a row.
     pub(crate) row_addend: Option<Addend>,
     pub(crate) sum: unsafe fn(&Tile<'_>, &mut [f32]),
 }
 
-/// Packs vectors of `row_bytes` bytes, the second argument, into panels that
-/// lie word by word beside each other.
+/// Packs vectors into panels that are interleaved word by word. The second argument is `row_bytes`,
+/// the size of a vector.
 ///
 /// # Safety
-/// The instruction set must be there. There must be 1 to `panels` · lanes whole
-/// vectors. It writes whole blocks of as many words as there are lanes.
+/// The instruction set must be available. There must be 1 to `panels` · lanes whole vectors. The
+/// function writes whole blocks of as many words as there are lanes.
 pub(crate) type Pack = unsafe fn(&[u8], usize, Panels<'_>);
 
-/// A whole number made of one vector.
+/// Computes an integer addend from one vector.
 ///
 /// # Safety
-/// The instruction set must be there.
+/// The instruction set must be available.
 pub(crate) type Addend = unsafe fn(&[u8]) -> i32;
 
 /// Room for packed panels.
@@ -89,15 +86,15 @@ pub(crate) struct Tile<'a> {
     pub(crate) panels: usize,
     pub(crate) row_count: usize,
     pub(crate) words: usize,
-    /// Keys from one query to the next.
+    /// Distance in the output, in keys, from one query to the next.
     pub(crate) stride: usize,
-    /// What turns a sum into a key.
+    /// The factor that turns a sum into a key.
     pub(crate) sign: f32,
-    /// Rows of a later tile, asked for while this one is summed up.
+    /// Rows of a later tile, prefetched while this one is summed.
     pub(crate) ahead: &'a [u8],
 }
 
-/// Vectors of `row_bytes` bytes to compare: all of one with all of the other.
+/// A comparison of all queries with all rows. Each vector has `row_bytes` bytes.
 #[derive(Clone, Copy)]
 pub(crate) struct Job<'a> {
     pub(crate) queries: &'a [u8],
@@ -109,8 +106,8 @@ pub(crate) struct Job<'a> {
 /// Writes the key of query q and row r to `out[q * row count + r]`.
 ///
 /// # Safety
-/// The instruction set of `kernel` must be there; `queries` and `rows` hold whole
-/// vectors and `out` has a place for each pair.
+/// The instruction set of `kernel` must be available. `queries` and `rows` must hold whole vectors,
+/// and `out` one entry per pair.
 pub(crate) unsafe fn compare(kernel: &Kernel, job: Job<'_>, out: &mut [f32]) {
     let row_count = job.rows.len() / job.row_bytes;
     if row_count == 0 {
@@ -120,11 +117,11 @@ pub(crate) unsafe fn compare(kernel: &Kernel, job: Job<'_>, out: &mut [f32]) {
         Some(tiles) if job.queries.len() >= QUERIES_MIN * job.row_bytes => {
             let queries = job.queries.chunks(QUERIES_MAX * job.row_bytes);
             for (queries, out) in queries.zip(out.chunks_mut(QUERIES_MAX * row_count)) {
-                // SAFETY: the caller's promise.
+                // SAFETY: guaranteed by the caller.
                 unsafe { tiled(tiles, Job { queries, ..job }, out) };
             }
         }
-        // SAFETY: the caller's promise.
+        // SAFETY: guaranteed by the caller.
         Some(_) | None => unsafe { by_query(kernel.rows, job, out) },
     }
 }
@@ -140,7 +137,7 @@ unsafe fn by_query(kernel: Rows, job: Job<'_>, out: &mut [f32]) {
         let queries = job.queries.chunks_exact(job.row_bytes);
         for (query, out) in queries.zip(out.chunks_exact_mut(row_count)) {
             let out = &mut out[first..last];
-            // SAFETY: the caller's promise; there are as many results as rows.
+            // SAFETY: guaranteed by the caller; there are as many results as rows.
             unsafe { kernel(query, rows, out) };
             for key in out {
                 *key = order(job.sign, *key);
@@ -159,7 +156,7 @@ unsafe fn tiled(tiles: &Tiles, job: Job<'_>, out: &mut [f32]) {
     for queries in job.queries.chunks(tiles.lanes * row_bytes) {
         let mut lines = tiles.room(1, words);
         let panels = Panels { lines: &mut lines, panels: 1, words };
-        // SAFETY: the caller's promise; the chunk has at most one panel's vectors.
+        // SAFETY: guaranteed by the caller; the chunk's vectors fit in one panel.
         unsafe { tiles.pack(tiles.pack_queries, tiles.query_addend, queries, row_bytes, panels) };
         packed.push(lines);
     }
@@ -170,7 +167,7 @@ unsafe fn tiled(tiles: &Tiles, job: Job<'_>, out: &mut [f32]) {
             job.rows[first * row_bytes..].split_at(step.min(row_count - first) * row_bytes);
         let panels = (rows.len() / row_bytes).div_ceil(tiles.lanes);
         let room = Panels { lines: &mut lines, panels, words };
-        // SAFETY: the caller's promise; the chunk has at most that many panels' vectors.
+        // SAFETY: guaranteed by the caller; the chunk's vectors fit in that many panels.
         unsafe { tiles.pack(tiles.pack_rows, tiles.row_addend, rows, row_bytes, room) };
         let mut query = 0;
         let tile_count = query_count.div_ceil(tiles.queries_max);
@@ -189,7 +186,7 @@ unsafe fn tiled(tiles: &Tiles, job: Job<'_>, out: &mut [f32]) {
                 sign: job.sign,
                 ahead: ahead.next().unwrap_or_default(),
             };
-            // SAFETY: the caller's promise; the panels were packed above.
+            // SAFETY: guaranteed by the caller; the panels were packed above.
             unsafe { (tiles.sum)(&tile, &mut out[query * row_count + first..]) };
             query += tile.query_count;
         }
@@ -197,13 +194,13 @@ unsafe fn tiled(tiles: &Tiles, job: Job<'_>, out: &mut [f32]) {
 }
 
 impl Tiles {
-    /// Room for so many panels, whole blocks of words and the addends.
+    /// Allocates `panels` panels, with whole blocks of words and the addends.
     fn room(&self, panels: usize, words: usize) -> Vec<Line> {
         let registers = panels * (words.next_multiple_of(self.lanes) + 1);
         vec![Line([0; WORDS]); (registers * self.lanes).div_ceil(WORDS)]
     }
 
-    /// Packs vectors of `row_bytes` bytes and writes their addends behind the words.
+    /// Packs vectors of `row_bytes` bytes and writes their addends after the words.
     ///
     /// # Safety
     /// As for [`Pack`] and [`Addend`].
@@ -216,12 +213,12 @@ impl Tiles {
         room: Panels<'_>,
     ) {
         let Panels { lines, panels, words } = room;
-        // SAFETY: the caller's promise.
+        // SAFETY: guaranteed by the caller.
         unsafe { pack(vectors, row_bytes, Panels { lines: &mut *lines, panels, words }) };
         let Some(addend) = addend else { return };
         for (at, vector) in vectors.chunks_exact(row_bytes).enumerate() {
             let at = words * panels * self.lanes + at;
-            // SAFETY: the caller's promise.
+            // SAFETY: guaranteed by the caller.
             lines[at / WORDS].0[at % WORDS] = unsafe { addend(vector) }.cast_unsigned();
         }
     }

@@ -33,8 +33,8 @@ impl Kernels {
         unsafe { (self.quantise_u8)(values, lo, scale, out) }
     }
 
-    /// The smallest and the largest value; NaN counts as neither. Of no values
-    /// they are infinity and minus infinity.
+    /// The smallest and the largest value, ignoring NaN. For empty input, returns infinity and
+    /// minus infinity.
     pub fn min_max(&self, values: &[f32]) -> (f32, f32) {
         // SAFETY: the instruction set is present, by the invariant of `Kernels`.
         unsafe { (self.min_max)(values) }

@@ -1,4 +1,4 @@
-//! Comparing 1-bit codes with queries of 4 bits: the definition.
+//! Reference implementation for comparing 1-bit codes with 4-bit queries.
 
 use crate::kernels::{Levels, RECORDS_AT_ONCE};
 
@@ -22,7 +22,7 @@ pub(crate) fn bit_keys(
     one_by_one(bit_dot, query, records, record_bytes, rows, bound, keys)
 }
 
-/// Keys with another way to an inner product.
+/// Computes keys with the given inner product function.
 #[inline]
 pub(crate) fn one_by_one(
     bit_dot: impl Fn(&[u8], &[u8]) -> u32,

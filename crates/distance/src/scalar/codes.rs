@@ -1,4 +1,4 @@
-//! Comparing quantised codes one by one: the definition.
+//! Reference implementation for comparing quantised codes one by one.
 
 pub(crate) fn l2_u4(a: &[u8], b: &[u8]) -> f32 {
     nibbles(a, b).map(|(a, b)| (a - b).pow(2)).sum::<i32>() as f32
@@ -21,7 +21,7 @@ pub(crate) fn jaccard(a: &[u8], b: &[u8]) -> f32 {
     jaccard_distance(common, either)
 }
 
-/// From the numbers of bits in both and in either.
+/// Jaccard distance from the numbers of bits set in both vectors and in either.
 pub(crate) fn jaccard_distance(common: u32, either: u32) -> f32 {
     if either == 0 { 0.0 } else { 1.0 - common as f32 / either as f32 }
 }

@@ -1,13 +1,13 @@
 //! The cosine of vectors of 16-bit elements.
 //!
-//! They are stored at length 1 and rounded, which changes their lengths again: so much that
-//! a product alone would order them wrongly. 32-bit elements keep their length.
+//! These vectors are normalised to length 1 and then rounded. Rounding changes their lengths enough
+//! that the inner product alone would order them wrongly. 32-bit elements keep their length.
 
 use super::elements;
 use half::{bf16, f16};
 
-/// The inner products of a with b, a with a and b with b. Each is summed in the same order, so
-/// that those of a vector with itself are equal.
+/// The inner products of a with b, a with a and b with b. All are summed in the same order, so they
+/// are equal when a equals b.
 pub(crate) type Products = [f32; 3];
 
 pub(crate) fn of([between, a, b]: Products) -> f32 {

@@ -1,4 +1,4 @@
-//! Block scans over 4-bit codes: the definition.
+//! Reference implementation of block scans over 4-bit codes.
 
 use crate::kernels::Facts;
 

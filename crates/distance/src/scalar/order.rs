@@ -1,4 +1,4 @@
-//! Sorted numbers and the smallest of many: the definition.
+//! Reference implementation of sorted insertion and of selecting the smallest numbers.
 
 pub(crate) fn insert_sorted(numbers: &mut [u64], number: u64) -> usize {
     let mut at = numbers.len() - 1;

@@ -1,4 +1,4 @@
-//! Signs of ways and estimates from them: the definition.
+//! Reference implementation for signs of differences and the estimates based on them.
 
 use super::fastscan::subset_sums;
 use super::transform::quantise_u8;

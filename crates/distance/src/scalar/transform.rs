@@ -1,4 +1,4 @@
-//! Rotating, measuring and rounding one vector: the definition.
+//! Reference implementation for rotating, measuring and rounding one vector.
 
 pub(crate) fn rotate_fht(values: &mut [f32]) {
     let mut half = 1;

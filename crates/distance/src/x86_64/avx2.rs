@@ -65,7 +65,7 @@ pub(crate) fn is_detected() -> bool {
         && is_x86_feature_detected!("popcnt")
 }
 
-/// All call shapes of a pair kernel, the loops over rows compiled with it.
+/// Generates all call shapes of a pair kernel, compiling the loops over rows together with it.
 macro_rules! kernel {
     ($pair:path, $tiles:expr) => {{
         #[target_feature(enable = "avx2,fma,f16c,popcnt")]

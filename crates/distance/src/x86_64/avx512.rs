@@ -6,8 +6,7 @@
 //! once, because an addition takes four cycles, (4) the tail is loaded under a
 //! mask whose zeros add nothing.
 //!
-//! A second table has the bfloat16 product in addition, which not all CPUs with
-//! the rest have: see [`brains`].
+//! A second table adds the bfloat16 product, which some of these CPUs lack: see [`brains`].
 
 pub(crate) mod brains;
 mod codes;
@@ -72,7 +71,7 @@ pub(crate) fn is_detected() -> bool {
         && is_x86_feature_detected!("avx512vpopcntdq")
 }
 
-/// All call shapes of a pair kernel, the loops over rows compiled with it.
+/// Generates all call shapes of a pair kernel, compiling the loops over rows together with it.
 macro_rules! kernel {
     ($pair:path, $tiles:expr) => {
         kernel!("avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq", $pair, $tiles)
@@ -110,7 +109,7 @@ fn first(count: usize) -> u64 {
 
 /// Sums `step` over blocks of sixteen elements of `BYTES` bytes in all.
 ///
-/// `load` gets a pointer and the mask of the elements behind it that exist.
+/// `load` gets a pointer and a mask of the elements that are valid there.
 #[inline]
 #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
 fn floats<const BYTES: usize>(
@@ -180,31 +179,31 @@ fn integers(
 }
 
 /// # Safety
-/// There must be a float behind `at` for every bit of the mask.
+/// `at` must point to a readable float for every set bit of the mask.
 #[inline]
 #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
 unsafe fn load_f32(at: *const u8, mask: __mmask16) -> __m512 {
-    // SAFETY: the caller's promise; this load needs no alignment.
+    // SAFETY: guaranteed by the caller; this load needs no alignment.
     unsafe { _mm512_maskz_loadu_ps(mask, at.cast()) }
 }
 
 /// # Safety
-/// There must be a half behind `at` for every bit of the mask.
+/// `at` must point to a readable half for every set bit of the mask.
 #[inline]
 #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
 unsafe fn load_f16(at: *const u8, mask: __mmask16) -> __m512 {
-    // SAFETY: the caller's promise; this load needs no alignment.
+    // SAFETY: guaranteed by the caller; this load needs no alignment.
     _mm512_cvtph_ps(unsafe { _mm256_maskz_loadu_epi16(mask, at.cast()) })
 }
 
 /// A bfloat16 is the upper half of a binary32.
 ///
 /// # Safety
-/// There must be a bfloat16 behind `at` for every bit of the mask.
+/// `at` must point to a readable bfloat16 for every set bit of the mask.
 #[inline]
 #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
 unsafe fn load_bf16(at: *const u8, mask: __mmask16) -> __m512 {
-    // SAFETY: the caller's promise; this load needs no alignment.
+    // SAFETY: guaranteed by the caller; this load needs no alignment.
     let halves = unsafe { _mm256_maskz_loadu_epi16(mask, at.cast()) };
     _mm512_castsi512_ps(_mm512_slli_epi32::<16>(_mm512_cvtepu16_epi32(halves)))
 }

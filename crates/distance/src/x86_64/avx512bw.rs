@@ -1,6 +1,6 @@
 //! Kernels for x86-64 with AVX-512 F, BW, DQ and VL, but neither VNNI nor VPOPCNTDQ.
 //!
-//! AVX2's table, but where masks of 64 bytes help.
+//! Uses AVX2's table, except where masks over 64 bytes help.
 
 use super::avx2;
 use crate::kernels::{Isa, Kernels, Levels, RECORDS_AT_ONCE};
@@ -16,11 +16,11 @@ pub(crate) fn is_detected() -> bool {
         && is_x86_feature_detected!("avx512vl")
 }
 
-/// Plainly: the sum of the levels whose bit the code has. The code's own bits are the mask
-/// under which 64 levels are added.
+/// Plainly: the sum of the levels whose bit is set in the code. The code's bits serve as the mask
+/// for adding 64 levels.
 ///
 /// # Safety
-/// All must be as [`Kernels::bit_keys`] asks for.
+/// All preconditions of [`Kernels::bit_keys`] must hold.
 #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
 pub(super) unsafe fn bit_keys(
     query: &Levels<'_>,
@@ -34,12 +34,12 @@ pub(super) unsafe fn bit_keys(
     for (code, &row) in codes.iter_mut().zip(rows) {
         *code = code.wrapping_add((row as usize).wrapping_mul(record_bytes));
     }
-    // SAFETY: there is a record for every row, and for the first one; it has eight bytes for
-    // every 64 levels.
+    // SAFETY: every row has a record, and so does row 0. A record has eight bytes for every 64
+    // levels.
     let sums = unsafe { sums(query.levels.as_chunks().0, &codes) };
     let mut floats = [_mm_setzero_ps(); RECORDS_AT_ONCE];
     for (floats, code) in floats.iter_mut().zip(codes) {
-        // SAFETY: sixteen bytes are behind the code; this load needs no alignment.
+        // SAFETY: sixteen bytes follow the code; this load needs no alignment.
         *floats = unsafe { _mm_loadu_ps(code.add(query.levels.len() / 8).cast()) };
     }
     let near = keys_of(query, in_order(&sums), &floats);
@@ -49,17 +49,17 @@ pub(super) unsafe fn bit_keys(
     u32::from(below) & ((1 << rows.len()) - 1)
 }
 
-/// For each code eight sums, which together are that of the levels whose bit it has.
+/// For each code, eight partial sums of the levels whose bit is set.
 ///
 /// # Safety
-/// There must be eight bytes behind each pointer for each of the `levels`.
+/// Each pointer must be valid for eight bytes per entry of `levels`.
 #[inline]
 #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
 unsafe fn sums(
     levels: &[[u8; 64]],
     codes: &[*const u8; RECORDS_AT_ONCE],
 ) -> [__m512i; RECORDS_AT_ONCE] {
-    /// Levels up to 15 that a byte has room for.
+    /// Number of levels, each up to 15, that are summed in one byte.
     const ADDED: usize = 16;
     let (mut sums, mut at) = ([_mm512_setzero_si512(); RECORDS_AT_ONCE], 0);
     for levels in levels.chunks(ADDED) {
@@ -68,7 +68,7 @@ unsafe fn sums(
             // SAFETY: the block holds 64 bytes; this load needs no alignment.
             let levels = unsafe { _mm512_loadu_si512(levels.as_ptr().cast()) };
             for (bytes, code) in bytes.iter_mut().zip(codes) {
-                // SAFETY: the caller's promise.
+                // SAFETY: guaranteed by the caller.
                 let bits = unsafe { code.add(at).cast::<u64>().read_unaligned() };
                 *bytes = _mm512_mask_add_epi8(*bytes, bits, *bytes, levels);
             }
@@ -85,7 +85,7 @@ unsafe fn sums(
 #[inline]
 #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl")]
 fn in_order(sums: &[__m512i; RECORDS_AT_ONCE]) -> __m512i {
-    // Sums are below 2³², in words of 64 bits: two of them share one.
+    // Sums are below 2³², so two of them can share a 64-bit word.
     let pair = |at: usize| _mm512_or_si512(sums[at], _mm512_slli_epi64::<32>(sums[at + 8]));
     let words = |at: usize| {
         let (a, b) = (pair(at), pair(at + 1));
@@ -124,6 +124,6 @@ fn keys_of(query: &Levels<'_>, sums: __m512i, floats: &[__m128; RECORDS_AT_ONCE]
         _mm512_add_ps(_mm512_mul_ps(step, _mm512_cvtepi32_ps(sums)), _mm512_mul_ps(low, bits));
     let product = _mm512_sub_ps(product, base);
     let key = _mm512_sub_ps(add, _mm512_mul_ps(_mm512_mul_ps(factor, scale), product));
-    // The second operand is what no number becomes.
+    // NaN becomes the second operand.
     _mm512_min_ps(key, _mm512_set1_ps(f32::INFINITY))
 }

@@ -1,7 +1,7 @@
-//! From the values of some columns to the numbers of groups.
+//! Maps the values of the grouping columns to group numbers.
 //!
-//! Each column numbers its values; a group of two columns is a pair of such numbers, and one
-//! of more columns a group of the columns before and a number of the last.
+//! Each column numbers its values. With two columns, a group is a pair of such numbers. With more,
+//! it is a pair of the group of the preceding columns and a number from the last column.
 
 use super::GroupColumn;
 use super::keys::{self, KeyColumn};
@@ -15,21 +15,21 @@ pub(super) struct Groups<'a> {
     columns: Vec<KeyColumn<'a>>,
     /// For each column but the first: its groups.
     joined: Vec<Joined>,
-    /// Numbers of a batch.
+    /// The value numbers of the current batch.
     numbers: Vec<u32>,
 }
 
 /// Groups of some columns.
 #[derive(Default)]
 struct Joined {
-    /// By the group of the columns before and the number in the last.
+    /// Group numbers, keyed by the group of the preceding columns and the value number in the last.
     of_pairs: HashMap<(u32, u32), u32>,
     pairs: Vec<(u32, u32)>,
 }
 
 impl<'a> Groups<'a> {
     /// # Errors
-    /// `Invalid` for too many columns, or one whose values are no keys.
+    /// `Invalid` if there are too many columns, or a column's values cannot be group keys.
     pub(super) fn new(schema: &'a Schema, by: &[GroupColumn]) -> Result<Self> {
         let (count, max) = (by.len(), limits::GROUP_COLUMNS_MAX);
         if count > max {
@@ -51,19 +51,19 @@ impl<'a> Groups<'a> {
         }
     }
 
-    /// Bytes of the texts of their keys.
+    /// Bytes of the string keys of all groups.
     pub(super) fn bytes(&self) -> usize {
         self.columns.iter().map(KeyColumn::bytes).sum()
     }
 
-    /// What the rows of a group have in common, column by column.
+    /// The keys of a group, one per column.
     pub(super) fn keys(&self, group: usize) -> Vec<Option<ScalarValue>> {
         let numbers = self.numbers_of(group);
         let value = |(column, number): (&KeyColumn<'_>, u32)| column.value(number).cloned();
         self.columns.iter().zip(numbers).map(value).collect()
     }
 
-    /// Bytes of the texts among them.
+    /// Bytes of the string keys of one group.
     pub(super) fn text_bytes(&self, group: usize) -> usize {
         let numbers = self.numbers_of(group);
         let bytes = |(column, number): (&KeyColumn<'_>, u32)| match column.value(number) {
@@ -73,7 +73,7 @@ impl<'a> Groups<'a> {
         self.columns.iter().zip(numbers).map(bytes).sum()
     }
 
-    /// The order of two groups: that of their first keys that differ, null last.
+    /// Compares two groups by the first key that differs. Nulls come last.
     pub(super) fn compare(&self, a: usize, b: usize) -> Ordering {
         let (of_a, of_b) = (self.numbers_of(a), self.numbers_of(b));
         let orders = self.columns.iter().zip(of_a.into_iter().zip(of_b));
@@ -94,12 +94,11 @@ impl<'a> Groups<'a> {
         numbers
     }
 
-    /// The group of each row of a batch; a row of several groups takes as many places in
-    /// the batch from then on, one of none takes none; `held` counts the texts of those
-    /// that are new.
+    /// Finds the group of each row in a batch. Afterwards a row appears in the batch once for each
+    /// of its groups, or not at all if it has none. `held` counts the strings of new groups.
     ///
     /// # Errors
-    /// `Invalid` if there are too many groups, or bytes of them.
+    /// `Invalid` if the groups exceed the count or byte limit.
     pub(super) fn assign(
         &mut self,
         rows: &Rows,
@@ -124,7 +123,7 @@ impl<'a> Groups<'a> {
 }
 
 impl Joined {
-    /// Puts the group of its columns in the place of that of the columns before.
+    /// Replaces each group of the preceding columns with the group that includes this column.
     fn join(&mut self, groups: &mut [u32], numbers: &[u32], column: &str) -> Result<()> {
         for (group, &number) in groups.iter_mut().zip(numbers) {
             let pair = (*group, number);

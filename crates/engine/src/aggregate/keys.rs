@@ -1,4 +1,4 @@
-//! From the values of a column to numbers, one for each that is different.
+//! Assigns a number to each distinct value of a column.
 
 use super::GroupColumn;
 use super::tally::{ints, texts};
@@ -12,7 +12,7 @@ use vicinal_filter::TimeUnit;
 use vicinal_segment::{GroupTexts, Rows};
 use vicinal_types::{ArrayItem, Error, Result, ScalarType, ScalarValue, Schema, limits};
 
-/// The different values found so far in a column, numbered as they were met.
+/// The distinct values found so far in a column, numbered in order of appearance.
 pub(super) struct KeyColumn<'a> {
     by: Scalar<'a>,
     unit: Option<TimeUnit>,
@@ -28,10 +28,10 @@ pub(super) struct KeyColumn<'a> {
 
 impl<'a> KeyColumn<'a> {
     /// # Errors
-    /// `Invalid` for a column whose values are no keys.
+    /// `Invalid` if the column's values cannot be group keys.
     pub(super) fn new(schema: &'a Schema, key: &GroupColumn) -> Result<Self> {
         let (by, unit) = (Scalar::named(schema, &key.column)?, key.unit);
-        // Rows with an array are of the groups of its items.
+        // A row with an array belongs to the group of each item.
         let item = by.scalar.item().map_or(by.scalar, ArrayItem::scalar);
         check_key(Scalar { scalar: item, ..by }, unit)?;
         Ok(Self {
@@ -46,7 +46,7 @@ impl<'a> KeyColumn<'a> {
         })
     }
 
-    /// Its name.
+    /// The column's name.
     pub(super) fn name(&self) -> &'a str {
         &self.by.column.name
     }
@@ -56,22 +56,22 @@ impl<'a> KeyColumn<'a> {
         self.keys.len()
     }
 
-    /// Bytes of their texts.
+    /// Bytes held by string values.
     pub(super) fn bytes(&self) -> usize {
         self.bytes
     }
 
-    /// The value of a number; none: null.
+    /// The value with this number. `None` means null.
     pub(super) fn value(&self, number: u32) -> Option<&ScalarValue> {
         self.keys[number as usize].as_ref()
     }
 
-    /// The numbers of the values of each row of a batch, into `out`. Where rows have several
-    /// values, or none, it returns whose each number is, as places in the batch; `held`
-    /// counts the texts of values that are new.
+    /// Writes the value numbers of each row of a batch to `out`. If rows can have several values or
+    /// none, returns the batch position that each number belongs to. `held` counts the strings of
+    /// new values.
     ///
     /// # Errors
-    /// `Invalid` if there are too many values, or bytes of them.
+    /// `Invalid` if the values exceed the count or byte limit.
     pub(super) fn assign(
         &mut self,
         rows: &Rows,
@@ -90,8 +90,8 @@ impl<'a> KeyColumn<'a> {
         }
     }
 
-    /// The numbers of the items of each array, once each, that of null for a null; and whose
-    /// each is.
+    /// Appends the numbers of each array's distinct items, or the number of null for a null array.
+    /// Returns the batch position that each number belongs to.
     fn number_items(
         &mut self,
         item: ScalarType,
@@ -191,7 +191,7 @@ impl<'a> KeyColumn<'a> {
         if let Some(&group) = self.of_texts.get(text) {
             return Ok(group);
         }
-        // As the key and to find it by.
+        // The string is stored twice: as the key and in the lookup map.
         held.hold(2 * text.len())?;
         self.bytes += 2 * text.len();
         let group = self.add(Some(ScalarValue::Text(text.to_owned())))?;
@@ -212,7 +212,7 @@ impl<'a> KeyColumn<'a> {
     }
 }
 
-/// Keys of one column in their order, null last.
+/// Compares two keys of one column. Nulls come last.
 pub(super) fn compare(a: Option<&ScalarValue>, b: Option<&ScalarValue>) -> Ordering {
     match (a, b) {
         (None, None) => Ordering::Equal,

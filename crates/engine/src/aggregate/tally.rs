@@ -22,12 +22,13 @@ pub(super) enum Tally {
 #[derive(Clone, Copy, Default)]
 pub(super) struct FloatSum {
     sum: f64,
-    /// The same in units of [`UNIT`]: finite where the mean is and the sum is not.
+    /// The sum in units of [`UNIT`]. It stays finite if the plain sum overflows but the mean does
+    /// not.
     units: f64,
     count: u64,
 }
 
-/// No count of rows times the greatest float is as much.
+/// Greater than any row count, so a sum of finite floats in this unit cannot overflow.
 const UNIT: f64 = 18_446_744_073_709_551_616.0;
 
 impl FloatSum {
@@ -43,14 +44,14 @@ impl FloatSum {
     }
 }
 
-/// Which end of the values.
+/// Whether to keep the minimum or the maximum.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum End {
     Least,
     Greatest,
 }
 
-/// What becomes of a sum.
+/// Whether to report the sum or the average.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum SumResult {
     Sum,
@@ -58,7 +59,7 @@ pub(super) enum SumResult {
 }
 
 impl End {
-    /// Whether a value takes the place of the one that is there.
+    /// Whether a value replaces the current one.
     fn takes<T: PartialOrd>(self, there: Option<&T>, value: &T) -> bool {
         there.is_none_or(|there| match self {
             Self::Least => value < there,
@@ -69,7 +70,7 @@ impl End {
 
 impl Tally {
     /// # Errors
-    /// `Invalid` if values of this type have no such figure.
+    /// `Invalid` if the function does not apply to this type.
     pub(super) fn new(figure: &Figure, scalar: ScalarType) -> Result<Self> {
         let tally = match (figure.function, Kind::of(scalar)) {
             (Function::Count, _) => Self::Count(Vec::new()),
@@ -114,7 +115,7 @@ impl Tally {
         Self::FloatSums { result, sums: Vec::new(), batch: Vec::new() }
     }
 
-    /// Makes room for so many groups.
+    /// Makes room for `groups` groups.
     pub(super) fn make_room(&mut self, groups: usize) {
         match self {
             Self::Count(counts) => counts.resize(groups, 0),
@@ -138,7 +139,7 @@ impl Tally {
         }
     }
 
-    /// Takes the values at some places of an array, each into its group.
+    /// Adds the values at the given positions of an array to their groups.
     pub(super) fn add(
         &mut self,
         scalar: ScalarType,
@@ -221,7 +222,7 @@ impl Tally {
     }
 }
 
-/// What can be done with the values of a column.
+/// The kind of a column's values, which decides the functions that apply.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Int,

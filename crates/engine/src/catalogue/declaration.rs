@@ -1,8 +1,8 @@
 //! The form in which declarations of collections are stored.
 //!
-//! It is not the one that users write. A key that nobody knows is a mistake in their YAML, but
-//! in a stored document it may be of a later version. So an index parameter may get another
-//! name, or go: the old name is then an `alias` here, or is not read any more.
+//! This differs from the form that users write. An unknown key is a mistake in a user's YAML, but
+//! in a stored document it may come from a later version. The split also allows renaming or
+//! removing an index parameter. The old name then becomes an `alias` here, or is no longer read.
 
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -31,14 +31,14 @@ pub(crate) struct AddedIndex(#[serde(with = "StoredIndex")] pub(crate) IndexSpec
 struct LaterParts {
     own: Later,
     segments: Later,
-    /// By column, as all that follows: numbers are never given again, so that no other column
-    /// gets the fields of one that is dropped.
+    /// This map and the following ones are keyed by column. Column numbers are never reused, so no
+    /// column inherits the fields of a dropped one.
     columns: BTreeMap<ColumnId, Later>,
     indexes: BTreeMap<ColumnId, Later>,
     ttl: BTreeMap<ColumnId, Later>,
 }
 
-/// What a part has without such fields.
+/// Stands in for a part that has no unknown fields.
 static NOTHING: Later = Later::new();
 
 /// Segment limits, by their stored names.
@@ -105,7 +105,7 @@ pub(crate) fn needs(spec: &CollectionSpec) -> Option<Feature> {
     spec.schema.columns().iter().any(|column| !column.vector.is_plain()).then_some(VECTOR_OPTIONS)
 }
 
-/// Writes a declaration on its way into a document, as it stands in a command.
+/// Serializes a declaration for a command, in its stored form.
 pub(crate) fn serialize<S: Serializer>(
     spec: &CollectionSpec,
     serializer: S,
@@ -113,7 +113,7 @@ pub(crate) fn serialize<S: Serializer>(
     fields(spec, &LaterParts::default()).serialize(serializer)
 }
 
-/// Reads a declaration from a command; what it has of a later version is left out.
+/// Reads a declaration from a command, ignoring fields of later versions.
 pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<CollectionSpec, D::Error> {

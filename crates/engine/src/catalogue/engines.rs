@@ -12,8 +12,8 @@ fn is_missing(index: &IndexSpec) -> bool {
     index.engine == IndexEngine::Faiss && !cfg!(feature = "faiss")
 }
 
-/// What is built for a declaration: where another build declared an engine that this one lacks,
-/// the native index of the same kind.
+/// The index to build for a declaration. If another build declared an engine that this one lacks,
+/// it is the native index of the same kind.
 pub(crate) fn available(index: IndexSpec) -> IndexSpec {
     if is_missing(&index) { IndexSpec { engine: IndexEngine::Native, ..index } } else { index }
 }

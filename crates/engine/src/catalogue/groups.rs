@@ -9,13 +9,13 @@ use vicinal_shard::{Shard, ShardLog, WriteOutcome};
 use vicinal_storage::LogPosition;
 use vicinal_types::{ErrorKind, GroupId, Result};
 
-/// What a group's commands build.
+/// The state that a group's commands build.
 pub(crate) enum Group {
     Catalogue(Arc<Catalogue>),
     Shard(Arc<Shard>),
 }
 
-/// What a command came to.
+/// The result of a command.
 pub(crate) enum Outcome {
     Catalogue(Result<CatalogueOutcome, (ErrorKind, String)>),
     Shard(Result<WriteOutcome, (ErrorKind, String)>),

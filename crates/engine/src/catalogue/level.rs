@@ -1,8 +1,8 @@
-//! What a node must be able to do to apply a change of the catalogue.
+//! The feature level that a node needs to apply a catalogue change.
 //!
-//! Everything that a command may have is named here, so that nothing new compiles before it is
-//! said which feature level it needs. An older node would drop it without a word, or not
-//! understand the command at all.
+//! Every field and variant of a command is matched here, so a new one does not compile until it has
+//! a feature level. Otherwise an older node would silently drop it, or fail to understand the
+//! command.
 
 use super::schemas::ColumnDrops;
 use super::state::CatalogueCommand;
@@ -12,7 +12,7 @@ use vicinal_types::{
     SegmentLimits, Ttl, VectorOptions,
 };
 
-/// What nodes of all versions are able to do.
+/// The feature level that all versions support.
 const FIRST: u32 = 1;
 
 /// Users, keys and roles.
@@ -22,7 +22,7 @@ const ACCESS: u32 = 5;
 const VECTOR_OPTIONS: u32 = 5;
 
 impl CatalogueCommand {
-    /// The feature level that a node needs because of what is in the command.
+    /// The feature level that the command's contents require.
     pub(crate) fn level(&self) -> u32 {
         match self {
             Self::Create { database: _, spec }

@@ -1,4 +1,4 @@
-//! From names and numbers to collections.
+//! Looks up collections by name and by number.
 
 use super::access::AccessRecords;
 use super::reopen::is_passing;
@@ -10,7 +10,7 @@ use std::sync::Arc;
 use vicinal_shard::Shard;
 use vicinal_types::{CollectionId, DatabaseId, Error, GroupId, Result};
 
-/// A collection with what requests need of it.
+/// A collection, with the state that requests need.
 #[derive(Clone)]
 pub(crate) struct LiveCollection {
     pub(crate) info: Arc<Collection>,
@@ -20,7 +20,7 @@ pub(crate) struct LiveCollection {
 }
 
 impl LiveCollection {
-    /// Whether it is still what the documents say, with the same shard.
+    /// Whether this still matches the catalogue entry and has the same shard.
     pub(super) fn is(&self, entry: &SharedEntry, shard: &OpenedShard) -> bool {
         let is_same_shard = match (&self.shard, shard) {
             (Ok(own), Ok(shard)) => Arc::ptr_eq(own, shard),
@@ -115,7 +115,7 @@ impl Names {
         all
     }
 
-    /// The aliases of a database with what they point at, by alias.
+    /// The aliases of a database and their targets, sorted by alias.
     pub(crate) fn aliases(&self, database: &str) -> Vec<(String, String)> {
         let database = self.databases.get(database_name(database));
         let mut all: Vec<(String, String)> = database.map_or_else(Vec::new, |database| {

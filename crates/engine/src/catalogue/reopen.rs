@@ -1,8 +1,8 @@
-//! Shards that could not be opened, and may be now: the disk was full, or failed once.
+//! Retries shards that could not be opened because the disk was full or failed briefly.
 //!
-//! What the log has for such a shard stays there, since nobody applies it. It is opened
-//! in the background, applies its log, and only then takes the place of the failure: who
-//! sees it sees everything that was acknowledged.
+//! The log keeps the entries of such a shard, since they are not applied. The shard is opened in
+//! the background and applies its log. Only then does it replace the failure, so readers see every
+//! acknowledged write.
 
 use super::{Catalogue, OpenedShard};
 use std::collections::BTreeMap;
@@ -11,17 +11,17 @@ use std::time::{Duration, Instant};
 use vicinal_shard::Shard;
 use vicinal_types::{CollectionId, ErrorKind, GroupId};
 
-/// Between two attempts at one shard.
+/// Pause between two attempts to open a shard.
 const PERIOD: Duration = Duration::from_secs(1);
 
-/// Shards that are on their way, and what was tried when.
+/// The shards that are catching up, and the time of each last attempt.
 #[derive(Default)]
 pub(crate) struct Reopening {
     applying: BTreeMap<GroupId, Arc<Shard>>,
     tried: BTreeMap<GroupId, Instant>,
 }
 
-/// Whether opening may succeed without a restart: nothing is damaged.
+/// Whether the error is temporary, so that opening may succeed without a restart.
 pub(super) fn is_passing(kind: ErrorKind) -> bool {
     match kind {
         ErrorKind::Unavailable | ErrorKind::Exhausted => true,
@@ -39,13 +39,13 @@ pub(super) fn is_passing(kind: ErrorKind) -> bool {
 }
 
 impl Catalogue {
-    /// Tries again to open what could not be opened, and shows what has been since.
-    /// One caller at a time.
+    /// Retries the failed shards, and publishes those that have caught up. Must not be called
+    /// concurrently.
     pub(crate) fn reopen(&self, reopening: &mut Reopening, now: Instant) {
         let failed = self.failed();
         let is_failed = |group: &GroupId| failed.iter().any(|(of, _)| of == group);
         reopening.tried.retain(|group, _| is_failed(group));
-        // Dropped meanwhile: who dropped it ended the group.
+        // If the collection was dropped meanwhile, the drop has already ended its group.
         reopening.applying.retain(|group, shard| {
             let stays = is_failed(group);
             if !stays {
@@ -73,7 +73,7 @@ impl Catalogue {
         }
     }
 
-    /// The shards that could not be opened for a reason that may pass.
+    /// The shards that could not be opened because of a temporary error.
     fn failed(&self) -> Vec<(GroupId, CollectionId)> {
         let (state, shards) = (self.state.read(), self.shards.read());
         let is_failed = |group: &GroupId| match shards.get(group) {
@@ -95,7 +95,7 @@ impl Catalogue {
         self.node.wait_caught_up(group, Duration::ZERO).is_ok()
     }
 
-    /// Puts the shard in the place of the failure, if its collection is still there.
+    /// Replaces the failure with the shard, if its collection still exists.
     fn show(&self, group: GroupId, shard: Arc<Shard>) {
         {
             let mut shards = self.shards.write();

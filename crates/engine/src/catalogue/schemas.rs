@@ -1,4 +1,4 @@
-//! From what a collection is to what was declared: which columns come and go.
+//! Compares a collection with a declaration to find the columns to add and drop.
 
 use crate::request::Change;
 use serde::{Deserialize, Serialize};
@@ -6,22 +6,22 @@ use vicinal_types::{
     CollectionSpec, Column, ColumnId, ColumnIndex, ColumnType, Error, Result, Schema,
 };
 
-/// What becomes of columns that a declaration does not have.
+/// How to treat existing columns that a declaration omits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum ColumnDrops {
-    /// The declaration is refused: it may be of someone who does not know them.
+    /// The declaration is refused, because its author may not know about the columns.
     #[default]
     Refused,
-    /// They are dropped.
+    /// The columns are dropped.
     Allowed,
 }
 
-/// The columns that a collection has after a declaration: those of one name stay
-/// what they are, new ones get numbers from `next` on.
+/// The columns of a collection after a declaration. Existing columns are matched by name and stay
+/// unchanged. New ones are numbered from `next`.
 ///
 /// # Errors
-/// `Invalid` naming the first difference that cannot be.
+/// `Invalid`, naming the first change that is not allowed.
 pub(crate) fn declared_schema(
     from: &CollectionSpec,
     to: &CollectionSpec,
@@ -122,7 +122,7 @@ pub(crate) fn without_column(schema: &Schema, name: &str) -> Result<Schema> {
     Schema::new(schema.id_type(), rest.cloned().collect())
 }
 
-/// What a declaration would change of a collection.
+/// The changes that a declaration would make to a collection.
 pub(crate) fn changes(from: &CollectionSpec, to: &CollectionSpec) -> Vec<Change> {
     let mut changes = Vec::new();
     let mut compare = |field: String, from: String, to: String| {
@@ -181,7 +181,7 @@ fn field_of(column: &Column) -> String {
     }
 }
 
-/// What the column holds, in words.
+/// The column's type, as text.
 fn kind_of(column: &Column) -> String {
     match column.kind {
         ColumnType::Vector(kind) => {

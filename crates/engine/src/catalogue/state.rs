@@ -22,15 +22,15 @@ use vicinal_types::{
     Schema, check_object_name, limits,
 };
 
-/// Requests whose outcomes are remembered: retries come within seconds, and
-/// declaring collections is rare.
+/// Number of requests whose outcomes are remembered. Retries come within seconds, and collections
+/// are rarely declared.
 const REQUESTS_KEPT: usize = 256;
 
-/// Dropped columns of a collection that are remembered: as long as the log may have a write
-/// whose filter reads one, which is minutes.
+/// Number of dropped columns remembered per collection. A column is needed while the log may hold a
+/// write whose filter reads it, which is a matter of minutes.
 const DROPPED_KEPT: usize = 1_000;
 
-/// A change of the catalogue, as it stands in the log.
+/// A catalogue change, as stored in the log.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum CatalogueCommand {
@@ -40,7 +40,7 @@ pub(crate) enum CatalogueCommand {
         #[serde(with = "declaration")]
         spec: CollectionSpec,
     },
-    /// Creates a collection of files that are staged on this node.
+    /// Creates a collection from files that are staged on this node.
     Restore {
         database: String,
         #[serde(with = "declaration")]
@@ -58,7 +58,7 @@ pub(crate) enum CatalogueCommand {
         #[serde(default)]
         drops: ColumnDrops,
     },
-    /// Adds a column; its number is the catalogue's to give.
+    /// Adds a column. The catalogue assigns its number.
     AddColumn {
         database: String,
         collection: String,
@@ -79,7 +79,7 @@ pub(crate) enum CatalogueCommand {
 }
 
 impl CatalogueCommand {
-    /// Whether it takes something away: a full disk is no reason to refuse it.
+    /// Whether the command removes something. Such commands are accepted even if the disk is full.
     pub(crate) fn makes_room(&self) -> bool {
         match self {
             Self::Drop { .. } | Self::DropColumn { .. } | Self::DropAlias { .. } => true,
@@ -94,7 +94,7 @@ impl CatalogueCommand {
     }
 }
 
-/// What a change came to.
+/// The result of a change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum CatalogueOutcome {
@@ -103,7 +103,7 @@ pub(crate) enum CatalogueOutcome {
     ColumnAdded(ColumnId),
     ColumnDropped,
     Dropped,
-    /// What the alias pointed at before.
+    /// The alias's previous target.
     AliasSet(Option<String>),
     AliasDropped,
     AccessChanged,
@@ -115,12 +115,12 @@ pub(crate) struct State {
     version: u32,
     applied_index: u64,
     applied_term: u64,
-    /// The last applied command's place in the order of times.
+    /// The ordering timestamp of the last applied command.
     #[serde(default, skip_serializing_if = "document::is_zero")]
     pub(super) applied_micros: u64,
     next_collection: u32,
     next_group: u64,
-    /// No database had this number or a higher one. Version 0.1.0 does not keep it.
+    /// A number higher than that of any database so far. Version 0.1.0 does not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     next_database: Option<u32>,
     databases: BTreeMap<String, DatabaseId>,
@@ -135,13 +135,13 @@ pub(crate) struct State {
     later: Later,
 }
 
-/// A collection that copies of the documents share until one changes it: so a command costs as
-/// much as what it changes, and another document tells by the address whether it is the same.
+/// A copy-on-write collection entry, shared between copies of the documents. A command only pays
+/// for the entries that it changes, and an unchanged entry is recognised by its address.
 #[derive(Clone, Debug)]
 pub(crate) struct SharedEntry(Arc<Entry>);
 
 impl SharedEntry {
-    /// Whether nothing changed from one to the other.
+    /// Whether both are the same, unchanged entry.
     pub(crate) fn is(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
     }
@@ -173,15 +173,15 @@ pub(crate) struct Entry {
     pub(crate) database: String,
     pub(crate) spec: StoredSpec,
     pub(crate) schema_version: u32,
-    /// The number of the next column, unless one that is there has a higher one:
-    /// numbers are never given twice, rows of dropped columns may be in files.
+    /// The number of the next column, unless an existing column has a higher one. Numbers are never
+    /// reused, because files may still hold dropped columns.
     #[serde(default)]
     next_column: u32,
-    /// Scalar columns that it had, oldest first: rows that are older than such a column have
-    /// its default, for whoever still asks.
+    /// Dropped scalar columns, oldest first. Remaining readers of such a column need its default
+    /// for rows that are older than the column.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) dropped: Vec<Column>,
-    /// What it began with, if it was restored.
+    /// The data that the collection was restored from, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) restored: Option<Restored>,
     /// The group of its shard, which owns all slots of the id hash.
@@ -197,12 +197,12 @@ impl Entry {
         ColumnId(self.next_column.max(highest.unwrap_or_default() + 1))
     }
 
-    /// Takes other columns, if they are others.
+    /// Replaces the schema if it differs.
     fn set_schema(&mut self, schema: Schema) {
         if self.spec.schema == schema {
             return;
         }
-        // Before columns go, so that their numbers are not given again.
+        // Record this before dropping columns, so that their numbers are not reused.
         self.next_column = self.next_column().0;
         let scalars = self.spec.schema.scalars().map(|(column, ..)| column);
         let is_gone = |column: &&Column| schema.columns().iter().all(|of| of.id != column.id);
@@ -237,7 +237,7 @@ impl State {
     /// Reads the document.
     ///
     /// # Errors
-    /// `Corrupt` for what no program writes, `Invalid` for what a later one wrote.
+    /// `Corrupt` if the document is malformed, `Invalid` if a later version wrote it.
     pub(crate) fn decode(bytes: &[u8], dir: &Path) -> Result<Self> {
         let mut state: Self =
             document::decode(&format!("the catalogue in {}", dir.display()), bytes)?;
@@ -317,7 +317,7 @@ impl State {
         Ok(outcome)
     }
 
-    /// Refuses what [`apply`](Self::apply) would refuse, before it is proposed.
+    /// Checks whether [`apply`](Self::apply) would refuse a command, before it is proposed.
     ///
     /// # Errors
     /// The same as applying it.
@@ -515,7 +515,7 @@ mod tests {
         CollectionSpec::new("c", Schema::new(IdType::Int64, columns).expect("a right schema"))
     }
 
-    /// Applies a command; the numbers of the columns that there are then.
+    /// Applies a command and returns the resulting column numbers.
     fn apply(state: &mut State, command: CatalogueCommand) -> Result<Vec<u32>> {
         state.apply(state.applied(), None, command)?;
         let (_, entry) = state.collections().next().expect("a collection");
@@ -541,11 +541,11 @@ mod tests {
         assert_eq!(apply(&mut state, drop("a")).expect("there"), [1]);
         assert_eq!(apply(&mut state, add("a")).expect("new again"), [1, 3]);
         assert_eq!(apply(&mut state, drop("a")).expect("there"), [1]);
-        // The last number is not forgotten with the document.
+        // The last number survives saving and loading the document.
         let stored = state.encode();
         let mut state = State::decode(&stored, Path::new("dir")).expect("ours");
         assert_eq!(apply(&mut state, add("b")).expect("new"), [1, 4]);
-        // Nor by a declaration that drops and adds.
+        // The last number also survives a declaration that drops and adds columns.
         let alter = |columns, drops| {
             let schema = Schema::new(IdType::Int64, columns).expect("a right schema");
             let spec = CollectionSpec::new("c", schema);

@@ -1,4 +1,4 @@
-//! Commands as the first version wrote them: logs hold them, so they are read for ever.
+//! Commands as the first version wrote them. Logs hold them, so they must always stay readable.
 
 use super::Engine;
 use crate::catalogue::{CatalogueCommand, ColumnDrops, Outcome, Restored};
@@ -97,7 +97,7 @@ fn changes_after() -> impl Iterator<Item = (&'static str, CatalogueCommand)> {
     .into_iter()
 }
 
-/// What restores files: there are none here, so it is not applied.
+/// A restore command. It is not applied, because this test has no staged files.
 fn restore() -> CatalogueCommand {
     CatalogueCommand::Restore {
         database: names("").0,
@@ -154,7 +154,7 @@ fn writes() -> Vec<(&'static str, Write)> {
         ),
         ("update_where", update(Selection::Where(filter("word = 'second'")), words("sixth", 1))),
         ("delete", Write::Delete(Ids::Int(vec![1, 2]))),
-        // By the time of the command, whenever it is applied.
+        // Evaluated at the command's time, whenever it is applied.
         (
             "delete_where",
             Write::DeleteWhere(filter(
@@ -203,7 +203,8 @@ fn propose(engine: &Engine, step: &Step, command: Vec<u8>) -> Result<Outcome, Pr
     receiver.recv().expect("an answer")
 }
 
-/// The bytes of a golden file; with `UPDATE=1` in the environment it gets these first.
+/// The bytes of a golden file. With `UPDATE=1` in the environment, `made` is written to the file
+/// first.
 fn golden(name: &str, made: &[u8]) -> Vec<u8> {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden/commands");
     let path = dir.join(format!("{name}.bin"));
@@ -277,13 +278,13 @@ fn a_command_of_a_later_program_is_refused_with_the_version_that_it_needs() {
         check(&error.to_string());
         engine.close();
         drop(engine);
-        // Nor does it pass over the command when it starts.
+        // A restart does not skip the command either.
         let error = open(&disk, &clock).err().expect("the log has it");
         check(&format!("{error:?}"));
     }
 }
 
-/// Also where the log has nothing left to apply.
+/// This also holds if the log has nothing left to apply.
 #[test]
 fn commands_after_a_start_are_later_than_those_before() {
     let disk = SimDisk::new(1);

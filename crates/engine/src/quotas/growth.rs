@@ -1,5 +1,5 @@
-//! What quotas allow to be stored, writes on their way included: they count from the moment
-//! they are accepted until they are applied or have failed.
+//! Storage quotas. Writes in flight count too, from when they are accepted until they are applied
+//! or have failed.
 
 use super::{Holding, Meter};
 use std::sync::Arc;
@@ -7,11 +7,10 @@ use std::time::Duration;
 use vicinal_shard::Deletions;
 use vicinal_types::{Error, Result};
 
-/// When a write may come again for which there is room as soon as others are applied: a few
-/// syncs of the log later.
+/// Retry delay for a write that may fit once others are applied. It covers a few syncs of the log.
 const RETRY_AFTER: Duration = Duration::from_millis(50);
 
-/// What a write may add.
+/// The growth that a write may cause.
 #[derive(Debug, Default)]
 pub(crate) struct Coming {
     /// Rows with new ids, and bytes.
@@ -19,24 +18,24 @@ pub(crate) struct Coming {
     pub(crate) replaced: Replaced,
 }
 
-/// Rows that a write finds when it is accepted. It adds those of them that are deleted before
-/// it is applied.
+/// Existing rows that a write finds when it is accepted. Any that are deleted before the write is
+/// applied become new rows.
 #[derive(Debug, Default)]
 pub(crate) struct Replaced {
     rows: u64,
     deletions: Deletions,
-    /// Deletions before the rows were looked for.
+    /// The deletion count before the rows were looked up.
     before: u64,
 }
 
-/// A part of quotas that a write on its way takes; dropping it gives the part back.
+/// The share of quotas reserved by a write in flight. Dropping it releases the share.
 pub(crate) struct Share {
     coming: Arc<Coming>,
     meters: Vec<Arc<Meter>>,
 }
 
 impl Replaced {
-    /// So many rows, found after there had been `before` deletions.
+    /// Records `rows` rows, found when the deletion count was `before`.
     pub(crate) fn new(rows: u64, deletions: Deletions, before: u64) -> Self {
         Self { rows, deletions, before }
     }
@@ -48,22 +47,22 @@ impl Replaced {
 }
 
 impl Coming {
-    /// What it adds if it is applied next.
+    /// The growth if the write is applied next.
     fn most(&self) -> Holding {
         Holding { rows: self.adds.rows + self.replaced.gone(), ..self.adds }
     }
 }
 
 impl Share {
-    /// No part of any quota yet.
+    /// A share that has not reserved any quota yet.
     pub(crate) fn new(coming: Coming) -> Self {
         Self { coming: Arc::new(coming), meters: Vec::new() }
     }
 
-    /// Takes its part of a quota, of which `holds` says how much is used.
+    /// Reserves the share in a quota. `holds` reports the quota's current usage.
     ///
     /// # Errors
-    /// `Exhausted` naming the quota, what there is and what it allows.
+    /// `Exhausted`, naming the quota, its usage and its limit.
     pub(crate) fn take(
         &mut self,
         meter: &Arc<Meter>,
@@ -73,7 +72,7 @@ impl Share {
             return Ok(());
         }
         let mut coming = meter.coming.lock();
-        // In this order: what is applied or deleted meanwhile is counted twice, and not left out.
+        // With this order, a concurrent write or deletion may be counted twice but is never missed.
         let has = holds();
         let others = coming.iter().map(|other| other.most()).sum();
         meter.check_growth(has, others, self.coming.most())?;
@@ -92,8 +91,8 @@ impl Drop for Share {
 }
 
 impl Meter {
-    /// Refuses what would leave more than the quota allows: it has something, others are on
-    /// their way, and `more` would come.
+    /// Refuses growth beyond the quota. `has` is stored, `others` is in flight, and `more` is the
+    /// new write.
     fn check_growth(&self, has: Holding, others: Holding, more: Holding) -> Result<()> {
         let check = |name: &str, of: fn(&Holding) -> u64, max: Option<u64>| {
             let (has, others, more) = (of(&has), of(&others), of(&more));
@@ -109,7 +108,7 @@ impl Meter {
             let error = Error::exhausted(format!(
                 "{whose} has {has} {name}{on_the_way}{and}, its quota is {max}; delete some or ask for a larger quota"
             ));
-            // Those on their way may replace rows, or fail.
+            // A retry may succeed, because the writes in flight may replace rows or fail.
             Err(if alone <= max { error.retry_after(RETRY_AFTER) } else { error })
         };
         check("rows", |of| of.rows, self.quota.rows)?;

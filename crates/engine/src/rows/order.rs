@@ -1,8 +1,8 @@
 //! Walks over rows in the order of a column or of their ids.
 //!
-//! A page is the first rows behind the last one: of all rows that pass only as many are
-//! kept as the page has. What a walk has come to is a value and an id, so rows may be
-//! written between two pages: those that stay as they are come once.
+//! A page holds the first rows after the previous page. Only one page's worth of the passing rows
+//! is kept. The walk's position is a value and an id, so rows may be written between pages.
+//! Unchanged rows come exactly once.
 
 use super::Frame;
 use crate::cursor::{self, decode_id, encode_id, id_of};
@@ -17,14 +17,13 @@ use vicinal_segment::columns::{self, IdRef, id_ref};
 use vicinal_segment::{Passing, Rows, SegmentView};
 use vicinal_types::{Cancel, Column, Error, Result, RowId, ScalarType, Schema};
 
-/// Rows that are looked at between two looks at the clock.
+/// Rows visited between two checks of the clock.
 const BLOCK_ROWS: usize = 4_096;
 
-/// Where a row stands among those of one column: those that come first are less.
+/// A row's sort key in one column. Smaller ranks come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank<'a> {
-    /// Bools, integers, timestamps, and floats by their bits; upside down if the greatest
-    /// comes first.
+    /// Bools, integers, timestamps, and floats by their bits. Inverted for descending order.
     Number(i64),
     Text(&'a str),
     TextDown(Reverse<&'a str>),
@@ -37,7 +36,7 @@ enum Rank<'a> {
 /// A [`Rank`] and the id: where a page ended.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Cursor {
-    /// The column's number; none: ids.
+    /// The column's number, or `None` when ordering by id.
     column: Option<u32>,
     direction: Direction,
     value: CursorValue,
@@ -49,7 +48,7 @@ enum CursorValue {
     Number(i64),
     Text(String),
     Null,
-    /// That of the row.
+    /// The value is the row's id.
     Id,
 }
 
@@ -65,7 +64,7 @@ struct Stop<'a> {
 /// The order of a walk.
 #[derive(Debug)]
 pub(super) struct Order<'a> {
-    /// None: ids.
+    /// `None` orders by id.
     by: Option<By<'a>>,
     direction: Direction,
 }
@@ -88,7 +87,7 @@ pub(super) struct Stops {
 
 impl<'a> Order<'a> {
     /// # Errors
-    /// `Invalid` for a column that there is not, or whose values have no order.
+    /// `Invalid` if the column does not exist, or its values have no order.
     pub(super) fn new(schema: &'a Schema, asked: &OrderBy) -> Result<Self> {
         let direction = asked.direction;
         if asked.column == Schema::ID_NAME {
@@ -133,7 +132,7 @@ impl<'a> Order<'a> {
         Ok(Stops { places: stops.iter().map(|stop| (stop.segment, stop.row)).collect(), next })
     }
 
-    /// Offers the rows of a block that pass; its first is the segment's `first_row`.
+    /// Offers the rows of a block that pass. The block starts at `first_row` in its segment.
     fn offer<'v>(
         &'v self,
         first: &mut FirstStops<'v>,
@@ -194,7 +193,7 @@ impl<'a> Order<'a> {
     fn number(&self, value: i64) -> Rank<'static> {
         match self.direction {
             Direction::Ascending => Rank::Number(value),
-            // -1 - value: what was greatest is least.
+            // This is -1 - value, which reverses the order.
             Direction::Descending => Rank::Number(!value),
         }
     }
@@ -222,9 +221,10 @@ impl<'a> Order<'a> {
         }
     }
 
-    /// Of a column: which walk (1), the column's number (4), 0 ascending or 1 descending
-    /// (1), then 0 and the number (8), 1 and a length (4) and the text, or 2; then the id.
-    /// Of ids: which walk (1), 0 or 1 as before (1), the id.
+    /// Encodes a cursor; sizes in bytes are in parentheses. By column: the kind of walk (1), the
+    /// column's number (4), 0 ascending or 1 descending (1), the value, the id. The value is 0 and
+    /// a number (8), or 1 and a length (4) and the text, or 2 for null. By id: the kind of walk
+    /// (1), the direction (1), the id.
     fn encode(&self, stop: &Stop<'_>) -> Vec<u8> {
         let mut cursor = Vec::new();
         match &self.by {
@@ -253,7 +253,7 @@ impl<'a> Order<'a> {
         cursor
     }
 
-    /// Where a page ended; none: nowhere yet.
+    /// Decodes where the previous page ended. `None` for the first page.
     fn decode(&self, cursor: &[u8]) -> Result<Option<Cursor>> {
         if cursor.is_empty() {
             return Ok(None);
@@ -334,7 +334,7 @@ struct FirstStops<'a> {
 }
 
 impl<'a> FirstStops<'a> {
-    /// Whether a row of that rank may be among them.
+    /// Whether a row of this rank could be kept.
     fn takes(&self, rank: Rank<'_>) -> bool {
         let is_behind = self.after.is_none_or(|(last, _)| rank >= last);
         is_behind && self.stops.end().is_none_or(|last| rank <= last.rank)

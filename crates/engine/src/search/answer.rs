@@ -12,8 +12,7 @@ use vicinal_planner::{Recall, SearchPlan};
 use vicinal_segment::{Candidate, Stage, Wanted, ask_disk, by_distance, fetch, source};
 use vicinal_types::{Nearer, Phase, Result};
 
-/// Rows of several portions that are kept for a query before the nearest are chosen, in times
-/// of what it wants.
+/// Candidates from several portions kept per query before trimming, as a multiple of k.
 const CANDIDATES_KEPT: usize = 4;
 
 /// How the rows of an answer are read and scored.
@@ -28,7 +27,7 @@ impl Plan {
         Ok(Output { wanted, comparer: Comparer::new(self.vector, kernels()) })
     }
 
-    /// Leaves the nearest behind the offset, in order.
+    /// Keeps the nearest candidates after the offset, in order.
     pub(super) fn keep_nearest(&self, candidates: &mut Vec<Candidate>) {
         self.lap(Phase::Search);
         self.keep_first(candidates);
@@ -42,14 +41,14 @@ impl Plan {
         }
     }
 
-    /// Leaves the `k` nearest, in order.
+    /// Keeps the `k` nearest candidates, in order.
     pub(super) fn keep_first(&self, candidates: &mut Vec<Candidate>) {
         candidates.sort_unstable_by(by_distance(&self.view));
         candidates.truncate(self.k);
     }
 
-    /// The rows of a query's answer; none if there is no room for them, which whoever puts
-    /// the answers together looks at.
+    /// The rows of a query's answer. Empty if there is no room for them, which the caller checks
+    /// when it combines the answers.
     pub(super) fn hits(&self, output: &Output<'_>, candidates: &[Candidate]) -> QueryHits {
         // Groups and pages search and merge in rounds, which all count as searching.
         self.lap(if matches!(self.kind, Kind::Nearest) { Phase::Merge } else { Phase::Search });
@@ -75,7 +74,7 @@ impl Plan {
         Ok(SearchAnswer { results, nearer, report, missing: self.missing(), memory })
     }
 
-    /// What the search looked at.
+    /// The statistics of the search.
     fn report(&self, distances: u64) -> SearchReport {
         let scanned = self.parts.iter().filter(|part| part.plan == SearchPlan::Scan).count();
         SearchReport {
@@ -87,7 +86,7 @@ impl Plan {
         }
     }
 
-    /// What the answer is without, a line for each segment.
+    /// Describes the missing parts of the answer, one line per segment.
     fn missing(&self) -> Vec<String> {
         let (missed, count) = (self.shortfall.missed(), self.query_count());
         let line = |(at, queries): (&usize, &usize)| {
@@ -103,14 +102,14 @@ impl Plan {
                 "segment {id}: the deadline came before {of} had been compared with all of its {rows} rows; allow more time or ask for less"
             )
         };
-        // One in memory that nobody has written to lacks nothing.
+        // Nothing can be missing from an empty segment in memory.
         let has_rows = |(at, _): &(&usize, &usize)| self.view.segments[**at].live_count() > 0;
         missed.iter().filter(has_rows).map(line).collect()
     }
 
-    /// The recall to expect of the answer, of a page of all pages up to it; nothing is known
-    /// where the deadline left something out, files are damaged, or an index was asked for rows
-    /// beyond an inner radius.
+    /// The expected recall of the answer. For a page, it covers all pages so far. It is unknown if
+    /// the deadline left something out, files are damaged, or an index was searched with an inner
+    /// radius.
     pub(super) fn recall(&self) -> Option<Recall> {
         let is_whole = self.shortfall.missed().is_empty() && self.view.damaged.is_empty();
         let before = match &self.kind {
@@ -121,7 +120,7 @@ impl Plan {
         (self.search.inner_radius.is_none() || recall == Recall::EXACT).then_some(recall)
     }
 
-    /// That of the segments as they are planned, and of what went farther by now.
+    /// The weaker of the segments' planned recall and the recall of searches that went farther.
     pub(super) fn recall_so_far(&self) -> Recall {
         let parts = self.parts.iter().map(|part| (part.passing.count, part.recall));
         self.shortfall.recall(Recall::of_segments(parts))

@@ -12,7 +12,7 @@ use std::time::Duration;
 use vicinal_exec::Permit;
 use vicinal_shard::Devices;
 
-/// What a search is let in as whose cost is known only when its filter is evaluated.
+/// The minimum cost at admission for a search whose cost is unknown until its filter is evaluated.
 const UNKNOWN_NANOS_MIN: u64 = 100_000;
 
 /// The places that a search can be sent to.

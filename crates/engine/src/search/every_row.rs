@@ -4,12 +4,12 @@ use super::Plan;
 use vicinal_segment::{Candidate, Rows, SegmentView, Source};
 use vicinal_types::{Result, Stopped};
 
-/// Rows that are compared together; between them, it is looked whether anybody waits.
+/// Rows compared in one block. Cancellation is checked between blocks.
 const BLOCK_ROWS: usize = 512;
 
 impl Plan {
-    /// Shows each row of a segment that passes and has a key that is wanted; the distances
-    /// computed.
+    /// Calls `show` for each row of a segment that passes and whose key is in the wanted range.
+    /// Returns the number of distances computed.
     pub(super) fn each_row<'a>(
         &'a self,
         query: &[u8],

@@ -1,5 +1,5 @@
-//! Searches that say how they go: every way through every segment with its predicted cost,
-//! and of a search that is run what it really took.
+//! Explains searches: the predicted cost of every way through every segment and, if the search is
+//! run, its measured cost.
 
 mod comparison;
 
@@ -21,16 +21,16 @@ use vicinal_segment::{Candidate, Portion, SegmentPlan, SegmentView, Worker};
 use vicinal_storage::pages_read_by_thread;
 use vicinal_types::{Clock, Error, Result, ShardId, Stopped};
 
-/// What a search is explained with.
+/// The settings for explaining a search.
 pub(super) struct Explaining {
     pub(super) clock: Arc<dyn Clock>,
-    /// What it takes a thread of the pool to begin.
+    /// Time to hand work to a thread of the pool.
     hand_off_nanos: u64,
 
     explain: Explain,
 }
 
-/// What one thread did of a search, and when.
+/// One thread's work in a search, and when it ran.
 struct Measured {
     segment: usize,
     time: Range<Instant>,
@@ -42,7 +42,7 @@ struct Measured {
 }
 
 impl Explaining {
-    /// What is done, and how long it took.
+    /// Runs `work` and returns its result and duration.
     pub(super) fn timed<T>(&self, work: impl FnOnce() -> T) -> (T, u64) {
         let start = self.clock.now();
         let done = work();
@@ -154,7 +154,7 @@ impl Request {
         found.map(|(column, _)| column.name.clone()).unwrap_or_default()
     }
 
-    /// Whether what passes the filter is known before it is evaluated.
+    /// Whether the filter's result for a segment is already cached.
     fn remembers(&self, segment: &SegmentView) -> bool {
         match (&self.filter, segment) {
             (Some(filter), SegmentView::Sealed(sealed)) => filter.remembers(sealed),
@@ -162,7 +162,7 @@ impl Request {
         }
     }
 
-    /// The shard of a segment, where the segment stands, and its index.
+    /// The shard, state and index name of a segment.
     fn named(&self, segment: &SegmentView) -> Result<(ShardId, SegmentState, String)> {
         let shard = self.live.shard()?.group;
         let (state, index) = match segment {
@@ -182,7 +182,7 @@ impl Request {
     }
 }
 
-/// From the start to the answer: a spread search is as long as its largest part at least.
+/// Time from start to answer. A spread search takes at least as long as its largest part.
 fn latency(placement: Placement, all: Cost, slowest: u64, hand_off_nanos: u64) -> u64 {
     match placement {
         Placement::Inline => all.latency_nanos,
@@ -195,7 +195,7 @@ fn latency(placement: Placement, all: Cost, slowest: u64, hand_off_nanos: u64) -
 }
 
 impl Plan {
-    /// Runs what is to be run, and keeps what that took since the start.
+    /// Does the runs that were requested, and records the time since `start`.
     fn run_explained(
         &mut self,
         explaining: &Explaining,
@@ -215,7 +215,7 @@ impl Plan {
         Ok(())
     }
 
-    /// Runs the search, as one that is not explained, and keeps what each part took.
+    /// Runs the search as usual, and records the time of each part.
     fn analyze(
         &self,
         explaining: &Explaining,
@@ -255,7 +255,7 @@ impl Plan {
         Ok(())
     }
 
-    /// What searching a segment took of which these are the portions.
+    /// Combines the measurements of a segment's portions.
     fn together(&self, segment: usize, portions: &[Measured]) -> SegmentAnalysis {
         let first = &portions[0];
         let (mut time, mut work) = (first.time.clone(), Work::default());
@@ -279,8 +279,8 @@ impl Plan {
         }
     }
 
-    /// What all segments have, in no order, and what searching each took: portion by portion
-    /// if they are searched so.
+    /// The candidates of all segments, unordered, with a measurement for each segment. A segment
+    /// searched in portions has one per portion.
     fn measured(
         &self,
         query: &[u8],

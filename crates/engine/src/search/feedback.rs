@@ -6,8 +6,8 @@ use vicinal_segment::{Recalls, SegmentPlan, SegmentView, Worth};
 use vicinal_types::Effort;
 
 impl Request {
-    /// Counts the search, and keeps a query now and then, to be asked again when there is
-    /// time: of those for a recall among all rows.
+    /// Counts the search and occasionally keeps a query, to rerun it when there is time. Only
+    /// unfiltered searches with a recall target are sampled.
     pub(super) fn keep_sample(&self) {
         if let Ok(shard) = self.live.shard() {
             let queries = self.query_count() as u64;
@@ -22,13 +22,13 @@ impl Request {
         }
     }
 
-    /// Whether it is one of those that are asked again when there is time: for a recall, among
-    /// all rows but for a filter.
+    /// Whether the search is suitable for rerunning: it has a recall target and no grouping, paging
+    /// or score bounds. It may have a filter.
     fn teaches_recall(&self) -> bool {
         self.is_top_k() && matches!(self.search.effort, Effort::MinRecall(_))
     }
 
-    /// Keeps a query now and then of those by a filter that is often searched by.
+    /// Occasionally keeps a query that uses a frequent filter.
     pub(super) fn keep_filtered_sample(&self, parts: &[SegmentPlan]) {
         let large = parts.iter().filter(|part| part.passing.count >= Recalls::ROWS_MIN.into());
         let found = large.filter_map(|part| part.passing.found.as_ref());
@@ -43,8 +43,8 @@ impl Request {
         }
     }
 
-    /// Has an index built of the rows alone that pass the filter, where searches among them
-    /// have taken as long as that takes and would be much quicker.
+    /// Requests a partial index for the filter if searches have already taken as long as building
+    /// it would, and it would make them much faster.
     pub(super) fn weigh_partial_indexes(&self, parts: &[SegmentPlan]) {
         let Some(filter) = &self.filter else { return };
         for (segment, part) in self.view.segments.iter().zip(parts) {

@@ -1,9 +1,9 @@
-//! Searches of which devices do a part, beside the CPU.
+//! Searches that devices and the CPU share.
 //!
-//! A device gets a segment where it is predicted to be done sooner. What it finds is
-//! compared by the CPU, and is the answer of a scan or none; or it is what lies in the lists
-//! that the CPU would have looked through, where that ends sooner still. Where there is no
-//! answer, and whenever the device fails, the CPU searches the segment as if there were none.
+//! A device gets a segment if it is predicted to finish sooner. The CPU rechecks the device's
+//! candidates, which gives either the same answer as a scan or no answer. If it is faster, the
+//! device searches only the lists that the CPU would have probed. If there is no answer or the
+//! device fails, the CPU searches the segment as usual.
 
 use super::Plan;
 use super::shared_run::SharedRun;
@@ -17,25 +17,25 @@ use vicinal_planner::SearchPlan;
 use vicinal_segment::{Candidate, Portion, SealedView, SegmentPlan, SegmentView, VectorPart};
 use vicinal_shard::{Devices, Job, Offer, Probes};
 
-/// What takes the CPU less is not worth the way to a device.
+/// Work that takes the CPU less than this is not worth sending to a device.
 const GIVEN_NANOS_MIN: u64 = 100_000;
 
 /// The part of a search that devices do.
 pub(super) struct GpuShare {
     devices: Arc<Devices>,
-    /// Segments in ascending order, and who does them.
+    /// Segments in ascending order, each with the device that searches it.
     shares: Vec<(usize, Offer)>,
-    /// What is left to the CPU.
+    /// Predicted time of the work left to the CPU.
     rest_nanos: u64,
 }
 
 impl Plan {
-    /// What the CPU is predicted to take for its part.
+    /// Predicted time of the CPU's part.
     pub(super) fn pool_nanos(&self, share: Option<&GpuShare>) -> u64 {
         share.map_or(self.estimated_nanos, |share| share.rest_nanos)
     }
 
-    /// The part that devices should be done with sooner than the CPU, if there is any.
+    /// The part of the search that devices are predicted to finish sooner than the CPU, if any.
     pub(super) fn gpu_share(&self, devices: Option<&Arc<Devices>>) -> Option<GpuShare> {
         let devices = devices?;
         if !self.is_top_k()
@@ -48,7 +48,7 @@ impl Plan {
         let (queries, rounds) = (count as f64, count.div_ceil(threads) as f64);
         let all = (devices.cpu_nanos() + self.estimated_nanos as f64) / threads as f64;
         let mut rest_nanos = self.estimated_nanos;
-        // What this search has given to each device so far.
+        // The predicted time that this search has given to each device so far.
         let mut given = vec![0.0; devices.count()];
         let mut shares = Vec::new();
         for (at, (segment, part)) in self.view.segments.iter().zip(&self.parts).enumerate() {
@@ -62,7 +62,7 @@ impl Plan {
                 self.probes(sealed, part).filter(|of| devices.takes(self.vector, of.lists));
             let nanos_of_all = part.nanos as f64 * queries;
             let offer = devices.offer(place, (allowed, probes), count, nanos_of_all);
-            // A query's way through a segment is not shared by threads.
+            // One query's search of a segment is not split among threads.
             let by_cpu = all.max(part.nanos as f64 * rounds);
             if let Some(offer) = offer.filter(|offer| offer.nanos + given[offer.lane] < by_cpu) {
                 given[offer.lane] += offer.pace.nanos(queries);
@@ -74,7 +74,8 @@ impl Plan {
         (!shares.is_empty()).then_some(GpuShare { devices, shares, rest_nanos })
     }
 
-    /// The rows of a segment that a device may have: of a file that is searched.
+    /// The rows of a segment that a device could hold. Only a segment whose file is searched has
+    /// any.
     fn rows_of<'a>(
         &self,
         segment: &'a SegmentView,
@@ -86,8 +87,8 @@ impl Plan {
         Some((sealed, rows))
     }
 
-    /// The lists that the CPU would look through. Under a filter it looks at what is in them
-    /// before it ends, which a device does not.
+    /// The lists that the CPU would probe. `None` with a filter: the CPU then decides when to stop
+    /// from the lists' contents, which a device does not do.
     fn probes(&self, sealed: &SealedView, part: &SegmentPlan) -> Option<Probes> {
         let SearchPlan::Index { effort: lists } = part.plan else { return None };
         let index = sealed.shared_index(self.column).filter(|_| self.filter.is_none())?;
@@ -125,7 +126,7 @@ struct DeviceResult {
 }
 
 impl SharedRun {
-    /// Has a device search a segment.
+    /// Sends the search of a segment to a device.
     fn give(self: &Arc<Self>, devices: &Devices, at: usize, offer: Offer) {
         let (plan, part) = (&self.plan, &self.plan.parts[at]);
         let Some((_, rows)) = plan.rows_of(&plan.view.segments[at], part) else {

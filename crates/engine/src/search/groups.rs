@@ -1,12 +1,12 @@
 //! Searches whose rows are grouped by a column: the nearest groups, and the nearest rows
 //! of each.
 //!
-//! The nearest rows are asked for, then four times as many, until there are enough groups
-//! and each is full. Since rows come by distance, no group that is not known yet is nearer
-//! than one that is. Rows that cannot count any more are then left out by a filter on the
-//! column: while there are too few groups those of full groups, else those of all but the
-//! groups that are not full. Where a scan is planned anyhow, and after some rounds, all
-//! rows that can still count are compared: that ends it, whatever the data.
+//! The search asks for the nearest rows, then for four times as many, until there are enough groups
+//! and each is full. Rows come in order of distance, so an unseen group is never nearer than a
+//! known one. Later rounds filter out rows that can no longer count. While there are too few
+//! groups, the filter excludes the full groups. After that, it keeps only the groups that are not
+//! full. If a scan is planned anyway, or after a few rounds, all rows that can still count are
+//! compared. This ends the search for any data.
 
 mod found;
 mod scan;
@@ -29,20 +29,20 @@ use vicinal_segment::{
 };
 use vicinal_types::{Column, Error, Result, ScalarType, ScalarValue, Schema, VectorInput, limits};
 
-/// Rows that are asked for at first, at least.
+/// Minimum number of rows requested in the first round.
 const FIRST_MIN: usize = 32;
 
-/// How many times as many are asked for in the next round.
+/// Factor by which the number of requested rows grows in each round.
 const GROWTH: usize = 4;
 
-/// The round that leaves out rows of full groups, from 0: those before, which walk without
-/// a filter, are cheaper.
+/// The first round that filters out rows of full groups, counted from 0. Earlier rounds walk
+/// without a filter, which is cheaper.
 const NARROWING_ROUND: usize = 2;
 
 /// Rounds until all rows that can still count are compared.
 const ROUNDS_MAX: usize = 6;
 
-/// The name of the groups in the filter that leaves out rows.
+/// The name of the parameter that lists the groups in the narrowing filter.
 const PARAMETER: &str = "groups";
 
 /// How the rows of an answer are grouped.
@@ -51,16 +51,16 @@ pub(super) struct Grouping {
     scalar: ScalarType,
     /// The one value of rows that are older than the column.
     default: ArrayRef,
-    /// Groups wanted, those included that the answer begins behind.
+    /// Groups wanted, including those that the offset skips.
     wanted: usize,
     offset: usize,
-    /// Rows of a group, at most.
+    /// Maximum rows per group.
     size: usize,
-    /// Keys of the answer, of all queries.
+    /// The memory budget for the group keys in the answers of all queries.
     texts: GroupTexts,
 }
 
-/// What the rows of a group have in common.
+/// The value that the rows of a group share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum GroupKey<'a> {
     Null,
@@ -73,15 +73,16 @@ pub(super) enum GroupKey<'a> {
 /// Which rows can still count.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Among {
-    /// Those of some groups.
+    /// The rows of the given groups.
     Only,
-    /// Those of all other groups.
+    /// The rows of all other groups.
     AllBut,
 }
 
 impl Grouping {
     /// # Errors
-    /// `Invalid` for a column whose values are no keys, or more rows than an answer has.
+    /// `Invalid` if the column's values cannot be group keys, or if the answer would have too many
+    /// rows.
     pub(super) fn new(
         schema: &Schema,
         search: &Search,
@@ -140,7 +141,7 @@ impl Grouping {
         }
     }
 
-    /// The rows of some groups, or of all others.
+    /// A filter for the rows of the given groups, or of all other groups.
     fn filter(&self, groups: &[GroupKey<'_>], among: Among) -> Result<RowFilter> {
         let column = || Node::column(&self.column.name);
         let values: Vec<_> = groups.iter().filter_map(|key| self.constant(*key)).collect();
@@ -225,7 +226,7 @@ impl Plan {
     fn gather(&self, query: &[u8], gathered: &mut Gathered<'_>, threads: Threads) -> Result<u64> {
         let mut distances = 0;
         let mut next: Option<Self> = None;
-        // Whether that has no rows but those of groups that are not full.
+        // Whether the next search covers only the groups that are not full.
         let mut is_narrow = false;
         for round in 0..ROUNDS_MAX {
             let search = next.as_ref().unwrap_or(self);
@@ -299,7 +300,7 @@ impl Plan {
             let mut rows = filter.passing(segment, &self.cancel)?;
             if let (Some(all), Some(_)) = (&part.passing.rows, &self.filter) {
                 rows = match rows.rows {
-                    // All that live: there may be places for more in that bitmap.
+                    // All live rows pass. Their bitmap may be longer than the segment.
                     _ if rows.count == segment.live_count() => part.passing.clone(),
                     None => part.passing.clone(),
                     Some(mut both) => {
@@ -313,7 +314,7 @@ impl Plan {
         Ok(self.round(k, Some(Arc::new(filter)), parts))
     }
 
-    /// The same search for `k` rows among others.
+    /// The same search for `k` rows, among a different set of rows.
     fn round(&self, k: usize, filter: Option<Arc<CompiledFilter>>, rows: Vec<Passing>) -> Self {
         let queries = VectorInput::Floats(Vec::new());
         let search = Search { effort: self.effort, ..Search::new(queries, k) };

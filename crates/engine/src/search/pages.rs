@@ -1,17 +1,16 @@
 //! Pages of the nearest rows, one after the other, beyond the limit of `k`.
 //!
-//! A page is the first rows behind the last one, by key and then by id. Where a walk has
-//! come to is a key and an id, which its cursor holds: nothing is kept between two pages,
-//! rows may be written and segments sealed or merged, and the server may restart. Rows that
-//! stay as they are come once.
+//! A page holds the first rows after the previous page, ordered by key and then by id. The cursor
+//! holds the walk's position as a key and an id, and no other state is kept. So between pages, rows
+//! may be written, segments may be sealed or merged, and the server may restart. Unchanged rows
+//! come once.
 //!
-//! An index finds the nearest so many rows, so it is asked for those that the walk passed
-//! over and a page more, which costs more from page to page until the planner finds that
-//! comparing with all rows is cheaper: that is what a page costs at most. Whether more rows
-//! are as near as the last one found nobody knows, and they may come before it by their
-//! ids, so rows that near wait for the next page. Where too few are left, as among many
-//! equal vectors, the rows of the segment are compared; so they are where an index finds
-//! fewer than it was asked for, else a walk would end before the rows do.
+//! An index can only find the N nearest rows, so it is asked for the rows of all earlier pages plus
+//! one page. Later pages cost more, up to the cost of a scan, which the planner then chooses. Rows
+//! that the index did not return may tie with the last one found and have smaller ids. So rows at
+//! that distance wait for the next page. If too few rows remain, as with many equal vectors, the
+//! segment is scanned. It is also scanned if the index returns fewer rows than requested, because
+//! the walk would otherwise end too early.
 
 mod cursor;
 
@@ -28,20 +27,20 @@ use vicinal_segment::columns::{IdRef, id_ref};
 use vicinal_segment::{Candidate, SegmentPlan, Worker, source};
 use vicinal_types::{ColumnId, Error, Result, Stopped, VectorType};
 
-/// Rows that an index is asked for beyond a page: some are as near as the last of the page
-/// before, some as near as the last that is found.
+/// Extra rows requested from an index beyond a page. They cover ties with the previous page's last
+/// row and with the last row found.
 const SPARE: usize = 8;
 
-/// How many times as many an index is asked for where these are too few.
+/// Factor by which the request to an index grows if it gave too few usable rows.
 const GROWTH: usize = 4;
 
 /// The page that a search asks for.
 pub(super) struct Paging {
     /// Rows of the page.
     rows: usize,
-    /// What all pages of a walk have in common.
+    /// A hash of the request fields that all pages of a walk share.
     question: u64,
-    /// Where the last page ended; none: this is the first.
+    /// Where the previous page ended. `None` for the first page.
     after: Option<After>,
 }
 
@@ -75,10 +74,10 @@ impl PartialEq for Stop<'_> {
 impl Eq for Stop<'_> {}
 
 impl Paging {
-    /// None: the search has no cursor.
+    /// Returns `None` if the search has no cursor.
     ///
     /// # Errors
-    /// `Invalid` for a cursor of another walk, or what makes no pages.
+    /// `Invalid` for a cursor of another walk, or for a search that cannot be paged.
     pub(super) fn new(
         collection: &Collection,
         column: ColumnId,
@@ -111,8 +110,8 @@ impl Paging {
         self.after.as_ref().map_or(f32::NEG_INFINITY, |after| after.key)
     }
 
-    /// Rows behind the last page that an index is asked for: one more than the page has
-    /// tells whether there is another page.
+    /// The number of rows after the previous page to request from an index. One extra row shows
+    /// whether there is another page.
     pub(super) fn rows_of_an_index(&self) -> usize {
         self.rows + 1 + SPARE
     }
@@ -122,13 +121,13 @@ impl Paging {
         self.after.as_ref().map_or(Some(Recall::EXACT), |after| after.recall)
     }
 
-    /// About how many rows of one of so many segments are nearer.
+    /// Estimates how many rows earlier pages took from each of `segments` segments.
     pub(super) fn passed_over(&self, segments: usize) -> usize {
         let seen = self.after.as_ref().map_or(0, |after| after.seen);
         usize::try_from(seen).unwrap_or(usize::MAX) / segments.max(1)
     }
 
-    /// Whether a row is behind the last page.
+    /// Whether a row comes after the previous page.
     fn is_behind(&self, key: f32, id: IdRef<'_>) -> bool {
         self.after.as_ref().is_none_or(|after| {
             key.total_cmp(&after.key).then_with(|| id.cmp(&id_of(&after.id))).is_gt()
@@ -164,8 +163,8 @@ impl Plan {
         Ok((QueryHits { next, ..self.hits(output, &candidates) }, distances))
     }
 
-    /// The first rows of a segment behind the last page, a page and one at most, and the
-    /// distances computed.
+    /// The first rows of a segment after the previous page, at most a page plus one. Also returns
+    /// the number of distances computed.
     fn page_of(
         &self,
         query: &[u8],
@@ -191,8 +190,8 @@ impl Plan {
         Ok((stops, distances + compared))
     }
 
-    /// The first rows behind the last page of those that a search of a segment for `k` rows
-    /// found; none if others may come before them.
+    /// The first rows after the previous page, among those that a search of a segment for `k` rows
+    /// found. `None` if rows not found could come before them.
     fn settled(
         &self,
         query: &[u8],
@@ -205,7 +204,7 @@ impl Plan {
         let k = part.k_of(k);
         let is_all = found.len() as u64 >= part.passing.count;
         if !is_all && found.len() < k {
-            // An index that was told of a radius may stop there.
+            // An index that was given a radius may stop there.
             return self.keys.most.is_finite().then(|| self.behind(query, found, paging));
         }
         found.sort_unstable_by(|a, b| a.key.total_cmp(&b.key));
@@ -217,9 +216,9 @@ impl Plan {
         (is_all || stops.len() > paging.rows).then_some(stops)
     }
 
-    /// The first of some rows behind the last page. They are compared again: who found
-    /// them may have summed in another order, and the next page must agree with this one
-    /// to the last bit.
+    /// The first of the given rows that come after the previous page. Their keys are recomputed,
+    /// because the search may have summed in another order and all pages must agree to the last
+    /// bit.
     fn behind(&self, query: &[u8], found: &[Candidate], paging: &Paging) -> Vec<Stop<'_>> {
         let stop = |found: &Candidate| {
             let (rows, row) = source(&self.view, found.segment, found.row);
@@ -236,7 +235,7 @@ impl Plan {
         stops
     }
 
-    /// The first rows of a segment behind the last page, by comparing with all.
+    /// The first rows of a segment after the previous page, found by a scan.
     fn compare_all(
         &self,
         query: &[u8],

@@ -46,8 +46,8 @@ impl Request {
         }
     }
 
-    /// What reading the answer's columns from the disk takes: a page for each value, as long as
-    /// the columns have so many.
+    /// Time to read the answer's columns from the disk. Assumes one page per value, up to the
+    /// number of pages in the columns.
     pub(super) fn columns_nanos(&self) -> u64 {
         let (mut part, mut pages) = (0.0_f32, 0);
         for segment in &self.view.segments {
@@ -77,8 +77,8 @@ impl Request {
 }
 
 impl Plan {
-    /// What is predicted of the work that several threads may share: of one query what it
-    /// computes, of several all, since their waits for the disk need not follow each other.
+    /// Predicted time of the work that threads can share. For one query this is only the computing
+    /// time. For several it is all time, because their disk waits can overlap.
     pub(super) fn shared_nanos(&self) -> u64 {
         match self.query_count() {
             1 => self.parts.iter().map(|part| part.computing_nanos).sum(),

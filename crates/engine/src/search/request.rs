@@ -70,7 +70,7 @@ impl Request {
     }
 }
 
-/// How many query vectors there are, within the limits.
+/// Checks the search's limits and returns the number of query vectors.
 fn checked_query_count(column: &str, kind: VectorType, search: &Search) -> Result<usize> {
     let (k, k_max) = (search.k, limits::K_MAX);
     if k == 0 || k > k_max {
@@ -115,7 +115,7 @@ fn checked_query_count(column: &str, kind: VectorType, search: &Search) -> Resul
 /// The keys that a search wants.
 ///
 /// # Errors
-/// `Invalid` for bounds that are no numbers, or between which nothing is.
+/// `Invalid` if a bound is not a finite number, or if the range is empty.
 pub(super) fn keys_of(search: &Search, metric: Metric) -> Result<KeyRange> {
     let nearer = Nearer::of(metric);
     let key = |name: &str, score: f32| {

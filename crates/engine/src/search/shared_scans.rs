@@ -1,6 +1,6 @@
-//! Searches of several callers that would go over the same rows one after another: while they
-//! wait for their turn, whoever has his first takes the others along, and the rows are read once
-//! for all. Nobody waits for company.
+//! Combines scans of the same rows from several callers. When a scan gets a thread, it also answers
+//! the waiting scans that are like it, so the rows are read only once. No scan waits for others to
+//! arrive.
 
 use super::Plan;
 use crate::queues::{Queues, Ticket};
@@ -13,7 +13,8 @@ use vicinal_exec::Permit;
 use vicinal_segment::Question;
 use vicinal_types::{Cancel, Error, Result, VectorInput};
 
-/// Rows that searches want which go together: their answers are made at one time.
+/// Maximum total rows wanted by combined searches, because their answers are built at the same
+/// time.
 const ROWS_MAX: usize = 4_096;
 
 /// Scans that wait for their turn on the search pool.
@@ -25,12 +26,12 @@ pub(crate) struct WaitingScans {
 
 #[derive(Default)]
 struct State {
-    /// In the order in which they came.
+    /// The waiting scans, in order of arrival.
     scans: BTreeMap<u64, Scan>,
     next: u64,
 }
 
-/// A search and who waits for it.
+/// A search and its callback.
 type Scan = (Plan, Done<SearchAnswer>);
 
 impl WaitingScans {
@@ -42,13 +43,13 @@ impl WaitingScans {
         number
     }
 
-    /// One that waits, unless another took it along.
+    /// Takes a waiting scan, unless another scan has already taken it.
     fn take(&self, number: u64) -> Option<Scan> {
         self.state.lock().scans.remove(&number)
     }
 
-    /// The first of those that are alike, as many as may go together and as nobody misses his
-    /// deadline for.
+    /// Takes the oldest scans that are like `first`, as many as the limits allow without any of
+    /// them missing its deadline.
     fn take_alike(&self, first: &Plan) -> Vec<Scan> {
         let rows_max = ROWS_MAX / first.k.max(1);
         let mut room =
@@ -72,7 +73,7 @@ impl WaitingScans {
         state.scans.extract_if(.., is_company).map(|(_, scan)| scan).collect()
     }
 
-    /// Has a search run on the pool, with others that are like it.
+    /// Runs a search on the pool, combined with similar waiting searches.
     pub(super) fn submit(
         self: &Arc<Self>,
         queues: &Queues,
@@ -103,12 +104,12 @@ impl WaitingScans {
     }
 }
 
-/// Runs searches that are alike as one of many queries, and gives each its answers.
+/// Runs similar searches as one multi-query search, and gives each its answers.
 fn run_joined(scans: Vec<Scan>, permit: Permit) {
     let joint = scans[0].0.joined(scans.iter().map(|(scan, _)| scan));
     let answer = move |answer: Result<SearchAnswer, Error>| {
         let Ok(SearchAnswer { mut results, nearer, report, memory, .. }) = answer else {
-            // Some may be answered all the same, and each hears what concerns it.
+            // Run them one by one. Some may still succeed, and each gets its own error.
             return scans.into_iter().for_each(|(scan, done)| scan.run(None, done));
         };
         let all = results.len() as u64;
@@ -126,13 +127,14 @@ fn run_joined(scans: Vec<Scan>, permit: Permit) {
 }
 
 impl Plan {
-    /// Whether it may go together with others.
+    /// Whether this search may be combined with others.
     pub(super) fn is_shareable(&self) -> bool {
-        // At its deadline each would have looked at other rows.
+        // Partial answers cannot be shared: each search would have seen different rows by its
+        // deadline.
         self.is_top_k() && !self.search.partial_ok && self.is_mostly_scanned()
     }
 
-    /// Whether another one asks the same for other vectors.
+    /// Whether another search differs only in its query vectors.
     fn is_like(&self, other: &Self) -> bool {
         let is_same_filter = match (&self.filter, &other.filter) {
             (None, None) => true,
@@ -150,7 +152,8 @@ impl Plan {
             && is_same_filter
     }
 
-    /// A search for the queries of some that are like it, which goes on as long as anybody waits.
+    /// One search for the queries of several similar searches. It continues while any of their
+    /// callers waits.
     fn joined<'a>(&self, all: impl Iterator<Item = &'a Self> + Clone) -> Self {
         let queries: Vec<&[u8]> = all.clone().map(|scan| &scan.queries[..]).collect();
         let cancel = Cancel::of_all(all.clone().map(|scan| &scan.cancel));

@@ -3,7 +3,7 @@
 use rayon::prelude::*;
 use vicinal_types::{Result, Stopped};
 
-/// A search of one query that should take longer is spread over the pool.
+/// A single-query search predicted to take at least this long is spread over the pool.
 const SPREAD_NANOS_MIN: u64 = 1_000_000;
 
 /// The threads that a step may use.

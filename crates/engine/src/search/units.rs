@@ -7,10 +7,10 @@ use vicinal_index::Index;
 use vicinal_planner::SearchPlan;
 use vicinal_segment::{Portion, SegmentPlan, SegmentView};
 
-/// About how long the rows of a portion take: to begin with one costs a hundredth.
+/// Target duration of a portion. Starting a portion costs a hundredth of this.
 const PORTION_NANOS: u64 = 250_000;
 
-/// Pieces for each thread at most, so that all end at about one time.
+/// Maximum portions per thread. Having several lets all threads finish at about the same time.
 const PORTIONS_PER_THREAD: usize = 4;
 
 /// Units for each thread when queries go one by one, so that all threads end at about one time.
@@ -107,8 +107,8 @@ impl Plan {
         (0..nanos.len()).max_by_key(|node| (nanos[*node], Reverse(*node))).unwrap_or(0)
     }
 
-    /// How many queries go over the segments together: where rows are scanned they
-    /// are read once for all, but every thread should have some.
+    /// How many queries go over the segments together. Larger groups read scanned rows less often,
+    /// but every thread should get some queries.
     pub(super) fn queries_together(&self, threads: usize) -> usize {
         let count = self.query_count();
         let is_shared = |(segment, part): (&SegmentView, &SegmentPlan)| match (segment, part.plan) {
@@ -126,7 +126,7 @@ impl Plan {
         }
     }
 
-    /// A segment for so many queries, in portions if a scan of it takes long.
+    /// Splits a segment into portions if scanning it for `queries` queries takes long.
     pub(super) fn portions(&self, segment: usize, queries: usize) -> Vec<Portion> {
         let threads = self.resources.pools.search_threads();
         let nanos = self.parts[segment].nanos.saturating_mul(queries as u64);
@@ -145,7 +145,7 @@ impl Plan {
     }
 }
 
-/// In how many portions a scan goes to so many threads.
+/// The number of portions for a scan on `threads` threads.
 fn portion_count(nanos: u64, threads: usize) -> u32 {
     let max = u32::try_from(threads * PORTIONS_PER_THREAD).unwrap_or(u32::MAX);
     u32::try_from(nanos / PORTION_NANOS).unwrap_or(u32::MAX).min(max)

@@ -1,4 +1,4 @@
-//! Taking the files of a snapshot in, and making a collection of them.
+//! Imports the files of a snapshot and turns them into a collection.
 
 use super::SnapshotCollection;
 use crate::catalogue::{
@@ -14,24 +14,24 @@ use vicinal_shard::{check_staged, staged_names};
 use vicinal_storage::{Disk, DiskFile};
 use vicinal_types::{CollectionId, Error, ErrorKind, Result};
 
-/// Under which name a collection comes back.
+/// The name that a restored collection gets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RestoreAs {
-    /// The database; none: the one it was in.
+    /// The database. `None` keeps the original one.
     pub database: Option<String>,
-    /// The collection's name; none: the one it had.
+    /// The collection's name. `None` keeps the original one.
     pub collection: Option<String>,
 }
 
-/// Files on their way to a collection. Dropped before
-/// [`install`](Self::install) was called, they are removed.
+/// Files staged for a restore. They are removed if this is dropped before
+/// [`install`](Self::install) is called.
 pub struct Staging {
     engine: Engine,
     dir: PathBuf,
     names: BTreeSet<String>,
     collection: SnapshotCollection,
     command: CatalogueCommand,
-    /// What it takes of quotas until it is there.
+    /// The quota share reserved until the collection exists.
     _share: Share,
     is_handed_on: bool,
 }
@@ -45,12 +45,12 @@ pub struct StagedFile {
 }
 
 impl Engine {
-    /// Makes a place for the files of a collection, `bytes` altogether, after
-    /// checking that it can be restored here under that name.
+    /// Checks that a collection can be restored here under that name, and prepares to stage its
+    /// files, `bytes` in total.
     ///
     /// # Errors
-    /// `AlreadyExists` if the name is taken, `Exhausted` if the disk has no room or a quota
-    /// none, `Corrupt` or `Invalid` for what no program of ours writes.
+    /// `AlreadyExists` if the name is taken, `Exhausted` if the disk or a quota has no room,
+    /// `Corrupt` or `Invalid` if the snapshot is malformed.
     pub fn stage(
         &self,
         collection: &SnapshotCollection,
@@ -97,7 +97,7 @@ impl Engine {
         Ok(Staging { engine, dir, names, collection, command, _share: share, is_handed_on: false })
     }
 
-    /// Refuses files that would fill the disk, or memory where they are read whole.
+    /// Refuses files that would fill the disk, or the memory if files are read whole.
     fn check_room(&self, dir: &Path, bytes: u64) -> Result<()> {
         let options = self.options();
         if options.disk.holds_files() {
@@ -124,8 +124,8 @@ impl Staging {
     /// Begins a file.
     ///
     /// # Errors
-    /// `Corrupt` for a name that the collection does not have: none other becomes
-    /// a path; `Unavailable` if the disk refuses it.
+    /// `Corrupt` if the collection has no file of that name, so only known names become paths.
+    /// `Unavailable` if the disk refuses the file.
     pub fn create(&self, name: &str) -> Result<StagedFile> {
         if !self.names.contains(name) {
             return Err(Error::corrupt(format!(
@@ -142,7 +142,7 @@ impl Staging {
         })
     }
 
-    /// Checks all files and makes a collection of them, at once or not at all.
+    /// Checks all files and atomically creates a collection from them.
     ///
     /// # Errors
     /// `Corrupt` naming what is wrong with the files, `AlreadyExists` if the name
@@ -152,8 +152,8 @@ impl Staging {
         check_staged(self.disk(), &self.dir, &spec.schema, &self.collection.state)?;
         let root = self.engine.catalogue().staging_dir();
         self.disk().sync_dir(&root).map_err(|error| unusable(&root, error))?;
-        // From here on the files are the command's; if it is not known what came
-        // of it, the next start knows.
+        // From here on the command owns the files. If its outcome is unknown, the next start
+        // resolves it.
         self.is_handed_on = true;
         let outcome = self.engine.change(self.command.clone(), None);
         if let Err(error) = &outcome {

@@ -1,4 +1,4 @@
-//! Asking two indexes of the same segments the same queries, in turns.
+//! Runs the same queries on two indexes of the same segments, in turns.
 
 use super::TrialFigures;
 use rayon::ThreadPool;
@@ -13,25 +13,25 @@ use vicinal_types::{
     Bitmap, Cancel, Clock, ColumnId, Error, IndexParams, Result, VectorType, limits,
 };
 
-/// Queries below which some are made of rows, up to so many.
+/// Minimum number of queries. Any missing ones are generated from rows.
 const QUERIES_MIN: usize = 64;
 
-/// Neighbours of queries made of rows, and the fewest that recall is measured by.
+/// The neighbour count of generated queries, and the minimum for measuring recall.
 const K: usize = 10;
 
-/// The most: a thousand neighbours are found by other efforts than ten.
+/// The maximum neighbour count. A thousand neighbours need different efforts than ten.
 const K_MAX: usize = 100;
 
-/// Passes of each index over all queries, at least and at most: as many as fill some time. The
-/// fastest counts, for whatever disturbs one only adds to it.
+/// Minimum and maximum passes of each index over all queries. Within these bounds, passes fill
+/// `ROUNDS_TIME`. The fastest pass counts, because disturbances only add time.
 const ROUNDS: [usize; 2] = [5, 50];
 const ROUNDS_TIME: Duration = Duration::from_millis(50);
 
-/// Candidates of a graph for ten neighbours, and lists probed.
+/// The efforts tried: graph candidates for ten neighbours, and lists probed.
 const EFFORTS: [usize; 12] = [10, 16, 24, 32, 48, 64, 96, 128, 192, 256, 512, 1_024];
 const LISTS: [usize; 10] = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512];
 
-/// What is asked.
+/// The queries of a trial.
 pub(super) struct Queries {
     groups: Vec<Group>,
     pub(super) recorded: u32,
@@ -42,12 +42,12 @@ pub(super) struct Queries {
 /// Queries among the rows that pass a filter, or among all.
 struct Group {
     filter: Option<Arc<CompiledFilter>>,
-    /// As they are stored.
+    /// The query vectors in stored form.
     vectors: Vec<Vec<u8>>,
 }
 
 impl Queries {
-    /// What users asked lately, and where that is little, what lies between rows.
+    /// Recent user queries. If there are too few, adds vectors generated between rows.
     pub(super) fn new(
         shard: &Shard,
         (column, kind): (ColumnId, VectorType),
@@ -84,8 +84,8 @@ impl Queries {
     }
 }
 
-/// Vectors that are as far from a row as its nearest neighbour is, and not stored; the rows
-/// are spread over all.
+/// Generates new vectors that are as far from a row as its nearest neighbour is. The rows are
+/// spread over the whole segment.
 fn between_rows(
     vectors: &Vectors,
     count: usize,
@@ -121,10 +121,10 @@ struct Side<'a> {
     allowed: Option<&'a Bitmap>,
 }
 
-/// Queries, and the key of the last true neighbour of each with how many there are.
+/// Queries, and for each one the key of its last true neighbour and the number of true neighbours.
 type Asked<'a> = (&'a [Vec<u8>], &'a [(f32, usize)]);
 
-/// What a way comes to for some queries: the part that is found, and the time of all.
+/// The result of one way for some queries: the recall and the total time.
 #[derive(Clone, Copy)]
 struct Outcome {
     recall: f64,
@@ -132,7 +132,7 @@ struct Outcome {
 }
 
 impl Replay<'_> {
-    /// What the live and the new indexes come to.
+    /// Measures the live and the new indexes.
     pub(super) fn compare(
         &self,
         segments: &[SealedView],
@@ -156,7 +156,7 @@ impl Replay<'_> {
         Ok(sums)
     }
 
-    /// Both indexes of one segment.
+    /// Measures both indexes of one segment.
     fn in_turns(
         &self,
         segment: &SealedView,
@@ -193,8 +193,8 @@ impl Replay<'_> {
         }))
     }
 
-    /// Both indexes at the efforts that some queries need. Where few rows pass a filter, it is
-    /// these that searches compare with, whatever the index: the faster way counts.
+    /// Measures both indexes at the efforts that a group of queries needs. If few rows pass a
+    /// filter, real searches scan them whatever the index, so the faster way counts.
     fn of_group(
         &self,
         group: &Group,
@@ -221,7 +221,7 @@ impl Replay<'_> {
         }))
     }
 
-    /// Asks by each way in turns, pass by pass.
+    /// Times the ways in turns, one pass at a time.
     fn passes(
         &self,
         queries: &[Vec<u8>],
@@ -252,7 +252,7 @@ impl Replay<'_> {
         truth.collect()
     }
 
-    /// The smallest effort that finds what is asked for, else the largest, with its recall.
+    /// The smallest effort that reaches the target recall, or else the largest, with its recall.
     fn effort_for(&self, side: &Side<'_>, asked: Asked<'_>) -> Result<(usize, f64)> {
         let mut last = (self.queries.k, 0.0);
         for effort in self.efforts(&side.index.params()) {
@@ -290,7 +290,7 @@ impl Replay<'_> {
         Ok(recalls.iter().sum::<f64>() / recalls.len().max(1) as f64)
     }
 
-    /// What all queries take, one after another on this thread.
+    /// The time to run all queries in sequence on this thread.
     fn pass(&self, side: &Side<'_>, queries: &[Vec<u8>], effort: usize) -> Result<Duration> {
         let mut scratch = Scratch::default();
         let started = self.clock.now();

@@ -1,13 +1,13 @@
-//! Rows that expire: not found from their time on, and deleted an hour later.
+//! Row expiry. A row is hidden from its expiry time on, and deleted an hour later.
 //!
-//! Times are compared with whole seconds, so that which rows of a segment live is found
-//! out once a second, not once a request. What a write finds is decided by the wall
-//! clock when it was handed in, in the command itself; declaring another column, or none,
-//! changes nothing for commands that are applied again.
+//! Times are compared with whole seconds, so a segment's live rows are computed once a second
+//! instead of once per request. The rows that a write sees depend on the wall clock time of its
+//! submission, and the condition is stored in the command. So changing or removing the expiry
+//! column does not affect replayed commands.
 //!
-//! A wall clock may be ahead for a moment: it was wrong at boot, or in a machine that was
-//! resumed, and is set right. Rows that are not found meanwhile must be there afterwards, so
-//! none is deleted before its time has been past for an hour in which the clock ran evenly.
+//! A wall clock may be briefly ahead, after boot or resume, until it is corrected. Rows hidden
+//! during that time must reappear. So a row is deleted only when it has been expired for an hour
+//! without a clock jump.
 
 use super::Upkeep;
 use crate::catalogue::{LiveCollection, Outcome};
@@ -20,21 +20,23 @@ use vicinal_segment::CompiledFilter;
 use vicinal_shard::command::{self, CommandClock, Header, expired};
 use vicinal_types::{Cancel, Clock, GroupId, Result};
 
-/// Between two looks for expired rows of a collection: what they take comes back a
-/// minute later, and a look reads one column.
+/// Pause between two checks for a collection's expired rows. Their space is freed a minute later,
+/// and each check reads one column.
 const PURGE_PERIOD: Duration = Duration::from_secs(60);
 
-/// How long the time of a row has been past when the row is deleted. A clock that is wrong is
-/// set right sooner: time servers are asked every few minutes, at boot within one.
+/// How long after its expiry a row is deleted. A wrong clock is corrected sooner: time servers are
+/// polled every few minutes, and within a minute after boot.
 const DELETED_AFTER: Duration = Duration::from_secs(3_600);
 
-/// By how much the wall clock may move away from the monotonic one. A leap second is no jump.
+/// How far the wall clock may drift from the monotonic clock before it counts as a jump. A leap
+/// second stays within this.
 const JUMP: Duration = Duration::from_secs(1);
 
-/// Knows which times have been past for so long that rows may be deleted by them.
+/// Tracks which expiry times are old enough for their rows to be deleted.
 pub(crate) struct LongPast {
     clock: Arc<dyn Clock>,
-    /// Guards since when the wall clock has run evenly, and what it said then. Rank: a leaf.
+    /// Guards the instant since which the wall clock has not jumped, and its reading at that
+    /// instant. Rank: a leaf.
     even_since: Mutex<(Instant, u64)>,
 }
 
@@ -44,12 +46,12 @@ impl LongPast {
         Self { clock, even_since }
     }
 
-    /// Looks at the clocks: up to which time, in microseconds since 1970, all has been past
-    /// for an hour. None if the wall clock jumped within it, or the engine started.
+    /// Reads the clocks and returns the time an hour ago, in microseconds since 1970. Returns
+    /// `None` if the wall clock jumped or the engine started within that hour.
     pub(crate) fn look(&self) -> Option<u64> {
         let mut even_since = self.even_since.lock();
         let (since, wall_then) = *even_since;
-        // The thread may have a pause between two looks, which is no jump.
+        // The thread may be paused between two clock readings. That must not count as a jump.
         let (before, wall, after) = (self.clock.now(), self.clock.unix_micros(), self.clock.now());
         let expected = |now: Instant| wall_then + micros(now.saturating_duration_since(since));
         let (earliest, latest) = (expected(before), expected(after));
@@ -66,8 +68,8 @@ fn micros(duration: Duration) -> u64 {
     u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
 }
 
-/// The command that deletes the rows whose time was past at `long_past`; none if there are
-/// none, or if writes cannot be taken now.
+/// The command that deletes the rows that had expired at `long_past`. `None` if there are no such
+/// rows, or if writes are currently refused.
 pub(crate) fn purge_command(
     live: &LiveCollection,
     long_past: u64,
@@ -93,12 +95,12 @@ pub(crate) fn purge_command(
     command::encode_delete_where(&header, &spec.schema, &expired, Vec::new()).map(Some)
 }
 
-/// When each collection was looked at last.
+/// When each collection was last checked.
 #[derive(Default)]
 pub(crate) struct Purges(BTreeMap<GroupId, Instant>);
 
 impl Purges {
-    /// Proposes the deletion of expired rows where a look is due, and does not wait.
+    /// Proposes deleting expired rows in each collection whose check is due. Does not wait.
     pub(crate) fn round(&mut self, now: Instant, upkeep: &Upkeep) {
         // In every round, so that no jump of the clock is missed.
         let Some(long_past) = upkeep.long_past.look() else { return };
@@ -128,7 +130,7 @@ impl Purges {
     }
 }
 
-/// Says what a purge came to; the next one tries again.
+/// Reports the outcome of a purge. After a failure, the next purge tries again.
 fn report(collection: &str, outcome: Result<Outcome, vicinal_cluster::ProposeError>) {
     match outcome {
         Ok(Outcome::Shard(Ok(outcome))) => {

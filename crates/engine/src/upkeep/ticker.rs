@@ -1,5 +1,5 @@
-//! The thread that looks after what is due: segments to freeze, flushes, builds and
-//! merges to queue, shards to open that could not be opened, expired rows, a log that grows too long, free disk space.
+//! The thread for periodic work. It freezes segments, queues flushes, builds and merges, reopens
+//! failed shards, purges expired rows, shortens the log and checks free disk space.
 
 use super::Upkeep;
 use super::expiry::Purges;
@@ -11,16 +11,16 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 use vicinal_types::{Error, Result};
 
-/// Between two looks. Intervals of segments are whole seconds.
+/// Pause between two rounds. Segment intervals are whole seconds.
 const PERIOD: Duration = Duration::from_millis(250);
 
-/// Between two looks at which pages of files are in memory, at least,
+/// Shortest pause between two samples of which file pages are in memory.
 const LOOKS_APART: Duration = Duration::from_secs(1);
 
-/// at most,
+/// Longest pause between two page samples.
 const LOOKS_APART_MAX: Duration = Duration::from_secs(10);
 
-/// and between these so many times as long as one takes.
+/// Within its bounds, a pause lasts this many times as long as the sample before it.
 const LOOK_ONE_IN: u32 = 100;
 
 /// The thread.
@@ -30,7 +30,7 @@ pub(crate) struct Ticker {
 }
 
 struct Shared {
-    /// Guards whether to end. Rank: a leaf.
+    /// Guards the stop flag. Rank: a leaf.
     is_stopping: Mutex<bool>,
     changed: Condvar,
 }
@@ -39,7 +39,7 @@ impl Ticker {
     /// Starts the thread.
     ///
     /// # Errors
-    /// `Exhausted` if the operating system gives no thread.
+    /// `Exhausted` if the operating system cannot start a thread.
     pub(crate) fn start(upkeep: Arc<Upkeep>, options: &EngineOptions) -> Result<Self> {
         let shared = Arc::new(Shared { is_stopping: Mutex::new(false), changed: Condvar::new() });
         upkeep.background.disk_room().look();
@@ -71,7 +71,7 @@ impl Shared {
         let (mut purges, mut reopening) = (Purges::default(), Reopening::default());
         let mut next_look = options.clock.now() + LOOKS_APART;
         let mut is_stopping = self.is_stopping.lock();
-        // Looked at before the first wait, too: the end may come before the start.
+        // Check before the first wait too, because the stop may come before the thread starts.
         while !*is_stopping {
             if !self.changed.wait_for(&mut is_stopping, PERIOD).timed_out() {
                 continue;

@@ -1,4 +1,4 @@
-//! Going on without what is damaged, where there is no undamaged copy of it.
+//! Gives up damaged data that has no undamaged copy.
 
 use super::{check_catalogue, check_directory, check_log};
 use crate::catalogue::State;
@@ -10,16 +10,16 @@ use vicinal_shard::{Findings, ShardFiles, applied, unlisted};
 use vicinal_storage::{Disk, LogInspection, LogPosition, ManifestStore, Salvage};
 use vicinal_types::{Error, ErrorKind, GroupId, Result};
 
-/// Where damaged files are kept that were given up.
+/// The folder that keeps damaged files after they are given up.
 const GIVEN_UP_DIRECTORY: &str = "given-up";
 
-/// Takes damaged parts of the log, and damaged segments of collections, out of a data directory
-/// that no server uses, so that it starts and these take writes again. Tells what is lost, a line
-/// for each, also where an error ends it. The damaged files are kept in its folder `given-up`.
+/// Removes damaged log parts and segments from a data directory that no server uses. A server can
+/// then start, and the affected collections accept writes again. Reports each loss in one line,
+/// even if an error follows. The damaged files are kept in the folder `given-up`.
 ///
 /// # Errors
-/// `Unavailable` if there is no such directory, or a server uses it; `Corrupt` if the catalogue
-/// is damaged, in its files or in the log, without which nobody knows what the rest is.
+/// `Unavailable` if there is no such directory, or a server uses it. `Corrupt` if the catalogue is
+/// damaged in its files or in the log, because the rest cannot be interpreted without it.
 pub fn give_up_damaged(
     disk: &Arc<dyn Disk>,
     directory: &Path,
@@ -33,7 +33,7 @@ pub fn give_up_damaged(
     outcome.inspect_err(|_| tell_groups(&entries, tell))
 }
 
-/// The log is whole, but for entries that are named here.
+/// Expects an intact log, apart from the lost `entries`.
 fn give_up_collections(
     disk: &Arc<dyn Disk>,
     directory: &Path,
@@ -72,15 +72,15 @@ fn give_up_collections(
     Ok(())
 }
 
-/// Who tries again after an error finds a whole log, and is not told any more.
+/// Reports the lost entries now, because a retry after an error would find an intact log.
 fn tell_groups(entries: &BTreeMap<GroupId, Vec<u64>>, tell: &mut dyn FnMut(String)) {
     for (group, indexes) in entries {
         tell(format!("the writes of log entries {} of group {group} are lost", listed(indexes)));
     }
 }
 
-/// Writes the log anew without what is damaged of it, if anything is, with a line for each
-/// damaged place; the entries that are lost.
+/// Rewrites a damaged log without its damaged parts, and reports each in one line. Returns the lost
+/// entries.
 fn give_up_log(
     disk: &Arc<dyn Disk>,
     directory: &Path,
@@ -112,8 +112,8 @@ fn give_up_log(
     Ok(lost)
 }
 
-/// Up to where the files of each group hold its writes. One whose manifest is damaged is left
-/// out: nothing in the log is old for it.
+/// The position up to which each group's files hold its writes. A group with a damaged manifest is
+/// left out, so none of its log entries count as obsolete.
 fn positions(disk: &Arc<dyn Disk>, groups: &Path) -> Result<BTreeMap<GroupId, LogPosition>> {
     let mut positions = BTreeMap::new();
     for name in disk.list(groups).map_err(|error| unlisted(groups, &error))? {
@@ -130,7 +130,7 @@ fn positions(disk: &Arc<dyn Disk>, groups: &Path) -> Result<BTreeMap<GroupId, Lo
     Ok(positions)
 }
 
-/// Numbers in words, those that follow each other as a range.
+/// Formats numbers as a list, with consecutive ones as ranges.
 fn listed(indexes: &[u64]) -> String {
     let ranges = indexes.chunk_by(|a, b| a + 1 == *b).map(|range| match range {
         [first, .., last] => format!("{first} to {last}"),

@@ -1,11 +1,11 @@
-//! The crash harness: lives of a database on a simulated disk, ended at every disk
-//! call in every way, and continued.
+//! The crash harness. It runs a database on a simulated disk, crashes it in every way at every disk
+//! call, and restarts it.
 //!
-//! A [`script`] is a list of steps beside which a [`world`] is kept, the model. One
-//! run takes a picture of the disk before each call; [`points`] loses of each
-//! picture what was not synced, opens what is left and holds it against the model.
-//! [`failures`] lets each call fail instead, [`flips`] turns bits of what was durable. Bugs
-//! planted on purpose (`seeded`, with the feature `seeded-bugs`) show that both notice.
+//! A [`script`] is a list of steps, and a [`world`] is the model of their effects. One run takes an
+//! image of the disk before each call. [`points`] drops the unsynced data from each image, opens
+//! the rest and compares it with the model. [`failures`] makes each call fail instead, and
+//! [`flips`] flips bits in durable data. Deliberate bugs (`seeded`, with the feature `seeded-bugs`)
+//! show that the harness detects them.
 //!
 //! `VICINAL_CRASH_SEEDS` is the number of torn disks for each call,
 //! `VICINAL_CRASH_EVERY=1` lets every call fail instead of every fifth.
@@ -36,13 +36,14 @@ use vicinal_filter::Expression;
 use vicinal_storage::{Disk, SimDisk};
 use vicinal_types::{Cancel, Clock as _, Error, ErrorKind, Ids, Metric, SystemClock, VectorInput};
 
-/// Says what a script came to, whether its test passes or not: the harness keeps only what
-/// is printed by macros.
+/// Prints a script's result even if its test passes. The test harness only captures output from the
+/// print macros.
 fn say(line: &str) {
     writeln!(std::io::stderr(), "{line}").expect("somebody reads the standard error");
 }
 
-/// Two collections, a bit of whose first segment's file is turned: the file.
+/// Two collections, with one bit flipped in the first segment's file. Also returns that file's
+/// path.
 fn damaged() -> (SimDisk, PathBuf) {
     let (disk, engine) = engine();
     insert(&engine, &range(0..30), 0).expect("an insert");
@@ -121,7 +122,7 @@ fn the_rest_of_a_damaged_collection_serves_those_who_ask_for_it() {
     engine.close();
 }
 
-/// Reads by id, counts and figures, for those who ask for less and for others.
+/// Checks gets, counts and aggregates, with and without partial answers allowed.
 fn reads_in_part(engine: &Engine, rest: &[(i64, i64)]) {
     let ids = Ids::Int((0..120).collect());
     let get = |partial_ok| {
@@ -238,7 +239,7 @@ fn a_damaged_collection_keeps_the_log_from_nobody() {
     engine.close();
 }
 
-/// What is given up of a data directory.
+/// Gives up the damaged parts of a data directory, and returns the reported losses.
 fn give_up(disk: &Arc<dyn Disk>) -> vicinal_types::Result<Vec<String>> {
     let mut lost = Vec::new();
     vicinal_engine::give_up_damaged(disk, Path::new("data"), &mut |line| lost.push(line))?;
@@ -300,7 +301,7 @@ fn a_damaged_log_is_given_up_but_for_what_can_be_read() {
             let says = format!("collection `{name}`: the writes of log entries ");
             let missing = lost.iter().filter(|line| line.starts_with(&says)).count();
             let count = engine.count("", name).expect("a count");
-            // Whose the newest write was is lost with its record's header.
+            // If its record's header is damaged, the group of the newest write is unknown.
             unnamed += rows.cast_unsigned() - count - missing as u64;
             losses += missing;
         }
@@ -347,8 +348,8 @@ fn the_log_stays_small_under_writes_without_end() {
     engine.create_collection("", spec, None).expect("a right declaration");
     let most = AtomicU64::new(0);
     for round in 0..60 {
-        // The same ids again and again: segments and tombstones, not more rows.
-        // The disk of a busy machine may be behind, and says when to come again.
+        // Writing the same ids again adds segments and tombstones, but no rows. On a busy machine
+        // the disk may lag, and the error says when to retry.
         while let Err(error) = upsert(&engine, &range(0..2_000), round) {
             let wait = error.retry_hint().expect("nothing else is wrong");
             std::thread::park_timeout(wait);

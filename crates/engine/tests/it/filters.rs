@@ -15,7 +15,7 @@ use vicinal_engine::{Engine, Scroll, Search};
 use vicinal_storage::SimDisk;
 use vicinal_types::{Cancel, Effort, ErrorKind, IndexSpec, VectorInput};
 
-/// Rows of each of two sealed segments; half as many grow.
+/// Rows in each of two sealed segments. The growing segment has half as many.
 const SEGMENT_ROWS: i64 = 2_000;
 const ROWS: i64 = 2 * SEGMENT_ROWS + SEGMENT_ROWS / 2;
 
@@ -77,7 +77,8 @@ fn every_index_finds_what_passes_at_every_selectivity() {
                 hits += answer.results[0].scores.iter().filter(|s| **s <= farthest).count();
                 wanted += expected.len();
             }
-            // The promise is of the mean; so few queries are off by some of their hits.
+            // The promise applies to the mean. With so few queries, the result can be off by a few
+            // hits.
             let at = format!("{name}, {column} at {per_mille} of 1,000");
             assert!(hits * 20 >= wanted * 17, "{at}: {hits} of {wanted}");
             all_hits += hits;
@@ -110,7 +111,7 @@ fn a_batch_answers_each_query_as_it_would_be_alone_under_a_filter() {
     }
 }
 
-/// All ids that a walk comes by.
+/// All ids that a walk returns.
 fn walk(engine: &Engine, text: Option<&str>) -> BTreeSet<i64> {
     let mut all = BTreeSet::new();
     let mut cursor = Vec::new();
@@ -135,7 +136,7 @@ fn logic_of_filters_is_logic_of_sets() {
     let all = walk(&engine, None);
     assert_eq!(all.len(), rows.len());
     assert_eq!(walk(&engine, Some(&format!("{a} or not {a}"))), all);
-    // Words may be null, of which neither is known.
+    // For a null word, neither the condition nor its negation is true.
     let known = walk(&engine, Some("word is not null"));
     assert_eq!(walk(&engine, Some(&format!("{b} or not {b}"))), known);
     let [of_a, of_b] = [a, b].map(|text| walk(&engine, Some(text)));

@@ -20,7 +20,7 @@ pub(crate) fn options(disk: Arc<dyn Disk>) -> EngineOptions {
         search_threads: 1,
         build_threads: 1,
         flush_workers: 1,
-        // Tests count segments; those of compaction ask for it.
+        // Tests count segments, so only the compaction tests ask for merges.
         compaction: Compaction::OnRequest,
         pin_threads: false,
         disk_reserve_bytes: 0,
@@ -29,8 +29,8 @@ pub(crate) fn options(disk: Arc<dyn Disk>) -> EngineOptions {
     }
 }
 
-/// A machine where a scan of a thousand rows takes longer than a walk: tests have few rows
-/// of few dimensions, and search indexes all the same.
+/// A machine on which scanning a thousand rows takes longer than a walk. This makes tests use
+/// indexes despite their few rows and dimensions.
 pub(crate) fn slow_at_comparing() -> MachineProfile {
     let mut machine = MachineProfile::TYPICAL;
     machine.kernels.iter_mut().for_each(|kernel| kernel.time.base_nanos = 25.0);

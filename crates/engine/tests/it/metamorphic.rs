@@ -1,5 +1,5 @@
-//! Relations between answers that hold whatever the rows are: no oracle says what is
-//! right, two ways to it say the same.
+//! Relations between answers that hold for any rows. Instead of using an oracle, the tests check
+//! that two ways to an answer agree.
 
 mod pages;
 mod relations;
@@ -21,7 +21,7 @@ use vicinal_types::{
     VectorInput,
 };
 
-/// Ids are below it; so are those of queries, in a form that no row has.
+/// All ids are below this. Queries use the same ids, in a form that no row has.
 const IDS: i64 = 160;
 const QUERY_FORM: i64 = 9;
 
@@ -66,7 +66,7 @@ fn condition() -> impl Strategy<Value = String> {
     })
 }
 
-/// What is asked of a collection.
+/// The requests sent to a collection.
 #[derive(Clone, Debug)]
 struct Questions {
     queries: Vec<i64>,
@@ -82,7 +82,7 @@ fn questions() -> impl Strategy<Value = Questions> {
 /// A hit: its score's bits, its id.
 type Hit = (u32, i64);
 
-/// What a collection answers.
+/// A collection's answers.
 #[derive(Debug, PartialEq)]
 struct Answers {
     rows: Rows,
@@ -112,7 +112,7 @@ fn hits(found: &[(i64, f32)]) -> Vec<Hit> {
     found.iter().map(|(id, score)| (score.to_bits(), *id)).collect()
 }
 
-/// The rows of a page, told by their numbers: vectors of cosine come back normalised.
+/// The rows of a page, identified by their numbers, because cosine vectors come back normalised.
 fn rows_of(page: &RowBatch) -> Rows {
     let Ids::Int(ids) = &page.ids else { panic!("integer ids") };
     let numbers = page.scalars[0].1.as_primitive::<Int64Type>().values();
@@ -150,7 +150,7 @@ fn count(engine: &Engine, condition: &str) -> u64 {
     engine.count_where("", NAME, &filter(condition), &Cancel::never()).expect("a count")
 }
 
-/// The rows that pass by their words, with figures of their numbers.
+/// Groups the passing rows by word, and aggregates their numbers.
 fn groups(engine: &Engine, name: &str, condition: &str) -> Aggregated {
     let figure = |function| Figure { function, column: "number".into() };
     let functions = [Function::Count, Function::Min, Function::Max, Function::Sum, Function::Avg];
@@ -191,7 +191,7 @@ fn fresh(metric: Metric, kind: IndexKind) -> (SimDisk, Engine) {
     (disk, engine)
 }
 
-/// The vectors of rows: some have one in common, and are equally near to any query.
+/// The vectors of rows. Some rows share a vector, so they tie for any query.
 fn vectors(ids: &[i64], form: i64) -> Vec<(ColumnId, VectorInput)> {
     let floats = ids.iter().flat_map(|id| vector(id % 16, form)).collect();
     vec![(ColumnId(1), VectorInput::Floats(floats))]
@@ -208,7 +208,7 @@ fn put(engine: &Engine, rows: &[(i64, i64)]) {
     }
 }
 
-/// A collection of rows in segments of at most so many.
+/// A collection of rows in segments of at most `segment_rows` rows.
 fn sealed(metric: Metric, rows: &[(i64, i64)], segment_rows: usize) -> (SimDisk, Engine) {
     let (disk, engine) = fresh(metric, IndexKind::Flat);
     for part in rows.chunks(segment_rows.max(1)) {

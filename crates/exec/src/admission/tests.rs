@@ -1,12 +1,12 @@
-//! A flood and its neighbours, in virtual time.
+//! Tests a flooding tenant and its neighbours, in virtual time.
 
 use super::*;
 use vicinal_types::{Clock as _, TestClock};
 
 const MS: Duration = Duration::from_millis(1);
 
-/// A pool of one thread that works for as long as searches should take, and what it did:
-/// whose search, and when it began.
+/// A simulated one-thread pool in which searches take their predicted time. It records each
+/// search's tenant and start.
 #[derive(Clone, Default)]
 struct Thread {
     did: Arc<Mutex<Vec<(String, u128)>>>,
@@ -48,14 +48,15 @@ fn a_flood_of_one_tenant_leaves_the_wait_of_another_bounded() {
     let (admission, thread) = (Admission::new(1_000 * MS, 1, 1), Thread::default());
     let refused = (0..10_000).filter(|_| thread.submit(&admission, "flood", MS).is_err()).count();
     assert_eq!(refused, 9_500, "one tenant alone has half of the limit");
-    // Every ten milliseconds the other asks for as much, while the flood is kept up.
+    // Every ten milliseconds the other tenant sends a search of the same cost, while the flood
+    // continues.
     let mut waits = Vec::new();
     for _ in 0..100 {
         let came = thread.time.lock().as_millis();
         thread.submit(&admission, "other", MS).expect("there is room for it");
         for _ in 0..10 {
             admission.run_next(0);
-            // Refused or not.
+            // A refusal is fine here.
             let _ = thread.submit(&admission, "flood", MS);
         }
         let began = *thread.began("other").last().expect("it ran within ten searches");
@@ -96,7 +97,7 @@ fn what_is_refused_says_what_it_would_take_and_when_to_come_again() {
     for part in ["take 20 ms", "`words`", "take 60 ms", "at most 100 ms", "in 20 ms"] {
         assert!(text.contains(part), "{text:?} does not say {part:?}");
     }
-    // Others may have searches, a large one each, while there is room at all.
+    // While there is any room, each other tenant may have one search, even a large one.
     thread.submit(&admission, "other", 200 * MS).expect("its first");
     let error = Error::from(thread.submit(&admission, "third", MS).expect_err("full"));
     assert_eq!(error.kind(), vicinal_types::ErrorKind::Exhausted);

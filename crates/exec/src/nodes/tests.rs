@@ -1,4 +1,4 @@
-//! Homes by load, and threads that are where they are said to be.
+//! Tests placement by load, and that threads run on the reported nodes.
 
 use super::*;
 use crate::pools::own_cores;
@@ -20,7 +20,7 @@ fn data_goes_to_the_node_that_has_the_least_for_each_core() {
     assert_eq!((nodes.stats()[1].pieces, nodes.stats()[1].bytes), (0, 0), "given back");
     assert_eq!(nodes.place(1_000_000).node(), 0, "a core of four has less of it");
     assert_eq!(nodes.place(1).node(), 1);
-    // Without bytes they take turns.
+    // Empty pieces go to the nodes in turn.
     let empty = self::nodes(&[&[0], &[1]]);
     let homes = [empty.place(0), empty.place(0), empty.place(0)];
     assert_eq!(homes.map(|home| home.node()), [0, 1, 0]);
@@ -55,7 +55,7 @@ fn a_thread_stays_on_a_node_for_some_work_and_goes_back() {
     }));
     assert!(panicked.is_err());
     assert_eq!(own_cores(), cores, "after a panic as well");
-    // Cores that are not there cost the locality, not the work.
+    // If a node's cores do not exist, the work still runs, without locality.
     let absent = self::nodes(&[&cores[..1], &[1_022]]);
     assert_eq!(absent.stay(1, own_cores), cores);
 }

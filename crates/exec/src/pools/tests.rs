@@ -1,4 +1,4 @@
-//! Pools on this machine and on one that is only described.
+//! Tests pools on this machine and on a synthetic topology.
 
 use super::*;
 use rustix::process::getpriority_process;
@@ -127,7 +127,7 @@ fn a_task_that_panics_is_counted_and_its_thread_goes_on() {
     }
 }
 
-/// What the system says of the threads of this process: their names and cores.
+/// The names and cores of this process's threads, as the system reports them.
 #[cfg(feature = "numa")]
 fn threads_and_cores() -> Vec<(String, String)> {
     let of = |status: &str, key: &str| {
@@ -172,7 +172,7 @@ fn two_nodes() -> Arc<Pools> {
     Arc::new(Pools::new(&topology, &options).expect("threads"))
 }
 
-/// Has a thread of a node share units, and says who did what.
+/// Shares units from a thread of a node. Returns which thread ran each unit.
 #[cfg(feature = "numa")]
 fn share(
     pools: &Arc<Pools>,
@@ -211,7 +211,7 @@ fn a_node_without_work_takes_that_of_another() {
     let pools = two_nodes();
     let (sender, receiver) = mpsc::channel();
     let receiver = parking_lot::Mutex::new(receiver);
-    // The first unit ends when somebody else has done the second.
+    // The first unit ends when another thread has done the second.
     let done = share(&pools, &[Some(0), Some(0)], move |unit| match unit {
         0 => receiver.lock().recv().expect("the other thread takes the second"),
         _ => sender.send(()).expect("the first waits"),

@@ -1,23 +1,23 @@
-//! Moments as people write them: a date, or microseconds since 1970.
+//! Parses timestamps written as a date or as microseconds since 1970.
 
 use vicinal_filter::{DateOrder, TimestampError, parse_timestamp_in, print_timestamp};
 
-/// How a moment is written, for messages.
+/// The accepted timestamp formats, for messages.
 pub const WRITTEN: &str =
     "written 2026-01-31T12:00:00Z, or as microseconds since 1970, which have 15 to 18 digits";
 
-/// March 1973. A number nearer to 1970 is one of seconds or milliseconds, or a date like
-/// 20260131, far more often than a moment of these years.
+/// March 1973. A number closer to 1970 is far more likely to be seconds, milliseconds or a date
+/// like 20260131 than a real timestamp.
 const MICROS_MIN: u64 = 100_000_000_000_000;
 
-/// The microseconds that a number stands for; none if another unit was meant. Zero is the
-/// same in all of them, and nanoseconds would be years of five digits.
+/// Reads a number as microseconds; `None` if it seems to be in another unit. Zero is the same in
+/// every unit. Nanoseconds are recognized because they would give a five-digit year.
 pub fn from_number(number: i64) -> Option<i64> {
     let is_near = number != 0 && number.unsigned_abs() < MICROS_MIN;
     (!is_near && print_timestamp(number).is_some()).then_some(number)
 }
 
-/// The microseconds of a date as filters have it, with or without a time.
+/// Parses a date in filter syntax, with or without a time, into microseconds.
 pub fn from_text(text: &str) -> Option<i64> {
     parse(text, None).ok()
 }

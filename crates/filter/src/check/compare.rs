@@ -69,7 +69,7 @@ impl<'a> Checker<'a> {
         })
     }
 
-    /// A string that is compared with a timestamp, as one.
+    /// Converts a string constant to a timestamp if it is compared with one.
     pub(super) fn as_timestamp(
         &self,
         node: &Node,
@@ -113,7 +113,7 @@ impl<'a> Checker<'a> {
     }
 }
 
-/// Whether values of these types can be compared so.
+/// Whether `comparison` applies to values of these types.
 fn comparable(comparison: Comparison, left: Kind, right: Kind) -> bool {
     match (left, right) {
         (Kind::Int | Kind::Float, Kind::Int | Kind::Float)
@@ -129,7 +129,7 @@ fn comparable(comparison: Comparison, left: Kind, right: Kind) -> bool {
     }
 }
 
-/// How two constants stand that can be compared.
+/// The ordering of two comparable constants.
 fn order(a: &Value, b: &Value) -> Ordering {
     match (a, b) {
         (Value::Bool(a), Value::Bool(b)) => a.cmp(b),
@@ -141,8 +141,8 @@ fn order(a: &Value, b: &Value) -> Ordering {
     }
 }
 
-/// The test of a column that a comparison with a constant is; both have types that
-/// compare.
+/// Turns a comparison of a column with a constant into a column test. Their types must be
+/// comparable.
 fn column_test(comparison: Comparison, side: Side, scalar: ScalarType, value: Value) -> Test {
     match value {
         Value::Bool(value) => Test::In(Set::Bools(vec![value])),
@@ -172,7 +172,7 @@ fn is_float(scalar: ScalarType) -> bool {
     matches!(scalar, ScalarType::Float32 | ScalarType::Float64)
 }
 
-/// A float as the column stores it, so that what was inserted is found.
+/// Rounds a float as the column stores it, so that it matches the inserted value.
 pub(super) fn stored(scalar: ScalarType, value: f64) -> f64 {
     if scalar == ScalarType::Float32 { number::stored_f32(value) } else { value }
 }
@@ -188,7 +188,7 @@ fn text_test(comparison: Comparison, side: Side, text: String) -> Test {
     Test::TextRange { min, max }
 }
 
-/// Names a column for its test.
+/// The column and its type, if the operand is a plain column.
 pub(super) fn column_of(operand: &Operand) -> Option<(ColumnRef, ScalarType)> {
     match operand {
         Operand::Column(column, scalar) => Some((*column, *scalar)),

@@ -11,10 +11,10 @@ use crate::tree::{Node, NodeKind, Operator};
 use crate::value::Value;
 use vicinal_types::{ArrayItem, ScalarType, limits};
 
-/// A list of constants of which each has the type of a column or operand.
+/// A list of constants, checked against the type of a column or operand.
 struct Items {
     constants: Constants,
-    /// Whether one of them is no value that the column can have, as 0.5 of integers.
+    /// Whether one of them cannot occur in the column, such as 0.5 in an integer column.
     has_impossible: bool,
 }
 
@@ -217,7 +217,7 @@ impl Constants {
         self.bools.dedup();
         self.ints.sort_unstable();
         self.ints.dedup();
-        // Zeros of both signs are equal, and so are equal here.
+        // Normalize negative zero, since both zeros compare equal.
         self.floats.iter_mut().for_each(|float| *float += 0.0);
         self.floats.sort_unstable_by(f64::total_cmp);
         self.floats.dedup();
@@ -236,7 +236,7 @@ impl Constants {
         }
     }
 
-    /// Whether the number is among them, whichever type it has there.
+    /// Whether the number is among the constants, as an integer or as a float.
     pub(crate) fn has_float(&self, value: f64) -> bool {
         match number::exact_int(value) {
             Some(int) => self.has_int(int),
@@ -252,7 +252,7 @@ impl Constants {
         self.texts.binary_search_by(|text| text.as_str().cmp(value)).is_ok()
     }
 
-    /// Those of the column's own type.
+    /// The constants of the column's own type.
     fn set(self, scalar: ScalarType) -> Set {
         match scalar {
             ScalarType::Bool => Set::Bools(self.bools),
@@ -270,7 +270,7 @@ impl Constants {
 }
 
 impl Set {
-    /// The set of the same type without anything in it.
+    /// An empty set of the same type.
     fn emptied(self) -> Self {
         match self {
             Self::Bools(_) => Self::Bools(Vec::new()),
@@ -282,7 +282,7 @@ impl Set {
 }
 
 impl Test {
-    /// The test for being in a set: a range, if the set is integers without a gap.
+    /// A membership test. Consecutive integers become a range.
     fn one_of(set: Set) -> Self {
         if let Set::Ints(ints) = &set
             && let (Some(min), Some(max)) = (ints.first(), ints.last())

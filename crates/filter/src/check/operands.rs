@@ -246,7 +246,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// What a node is, for messages: its name, if it has one, and its type.
+    /// Describes a node for messages: its name, if any, and its type.
     pub(super) fn describe(&self, node: &Node, operand: &Operand) -> String {
         match (node.kind(), operand) {
             (NodeKind::Column(name), Operand::Column(_, scalar)) => {

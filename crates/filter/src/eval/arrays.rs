@@ -10,7 +10,7 @@ use arrow_buffer::BooleanBuffer;
 use memchr::memmem::Finder;
 use vicinal_types::ScalarType;
 
-/// The values of a column; what stands in place of nulls means nothing.
+/// The values of a column. Values at null positions are meaningless.
 #[derive(Clone)]
 pub(super) enum Values<'a> {
     Bools(&'a BooleanBuffer),
@@ -152,10 +152,10 @@ impl<'a> Texts<'a> {
         &self.bytes[self.offsets[row] as usize..self.offsets[row + 1] as usize]
     }
 
-    /// Sets the bits of a block's rows that contain a string, which is not empty.
+    /// Sets the bits of the block's rows that contain a given non-empty string.
     ///
-    /// One search runs over the bytes of all rows: to start one for each costs more than
-    /// it takes. What it finds across the end of a row is no match.
+    /// One search runs over the bytes of all rows, because starting one per row costs more than the
+    /// search itself. Matches that cross the end of a row are ignored.
     pub(super) fn containing(self, finder: &Finder<'_>, block: Block, out: &mut Bits) {
         *out = [0; _];
         let ends = &self.offsets[block.start + 1..=block.start + block.len];

@@ -3,18 +3,18 @@
 use arrow_buffer::NullBuffer;
 use arrow_buffer::bit_chunk_iterator::BitChunks;
 
-/// Rows of a block: their bits and a few columns' values stay in the first cache.
+/// Rows per block. Their bits and a few columns' values fit in the L1 cache.
 pub(super) const BLOCK_ROWS: usize = 4_096;
 
-/// A bit a row, lowest first; those past the end of a block are zero.
+/// One bit per row, lowest first. Bits past the end of a block are zero.
 pub(super) type Bits = [u64; BLOCK_ROWS / 64];
 
-/// Some rows that follow each other.
+/// A run of consecutive rows.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Block {
-    /// The first; a multiple of [`BLOCK_ROWS`].
+    /// The first row; a multiple of [`BLOCK_ROWS`].
     pub(super) start: usize,
-    /// How many; fewer than [`BLOCK_ROWS`] in the last block only.
+    /// The row count. Only the last block has fewer than [`BLOCK_ROWS`].
     pub(super) len: usize,
 }
 
@@ -40,7 +40,7 @@ pub(super) fn is_empty(bits: &Bits) -> bool {
     bits.iter().fold(0, |any, word| any | word) == 0
 }
 
-/// Whether so many rows are in it that all may as well be looked at.
+/// Whether enough bits are set that the whole block may as well be evaluated.
 pub(super) fn is_dense(bits: &Bits, block: Block) -> bool {
     bits.iter().map(|word| word.count_ones() as usize).sum::<usize>() > block.len / 8
 }
@@ -61,7 +61,7 @@ pub(super) fn keep_valid(bits: &mut Bits, nulls: Option<&NullBuffer>, block: Blo
     }
 }
 
-/// Keeps of `bits` what was found, or what was not.
+/// Intersects `bits` with `found`, or with its complement if `is_negated`.
 pub(super) fn resolve(bits: &mut Bits, found: &Bits, is_negated: bool) {
     let flip = if is_negated { u64::MAX } else { 0 };
     bits.iter_mut().zip(found).for_each(|(word, found)| *word &= found ^ flip);
@@ -82,9 +82,8 @@ pub(super) fn each(mask: &Bits, out: &mut Bits, mut passes: impl FnMut(usize) ->
 
 /// Sets a bit for each value that passes.
 ///
-/// Plainly: `out[i / 64] |= passes(values[i]) << (i % 64)`. Tricks: (1) no branch, (2)
-/// eight values at a time into a byte of their own, so that no chain of 64 shifts and
-/// ors holds the next value up.
+/// Equivalent to `out[i / 64] |= passes(values[i]) << (i % 64)`. It has no branches, and packs each
+/// eight values into a separate byte to avoid a dependency chain of 64 shifts and ors.
 #[inline]
 pub(super) fn pack<T: Copy>(values: &[T], out: &mut Bits, passes: impl Fn(T) -> bool) {
     let (chunks, tail) = values.as_chunks::<64>();

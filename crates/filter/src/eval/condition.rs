@@ -1,4 +1,4 @@
-//! Conditions of several columns, of what is computed, and of JSON.
+//! Conditions on several columns, on computed values and on JSON.
 
 use super::arrays::{Texts, Values};
 use super::bits::{self, Bits, Block, each, pack_pairs};
@@ -33,7 +33,7 @@ pub(super) enum ConditionTask<'a> {
 pub(super) enum Source<'a> {
     Constant(&'a Value),
     Unknown,
-    /// What every row has, where other parts of the condition differ by row.
+    /// A value that is the same in every row, while other parts of the condition vary.
     Repeated(Cell<'a>),
     Column(Values<'a>, Option<&'a NullBuffer>),
     Arithmetic(Arithmetic, Kind, Box<[Source<'a>; 2]>),
@@ -249,7 +249,7 @@ impl<'a> Source<'a> {
         }
     }
 
-    /// Appends a block's integers; takes rows without one out of `valid`.
+    /// Appends a block's integers, and clears `valid` for rows without a value.
     fn ints(&self, block: Block, out: &mut Vec<i64>, valid: &mut Bits) {
         match self {
             Self::Constant(value) => {
@@ -289,7 +289,7 @@ impl<'a> Source<'a> {
         }
     }
 
-    /// Appends a block's floats; takes rows without one out of `valid`.
+    /// Appends a block's floats, and clears `valid` for rows without a value.
     fn floats(&self, block: Block, out: &mut Vec<f64>, valid: &mut Bits) {
         match self {
             Self::Constant(Value::Float(value)) | Self::Repeated(Cell::Float(value)) => {
@@ -324,7 +324,7 @@ impl<'a> Source<'a> {
     }
 }
 
-/// Takes a result over, or the row out of `valid` if there is none.
+/// Stores a result, or clears the row's bit in `valid` if there is none.
 #[inline]
 fn set<T: Default>(value: &mut T, result: Option<T>, row: usize, valid: &mut Bits) {
     valid[row / 64] &= !(u64::from(result.is_none()) << (row % 64));
@@ -344,7 +344,7 @@ impl Cell<'_> {
         }
     }
 
-    /// The number as arithmetic on floats takes it.
+    /// The number converted for float arithmetic.
     fn float(&self) -> Option<f64> {
         if let Self::Float(value) = self {
             return Some(*value);
@@ -364,7 +364,7 @@ impl Cell<'_> {
         i64::try_from(count).ok()
     }
 
-    /// How it stands to another; unknown for values of different types.
+    /// Compares two values. The result is unknown if their types differ.
     fn order(&self, other: &Self) -> Option<Ordering> {
         match (self, other) {
             (Self::Bool(a), Self::Bool(b)) => Some(a.cmp(b)),
@@ -377,8 +377,8 @@ impl Cell<'_> {
         }
     }
 
-    /// Whether it equals one of the constants: like an `or` of comparisons, unknown if
-    /// none is equal and one is of another type.
+    /// Whether it equals one of the constants. As with an `or` of comparisons, the result is
+    /// unknown if none is equal and one has a different type.
     fn is_in(&self, constants: &Constants) -> Option<bool> {
         let has_numbers = !constants.ints.is_empty() || !constants.floats.is_empty();
         let (has_texts, has_bools) = (!constants.texts.is_empty(), !constants.bools.is_empty());

@@ -20,7 +20,7 @@ pub(super) enum LeafTask<'a> {
     Ints(Ints<'a>, IntSet),
     Floats(Floats<'a>, IntSet),
     Texts(Texts<'a>, TextSet<'a>),
-    /// A test of strings other than for a set.
+    /// A string test other than set membership.
     Text(Texts<'a>, &'a Test),
     Any(Lists<'a>, ValueSet<'a>),
     All(Lists<'a>, &'a Set),
@@ -74,8 +74,7 @@ impl<'a> LeafTask<'a> {
         Ok(task)
     }
 
-    /// Sets `out` to where the test is true: at the rows of `mask` at least, which have
-    /// values.
+    /// Sets `out` to the test's results, at least for the rows of `mask`. Those rows are not null.
     pub(super) fn run(&self, block: Block, mask: &Bits, out: &mut Bits) {
         if bits::is_empty(mask) {
             return;
@@ -122,8 +121,8 @@ impl<'a> LeafTask<'a> {
     }
 }
 
-/// Plainly: `min <= value && value <= max`. Trick: for 64 bits as one comparison of the
-/// distance from `min`, which wraps around for values below it.
+/// Equivalent to `min <= value && value <= max`. For 64 bits it makes one comparison of the
+/// distance from `min`, which wraps around for smaller values.
 fn int_range(values: Ints<'_>, min: i64, max: i64, block: Block, out: &mut Bits) {
     match values {
         Ints::I8(values) => {
@@ -148,7 +147,7 @@ fn int_range(values: Ints<'_>, min: i64, max: i64, block: Block, out: &mut Bits)
     }
 }
 
-/// The value, or the end of the type's range that is nearer to it.
+/// Clamps the value to the type's range.
 fn narrow<T: TryFrom<i64>>(value: i64, min: T, max: T) -> T {
     T::try_from(value).unwrap_or(if value < 0 { min } else { max })
 }
@@ -216,7 +215,7 @@ fn item_test<'t>(items: &'t Values<'_>, set: &'t ValueSet<'_>) -> impl Fn(usize)
     }
 }
 
-/// Where in an ascending set the item at a place stands.
+/// Returns a function that finds an item's position in an ascending set.
 fn item_place<'t>(items: &'t Values<'_>, set: &'t Set) -> impl Fn(usize) -> Option<usize> + 't {
     move |at| match (items, set) {
         (Values::Bools(items), Set::Bools(set)) => set.binary_search(&items.value(at)).ok(),

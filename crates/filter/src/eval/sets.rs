@@ -1,16 +1,16 @@
-//! Sets of constants, asked once a row.
+//! Sets of constants, queried once per row.
 
 use crate::plan::Set;
 use hashbrown::HashTable;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// Members that are compared one by one: up to here that is faster than a hash.
+/// Up to this many members are compared one by one, which is faster than hashing.
 const FEW: usize = 4;
 
-/// Integers between the least and the greatest for which a bit each is kept.
+/// The widest range of integers that is stored as a bitmap.
 const DENSE_MAX: u64 = 1 << 16;
 
-/// A set of integers; floats are in one as their bits.
+/// A set of integers. Floats are stored by their bits.
 pub(super) enum IntSet {
     Few(Vec<i64>),
     /// A bit for each integer from `min` on.
@@ -67,7 +67,7 @@ impl IntSet {
     }
 }
 
-/// The word that a bit is in; there are few.
+/// The index of the word that holds a bit. It is always small.
 fn place(bit: u64) -> usize {
     (bit / 64) as usize
 }
@@ -77,7 +77,7 @@ fn hash(value: i64) -> u64 {
     spread ^ (spread >> 32)
 }
 
-/// A float as an integer that is equal if the float is; zeros of both signs are.
+/// Maps a float to an integer such that equal floats, including both zeros, give equal integers.
 #[inline]
 pub(super) fn float_bits(value: f64) -> i64 {
     (value + 0.0).to_bits().cast_signed()

@@ -1,4 +1,4 @@
-//! What is said about filters that are wrong: the sentence, and where the carets are.
+//! The messages and caret positions for invalid filters.
 
 use crate::table::schema;
 use vicinal_filter::{Expression, Filter, Parameters, Value};

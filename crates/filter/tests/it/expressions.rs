@@ -72,7 +72,7 @@ fn constant(value: BoxedStrategy<Value>) -> BoxedStrategy<Node> {
     value.prop_map(Node::value).boxed()
 }
 
-/// Something that is a number.
+/// A numeric expression.
 fn numeric() -> BoxedStrategy<Node> {
     let ints = column(&["int8", "int16", "int32", "int64"]);
     let floats = column(&["float32", "float64"]);

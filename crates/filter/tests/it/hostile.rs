@@ -1,4 +1,4 @@
-//! Texts that nobody means well with.
+//! Hostile filter texts.
 
 use crate::table::{Table, schema};
 use proptest::prelude::*;

@@ -1,4 +1,4 @@
-//! The tests that an index may answer: what they are, and that an answer counts.
+//! Checks which tests an index may answer, and that its answers are used.
 
 use crate::table::{Cell, Table, schema};
 use std::ops::Bound;

@@ -1,11 +1,11 @@
-//! The meaning of a filter, one row at a time and as simple as can be.
+//! A reference evaluator that works one row at a time, as simply as possible.
 
 use crate::table::Cell;
 use std::cmp::Ordering;
 use vicinal_filter::{Node, NodeKind, Operator, Parameters, Value};
 use vicinal_types::{ScalarType, Schema};
 
-/// A row to be asked.
+/// Evaluates filters on one row.
 pub(crate) struct Oracle<'a> {
     pub(crate) schema: &'a Schema,
     pub(crate) parameters: &'a Parameters,
@@ -36,7 +36,7 @@ impl Oracle<'_> {
                 all(vec![above, below])
             }
             Operator::IsNull => {
-                // A document that is `null` is a value of its column.
+                // The JSON document `null` is a value, so the column is not null.
                 let is_column = matches!(at(0).kind(), NodeKind::Column(_));
                 let value = self.value(at(0));
                 let is_json_null = value == Cell::Json(serde_json::Value::Null);
@@ -102,14 +102,14 @@ impl Oracle<'_> {
             },
             Operator::JsonGet => match (at(0), at(1)) {
                 (Cell::Json(document), Cell::Text(path)) => {
-                    // Of RFC 6901: the paths here are names and numbers only.
+                    // Convert to an RFC 6901 pointer. These paths have only names and numbers.
                     let pointer = path[1..].replace('[', "/").replace(']', "").replace('.', "/");
                     document.pointer(&pointer).map_or(Cell::Null, |found| Cell::Json(found.clone()))
                 }
                 _ => Cell::Null,
             },
             Operator::DateTrunc => match at(1) {
-                // The units asked for here have one length.
+                // The units tested here have a fixed length.
                 Cell::Time(micros) => {
                     let unit = match at(0) {
                         Cell::Text(unit) if unit == "hour" => 3_600_000_000,
@@ -130,7 +130,7 @@ impl Oracle<'_> {
         }
     }
 
-    /// How two values stand, the types of their nodes considered.
+    /// Compares two values, taking their nodes' types into account.
     fn order(&self, left: &Node, right: &Node) -> Option<Ordering> {
         let a = self.stored(left, self.value(right), is_constant(right));
         let b = self.stored(right, self.value(left), is_constant(left));
@@ -186,13 +186,13 @@ impl Oracle<'_> {
     }
 }
 
-/// Whether all hold: false if one does not, else unknown if one is.
+/// Three-valued `and`: false if any is false, otherwise unknown if any is unknown.
 fn all(conditions: Vec<Option<bool>>) -> Option<bool> {
     any(conditions.into_iter().map(|condition| condition.map(|holds| !holds)).collect())
         .map(|fails| !fails)
 }
 
-/// Whether any holds: true if one does, else unknown if one is.
+/// Three-valued `or`: true if any is true, otherwise unknown if any is unknown.
 fn any(conditions: Vec<Option<bool>>) -> Option<bool> {
     if conditions.contains(&Some(true)) {
         return Some(true);
@@ -240,7 +240,7 @@ fn text_of(cell: Cell) -> Option<String> {
     if let Cell::Text(text) = cell { Some(text) } else { None }
 }
 
-/// A JSON scalar as the value that it is.
+/// Converts a JSON scalar to a plain value.
 fn plain(cell: &Cell) -> Cell {
     match cell {
         Cell::Json(serde_json::Value::Null) => Cell::Null,
@@ -315,7 +315,7 @@ fn arithmetic(operator: Operator, a: Cell, b: Cell) -> Cell {
     }
 }
 
-/// `like` by trying everything.
+/// A brute-force `like`.
 fn like(text: &[char], pattern: &[char], escape: char) -> bool {
     let Some((first, rest)) = pattern.split_first() else { return text.is_empty() };
     if *first == escape {

@@ -1,9 +1,8 @@
-//! What the crate `regex` and its tables of Unicode decide.
+//! Pins the behaviour of the crate `regex` and its Unicode tables.
 //!
-//! Deletes and updates by a filter stand in the log as its text, and are applied again after a
-//! crash, perhaps by a later version: these must find the same rows. Where an upgrade of a crate
-//! fails this table, the changelog has to name the patterns that find others now, and the log's
-//! number of the grammar has to rise.
+//! The log stores deletes and updates by filter as the filter's text. After a crash they are
+//! replayed, perhaps by a later version, and must select the same rows. If a crate upgrade fails
+//! this table, list the affected patterns in the changelog and raise the log's grammar number.
 
 use crate::table::schema;
 use arrow_array::StringArray;
@@ -11,7 +10,7 @@ use std::sync::Arc;
 use vicinal_filter::{ColumnRef, Columns, Expression, Filter, Parameters};
 use vicinal_types::IdType;
 
-/// Patterns, texts in which each finds something, and texts in which it does not.
+/// Patterns, each with texts that match and texts that do not.
 const TABLE: [(&str, &[&str], &[&str]); 22] = [
     (r"^\d+$", &["0", "٣", "߉", "𞥐"], &["", "½", "²", "Ⅷ", "x"]),
     (r"^\w+$", &["aZ_9", "Ärger", "日本", "e\u{301}", "ⓐ", "\u{200d}"], &["a b", "-", "€", "🦀"]),

@@ -1,4 +1,4 @@
-//! What holds for all filters and rows.
+//! Properties that hold for all filters and rows.
 
 use crate::expressions::condition;
 use crate::index::answer;
@@ -20,7 +20,7 @@ fn rows(filter: &Filter, table: &Table, offset: usize, within: Option<&Bitmap>) 
     filter.evaluate(&columns, within, &mut |_| None).expect("the columns are there")
 }
 
-/// The rows for which the oracle says that it is true.
+/// The rows that pass according to the oracle.
 fn expected(node: &Node, table: &Table) -> Bitmap {
     let mut set = Bitmap::new(table.row_count);
     for row in 0..table.row_count {

@@ -1,4 +1,4 @@
-//! What passes, for the cases that people expect something of.
+//! Checks which rows pass in cases where users expect a particular result.
 
 use crate::table::schema;
 use arrow_array::{ArrayRef, Float32Array, Float64Array, Int64Array, StringArray};

@@ -105,8 +105,8 @@ impl Table {
         Self { schema: schema(id_type), columns, row_count }
     }
 
-    /// The same rows with the first one's value in every row of the columns that `part`
-    /// has a bit for; and these columns, for [`repeated`](Self::repeated).
+    /// Repeats the first row's value throughout the columns selected by the bits of `part`. Also
+    /// returns those columns, for [`repeated`](Self::repeated).
     pub(crate) fn repeating(mut self, part: u64) -> (Self, Vec<ColumnId>) {
         let is_in = |id: ColumnId| part >> id.0 & 1 == 1;
         let columns = self.schema.scalars().filter(|(column, ..)| is_in(column.id));
@@ -125,7 +125,7 @@ impl Table {
         self.repeated(offset, &[])
     }
 
-    /// The same, with one value alone of the columns listed.
+    /// Like `arrays`, but each listed column is a single repeated value.
     pub(crate) fn repeated(&self, offset: usize, listed: &[ColumnId]) -> Columns {
         let mut arrays = Columns::new(self.row_count);
         let id_type = match self.schema.id_type() {
@@ -219,7 +219,7 @@ fn whole(scalar: ScalarType, cells: &[Cell], offset: usize) -> ArrayRef {
     }
 }
 
-/// The text that a document came from, with names that come twice.
+/// A document's original text, including duplicate keys.
 fn spelled(document: &serde_json::Value) -> &'static str {
     let parsed = |text: &str| serde_json::from_str::<serde_json::Value>(text).ok();
     let is_it = |text: &&&str| parsed(text).as_ref() == Some(document);
@@ -229,7 +229,7 @@ fn spelled(document: &serde_json::Value) -> &'static str {
 macro_rules! listed {
     ($builder:expr, $item:expr, $cells:expr, $offset:expr, $pattern:pat => $value:expr) => {{
         let mut builder = ListBuilder::new($builder).with_field($item.field());
-        // What is cut off has items, so that the first offset is not 0.
+        // Give the sliced-off rows items, so that the first offset is not 0.
         for cell in std::iter::repeat_n(&$cells[0], $offset).chain($cells) {
             if let Cell::Array(items) = cell {
                 for item in items {

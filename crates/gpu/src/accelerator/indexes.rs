@@ -1,4 +1,4 @@
-//! What devices do for indexes: training, and searching their lists.
+//! Index work on devices: training, and searching lists.
 
 use super::Devices;
 use crate::device::Device;
@@ -12,7 +12,7 @@ use vicinal_index::{
 use vicinal_types::Cancel;
 
 impl<D: Device> IndexWork for Devices<D> {
-    /// On the device with most room; searches go on between the rounds' halves.
+    /// Runs on the device with the most room. Searches continue between the halves of each round.
     fn train(&self, clustering: &Clustering, cancel: &Cancel) -> Result<Vec<f32>, DeviceWorkError> {
         let slot = self.slots_by_room().into_iter().next().ok_or(AcceleratorError::NotResident)?;
         let bytes = kmeans::taken(slot.device.facts(), clustering).bytes;
@@ -32,7 +32,7 @@ impl<D: Device> IndexWork for Devices<D> {
         }
         let (kind, lists) = (resident.kind, ivf.lists());
         let taken = taken(slot.device.facts(), kind, &lists)?;
-        // Those of another index make room, when nobody searches them any more.
+        // Drop the lists of any other index. Their memory is freed once no search uses them.
         let other = resident.lists.lock().take();
         drop(other);
         slot.promise_free(taken.bytes)?;
@@ -53,7 +53,7 @@ impl<D: Device> IndexWork for Devices<D> {
         }
     }
 
-    /// Nearest first as far as the device knows.
+    /// Results are nearest first by the device's keys.
     fn search_lists(
         &self,
         rows: &Vectors,

@@ -4,10 +4,10 @@ use crate::device::KernelTime;
 use cudarc::driver::{DriverError, result, sys};
 use std::time::Duration;
 
-/// The driver whose call for the time between two events cudarc knows: CUDA 12.8.
+/// The oldest driver with the elapsed-time call that cudarc uses: CUDA 12.8.
 const DRIVER_MIN: i32 = 12_080;
 
-/// Launches between two events each.
+/// Launches, each with a start and an end event.
 #[derive(Default)]
 pub(super) struct Profile {
     launches: Vec<(&'static str, Event, Event)>,
@@ -15,11 +15,11 @@ pub(super) struct Profile {
 
 struct Event(sys::CUevent);
 
-// SAFETY: the handle is a number of the driver, which any thread may use.
+// SAFETY: the driver's handle may be used from any thread.
 unsafe impl Send for Event {}
 
 impl Event {
-    /// An event that happens when the stream has come to here.
+    /// Records an event that fires when the stream reaches this point.
     fn record(stream: sys::CUstream) -> Result<Self, DriverError> {
         let event = Self(result::event::create(sys::CUevent_flags::CU_EVENT_DEFAULT)?);
         // SAFETY: the event was made above; the stream is one of the device's.
@@ -38,7 +38,7 @@ impl Drop for Event {
 }
 
 impl Profile {
-    /// A profile, if this driver can tell times.
+    /// A profile, if this driver supports timing.
     pub(super) fn new() -> Option<Self> {
         let mut version = 0;
         // SAFETY: the driver is there, and `version` is written before this returns.
@@ -46,7 +46,7 @@ impl Profile {
         (asked.result().is_ok() && version >= DRIVER_MIN).then(Self::default)
     }
 
-    /// Launches by `launch`, between two events.
+    /// Calls `launch` between two events.
     pub(super) fn launch(
         &mut self,
         kernel: &'static str,
@@ -59,10 +59,10 @@ impl Profile {
         Ok(())
     }
 
-    /// What each launch took; all of them have ended.
+    /// The duration of each launch. All launches must have finished.
     pub(super) fn times(self) -> Result<Vec<KernelTime>, DriverError> {
         let time = |(kernel, start, end): (&'static str, Event, Event)| {
-            // SAFETY: both events were recorded on one stream and are there until now.
+            // SAFETY: both events were recorded on one stream and still exist.
             let millis = unsafe { result::event::elapsed(start.0, end.0)? };
             let took = Duration::from_secs_f64(f64::from(millis.max(0.0)) / 1e3);
             Ok(KernelTime { kernel, took })

@@ -11,7 +11,7 @@ use zerocopy::{Immutable, IntoBytes};
 /// The lists of an index on a device.
 pub(crate) struct Lists<D: Device> {
     pub(crate) centroids: Resident<D>,
-    /// Where those of each list begin among the members or blocks, and the end.
+    /// The start offset of each list among the members or blocks, followed by the end offset.
     pub(crate) starts: Buffer<D>,
     pub(crate) source: Source<D>,
 }
@@ -41,7 +41,7 @@ fn put<D: Device, T: IntoBytes + Immutable>(
     Ok(buffer)
 }
 
-/// Where each of so many begins, and the end.
+/// Turns counts into start offsets, followed by the end offset.
 fn starts(counts: impl Iterator<Item = u32>) -> Vec<u32> {
     let ends = counts.scan(0, |end, count| {
         *end += count;
@@ -50,7 +50,7 @@ fn starts(counts: impl Iterator<Item = u32>) -> Vec<u32> {
     std::iter::once(0).chain(ends).collect()
 }
 
-/// What the lists of an index take of a device beside rows of a kind.
+/// The device memory that an index's lists need in addition to rows of this kind.
 pub(crate) fn taken(
     facts: &DeviceFacts,
     kind: Kind,
@@ -65,8 +65,8 @@ pub(crate) fn taken(
     Ok(Taken::by(facts, centroids.into_iter().chain(words.into_iter().map(|of| 4 * of as u64))))
 }
 
-/// The codes of lists, if searching them finds enough. Those of less than a bit a dimension say
-/// too little for the rows that are kept.
+/// The lists' codes, if they are precise enough to search. Codes below one bit per dimension are
+/// too coarse for the number of rows kept.
 fn usable_codes<'a, 'b>(
     facts: &DeviceFacts,
     kind: Kind,
@@ -85,7 +85,7 @@ fn centroid_kind(lists: &IvfLists<'_>) -> Result<Kind, AcceleratorError> {
 }
 
 impl<D: Device> Lists<D> {
-    /// Copies lists to the device that has their rows, of a kind.
+    /// Copies lists to the device that holds their rows, which are of `kind`.
     pub(crate) fn load(
         device: &Arc<D>,
         kind: Kind,
@@ -111,7 +111,7 @@ impl<D: Device> Lists<D> {
         Ok(Self { centroids, starts, source })
     }
 
-    /// Whether they are those of this index.
+    /// Whether the lists belong to this index.
     pub(crate) fn are_of(&self, ivf: &Ivf) -> bool {
         are_same_rows(&self.centroids.vectors, ivf.centroids())
     }

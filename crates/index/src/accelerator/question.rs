@@ -7,21 +7,21 @@ use crate::near_rows::NearRows;
 use crate::{Clustering, IndexError, Ivf, Vectors};
 use vicinal_types::{Cancel, ElementType, IndexParams};
 
-/// Rows that are searched for at once. Users' searches wait for no more than that.
+/// Rows used as queries in one batch. Users' searches wait for one batch at most.
 const BATCH_ROWS: usize = 1_024;
 
-/// What a device should be asked before a build.
+/// Work to request from a device before a build.
 #[derive(Clone, Debug)]
 pub enum Question {
     /// The centroids of lists.
     Centroids(Clustering),
-    /// The nearest rows of every row, among which a graph links.
+    /// The nearest rows of every row, from which a graph picks its links.
     Near(Vectors),
 }
 
 impl Question {
-    /// What to ask for an index over rows; nothing where no answer would help its build.
-    /// Samples are taken on all threads of the pool.
+    /// The question to ask for an index over these rows, or `None` if no answer would help the
+    /// build. Sampling uses all threads of the pool.
     ///
     /// # Errors
     /// [`IndexError`] for a parameter out of its bounds.
@@ -47,10 +47,10 @@ impl Question {
         })
     }
 
-    /// Has a device answer that has room for what it needs; nothing gives way for it.
+    /// Asks a device that has enough free memory. Nothing is evicted.
     ///
     /// # Errors
-    /// [`DeviceWorkError`] if none has room, it fails or is cancelled.
+    /// [`DeviceWorkError`] if no device has room, the device fails, or the work is cancelled.
     pub fn ask(
         &self,
         accelerator: &dyn Accelerator,
@@ -76,7 +76,7 @@ impl Question {
     }
 }
 
-/// Whether a device that works has so much room.
+/// Checks that a working device has `wanted_bytes` free.
 fn check_room(accelerator: &dyn Accelerator, wanted_bytes: u64) -> Result<(), AcceleratorError> {
     let devices = accelerator.devices().into_iter().filter(|device| !device.is_lost);
     let free = devices.map(|device| device.budget_bytes.saturating_sub(device.used_bytes));
@@ -88,7 +88,7 @@ fn check_room(accelerator: &dyn Accelerator, wanted_bytes: u64) -> Result<(), Ac
 }
 
 impl NearRows {
-    /// Searches resident rows for the `count` nearest of each, and itself.
+    /// Finds the `count` nearest rows of each resident row, plus the row itself.
     ///
     /// # Errors
     /// [`DeviceWorkError`] if the rows are not resident, the device fails or it is cancelled.

@@ -1,4 +1,4 @@
-//! An accelerator that computes on the CPU and fails by its seed.
+//! An accelerator that computes on the CPU and injects faults from a seed.
 
 use super::{
     Accelerator, AcceleratorError, Batch, Candidates, DeviceState, DeviceWorkError, IndexWork,
@@ -9,18 +9,18 @@ use crate::{Clustering, Ivf, Scratch, Search, TopK, Vectors, Work, scan};
 use parking_lot::Mutex;
 use vicinal_types::{Cancel, ElementType, VectorType};
 
-/// What goes wrong, and how often.
+/// The faults to inject, and how often.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Faults {
-    /// What is drawn from.
+    /// The random seed.
     pub seed: u64,
-    /// Of a thousand searches and loads, how many fail.
+    /// Failures per thousand searches and loads.
     pub failures: u64,
-    /// Of a thousand searches, after how many the device is gone, with the answer.
+    /// Searches per thousand that lose the device and their answer.
     pub losses: u64,
-    /// Of a thousand queries, how many come with a bound that proves nothing.
+    /// Queries per thousand that get a bound that proves nothing.
     pub unproven: u64,
-    /// Rows named for each query beyond those asked for.
+    /// Extra candidate rows returned per query.
     pub margin: usize,
 }
 
@@ -34,7 +34,7 @@ pub struct SimulatedAccelerator {
 
 #[derive(Debug, Default)]
 struct State {
-    /// Used longest ago first.
+    /// Least recently used first.
     resident: Vec<Held>,
     draws: u64,
     is_lost: bool,
@@ -43,13 +43,13 @@ struct State {
 #[derive(Debug)]
 struct Held {
     rows: Vectors,
-    /// The centroids of the index whose lists are there.
+    /// The centroids of the index whose lists are loaded.
     lists: Option<Vectors>,
 }
 
 const NAME: &str = "simulated";
 
-/// Neighbours that may be asked for.
+/// Maximum number of neighbours per query.
 const K_MAX: usize = 1_024;
 
 fn bytes_of(rows: &Vectors) -> u64 {
@@ -57,7 +57,7 @@ fn bytes_of(rows: &Vectors) -> u64 {
 }
 
 impl State {
-    /// Whether something of which so many in a thousand happen, happens now.
+    /// Draws an event that happens `of_thousand` times in a thousand.
     fn happens(&mut self, seed: u64, of_thousand: u64) -> bool {
         self.draws += 1;
         mix(seed.wrapping_add(self.draws)) % 1_000 < of_thousand
@@ -73,7 +73,7 @@ impl State {
 }
 
 impl SimulatedAccelerator {
-    /// A device with room for so many bytes of rows.
+    /// A device with room for `budget_bytes` of rows.
     pub fn new(budget_bytes: u64, faults: Faults) -> Self {
         Self { budget_bytes, faults, state: Mutex::default() }
     }

@@ -1,4 +1,4 @@
-//! Distances change how long a search takes, nothing else.
+//! Prefetch distances change only how long a search takes.
 
 use super::*;
 use crate::{IndexParams, Progress};

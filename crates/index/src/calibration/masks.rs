@@ -1,4 +1,4 @@
-//! Rows that count while recall is measured, as if a filter had said so.
+//! Masks that simulate filters while recall is measured.
 
 use super::Calibration;
 use crate::Vectors;
@@ -6,14 +6,13 @@ use crate::random::mix;
 use rayon::prelude::*;
 use vicinal_types::{Among, Bitmap, Cancel, Stopped};
 
-/// Clumps that the rows are in: as many as the values of a column that goes with what
-/// vectors are about.
+/// Number of clumps of rows. They imitate the values of a column that correlates with the vectors.
 const CLUMPS: u8 = 64;
 
-/// Rows whose clump is found between two looks at the clock.
+/// Rows assigned to clumps between two deadline checks.
 const ROWS_PER_CHECK: usize = 16_384;
 
-/// The rows of each wish that count, none of them a query; nothing for all.
+/// The mask for each of `wishes`, without the query rows. `None` stands for all rows.
 pub(super) fn masks(
     vectors: &Vectors,
     wishes: &[Calibration],
@@ -47,7 +46,7 @@ fn strewn(rows: u32, percent: u8, seed: u64) -> Bitmap {
     mask
 }
 
-/// Clumps, and of the last one the first rows, until there are enough rows.
+/// Selects whole clumps until there are enough rows. The last clump may be cut short.
 fn whole_clumps(clumps: &[u8], percent: u8) -> Bitmap {
     let mut mask = Bitmap::new(clumps.len());
     let mut left = clumps.len() * usize::from(percent) / 100;
@@ -64,7 +63,7 @@ fn whole_clumps(clumps: &[u8], percent: u8) -> Bitmap {
     mask
 }
 
-/// The clump of each row: the nearest of some rows.
+/// Assigns each row to the clump of the nearest of some randomly chosen rows.
 fn clumps(vectors: &Vectors, seed: u64, cancel: &Cancel) -> Result<Vec<u8>, Stopped> {
     let comparer = vectors.comparer();
     let heart = |clump: u8| {

@@ -46,7 +46,7 @@ fn a_mirrored_vector_is_as_far_away_on_the_other_side() {
     let vector = |dim, element, metric| VectorType::new(dim, element, metric).expect("a type");
     check(vector(2, ElementType::I8, Metric::L2), &[10, 0, 12, 255], &[8, 1]);
     check(vector(1, ElementType::U8, Metric::L2), &[250, 10], &[255]);
-    // Six bits differ, six others do then.
+    // Six bits differ, so the mirrored vector differs in six other bits.
     check(vector(16, ElementType::Binary, Metric::Hamming), &[0, 0, 0x3f, 0], &[0, 0x3f]);
     let f16 = vector(1, ElementType::F16, Metric::L2);
     check(f16, &[0x00, 0x3c, 0x00, 0x40], &[0x00, 0x00]);

@@ -1,7 +1,6 @@
 //! Rows in blocks of 32: their codes, then a column for each fact about them.
 //!
-//! A block is what one look at memory brings in: `code_bytes` of codes, then
-//! 32 words each of
+//! A block is the unit read from memory: `code_bytes` of codes, then 32 words each of
 //!
 //! | column | word                                                          |
 //! |-------:|---------------------------------------------------------------|
@@ -27,16 +26,16 @@ const BIAS: usize = 1;
 const ERROR: usize = 2;
 const SCALE: usize = 3;
 
-/// Where things stand in a block.
+/// The layout of a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Layout {
     /// Bytes of the codes of a block; whole words.
     pub(crate) code_bytes: usize,
-    /// Columns behind the codes: 1, 3 or 4.
+    /// Columns after the codes: 1, 3 or 4.
     pub(crate) columns: usize,
 }
 
-/// Blocks one behind the other.
+/// Contiguous blocks.
 #[derive(Clone, Debug)]
 pub(crate) struct Blocks {
     words: Words,
@@ -56,8 +55,8 @@ pub(crate) struct BlockMut<'a> {
     columns: &'a mut [[u32; LANES]],
 }
 
-/// What the codes of a row leave out: its key is about
-/// `list's term + bias + scale · sum`, and how far off that is goes with `error`.
+/// Correction factors for a row's code. Its key is about `list's term + bias + scale · sum`, and
+/// the uncertainty scales with `error`.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct Factors {
     pub(crate) bias: f32,
@@ -72,7 +71,7 @@ impl Layout {
     }
 }
 
-/// Blocks that so many rows take.
+/// The number of blocks needed for `rows` rows.
 pub(crate) fn block_count(rows: usize) -> usize {
     rows.div_ceil(LANES)
 }
@@ -83,7 +82,7 @@ impl Blocks {
         words.get().len().is_multiple_of(layout.words()).then_some(Self { words, layout })
     }
 
-    /// How many there are.
+    /// The number of blocks.
     pub(crate) fn len(&self) -> usize {
         self.words.get().len() / self.layout.words()
     }
@@ -92,7 +91,7 @@ impl Blocks {
         &self.words
     }
 
-    /// Words of each.
+    /// Words per block.
     pub(crate) fn block_words(&self) -> usize {
         self.layout.words()
     }
@@ -173,7 +172,7 @@ impl<'a> BlockMut<'a> {
         self.columns[ROW][lane] = row;
     }
 
-    /// Writes what the layout has room for.
+    /// Writes the factors that the layout has columns for.
     pub(crate) fn set_factors(&mut self, lane: usize, factors: Factors) {
         let all = [(BIAS, factors.bias), (SCALE, factors.scale), (ERROR, factors.error)];
         for (column, value) in all {
@@ -191,13 +190,13 @@ impl<'a> BlockMut<'a> {
         }
     }
 
-    /// Writes the bytes of a lane one behind the other.
+    /// Writes the bytes of a lane contiguously.
     pub(crate) fn set_bytes(&mut self, lane: usize, bytes: &[u8]) {
         self.codes[lane * bytes.len()..][..bytes.len()].copy_from_slice(bytes);
     }
 }
 
-/// Every row is in one of the blocks, of which each list begins one.
+/// Checks that every row is in one of the blocks. Each list starts a new block.
 pub(crate) fn check_rows(
     blocks: &Blocks,
     lists: impl Iterator<Item = u32>,

@@ -3,11 +3,10 @@
 //! Plainly: for every row estimate the least key that it can have; if that is
 //! below the k-th best key so far, compare the row itself.
 //!
-//! Tricks: (1) what depends on the query only is in tables made once, what
-//! depends on the list is one number, what depends on the row stands behind its
-//! codes; (2) 32 rows at a time; (3) rows to be compared are collected, sorted by
-//! their bound and asked for before they are read: the best ones come first and
-//! let the others be forgotten.
+//! Tricks: (1) Query terms go into tables made once, the list's term is one number, and row terms
+//! are stored after the codes. (2) 32 rows are handled at a time. (3) Rows to compare are
+//! collected, sorted by their bound and prefetched. The best come first, so the others can be
+//! skipped.
 
 use super::blocks::{Block, Blocks, LANES, Layout};
 use super::product::Product;
@@ -24,8 +23,8 @@ use vicinal_types::{Bitmap, Metric};
 /// better order, fewer move the bound earlier. Measured.
 const CANDIDATES: usize = 128;
 
-/// How many blocks ahead of their turn codes are asked for, and how many of the next
-/// list: the hardware's own stream prefetcher stops where pages end. Measured.
+/// How many blocks are prefetched ahead, both within a list and from the next list. The hardware's
+/// stream prefetcher stops at page boundaries. Measured.
 pub(crate) const BLOCKS_AHEAD: usize = 4;
 
 /// How codes are made and read.
@@ -65,7 +64,7 @@ pub(crate) struct CodedScratch {
     pub(crate) top: TopK,
 }
 
-/// What is looked for.
+/// The query and the constraints of a search.
 #[derive(Clone, Copy)]
 pub(crate) struct Wanted<'a> {
     pub(crate) vectors: &'a Vectors,
@@ -79,10 +78,9 @@ pub(crate) struct Wanted<'a> {
 /// How far below its estimate a key may lie.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Certainty {
-    /// So many standard deviations.
+    /// This many standard deviations.
     Deviations(f32),
-    /// As far as it can at all, for bytes; for other codes so many standard
-    /// deviations.
+    /// The worst case for byte codes; this many standard deviations for other codes.
     Always(f32),
 }
 
@@ -90,11 +88,11 @@ pub(crate) enum Certainty {
 #[derive(Clone, Debug)]
 pub(crate) struct Part {
     pub(crate) blocks: Range<usize>,
-    /// Rows in them.
+    /// The number of rows in the blocks.
     pub(crate) rows: usize,
     /// The list's term of its rows' keys.
     pub(crate) base: f32,
-    /// The length of what is multiplied with the rows' code errors.
+    /// The length of the vector that is multiplied with the rows' code errors.
     pub(crate) reach: f32,
 }
 
@@ -108,7 +106,8 @@ impl Codec {
         }
     }
 
-    /// Makes what depends on the query only; `origin` is that of the encoder.
+    /// Precomputes everything that depends only on the query. `origin` must be the encoder's
+    /// origin.
     pub(crate) fn prepare(&self, query: &[f32], origin: &[f32], scratch: &mut CodedScratch) {
         let mut shifted = std::mem::take(&mut scratch.shifted);
         shifted.clear();
@@ -143,7 +142,7 @@ impl Codec {
 }
 
 impl CodedScratch {
-    /// Forgets what the search before found; `k` rows are wanted.
+    /// Resets the state for a search of `k` rows.
     pub(crate) fn begin(&mut self, k: usize) {
         self.top.reset(k);
         self.candidates.clear();
@@ -182,8 +181,8 @@ impl CodedScratch {
 }
 
 impl Coded {
-    /// Looks through some blocks; how many rows of them are allowed. Candidates
-    /// may be left to [`CodedScratch::compare`].
+    /// Scans some blocks and returns their number of allowed rows. Candidates may be left for
+    /// [`CodedScratch::compare`].
     pub(crate) fn scan(
         &self,
         part: &Part,
@@ -365,7 +364,7 @@ impl Certainty {
 }
 
 impl Wanted<'_> {
-    /// Where bounds must hold always, they must hold in spite of rounded lengths and sums.
+    /// Widens a bound that must always hold, to cover rounding in lengths and sums.
     fn slackened(&self, bound: f32) -> f32 {
         match self.certainty {
             Certainty::Deviations(_) => bound,
@@ -390,7 +389,8 @@ fn alive(block: &Block<'_>, count: usize, allowed: Option<&Bitmap>) -> u32 {
     bits & first
 }
 
-/// The lanes whose key is at most `bound`: mostly none, which the least key tells.
+/// The lanes whose key is at most `bound`. Usually there are none, so the smallest key is checked
+/// first.
 #[inline]
 fn below(keys: &[f32; LANES], bound: f32) -> u32 {
     let mut least = [f32::INFINITY; 8];
@@ -414,8 +414,8 @@ fn collect(block: &Block<'_>, keys: &[f32; LANES], mut lanes: u32, out: &mut Vec
     }
 }
 
-/// What all rows around a center have in common: its term of their keys, and the
-/// length that goes with the errors of their codes.
+/// The values shared by all rows around a center: the center's term in their keys, and the length
+/// that scales their code errors.
 pub(crate) fn terms(metric: Metric, query: &[f32], center: &[f32]) -> (f32, f32) {
     let pairs = || query.iter().zip(center);
     let distance: f32 = pairs().map(|(a, b)| (a - b) * (a - b)).sum();

@@ -2,7 +2,7 @@
 
 use crate::random::mix;
 
-/// Rounds of moving codewords to the means of those that chose them.
+/// Rounds of moving each codeword to the mean of its vectors.
 const ROUNDS: usize = 16;
 
 /// Codewords, dimension by dimension, so that all of them are compared at once.
@@ -12,14 +12,14 @@ pub(super) struct Codewords<'a> {
     count: usize,
 }
 
-/// An error along a direction that weighs more than its length.
+/// A direction along which errors get extra weight.
 #[derive(Clone, Copy)]
 pub(super) struct Along<'a> {
     /// The subvector of a direction of unit length.
     pub(super) direction: &'a [f32],
-    /// The inner product with it that would leave no error along it.
+    /// The inner product with `direction` that would leave no error along it.
     pub(super) wanted: f32,
-    /// What the square of that error is multiplied with.
+    /// The weight of the squared error along `direction`.
     pub(super) weight: f32,
 }
 
@@ -40,7 +40,7 @@ impl<'a> Codewords<'a> {
         Self { values, count }
     }
 
-    /// The number of the codeword nearest to a vector; of equal ones the lowest.
+    /// The number of the codeword nearest to a vector. Ties go to the lowest number.
     pub(super) fn nearest(&self, vector: &[f32], along: Option<Along<'_>>) -> u8 {
         let mut errors = [0.0; COUNT_MAX];
         let errors = &mut errors[..self.count];
@@ -135,7 +135,7 @@ fn means(rows: &[f32], dim: usize, values: &[f32], count: usize, out: &mut [f32]
     sizes
 }
 
-/// Moves codewords that nobody chose beside those that most chose.
+/// Moves unused codewords next to the most used ones.
 fn split_largest(values: &mut [f32], count: usize, mut sizes: Vec<u32>) {
     while let Some(empty) = sizes.iter().position(|size| *size == 0) {
         let largest = (0..count).max_by_key(|number| sizes[*number]).unwrap_or(0);
@@ -171,7 +171,7 @@ impl Fit {
         }
     }
 
-    /// Writes the best codewords over those that were chosen at all.
+    /// Replaces every codeword that was chosen at least once by its best fit.
     pub(super) fn solve(mut self, values: &mut [f32]) {
         let (dim, count) = (self.dim, self.sides.len() / self.dim.max(1));
         for number in 0..count {

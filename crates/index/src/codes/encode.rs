@@ -16,7 +16,7 @@ pub(crate) struct Encoder<'a> {
     direction: Vec<f32>,
     rotated: Vec<f32>,
     rotated_direction: Vec<f32>,
-    /// The list's center as seen from the origin of queries, rotated.
+    /// The list's center relative to the origin of queries, rotated.
     shift: Vec<f32>,
     numbers: Vec<u8>,
     decoded: Vec<f32>,
@@ -106,23 +106,23 @@ pub(crate) fn unit(vector: &[f32], out: &mut Vec<f32>) {
     out.extend(vector.iter().map(|value| value * scale));
 }
 
-/// A residual and what its code decodes to.
+/// A residual and its decoded code.
 struct Pair<'a> {
     residual: &'a [f32],
     decoded: &'a [f32],
 }
 
 impl Pair<'_> {
-    /// What the codes leave out.
+    /// The correction factors for a code.
     ///
-    /// With q a query, x = c + r a row, d what its code decodes to, stretched so
-    /// that its product with r is right (then estimates are right on average, and
-    /// exact where q is x), and o the origin: the squared distance is
+    /// Let q be a query, x = c + r a row, and o the origin. Let d be the decoded code, stretched so
+    /// that its product with r is right. Estimates are then right on average, and exact if q is x.
+    /// The squared distance is
     /// |q - c|² + |r|² - 2⟨q - c, r⟩ and so
     /// |q - c|² + (|r|² + 2⟨c - o, d⟩) - 2⟨q - o, d⟩, off by 2⟨q - c, d - r⟩. That
-    /// is a random direction's product with a known error, so its standard
-    /// deviation is known. Products of unit vectors likewise; of other vectors,
-    /// where o is zero, ⟨q, r⟩ is taken to be ⟨q, d⟩.
+    /// is the product of a random direction with a known error, so its standard deviation is known.
+    /// The same holds for products of unit vectors. For other vectors, o is zero and ⟨q, r⟩ is
+    /// estimated as ⟨q, d⟩.
     fn factors(&self, metric: Metric, shift: &[f32], of_center: f32) -> Factors {
         let product = dot(self.residual, self.decoded);
         let square = dot(self.residual, self.residual);
@@ -131,7 +131,7 @@ impl Pair<'_> {
         let error = error.max(0.0).sqrt();
         let others = (self.residual.len().max(2) - 1) as f32;
         let is_usable = stretch > 0.0 && stretch.is_finite() && error.is_finite();
-        // The length of a product is at most that of its factors.
+        // An inner product is at most the product of the two lengths.
         let (stretch, error) =
             if is_usable { (stretch, error) } else { (0.0, (square * others).sqrt()) };
         let of_shift = stretch * dot(shift, self.decoded);

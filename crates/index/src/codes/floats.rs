@@ -37,7 +37,7 @@ pub(crate) fn encode(element: ElementType, values: &[f32], out: &mut [u8]) {
     }
 }
 
-/// Many at a time: asking the processor for each whether it can costs more than the value.
+/// Converts in batches, because checking CPU support for each value costs more than converting it.
 fn decode_halves(stored: &[[u8; 2]], out: &mut [f32]) {
     for (stored, out) in stored.chunks(HALVES).zip(out.chunks_mut(HALVES)) {
         let (mut bits, count) = ([0; HALVES], stored.len().min(out.len()));

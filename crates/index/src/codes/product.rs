@@ -1,11 +1,10 @@
 //! Product codes: a vector cut into subvectors, each of them the number of its
 //! codeword (Jégou and others, 2011).
 //!
-//! Vectors are rotated at random before they are cut: it spreads their length
-//! evenly over the subvectors, whose codewords are all equally many, and makes
-//! the direction of a code's error random, so that its effect on a key is known.
-//! They are coded at unit length, which is kept apart: codewords of one size fit
-//! neither short residuals nor long ones.
+//! Vectors are rotated at random before they are split. This spreads their length evenly over the
+//! subvectors, which all have the same number of codewords. It also makes the direction of a code's
+//! error random, so its effect on a key is known. Vectors are encoded at unit length and the length
+//! is stored separately, because codewords of one size fit neither short nor long residuals.
 //!
 //! Codes of 4 bits are summed by FastScan, 32 rows at a time; codes of 8 bits by
 //! a table lookup for every subvector.
@@ -22,15 +21,14 @@ use vicinal_types::{Cancel, Stopped};
 /// Rounds of choosing codewords anew where errors along the vector weigh more.
 const DESCENTS: usize = 2;
 
-/// Rounds of fitting the codewords to that.
+/// Rounds of fitting the codewords to the weighted error.
 const FITS: usize = 3;
 
 /// Subvectors longer than this keep the codewords of the plain error.
 const FITTED_DIM_MAX: usize = 16;
 
-/// Errors along a vector weigh as if only rows were asked for whose inner
-/// product with the query is above this part of the largest possible one
-/// (the `T` of Guo and others, 2020).
+/// The `T` of Guo and others, 2020. Errors along a vector are weighted as if a row only mattered
+/// when its inner product with the query exceeds this fraction of the maximum.
 const THRESHOLD: f32 = 0.2;
 
 /// How a product code is cut.
@@ -45,7 +43,7 @@ pub(crate) struct Shape {
     pub(crate) is_anisotropic: bool,
 }
 
-/// Codewords, and what is made with them.
+/// A product quantiser with its codewords.
 #[derive(Clone, Debug)]
 pub(crate) struct Product {
     shape: Shape,
@@ -54,14 +52,14 @@ pub(crate) struct Product {
     codebook: Words,
 }
 
-/// Vectors to learn from, rotated, at unit length: their residuals, and the directions along which errors
-/// weigh more, of unit length.
+/// Training vectors, rotated and at unit length: the residuals, and the directions along which
+/// errors weigh more.
 pub(crate) struct Sample {
     pub(crate) residuals: Vec<f32>,
     pub(crate) directions: Vec<f32>,
 }
 
-/// The rotation of the codes; any would do.
+/// The seed of the codes' rotation; any value would do.
 const ROTATION_SEED: u64 = 0x7071;
 
 /// The rotation that product codes of `dim` dimensions have.
@@ -98,7 +96,7 @@ impl Shape {
 }
 
 impl Product {
-    /// Learns codewords, on the pool it is called in; the same ones on any.
+    /// Learns codewords on the current pool. The result does not depend on the pool.
     pub(crate) fn train(
         shape: Shape,
         sample: &Sample,

@@ -1,10 +1,9 @@
 //! Codes of one to eight bits a dimension of a randomly rotated vector (RaBitQ;
 //! Gao and Long, 2024; more bits: Gao and others, 2025).
 //!
-//! The rotation spreads a vector's length evenly over the dimensions, so that a
-//! code of odd whole numbers around zero points almost where the vector does,
-//! and how far it is off is known. Bit planes are stored one behind the other,
-//! highest first; each is read by the same FastScan tables.
+//! The rotation spreads a vector's length evenly over the dimensions. So a code of odd integers
+//! around zero points almost in the vector's direction, with a known error. Bit planes are stored
+//! consecutively, highest first, and all use the same FastScan tables.
 
 use super::blocks::{BlockMut, LANES, Layout};
 use super::rotation::{DIM_MULTIPLE, Rotation};
@@ -67,8 +66,7 @@ impl Rabitq {
         decoded.extend(levels.iter().map(|level| 2.0 * f32::from(*level) - middle));
     }
 
-    /// The width of a level with which the code points most nearly where the
-    /// vector does.
+    /// The level width that best aligns the code with the vector.
     fn best_step(&self, rotated: &[f32], top: f32) -> f32 {
         let largest = rotated.iter().fold(0.0_f32, |largest, value| largest.max(value.abs()));
         let mut best = (f32::NEG_INFINITY, 1.0);

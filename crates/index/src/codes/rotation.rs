@@ -18,8 +18,8 @@ const ROUNDS: usize = 4;
 /// Pads vectors with zeros and rotates them at random.
 #[derive(Clone, Debug)]
 pub(crate) struct Rotation {
-    /// What values are multiplied with before each of the rounds: a random sign, and all by
-    /// which the round would make vectors longer.
+    /// The factors applied before each round: a random sign, and a scale that cancels the round's
+    /// growth in length.
     factors: Vec<f32>,
     rotated_dim: usize,
 }
@@ -52,7 +52,7 @@ impl Rotation {
         size_of_val(&self.factors[..])
     }
 
-    /// Writes a vector and zeros behind it to `out`.
+    /// Writes a vector to `out`, padded with zeros.
     pub(crate) fn pad(&self, vector: &[f32], out: &mut Vec<f32>) {
         out.clear();
         out.extend_from_slice(vector);

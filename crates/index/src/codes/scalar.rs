@@ -39,7 +39,7 @@ pub(crate) struct ScalarQuery {
     /// A row's key is about `base + bias + scale · (key of the bytes)`.
     pub(crate) base: f32,
     pub(crate) scale: f32,
-    /// The distance between the query and what its bytes stand for.
+    /// The distance between the query and its decoded bytes.
     pub(crate) error: f32,
     /// The length of the query.
     pub(crate) norm: f32,
@@ -87,8 +87,7 @@ impl Scalar {
         self.range
     }
 
-    /// Remembers the length of the longest decoded row, which belongs to the
-    /// bounds.
+    /// Records the length of the longest decoded row, which the bounds need.
     pub(crate) fn set_norm_max(&mut self, norm_max: f32) {
         self.range.norm_max = norm_max;
     }
@@ -97,7 +96,7 @@ impl Scalar {
         Layout { code_bytes: LANES * self.dim, columns: 3 }
     }
 
-    /// Codes a vector; what the bytes leave out, and their decoded length.
+    /// Encodes a vector. Returns the correction factors and the decoded length.
     pub(crate) fn encode(&self, vector: &[f32], levels: &mut Vec<u8>) -> (Factors, f32) {
         let Range { lo, step, .. } = self.range;
         levels.clear();
@@ -138,7 +137,7 @@ impl Scalar {
     }
 }
 
-/// Bounds hold only if the range is one.
+/// Checks that the range is valid, since the bounds depend on it.
 pub(crate) fn check_range(range: Range) -> Result<Range, IndexError> {
     let Range { lo, step, norm_max } = range;
     let is_range = lo.is_finite() && step.is_finite() && step > 0.0 && norm_max >= 0.0;

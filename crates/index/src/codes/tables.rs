@@ -22,8 +22,8 @@ pub(crate) struct Tables {
 }
 
 impl Tables {
-    /// Rounds the floats of `groups` tables to bytes; the lowest entry, which a
-    /// group's sum begins with. Groups are filled up to a multiple of four.
+    /// Rounds the floats of `groups` tables to bytes, padding to a multiple of four groups. Returns
+    /// the lowest entry, which is the offset of each group.
     pub(super) fn quantise(&mut self, groups: usize) -> f32 {
         let (lo, hi) = kernels().min_max(&self.floats);
         let step = (hi - lo) / 255.0;

@@ -13,7 +13,7 @@ use vicinal_types::{Cancel, Metric};
 
 const ROWS: usize = 2_000;
 
-/// What queries are seen from, in every dimension.
+/// The origin of queries, the same in every dimension.
 fn origin(metric: Metric) -> f32 {
     if metric == Metric::InnerProduct { 0.0 } else { 0.2 }
 }
@@ -46,8 +46,8 @@ fn coded(codec: Codec, values: &[f32], dim: usize, center: &[f32], metric: Metri
     Coded { codec, blocks: Blocks::new(words, layout).expect("whole blocks") }
 }
 
-/// How many standard deviations the keys of all rows are off, as the codes tell
-/// it: the mean square and the largest.
+/// The key errors of all rows, in the standard deviations that the codes predict: the mean square
+/// and the maximum.
 fn deviations(
     coded: &Coded,
     values: &[f32],
@@ -168,7 +168,8 @@ fn lost(bits: u32, is_anisotropic: bool) -> f32 {
 
 #[test]
 fn codewords_are_where_the_rows_are() {
-    // Two bits a dimension of a normal distribution leave 0.107 of it, four 0.008.
+    // For a normal distribution, two bits per dimension lose 0.107 of the squared length, and four
+    // lose 0.008.
     assert!(lost(4, false) < 0.13, "{}", lost(4, false));
     assert!(lost(8, false) < 0.02, "{}", lost(8, false));
 }

@@ -1,10 +1,10 @@
-//! The engine faiss in builds without the feature `faiss`: it cannot be made.
+//! A stub for the faiss engine in builds without the feature `faiss`. It cannot be constructed.
 
 use crate::{Found, IndexError, Progress, Search, SearchError, Section, Vectors};
 use bytes::Bytes;
 use vicinal_types::{Cancel, FaissParams};
 
-/// An index by faiss, which this build does not have: there are no values of it.
+/// A faiss index. This build lacks faiss, so the type has no values.
 #[derive(Clone, Debug)]
 pub enum Faiss {}
 

@@ -1,13 +1,12 @@
 //! An index by the library faiss: FLAT, HNSW, or product codes in lists.
 //!
-//! Rows and queries are 32-bit floats; cosine is compared by Euclidean distance
-//! between unit vectors. Lists of product codes give more candidates than are
-//! asked for, which are compared again by their rows; too few rows to train them
-//! are kept as in FLAT. Its search cannot be stopped once begun and tells little
-//! of its work.
+//! Rows and queries are 32-bit floats. Cosine is compared by Euclidean distance between unit
+//! vectors. Lists of product codes return extra candidates, which are reranked by their rows. If
+//! there are too few rows to train the lists, the rows are kept as in FLAT. A faiss search cannot
+//! be stopped once begun and reports little about its work.
 //!
-//! A build on a pool of one thread is a function of its parameters and rows; on
-//! more threads a graph is not.
+//! With one thread, a build is determined by its parameters and rows. With more threads, graph
+//! builds are not deterministic.
 
 mod format;
 mod memory;
@@ -28,16 +27,16 @@ use vicinal_types::{Bitmap, Cancel, FaissIvfPq, FaissParams, limits};
 /// The engine's name.
 const ENGINE: &str = "faiss";
 
-/// Rows that k-means wants for each of its means, or it complains.
+/// Minimum rows per centroid, below which k-means warns.
 const TRAINED_PER_MEAN: u32 = 39;
 
 /// Rows that k-means uses for each of its means at most.
 const TRAINED_PER_MEAN_MAX: u32 = 256;
 
-/// Rows added at a time, between two looks at the clock.
+/// Rows added between two deadline checks.
 const ROWS_AT_ONCE: usize = 16_384;
 
-/// Candidates of product codes that are compared again, for each row asked for.
+/// Product code candidates reranked per requested row.
 const CANDIDATES_PER_ROW: usize = 10;
 
 /// An index that faiss built; clones share it.
@@ -47,14 +46,14 @@ pub struct Faiss {
     rows: u32,
     floats: Floats,
     shape: Shape,
-    /// HNSW: rows whose vector is another row's; a graph would not lead to them.
+    /// HNSW: rows that repeat another row's vector. A graph would not reach them.
     duplicates: Duplicates,
     native: Arc<Tuned>,
-    /// What faiss would write of it, which is about what it holds.
+    /// The serialised size of the index, which approximates its memory use.
     stored_bytes: usize,
 }
 
-/// What parameters come to for some number of rows.
+/// The structure that the parameters yield for a given number of rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Shape {
     Flat,
@@ -62,17 +61,17 @@ enum Shape {
     Lists(u32),
 }
 
-/// Candidates and what they took; none where a scan is better.
+/// Candidates and the work spent on them. `None` if a scan is better.
 type Candidates = Option<(Vec<u32>, Work)>;
 
-/// faiss keeps the effort of a graph's search in the graph itself, in its file too.
+/// faiss stores the search effort in the graph itself, and also in its file.
 #[derive(Debug)]
 struct Tuned {
     native: Native,
     effort: RwLock<usize>,
 }
 
-/// The effort that stands in files.
+/// The effort written to files.
 const EFFORT_STORED: usize = 16;
 
 impl Shape {
@@ -89,7 +88,7 @@ impl Shape {
         }
     }
 
-    /// In the language of faiss's factory.
+    /// The description string for faiss's index factory.
     fn description(self, params: FaissParams, duplicates: &Duplicates) -> String {
         match (self, params) {
             (Self::Hnsw, FaissParams::Hnsw(graph)) if !duplicates.is_empty() => {
@@ -194,7 +193,7 @@ impl Faiss {
         Ok(Some((rows, Work::default())))
     }
 
-    /// The mask with the vertices added of which a copy passes.
+    /// Extends the mask by every vertex that has a passing copy.
     fn with_vertices_of_copies<'a>(&self, allowed: &'a Bitmap) -> Cow<'a, Bitmap> {
         let mut allowed = Cow::Borrowed(allowed);
         let words = self.duplicates.words().get();
@@ -214,7 +213,7 @@ impl Faiss {
         lists: u32,
         effort: usize,
     ) -> Result<Candidates, IndexError> {
-        // So many more codes must be seen as the mask takes away.
+        // Probe proportionally more lists to make up for the rows that the mask removes.
         let probed = effort.max(1) as u64 * u64::from(self.rows) / asked.passing as u64;
         let probed = probed.min(u64::from(lists));
         // A code costs about a quarter of a row.
@@ -239,7 +238,7 @@ impl Faiss {
         format::decode(header, read, vectors)
     }
 
-    /// About what faiss holds: its copy of the rows, or its codes, and its links.
+    /// Approximate memory held by faiss: its copy of the rows or its codes, and its links.
     pub(crate) fn bytes(&self) -> usize {
         match self.shape {
             Shape::Flat => self.rows as usize * self.floats.dim() * size_of::<f32>(),
@@ -282,7 +281,7 @@ impl Tuned {
         Ok(current)
     }
 
-    /// What faiss writes, the same whatever was searched before.
+    /// Serialises the index. The bytes do not depend on earlier searches.
     fn written(&self, shape: Shape) -> Result<Vec<u8>, IndexError> {
         if shape == Shape::Hnsw {
             let tuned = self.tune(EFFORT_STORED)?;

@@ -28,8 +28,8 @@ impl Floats {
         Ok(Self { vector, longest: None })
     }
 
-    /// Rows among which a smaller Euclidean distance means a nearer row, whatever
-    /// the metric. Runs on the pool it is called in.
+    /// Converts rows so that a smaller Euclidean distance means a nearer row, whatever the metric.
+    /// Runs on the current pool.
     ///
     /// For the inner product, rows get one element more that makes them all as
     /// long as the longest, and queries a zero there (Neyshabur and Srebro, 2015):

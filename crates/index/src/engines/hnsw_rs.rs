@@ -4,8 +4,8 @@
 //! bytes are equal share a vertex, as in our own graph. Its search cannot be
 //! stopped once begun and does not tell how many vertices it expanded.
 //!
-//! A build on a pool of one thread is a function of its parameters and rows; on
-//! more threads insertions meet in any order.
+//! With one thread, a build is determined by its parameters and rows. With more threads, insertions
+//! interleave in any order.
 
 mod format;
 mod graph;
@@ -24,8 +24,8 @@ use vicinal_types::{Cancel, ForeignGraph, Stopped};
 /// The engine's name.
 const ENGINE: &str = "hnsw_rs";
 
-/// Rows inserted one after another at first: rows inserted at the same time do
-/// not find each other.
+/// The first rows are inserted sequentially, because rows inserted concurrently do not find each
+/// other.
 const FIRST_ROWS: usize = 1_000;
 
 /// A graph that the crate `hnsw_rs` built; clones share it.
@@ -107,8 +107,7 @@ impl HnswRs {
         format::decode(header, read, vectors)
     }
 
-    /// About what the graph takes on the heap, its copy of the rows included, and
-    /// the list of duplicates.
+    /// Approximate heap size of the graph, its copy of the rows and the list of duplicates.
     pub(crate) fn bytes(&self) -> usize {
         self.graph.as_ref().map_or(0, |graph| graph.bytes()) + self.duplicates.bytes()
     }

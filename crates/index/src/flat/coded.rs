@@ -1,9 +1,8 @@
 //! FLAT over codes: every code is looked at, and the rows whose codes do not
 //! rule them out are compared. Exact.
 //!
-//! Bounds of bytes are certain. Those of 1-bit codes hold for each row with a
-//! certainty of [`DEVIATIONS`] standard deviations of a random rotation: of a
-//! million true neighbours, three are missed.
+//! The bounds of byte codes always hold. The bounds of 1-bit codes cover [`DEVIATIONS`] standard
+//! deviations of a random rotation, so three in a million true neighbours are missed.
 //!
 //! [`section::HEADER`], little-endian:
 //!
@@ -46,27 +45,27 @@ const _: () = assert!(HEADER_BYTES == 24, "the table above says so");
 /// Standard deviations within which a row is compared.
 const DEVIATIONS: f32 = 4.5;
 
-/// The same of rows that are scanned until they have an index, which will miss more: of a
-/// thousand true neighbours one is missed at worst, and fewer rows are compared.
+/// Standard deviations for rows that are scanned until they get an index. Fewer rows are compared,
+/// and at worst one in a thousand true neighbours is missed. The index will miss more than that.
 const DEVIATIONS_ALONE: f32 = 3.0;
 
-/// The rotation of the codes; any would do.
+/// The seed of the codes' rotation; any value would do.
 const SEED: u64 = 0x666c_6174;
 
-/// Rows that the center is the mean of.
+/// Rows sampled to compute the center.
 const CENTER_ROWS: u32 = 65_536;
 
-/// Blocks coded by a thread at once, and looked at between two looks at the
-/// clock.
+/// Blocks that a thread encodes at once, and that are scanned between two deadline checks.
 const BLOCKS: usize = 64;
 
-/// With fewer allowed rows than this part of all, these are compared one by one.
+/// If fewer than one in this many rows are allowed, they are compared one by one.
 const SPARSE: usize = 24;
 
-/// Rows that are searched for to see how many rows the codes leave.
+/// Rows used as trial queries, to measure how many rows the codes fail to rule out.
 const TRIED_ROWS: u32 = 4;
 
-/// Reading this part of a file's pages one by one takes as long as reading all in their order.
+/// Reading this fraction of a file's pages one by one takes as long as reading the whole file
+/// sequentially.
 const SCATTERED_PART_MAX: f32 = 0.25;
 
 /// An index that looks at every row's code.
@@ -77,18 +76,18 @@ pub struct FlatCoded {
     center: Words,
     coded: Coded,
     deviations: f32,
-    /// The part of the rows that a search compares, where that was measured; else 0.
+    /// The measured fraction of rows that a search compares, or 0 if not measured.
     compared: f32,
 }
 
-/// Memory of a search, used again by the next.
+/// Scratch memory reused between searches.
 #[derive(Debug, Default)]
 pub(crate) struct FlatScratch {
     coded: CodedScratch,
 }
 
 impl FlatCoded {
-    /// Codes rows by this thread alone: those that are scanned until they have an index.
+    /// Encodes rows on the calling thread. Meant for rows that are scanned until they get an index.
     ///
     /// # Errors
     /// [`IndexError`] for binary vectors, or when `cancel` says to stop.
@@ -109,8 +108,8 @@ impl FlatCoded {
         Ok(Self { compared: compared as f32 / all.max(1) as f32, ..coded })
     }
 
-    /// Whether codes made by [`alone`](Self::alone) are quicker than comparing with all rows. They
-    /// are not if the rows that they leave must come from all over the disk.
+    /// Whether codes made by [`alone`](Self::alone) are faster than comparing with all rows. They
+    /// are slower if the remaining rows need scattered reads from disk.
     pub fn pays(&self, vectors: &Vectors) -> bool {
         let pages = self.compared * (1.0 + 4_096.0 / vectors.vector_type().row_bytes() as f32);
         !vectors.on_disk().is_any() || pages < SCATTERED_PART_MAX
@@ -294,7 +293,7 @@ fn codec(codes: FlatCodes, kind: VectorType, range: impl FnOnce() -> ScalarRange
     }
 }
 
-/// The mean of some rows; of none, or where products are asked for, zeros.
+/// The mean of a sample of rows. All zeros if there are no rows or the metric is inner product.
 fn mean(vectors: &Vectors) -> Vec<f32> {
     let kind = vectors.vector_type();
     let (mut sums, mut values) = (vec![0.0f64; kind.dim()], vec![0.0; kind.dim()]);

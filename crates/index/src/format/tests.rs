@@ -1,7 +1,7 @@
-//! What code makes of a stored header in version 1.
+//! Pins the values that code derives from a stored header in version 1.
 //!
-//! If one of these fails, indexes that are stored would be read as something else: the forms
-//! that are concerned need a new version, and the code must know both.
+//! If one of these tests fails, stored indexes would be misread. The affected forms then need a new
+//! version, and the code must support both.
 
 use super::Form;
 use crate::codes::rotation::Rotation;

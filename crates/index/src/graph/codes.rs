@@ -1,4 +1,4 @@
-//! Rows in fewer bits: what a graph is built and walked on.
+//! Compressed rows, on which a graph is built and walked.
 //!
 //! A walk on codes reads a fraction of the memory that the rows take; its best
 //! candidates are then compared again by the rows themselves.
@@ -21,7 +21,7 @@ pub(crate) enum Codes {
     Scalar(ScalarCodes),
     /// 1 bit a dimension.
     Bits(BitCodes),
-    /// The rows themselves, where a walk is not to touch the segment's own.
+    /// A copy of the rows, for walks that must not touch the segment's own.
     Rows(Vectors),
 }
 
@@ -71,7 +71,7 @@ impl Codes {
         })
     }
 
-    /// The sections that they are stored as.
+    /// The sections that store the codes.
     pub(crate) fn parts(&self) -> Vec<(u32, Bytes)> {
         match self {
             Self::Scalar(codes) => vec![(section::HNSW_CODES, codes.words().bytes().clone())],
@@ -101,7 +101,7 @@ impl Codes {
         }
     }
 
-    /// What a difference of 1 between keys of codes is between exact ones.
+    /// The factor that converts a difference between code keys into one between exact keys.
     pub(crate) fn unit(&self) -> f32 {
         match self {
             Self::Scalar(codes) => codes.scale().step.powi(2),
@@ -109,11 +109,10 @@ impl Codes {
         }
     }
 
-    /// How many of the `effort` candidates of a walk are compared again at least to
-    /// find the nearest `k`.
+    /// The minimum number of a walk's `effort` candidates to rerank for the nearest `k`.
     ///
-    /// The coarser the codes, the farther behind a true neighbour may stand;
-    /// with a fixed number, more effort would not find it.
+    /// The coarser the codes, the lower a true neighbour may rank. With a fixed number, more effort
+    /// would not find it.
     pub(crate) fn reranked(&self, k: usize, effort: usize) -> usize {
         match self {
             Self::Scalar(codes) if codes.bits() == 8 => (k + k.div_ceil(2)).max(effort / 8),

@@ -1,14 +1,13 @@
 //! A graph whose vertices carry 1-bit codes of their neighbours.
 //!
-//! A search needs one record for every vertex it visits, and that record lies in
-//! one piece: the vertex's own vector, codes from which the keys of all its
-//! neighbours are estimated in one pass, and their numbers (the design of NGT-QG
-//! and SymphonyQG, Gou and others, 2025, over RaBitQ codes, Gao and Long, 2024).
-//! The exact key of a vertex is computed when it is visited, so what is found has
-//! exact keys, and an estimate only decides where to go.
+//! A search reads one contiguous record per visited vertex. It holds the vertex's own vector, its
+//! neighbours' numbers, and codes that estimate all their keys in one pass. This is the design of
+//! NGT-QG and SymphonyQG (Gou and others, 2025) over RaBitQ codes (Gao and Long, 2024). A vertex's
+//! exact key is computed when it is visited, so results have exact keys. Estimates only decide
+//! where to go.
 //!
-//! There is one layer; landmarks, vertices spread over all others, take the place
-//! of those above. Rows whose vectors are equal, or nearly so, share one vertex.
+//! There is only one layer. Landmarks, which are vertices spread over the whole graph, replace the
+//! upper layers. Rows with equal or nearly equal vectors share one vertex.
 
 mod build;
 mod candidates;
@@ -64,7 +63,7 @@ pub use growing::GrowingRecords;
 pub(crate) use twins::TWINS_MAX;
 pub(crate) use walk::GraphScratch;
 
-/// Rows compared one after another that cost as much as a vertex expanded.
+/// Expanding one vertex costs as much as scanning this many rows.
 const ROWS_PER_VERTEX: u64 = 8;
 
 /// A graph as it is stored and searched.
@@ -72,7 +71,7 @@ const ROWS_PER_VERTEX: u64 = 8;
 pub struct Graph {
     params: GraphParams,
     rows: u32,
-    /// The type of the vectors in records, as a number of the format and itself.
+    /// The type of the vectors in records, both as its number in the format and as a type.
     element: u32,
     stored: VectorType,
     comparer: Comparer,
@@ -82,7 +81,7 @@ pub struct Graph {
     /// One record a vertex; the first vertex is the root, from which all others
     /// can be reached.
     records: Bytes,
-    /// How much of these is on disk alone.
+    /// How much of the records is only on disk.
     on_disk: OnDisk,
     /// The row of every vertex.
     order: Words,
@@ -143,7 +142,7 @@ impl Graph {
             + self.codes.held_bytes()
     }
 
-    /// The records, and how much of them is on disk alone.
+    /// The records, and how much of them is only on disk.
     pub(crate) fn mapped(&self) -> (&Bytes, &OnDisk) {
         (&self.records, &self.on_disk)
     }
@@ -159,7 +158,7 @@ impl Graph {
         Some(Self { records, codes, on_disk: OnDisk::default(), ..self.clone() })
     }
 
-    /// The lines of a record that a walk asks for, and whether they were measured.
+    /// The number of record lines that a walk prefetches, and whether it was measured.
     pub(crate) fn ahead(&self) -> (usize, bool) {
         let lines = self.layout.ahead.unwrap_or(self.layout.lines());
         (lines, self.layout.ahead.is_some())
@@ -214,7 +213,7 @@ impl Graph {
             Some(neighbors) => Found { neighbors, work },
             None => exact(vectors, query, &search, scratch.pools, work, cancel)?,
         };
-        // A walk has said what it found.
+        // A walk has already reported its results to the rivals.
         if search.competes && way != Way::Walk {
             scratch.rivals.add_found(&found.neighbors);
         }
@@ -270,7 +269,7 @@ impl Graph {
         vertices
     }
 
-    /// Searches for a query as if a vertex were not there; a mask must have none of its rows.
+    /// Searches as if one vertex did not exist. Any mask must exclude that vertex's rows.
     pub(crate) fn search_without(
         &self,
         vectors: &Vectors,

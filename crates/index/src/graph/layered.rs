@@ -8,8 +8,8 @@
 //! Rows whose vectors are equal byte for byte share one vertex: copies would
 //! link to each other only and be cut off from the rest.
 //!
-//! With codes, the graph is built and walked on these, and the best vertices
-//! found are compared again by their rows.
+//! With codes, the graph is built and walked on the codes, and the best vertices are reranked by
+//! their rows.
 
 mod build;
 mod format;
@@ -47,9 +47,9 @@ pub struct Hnsw {
     pub(crate) ground: Words,
     pub(crate) tower: Tower,
     pub(crate) duplicates: Duplicates,
-    /// What searches walk on, if it is not the vectors.
+    /// The codes that searches walk on, or `None` to use the vectors.
     pub(crate) codes: Option<Codes>,
-    /// How many rows a search asks for ahead, where that was measured.
+    /// The number of rows that a search prefetches, if it was measured.
     pub(crate) ahead: Option<usize>,
 }
 
@@ -110,8 +110,7 @@ impl Hnsw {
         self.params
     }
 
-    /// The rows that a search on `vectors` asks for ahead, and whether that was
-    /// measured.
+    /// The number of rows that a search on `vectors` prefetches, and whether it was measured.
     pub(crate) fn ahead(&self, vectors: &Vectors) -> (usize, bool) {
         let by_bytes = match &self.codes {
             None => vectors.ahead(),

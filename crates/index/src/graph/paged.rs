@@ -1,11 +1,10 @@
 //! A graph to be searched from a memory map of a disk (the layout of DiskANN,
 //! Subramanya and others, 2019).
 //!
-//! A vertex's links and its row stand together in one record, and no record
-//! crosses a page that it could stay within: following a vertex's links and
-//! comparing its row takes one page. Which vertices to follow is told by codes,
-//! which are in memory with the layers above the ground: about
-//! [`HnswCodes`](vicinal_types::HnswCodes)' bits a dimension and 9 bytes a row.
+//! A vertex's links and its row share one record, and a record that fits in a page never crosses
+//! one. So following a vertex's links and comparing its row reads one page. Codes decide which
+//! vertices to follow. They are in memory with the upper layers, which takes about
+//! [`HnswCodes`](vicinal_types::HnswCodes)' bits per dimension plus 9 bytes per row.
 //!
 //! Vertices are numbered in the order of a breadth-first walk from the entry, so
 //! that neighbours tend to share pages; rows that are copies of another have no
@@ -41,7 +40,7 @@ pub struct Paged {
     duplicates: Duplicates,
 }
 
-/// Memory of searches, used again by the next.
+/// Scratch memory reused between searches.
 #[derive(Debug, Default)]
 pub(crate) struct PagedScratch {
     graph: HnswScratch,
@@ -119,12 +118,12 @@ impl Paged {
         self.records.bytes().len() + self.resident_bytes()
     }
 
-    /// The pages that searches read here and there, and how much of them is on disk alone.
+    /// The pages that searches read at random, and how much of them is only on disk.
     pub(crate) fn mapped(&self) -> (&Bytes, &OnDisk) {
         (self.records.bytes(), self.records.on_disk())
     }
 
-    /// Bytes that every search needs near: all but the records.
+    /// Bytes that every search needs in memory: everything except the records.
     pub fn resident_bytes(&self) -> usize {
         let (upper, row_of) = (self.tower.words.bytes().len(), self.row_of.bytes().len());
         upper + row_of + self.codes.bytes() + self.duplicates.bytes()

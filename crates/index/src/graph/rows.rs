@@ -1,9 +1,8 @@
-//! What a query is compared with on a walk: the vectors themselves, or codes.
+//! The data that a walk compares a query with: the vectors themselves, or codes.
 
 use crate::Vectors;
 
-/// Bytes asked for before they are compared: about the cache lines that a core
-/// can wait for at once.
+/// Bytes prefetched ahead: about as many cache lines as a core can have in flight.
 const BYTES_AHEAD: usize = 2_048;
 
 /// Rows by number, and the keys of a query and a row: smaller is nearer.
@@ -20,24 +19,24 @@ pub(crate) trait Rows {
     /// The key of a query and a row; never NaN.
     fn key(&self, query: &Self::Query, row: u32) -> f32;
 
-    /// How many scattered rows to ask for before they are compared.
+    /// How many scattered rows to prefetch.
     fn ahead(&self) -> usize;
 
-    /// Whether some rows are on disk alone.
+    /// Whether some rows are only on disk.
     #[inline]
     fn is_on_disk(&self) -> bool {
         false
     }
 
-    /// Whether the row may be looked at: a graph may know more rows than the
-    /// search that walks it.
+    /// Whether the row is visible. A graph may hold more rows than the search that walks it can
+    /// see.
     #[inline]
     fn has(&self, _row: u32) -> bool {
         true
     }
 }
 
-/// How many rows of so many bytes to ask for before they are compared.
+/// How many rows of `row_bytes` bytes to prefetch.
 pub(crate) fn rows_ahead(row_bytes: usize) -> usize {
     (BYTES_AHEAD / row_bytes.max(1)).clamp(2, 16)
 }

@@ -16,16 +16,16 @@ use crate::{Clustering, IndexError, Progress, Vectors, kmeans};
 use rayon::prelude::*;
 use vicinal_types::{Cancel, IvfCodes, IvfParams, Metric, Stopped};
 
-/// Rows that centroids are learnt from, for each of them.
+/// Training rows per centroid.
 const ROWS_PER_CENTROID: usize = 128;
 
-/// Bytes that the rows to learn from take at most, as floats.
+/// Maximum size of the training rows, as floats.
 const SAMPLE_BYTES_MAX: usize = 512 << 20;
 
-/// Rows that codewords are learnt from, for each codeword of a subvector.
+/// Training rows per codeword of a subvector.
 const ROWS_PER_CODEWORD: usize = 256;
 
-/// Rows that codewords are learnt from at most.
+/// Maximum number of training rows for codewords.
 const CODEWORD_ROWS_MAX: usize = 32_768;
 
 /// Rows sorted into lists by a thread at once.
@@ -40,7 +40,7 @@ pub(super) fn clustering(params: IvfParams, vectors: &Vectors) -> Clustering {
     Clustering { rows: gather(vectors, &rows), dim, count, seed: params.seed }
 }
 
-/// Builds lists around the centroids, which are trained if nobody has done so.
+/// Builds lists around the centroids, training them first if none are given.
 pub(super) fn build(
     params: IvfParams,
     vectors: &Vectors,
@@ -90,12 +90,12 @@ pub(super) fn probing_metric(vectors: &Vectors) -> Metric {
     }
 }
 
-/// Codes of a row where that was left to us.
+/// The number of codes per row: as declared, or the default if 0 was declared.
 pub(super) fn subvectors(declared: u32, dim: usize, dims: usize) -> usize {
     if declared == 0 { dim.div_ceil(dims) } else { declared as usize }
 }
 
-/// The shape of the product codes, if the codes are such.
+/// The shape of the product codes, or `None` for other codes.
 pub(super) fn shape(codes: IvfCodes, dim: usize) -> Option<Shape> {
     let (declared, bits, is_anisotropic) = match codes {
         IvfCodes::None | IvfCodes::Sq8 | IvfCodes::Rabitq { .. } => return None,
@@ -106,8 +106,8 @@ pub(super) fn shape(codes: IvfCodes, dim: usize) -> Option<Shape> {
     Some(Shape { dim: rotation(dim).rotated_dim(), subvectors, bits, is_anisotropic })
 }
 
-/// Of codes that cost little a row, long lists: as many centroids as rows of a
-/// probed list cost more to choose from than they save.
+/// Codes that are cheap per row get longer lists, because choosing among more centroids would cost
+/// more than it saves.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a square root")]
 fn list_count(params: IvfParams, rows: u32) -> usize {
     let of_root = match params.codes {
@@ -166,7 +166,7 @@ fn assign(
     Ok(assigned)
 }
 
-/// The rows, and whose list each is in.
+/// The rows and their assignment to lists.
 struct Source<'a> {
     vectors: &'a Vectors,
     centroids: &'a [f32],

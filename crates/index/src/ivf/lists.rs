@@ -1,8 +1,8 @@
 //! The lists of an index as a device searches them.
 //!
-//! What a search probes is found among the centroids; then rows are compared, or their
-//! codes, if a kernel reads these: 4-bit numbers of groups of dimensions. Of bytes and of
-//! product codes of 8 bits the rows are compared instead, which finds no less.
+//! A search picks lists by their centroids and then compares rows or codes. Kernels read only codes
+//! with 4-bit numbers per group of dimensions. For byte codes and 8-bit product codes, the rows are
+//! compared instead, which finds at least as much.
 
 use super::Ivf;
 use crate::Vectors;
@@ -10,10 +10,10 @@ use crate::codes::coded::Codec;
 use crate::codes::floats;
 use vicinal_types::VectorType;
 
-/// Codewords that 4 bits name.
+/// The number of codewords that 4 bits can select.
 const CODEWORDS: usize = 16;
 
-/// What a device needs of an index.
+/// The parts of an index that a device needs.
 #[derive(Clone, Debug)]
 pub struct IvfLists<'a> {
     /// Centroids as floats; their metric orders the lists of a query.
@@ -22,14 +22,14 @@ pub struct IvfLists<'a> {
     pub row_counts: &'a [u32],
     /// The rows, list after list.
     pub members: Vec<u32>,
-    /// Their codes, if a kernel reads them.
+    /// The rows' codes, if a kernel can read them.
     pub codes: Option<ListCodes<'a>>,
 }
 
 /// Codes of rows around their centroids.
 ///
-/// A code has `planes` numbers of 4 bits for each of `groups` groups of dimensions; a
-/// number names one of 16 codewords, and in each further plane is worth half as much.
+/// A code has `planes` 4-bit numbers for each of `groups` groups of dimensions. Each number selects
+/// one of 16 codewords. Each plane has half the weight of the one before.
 #[derive(Clone, Debug)]
 pub struct ListCodes<'a> {
     /// Blocks of 32 rows, list after list, each of `block_words`: codes plane by plane,
@@ -40,9 +40,9 @@ pub struct ListCodes<'a> {
     pub block_words: usize,
     /// Dimensions of a rotated query.
     pub dim: usize,
-    /// Groups that these are cut into, of about one size.
+    /// The number of groups of dimensions, all of about equal size.
     pub groups: usize,
-    /// Numbers of a group.
+    /// 4-bit numbers per group.
     pub planes: usize,
     /// For each dimension its value in the 16 codewords.
     pub codebook: Vec<f32>,
@@ -100,7 +100,7 @@ impl Ivf {
         values
     }
 
-    /// The same rotated, as the codes of [`IvfLists`] are compared with it.
+    /// Rotates a query's values for comparison with the codes of [`IvfLists`].
     pub fn query_codes(&self, values: &[f32]) -> Vec<f32> {
         let (mut rotated, origin) = (Vec::new(), &self.origin);
         let seen: Vec<f32> = values.iter().zip(origin).map(|(value, at)| value - at).collect();

@@ -10,10 +10,10 @@ use crate::{Found, Search, Vectors, Work};
 use vicinal_distance::{prefetch_far, prefetch_pages};
 use vicinal_types::{Bitmap, Cancel, Metric, Stopped};
 
-/// Lists probed between two looks at the clock.
+/// Lists probed between two deadline checks.
 const LISTS_PER_CHECK: u64 = 16;
 
-/// What probing a list costs beside its rows, in rows compared.
+/// The fixed cost of probing a list, in rows compared.
 const LIST_COST: f32 = 8.0;
 
 struct Probing<'a> {
@@ -70,7 +70,7 @@ pub(super) fn search(
     search.cut(probed, &mut work)?;
     scratch.coded.compare(&wanted, &mut work);
     if !work.is_cut && scratch.coded.top.len() < k && search.within == f32::INFINITY {
-        // Keys that are not finite, as sums of huge values are not.
+        // Some keys are not finite, which happens with sums of huge values.
         return exact(vectors, query, &search, pools, work, cancel);
     }
     let mut neighbors = pools.results(k);
@@ -92,8 +92,8 @@ impl Ivf {
         lists.min(self.list_count() as f64) as usize
     }
 
-    /// Allowed rows to see at least: as many as there are in lists where the mask is as
-    /// dense as anywhere. Near a query that is far from what is allowed, lists have few.
+    /// The minimum number of allowed rows to see: as many as the probed lists would hold at the
+    /// mask's average density. If a query is far from the allowed rows, its nearest lists have few.
     fn rows_to_see(&self, effort: usize, passing: usize) -> usize {
         passing * effort.min(self.list_count()) / self.list_count().max(1)
     }
@@ -105,7 +105,7 @@ impl Ivf {
         lists as f32 * (LIST_COST + rows_per_list * self.row_cost()) < passing as f32
     }
 
-    /// What looking at a row of a list costs, in rows compared by a scan.
+    /// The cost per row of a list, in rows compared by a scan.
     fn row_cost(&self) -> f32 {
         match &self.coded.codec {
             Codec::Rows => 0.9,
@@ -122,7 +122,7 @@ impl Ivf {
         Certainty::Deviations(match &self.coded.codec {
             Codec::Rows => 0.0,
             Codec::Scalar(_) => 3.0,
-            // One more bit halves the deviation: more of them are still few rows.
+            // Each extra bit halves the deviation, so more deviations still cover few rows.
             Codec::Rabitq(rabitq) if rabitq.bits() == 1 => 2.0,
             Codec::Rabitq(_) => 2.5,
             Codec::Product(_) => 2.0,
@@ -199,7 +199,7 @@ impl Probing<'_> {
         Ok(())
     }
 
-    /// Has the lists read that are probed first, if some are on disk alone.
+    /// Prefetches the first lists to probe, if some lists are only on disk.
     fn ask_disk(&self, order: &[Ranked], probed: &[bool]) {
         if self.ivf.on_disk.is_any() {
             let is_new = |list: &&Ranked| !probed.get(list.id() as usize).is_some_and(|is| *is);
@@ -211,7 +211,7 @@ impl Probing<'_> {
         }
     }
 
-    /// Asks for the first blocks of a list.
+    /// Prefetches the first blocks of a list.
     #[inline]
     fn ask_for(&self, list: u32) {
         let (start, end) = (self.ivf.starts[list as usize], self.ivf.starts[list as usize + 1]);
@@ -224,7 +224,7 @@ impl Probing<'_> {
         self.wanted.vectors.vector_type().metric()
     }
 
-    /// The blocks of a list; `key` is that of its centroid.
+    /// The blocks of a list; `key` is its centroid's key.
     fn part(&self, list: u32, key: f32) -> Part {
         let at = list as usize;
         let (base, reach) = match self.metric() {

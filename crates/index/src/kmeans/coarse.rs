@@ -14,20 +14,20 @@ use crate::{Vectors, Work};
 use vicinal_types::{ElementType, Metric};
 use zerocopy::IntoBytes;
 
-/// From so many centroids on, codes are worth their tables.
+/// Minimum number of centroids for which codes pay for their tables.
 const CODES_MIN: u32 = 256;
 
-/// Deviations of a code within which a centroid is compared itself, to put a row
-/// in its list.
+/// When assigning a row to a list, centroids within this many standard deviations of their estimate
+/// are compared exactly.
 const DEVIATIONS: f32 = 2.5;
 
-/// The same for the lists to probe: it matters little which of the last ones are.
+/// Standard deviations when choosing lists to probe. It matters little which lists come last.
 const PROBING_DEVIATIONS: f32 = 1.0;
 
-/// The rotation of the codes; any would do.
+/// The seed of the codes' rotation; any value would do.
 const SEED: u64 = 0x6c69_7374;
 
-/// Rows compared with all centroids at once, where there are few of these.
+/// Rows compared with all centroids at once, if there are few centroids.
 const TILE_ROWS: usize = 64;
 
 /// Centroids, searchable.
@@ -43,7 +43,7 @@ struct Codes {
     coded: Coded,
 }
 
-/// Memory of a search, used again by the next.
+/// Scratch memory reused between searches.
 #[derive(Debug, Default)]
 pub(crate) struct CoarseScratch {
     coded: CodedScratch,
@@ -175,8 +175,8 @@ impl Codes {
     }
 }
 
-/// What queries are seen from: the mean of the centroids, which makes their
-/// tables finer; of products zeros, as their queries need not lie among the rows.
+/// The origin subtracted from queries. It is the mean of the centroids, which makes query tables
+/// more precise. For inner product it is zero, because such queries need not lie among the rows.
 pub(crate) fn origin(centroids: &Vectors) -> Vec<f32> {
     let dim = centroids.vector_type().dim();
     let (mut mean, mut values) = (vec![0.0; dim], vec![0.0; dim]);

@@ -1,4 +1,4 @@
-//! Clusters that are known.
+//! Tests on data with known clusters.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! What codes leave out, with the codes that indexes have.
+//! Measures the quantisation error of the codes that indexes use.
 
 use super::narrow;
 use super::sample::Sample;
@@ -10,7 +10,7 @@ use vicinal_types::{Cancel, CodeErrors, Stopped};
 /// Rows that are coded.
 const CODED_ROWS: usize = 256;
 
-/// Errors of some rows of the sample; none where these are all one row.
+/// The code errors of some sampled rows, or `None` if these rows are all equal.
 pub(super) fn errors(
     sample: &Sample,
     vectors: &Vectors,
@@ -27,7 +27,7 @@ pub(super) fn errors(
         let rest: Vec<f32> = row.iter().zip(&means).map(|(value, mean)| value - mean).collect();
         let length = squared(&rest);
         total += length;
-        // 15 levels take the range of 255.
+        // 15 levels cover the same range as 255.
         for (error, (step, top)) in
             scalar.iter_mut().zip([(range.step, 255.0), (range.step * 17.0, 15.0)])
         {

@@ -69,8 +69,8 @@ pub(super) fn neighborhood(
 }
 
 impl Sums {
-    /// Adds a center by the squared distances of all rows. Rows that are equal to it say
-    /// nothing of how rows spread around it, and are passed over.
+    /// Adds a center, given its squared distances to all rows. Rows equal to it are skipped,
+    /// because they say nothing about the spread around it.
     fn add(&mut self, keys: &[f32]) {
         let is_other = |key: &f32| *key > 0.0 && key.is_finite();
         let mut others: Vec<f32> = keys.iter().copied().filter(is_other).collect();
@@ -80,7 +80,7 @@ impl Sums {
         let total: f64 = others.iter().map(|key| f64::from(*key).sqrt()).sum();
         self.all += total / others.len() as f64;
         let (near, last, _) = others.select_nth_unstable_by(NEIGHBORS - 1, f32::total_cmp);
-        // Squared: a logarithm is twice that of distances.
+        // Keys are squared distances, so the logarithm is halved.
         let log = |key: &f32| (f64::from(*last) / f64::from(*key)).ln() / 2.0;
         self.inverse_dims += near.iter().map(log).sum::<f64>() / (NEIGHBORS - 1) as f64;
         let nearest = near.iter().copied().fold(f32::INFINITY, f32::min);

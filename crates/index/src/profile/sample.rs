@@ -9,12 +9,12 @@ use vicinal_types::ElementType;
 pub(super) struct Sample {
     dim: usize,
     values: Vec<f32>,
-    /// The part of them that is equal to an earlier one.
+    /// The fraction of sampled rows that equal an earlier one.
     pub(super) duplicates: f32,
 }
 
 impl Sample {
-    /// So many rows; not more than there are.
+    /// Samples `count` rows, which must not exceed the number of rows.
     pub(super) fn of(vectors: &Vectors, count: usize) -> Self {
         let kind = vectors.vector_type();
         let dim = kind.dim();
@@ -53,7 +53,7 @@ impl Sample {
         &self.values[at * self.dim..][..self.dim]
     }
 
-    /// The mean of each dimension; of equal rows exactly these.
+    /// The mean of each dimension. It is exact if all rows are equal.
     pub(super) fn means(&self) -> Vec<f64> {
         if self.values.is_empty() {
             return vec![0.0; self.dim];
@@ -79,7 +79,7 @@ fn bits(stored: &[u8], out: &mut [f32]) {
     }
 }
 
-/// Numbers in no order, a function of nothing but how many were asked for (splitmix64).
+/// A fixed sequence of pseudo-random numbers (splitmix64).
 pub(super) struct Picks(u64);
 
 impl Picks {

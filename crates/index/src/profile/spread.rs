@@ -4,10 +4,10 @@ use super::narrow;
 use super::sample::{Picks, Sample};
 use vicinal_types::Spread;
 
-/// Pairs of rows by which dimensions are held against each other, at most.
+/// Maximum number of row pairs used to estimate the correlation between dimensions.
 const PAIRS: usize = 16_384;
 
-/// What single rows and dimensions are like.
+/// Statistics of individual rows and dimensions.
 pub(super) struct Shape {
     pub(super) zeros: f32,
     pub(super) norms: Spread,
@@ -61,10 +61,9 @@ fn variances(sample: &Sample, means: &[f64]) -> Vec<f64> {
 
 /// Correlation of dimensions, and how many independent ones there seem to be.
 ///
-/// The mean squared product of two independent rows less the mean is the sum of all
-/// squared covariances, diagonal included: so that sum, which has the dimension's square
-/// of parts, costs some thousand products. Of rows divided by the deviations it is the
-/// sum of squared correlations.
+/// The mean squared product of two independent, centred rows equals the sum of all squared
+/// covariances, diagonal included. So a few thousand products estimate that sum of dim² terms. With
+/// rows divided by the deviations, it is the sum of squared correlations.
 fn dependence(sample: &Sample, means: &[f64], variances: &[f64]) -> (f32, f32) {
     let live = variances.iter().filter(|variance| **variance > 0.0).count() as f64;
     let total: f64 = variances.iter().sum();
@@ -92,7 +91,7 @@ fn dependence(sample: &Sample, means: &[f64], variances: &[f64]) -> (f32, f32) {
     (narrow(squared.sqrt()), narrow(effective))
 }
 
-/// Different rows, two by two: all where they are few, else some.
+/// Pairs of distinct rows: all pairs if there are few, otherwise a sample.
 fn pairs(rows: usize) -> Vec<(usize, usize)> {
     if rows * (rows - 1) / 2 <= PAIRS {
         return (1..rows)

@@ -1,4 +1,4 @@
-//! Profiles of data that was made to have them.
+//! Profiles of data generated with known properties.
 
 use super::*;
 use bytes::Bytes;
@@ -20,7 +20,7 @@ fn profiled(vectors: &Vectors) -> VectorProfile {
     profile(vectors, &Cancel::never()).expect("nobody stops it")
 }
 
-/// A number of the normal distribution, nearly: Irwin and Hall's sum of twelve.
+/// An approximately normal number: the Irwin-Hall sum of twelve.
 fn normal(rng: &mut SmallRng) -> f32 {
     (0..12).map(|_| rng.random::<f32>()).sum::<f32>() - 6.0
 }
@@ -135,7 +135,7 @@ fn codes_leave_out_what_theory_says() {
     let codes = profiled(&floats(256, &rows)).codes.expect("floats");
     // A bit keeps 2/π of a squared length.
     assert_near(codes.rabitq1, 1.0 - 2.0 / std::f32::consts::PI, 0.05);
-    // The range is some eight deviations; a level of it is off by a twelfth of its square.
+    // The range is about eight deviations. The squared error is a twelfth of the squared step.
     let level = |levels: f32| (8.0_f32 / levels).powi(2) / 12.0;
     assert_near(codes.sq8, level(255.0), 0.3);
     assert_near(codes.sq4, level(15.0), 0.3);

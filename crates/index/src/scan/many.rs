@@ -1,39 +1,37 @@
 //! Comparing several queries with every row: exact.
 //!
-//! Plainly: [`scan`] for each of the queries. Tricks: (1) rows are read once for
-//! all queries and compared in tiles; (2) keys that are too large, nearly all,
-//! are passed over 64 at a time; (3) tiles sum floats in another order than pairs
-//! do, so whatever comes near enough is compared again as a pair: the rows and
-//! keys found are bit for bit those of the queries one by one.
+//! Plainly: [`scan`] for each query. Tricks: (1) Rows are read once for all queries and compared in
+//! tiles. (2) Nearly all keys are too large, and these are skipped 64 at a time. (3) Tiles sum
+//! floats in a different order than pairs, so rows that come near enough are compared again as a
+//! pair. The results equal those of separate scans bit for bit.
 
 use super::scan_by;
 use crate::{RowOrder, TopK, Vectors, Work};
 use vicinal_distance::kernels;
 use vicinal_types::{Bitmap, Cancel, ElementType, Metric, Stopped};
 
-/// Queries that meet a block of rows together.
+/// Queries compared with a block of rows at once.
 const QUERIES_MAX: usize = 64;
 
-/// Rows compared between two looks at the clock: whole tiles and words, and their
-/// keys for 16 queries stay in the second cache.
+/// Rows compared between two deadline checks. This fills whole tiles and words, and the keys for 16
+/// queries stay in the second-level cache.
 pub(crate) const BLOCK_ROWS: usize = 960;
 
 /// Words of a block's rows.
 const BLOCK_WORDS: usize = BLOCK_ROWS / u64::BITS as usize;
 const _: () = assert!(BLOCK_ROWS.is_multiple_of(u64::BITS as usize));
 
-/// With fewer allowed rows than this part of all, each query compares with these
-/// alone.
+/// If fewer than one in this many rows are allowed, each query is compared with only those.
 const SPARSE: usize = 4;
 
-/// Compares each of the contiguous `queries` with every row, or every allowed
-/// one, and keeps the nearest of the first in the first of `tops`, and so on.
-/// Exact: what [`scan`] finds for the queries one by one, for less.
+/// Compares each of the contiguous `queries` with every row, or every allowed one, and keeps its
+/// nearest in the matching entry of `tops`. Gives the same exact results as one [`scan`] per query,
+/// but faster.
 ///
 /// Rows are numbered as by [`scan`]. `work` grows by what each query took.
 ///
 /// # Errors
-/// [`Stopped`] as soon as `cancel` says so; looked at between blocks of rows.
+/// [`Stopped`] if `cancel` says so, which is checked between blocks of rows.
 ///
 /// # Panics
 /// If there is not one stored vector for each of `tops`, or `allowed` ends before
@@ -50,10 +48,10 @@ pub fn scan_many(
     scan_many_by(None, vectors, queries, (allowed, base_row), tops, work, cancel)
 }
 
-/// [`scan_many`], in the way of [`scan_by`].
+/// [`scan_many`] with a tie order, as in [`scan_by`].
 ///
 /// # Errors
-/// As of [`scan_many`].
+/// As for [`scan_many`].
 ///
 /// # Panics
 /// As [`scan_many`] does.
@@ -87,19 +85,19 @@ pub fn scan_many_by(
     Ok(())
 }
 
-/// What came of comparing a query with a block of rows.
+/// The result of comparing a query with a block of rows.
 pub(crate) struct Met<'a> {
     vectors: &'a Vectors,
     query: &'a [u8],
     first: u32,
-    /// By tile, so that each may be off by an error.
+    /// Keys computed by tiles, so each may be off by `error`.
     keys: &'a [f32],
     error: Error,
 }
 
-/// Compares each of the contiguous `queries` with the [`BLOCK_ROWS`] rows from `first` on, or
-/// what there is of them, and gives what came of it to `keep` with the number of the query.
-/// `keys` is memory that the next block can use again.
+/// Compares each of the contiguous `queries` with up to [`BLOCK_ROWS`] rows from `first` on. Calls
+/// `keep` with each query's number and result. `keys` is scratch memory that the next block can
+/// reuse.
 pub(crate) fn meet(
     vectors: &Vectors,
     queries: &[u8],
@@ -175,17 +173,17 @@ fn is_sparse(vectors: &Vectors, allowed: &Bitmap, base_row: u32) -> bool {
 /// How far the sum of a tile may be from that of a pair.
 #[derive(Clone, Copy)]
 enum Rounding {
-    /// Both are exact.
+    /// Both sums are exact.
     None,
-    /// By a part of the sum, whose terms are squares.
+    /// Up to this fraction of the sum, whose terms are squares.
     OfKey(f32),
-    /// By a part of the product of the vectors' lengths.
+    /// Up to this fraction of the product of the vectors' lengths.
     OfLengths(f32),
-    /// The same where rows have length 1, as those that are compared by cosine.
+    /// Like `OfLengths`, for rows of length 1, as with cosine.
     OfUnits(f32),
 }
 
-/// The length of a row of length 1 whose elements were rounded, at most.
+/// The maximum length of a unit row after its elements are rounded.
 const UNIT_MAX: f32 = 1.01;
 
 /// [`Rounding`] of a query and a block of rows.
@@ -202,7 +200,7 @@ impl Rounding {
             ElementType::I8 | ElementType::U8 | ElementType::Binary => return Self::None,
             ElementType::F32 | ElementType::F16 | ElementType::Bf16 => {}
         }
-        // Half of that for either sum: a rounding a term and some for the last steps.
+        // Each sum contributes half of this: one rounding per term and a few for the last steps.
         let part = (kind.dim() + 8) as f32 * f32::EPSILON;
         match kind.metric() {
             Metric::L2 => Self::OfKey(part),
@@ -241,10 +239,10 @@ fn length(vectors: &Vectors, vector: &[u8]) -> f32 {
 }
 
 impl Error {
-    /// The least bound that no pair at most `key` exceeds as part of a tile.
+    /// An upper bound on the tile key of any pair whose key is at most `key`.
     #[inline]
     fn above(self, key: f32) -> f32 {
-        // What is no number, as infinity times zero, is no bound.
+        // NaN, as from infinity times zero, becomes infinity.
         (key + self.relative * key + self.absolute).min(f32::INFINITY)
     }
 }

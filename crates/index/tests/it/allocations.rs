@@ -37,7 +37,7 @@ fn masks() -> Vec<Option<Bitmap>> {
     vec![None, Some(most), every(2), every(40), every(1_999), Some(Bitmap::new(ROWS as usize))]
 }
 
-/// Every search that may take another way: by mask, `k`, effort and bound.
+/// Runs searches that cover every code path, by varying mask, `k`, effort and bound.
 fn search_all(index: &Index, vectors: &Vectors, queries: &Vectors, scratch: &mut Scratch) -> usize {
     let masks = masks();
     let never = Cancel::never();
@@ -108,7 +108,7 @@ fn searches_of_half_floats_and_by_angle_allocate_nothing() {
     every_kind().into_iter().for_each(|params| check(params, &vectors, &queries));
 }
 
-/// Searches under every mask twice; only the first time anything is allocated.
+/// Searches under every mask twice. Only the first round may allocate.
 fn check_growing(
     queries: &Vectors,
     mut find: impl FnMut(&[u8], &Search<'_>, &mut Scratch) -> Found,

@@ -23,8 +23,8 @@ fn the_curve_predicts_the_recall_of_other_queries() {
     assert_eq!(curve, again, "one seed is one curve");
 }
 
-/// Where a stored row cannot be left out of the graph, its own links would promise
-/// more than other queries get.
+/// If a stored row cannot be left out of the graph, its own links would overstate the recall of
+/// other queries.
 #[test]
 fn the_curve_of_a_graph_that_keeps_all_vertices_promises_no_more() {
     let all = clustered(8_200, 16, 20, 6);
@@ -70,7 +70,7 @@ fn more_queries_than_rows_and_copies_only_are_measured() {
     assert!(curve.last().is_some_and(|last| last.1 >= 0.999), "{curve:?}");
 }
 
-/// Curves among some of the rows tell of searches under filters, and of many neighbours.
+/// Curves over subsets of the rows predict filtered searches, and searches for many neighbours.
 #[test]
 fn curves_among_some_rows_predict_searches_under_masks() {
     let all = clustered(8_100, 16, 20, 6);
@@ -134,7 +134,7 @@ fn every_index_is_measured_among_some_of_its_rows() {
         assert!(curves[0].points[0].1 < 0.95, "{params}: nothing is missed: {curves:?}");
         for &(effort, recall) in curves[0].points.iter().take(4) {
             let real = mean_recall(&index, &vectors, &queries, 10, effort as usize, Some(&mask));
-            // Lists and links are made around rows, of which less is missed.
+            // Lists and links are built around the rows, so rows as queries miss less.
             let (least, most) = (real - 0.15, real + 0.03 + (1.0 - real) / 3.0);
             let is_near = (least..most).contains(&f64::from(recall));
             assert!(is_near, "{params}: {recall} for effort {effort}, measured {real}");

@@ -1,4 +1,4 @@
-//! What every kind of index of every engine must do.
+//! Requirements for every kind of index of every engine.
 
 use crate::data::{Random, clustered, exact, l2, mean_recall, open, pool, recall, search, store};
 use bytes::Bytes;
@@ -18,7 +18,7 @@ const QUERIES: usize = 20;
 struct Subject {
     params: IndexParams,
     effort: usize,
-    /// Rows that it is tried with: codes are trained with enough of them only.
+    /// Rows to test with. Codes are only trained if there are enough.
     rows: usize,
 }
 
@@ -122,7 +122,7 @@ fn a_build_without_faiss_says_how_to_get_it() {
     }
 }
 
-/// Checks one kind of index over all that every kind must do.
+/// Checks one kind of index against all common requirements.
 fn check(subject: Subject) {
     for (element, metric) in [
         (ElementType::F32, Metric::L2),
@@ -165,7 +165,7 @@ fn check_masks(index: &Index, vectors: &Vectors, queries: &Vectors, effort: usiz
     assert_eq!(mean_recall(index, vectors, queries, 10, effort, Some(&one)), 1.0);
 }
 
-/// Reading ahead from the disk changes nothing of what is found and done.
+/// Reading ahead from disk changes neither results nor work.
 fn check_on_disk(index: &Index, vectors: &Vectors, queries: &Vectors, effort: usize) {
     let mut some = Bitmap::new(vectors.len() as usize);
     (0..vectors.len()).filter(|row| row % 7 < 2).for_each(|row| _ = some.insert(row));
@@ -183,7 +183,7 @@ fn check_on_disk(index: &Index, vectors: &Vectors, queries: &Vectors, effort: us
     vectors.on_disk().set_part(0.0);
 }
 
-/// What every query finds is deleted, again and again.
+/// Repeatedly deletes the results of every query.
 fn check_deletions(index: &Index, vectors: &Vectors, queries: &Vectors, effort: usize) {
     let mut live = Bitmap::full(vectors.len() as usize);
     // faiss compares ten rows for each wanted, however far its codes are off.

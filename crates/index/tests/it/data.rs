@@ -9,7 +9,7 @@ use vicinal_index::{
 };
 use vicinal_types::{Among, Bitmap, Cancel, ElementType, Error, HnswCodes, Metric, VectorType};
 
-/// A sequence of numbers that is its seed.
+/// A pseudo-random sequence determined by its seed.
 pub(crate) struct Random(pub(crate) u64);
 
 impl Random {
@@ -174,8 +174,8 @@ pub(crate) fn exact(
     top.into_sorted()
 }
 
-/// How much of the truth was found; ties count. Also checks what holds for
-/// every result: as many as there are, in order, no row twice, all allowed.
+/// The fraction of the truth that was found; ties count. Also checks that the result has the full
+/// count, is sorted, has no duplicates and contains only allowed rows.
 pub(crate) fn recall(found: &[Neighbor], truth: &[Neighbor], allowed: Option<&Bitmap>) -> f64 {
     assert_eq!(found.len(), truth.len(), "as many as there are");
     assert!(

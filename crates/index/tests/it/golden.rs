@@ -61,7 +61,7 @@ fn check(file: &str, text: &str) {
     assert_eq!(text, expected, "run with UPDATE=1 if the change is meant, and say why");
 }
 
-/// What searches of an index at some efforts find and take.
+/// Writes the results and work of searches at some efforts.
 fn lines(
     text: &mut String,
     index: &Index,

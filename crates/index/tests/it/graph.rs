@@ -94,7 +94,7 @@ fn what_is_near_is_found_where_all_that_is_nearer_is_filtered_out() {
     let (mut right, mut walked) = (0, 0);
     for query in (0..QUERIES).map(|at| vectors.row(at * 97)) {
         let mut mask = Bitmap::full(ROWS);
-        // All that belong together.
+        // Exclude the query's whole cluster.
         exact(&vectors, query, 400, None).iter().for_each(|near| _ = mask.remove(near.row));
         let found = search(&index, &vectors, query, 10, 20, Some(&mask));
         let farthest = exact(&vectors, query, 10, Some(&mask))[9].key;
@@ -102,12 +102,12 @@ fn what_is_near_is_found_where_all_that_is_nearer_is_filtered_out() {
         walked += u32::from(found.work.expanded > 0);
     }
     assert_eq!(walked, QUERIES, "it is the walk that is looked at");
-    // Without the second, longer walk 294 of 400.
+    // Without the second, longer walk, only 294 of 400 are found.
     assert!(right >= 325, "{right} of {}", 10 * QUERIES);
 }
 
-/// What a search costs is pinned but for a few steps: instruction sets round the estimates
-/// differently, which makes other graphs. Eight of them differ less than one.
+/// The work of a search is pinned to within a few steps. Instruction sets round estimates
+/// differently and so build different graphs. Using eight graphs reduces that variation.
 #[test]
 fn work_is_pinned() {
     const SEEDS: std::ops::Range<u64> = 1..9;
@@ -164,7 +164,7 @@ fn sections_that_contradict_themselves_are_refused() {
         let (kind, _, bytes) = &sections[at];
         let mut wrong = vec![Bytes::new(), bytes.slice(..bytes.len().saturating_sub(4))];
         if *kind == section::HEADER {
-            // Whatever `ef_construction` was, the graph is a graph.
+            // The graph is valid whatever `ef_construction` says.
             for byte in [0, 4, 8, 12, 20] {
                 let mut changed = bytes.to_vec();
                 changed[byte] ^= 0x55;
@@ -176,7 +176,7 @@ fn sections_that_contradict_themselves_are_refused() {
             twice.copy_within(0..4, 4);
             wrong.push(Bytes::from(twice));
         }
-        // Without copies or landmarks an index is whole.
+        // An index without copies or landmarks is valid.
         let may_be_empty = [section::HNSW_DUPLICATES, section::GRAPH_LANDMARKS];
         wrong.retain(|bytes| !bytes.is_empty() || !may_be_empty.contains(kind));
         for bytes in wrong.into_iter().filter(|wrong| wrong != bytes) {

@@ -97,7 +97,7 @@ fn every_metric_element_and_dimension_is_found() {
 fn what_comes_after_the_first_rows_may_be_far_from_them_and_large() {
     let mut all = clustered(4_050, 24, 20, 5);
     all[500 * 24..].iter_mut().for_each(|value| *value = *value * 300.0 + 40_000.0);
-    // A few are beyond what half as many bits hold.
+    // A few values exceed the range of 16-bit floats.
     all[2_000 * 24..][..24].iter_mut().for_each(|value| *value *= 1e6);
     let (base, queries) = all.split_at(4_000 * 24);
     let (vectors, queries) = (store(l2(24), base), store(l2(24), queries));
@@ -170,7 +170,7 @@ fn copies_are_chained_and_hide_nothing() {
 
 #[test]
 fn rows_that_are_alike_are_all_found() {
-    // Two thousand that differ by less than a record holds, and as many others.
+    // Two thousand rows that differ by less than a record's precision, and two thousand others.
     let mut values = vec![50.0; 2_000 * 24];
     (0..2_000).for_each(|row| values[row * 24] += row as f32 * 1e-4);
     values.extend(clustered(2_000, 24, 10, 5));
@@ -269,8 +269,8 @@ fn bounds_parameters_and_cancelling_are_respected() {
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(48) })]
 
-    /// Clusters far apart, few values (so many copies), any order of inserting and
-    /// searching: of few rows nearly all are found that are wanted.
+    /// With few rows, nearly all wanted rows are found. Uses distant clusters, few distinct values
+    /// (hence many copies), and any order of inserts and searches.
     #[test]
     fn of_few_rows_nearly_all_are_found(
         m in 4u32..24,

@@ -131,7 +131,7 @@ fn masks_of_every_selectivity_and_shape() {
     for codes in CODES {
         let index = build(ivf(100, codes), &vectors, 2);
         for (what, mask) in &masks {
-            // Inside, every result is checked for what holds for all.
+            // `mean_recall` also checks the invariants of every result.
             let recall = mean_recall(&index, &vectors, &queries, 10, 12, Some(mask));
             assert!(recall >= 0.9, "{codes:?}, {what}, {} rows: {recall}", mask.count());
             mean_recall(&index, &vectors, &queries, 300, 1, Some(mask));
@@ -193,7 +193,7 @@ proptest! {
         let found = search(&index, &vectors, query.row(0), k, 60, Some(&allowed)).neighbors;
         // Checks order, number, and that all are allowed.
         let recall = crate::data::recall(&found, &truth, Some(&allowed));
-        // By codes a row is missed now and then, which may be the only one wanted.
+        // Codes occasionally miss a row, which may be the only one wanted.
         let missed = (1.0 - recall) * truth.len() as f64;
         let may_miss = if codes == 0 { 0.0 } else { (truth.len() as f64 / 2.0).max(1.0) };
         prop_assert!(missed <= may_miss, "{:?}: {missed} of {}", CODES[codes], truth.len());

@@ -1,5 +1,4 @@
-//! IVF indexes and FLAT codes as bytes: there and back, and bytes that are wrong;
-//! and their results and work, pinned.
+//! Serialised IVF indexes and FLAT codes: round trips, damaged bytes, and pinned results and work.
 
 use crate::data::{clustered, l2, open, search, store};
 use crate::ivf::{CODES, FLAT_CODES, build, ivf};

@@ -1,4 +1,4 @@
-//! Builds that begin with what a device found out.
+//! Builds that start from results computed on a device.
 
 use crate::data::{clustered, l2, mean_recall, pool, store};
 use crate::ivf::{build, ivf};
@@ -21,7 +21,7 @@ fn build_knowing(params: &IndexParams, rows: &Vectors, known: Known) -> Result<I
     Index::build_knowing(params, (rows, known), &pool(2), &progress, &never)
 }
 
-/// Asks a device that has room for so many bytes.
+/// Asks a device that has room for `budget_bytes`.
 fn ask(
     budget_bytes: u64,
     params: &IndexParams,

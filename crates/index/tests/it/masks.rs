@@ -1,4 +1,4 @@
-//! Searches that may find some rows only.
+//! Searches restricted to some of the rows.
 
 use crate::data::{Random, build, clustered, l2, mean_recall, pool, search, store};
 use vicinal_index::{Index, IndexParams, Progress, Scratch, Search, Vectors};
@@ -94,7 +94,7 @@ fn knowing_the_rows_beforehand_changes_nothing_that_is_found() {
     let (progress, never) = (Progress::default(), Cancel::never());
     let index = Index::build(&params, &vectors, &pool(2), &progress, &never).expect("a graph");
     let mut scratch = Scratch::default();
-    // One, four and ten of twenty: the first are listed, too.
+    // One, four and ten of twenty clusters. The smallest set is also listed.
     for cluster in [0, 3, 9] {
         let passing = mask(|&row| row % CLUSTERS <= cluster);
         let left = mask(|&row| row % CLUSTERS <= cluster && row % 5 != 0);

@@ -1,4 +1,4 @@
-//! Range search: all rows within a distance, at the cost of those that are there.
+//! Range search: finds all rows within a distance, at a cost that depends on their number.
 
 use crate::data::{build_as, clustered, exact, l2, store};
 use vicinal_index::{
@@ -23,7 +23,7 @@ fn hnsw(codes: HnswCodes) -> HnswParams {
     HnswParams { m: 12, ef_construction: 64, seed: 42, codes }
 }
 
-/// Rows found of those within a distance, and whether the cost went by them.
+/// Checks the recall within a distance, and that the cost follows the number of rows in range.
 fn check(
     (vectors, queries): (&Vectors, &Vectors),
     what: &str,
@@ -77,7 +77,8 @@ fn graphs_find_all_within_a_distance_for_what_they_cost() {
         check_index(IndexParams::Hnsw(hnsw(codes)));
     }
     check_index(IndexParams::Paged(hnsw(HnswCodes::Sq8)));
-    // Its levels are drawn anew each time: some of its graphs of less degree miss one row in ten.
+    // Its levels are random in every build, and with a lower degree some graphs miss one row in
+    // ten.
     check_index(IndexParams::HnswRs(ForeignGraph { m: 16, ef_construction: 200 }));
 }
 

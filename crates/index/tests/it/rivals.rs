@@ -12,14 +12,14 @@ enum Part {
     Growing(Box<GrowingRecords>),
 }
 
-/// Rows in four segments: two of records, one that is compared with whole, one that grows.
+/// Rows in four segments: two graphs of records, one scanned segment and one growing one.
 struct Segments {
     all: Vectors,
     parts: Vec<(u32, Vectors, Part)>,
 }
 
 impl Segments {
-    /// The rows of a generated set in such an order.
+    /// Splits the rows of a generated set into segments, in the given order.
     fn new(values: &[f32]) -> Self {
         let all = store(l2(DIM), values);
         let (row_bytes, mut first, mut parts) = (all.vector_type().row_bytes(), 0, Vec::new());
@@ -103,8 +103,8 @@ fn grown(vectors: &Vectors) -> GrowingRecords {
     graph
 }
 
-/// Rows and queries of one set; the rows strewn, or those of a cluster together, so that
-/// all that is near a query is in one segment.
+/// Rows and queries of one set, in two orders: scattered, and grouped by cluster so that a query's
+/// neighbours are all in one segment.
 fn sets() -> [(Segments, Vectors); 2] {
     let (rows, dim) = (ROWS.iter().sum::<usize>(), DIM as usize);
     let all = clustered(rows + 60, dim, 30, 1);
@@ -147,7 +147,7 @@ fn rows_that_pass_are_found_in_whatever_segment_they_are() {
 
 #[test]
 fn there_are_always_as_many_as_asked_for() {
-    // More than a segment has, and no effort beyond what is wanted: `recall` counts them.
+    // Asks for more rows than a segment has, with no extra effort. `recall` checks the count.
     for (segments, queries) in sets() {
         for k in [1, 300, 2_000] {
             let search = Search { competes: true, ..Search::new(k, 1) };

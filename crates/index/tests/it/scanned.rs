@@ -24,7 +24,7 @@ fn codes_lead_to_the_nearest_of_the_rows_allowed() {
             let near = near.expect("nobody cancels");
             found += near.neighbors.iter().filter(|near| truth.contains(near)).count();
             compared += near.work.distances;
-            // What is known to be near already keeps others from being compared.
+            // A bound from known near rows saves comparisons.
             let within = truth[4].key;
             let few = Search { within, ..search };
             let few = codes.search(&vectors, query, &few, &mut scratch, &never);

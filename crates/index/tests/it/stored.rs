@@ -1,4 +1,4 @@
-//! Indexes as bytes: there and back, and bytes that are wrong.
+//! Serialised indexes: round trips and damaged bytes.
 
 use crate::data::{build, clustered, l2, open, pool, search, store};
 use bytes::Bytes;
@@ -126,7 +126,7 @@ fn sections_of_any_other_length_are_refused() {
     for (kind, _, bytes) in sections {
         for len in (0..bytes.len()).step_by(bytes.len().div_ceil(97)) {
             let shorter = changed(*kind, |bytes| bytes.truncate(len));
-            // Half of the duplicates may be a list of duplicates.
+            // A list of duplicates cut in half may still be valid.
             assert!(
                 open(&shorter, vectors).is_err() || *kind == section::HNSW_DUPLICATES,
                 "{kind} of {len} bytes"
@@ -139,7 +139,7 @@ fn sections_of_any_other_length_are_refused() {
     }
 }
 
-/// Opens what may be damaged; if that succeeds, searches must not panic.
+/// Opens possibly damaged sections. If that succeeds, searches must not panic.
 fn check_survives(sections: &[Section]) {
     let vectors = &FIXTURE.0;
     if let Ok(index) = open(sections, vectors) {

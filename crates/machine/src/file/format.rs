@@ -1,4 +1,4 @@
-//! The file of measured figures, format version 1: text, for people as well.
+//! The file of measured figures, format version 1. It is human-readable text.
 //!
 //! | line      | what                                                             |
 //! |-----------|------------------------------------------------------------------|
@@ -6,7 +6,7 @@
 //! |           | eight hexadecimal digits, the CRC-32C of everything behind the line |
 //! | all after | [`Measured`] as indented JSON, and a line feed                   |
 //!
-//! A number is the shortest that reads as the same binary64.
+//! Each number is written in the shortest form that parses to the same binary64.
 
 use super::Measured;
 use std::io;
@@ -17,7 +17,7 @@ pub(super) const VERSION: u32 = 1;
 const MAGIC: &str = "vicinal machine";
 const CHECKSUM: &str = "crc32c";
 
-/// What a file holds.
+/// The result of decoding a file.
 #[derive(Debug, PartialEq)]
 pub(super) enum Seen {
     Measured(Box<Measured>),

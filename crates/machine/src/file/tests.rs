@@ -1,4 +1,4 @@
-//! Tests of the file: what was stored comes back, and nothing else does.
+//! Tests that stored figures round-trip, and that other contents are rejected.
 
 use super::*;
 use vicinal_planner::DiskTimes;

@@ -1,5 +1,5 @@
-//! What reading a page of a file takes: the first touch of a mapped page, as searches of
-//! indexes on disk do it.
+//! Measures the time to read a file page. This is the first touch of a mapped page, as in a search
+//! of an index on disk.
 
 use super::MeasureError;
 use super::memory::Places;
@@ -15,7 +15,7 @@ use vicinal_storage::{Disk, advise_scattered, page_out, resident_pages};
 /// The file that pages are read from.
 const PROBE_FILE: &str = "MACHINE.probe";
 
-/// Bytes of it; a write of so many bothers no disk.
+/// The size of the probe file, small enough not to strain any disk.
 const FILE_BYTES: usize = 8 * 1024 * 1024;
 
 /// Bytes written at once.
@@ -27,28 +27,28 @@ const PAGE_BYTES: usize = 4096;
 /// Pages that are read.
 const PAGES: usize = 128;
 
-/// Pages here and there that are asked for at once, as searches do.
+/// Scattered pages that are prefetched at once, as searches do.
 const TOGETHER: usize = 16;
 
-/// The same of pages in a row, as scans do: 1 MiB.
+/// Consecutive pages that are prefetched at once, as scans do: 1 MiB.
 const WINDOW_PAGES: usize = 256;
 
-/// How long they may take together; a slow disk has read enough by then.
+/// Time limit for a series of page reads. Even a slow disk has read enough pages by then.
 const TOUCHES_MAX: Duration = Duration::from_millis(250);
 
-/// Why pages were not measured to the end.
+/// Why the page measurements were not completed.
 #[derive(Debug, thiserror::Error)]
 enum Unmeasured {
-    /// The disk or the system refuses something: all other figures can be had without it.
+    /// The disk or the system refused a call. All other figures can still be measured.
     #[error(transparent)]
     Refused(#[from] io::Error),
-    /// Measuring is over.
+    /// The whole measurement must end.
     #[error(transparent)]
     Over(#[from] MeasureError),
 }
 
-/// Measures pages that the system has in memory, and those that it does not. Where something
-/// is refused, a note says so, and the times of a typical disk stand in.
+/// Measures cached and uncached pages. If a call is refused, a note says so and the times of a
+/// typical disk are used.
 pub(super) fn measure(
     watch: &Watch<'_>,
     disk: &dyn Disk,
@@ -80,11 +80,11 @@ fn probe(
     notes: &mut Vec<String>,
 ) -> Result<(), Unmeasured> {
     if disk.exists(path)? {
-        // A crash left it.
+        // The file is left over from a crash.
         disk.remove(path)?;
     }
     let measured = write(disk, path).map_err(Unmeasured::from).and_then(|()| {
-        // In memory they are after writing them.
+        // The pages are in memory, because they were just written.
         times.cached_page_nanos = touch(watch, &map(disk, path)?)?;
         if let Some([alone, together, next]) = read(watch, &map(disk, path)?, notes)? {
             times.read_page_nanos = Some(alone);
@@ -100,7 +100,7 @@ fn probe(
 
 fn write(disk: &dyn Disk, path: &Path) -> io::Result<()> {
     let mut file = disk.create_new(path)?;
-    // Bytes that no file system stores as fewer.
+    // Bytes that no file system can compress.
     let mut state = 1_u64;
     for _ in 0..FILE_BYTES / BLOCK_BYTES {
         let words = (0..BLOCK_BYTES / 8).flat_map(|_| {
@@ -120,14 +120,14 @@ fn map(disk: &dyn Disk, path: &Path) -> io::Result<bytes::Bytes> {
     Ok(bytes)
 }
 
-/// Pages that come from the disk: one that is waited for, one of several here and there that
-/// were asked for together, and one of many in a row. None if the system does not let them go.
+/// The time per page read from the disk: alone, in a scattered batch, and in a sequential batch.
+/// `None` if the system does not evict the pages.
 fn read(
     watch: &Watch<'_>,
     bytes: &[u8],
     notes: &mut Vec<String>,
 ) -> Result<Option<[f64; 3]>, Unmeasured> {
-    // Only pages that were touched can be sent away.
+    // Only pages that were touched can be evicted.
     let sum = bytes.iter().step_by(PAGE_BYTES).fold(0_u64, |sum, byte| sum + u64::from(*byte));
     black_box(sum);
     page_out(bytes)?;
@@ -142,8 +142,8 @@ fn read(
     page_out(bytes)?;
     let mut places = Places::of(bytes.len() / PAGE_BYTES);
     let together: Vec<_> = (0..PAGES).map(|_| places.next()).collect();
-    // Other reads and writes come between. Who asks for several never waits longer for each than
-    // who waits for one after the other.
+    // Other reads and writes interfere, so cap the result. A page in a batch never really takes
+    // longer than a page read alone.
     let together = ask(watch, bytes, together.chunks(TOGETHER))?.min(alone);
     page_out(bytes)?;
     let in_order: Vec<_> = (0..bytes.len() / PAGE_BYTES).collect();
@@ -151,8 +151,7 @@ fn read(
     Ok(Some([alone, together, next]))
 }
 
-/// Touching pages that were asked for with the others of their group, for a page of the group that
-/// took the least.
+/// Prefetches each group of pages and touches them. Returns the time per page of the fastest group.
 fn ask<'a>(
     watch: &Watch<'_>,
     bytes: &[u8],
@@ -175,7 +174,7 @@ fn ask<'a>(
     is_time(least, "pages that were asked for")
 }
 
-/// The first touch of a page, in the middle.
+/// The median time of a page's first touch.
 fn touch(watch: &Watch<'_>, bytes: &[u8]) -> Result<f64, MeasureError> {
     let mut places = Places::of(bytes.len() / PAGE_BYTES);
     let started = watch.clock.now();

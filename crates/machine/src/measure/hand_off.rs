@@ -1,4 +1,4 @@
-//! What it takes until a search thread that sleeps has begun a task.
+//! Measures how long a sleeping search thread takes to start a task.
 
 use super::MeasureError;
 use super::sample::{Watch, middle};
@@ -7,16 +7,16 @@ use std::time::Duration;
 use vicinal_exec::Pools;
 use vicinal_types::Clock;
 
-/// Tasks given.
+/// Number of tasks that are timed.
 const TASKS: usize = 48;
 
 /// Long enough for a thread without work to go to sleep.
 const PAUSE: Duration = Duration::from_micros(500);
 
-/// A task that does not begin for so long never does: the pool has stopped.
+/// If a task has not started after this long, the pool has stopped.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// Measures from giving a task to its beginning; the middle one of some.
+/// The median time from submitting a task to its start.
 pub(super) fn measure(
     watch: &Watch<'_>,
     clock: &Arc<dyn Clock>,
@@ -30,7 +30,7 @@ pub(super) fn measure(
         let of_task = Arc::clone(clock);
         let given = clock.now();
         pools.spawn_search(move || {
-            // Whoever waits may have lost patience.
+            // The receiver may have timed out.
             let _ = sender.send(of_task.now());
         });
         if let Ok(begun) = receiver.recv_timeout(PATIENCE) {

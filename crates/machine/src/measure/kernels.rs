@@ -1,4 +1,4 @@
-//! What comparing takes, in the nearest cache.
+//! Measures the time to compare vectors that are in the L1 cache.
 
 use super::sample::{Watch, fit};
 use std::hint::black_box;
@@ -9,13 +9,13 @@ use vicinal_types::{ElementType, Metric, Stopped, VectorType};
 /// The dimensions measured.
 const DIMS: [u32; 4] = [64, 256, 768, 1536];
 
-/// Bytes of rows that stay in the nearest cache beside the query.
+/// Bytes of rows that fit in the L1 cache with the query.
 const ROWS_BYTES: usize = 16 * 1024;
 
 /// Rows compared by one call, as a scan does.
 const ROWS_MAX: usize = 64;
 
-/// Measures every kernel at some dimensions and puts a line through what they took.
+/// Times every kernel at several dimensions and fits a line to the results.
 pub(super) fn measure(
     watch: &Watch<'_>,
     spreads: &mut Vec<(String, f64)>,
@@ -34,7 +34,7 @@ pub(super) fn measure(
     Ok(times)
 }
 
-/// What one row takes, and the spread.
+/// The time per row, and the spread.
 fn row_nanos(
     watch: &Watch<'_>,
     dim: u32,

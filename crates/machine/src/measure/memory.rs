@@ -1,4 +1,4 @@
-//! What reading memory beyond the caches takes, on ordinary pages.
+//! Measures the time to read uncached memory on ordinary pages.
 
 use super::MeasureError;
 use super::kernels::vectors;
@@ -9,14 +9,14 @@ use vicinal_exec::Pools;
 use vicinal_planner::{Line, MemoryTimes};
 use vicinal_types::{ElementType, Metric, Stopped, VectorType};
 
-/// Bytes read in a row by one call.
+/// Bytes read sequentially by one call.
 const STREAM_BYTES: usize = 1024 * 1024;
 
-/// Dimensions of binary32 that make rows of 1 KiB, and how many scans compare at once.
+/// The binary32 dimensions of a 1 KiB row, and the number of rows that a scan compares at once.
 const STREAM_DIM: u32 = 256;
 const STREAM_ROWS: usize = 64;
 
-/// Reads that wait for one another, by one call.
+/// Dependent reads per call.
 const CHAIN_READS: usize = 256;
 
 /// The dimensions of scattered vectors of binary32: 64 bytes to 3 KiB.
@@ -28,7 +28,7 @@ const SCATTERED_ROWS: usize = 256;
 /// Bytes of a cache line.
 const LINE_BYTES: usize = 64;
 
-/// Measures reading in a row, one read after the other, and vectors here and there.
+/// Measures sequential reads, dependent reads and scattered vectors.
 pub(super) fn measure(
     watch: &Watch<'_>,
     bytes: usize,
@@ -58,7 +58,7 @@ pub(super) fn measure(
     })
 }
 
-/// Memory that was written, not only asked for: the system gives pages when they are.
+/// Allocates memory and writes to it, because the system only provides pages when they are written.
 fn written(watch: &Watch<'_>, bytes: usize) -> Result<Vec<u8>, Stopped> {
     let block = vectors(ElementType::F32, 1, STREAM_BYTES / 4);
     let mut memory = Vec::with_capacity(bytes);
@@ -69,8 +69,8 @@ fn written(watch: &Watch<'_>, bytes: usize) -> Result<Vec<u8>, Stopped> {
     Ok(memory)
 }
 
-/// A byte of many in a row. The whole memory is gone through in turn, so that none of
-/// it is in a cache when its turn comes again.
+/// The time per byte of a sequential read. It cycles through the whole memory, so no part is still
+/// cached when it is read again.
 fn stream(watch: &Watch<'_>, memory: &[u8]) -> Result<(f64, f64), Stopped> {
     let mut pieces = memory.chunks_exact(STREAM_BYTES.min(memory.len())).cycle();
     let scan = Scan::new();
@@ -81,7 +81,7 @@ fn stream(watch: &Watch<'_>, memory: &[u8]) -> Result<(f64, f64), Stopped> {
     Ok((sample.nanos, sample.spread))
 }
 
-/// Reading as scans do, by the kernel that is waited for least.
+/// Reads as scans do, with the fastest kernel.
 struct Scan {
     comparer: Comparer,
     query: Vec<u8>,
@@ -103,8 +103,8 @@ impl Scan {
     }
 }
 
-/// The same where all search threads of a NUMA node read at once, each a part of its own: a
-/// byte of all that they read.
+/// The time per byte of the total when all search threads of a NUMA node read sequentially at once,
+/// each from its own part.
 fn together(watch: &Watch<'_>, memory: &[u8], pools: &Pools) -> Result<(f64, f64), Stopped> {
     let pool = pools.search(0);
     let threads = pool.current_num_threads().max(1);
@@ -116,7 +116,7 @@ fn together(watch: &Watch<'_>, memory: &[u8], pools: &Pools) -> Result<(f64, f64
     Ok((sample.nanos, sample.spread))
 }
 
-/// A read whose place the one before tells.
+/// The time of a read whose address depends on the previous read.
 fn chain(watch: &Watch<'_>, memory: &[u8]) -> Result<(f64, f64), Stopped> {
     let (lines, _) = memory.as_chunks::<LINE_BYTES>();
     let mut places = Places::of(lines.len());
@@ -131,7 +131,7 @@ fn chain(watch: &Watch<'_>, memory: &[u8]) -> Result<(f64, f64), Stopped> {
     Ok((sample.nanos, sample.spread))
 }
 
-/// A vector at a place that is known some vectors ahead.
+/// The time per scattered vector whose address is known a few vectors ahead.
 fn scattered(watch: &Watch<'_>, memory: &[u8], dim: u32) -> Result<(f64, f64), Stopped> {
     let vector = VectorType::new(dim, ElementType::F32, Metric::L2).expect("a right type");
     let comparer = Comparer::new(vector, kernels());
@@ -151,7 +151,7 @@ fn scattered(watch: &Watch<'_>, memory: &[u8], dim: u32) -> Result<(f64, f64), S
     Ok((sample.nanos, sample.spread))
 }
 
-/// Places in no order that a prefetcher knows.
+/// Positions in an order that a prefetcher cannot predict.
 pub(super) struct Places {
     state: u64,
     count: u64,

@@ -1,4 +1,4 @@
-//! Repetitions and what they say.
+//! Repeats measurements and summarises them.
 
 use std::time::Instant;
 use vicinal_planner::Line;
@@ -7,24 +7,24 @@ use vicinal_types::{Cancel, Clock, Stopped};
 /// Repetitions of each measurement.
 const ROUNDS: usize = 11;
 
-/// A round takes at least so long, many times what reading the clock takes.
+/// Minimum duration of a round. It is many times the cost of reading the clock.
 const ROUND_NANOS_MIN: f64 = 30_000.0;
 
-/// So many calls that take no time are those of a clock that stands still.
+/// If this many calls take no time, the clock is standing still.
 const CALLS_UNSEEN_MAX: u32 = 1 << 10;
 
-/// What times are read from, and who may stop it.
+/// The clock and the cancel token of a measurement.
 pub(super) struct Watch<'a> {
     pub(super) clock: &'a dyn Clock,
     pub(super) cancel: &'a Cancel,
 }
 
-/// What repetitions took.
+/// The timing of several repetitions.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Sample {
-    /// The fastest.
+    /// The time of the fastest repetition.
     pub(super) nanos: f64,
-    /// How much longer the middle one took, as a part of it.
+    /// How much longer the median repetition took, as a fraction of the fastest.
     pub(super) spread: f64,
 }
 
@@ -33,8 +33,7 @@ impl Watch<'_> {
         self.clock.now().saturating_duration_since(started).as_secs_f64() * 1e9
     }
 
-    /// What one call of `work` takes: it is called some times a round, so often that a
-    /// round can be measured.
+    /// Times one call of `work`. Each round makes enough calls to be measurable.
     pub(super) fn repeat(&self, mut work: impl FnMut()) -> Result<Sample, Stopped> {
         let mut calls = 1_u32;
         loop {
@@ -69,20 +68,20 @@ impl Sample {
         Self { nanos, spread: if nanos > 0.0 { middle / nanos - 1.0 } else { 0.0 } }
     }
 
-    /// The same for a part of what was measured.
+    /// The time per item, if the measured work had `count` items.
     pub(super) fn each_of(self, count: usize) -> Self {
         Self { nanos: self.nanos / count as f64, ..self }
     }
 }
 
-/// The middle one; 0 of none.
+/// The median, or 0 if there are no numbers.
 pub(super) fn middle(numbers: &mut [f64]) -> f64 {
     numbers.sort_unstable_by(f64::total_cmp);
     numbers.get(numbers.len() / 2).copied().unwrap_or(0.0)
 }
 
-/// The line of sizes and times that is nearest in proportion to the times, so that
-/// small sizes count as much as large ones. It has no part below zero.
+/// Fits a line to (size, time) points by relative error, so that small sizes count as much as large
+/// ones. Neither coefficient is negative.
 pub(super) fn fit(points: &[(f64, f64)]) -> Line {
     let (mut w, mut wx, mut wy, mut wxx, mut wxy) = (0.0, 0.0, 0.0, 0.0, 0.0);
     for (x, y) in points.iter().copied().filter(|(_, y)| *y > 0.0) {
@@ -150,7 +149,7 @@ mod tests {
             assert!(is_near(line.base_nanos, base) && is_near(line.unit_nanos, unit), "{line:?}");
         };
         check(&[(10.0, 7.0), (20.0, 9.0), (100.0, 25.0)], 5.0, 0.2);
-        // Its line would begin at -10.
+        // An unconstrained line would begin at -10.
         let unit = (1.0 + 2.0 / 3.0 + 4.0 / 7.0) / (1.0 + 4.0 / 9.0 + 16.0 / 49.0);
         check(&[(10.0, 10.0), (20.0, 30.0), (40.0, 70.0)], 0.0, unit);
     }

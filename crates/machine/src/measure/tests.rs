@@ -1,4 +1,4 @@
-//! What must be so on any machine: orders, never absolute times.
+//! Tests that hold on any machine. They check relations between times, never absolute times.
 
 use super::*;
 use crate::{Loaded, MACHINE_FILE, load, store};
@@ -35,7 +35,7 @@ fn figures_of_this_machine_are_in_order() {
     let line_scattered = memory.scattered.nanos(64.0);
     assert!(line_in_a_row < line_scattered, "{memory:?}");
     assert!(line_scattered < memory.dependent_nanos, "{memory:?}");
-    // By one thread here.
+    // The pool has only one thread here.
     let alone = memory.sequential_byte_nanos;
     let is_close = |together: f64| (alone / 4.0..alone * 4.0).contains(&together);
     assert!(memory.together_byte_nanos.is_some_and(is_close), "{memory:?}");
@@ -56,7 +56,7 @@ fn figures_of_this_machine_are_in_order() {
     assert_eq!(disk.list(directory).expect("a directory"), [MACHINE_FILE]);
 }
 
-/// What searches rely on that ask the disk before they read.
+/// Searches that prefetch from the disk rely on this.
 #[test]
 fn pages_that_are_asked_for_come_without_being_touched() {
     const PAGE: usize = 4_096;
@@ -69,7 +69,7 @@ fn pages_that_are_asked_for_come_without_being_touched() {
     assert_eq!(map.iter().step_by(PAGE).map(|byte| u64::from(*byte)).sum::<u64>(), 14_000);
     page_out(&map).expect("advice");
     if resident_pages(&map).expect("a map") > 0 {
-        // As those of a file system in memory.
+        // The pages were not evicted, as on an in-memory file system.
         return;
     }
     // Parts of two pages, and more than the system takes at once.
@@ -123,7 +123,7 @@ fn a_disk_that_refuses_something_costs_its_own_figures_alone() {
     let says = |note: &String| note.contains("not measured") && note.contains("vicinal calibrate");
     assert!(measured.notes.iter().any(says), "{:?}", measured.notes);
 
-    // Whichever call it is.
+    // The same holds whichever disk call fails.
     let (cancel, mut failed) = (Cancel::never(), 0);
     let watch = Watch { clock: &SystemClock, cancel: &cancel };
     loop {

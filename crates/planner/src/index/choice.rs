@@ -1,4 +1,4 @@
-//! Which index a segment gets: what its declaration names, or else the best by forecast.
+//! Chooses a segment's index: the declared one, or else the one with the best forecast.
 
 use super::declaration::{GRAPH_ROWS_MIN, LISTS_ROWS_MIN, are_equal, declared};
 use crate::{EffortUnit, IndexForecast, SegmentFacts, estimate_build_bytes};
@@ -15,34 +15,35 @@ pub struct IndexChoice {
     pub params: IndexParams,
     /// One sentence for `describe` and the log.
     pub reason: String,
-    /// What is predicted of it and then of the others that were weighed, best first.
+    /// The forecast of the chosen index, followed by those of the alternatives, best first.
     pub forecasts: Vec<IndexForecast>,
 }
 
-/// How many times as slow as the fastest an index may be that is chosen for little memory.
+/// An index chosen to save memory may be at most this many times as slow as the fastest.
 const SLOWER_MAX: f64 = 4.0;
 
-/// How much better than the index that is there another must be: a build is not worth less,
-/// nor are forecasts that good.
+/// The factor by which another index must beat the existing one. A smaller gain is not worth a
+/// build and is within the forecasts' error.
 const BETTER_MIN: f64 = 1.25;
 
-/// How much better than the graph with codes in its records another must be where there is no
-/// index yet. That was the fastest, or nearly, on all sets that were looked at, and searches
-/// under filters and merges are quicker with it, of which forecasts know nothing.
+/// The factor by which another index must beat the graph with inlined codes if there is no index
+/// yet. That graph was fastest, or nearly, on all sets examined. It also speeds up filtered
+/// searches and merges, which forecasts do not model.
 const BETTER_THAN_USUAL: f64 = 1.5;
 
-/// How many times as fast as a graph lists must be to be chosen. Queries that are unlike the
-/// rows, of which no profile knows, take several times the lists that others take, and a
-/// graph's walk goes on by itself: see `other-domain` in docs/vectors.md.
+/// Lists must be this many times as fast as a graph to be chosen. No profile covers queries that
+/// are unlike the rows. Those need several times as many lists, while a graph's walk adapts by
+/// itself: see `other-domain` in docs/vectors.md.
 const LISTS_FASTER_MIN: f64 = 2.0;
 
-/// Chooses the index of a vector column of which nothing more is known than its rows.
+/// Chooses the index of a vector column without any statistics beyond its row count.
 pub fn choose_index(rows: u64, vector: VectorType, spec: &IndexSpec) -> IndexChoice {
     weigh_indexes(&SegmentFacts::new(rows, vector), spec)
 }
 
-/// Chooses the index of a segment's vector column: what is declared or, of AUTO, what is
-/// predicted to serve the objective best of all that reach the recall and have room.
+/// Chooses the index of a segment's vector column. A declared index is used as is. AUTO picks the
+/// one with the best forecast for the objective, among those that reach the recall and fit in
+/// memory.
 pub fn weigh_indexes(segment: &SegmentFacts<'_>, spec: &IndexSpec) -> IndexChoice {
     let (rows, kind, below) = (segment.rows, spec.kind, spec.flat_below_rows);
     let target = target(segment, spec);
@@ -76,8 +77,8 @@ pub fn shortfall(points: &[(u32, f32)], spec: &IndexSpec) -> Option<f32> {
     (best < spec.min_recall.get().min(RECALL_MEASURED_MAX)).then_some(best)
 }
 
-/// What takes the place of the graph that a segment has, which reaches too little recall. AUTO
-/// takes the best index that is no graph. A named graph gets other codes. Neither is replaced again.
+/// Chooses a replacement for a segment's graph whose recall is too low. AUTO takes the best index
+/// that is not a graph. A declared graph gets other codes. Neither is replaced again.
 pub fn choose_instead(
     segment: &SegmentFacts<'_>,
     spec: &IndexSpec,
@@ -105,8 +106,8 @@ pub fn choose_instead(
     Some(IndexChoice { reason, ..best(segment, spec.objective, target, forecasts) })
 }
 
-/// A graph without codes, since these are the usual cause. One that had none gets inlined codes,
-/// which come with other links.
+/// Drops the graph's codes, since they are the usual cause of low recall. A graph without codes
+/// gets inlined codes, which come with different links.
 fn other_codes(
     segment: &SegmentFacts<'_>,
     spec: &IndexSpec,
@@ -118,13 +119,13 @@ fn other_codes(
     (spec.kind == IndexKind::Hnsw).then(other)
 }
 
-/// The recall that searches ask for: what is declared or, where they have asked for more, that.
+/// The target recall: the declared one, or the one that searches ask for if that is higher.
 fn target(segment: &SegmentFacts<'_>, spec: &IndexSpec) -> f32 {
     let declared = spec.min_recall.get();
     segment.queries.recall().map_or(declared, |asked| asked.max(declared))
 }
 
-/// Everything that AUTO may mean, with the parameters that are declared.
+/// All indexes that AUTO may choose, with the declared parameters.
 fn candidates(segment: &SegmentFacts<'_>, spec: &IndexSpec) -> Vec<IndexParams> {
     let (rows, vector) = (segment.rows, segment.vector);
     let of = |kind, codes| declared(rows, vector, &IndexSpec { kind, codes, ..*spec }).0;
@@ -158,20 +159,20 @@ fn candidates(segment: &SegmentFacts<'_>, spec: &IndexSpec) -> Vec<IndexParams> 
     }
 }
 
-/// How forecasts are held against each other.
+/// The criteria for comparing forecasts.
 struct Scale<'a> {
     segment: &'a SegmentFacts<'a>,
     objective: IndexObjective,
     target: f32,
-    /// The least price of those that reach the recall and have room.
+    /// The lowest price among the indexes that reach the recall and fit in memory.
     cheapest: f64,
 }
 
-/// What speaks against an index, from little to much.
+/// Objections to an index, from mild to severe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Against {
     Nothing,
-    /// Beside others, where memory is what counts.
+    /// Too slow compared with the others, under the memory objective.
     TooSlow,
     TooLarge,
     MissesRecall,
@@ -196,8 +197,8 @@ fn best(
 }
 
 impl Scale<'_> {
-    /// What speaks against an index, and its place among others of which the same is said:
-    /// less is better.
+    /// The objection to an index, and its score among indexes with the same objection. Lower is
+    /// better.
     fn weigh(&self, of: &IndexForecast) -> (Against, f64) {
         let (price, bytes) = (self.price(of), of.memory_bytes as f64);
         if of.recall < self.target {
@@ -219,7 +220,7 @@ impl Scale<'_> {
             }
             IndexObjective::Memory => (Against::Nothing, bytes / worth),
             IndexObjective::Latency | IndexObjective::Throughput => {
-                // Of unusual vectors the fitted sets say less.
+                // The fitted sets are less informative about unusual vectors.
                 let lead =
                     if self.segment.hardness.is_some() { BETTER_MIN } else { BETTER_THAN_USUAL };
                 let built = self.build_price(of);
@@ -231,7 +232,7 @@ impl Scale<'_> {
         }
     }
 
-    /// Nanoseconds that a search costs: of the one who waits for it, or of the machine.
+    /// The cost of a search in nanoseconds: latency or machine time, depending on the objective.
     fn price(&self, of: &IndexForecast) -> f64 {
         let caution = if matches!(of.params, IndexParams::Ivf(_)) { LISTS_FASTER_MIN } else { 1.0 };
         match self.objective {
@@ -240,7 +241,8 @@ impl Scale<'_> {
         }
     }
 
-    /// A search's part of the build, where throughput counts and rows are soon replaced by others.
+    /// The build cost amortised per search. It matters for the throughput objective when rows are
+    /// replaced often.
     fn build_price(&self, of: &IndexForecast) -> f64 {
         let built = of.build_millis as f64 * 1e6 / self.segment.rows.max(1) as f64;
         let reads = self.segment.queries.reads_per_replacement();

@@ -1,4 +1,4 @@
-//! What declared indexes are for so many rows.
+//! Resolves index declarations to parameters for a given number of rows.
 
 use vicinal_types::{
     ElementType, FaissIvfPq, FaissParams, FlatCodes, ForeignGraph, GraphParams, HnswCodes,
@@ -10,21 +10,21 @@ use vicinal_types::{
 /// of vectors is scanned faster than a graph is entered.
 pub(crate) const GRAPH_ROWS_MIN: u64 = 2;
 
-/// Lists for each square root of the rows, as is usual. Of codes that cost little a
-/// row half as many are searched faster (measured).
+/// The usual number of lists, as a multiple of the square root of the rows. With codes that are
+/// cheap per row, half as many lists are faster (measured).
 const LISTS_OF_ROOT: u64 = 4;
 
 /// Rows below which no lists are made: there would be too few to learn from.
 pub(crate) const LISTS_ROWS_MIN: u64 = 256;
 
-/// Rows that a list has at least where their number is left to the server: fewer
-/// are dearer to find than to compare with.
+/// Minimum rows per list when the server picks the number of lists. Finding a smaller list costs
+/// more than comparing its rows.
 const ROWS_PER_LIST_MIN: u64 = 32;
 
 /// Dimensions that share a product code where that is left to the server.
 const DIMS_PER_CODE: usize = 2;
 
-/// What a declaration means for so many rows, and why; AUTO is for others to resolve.
+/// The parameters for a declaration at `rows` rows, with the reason. Callers resolve AUTO.
 pub(crate) fn declared(rows: u64, vector: VectorType, spec: &IndexSpec) -> (IndexParams, String) {
     let kind = spec.kind;
     let declared = format!("{kind} is declared");
@@ -62,16 +62,16 @@ pub fn are_equal(a: IndexParams, b: IndexParams) -> bool {
     effective(a) == effective(b)
 }
 
-/// Rows from which a segment in memory has a graph, and below which it is scanned: so
-/// many rows of 128 dimensions are scanned in the time of a walk.
+/// A segment in memory gets a graph from this many rows on, and is scanned below that. At 128
+/// dimensions, scanning this many rows takes as long as a walk.
 pub const GROWING_GRAPH_ROWS_MIN: u64 = 4_096;
 
-/// Candidates kept while a row is inserted into such a graph, at most: it is searched
-/// for minutes, and every row inserted takes time from searches.
+/// Maximum candidates kept while inserting into a growing graph. The graph is only searched for
+/// minutes, and every insertion takes time from searches.
 const GROWING_EF_CONSTRUCTION_MAX: u32 = 64;
 
-/// Chooses the graph over a segment in memory; none where a scan is quicker, or exact
-/// because that was declared.
+/// Chooses the graph for a segment in memory. `None` if a scan is faster or exact search was
+/// declared.
 pub fn choose_growing(rows: u64, spec: &IndexSpec) -> Option<HnswParams> {
     let is_large = rows >= GROWING_GRAPH_ROWS_MIN.max(spec.flat_below_rows);
     (is_large && spec.kind != IndexKind::Flat).then(|| HnswParams {
@@ -82,21 +82,21 @@ pub fn choose_growing(rows: u64, spec: &IndexSpec) -> Option<HnswParams> {
     })
 }
 
-/// Rows from which lists lead to those of a segment that waits for its index: the codes of
-/// fewer are looked at in a tenth of a millisecond.
+/// Minimum rows for giving interim lists to a segment that waits for its index. The codes of fewer
+/// rows are scanned in a tenth of a millisecond.
 pub const INTERIM_ROWS_MIN: u64 = 32_768;
 
 /// Dimensions from which 1-bit codes rule out most rows.
 const RABITQ_DIM_MIN: usize = 64;
 
-/// Chooses the lists that lead to rows until their segment has its index, which takes ten times
-/// as long to build; none where codes alone are as good, or a scan is declared.
+/// Chooses the interim lists used until a segment has its index, which takes ten times as long to
+/// build. `None` if codes alone are as good, or a scan is declared.
 pub fn choose_interim(rows: u64, vector: VectorType, spec: &IndexSpec) -> Option<IvfParams> {
     let is_large = rows >= INTERIM_ROWS_MIN.max(spec.flat_below_rows);
     let has_lists = vector.element() != ElementType::Binary && spec.kind != IndexKind::Flat;
     let is_long = vector.dim() >= RABITQ_DIM_MIN;
     let codes = if is_long { IvfCodes::Rabitq { bits: 1 } } else { IvfCodes::Sq8 };
-    // Fewer than an index to stay has: they are made in half of the time.
+    // Fewer lists than a permanent index has, which halves the build time.
     let lists = u32::try_from(rows.isqrt()).unwrap_or(u32::MAX).min(limits::LISTS_MAX);
     (is_large && has_lists).then_some(IvfParams { lists, codes, seed: 0 })
 }
@@ -132,7 +132,8 @@ fn graph(vector: VectorType, spec: &IndexSpec) -> IndexParams {
     }
 }
 
-/// The codes of a graph; none if they stand inside its records. Bits have no codes.
+/// The codes of a graph, or `None` if they are inlined in its records. Binary vectors have no
+/// codes.
 fn codes(vector: VectorType, spec: &IndexSpec) -> Option<HnswCodes> {
     let wants_memory = spec.objective == IndexObjective::Memory;
     match spec.codes {
@@ -146,8 +147,8 @@ fn codes(vector: VectorType, spec: &IndexSpec) -> Option<HnswCodes> {
     }
 }
 
-/// The codes that steer a walk through pages: 8 bits where nothing else is asked
-/// for, and rows that are as small themselves.
+/// The codes that steer a walk through pages. The default is 8-bit codes, or the rows themselves if
+/// they are that small.
 fn steering(vector: VectorType, spec: &IndexSpec) -> HnswCodes {
     let is_float =
         matches!(vector.element(), ElementType::F32 | ElementType::F16 | ElementType::Bf16);
@@ -187,7 +188,8 @@ fn lists(rows: u64, vector: VectorType, spec: &IndexSpec) -> IndexParams {
     IndexParams::Ivf(IvfParams { lists, codes, seed: 0 })
 }
 
-/// So many times the square root of the rows, but no lists of a few rows.
+/// The declared number of lists, or `of_root` times the square root of the rows. Capped to avoid
+/// tiny lists.
 fn list_count(rows: u64, of_root: u64, declared: u32) -> u32 {
     let most = (rows / ROWS_PER_LIST_MIN).clamp(1, u64::from(limits::LISTS_MAX));
     let lists =
@@ -195,7 +197,7 @@ fn list_count(rows: u64, of_root: u64, declared: u32) -> u32 {
     u32::try_from(lists.min(most)).unwrap_or(limits::LISTS_MAX)
 }
 
-/// Codes of whole dimensions: as many as divide them.
+/// The number of subvectors, rounded down to a divisor of the dimension.
 fn subvectors_of(dim: usize, bits: u32, declared: u32) -> u32 {
     let dims = if bits == 4 { DIMS_PER_CODE } else { 2 * DIMS_PER_CODE };
     let wanted = if declared == 0 { (dim / dims).max(1) } else { declared as usize };

@@ -4,24 +4,24 @@ use crate::{MachineProfile, QueryMix};
 use serde::{Deserialize, Serialize};
 use vicinal_types::{FaissParams, HnswCodes, IndexParams, VectorProfile, VectorType};
 
-/// What is known of a segment's vector column when its index is chosen.
+/// The facts about a segment's vector column that its index is chosen by.
 #[derive(Clone, Copy, Debug)]
 pub struct SegmentFacts<'a> {
     /// Its rows.
     pub rows: u64,
-    /// Its vectors.
+    /// The vector type.
     pub vector: VectorType,
-    /// What these are like, if that is known.
+    /// The profile of the vectors, if known.
     pub profile: Option<&'a VectorProfile>,
-    /// How hard they are to search, if that was measured.
+    /// How hard the vectors are to search, if that was measured.
     pub hardness: Option<Hardness>,
-    /// What its shard is asked for.
+    /// The queries that the segment's shard receives.
     pub queries: QueryMix,
-    /// The machine that searches it,
+    /// The machine that searches the segment.
     pub machine: &'a MachineProfile,
-    /// and the cores that do.
+    /// The number of cores that search it.
     pub cores: usize,
-    /// Bytes of memory that its searches may keep busy, if there is a limit.
+    /// The limit on the working set of its searches in bytes, if any.
     pub memory: Option<u64>,
     /// Bytes of memory that building its index may take, if there is a limit.
     pub build_memory: Option<u64>,
@@ -39,7 +39,7 @@ pub struct Hardness {
 }
 
 impl SegmentFacts<'_> {
-    /// Rows of which nothing more is known, on one core of a typical machine.
+    /// Facts for rows without further statistics, on one core of a typical machine.
     pub fn new(rows: u64, vector: VectorType) -> Self {
         Self {
             rows,

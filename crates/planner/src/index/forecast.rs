@@ -1,4 +1,4 @@
-//! What an index is predicted to be like before it is built.
+//! Forecasts for an index before it is built.
 
 use super::facts::SegmentFacts;
 use super::prior::effort_for;
@@ -9,32 +9,30 @@ use crate::{Indexed, Segment, plan_search};
 use serde::{Deserialize, Serialize};
 use vicinal_types::{Density, Effort, IndexParams};
 
-/// The part of the rows that pass the filter of a search that has one, where nothing is
-/// known but that some have.
+/// If nothing is known about the filters in use, one in this many rows is assumed to pass.
 const FILTERED_ONE_IN: u64 = 10;
 
-/// What is predicted of an index.
+/// The forecast for an index.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct IndexForecast {
     /// The index; its seed is 0.
     pub params: IndexParams,
-    /// The effort that the recall asked for takes, or what an index is searched with at most;
-    /// 0 of exact ones.
+    /// The effort needed for the target recall, capped at the index's maximum. 0 for exact indexes.
     pub effort: u32,
-    /// The recall that this gives.
+    /// The recall at this effort.
     pub recall: f32,
-    /// What a search takes that is alone.
+    /// The latency of a search with no others running.
     pub latency_nanos: u64,
     /// Searches a second by all cores together.
     pub searches_per_s: u64,
-    /// Bytes that searches keep busy: the index, and rows if they compare with these all over.
+    /// The working set of searches in bytes: the index, plus the rows if searches read them widely.
     pub memory_bytes: u64,
-    /// What building takes all cores.
+    /// The build time on all cores.
     pub build_millis: u64,
 }
 
 impl SegmentFacts<'_> {
-    /// What an index would be like that is searched for a recall.
+    /// The forecast for an index at a target recall.
     pub(crate) fn forecast(&self, params: IndexParams, recall: f32) -> IndexForecast {
         let k = self.queries.k();
         let (effort, recall) = effort_for(&params, recall, k, self);

@@ -22,7 +22,7 @@ const CLUSTERING: RangeInclusive<f32> = 0.505..=0.70;
 /// The recall at which efforts are compared. A sample is small, so a lower one tells little.
 const RECALL: f32 = 0.98;
 
-/// Stands for an index that never gets there.
+/// The factor for an index that never reaches the recall.
 const NEVER: f32 = 1e6;
 
 impl Hardness {
@@ -37,7 +37,8 @@ impl Hardness {
         (has_choice && !is_usual).then(|| families(segment))
     }
 
-    /// From the curves of these indexes, in the same order. Where one is missing the forecast holds.
+    /// Computes the hardness from the curves of the sample indexes, in the same order. If a curve
+    /// is missing, the forecast is not corrected.
     pub fn of(segment: &SegmentFacts<'_>, curves: &[Option<RecallCurve>; 4]) -> Self {
         let (sample, families) =
             (SegmentFacts { rows: SAMPLE_ROWS.into(), ..*segment }, families(segment));

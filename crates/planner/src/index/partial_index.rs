@@ -4,17 +4,16 @@ use super::size::build_nanos;
 use crate::{Indexed, RowCost, Segment, plan_search};
 use vicinal_types::{Density, Effort, VectorType};
 
-/// A search of it takes at most so many quarters of what it takes now: what is won must
-/// outweigh the memory.
+/// A search of the partial index may take at most this many quarters of the current time, so that
+/// the gain outweighs the memory.
 const QUARTERS_MAX: u64 = 3;
 
-/// What searches among the rows that pass one filter must have taken together, in nanoseconds,
-/// before an index of these rows alone is worth building; none if it would not be much quicker.
+/// The total nanoseconds that searches under one filter must have taken before an index of just the
+/// passing rows is worth building. `None` if it would not be much faster.
 ///
-/// `nanos` is what one of them takes by the segment's own index. Who waits until as much was
-/// spent as building takes spends at most twice of what was best, however many come later: the
-/// rule for renting skis before buying some (Karlin and others, Competitive snoopy caching,
-/// 1988).
+/// `nanos` is the time of one such search with the segment's own index. Waiting until searches have
+/// cost as much as the build costs at most twice the optimum, however many follow. This is the ski
+/// rental rule (Karlin and others, Competitive snoopy caching, 1988).
 pub fn partial_index_after(
     (effort, k): (Effort, usize),
     nanos: u64,

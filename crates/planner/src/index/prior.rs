@@ -1,4 +1,4 @@
-//! The effort that a recall takes of an index that is not built yet.
+//! Predicts the effort needed for a recall before the index is built.
 //!
 //! Fitted to the board of vectors by `benches/vectors/fit.py`; docs/vectors.md has the errors. The
 //! powers of the row count are from runs on 10,000 and 50,000 rows of six sets. So are the efforts
@@ -14,7 +14,7 @@ const ROWS: f64 = 50_000.0;
 const DIM: f64 = 384.0;
 const INTRINSIC_DIM: f32 = 20.0;
 
-/// Those of the fitted sets.
+/// The minimum dimension and the range of intrinsic dimensions of the fitted sets.
 const DIM_MIN: usize = 50;
 pub(crate) const INTRINSIC_DIMS: RangeInclusive<f32> = 8.0..=70.0;
 
@@ -24,17 +24,17 @@ const K: f64 = 10.0;
 /// Candidates beyond which no recall is measured when an index is built.
 const CANDIDATES_MAX: f64 = 512.0;
 
-/// The effort for a recall of 1 − 1/e, of lists as a part of them, and the powers with which it
-/// grows.
+/// The effort for a recall of 1 − 1/e, and the exponents with which it grows. For lists, the effort
+/// is a fraction of all lists.
 struct Prior {
     effort: f64,
-    /// Of the logarithm of what may be missed.
+    /// The exponent of the logarithm of the allowed miss rate.
     missed: f64,
-    /// Of the rows.
+    /// The exponent of the row count.
     rows: f64,
-    /// Of the intrinsic dimension.
+    /// The exponent of the intrinsic dimension.
     intrinsic: f64,
-    /// Of the dimension: codes of more bits tell more.
+    /// The exponent of the dimension. Codes with more bits are more precise.
     dim: f64,
 }
 
@@ -61,7 +61,7 @@ impl Prior {
                 IvfCodes::None | IvfCodes::Sq8 | IvfCodes::Rabitq { .. } => OTHERS,
             },
             IndexParams::Faiss(FaissParams::IvfPq(_)) => PRODUCT,
-            // Of exact ones nobody asks.
+            // This is never asked for exact indexes.
             IndexParams::HnswRs(_)
             | IndexParams::Faiss(_)
             | IndexParams::Flat
@@ -69,7 +69,7 @@ impl Prior {
         }
     }
 
-    /// What efforts for all recalls have in common.
+    /// The factor of the effort that does not depend on the recall.
     fn scale(&self, segment: &SegmentFacts<'_>) -> f64 {
         let near = segment.profile.and_then(|profile| profile.neighborhood);
         let intrinsic = near.map_or(INTRINSIC_DIM, |near| near.intrinsic_dim);
@@ -88,16 +88,16 @@ pub(crate) fn usual_effort(params: &IndexParams, missed: f64, segment: &SegmentF
     f64::from(unit) * prior.scale(segment) * (-missed.ln()).powf(prior.missed)
 }
 
-/// The effort that gives `k` neighbours a recall, with that recall; of an index that never gets
-/// there its greatest effort, with what that gives. Exact ones take none.
+/// The effort that reaches a recall for `k` neighbours, and that recall. If the index cannot reach
+/// it, returns the maximum effort and its recall. Exact indexes need no effort.
 pub(crate) fn effort_for(
     params: &IndexParams,
     recall: f32,
     k: usize,
     segment: &SegmentFacts<'_>,
 ) -> (usize, f32) {
-    // For more neighbours it takes more, as of an index that was measured; a graph keeps as many
-    // candidates as are wanted at least.
+    // More neighbours need more effort, scaled as for a measured index. A graph keeps at least `k`
+    // candidates.
     let more = (k as f64 / K).max(1.0);
     let (scale, least, most) = match EffortUnit::of(params) {
         EffortUnit::Nothing => return (0, 1.0),
@@ -110,7 +110,7 @@ pub(crate) fn effort_for(
     let prior = Prior::of(params);
     let harder = segment.hardness.map_or(1.0, |hardness| hardness.times(params));
     let scale = scale * harder * prior.scale(segment);
-    // Searches go by what rows miss, of which queries miss more.
+    // Curves are measured with rows, and real queries miss more.
     let missed = (1.0 - f64::from(recall)) / f64::from(MISSED_BY_QUERIES);
     let effort = scale * (-missed.ln()).powf(prior.missed);
     if effort <= most {
@@ -119,7 +119,7 @@ pub(crate) fn effort_for(
     let missed = (-(most / scale).powf(1.0 / prior.missed)).exp();
     #[expect(clippy::cast_possible_truncation, reason = "a recall is between 0 and 1")]
     let reached = (1.0 - missed * f64::from(MISSED_BY_QUERIES)).max(0.0) as f32;
-    // Rounding must not make it what was asked for.
+    // Rounding must not make the recall appear to reach the target.
     (rounded_up(most), reached.min(recall.next_down()))
 }
 

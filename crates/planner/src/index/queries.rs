@@ -1,15 +1,15 @@
-//! What a shard is asked for.
+//! The workload of a shard.
 
 use serde::{Deserialize, Serialize};
 
-/// Searches below which the others are not taken for what is usual.
+/// Minimum number of searches before their averages count as typical.
 const SEARCHES_MIN: u64 = 1_000;
 
 /// Searches and rows beyond which older ones fade.
 const SEARCHES_MAX: u64 = 1 << 20;
 const WRITTEN_MAX: u64 = 1 << 26;
 
-/// Neighbours that searches are taken to want until enough are known.
+/// The number of neighbours assumed until enough searches were seen.
 const USUAL_K: usize = 10;
 
 /// Sums over the searches and writes of a shard, of which older ones fade.
@@ -18,17 +18,17 @@ const USUAL_K: usize = 10;
 pub struct QueryMix {
     /// Queries.
     pub searches: u64,
-    /// Of these, queries under a filter.
+    /// Queries with a filter.
     pub filtered: u64,
-    /// Neighbours that all queries wanted together.
+    /// The total number of neighbours requested.
     pub neighbors: u64,
-    /// Queries for a recall.
+    /// Queries with a recall target.
     pub for_recall: u64,
-    /// The recalls that these wanted, in millionths, together.
+    /// The sum of the recall targets, in millionths.
     pub recall_millionths: u64,
     /// Rows written.
     pub written: u64,
-    /// Rows that writes deleted or put others in the place of.
+    /// Rows that writes deleted or replaced.
     pub replaced: u64,
 }
 
@@ -37,7 +37,7 @@ impl QueryMix {
         self.searches >= SEARCHES_MIN
     }
 
-    /// Neighbours that a query wants in the mean.
+    /// The mean number of neighbours per query.
     pub fn k(&self) -> usize {
         let mean = usize::try_from(self.neighbors / self.searches.max(1)).unwrap_or(USUAL_K);
         if self.is_known() { mean.max(1) } else { USUAL_K }
@@ -48,7 +48,7 @@ impl QueryMix {
         if self.is_known() { self.filtered as f64 / self.searches as f64 } else { 0.0 }
     }
 
-    /// The recall that queries for one want in the mean, if enough are known.
+    /// The mean recall target, if enough queries had one.
     pub fn recall(&self) -> Option<f32> {
         let mean = self.recall_millionths as f64 / 1e6 / self.for_recall.max(1) as f64;
         #[expect(clippy::cast_possible_truncation, reason = "a recall is between 0 and 1")]
@@ -60,15 +60,14 @@ impl QueryMix {
         (self.written > 0).then(|| self.searches as f64 / self.written as f64)
     }
 
-    /// Queries until a row is replaced: so long lives the work that an index took. None of
-    /// rows that stay, and where too little is known.
+    /// Queries per replaced row, which tells how long the work of indexing a row stays useful.
+    /// `None` if no rows are replaced or too little is known.
     pub(crate) fn reads_per_replacement(&self) -> Option<f64> {
         let is_known = self.is_known() && self.replaced > 0;
         is_known.then(|| self.searches as f64 / self.replaced as f64)
     }
 
-    /// Counts more; once there is much, all sums are halved, so that what came last weighs
-    /// more than what was long ago.
+    /// Adds counts. Once the sums are large they are all halved, so recent activity weighs more.
     pub fn add(&mut self, more: &Self) {
         let part = if self.searches > SEARCHES_MAX || self.written > WRITTEN_MAX { 2 } else { 1 };
         let add = |sum: &mut u64, more: u64| *sum = (*sum / part).saturating_add(more);

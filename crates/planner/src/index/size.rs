@@ -1,23 +1,23 @@
-//! How much memory searches of an index keep busy, and how long it is built.
+//! The working set of an index's searches, and its build time.
 
 use vicinal_types::{
     ElementType, FaissParams, FlatCodes, HnswCodes, IndexParams, IvfCodes, IvfParams, VectorType,
 };
 
-/// Rows of a list that stand in a block together: half of the last one is empty.
+/// Rows per block of a list. The last block is half empty on average.
 const BLOCK_ROWS: u64 = 32;
 
 /// A row's number and factors beside its code.
 const FACTS_BYTES: u64 = 16;
 
-/// Dimensions that 1-bit codes inside a graph's records are filled up to a multiple of.
+/// The 1-bit codes in a graph's records are padded to a multiple of this many dimensions.
 const RECORD_DIMS: u64 = 128;
 
-/// How much larger than ours the links of `hnsw_rs` are: counted pointers.
+/// How many times larger the links of `hnsw_rs` are than ours. They are reference-counted pointers.
 const FOREIGN_LINKS: u64 = 6;
 
-/// Bytes that searches of an index read all over: its own, and the rows where these are what
-/// is compared first. The few rows that are compared last come on top.
+/// The working set of searches in bytes: the index, plus the rows if searches compare them
+/// directly. The few rows reranked at the end are not included.
 pub(crate) fn memory_bytes(rows: u64, vector: VectorType, params: &IndexParams) -> u64 {
     let (dim, row) = (vector.dim() as u64, vector.row_bytes() as u64);
     let links = |m: u32| 8 * u64::from(m) + 8;
@@ -57,7 +57,8 @@ pub fn estimate_file_bytes(rows: u64, vector: VectorType, params: &IndexParams) 
     memory_bytes(rows, vector, params).saturating_add(rows.saturating_mul(kept))
 }
 
-/// Codes of a graph; without any, and of 8-bit integers, the rows are compared.
+/// Bytes per code of a graph. Without codes, or with rows of 8-bit integers, the rows themselves
+/// are compared.
 fn codes_bytes(codes: HnswCodes, vector: VectorType) -> u64 {
     let dim = vector.dim() as u64;
     let is_bytes = matches!(vector.element(), ElementType::U8 | ElementType::I8);
@@ -83,9 +84,9 @@ fn lists_bytes(rows: u64, vector: VectorType, params: &IvfParams) -> u64 {
     places.saturating_mul(code + FACTS_BYTES).saturating_add(lists * 4 * dim)
 }
 
-/// What building takes one thread; `speed` as in [`RowCost`](crate::RowCost). Of a row, and for
-/// each of its dimensions, by `benches/vectors/fit.py`. Product codes and foreign engines are from
-/// `vicinal bench ann` on 50,000 rows of 128 and 384 dimensions.
+/// The build time on one thread; `speed` as in [`RowCost`](crate::RowCost). The costs per row and
+/// per dimension were fitted by `benches/vectors/fit.py`. Those of product codes and foreign
+/// engines come from `vicinal bench ann` on 50,000 rows of 128 and 384 dimensions.
 pub(crate) fn build_nanos(rows: u64, vector: VectorType, params: &IndexParams, speed: f64) -> f64 {
     let (row, dimension) = match params {
         IndexParams::Flat | IndexParams::Faiss(FaissParams::Flat) => (0.0, 0.0),

@@ -1,4 +1,4 @@
-//! What is merged, and that merging ends.
+//! Tests which segments are merged, and that merging terminates.
 
 use super::*;
 use proptest::prelude::*;
@@ -40,13 +40,13 @@ fn segments_with_many_deleted_rows_are_written_anew() {
         &[(full, half - 7), (full, half + 7), (full, half), (full, 0)],
         Some((&[2], MergeReason::Deleted)),
     );
-    // Small ones together, as many as make no large one.
+    // Small segments go together, as long as the result stays small.
     check(&[(50_000, 10_001); 2], Some((&[1, 2], MergeReason::Deleted)));
     check(&[(50_000, 10_001); 4], Some((&[1, 2], MergeReason::Deleted)));
     check(&[(10, 9), (20, 10), (full, half)], Some((&[1, 2], MergeReason::Deleted)));
-    // Of one row that is gone nothing is left, but it is gone.
+    // A segment whose only row is deleted is merged away.
     check(&[(1, 1)], Some((&[1], MergeReason::Deleted)));
-    // However large.
+    // The segment's size does not matter.
     check(&[(9 * full, 2 * full)], Some((&[1], MergeReason::Deleted)));
 }
 
@@ -123,7 +123,7 @@ fn small_segments_wait_for_others_of_their_size() {
         choose_merge(&[1, 2, 3, 4].map(|id| wide(SegmentId(id))), TARGET, Writes::Going),
         None
     );
-    // Of about one size, wherever the sizes begin.
+    // Similar sizes are merged, with no fixed boundaries between size tiers.
     check(
         &[(60_000, 0), (65_000, 0), (70_000, 0), (90_000, 0)],
         Some((&[1, 2, 3, 4], MergeReason::Small)),
@@ -140,7 +140,7 @@ fn where_nobody_writes_all_that_fit_are_merged() {
     check(&[10, 4_000], &[]);
     check(&[500, 4_000], &[1, 2]);
     check(&[100_000, 60_000, 20_000], &[1, 2, 3]);
-    // So few are not worth copying so many.
+    // The small segment is not worth copying the large one.
     check(&[200_000, 20_000], &[]);
     check(&[200_000, 20_000, 5_000], &[1, 2, 3]);
     check(&[200_000, 3_000, 5_000], &[2, 3]);
@@ -151,9 +151,8 @@ fn where_nobody_writes_all_that_fit_are_merged() {
 }
 
 proptest! {
-    /// Whatever there is, merging comes to an end, keeps every row that lives, makes
-    /// nothing larger than one and a half targets, and leaves few deleted rows and few
-    /// small segments.
+    /// For any input, merging terminates and keeps every live row. It makes no segment larger than
+    /// one and a half targets, and leaves few deleted rows and few small segments.
     #[test]
     fn merging_ends(
         rows in prop::collection::vec((1_u64..400_000, 0..100_u64), 0..60),

@@ -5,7 +5,7 @@ use super::steps::WALK_EXPONENT;
 use super::unit::EffortUnit;
 use vicinal_types::RecallCurve;
 
-/// What was measured when the index was built: recall at growing efforts.
+/// Recall at increasing efforts, measured when the index was built.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Calibration<'a> {
     /// Neighbours asked for by the queries of the sample.
@@ -14,17 +14,18 @@ pub struct Calibration<'a> {
     pub samples: usize,
     /// Effort and mean recall, by ascending effort.
     pub points: &'a [(u32, f32)],
-    /// Queries that the index was not built around: with any, the recall is that of queries as
-    /// far as one can know it, else that of rows.
+    /// The number of queries that the index was not built around. If there are any, the curve
+    /// estimates the recall of real queries. Otherwise it is the recall of stored rows.
     pub live: usize,
-    /// How many of these were rows, asked for just before they were inserted. Users asked the rest.
+    /// How many `live` queries were rows searched for just before their insertion. The rest came
+    /// from users.
     pub new_rows: usize,
-    /// What a query visited with each of the first efforts (see [`RecallCurve::visits`]).
+    /// The visits per query at each of the first efforts (see [`RecallCurve::visits`]).
     pub visits: &'a [f32],
 }
 
 impl<'a> Calibration<'a> {
-    /// What a curve says.
+    /// The calibration given by a curve.
     pub fn of(curve: &'a RecallCurve) -> Self {
         Self {
             k: curve.k as usize,
@@ -36,13 +37,13 @@ impl<'a> Calibration<'a> {
         }
     }
 
-    /// The same of a graph that grows, which was built around none of the queries.
+    /// The calibration of a growing graph, which was built around none of the queries.
     pub fn of_growing(curve: &'a RecallCurve) -> Self {
         let new_rows = curve.queries.saturating_sub(curve.live) as usize;
         Self { live: curve.queries as usize, new_rows, ..Self::of(curve) }
     }
 
-    /// What its recalls mostly rest on.
+    /// The main source of evidence for the recalls.
     pub(crate) fn grounds(&self) -> Grounds {
         let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
         let users = self.live.saturating_sub(self.new_rows);
@@ -55,8 +56,8 @@ impl<'a> Calibration<'a> {
         }
     }
 
-    /// What a query visits, if that was counted: between two efforts what lies between them,
-    /// beyond them as much more as searches usually do.
+    /// The visits per query, if they were counted. Interpolates between measured efforts and
+    /// extrapolates with the usual growth.
     pub(crate) fn visits_at(&self, effort: usize, unit: EffortUnit) -> Option<f64> {
         let power = match unit {
             EffortUnit::Candidates | EffortUnit::Nothing => WALK_EXPONENT,
@@ -77,7 +78,7 @@ impl<'a> Calibration<'a> {
         before.map(beyond)
     }
 
-    /// What users' queries miss, between the measured points by straight lines.
+    /// The miss rate of users' queries, interpolated linearly between the measured points.
     pub(crate) fn missed_at(&self, effort: usize) -> Missed {
         let sample =
             Sample { queries: self.samples as f32, k: self.k as f32, live: self.live as f32 };

@@ -1,5 +1,5 @@
-//! What a way through a segment costs, roughly: enough to decide whether a search runs
-//! where it is, goes to a pool, or is split, and whether a scan is cheaper than an index.
+//! Rough costs of searching a segment. They are good enough to decide whether a search runs inline,
+//! goes to a pool or is split, and whether a scan is cheaper than an index.
 
 use super::effort::visits;
 use super::filters::RARITY_POWER;
@@ -11,25 +11,25 @@ use vicinal_types::{
     Density, FaissParams, FlatCodes, HnswCodes, IndexParams, IvfCodes, VectorType,
 };
 
-/// Entering a search: the query's set-up, the first misses, the answer.
+/// The fixed cost of a search: preparing the query, the first cache misses, and the answer.
 const SEARCH_NANOS: u64 = 2_000;
 
 /// Bytes of a row's number, list and factors beside its code.
 const CODE_FACTS_BYTES: u64 = 16;
 
-/// Rows for each list that centroids are learnt from.
+/// Training rows per list.
 const LEARNT_ROWS_PER_LIST: u64 = 256;
 
-/// How much larger than ours the links of `hnsw_rs` are: counted pointers.
+/// How many times larger the links of `hnsw_rs` are than ours. They are reference-counted pointers.
 const FOREIGN_GRAPH_FACTOR: u64 = 6;
 
-/// What a way through a segment is predicted to cost one query.
+/// The predicted cost per query of one way to search a segment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Cost {
-    /// Nanoseconds of one thread that computes.
+    /// Compute time on one thread, in nanoseconds.
     pub nanos: u64,
-    /// The same, and what it waits for pages of files, in memory and on disk: the time that it
-    /// takes a thread, by which ways are weighed.
+    /// Thread time, including waits for file pages in memory and on disk. Plans are compared by
+    /// this.
     pub latency_nanos: u64,
     /// Bytes of rows, codes and links that are read.
     pub memory_bytes: u64,
@@ -38,7 +38,7 @@ pub struct Cost {
 }
 
 impl Cost {
-    /// What is not done.
+    /// Zero cost.
     pub const NOTHING: Self = Self { nanos: 0, latency_nanos: 0, memory_bytes: 0, pages: 0 };
 
     /// Comparing with all rows in their order.
@@ -46,8 +46,7 @@ impl Cost {
         Self::new(&row.scan(rows as f64), row)
     }
 
-    /// Looking at the 1-bit codes of all rows in their order, and comparing with what these do
-    /// not rule out.
+    /// Scanning the 1-bit codes of all rows, then comparing the rows that they do not rule out.
     pub(crate) fn of_coded_scan(rows: u64, row: RowCost) -> Self {
         let codes = IndexParams::FlatCodes(FlatCodes::Rabitq);
         Self::new(&Steps::of(&codes, Reach { effort: 0.0, visits: None }, rows as f64, &row), row)
@@ -58,8 +57,8 @@ impl Cost {
         if other.latency_nanos < self.latency_nanos { other } else { self }
     }
 
-    /// Comparing with those of a segment's rows that pass a filter, each for itself; where many
-    /// stand together, with those between as well.
+    /// Comparing the rows that pass a filter one by one. Where they are dense, the rows between
+    /// them are compared too.
     pub(crate) fn of_survivors(passing: Density, rows: u64, row: RowCost) -> Self {
         let (count, rows) = (passing.count as f64, rows as f64);
         if row.queries > 1.0 && count * SPARSE >= rows {
@@ -68,7 +67,7 @@ impl Cost {
         let (together, alone) = (passing.blocks as f64 * MASK_WORD_ROWS, passing.alone as f64);
         let near = row.computed_nanos + NEAR_NANOS * row.speed;
         let far = (row.scattered_nanos * FAR_FACTOR).max(near);
-        // What passes stays in the caches from one search to the next, if it is little.
+        // If few rows pass, they stay in the caches between searches.
         let bytes = row.bytes as f64;
         let part = ((together + alone) * bytes - KEPT_BYTES) / (LOST_BYTES - KEPT_BYTES);
         let each = near + part.clamp(0.0, 1.0) * (far - near);
@@ -85,7 +84,8 @@ impl Cost {
         let (codes, compared) = (passing as f64, compared.min(passing) as f64);
         let (code, bytes) = (row.dim / 8.0, row.bytes as f64);
         let looked = codes * (CODE_WAIT_NANOS + CODE_BYTE_NANOS * code + CODE_NANOS * row.speed);
-        // The best are kept on the way: of so many in any order so many are among them.
+        // The expected number of codes that enter the list of the best, if they come in random
+        // order.
         let kept = compared * (1.0 + (codes / compared.max(1.0)).max(1.0).ln());
         let nanos = looked + kept * KEPT_NANOS * row.speed + compared * row.scattered_nanos;
         let reads = Reads::scattered(compared, bytes, row.disk.rows);
@@ -93,9 +93,9 @@ impl Cost {
         Self::new(&Steps { nanos, bytes, touched: 0.0, reads }, row)
     }
 
-    /// Searching an index, where only `passing` of its rows count: candidates are kept
-    /// among rows that pass, and those on the way cost as much; lists are farther away, as
-    /// the nearest rows that pass are.
+    /// Searching an index when only `passing` of its rows count. A walk keeps only passing
+    /// candidates but also pays for the rows on the way. Lists must be probed farther out, because
+    /// the nearest passing rows are farther.
     pub(crate) fn of_index(effort: usize, index: &Indexed<'_>, passing: u64, row: RowCost) -> Self {
         let rows = index.rows as f64;
         let rarity = rows / passing.max(1) as f64;
@@ -149,38 +149,37 @@ fn whole(number: f64) -> u64 {
     number as u64
 }
 
-/// Looking at the code of a row that passes, which computes and waits for memory, and keeping one
-/// of the best: wordnet384 and sift1m, `vicinal bench plans`
-/// (docs/benchmarks.md).
+/// The compute and memory costs of reading a passing row's code, and the cost of keeping one of the
+/// best. Measured on wordnet384 and sift1m with `vicinal bench plans` (docs/benchmarks.md).
 const CODE_NANOS: f64 = 4.0;
 const CODE_WAIT_NANOS: f64 = 2.0;
 const CODE_BYTE_NANOS: f64 = 0.06;
 const KEPT_NANOS: f64 = 16.0;
 
-/// Looking at so many rows of a mask at once. This and the following figures, but for
-/// [`RARITY_POWER`], are of `vicinal bench plans` over 50,000 rows of sift1m and of wordnet384
+/// Rows per mask word, and the cost of reading one. This and the following figures, except
+/// [`RARITY_POWER`], come from `vicinal bench plans` over 50,000 rows of sift1m and of wordnet384
 /// (docs/benchmarks.md).
 const MASK_WORD_ROWS: f64 = 64.0;
 const MASK_WORD_NANOS: f64 = 2.2;
 
-/// How much longer a walk takes that goes by all rows that are nearer than those that pass, and
-/// asks of each whether it does.
+/// The slowdown of a walk that visits all rows nearer than the passing ones and checks each against
+/// the mask.
 const MASKED_FACTOR: f64 = 1.6;
 
-/// How much longer a row takes that is compared for itself than one in a row of rows, and how
-/// many times as long as was measured of rows asked for ahead it takes from beyond the caches.
+/// The extra time for a row compared on its own instead of in a scan. If the row is not cached, it
+/// takes the measured time of a prefetched row times the factor below.
 const NEAR_NANOS: f64 = 12.0;
 const FAR_FACTOR: f64 = 1.3;
 
-/// Several queries read all rows together unless fewer pass than one in so many.
+/// Several queries scan all rows together, unless fewer than one in this many pass.
 const SPARSE: f64 = 4.0;
 
-/// Bytes of such rows that stay in the caches, and of which hardly any do.
+/// Passing rows stay cached up to the first size in bytes, and hardly at all beyond the second.
 const KEPT_BYTES: f64 = 3e6;
 const LOST_BYTES: f64 = 12e6;
 
-/// The memory that a build takes beside the rows, roughly: what is kept of each
-/// row, and the rows that codes are learnt from.
+/// The approximate memory that a build needs besides the rows: per-row data and the training rows
+/// for codes.
 pub fn estimate_build_bytes(rows: u64, vector: VectorType, params: &IndexParams) -> u64 {
     let dim = vector.dim() as u64;
     let floats = dim * 4;
@@ -266,7 +265,7 @@ mod tests {
         }
     }
 
-    /// Comparing with so many of a million rows, as if chosen by lot.
+    /// The cost of comparing with `count` random rows out of a million.
     fn survivors(count: u64, row: RowCost) -> Cost {
         Cost::of_survivors(Density::strewn(count, 1_000_000), 1_000_000, row)
     }
@@ -365,7 +364,7 @@ mod tests {
             assert_eq!(whole(row.scattered_nanos), compared);
         };
         check(&profile, 100_000, 256, 612);
-        // Slow code: computing is what takes long.
+        // With slow kernels, compute time dominates.
         profile.kernels[0].time = Line { base_nanos: 24.0, unit_nanos: 4.0 };
         check(&profile, 100_000, 1_048, 1_048);
         // Few rows stay in the caches, where fast code need not wait.

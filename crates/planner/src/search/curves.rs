@@ -1,5 +1,5 @@
-//! What was measured of an index for the search at hand: among all rows or, under a
-//! filter, among about as many as pass, for about as many neighbours.
+//! Selects the measured curves that fit a search: those for a similar number of neighbours and,
+//! under a filter, a similar share of passing rows.
 
 use super::calibration::Calibration;
 use super::filters::looks_at_codes;
@@ -7,50 +7,51 @@ use super::recall::{Grounds, Missed, Recall};
 use super::unit::{EffortUnit, rounded_up};
 use vicinal_types::{Among, RecallCurve};
 
-/// The curves that tell of a search, each with what it counts.
+/// The curves that apply to a search, each with its weight.
 ///
-/// Whether a filter's rows are strewn over all or in clumps nobody knows before the search:
-/// both are there, and what is sure is by the worse.
+/// Before the search, it is unknown whether a filter's rows are scattered or clumped. Both kinds of
+/// curves are kept, and the lower bound comes from the worse.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Near<'a> {
     kinds: [Kind<'a>; 2],
     /// How efforts for other numbers of neighbours relate.
     unit: EffortUnit,
     k: usize,
-    /// Rows, and how many pass, where an index looks at the codes of these from some effort on.
+    /// The numbers of all rows and of passing rows, if the index switches to scanning codes above
+    /// some effort.
     coded: Option<(u64, u64)>,
 }
 
-/// The curves of a kind of filter for the next share above one and the next below, as far as
-/// there are any.
+/// For one kind of filter, the curves of the nearest measured shares above and below, if they
+/// exist.
 type Kind<'a> = [Option<Told<'a>>; 2];
 
-/// By which a recall between two that were measured may be off, since efforts are whole.
+/// Tolerance for an interpolated recall, since efforts are integers.
 const ROUNDING: f32 = 1e-3;
 
-/// What a curve counts at least.
+/// The minimum weight of a curve.
 const PART_MIN: f32 = 1e-4;
 
-/// What one curve tells of a search.
+/// One curve's contribution to a prediction.
 #[derive(Clone, Copy, Debug)]
 struct Told<'a> {
     curve: Calibration<'a>,
-    /// What it counts.
+    /// The curve's weight.
     part: f32,
     /// The share of the rows that it was measured among.
     share: f64,
 }
 
 impl<'a> Near<'a> {
-    /// What one curve tells.
+    /// Predicts from a single curve.
     pub(crate) fn one(curve: Calibration<'a>, unit: EffortUnit, k: usize) -> Self {
         let told = Told { curve, part: 1.0, share: 1.0 };
         Self { kinds: [[Some(told), None], [None; 2]], unit, k, coded: None }
     }
 
-    /// What is known of searches among a share of the rows, 0 to 1: between two shares that
-    /// were measured what lies between them, by their logarithms; beyond them what holds for
-    /// the last. Nothing if no filter was measured.
+    /// The curves for a search over a share of the rows, 0 to 1. Interpolates logarithmically
+    /// between measured shares, and uses the nearest one outside their range. `None` if no filter
+    /// was measured.
     pub(crate) fn some(
         curves: &'a [RecallCurve],
         share: f64,
@@ -64,13 +65,13 @@ impl<'a> Near<'a> {
         kinds.iter().flatten().any(Option::is_some).then_some(some)
     }
 
-    /// The same of an index with codes of all of so many rows, so many of which pass.
+    /// Notes that the index has codes of all its `rows` rows, of which `passing` pass.
     pub(crate) fn coded(self, rows: u64, passing: u64) -> Self {
         Self { coded: Some((rows, passing)), ..self }
     }
 
-    /// What searches with an effort miss by the curves of a kind. A look at codes misses another
-    /// part than a walk, so of these what those tell that looked at codes, too, if it is more.
+    /// The miss rate at an effort, by the curves of one kind. Code scans miss differently than
+    /// walks. So a code scan uses the curves that also scanned codes, if those miss more.
     fn missed(&self, kind: &Kind<'_>, effort: usize) -> Missed {
         let then = |told: &Told<'_>| self.unit.unscaled(effort, self.k, told.curve.k);
         let looks = |told: &Told<'_>| {
@@ -110,12 +111,12 @@ impl<'a> Near<'a> {
         Recall::of(Missed { likely: likely / count, most }, grounds)
     }
 
-    /// What a query visits with an effort, if that was counted. Among clumps it is several times
-    /// as much as among strewn rows; most filters are in between, where times count.
+    /// The visits per query at an effort, if they were counted. Clumped rows take several times as
+    /// many as scattered ones. Most filters are in between, so this takes the geometric mean.
     pub(crate) fn visits_at(&self, effort: usize) -> Option<f64> {
         let (mut logarithms, mut parts) = (0.0, 0.0);
         for Told { curve, part, .. } in self.kinds.iter().flatten().flatten() {
-            // Of looks at codes nothing is counted.
+            // Code scans have no visit counts.
             if let Some(visits) = curve.visits_at(effort, self.unit) {
                 logarithms += f64::from(*part) * visits.ln();
                 parts += f64::from(*part);
@@ -124,9 +125,8 @@ impl<'a> Near<'a> {
         (parts > 0.0).then(|| (logarithms / parts).exp())
     }
 
-    /// The smallest effort whose recall is surely `target`; of efforts of which nothing was
-    /// measured, the smallest that usually has it. Curves are of the same efforts, as far as
-    /// more were of use.
+    /// The smallest effort whose recall is surely `target`, or usually if nothing was measured. All
+    /// curves use the same efforts, but stop where more effort no longer helped.
     pub(crate) fn effort_for(&self, target: f32) -> Option<usize> {
         let curves = || self.kinds.iter().flatten().flatten().map(|told| &told.curve);
         let longest = curves().max_by_key(|curve| curve.points.len())?;
@@ -139,8 +139,8 @@ impl<'a> Near<'a> {
                 let part = f64::from((target - low) / (promised - low));
                 let more = effort.saturating_sub(low_effort);
                 let between = low_effort + (rounded_up(more as f64 * part) as usize).min(more);
-                // Efforts for more neighbours are rounded down to those that were measured. And
-                // where codes are looked at from some effort on, what lies between is no line.
+                // Efforts for more neighbours are rounded down to measured ones. Also, recall is
+                // not linear across the effort at which a search switches to scanning codes.
                 let measured = self.unit.unscaled(between, self.k, longest.k);
                 let rounded = self.unit.scaled(measured + 1, self.k, longest.k).min(effort);
                 let holds = |effort: &usize| self.promised_at(*effort) >= target - ROUNDING;
@@ -151,7 +151,7 @@ impl<'a> Near<'a> {
         None
     }
 
-    /// What is sure of an effort, or usual if nothing was measured.
+    /// The lower bound on recall at an effort, or the usual recall if nothing was measured.
     fn promised_at(&self, effort: usize) -> f32 {
         let recall = self.recall_at(effort);
         match recall.grounds {
@@ -163,15 +163,15 @@ impl<'a> Near<'a> {
     }
 }
 
-/// The curve among all rows from which most is known about `k` neighbours: of those for
-/// fewer the one for most, else the one for fewest.
+/// The unfiltered curve that best fits `k` neighbours: the one for the most neighbours up to `k`,
+/// or else the one for the fewest.
 pub(crate) fn among_all(curves: &[RecallCurve], k: usize) -> Option<&RecallCurve> {
     let all = || curves.iter().filter(|curve| curve.among == Among::All && is_whole(curve));
     let fewer = all().filter(|curve| curve.k as usize <= k).max_by_key(|curve| curve.k);
     fewer.or_else(|| all().min_by_key(|curve| curve.k))
 }
 
-/// The curves of a kind of filter for the next share above one and the next below.
+/// For one kind of filter, the curves of the nearest measured shares above and below `share`.
 fn around(
     curves: &[RecallCurve],
     share: f64,
@@ -179,7 +179,7 @@ fn around(
     is_kind: impl Fn(Among) -> bool,
 ) -> Kind<'_> {
     let of_kind = || curves.iter().filter(|curve| is_kind(curve.among) && is_whole(curve));
-    // Of several for one share that for most neighbours, but no more than are asked for.
+    // Among curves for the same share, prefer the one for the most neighbours up to `k`.
     let fitting = |curve: &&RecallCurve| {
         let measured = curve.k as usize;
         if measured <= k { (0, k - measured) } else { (1, measured - k) }
@@ -204,14 +204,14 @@ fn around(
             let (high, low) = (share_of(above), share_of(below));
             #[expect(clippy::cast_possible_truncation, reason = "between 0 and 1")]
             let part = ((high / share).ln() / (high / low).ln()) as f32;
-            // Either may be the only one that tells.
+            // Keep both weights positive, since either may be the only usable curve.
             let part = part.clamp(PART_MIN, 1.0 - PART_MIN);
             [told(above, 1.0 - part), told(below, part)]
         }
     }
 }
 
-/// Whether it says anything.
+/// Whether the curve has any data.
 fn is_whole(curve: &RecallCurve) -> bool {
     curve.k > 0 && !curve.points.is_empty()
 }
@@ -220,7 +220,7 @@ fn is_whole(curve: &RecallCurve) -> bool {
 mod tests {
     use super::*;
 
-    /// That recall for as many candidates as neighbours, and more for ten times as many.
+    /// A curve with `recall` at effort `k` and a higher recall at ten times that effort.
     fn curve(k: u32, among: Among, recall: f32) -> RecallCurve {
         let points = vec![(k, recall), (10 * k, 0.99)];
         let visits = Vec::new();
@@ -263,8 +263,8 @@ mod tests {
         assert_eq!(near(&curves, 0.5, 10).and_then(|near| near.effort_for(0.999)), None);
     }
 
-    /// From effort 16 on the codes of a tenth of a million rows are looked at; of a twentieth
-    /// from 5 on.
+    /// With a million rows, codes are scanned from effort 16 on if a tenth pass, and from 5 on if a
+    /// twentieth pass.
     #[test]
     fn a_look_at_codes_tells_of_another() {
         let curves = [curve(20, Among::Strewn(20), 0.97), curve(20, Among::Strewn(5), 0.91)];

@@ -8,34 +8,33 @@ use super::unit::{EffortUnit, USUAL_K};
 use vicinal_types::limits::EFFORT_MAX;
 use vicinal_types::{Among, Effort, IndexParams, RecallCurve};
 
-/// A segment with an index, as far as its searches go.
+/// The facts about an indexed segment that matter for searching it.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Indexed<'a> {
     /// Rows that can be found.
     pub rows: u64,
-    /// What it is.
+    /// The index's kind and parameters.
     pub params: IndexParams,
-    /// Whether the index has codes of all rows to look at where few pass.
+    /// Whether the index has codes of all rows, which it can scan when few pass.
     pub has_codes: bool,
-    /// What was measured for few neighbours among all rows, if anything.
+    /// The curve for few neighbours over all rows, if measured.
     pub calibration: Option<Calibration<'a>>,
-    /// What was measured besides: for many neighbours, among some of the rows.
+    /// Further curves: for many neighbours, and over subsets of the rows.
     pub curves: &'a [RecallCurve],
-    /// What users' queries found among the rows that pass this very filter, if there were
-    /// enough of them.
+    /// The curve from users' queries under this exact filter, if there were enough of them.
     pub filtered: Option<Calibration<'a>>,
 }
 
-/// An effort, the recall to expect of it, and why it is that.
+/// An effort, its expected recall, and the reason for choosing it.
 pub(crate) type EffortChoice = (usize, Recall, &'static str);
 
 impl<'a> Indexed<'a> {
-    /// What an effort means there.
+    /// The unit of effort for this index.
     pub fn unit(&self) -> EffortUnit {
         EffortUnit::of(&self.params)
     }
 
-    /// What was measured for about `k` neighbours among all rows.
+    /// The curve for about `k` neighbours over all rows.
     fn measured(&self, k: usize) -> Option<Calibration<'a>> {
         let few = self.calibration.filter(|curve| !curve.points.is_empty() && curve.k > 0)?;
         let many = among_all(self.curves, k).map(Calibration::of);
@@ -45,14 +44,14 @@ impl<'a> Indexed<'a> {
 
 /// Chooses the effort with which an index is searched for `k` neighbours.
 ///
-/// A wanted recall takes the smallest effort whose recall is surely that much: what users'
-/// queries miss at most is joined by straight lines between the efforts that were measured.
-/// More neighbours than were measured take proportionally more candidates of a graph, and
-/// more lists by the square root. Where only some rows pass a filter, that goes by what was
-/// measured among about as many, or of the same filter if users' queries have shown it.
+/// A recall target gets the smallest effort that surely reaches it. The upper bound on misses is
+/// interpolated linearly between measured efforts. For more neighbours than were measured, a
+/// graph's candidates grow proportionally and the number of lists by the square root. Under a
+/// filter, the curves for a similar share of rows are used, or the filter's own curve if users'
+/// queries have provided one.
 ///
 /// # Errors
-/// Why the index does not lead to what was asked for.
+/// The reason why the index cannot meet the request.
 pub(crate) fn index_effort(
     effort: Effort,
     k: usize,
@@ -103,7 +102,7 @@ pub(crate) fn index_effort(
     };
     match unit {
         _ if choice.0 > EFFORT_MAX => Err("the effort needed is above the limit"),
-        // What so many find was never measured, and they are half of the rows.
+        // Recall was never measured for this many lists, and they hold half of the rows.
         EffortUnit::Lists(lists) if choice.0 as u64 * 2 >= u64::from(lists) => {
             Err("half of the lists would have to be probed")
         }
@@ -133,12 +132,12 @@ impl Scope {
     }
 }
 
-/// What a query visits in an index with an effort among the rows that pass, if that was counted.
+/// The visits per query for an effort and a number of passing rows, if they were counted.
 pub(crate) fn visits(effort: usize, indexed: &Indexed<'_>, passing: u64) -> Option<f64> {
     let unit = indexed.unit();
     let visits = if passing >= indexed.rows {
         let begins = |curve: &Calibration<'_>| curve.points.first().map_or(0, |point| point.0);
-        // That for most neighbours which begins no later.
+        // Use the curve for the most neighbours that starts at or below this effort.
         let all = indexed.curves.iter().filter(|curve| curve.among == Among::All);
         let all = all.map(Calibration::of).filter(|curve| begins(curve) as usize <= effort);
         let all = all.chain(indexed.calibration).filter(|curve| !curve.visits.is_empty());
@@ -147,20 +146,21 @@ pub(crate) fn visits(effort: usize, indexed: &Indexed<'_>, passing: u64) -> Opti
         let share = passing.max(1) as f64 / indexed.rows as f64;
         let counted = indexed.curves.iter().filter(|curve| !curve.visits.is_empty());
         let least = counted.map(|curve| curve.among.share()).fold(1.0, f64::min);
-        // Below the smallest share that was counted as it usually grows.
+        // Below the smallest measured share, extrapolate with the usual growth.
         let power = if let EffortUnit::Lists(_) = unit { 1.0 / 3.0 } else { RARITY_POWER };
         let times = (least / share).max(1.0).powf(power);
         times * Near::some(indexed.curves, share, unit, USUAL_K)?.visits_at(effort)?
     };
     Some(match unit {
-        // Whatever is kept was visited.
+        // Every kept candidate was visited.
         EffortUnit::Candidates => visits.max(effort as f64),
         EffortUnit::Lists(_) | EffortUnit::Nothing => visits,
     })
 }
 
-/// An effort between one that was measured by a walk and one by a look at codes, which finds
-/// more: nothing lies between the two, so it becomes the smallest that looks at codes.
+/// Adjusts an effort that lies between one measured with a walk and one measured with a code scan,
+/// which finds more. Recall jumps between the two, so this returns the smallest effort that scans
+/// codes.
 fn whole_way(effort: usize, measured: &Calibration<'_>, rows: u64, passing: u64) -> usize {
     let mut efforts = measured.points.iter().map(|point| point.0 as usize);
     let next = efforts.find(|measured| *measured >= effort).unwrap_or(effort);

@@ -1,10 +1,10 @@
-//! What a filter changes about a search of an index.
+//! How a filter changes the search of an index.
 
 use super::unit::rounded_up;
 
-/// How much longer a graph of records takes, which goes from one row that passes to the next:
-/// as many times as there are rows for each of them, to this power (`vicinal bench ann
-/// --passing`, wordnet384, shares from 0.05 on).
+/// A graph of records walks from one passing row to the next. Its slowdown is the ratio of all rows
+/// to passing rows, raised to this power (`vicinal bench ann --passing`, wordnet384, shares from
+/// 0.05 on).
 pub(crate) const RARITY_POWER: f64 = 0.9;
 
 /// Rows compared after a look at codes, for each that is wanted and for each candidate; codes
@@ -14,7 +14,7 @@ const COMPARED_PER_RESULT: u64 = 8;
 const COMPARED_PER_CANDIDATE: u64 = 3;
 const CODES_PER_CANDIDATE: u64 = 60;
 
-/// How many rows are compared again after a look at codes.
+/// How many rows are reranked after a code scan.
 pub(crate) fn compared(effort: usize, k: usize) -> u64 {
     (k as u64 * COMPARED_PER_RESULT).max(effort as u64 * COMPARED_PER_CANDIDATE)
 }

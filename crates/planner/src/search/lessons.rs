@@ -1,37 +1,37 @@
-//! What queries of users teach about an index.
+//! Refines an index's recall curves from users' queries.
 //!
-//! The rows of a segment stand in for queries when its index is measured, and may be
-//! found more easily than these. What was measured so is a belief worth a number of
-//! queries; what users' queries miss takes its place by and by, as a posterior mean does.
+//! An index is first measured with its own rows as queries, and those may be easier than real
+//! queries. That measurement is a prior worth a fixed number of queries. The misses of users'
+//! queries gradually replace it, as in a posterior mean.
 
 use super::recall::{BELIEF_QUERIES, MISSED_BY_QUERIES};
 use vicinal_types::RecallCurve;
 
-/// Users' queries that what was measured with rows is worth.
+/// The weight of the recall measured with rows, in users' queries.
 const BELIEF: f64 = BELIEF_QUERIES as f64;
 
-/// Those that what rows visited is worth: queries differ less in that.
+/// The weight of the visits measured with rows. Visits vary less between queries.
 const BELIEF_VISITED: f64 = 8.0;
 
-/// Queries from which older ones begin to be forgotten: what is asked changes.
+/// Beyond this many queries, older ones lose weight, because workloads change.
 const QUERIES_MAX: f64 = 2_048.0;
 
-/// What users' queries found at the efforts of a curve.
+/// The results of users' queries at the efforts of a curve.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Learned {
     /// Queries, older ones counted less.
     pub queries: f64,
-    /// The sum of what each missed of its neighbours, 0 to 1, by point of the curve.
+    /// For each point of the curve, the sum of the queries' miss rates, each 0 to 1.
     pub missed: Vec<f64>,
-    /// The sum of how many times as much each visited as rows did.
+    /// The sum of each query's visits relative to the visits measured with rows.
     pub visited: f64,
 }
 
 impl Learned {
-    /// Takes in the recall of one query at each point of the curve, and how many times as much
-    /// it visited as rows did.
+    /// Adds one query: its recall at each point of the curve, and its visits relative to those
+    /// measured with rows.
     ///
-    /// What was found of another curve is forgotten.
+    /// Results for a different curve are discarded.
     pub fn add(&mut self, recalls: &[f32], visited: f32) {
         if self.missed.len() != recalls.len() {
             *self = Self { queries: 0.0, missed: vec![0.0; recalls.len()], visited: 0.0 };
@@ -48,13 +48,13 @@ impl Learned {
         }
     }
 
-    /// What users' queries make of everything that was measured of an index; they were held
-    /// against the first curve.
+    /// Adjusts all curves of an index by users' queries, which were measured against the first
+    /// curve.
     ///
-    /// They are asked again among all rows and for few neighbours. Of other searches they say
-    /// this: where rows missed as much as among all rows at some effort, queries miss as much
-    /// as they did there. That is for lack of better, so it never counts for more queries than
-    /// the belief that it takes the place of, and nothing while there are fewer.
+    /// Those queries are replayed over all rows and for few neighbours. Other curves assume the
+    /// same relation between the miss rates of rows and of queries. This is only a stand-in, so it
+    /// never weighs more than the prior it replaces. It is not applied while there are fewer
+    /// queries than that.
     #[must_use]
     pub fn curves(&self, measured: &[RecallCurve]) -> Vec<RecallCurve> {
         let Some((first, others)) = measured.split_first() else { return Vec::new() };
@@ -74,7 +74,7 @@ impl Learned {
         std::iter::once(learned).chain(others).collect()
     }
 
-    /// The curve of users' queries; as it was measured while there are none of these.
+    /// The curve adjusted by users' queries, or the measured curve if there are none.
     fn curve(&self, measured: &RecallCurve) -> RecallCurve {
         let mut curve = measured.clone();
         if self.queries < 1.0 || self.missed.len() != measured.points.len() {
@@ -87,21 +87,21 @@ impl Learned {
         }
         curve.live = whole(self.queries);
         self.visit(&mut curve);
-        // As many tell as much as those rows and these queries by their weights.
+        // The effective sample size of the weighted rows and queries.
         let rows = f64::from(measured.queries.max(1));
         curve.queries = whole(all.powi(2) / (BELIEF.powi(2) / rows + self.queries));
         curve
     }
 
-    /// Makes what rows visited what users' queries do.
+    /// Scales the visits measured with rows to those of users' queries.
     fn visit(&self, curve: &mut RecallCurve) {
         let times = (BELIEF_VISITED + self.visited) / (BELIEF_VISITED + self.queries);
         #[expect(clippy::cast_possible_truncation, reason = "some times as much")]
         curve.visits.iter_mut().for_each(|visits| *visits *= times as f32);
     }
 
-    /// How far users' queries miss more than rows did, where a curve promises `target`; less
-    /// than 0 if they miss less. Nothing while there are too few of them.
+    /// How much more users' queries miss than rows did, at the point where the curve reaches
+    /// `target`. Negative if they miss less. `None` while there are too few queries.
     #[must_use]
     pub fn drift(&self, measured: &RecallCurve, target: f32) -> Option<f64> {
         if self.queries < BELIEF || self.missed.len() != measured.points.len() {
@@ -113,8 +113,8 @@ impl Learned {
     }
 }
 
-/// What queries miss where rows miss so much: between two efforts of a curve what lies
-/// between them, beyond the last as much as there.
+/// Maps a miss rate of rows to the miss rate of queries. Interpolates between the efforts of a
+/// curve, and uses the last value beyond them.
 fn carried_over(rows: &[(u32, f32)], queries: &[(u32, f32)], missed: f32) -> f32 {
     let mut more = (1.0, 1.0);
     for ((_, of_rows), (_, of_queries)) in rows.iter().zip(queries) {
@@ -174,7 +174,7 @@ mod tests {
         assert!((2.95..3.0).contains(&times), "they visit three times as much: {times}");
     }
 
-    /// What queries missed among all rows tells of searches among some.
+    /// The misses of unfiltered queries also adjust the curves for filtered searches.
     #[test]
     fn other_curves_learn_from_queries_among_all_rows() {
         let others = RecallCurve {

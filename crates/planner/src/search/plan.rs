@@ -1,4 +1,4 @@
-//! Every way through a segment with what it costs; the cheapest is the plan.
+//! Lists every way to search a segment with its cost. The cheapest is the plan.
 
 use super::cost::Cost;
 use super::effort::{Indexed, index_effort};
@@ -7,19 +7,19 @@ use super::unit::EffortUnit;
 use crate::{Recall, RowCost};
 use vicinal_types::{Density, Effort};
 
-/// A segment as a search meets it.
+/// The facts about a segment that a search is planned by.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Segment<'a> {
     /// Rows that are not deleted.
     pub rows: u64,
-    /// Of these, rows that pass the filter.
+    /// The live rows that pass the filter.
     pub passing: Density,
     /// The index of the column that is searched, if it has one.
     pub index: Option<Indexed<'a>>,
-    /// What comparing with a row of that column takes.
+    /// The cost of comparing with a row of the searched column.
     pub row: RowCost,
-    /// Whether rows have codes of one bit a dimension, by which a scan leaves most of them
-    /// out, as those have that wait for their index.
+    /// Whether the rows have 1-bit codes that let a scan skip most of them. Rows that wait for
+    /// their index have such codes.
     pub is_coded: bool,
 }
 
@@ -30,13 +30,13 @@ pub enum Way {
     Skip,
     /// Search the index; under a filter with the rows that pass as a mask.
     Index,
-    /// Search an index that has the rows alone that pass the filter.
+    /// Search an index that holds only the rows that pass the filter.
     PartialIndex,
     /// Look at the codes of the rows that pass, which the index keeps of every row, and
     /// compare the best.
     Codes,
-    /// Compare with the rows that pass a filter, and where these stand close together with
-    /// those between.
+    /// Compare with the rows that pass a filter. Where they are dense, the rows between them are
+    /// compared too.
     Survivors,
     /// Compare with all rows, one block after the other.
     Scan,
@@ -56,29 +56,30 @@ pub enum SearchPlan {
     },
 }
 
-/// What is predicted of a way.
+/// The prediction for one way of searching.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Prediction {
-    /// How it is gone.
+    /// How the search is run.
     pub plan: SearchPlan,
-    /// What it costs one query.
+    /// The cost per query.
     pub cost: Cost,
     /// The recall to expect, and how sure that is.
     pub recall: Recall,
 }
 
-/// A way, and what is predicted of it.
+/// A way of searching, with its prediction.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Candidate {
     /// The way.
     pub way: Way,
-    /// What is predicted of it; none: it does not lead to what was asked for.
+    /// The prediction, or `None` if this way cannot meet the request.
     pub predicted: Option<Prediction>,
-    /// One clause: what it rests on, or why it does not lead there.
+    /// One clause that gives the basis of the prediction, or the reason why this way cannot meet
+    /// the request.
     pub reason: &'static str,
 }
 
-/// All ways through a segment that there are.
+/// All available ways to search a segment.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Candidates {
     ways: [Candidate; WAYS_MAX],
@@ -89,20 +90,20 @@ pub struct Candidates {
 const WAYS_MAX: usize = 3;
 
 impl Prediction {
-    /// What leaving a segment out takes, of which no row is wanted.
+    /// The prediction for skipping a segment in which no row passes.
     pub const SKIPPED: Self =
         Self { plan: SearchPlan::Skip, cost: Cost::NOTHING, recall: Recall::EXACT };
 }
 
 impl Candidates {
-    /// None passes: there is one way.
+    /// The only way if no row passes: skip the segment.
     fn skip() -> Self {
         let reason = "no row passes the filter";
         let skip = Candidate { way: Way::Skip, predicted: Some(Prediction::SKIPPED), reason };
         Self { ways: [skip; WAYS_MAX], count: 1 }
     }
 
-    /// The same where the index has the rows alone that pass.
+    /// Relabels the index search as a search of a partial index, which holds only the passing rows.
     pub fn by_partial_index(mut self) -> Self {
         let ways = self.ways[..self.count].iter_mut();
         ways.filter(|way| way.way == Way::Index).for_each(|way| way.way = Way::PartialIndex);
@@ -114,31 +115,30 @@ impl Candidates {
         self.count += 1;
     }
 
-    /// All of them.
+    /// All candidates.
     pub fn all(&self) -> &[Candidate] {
         &self.ways[..self.count]
     }
 
-    /// The place of the cheapest, of equally cheap ones the first.
+    /// The position of the cheapest candidate. Ties go to the first.
     pub fn best_at(&self) -> usize {
         let nanos =
             |at: &usize| self.ways[*at].predicted.map_or(u64::MAX, |way| way.cost.latency_nanos);
         (0..self.count).min_by_key(nanos).unwrap_or(0)
     }
 
-    /// What is predicted of the cheapest, which is the plan.
+    /// The prediction of the cheapest candidate, which is the plan.
     pub fn best(&self) -> Prediction {
         self.ways[self.best_at()].predicted.unwrap_or(Prediction::SKIPPED)
     }
 }
 
-/// Every way to the `k` nearest of the rows of a segment that pass, with its cost.
+/// Lists every way to find the `k` nearest passing rows of a segment, with its cost.
 ///
-/// No row passes: the segment is skipped. Comparing is exact, and costs by the rows that
-/// pass, or by all where most do. The index is searched with the effort that the recall
-/// asks for; under a filter with those that pass as a mask, which costs the more the
-/// fewer they are: a walk goes on until it has kept as many of them as it keeps of all
-/// rows without a filter.
+/// If no row passes, the segment is skipped. A scan is exact. Its cost follows the number of
+/// passing rows, or of all rows if most pass. The index is searched with the effort that the recall
+/// needs, using the passing rows as a mask. That costs more the fewer rows pass, because a walk
+/// must keep as many candidates as it would without a filter.
 pub fn plan_search(effort: Effort, k: usize, segment: &Segment<'_>) -> Candidates {
     let Segment { rows, passing: Density { count: passing, .. }, index, .. } = *segment;
     let mut candidates = Candidates::skip();
@@ -153,8 +153,8 @@ pub fn plan_search(effort: Effort, k: usize, segment: &Segment<'_>) -> Candidate
     candidates
 }
 
-/// Whether a scan for an effort may go by codes, which miss one neighbour in a thousand at
-/// worst. Who asks for nearly all has the rows read.
+/// Whether a scan at this effort may use codes, which miss one neighbour in a thousand at worst.
+/// Requests for nearly perfect recall read the rows instead.
 pub fn codes_suffice(effort: Effort) -> bool {
     match effort {
         Effort::Exact => false,
@@ -218,8 +218,8 @@ fn push_index(
     let among = if is_masked { passing } else { rows };
     let mut cost = Cost::of_index(effort, indexed, among, row);
     if is_masked && !indexed.has_codes && indexed.unit() == EffortUnit::Candidates {
-        // These graphs compare with the rows that pass where a walk would not pay. Who knows
-        // that beforehand need not ask them.
+        // These graphs fall back to comparing the passing rows when a walk would not pay. In that
+        // case the plan can scan directly.
         let compared = Cost::of_survivors(density, rows, row);
         let latency_nanos = compared.latency_nanos + 1;
         cost = cost.cheaper(Cost { latency_nanos, ..compared });
@@ -232,7 +232,8 @@ fn push_index(
     }
 }
 
-/// Where a walk would do: so much more effort that codes are looked at, which may cost less.
+/// An alternative to a sufficient walk: raise the effort until the graph scans codes, which may
+/// cost less.
 fn codes_instead(
     target: f32,
     k: usize,

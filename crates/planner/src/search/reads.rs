@@ -1,4 +1,4 @@
-//! What a way through a segment reads from the disk.
+//! The disk reads of a search through a segment.
 
 use crate::DiskReads;
 use std::ops::{Add, Mul};
@@ -9,29 +9,30 @@ const PAGE_BYTES: f64 = 4096.0;
 /// Pages that are not in memory.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct Reads {
-    /// Here and there.
+    /// Pages read at scattered positions.
     together: f64,
-    /// In a row.
+    /// Pages read sequentially.
     next: f64,
 }
 
 impl Reads {
-    /// Of so many places with so many bytes each, of which a part is on disk alone.
+    /// Reads of `bytes` bytes at each of `places` positions, where the fraction `part` is only on
+    /// disk.
     pub(crate) fn scattered(places: f64, bytes: f64, part: f64) -> Self {
         Self { together: places * (1.0 + bytes / PAGE_BYTES) * part, next: 0.0 }
     }
 
-    /// Of so many bytes one after the other, of which a part is on disk alone.
+    /// A sequential read of `bytes` bytes, where the fraction `part` is only on disk.
     pub(crate) fn in_order(bytes: f64, part: f64) -> Self {
         Self { together: 0.0, next: bytes / PAGE_BYTES * part }
     }
 
-    /// How many there are.
+    /// The total number of pages.
     pub(crate) fn pages(self) -> f64 {
         self.together + self.next
     }
 
-    /// How long they are waited for.
+    /// The time spent waiting for the pages.
     pub(crate) fn nanos(self, disk: &DiskReads) -> f64 {
         self.together * disk.together_page_nanos + self.next * disk.next_page_nanos
     }

@@ -1,61 +1,61 @@
 //! The recall that searches are expected to have, and how sure that is.
 
-/// How sure the lower bound of a recall is: so often the mean recall of searches is not
+/// The confidence level of a recall's lower bound: the probability that the mean recall is not
 /// below it.
 pub const CONFIDENCE: f32 = 0.95;
 
 /// Standard deviations beyond which one value in twenty lies.
 const DEVIATIONS: f32 = 1.645;
 
-/// What queries miss for each neighbour that a sample of rows missed: the graph was built
-/// around rows, even if a search passes its own by. Of sift1m's own queries 1.3 to 2.2 times
-/// as many neighbours are missed, of wordnet384's as many.
+/// The ratio of real queries' misses to those of sampled rows. Rows miss less because the graph was
+/// built around them, even if a search skips its own row. The ratio is 1.3 to 2.2 for sift1m's
+/// queries and 1 for wordnet384's.
 pub(crate) const MISSED_BY_QUERIES: f32 = 1.5;
 
-/// How far that differs from one collection and kind of query to another, as a part of it: the
-/// bound is at two and a half times what rows missed, beyond the worst of those.
+/// The relative spread of `MISSED_BY_QUERIES` across collections and kinds of queries. It puts the
+/// bound at two and a half times the rows' misses, above the worst measured ratio.
 const SHIFT: f32 = 0.4;
 
-/// Users' queries that a belief about them is worth.
+/// The weight of the prior, in users' queries.
 pub(crate) const BELIEF_QUERIES: f32 = 64.0;
 
-/// What is known of the mean recall of searches like one.
+/// An estimate of the mean recall of similar searches.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Recall {
-    /// What is expected of it, 0 to 1.
+    /// The expected recall, 0 to 1.
     pub expected: f32,
-    /// It is at least that, so sure as [`CONFIDENCE`] says; 0 where nothing was measured.
+    /// The lower bound at [`CONFIDENCE`]; 0 if nothing was measured.
     pub at_least: f32,
-    /// What both rest on.
+    /// The evidence for both figures.
     pub grounds: Grounds,
 }
 
-/// What a recall rests on, the weaker the less.
+/// The evidence for a recall. Weaker evidence sorts first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Grounds {
-    /// Nothing was measured: what is usual stands in.
+    /// Nothing was measured, so typical values are assumed.
     Assumed,
-    /// So many rows of the segment were searched for as if they were not there.
+    /// This many rows of the segment were searched for as if they were not in it.
     Rows(u32),
-    /// So many queries of users were asked again, exactly, beside rows.
+    /// This many users' queries were replayed exactly, in addition to rows.
     Queries(u32),
-    /// Rows are left out by codes, of which is known how often these err.
+    /// Rows are ruled out by codes with a known error rate.
     Codes,
     /// All rows that pass are compared.
     Exact,
 }
 
-/// Parts of the neighbours that a search misses, 0 to 1: of the mean of many searches.
+/// The fraction of neighbours missed, 0 to 1, averaged over many searches.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct Missed {
-    /// To be expected.
+    /// The expected fraction.
     pub(crate) likely: f32,
-    /// At most, by [`CONFIDENCE`].
+    /// The upper bound at [`CONFIDENCE`].
     pub(crate) most: f32,
 }
 
 impl Missed {
-    /// What lies between this and another one, so far on the way there.
+    /// Interpolates the fraction `part` of the way towards `other`.
     pub(crate) fn toward(self, other: Self, part: f32) -> Self {
         let between = |from: f32, to: f32| from + (to - from) * part;
         Self { likely: between(self.likely, other.likely), most: between(self.most, other.most) }
@@ -63,11 +63,11 @@ impl Missed {
 }
 
 impl Recall {
-    /// That of comparing with all rows.
+    /// The recall of comparing with all rows.
     pub const EXACT: Self = Self { expected: 1.0, at_least: 1.0, grounds: Grounds::Exact };
 
-    /// That of a scan by codes: a true neighbour is ruled out if its estimate is three standard
-    /// deviations off, and then only if it is the farthest.
+    /// The recall of a scan by codes. A true neighbour is ruled out only if its estimate is three
+    /// standard deviations off and it is the farthest.
     pub const CODED: Self = Self { expected: 0.999, at_least: 0.998, grounds: Grounds::Codes };
 
     pub(crate) fn of(missed: Missed, grounds: Grounds) -> Self {
@@ -81,7 +81,7 @@ impl Recall {
         Self { expected, at_least: at_least.clamp(0.0, expected), grounds }
     }
 
-    /// What is sure of two searches, whichever is meant.
+    /// The recall that holds for both of two searches.
     pub fn weaker(self, other: Self) -> Self {
         Self {
             expected: self.expected.min(other.expected),
@@ -90,13 +90,12 @@ impl Recall {
         }
     }
 
-    /// That of a search through several segments, each with the rows of it that pass.
+    /// The recall of a search through several segments, each given with its number of passing rows.
     ///
-    /// Each is taken to have as large a part of the neighbours as of the rows that pass, and
-    /// to find of them what it finds alone: where what one found ends the walks through the
-    /// others, these stop when they have nothing nearer to hope for. Segments miss more
-    /// together or less together, since the queries are the same, so their bounds add up as
-    /// they are. What it rests on is what the weakest part does.
+    /// Each segment is assumed to hold neighbours in proportion to its passing rows, and to have
+    /// the recall it has alone. Results from one segment end walks in others only when nothing
+    /// nearer is expected there. Misses are correlated across segments because the queries are the
+    /// same, so the bounds add linearly. The result has the weakest grounds of any segment.
     pub fn of_segments(segments: impl Iterator<Item = (u64, Self)>) -> Self {
         let (mut rows, mut expected, mut at_least) = (0.0, 0.0, 0.0);
         let mut grounds = Grounds::Exact;
@@ -116,23 +115,23 @@ impl Recall {
     }
 }
 
-/// What a sample says of a recall that it measured.
+/// The size of the sample that a recall was measured with.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Sample {
-    /// Its queries.
+    /// The number of queries in the sample.
     pub(crate) queries: f32,
-    /// Neighbours of each.
+    /// Neighbours per query.
     pub(crate) k: f32,
-    /// Queries of users behind it, beside them.
+    /// The number of users' queries that also back the measurement.
     pub(crate) live: f32,
 }
 
 impl Sample {
-    /// What users' queries miss where the sample missed so much.
+    /// The miss rate of users' queries, given the sample's miss rate.
     pub(crate) fn missed(self, missed: f32) -> Missed {
         let is_of_queries = self.live > 0.0 || self.queries == 0.0;
         let likely = if is_of_queries { missed } else { missed * MISSED_BY_QUERIES };
-        // The part of it that rests on a belief, which may be as wrong as that.
+        // The share of the estimate that rests on the prior and inherits its uncertainty.
         let believed = BELIEF_QUERIES / (BELIEF_QUERIES + self.live);
         let shift = SHIFT * likely * believed;
         let luck = self.standard_error(likely.min(1.0));
@@ -140,12 +139,12 @@ impl Sample {
         Missed { likely: likely.min(1.0), most: most.min(1.0) }
     }
 
-    /// How far the sample's mean is likely to be off: neighbours of one query are found or
-    /// missed together, so that the fourth root of their number tells as much as one alone. From
-    /// recall 0.95 on the variance was 1.0 to 1.9 times that of independent neighbours for
-    /// k = 10, 1.3 to 2.2 for 100 and 4 to 5 for 1,000, of sift1m and wordnet384; this allows for
-    /// 1.8, 3.2 and 5.6, and for as much luck again of those who measure with as many queries.
-    /// Nothing missed counts as a part of one query's.
+    /// The standard error of the sample's mean. The neighbours of one query tend to be found or
+    /// missed together, so the variance is scaled by the fourth root of their number. On sift1m and
+    /// wordnet384, from recall 0.95 on, the measured factor was 1.0 to 1.9 for k = 10, 1.3 to 2.2
+    /// for 100, and 4 to 5 for 1,000. The formula allows 1.8, 3.2 and 5.6, and doubles that for the
+    /// noise of a check with equally many queries. Zero misses count as a fraction of one query's
+    /// neighbours.
     fn standard_error(self, missed: f32) -> f32 {
         let together = 2.0 * self.k.max(1.0).sqrt().sqrt();
         let trials = (self.queries * self.k / together).max(1.0);

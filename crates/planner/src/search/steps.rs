@@ -1,4 +1,4 @@
-//! What a search of an index does and how long that takes, by its effort.
+//! The work and time of an index search, as a function of its effort.
 //!
 //! The figures are of runs of `vicinal bench ann` on 5,000 to 80,000 rows of sift1m,
 //! wordnet384 and GloVe-50 (docs/benchmarks.md), on a machine whose
@@ -11,17 +11,17 @@ use crate::RowCost;
 use crate::machine::share_beyond_caches;
 use vicinal_types::{FaissParams, FlatCodes, HnswCodes, IndexParams, IvfCodes, IvfParams};
 
-/// Rows that an index which looks at codes compares in the end, roughly, for each that is wanted.
+/// The approximate number of rows that an index with codes reranks per result.
 const COMPARED_AGAIN: f64 = 1.25;
 
 impl RowCost {
-    /// A row of so many in a row.
+    /// The time per row in a sequential scan of `rows` rows.
     pub(crate) fn scanned(&self, rows: f64) -> f64 {
         let waited = share_beyond_caches(rows * self.bytes as f64);
         self.computed_nanos + waited * (self.scanned_nanos - self.computed_nanos)
     }
 
-    /// What comparing with so many rows takes one of the queries that read them together.
+    /// The cost per query of scanning `rows` rows, with the reads shared between queries.
     pub(crate) fn scan(&self, rows: f64) -> Steps {
         let bytes = rows * self.bytes as f64 / self.queries;
         let waited = self.scanned(rows) - self.computed_nanos;
@@ -43,7 +43,7 @@ pub(crate) struct Reach {
     pub(crate) visits: Option<f64>,
 }
 
-/// What one search does in an index.
+/// The work of one search in an index.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct Steps {
     pub(crate) nanos: f64,
@@ -53,61 +53,61 @@ pub(crate) struct Steps {
     pub(crate) reads: Reads,
 }
 
-/// Walks compare with so many rows for each candidate to the power of [`WALK_EXPONENT`]:
-/// the nearer the end, the fewer are new.
+/// The number of rows that a walk compares is this factor times the effort raised to
+/// [`WALK_EXPONENT`]. Towards the end of a walk, fewer rows are new.
 const COMPARED: f64 = 60.0;
-/// The same of 1-bit codes, whose order is rough.
+/// The factor for walks on 1-bit codes, which order rows only roughly.
 const COMPARED_BY_BITS: f64 = 84.0;
 /// See [`COMPARED`].
 pub(crate) const WALK_EXPONENT: f64 = 0.7;
-/// Of so many rows; of others they grow with a small power of these.
+/// The row count at which the factors of walks hold. They grow with a small power of the row count.
 const WALKED_ROWS: f64 = 20_000.0;
 const ROWS_EXPONENT: f64 = 0.08;
 
-/// Comparing in a walk, beside reading: links, candidates, what was seen.
+/// The overhead per row compared in a walk, besides reading it: links, candidates and the seen set.
 const ROW_NANOS: f64 = 30.0;
-/// The same by a code, whose best are compared again.
+/// The overhead per code compared in a walk whose best results are reranked.
 const CODE_NANOS: f64 = 38.0;
 const BITS_NANOS: f64 = 42.0;
-/// Comparing with a byte that is in the caches.
+/// The time to compare one cached byte.
 const BYTE_NANOS: f64 = 0.03;
 
-/// Records of inlined codes that a walk reads, for each candidate to that power.
+/// The number of records that a walk over inlined codes reads is this factor times the effort
+/// raised to `WALK_EXPONENT`.
 const RECORDS: f64 = 5.8;
 /// Bits of a neighbour's code in a record, at least.
 const CODE_BITS_MIN: f64 = 128.0;
-/// A record that is in the caches.
+/// The time to process a cached record.
 const RECORD_NANOS: f64 = 300.0;
-/// Waiting for a record, in times that as many bytes take which were asked for long ahead.
+/// The wait for a record, as a multiple of the time for the same bytes prefetched far ahead.
 const RECORD_WAITS: f64 = 1.4;
 
-/// The steps of a walk are many and small: kernels that are faster hasten them by this power
-/// alone. On a machine whose kernels take 0.44 of the time, walks took 0.7 in the caches
-/// (docs/benchmarks.md).
+/// A walk has many small steps, so its time scales only with this power of the kernel time. On a
+/// machine whose kernels take 0.44 of the time, cached walks took 0.7 (docs/benchmarks.md).
 const WALK_SPEED_POWER: f64 = 0.4;
 
-/// How much longer walks take where links and rows stand in pages.
+/// The slowdown of walks in a paged graph.
 const PAGED_FACTOR: f64 = 1.3;
-/// Different pages that such a walk reads for each candidate.
+/// Distinct pages that a walk in a paged graph reads per candidate.
 const PAGES_PER_CANDIDATE: f64 = 0.9;
 
 /// How much longer foreign engines take than ours without codes.
 const HNSW_RS_FACTOR: f64 = 3.0;
 const FAISS_HNSW_FACTOR: f64 = 1.2;
-/// Product codes of faiss, for a code.
+/// The time per product code in faiss.
 const FAISS_PQ_NANOS: f64 = 0.3;
 
-/// Finding the nearest lists, for a list and dimension.
+/// The time to find the nearest lists, per list and dimension.
 const CENTROID_NANOS: f64 = 0.035;
-/// The same for a list at least, however few the dimensions.
+/// The minimum time per list for finding the nearest lists, however few the dimensions.
 const CENTROID_NANOS_MIN: f64 = 4.0;
-/// Going on to the next list.
+/// The time to move to the next list.
 const LIST_NANOS: f64 = 60.0;
-/// A row in the order of its list, beside comparing.
+/// The overhead per row of a list, besides comparing it.
 const LISTED_NANOS: f64 = 5.0;
 
-/// Looking through codes: making the query ready, of product codes for each of a row; each
-/// code; and each of its bytes. The best are compared again, which is in the first.
+/// The times of a code scan: per query, per subvector when preparing product codes, per code, and
+/// per code byte. The time per query includes reranking the best.
 struct CodeTime {
     query_nanos: f64,
     subvector_nanos: f64,
@@ -139,8 +139,8 @@ impl CodeTime {
 }
 
 impl Steps {
-    /// Searching an index of `rows` rows; of a graph so many candidates are kept, of lists
-    /// so many are probed. What it visits is what was counted, or what is usual.
+    /// The work of searching an index of `rows` rows. `effort` is the candidates kept in a graph,
+    /// or the lists probed. Uses the counted visits if given, otherwise typical values.
     pub(crate) fn of(
         params: &IndexParams,
         reach @ Reach { effort, visits }: Reach,
@@ -192,7 +192,7 @@ impl Steps {
         }
     }
 
-    /// A walk that compares with rows or their codes wherever these are.
+    /// A walk that compares rows or their codes at scattered addresses.
     fn walk(Reach { effort, visits }: Reach, rows: f64, codes: HnswCodes, row: &RowCost) -> Self {
         let (compared, bytes, each) = match codes {
             HnswCodes::None => (COMPARED, row.bytes as f64, ROW_NANOS),
@@ -246,19 +246,19 @@ impl Steps {
         })
     }
 
-    /// Finding the nearest lists; with the rows that these have.
+    /// The work of finding the nearest lists, and the number of rows in them.
     fn probe(Reach { effort, visits }: Reach, lists: f64, rows: f64, row: &RowCost) -> Probe {
         let lists = lists.max(1.0);
         let nanos = ((CENTROID_NANOS * row.dim).max(CENTROID_NANOS_MIN) * lists
             + LIST_NANOS * effort)
             * row.speed;
         let listed = visits.unwrap_or(effort / lists * rows).min(rows);
-        // Each list that is probed begins somewhere.
+        // Each probed list starts with a scattered read.
         let reads = Reads::scattered(effort.min(lists), 0.0, row.disk.index);
         Probe { steps: Self { nanos, bytes: lists * row.dim, touched: 0.0, reads }, listed }
     }
 
-    /// All of it so many times.
+    /// Multiplies all figures by `times`.
     pub(crate) fn times(self, times: f64) -> Self {
         let Self { nanos, bytes, touched, reads } = self;
         Self {
@@ -269,7 +269,7 @@ impl Steps {
         }
     }
 
-    /// The same by a foreign engine, which has rows of its own in memory.
+    /// Adjusts the work for a foreign engine, which keeps its own rows in memory.
     fn longer(self, factor: f64, row: &RowCost) -> Self {
         Self { nanos: self.nanos * factor, reads: row.compared_again(), ..self }
     }

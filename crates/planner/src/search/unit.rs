@@ -2,7 +2,7 @@
 
 use vicinal_types::{FaissParams, IndexParams};
 
-/// What the effort of a search counts.
+/// The unit of a search's effort.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EffortUnit {
     /// Candidates that a walk through a graph keeps.
@@ -13,17 +13,17 @@ pub enum EffortUnit {
     Nothing,
 }
 
-/// Neighbours that usual recalls are of.
+/// The number of neighbours that the usual recalls refer to.
 pub(crate) const USUAL_K: usize = 10;
 
 /// Assumed where nothing was measured: low for m = 16 and well-behaved data.
 const USUAL: [(u32, f32); 5] = [(32, 0.80), (64, 0.90), (128, 0.96), (256, 0.98), (512, 0.99)];
 
-/// Assumed of lists, in thousandths of them.
+/// The assumed curve for lists, with efforts in thousandths of all lists.
 const USUAL_LISTS: [(u32, f32); 5] = [(4, 0.80), (8, 0.90), (16, 0.95), (40, 0.97), (64, 0.99)];
 
 impl EffortUnit {
-    /// What the effort of an index counts.
+    /// The unit of effort for an index.
     pub fn of(params: &IndexParams) -> Self {
         match params {
             IndexParams::Flat
@@ -39,7 +39,7 @@ impl EffortUnit {
         }
     }
 
-    /// An effort that a request names, as far as it has a meaning.
+    /// Clamps a requested effort to its meaningful range.
     pub(crate) fn bounded(self, effort: usize, k: usize) -> usize {
         match self {
             Self::Candidates | Self::Nothing => effort.max(k).max(1),
@@ -47,7 +47,7 @@ impl EffortUnit {
         }
     }
 
-    /// The effort for `k` neighbours that is worth `effort` for `measured_k`.
+    /// The effort for `k` neighbours that is equivalent to `effort` for `measured_k`.
     pub(crate) fn scaled(self, effort: usize, k: usize, measured_k: usize) -> usize {
         if k <= measured_k {
             return self.bounded(effort, k);

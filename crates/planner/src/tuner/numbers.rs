@@ -12,7 +12,7 @@ impl Numbers {
         Self(seed)
     }
 
-    /// A number below `end`, which is small beside 2^64: all are about as likely.
+    /// A nearly uniform number below `end`, which must be much smaller than 2^64.
     pub(super) fn below(&mut self, end: usize) -> usize {
         let scaled = (u128::from(self.next_u64()) * end as u128) >> 64;
         usize::try_from(scaled).expect("below `end`")

@@ -26,7 +26,7 @@ fn indexes() -> Vec<Parameter> {
     ]
 }
 
-/// What searching the space of [`indexes`] is like: the best is kind 1 at (11, 5).
+/// A cost function over the space of [`indexes`]. The best point is kind 1 at (11, 5).
 fn cost(point: &Point) -> f64 {
     let off = |at: usize, best: f64| point[at].map_or(0.0, |value| (value as f64 - best).powi(2));
     let kind = [40.0, 0.0, 60.0, 90.0][point[0].expect("it always has an effect")];

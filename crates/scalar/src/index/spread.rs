@@ -1,28 +1,27 @@
-//! How the values of a column are spread: read off the order that its index has.
+//! The distribution of a column's values, read from the order of its index.
 
 use super::ScalarIndex;
 use crate::kind::Kind;
 use arrow_buffer::NullBuffer;
 
-/// The most common values that are named.
+/// How many of the most common values are reported.
 const COMMON_MAX: usize = 3;
 
-/// What the values of a column are like, each named by a row that has it.
+/// The distribution of a column's values. Each value is represented by a row that has it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Spread {
     /// Rows without a value.
     pub nulls: usize,
-    /// The least value, those that cut the rows into four equal parts, and the greatest; empty
-    /// without a value, and if the index keeps no order of them.
+    /// The minimum, the quartiles and the maximum. Empty if there are no values or the index keeps
+    /// no order.
     pub quarters: Vec<u32>,
-    /// The values that most rows have, with the number of these, if the index has the rows of
-    /// each value.
+    /// The most common values with their row counts, if the index stores the rows of each value.
     pub common: Vec<(u32, usize)>,
 }
 
 impl ScalarIndex {
-    /// How the values are spread over the rows, deleted ones included. Takes about as long as
-    /// there are different values in a bitmap, else next to nothing.
+    /// The distribution of values over the rows, deleted ones included. For a bitmap, the time
+    /// grows with the number of distinct values; otherwise it is negligible.
     pub fn spread(&self) -> Spread {
         let nulls = self.nulls.as_ref().map_or(0, NullBuffer::null_count);
         let (places, postings) = (&self.parts.places, &self.parts.postings);

@@ -67,7 +67,7 @@ proptest! {
     }
 }
 
-/// Several chunks of rows, bits that are kept, and containers of both forms.
+/// Covers several chunks of rows, cumulative bitmaps, and both forms of containers.
 #[test]
 fn large_columns_are_answered_as_small_ones_are() {
     let mut rng = SmallRng::seed_from_u64(1);
@@ -120,7 +120,7 @@ fn a_pattern_of_one_trigram_looks_at_no_string() {
     for text in ["c like '%ood%'", "c like '%food_b%'", "c like '%food%'", "c like '%foodies%'"] {
         assert_eq!(check(ScalarType::String, &texts, of, text), 1, "{text}");
     }
-    // Too many strings to look at, and none to look for.
+    // Either there are too many candidates, or there is no trigram to look up.
     for text in ["c like '%none%'", "c like '%oo%'", "c matches 'food'", "c > 'b'"] {
         assert_eq!(check(ScalarType::String, &texts, of, text), 0, "{text}");
     }

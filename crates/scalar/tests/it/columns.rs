@@ -103,7 +103,7 @@ fn array(item: ArrayItem, draw: Draw, rng: &mut SmallRng) -> ArrayRef {
     let total = lengths.iter().sum();
     let items = Draw { rows: total, nulls: Nulls::None, seed: draw.seed + 1, ..draw };
     let items = column(item.scalar(), items);
-    // Rows that are null have items as well: nobody may see them.
+    // Null rows have items too, which must stay invisible.
     let valid: Vec<bool> = (0..draw.rows).map(|_| !draw.is_null(rng)).collect();
     let offsets = OffsetBuffer::from_lengths(lengths);
     let nulls = valid.contains(&false).then(|| NullBuffer::from(valid));

@@ -1,4 +1,4 @@
-//! Bytes that no index wrote: refused, or at least harmless.
+//! Invalid index bytes are refused, or at least harmless.
 
 use crate::columns::{Draw, Nulls, column, filter, filters, kinds};
 use arrow_array::ArrayRef;
@@ -63,7 +63,7 @@ proptest! {
     }
 }
 
-/// What is wrong with bytes, by where it is.
+/// The error names the part of the bytes that is wrong.
 #[test]
 fn wrong_bytes_are_refused_with_the_reason() {
     let draw = Draw { rows: 20_000, distinct: 50, nulls: Nulls::Some, seed: 9 };

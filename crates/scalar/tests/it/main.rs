@@ -1,5 +1,4 @@
-//! Tests of scalar indexes: they answer as the column does, and bytes that are none of
-//! theirs are refused.
+//! Tests that scalar indexes agree with their column and refuse invalid bytes.
 
 mod agreement;
 mod choice;

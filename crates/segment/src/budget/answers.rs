@@ -6,14 +6,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use vicinal_types::{Error, Result};
 
-/// An answer is there as rows and once more as the message that is made of them.
+/// An answer is in memory twice: as rows and as the encoded message.
 const COPIES: u64 = 2;
 
-/// Answers of so many bytes are given in any case: those of all requests that may be in flight
-/// are together no more than some large ones.
+/// Answers up to this size are never refused. Even for all requests that may be in flight, they add
+/// up to only a few large answers.
 const SMALL_MAX: u64 = 64 << 10;
 
-/// When a refused answer may succeed: others take about so long to be sent.
+/// Retry delay for a refused answer. Sending the other answers takes about this long.
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 
 /// The answers of a node.
@@ -24,18 +24,18 @@ pub struct Answers {
 }
 
 impl Answers {
-    /// None yet.
+    /// Starts at zero bytes.
     pub fn new(budget: Arc<MemoryBudget>) -> Self {
         Self { budget, bytes: AtomicU64::new(0) }
     }
 
-    /// Bytes of all answers on their way.
+    /// Bytes of all answers in flight.
     pub fn bytes(&self) -> u64 {
         self.bytes.load(Ordering::Relaxed)
     }
 }
 
-/// The memory that one answer has: to be kept until it is sent.
+/// The memory reserved for one answer. Keep it until the answer is sent.
 #[derive(Debug, Default)]
 pub struct AnswerMemory {
     of_node: Option<Arc<Answers>>,
@@ -44,12 +44,12 @@ pub struct AnswerMemory {
 }
 
 impl AnswerMemory {
-    /// None yet.
+    /// Starts at zero bytes.
     pub fn new(of_node: Arc<Answers>) -> Self {
         Self::of(Some(of_node), 0)
     }
 
-    /// That of another answer of the same node.
+    /// An empty reservation for another answer of the same node.
     pub fn another(&self) -> Self {
         Self::of(self.of_node.clone(), 0)
     }
@@ -58,14 +58,15 @@ impl AnswerMemory {
         Self { of_node, bytes: AtomicU64::new(bytes), is_refused: AtomicBool::new(false) }
     }
 
-    /// Takes memory for more of the answer; whether there is some.
+    /// Reserves memory for more of the answer. Returns whether there was room.
     pub fn take(&self, bytes: usize) -> bool {
         let Some(node) = &self.of_node else { return true };
         let more = bytes as u64 * COPIES;
         let own = self.bytes.fetch_add(more, Ordering::Relaxed);
         let all = node.bytes.fetch_add(more, Ordering::Relaxed);
         node.budget.add(more);
-        // Reads go on where memory is full of rows: a single large answer is always given.
+        // Reads must work when memory is full of rows, so one large answer at a time is always
+        // allowed.
         let has_room = own + more <= SMALL_MAX || all <= own || node.budget.has_room(0);
         if !has_room {
             self.is_refused.store(true, Ordering::Relaxed);
@@ -90,7 +91,7 @@ impl AnswerMemory {
         .retry_after(RETRY_AFTER))
     }
 
-    /// So many of `all` parts of it, for one of several that share the answer.
+    /// Splits off `parts` out of `all` parts, for one of the requests that share the answer.
     pub fn split(&self, parts: usize, all: usize) -> Self {
         let had = self.bytes.load(Ordering::Relaxed);
         let bytes = had * parts.min(all) as u64 / all.max(1) as u64;
@@ -98,7 +99,7 @@ impl AnswerMemory {
         Self::of(self.of_node.clone(), bytes)
     }
 
-    /// What was taken so far, for whoever sends the answer.
+    /// Hands the reservation so far to the answer's sender.
     pub(crate) fn hand_over(&self) -> Self {
         Self::of(self.of_node.clone(), self.bytes.swap(0, Ordering::Relaxed))
     }

@@ -8,24 +8,24 @@ use vicinal_types::{Error, Result};
 /// it lives.
 #[derive(Debug)]
 pub struct GroupTexts {
-    /// Those of all.
+    /// The total for the node.
     of_node: Arc<AtomicU64>,
     held: AtomicU64,
     max: usize,
 }
 
 impl GroupTexts {
-    /// None yet, and at most `max`.
+    /// Starts at zero bytes, with a limit of `max`.
     pub fn new(of_node: Arc<AtomicU64>, max: usize) -> Self {
         Self { of_node, held: AtomicU64::new(0), max }
     }
 
-    /// Others of the same node, of which there may be as many again.
+    /// A separate budget on the same node, with its own limit.
     pub fn others(&self, max: usize) -> Self {
         Self::new(Arc::clone(&self.of_node), max)
     }
 
-    /// Holds more of them; refused before they are copied.
+    /// Reserves more bytes. Call this before copying the strings.
     ///
     /// # Errors
     /// `Invalid` naming the limit.
@@ -42,10 +42,10 @@ impl GroupTexts {
         Ok(())
     }
 
-    /// Lets all of them go and holds these.
+    /// Releases all held bytes and reserves `bytes` instead.
     ///
     /// # Errors
-    /// Those of [`hold`](Self::hold).
+    /// The errors of [`hold`](Self::hold).
     pub fn replace(&mut self, bytes: usize) -> Result<()> {
         self.of_node.fetch_sub(std::mem::take(self.held.get_mut()), Ordering::Relaxed);
         self.hold(bytes)

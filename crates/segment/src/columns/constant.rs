@@ -14,7 +14,7 @@ use vicinal_types::{ScalarType, ScalarValue};
 /// The value, or null, `rows` times.
 ///
 /// # Panics
-/// If the value is none of the type; a schema's defaults are.
+/// If the value does not have the type. A schema's defaults always do.
 pub fn constant(scalar: ScalarType, value: Option<&ScalarValue>, rows: usize) -> ArrayRef {
     match value {
         None => new_null_array(&scalar.arrow(), rows),
@@ -121,7 +121,7 @@ mod tests {
     use arrow_array::cast::AsArray as _;
     use vicinal_types::ArrayItem;
 
-    /// A value of a type, and how often it is to be had.
+    /// Checks constant columns of several lengths for one value.
     fn check(scalar: ScalarType, value: &ScalarValue) {
         for rows in [0, 1, 3] {
             let array = constant(scalar, Some(value), rows);

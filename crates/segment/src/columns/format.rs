@@ -18,8 +18,7 @@
 //! |        |       | lists: bools as bits, numbers as they are, texts as      |
 //! |        |       | offsets, one more than there are texts, and their bytes  |
 //!
-//! Integers are little-endian. The buffers are Arrow's own layout, so a mapped
-//! column is read where it lies.
+//! Integers are little-endian. The buffers use Arrow's layout, so a mapped column is read in place.
 
 use arrow_array::cast::AsArray;
 use arrow_array::types::{
@@ -35,7 +34,7 @@ use vicinal_types::ArrayItem;
 pub const VERSION: u8 = 1;
 const HEADER_BYTES: usize = 64;
 const ALIGNMENT: usize = 64;
-/// The version under which these bytes stand in a section table.
+/// The version that a section table records for this format.
 pub(crate) const SECTION_VERSION: u16 = VERSION as u16;
 
 const BOOL: u8 = 1;
@@ -60,12 +59,12 @@ pub enum ColumnError {
     /// Fewer bytes than the header promises.
     #[error("the column's bytes end at {len} where {needed} are needed")]
     Short {
-        /// Bytes there are.
+        /// The actual length in bytes.
         len: usize,
-        /// Bytes there should be.
+        /// The required length in bytes.
         needed: usize,
     },
-    /// A field that no writer writes.
+    /// A field has an invalid value.
     #[error("the column's {0} is not valid")]
     Wrong(&'static str),
 }
@@ -104,7 +103,7 @@ pub fn encode(array: &dyn Array, out: &mut Vec<u8>) {
     out[start + 16..start + 24].copy_from_slice(&(text_bytes as u64).to_le_bytes());
 }
 
-/// Appends values without their nulls; returns their type and, of texts, the bytes.
+/// Appends values without their nulls. Returns their type and, for strings, their byte count.
 fn encode_values(array: &dyn Array, out: &mut Vec<u8>) -> (u8, usize) {
     if let Some(bools) = array.as_boolean_opt() {
         padded(out, bools.values().sliced().as_slice());
@@ -138,8 +137,8 @@ fn encode_strings(strings: &StringArray, out: &mut Vec<u8>) -> usize {
     len
 }
 
-/// Appends offsets as they are when the first is zero; returns where the values
-/// begin and how many there are.
+/// Appends offsets, rebased to start at zero. Returns where the values begin and how many there
+/// are.
 fn encode_offsets(offsets: &[i32], out: &mut Vec<u8>) -> (usize, usize) {
     let (first, last) = (offsets[0], offsets[offsets.len() - 1]);
     let mut rebased = Vec::with_capacity(offsets.len() * 4);
@@ -196,7 +195,7 @@ pub fn decode(bytes: &Bytes) -> Result<ArrayRef, ColumnError> {
     Ok(Arc::new(lists.map_err(|_| ColumnError::Wrong("list of items"))?))
 }
 
-/// Int64 items of timestamps are stored as those of integers: the field is the same.
+/// Timestamp items are stored as Int64 items, because the field is the same.
 fn item_of(kind: u8) -> Option<ArrayItem> {
     match kind {
         BOOL => Some(ArrayItem::Bool),
@@ -287,7 +286,7 @@ struct Rest<'a> {
 }
 
 impl Rest<'_> {
-    /// The next buffer; copied only when it does not lie at a multiple of `align`.
+    /// The next buffer. It is copied only if it is not aligned to `align`.
     fn take(&mut self, len: usize, align: usize) -> Result<Buffer, ColumnError> {
         let needed = self.at.saturating_add(len);
         if needed > self.bytes.len() {

@@ -1,4 +1,4 @@
-//! Values for people to read.
+//! Formats values as readable text.
 
 use arrow_array::cast::AsArray as _;
 use arrow_array::types::{Float32Type, Float64Type, Int8Type, Int16Type, Int32Type, Int64Type};
@@ -6,10 +6,10 @@ use arrow_array::{Array as _, ArrayRef};
 use vicinal_filter::print_timestamp;
 use vicinal_types::ScalarType;
 
-/// Characters of a text that are shown.
+/// Maximum number of characters shown of a string.
 const TEXT_CHARS_MAX: usize = 32;
 
-/// The value at a row of a column of that type; arrays have none.
+/// The value at a row, as text. Arrays have no text form.
 pub fn text_of(scalar: ScalarType, values: &ArrayRef, row: usize) -> String {
     if values.is_null(row) {
         return "null".to_owned();

@@ -1,4 +1,4 @@
-//! Having values read from the disk before they are looked at one by one.
+//! Prefetches values from the disk before they are read one by one.
 
 use super::{Source, Wanted};
 use crate::rows::Rows;
@@ -9,21 +9,23 @@ use std::ops::Range;
 use vicinal_distance::prefetch_pages;
 use vicinal_types::ColumnType;
 
-/// What is asked for at a time: where texts and lists are is known from what is read first.
+/// A stage of prefetching. The first stage reads the locations of strings and lists, which the
+/// second needs.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
-    /// Numbers, vectors, and where the contents of texts and lists are: enough to tell how large
-    /// an answer gets.
+    /// Numbers, vectors, and the offsets of strings and lists. This is enough to compute the size
+    /// of an answer.
     Places,
-    /// What texts and lists hold.
+    /// The contents of strings and lists.
     Contents,
 }
 
-/// Bytes of a page, and places of those that were asked for: values of many rows are in one.
+/// The page size, and the number of slots for pages already requested. One page holds the values of
+/// many rows.
 const PAGE_BYTES: usize = 4_096;
 const ASKED: usize = 512;
 
-/// Pages that the disk was asked for, each in a place of several: it is asked again for some.
+/// Pages already requested from the disk. Pages share slots, so some are requested twice.
 struct RequestedPages([usize; ASKED]);
 
 impl RequestedPages {
@@ -38,7 +40,7 @@ impl RequestedPages {
     }
 }
 
-/// Asks for the ids and wanted columns of rows whose segments are partly on disk alone.
+/// Prefetches the ids and wanted columns of rows whose segments are not fully in memory.
 pub fn ask_disk<'a>(wanted: &Wanted<'_>, sources: impl Iterator<Item = Source<'a>>, stage: Stage) {
     let mut sources = sources.filter(|(rows, _)| is_on_disk(rows)).peekable();
     if sources.peek().is_none() {
@@ -64,7 +66,7 @@ pub fn ask_disk<'a>(wanted: &Wanted<'_>, sources: impl Iterator<Item = Source<'a
     }
 }
 
-/// As far as its vectors tell.
+/// Whether part of a block is only on disk, judging by its vectors.
 fn is_on_disk(rows: &Rows) -> bool {
     rows.vectors.iter().any(|(_, part)| part.vectors.on_disk().part() > 0.0)
 }
@@ -90,7 +92,7 @@ fn ask_values(values: &ArrayRef, range: Range<usize>, stage: Stage, asked: &mut 
             ask_values(lists.values(), contents(lists.value_offsets()), Stage::Places, asked);
         }
         (kind, Stage::Places) => {
-            // The bits of truth values are so few that they are in memory.
+            // Bool columns are small enough to be in memory.
             if let Some(width) = kind.primitive_width() {
                 let data = values.to_data();
                 let start = (data.offset() + range.start) * width;

@@ -1,4 +1,4 @@
-//! How large an answer gets, known before its rows are copied.
+//! Computes the size of an answer before its rows are copied.
 
 use super::{Source, Wanted};
 use crate::budget::AnswerMemory;
@@ -9,25 +9,25 @@ use std::ops::{AddAssign, Range};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use vicinal_types::{ColumnType, Error, Result, ScalarType};
 
-/// What an integer, or the length of a text, takes at most.
+/// Maximum encoded size of an integer or a string length.
 const NUMBER_BYTES_MAX: usize = 10;
 
-/// What values take in a message.
+/// The size of values in a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Size {
-    /// Bytes that are sent as they are: of texts, floats and vectors.
+    /// Bytes of strings, floats and vectors, which are sent unchanged.
     bytes: usize,
     /// Integers and lengths, each of one to [`NUMBER_BYTES_MAX`] bytes.
     numbers: usize,
 }
 
 impl Size {
-    /// Bytes that they take at least.
+    /// The minimum size in bytes.
     fn least(self) -> usize {
         self.bytes + self.numbers
     }
 
-    /// Bytes that they take at most.
+    /// The maximum size in bytes.
     pub fn most(self) -> usize {
         self.bytes + NUMBER_BYTES_MAX * self.numbers
     }
@@ -41,7 +41,7 @@ impl AddAssign for Size {
 }
 
 impl Wanted<'_> {
-    /// What a row takes in an answer.
+    /// The size of a row in an answer.
     pub fn size(&self, (rows, row): Source<'_>) -> Size {
         let at = row as usize;
         let mut size = match id_ref(&rows.ids, at) {
@@ -95,7 +95,7 @@ fn of_values(scalar: ScalarType, values: &ArrayRef, range: Range<usize>) -> Size
     }
 }
 
-/// What the rows of an answer may take, all of its queries together.
+/// The size budget for the rows of an answer, shared by all its queries.
 #[derive(Debug)]
 pub struct AnswerRoom {
     bytes_max: usize,
@@ -104,31 +104,32 @@ pub struct AnswerRoom {
 }
 
 impl AnswerRoom {
-    /// Room for so many bytes, in this memory.
+    /// Room for `bytes_max` bytes, charged to `memory`.
     pub fn new(bytes_max: usize, memory: AnswerMemory) -> Self {
         Self { bytes_max, taken: AtomicUsize::new(0), memory }
     }
 
-    /// As much for another answer.
+    /// A budget of the same size for another answer.
     pub fn another(&self) -> Self {
         Self::new(self.bytes_max, self.memory.another())
     }
 
-    /// The same without a limit but that of the memory: for pages, which end where they must.
+    /// Removes the size limit, leaving only the memory limit. Used for pages, which are already cut
+    /// to size.
     pub fn unbounded(self) -> Self {
         Self { bytes_max: usize::MAX, ..self }
     }
 
-    /// Takes room for some rows; whether there was enough. If not, they need not be copied:
-    /// there will be no answer.
+    /// Reserves room for some rows and returns whether they fit. If not, the answer will be
+    /// refused, so they need not be copied.
     pub fn take(&self, rows: impl Iterator<Item = Size>) -> bool {
         let bytes: usize = rows.map(Size::least).sum();
         let before = self.taken.fetch_add(bytes, Ordering::Relaxed);
         before.saturating_add(bytes) <= self.bytes_max && self.memory.take(bytes)
     }
 
-    /// Refuses an answer that is too large for a message or for the memory that is left.
-    /// Else its memory is that of the one who sends it.
+    /// Refuses an answer that is too large for a message or for the remaining memory. Otherwise
+    /// hands its memory reservation to the sender.
     ///
     /// # Errors
     /// `Exhausted` naming the limit.

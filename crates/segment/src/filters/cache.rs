@@ -1,8 +1,7 @@
-//! Which rows of a part of a segment pass a filter, kept for the next search by it.
+//! Caches which rows of a part of a segment pass a filter.
 //!
-//! With them is kept what searches among them find. What is kept does not know of
-//! deletions: rows never change, so it never goes out of date, and deleted rows are taken
-//! out when it is used.
+//! Each entry also holds the statistics of searches among its rows. Entries ignore deletions and
+//! rows never change, so an entry is never stale. Deleted rows are removed when it is used.
 
 use crate::sealed::FilterHistory;
 use moka::sync::Cache;
@@ -11,24 +10,24 @@ use std::time::Duration;
 use vicinal_filter::{Begun, EvaluateError, RowFilter};
 use vicinal_types::{Bitmap, Cancel, GroupId, SegmentId};
 
-/// What nobody searches by for so long is forgotten, and its indexes with it.
+/// An entry that is unused for this long is dropped, with its indexes.
 const IDLE_MAX: Duration = Duration::from_secs(600);
 
-/// For so long what an evaluation found out that had to stop is kept.
+/// How long the partial result of an interrupted evaluation is kept.
 const BEGUN_MAX: Duration = Duration::from_secs(60);
 
-/// The rows that pass, by what was asked of which rows.
+/// The rows that pass, keyed by filter and part of a segment.
 pub struct FilterCache {
     kept: Cache<Key, Kept>,
-    /// Of evaluations that had to stop: however short the time that each has, one day the
-    /// answer is there.
+    /// Partial results of interrupted evaluations. Repeated attempts finish eventually, however
+    /// little time each has.
     begun: Cache<Key, Arc<Begun>>,
 }
 
-/// What is kept of rows that never change.
+/// The cache entry for a set of immutable rows.
 #[derive(Clone, Debug)]
 pub(super) struct Kept {
-    /// Those that pass, deleted or not.
+    /// The rows that pass, including deleted ones.
     pub rows: Arc<Bitmap>,
     pub found: Arc<FilterHistory>,
 }
@@ -38,7 +37,7 @@ pub(super) struct Kept {
 pub(super) enum Part {
     /// All of a sealed segment.
     Sealed(SegmentId),
-    /// So many rows from that one on of a segment in memory.
+    /// A range of a segment in memory: first row and row count.
     Chunk(SegmentId, u32, u32),
 }
 
@@ -48,18 +47,18 @@ struct Key {
     part: Part,
 }
 
-/// What is asked of the rows of a shard.
+/// Identifies a filter on the rows of a shard.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct FilterKey {
     group: GroupId,
-    /// Names mean other columns in another.
+    /// In another schema version, the same names may mean other columns.
     schema_version: u32,
-    /// The filter, and when it is asked if that matters.
+    /// The filter, plus the request's time if the filter depends on it.
     filter: Arc<str>,
 }
 
 impl FilterKey {
-    /// What a filter asks at a time.
+    /// The key of a filter evaluated at `now_micros`.
     pub fn new(group: GroupId, schema_version: u32, filter: &RowFilter, now_micros: u64) -> Self {
         let mut text = filter.key();
         if filter.expression.uses_now() {
@@ -76,11 +75,11 @@ impl FilterCache {
         self.begun.invalidate_all();
     }
 
-    /// A cache of at most so many bytes; of none it keeps nothing.
+    /// A cache of at most `bytes` bytes. With zero it keeps nothing.
     pub fn new(bytes: u64) -> Self {
         let weigh = |key: &Key, kept: &Kept| {
             let sizes = size_of::<Key>() + size_of::<FilterHistory>();
-            // Bits of rows, and what a graph makes of them: bits of vertices, or a list.
+            // Counts the row bitmap and a graph's form of it, which is a vertex bitmap or a list.
             let bytes = 6 * kept.rows.len() / 8 + key.asked.filter.len() + sizes;
             u32::try_from(bytes).unwrap_or(u32::MAX)
         };
@@ -96,25 +95,26 @@ impl FilterCache {
         }
     }
 
-    /// Lets go of what nobody asks any more.
+    /// Drops entries that are no longer used.
     pub fn tidy(&self) {
         self.kept.run_pending_tasks();
         self.begun.run_pending_tasks();
     }
 
-    /// Whether it has the rows that pass.
+    /// Whether the rows that pass are cached.
     pub(super) fn has(&self, asked: &FilterKey, part: Part) -> bool {
         self.kept.contains_key(&Key { asked: asked.clone(), part })
     }
 
-    /// How many rows pass, if it has them.
+    /// How many rows pass, if they are cached.
     pub(super) fn count(&self, asked: &FilterKey, part: Part) -> Option<u64> {
         let kept = self.kept.get(&Key { asked: asked.clone(), part })?;
         Some(kept.found.density_of(&kept.rows).count)
     }
 
-    /// The rows that pass, as they are kept or by evaluating the filter. Who asks while
-    /// another evaluates it waits for him, and goes on where the other had to stop.
+    /// The rows that pass, from the cache or by evaluating the filter. If another caller is
+    /// evaluating it, this call waits. If that caller is interrupted, this one continues where it
+    /// stopped.
     #[inline]
     pub(super) fn get(
         &self,
@@ -147,7 +147,7 @@ impl FilterCache {
         }
     }
 
-    /// Bytes that it takes, about.
+    /// Approximate size in bytes.
     pub fn bytes(&self) -> u64 {
         self.kept.weighted_size() + self.begun.weighted_size()
     }
@@ -179,7 +179,7 @@ mod tests {
                 while !is_there.load(Ordering::SeqCst) {
                     thread::yield_now();
                 }
-                // Time to begin waiting, which nothing tells.
+                // Give the other thread time to start waiting. There is no signal for that.
                 (0..1_000).for_each(|_| thread::yield_now());
                 first.cancel();
                 Err(Stopped::Cancelled.into())

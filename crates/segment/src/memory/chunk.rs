@@ -1,9 +1,9 @@
-//! A block of rows in memory that never changes once others see it.
+//! A block of rows in memory that never changes once it is published.
 
 use crate::columns::id_ref;
 use crate::rows::Rows;
 
-/// Rows of a growing segment, as they came or put together from several writes.
+/// Rows of a growing segment, from one write or combined from several.
 #[derive(Debug)]
 pub struct Chunk {
     /// The rows.

@@ -12,8 +12,8 @@ use vicinal_index::{
 use vicinal_planner::Calibration;
 use vicinal_types::{Cancel, ColumnId, ElementType, GraphParams, IndexParams, Stopped, VectorType};
 
-/// Assumed of records until queries were asked: what is found of word vectors, which are
-/// hard. Other data needs less than half the effort.
+/// The recall assumed for a graph of records until queries were run. It is that of word vectors,
+/// which are hard. Other data needs less than half the effort.
 const OF_RECORDS: Calibration<'_> = Calibration {
     k: 10,
     samples: 0,
@@ -23,7 +23,7 @@ const OF_RECORDS: Calibration<'_> = Calibration {
     visits: &[],
 };
 
-/// Rows that a graph learns from what the others are like.
+/// Rows sampled for a graph to learn the distribution of the data.
 const SAMPLE_ROWS: u32 = 4_096;
 
 /// A graph over a vector column of a segment in memory.
@@ -34,15 +34,15 @@ pub struct GrowingGraph {
     params: IndexParams,
     graph: Kind,
     recalls: Recalls,
-    /// The number of the first of users' queries remembered that it was not asked.
+    /// The number of the first recorded user query that was not yet run on this graph.
     pub next_query: AtomicU64,
 }
 
 #[derive(Debug)]
 enum Kind {
-    /// Of all but binary vectors.
+    /// For all vectors except binary ones.
     Records(Box<GrowingRecords>),
-    /// Of binary vectors.
+    /// For binary vectors.
     Hnsw(Box<GrowingHnsw>),
 }
 
@@ -76,7 +76,7 @@ impl GrowingGraph {
         })
     }
 
-    /// Rows from 0 on that a search finds by the graph.
+    /// The number of rows, counted from row 0, that the graph covers.
     pub fn inserted(&self) -> u32 {
         match &self.graph {
             Kind::Records(graph) => graph.inserted(),
@@ -84,12 +84,12 @@ impl GrowingGraph {
         }
     }
 
-    /// What it is.
+    /// The graph's kind and parameters.
     pub fn params(&self) -> IndexParams {
         self.params
     }
 
-    /// The graph, but over binary vectors.
+    /// The graph of records, or `None` for binary vectors.
     pub fn records(&self) -> Option<&GrowingRecords> {
         match &self.graph {
             Kind::Records(graph) => Some(graph),
@@ -97,12 +97,12 @@ impl GrowingGraph {
         }
     }
 
-    /// What queries found in it so far.
+    /// The recall that queries have measured on this graph so far.
     pub fn asked_curve(&self) -> AskedCurve {
         self.recalls.curve()
     }
 
-    /// The recall to expect of it, where more is known than of any graph.
+    /// The expected recall, if more is known than the default for any graph.
     pub fn calibration<'a>(&self, asked: &'a AskedCurve) -> Option<Calibration<'a>> {
         match (asked.as_deref(), &self.graph) {
             (Some(asked), _) => Some(Calibration::of_growing(asked)),
@@ -111,8 +111,8 @@ impl GrowingGraph {
         }
     }
 
-    /// Asks for the row that is inserted next, if it is one of those that show what
-    /// searches find.
+    /// Runs the next row to be inserted as a query, if it is one of the rows sampled to measure
+    /// recall.
     ///
     /// # Errors
     /// [`Stopped`] when `cancel` says so.
@@ -130,12 +130,13 @@ impl GrowingGraph {
         self.ask(view, vector(view, self.column, next), scratch, cancel)
     }
 
-    /// Whether it has so many rows that what queries find of them will hold for a while.
+    /// Whether the graph has enough rows for a measured recall to stay valid for a while.
     pub fn can_learn(&self) -> bool {
         self.inserted() >= Recalls::ROWS_MIN
     }
 
-    /// Asks a query, exactly and with growing effort: later searches go by what it finds.
+    /// Runs a query exactly and then with increasing effort. Later searches are planned with the
+    /// resulting recall.
     ///
     /// # Errors
     /// [`Stopped`] when `cancel` says so.
@@ -149,7 +150,7 @@ impl GrowingGraph {
         let visible = self.inserted().min(view.row_count);
         let mut top = TopK::new(Recalls::K as usize);
         for Stretch { part, first_row, rows } in view.stretches(self.column, 0..visible) {
-            // Stretches from row 0 on begin with their parts.
+            // The range starts at row 0, so each stretch starts at the start of its part.
             let (vectors, work) = (part.some(rows), &mut Work::default());
             scan(&vectors, query, None, first_row, &mut top, work, cancel)?;
         }
@@ -164,7 +165,7 @@ impl GrowingGraph {
         self.end(view).saturating_sub(self.inserted())
     }
 
-    /// Bytes of it that rows take; the rest was never touched.
+    /// Bytes used by the inserted rows. The rest of the allocation was never touched.
     pub fn bytes(&self) -> usize {
         match &self.graph {
             Kind::Records(graph) => graph.bytes(),
@@ -177,7 +178,7 @@ impl GrowingGraph {
     /// Inserts the next row of the view; one caller at a time.
     ///
     /// # Errors
-    /// [`IndexError::NoMemory`] if the system has none.
+    /// [`IndexError::NoMemory`] if the system is out of memory.
     pub fn insert_next(&self, view: &MemoryView) -> Result<(), IndexError> {
         let row = |row| vector(view, self.column, row);
         match &self.graph {
@@ -209,8 +210,8 @@ impl GrowingGraph {
         }
     }
 
-    /// Rows that there is room for and that have the column: those written after it
-    /// was dropped do not.
+    /// The number of rows that fit in the graph and have the column. Rows written after the column
+    /// was dropped lack it.
     fn end(&self, view: &MemoryView) -> u32 {
         let without =
             |placed: &&super::PlacedChunk| placed.chunk.rows.vectors(self.column).is_none();

@@ -18,8 +18,8 @@ pub struct Retained {
 }
 
 impl Retained {
-    /// The frozen segment, of which `kept` rows were sealed. None if its graphs lack
-    /// many rows: scanning the file costs no memory.
+    /// Keeps a frozen segment whose `kept` rows were sealed. Returns `None` if its graphs lack many
+    /// rows, since scanning the file needs no extra memory.
     pub fn new(memory: MemoryView, kept: &[u32]) -> Option<Self> {
         let has_most = |graph: &Arc<GrowingGraph>| graph.missing(&memory) <= memory.row_count / 8;
         if memory.graphs.is_empty() || !memory.graphs.iter().all(has_most) {
@@ -36,13 +36,13 @@ impl Retained {
         Arc::make_mut(live).remove(self.kept[row as usize]);
     }
 
-    /// The sealed row of a row in memory.
+    /// Maps a row number in memory to the sealed row number.
     pub fn sealed_row(&self, row: u32) -> Option<u32> {
         let place = self.kept.binary_search(&row).ok()?;
         Some(u32::try_from(place).expect("rows have 32-bit offsets"))
     }
 
-    /// The rows in memory of sealed rows.
+    /// Maps sealed row numbers to row numbers in memory.
     pub fn rows_of(&self, sealed: &[u32]) -> Vec<u32> {
         sealed.iter().map(|&row| self.kept[row as usize]).collect()
     }

@@ -1,7 +1,7 @@
-//! Codes of vectors that are scanned, until an index leads to them.
+//! Codes that speed up scans of vectors until they have an index.
 //!
-//! One bit a dimension tells of most rows that they are not among the nearest, and only the
-//! others are compared: a scan reads a tenth of what it would.
+//! One bit per dimension rules out most rows, and only the rest are compared. A scan then reads a
+//! tenth as much.
 
 use super::VectorPart;
 use arc_swap::{ArcSwapOption, Guard};
@@ -19,9 +19,9 @@ pub struct Codes(Arc<ArcSwapOption<FlatCoded>>);
 pub struct Stretch<'a> {
     /// The vectors that hold the rows.
     pub part: &'a VectorPart,
-    /// The segment's row that is the part's first.
+    /// The segment row at which the part starts.
     pub first_row: u32,
-    /// By their places in the part.
+    /// The rows, numbered within the part.
     pub rows: Range<u32>,
 }
 
@@ -31,12 +31,12 @@ impl Codes {
         self.0.load()
     }
 
-    /// Bytes that they take.
+    /// The size of the codes in bytes.
     pub fn bytes(&self) -> usize {
         self.load().as_ref().map_or(0, |codes| codes.bytes())
     }
 
-    /// Forgets them.
+    /// Drops the codes.
     pub fn clear(&self) {
         self.0.store(None);
     }
@@ -60,7 +60,8 @@ impl VectorPart {
 }
 
 impl Stretch<'_> {
-    /// Which of the part's rows are in it and allowed by the segment's mask; none if all are.
+    /// The part's rows that are in this stretch and allowed by the segment's mask. `None` if that
+    /// is all rows.
     pub fn allowed(&self, allowed: Option<&Bitmap>) -> Option<Bitmap> {
         let Self { part, first_row, rows } = self;
         let len = part.vectors.len();

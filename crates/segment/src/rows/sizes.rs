@@ -1,4 +1,4 @@
-//! How large the columns of some rows are: offsets within one have 31 bits.
+//! Tracks the sizes of columns, because offsets within a column have only 31 bits.
 
 use super::Rows;
 use crate::columns;
@@ -22,14 +22,14 @@ struct ColumnSize {
 }
 
 impl ColumnSizes {
-    /// Those of rows.
+    /// The column sizes of some rows.
     pub fn of(rows: &Rows) -> Self {
         let mut sizes = Self::default();
         sizes.add(rows);
         sizes
     }
 
-    /// Adds those of more rows.
+    /// Adds the column sizes of more rows.
     pub fn add(&mut self, rows: &Rows) {
         let bytes = |array: &ArrayRef| columns::values_bytes(array, 0..array.len()) as u64;
         let row_count = u64::from(rows.len());
@@ -42,9 +42,9 @@ impl ColumnSizes {
         }
     }
 
-    /// Bytes of the largest column in a file of all these rows: those that are older than
-    /// a column have its default there. The columns are those that there are, and such that
-    /// were dropped and may have to be in the file.
+    /// Bytes of the largest column in a file of all these rows. Rows older than a column count with
+    /// its default. `columns` lists the current columns and any dropped ones that the file may
+    /// need.
     pub fn largest<'a>(
         parts: &[&Self],
         columns: impl Iterator<Item = (&'a Column, ScalarType)>,

@@ -43,16 +43,16 @@ const SCALARS: u32 = 0x0300_0000;
 const SECTION_VERSION: u16 = 1;
 const RUN_BYTES: usize = 16;
 
-/// What a row takes beside its columns, at most: its hash, its place, a run of versions.
+/// Maximum overhead of a row beyond its columns: its hash, its row number and a run of versions.
 pub(crate) const ROW_BYTES: u64 = 8 + 4 + RUN_BYTES as u64;
 
 /// A block of rows, and which of them go into a file.
 pub struct SegmentPart<'a> {
     /// The rows.
     pub rows: &'a Rows,
-    /// The hash of each row's id, if somebody has them.
+    /// The hash of each row's id, if already computed.
     pub hashes: Option<&'a [u64]>,
-    /// The places of those that are written, ascending.
+    /// The positions of the rows to write, ascending.
     pub kept: Vec<u32>,
 }
 
@@ -79,14 +79,13 @@ impl<'a> SegmentPart<'a> {
     }
 }
 
-/// What becomes of columns that rows have and the schema has not any more.
+/// How to treat dropped columns that the rows still have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Dropped<'a> {
-    /// They go into the file: a delete by filter that asks for them may be applied
-    /// again, and must find what it found the first time. Here are their defaults, which rows
-    /// have that are older.
+    /// Write them to the file. A delete by filter that reads them may be replayed, and must find
+    /// the same rows. The given columns supply the defaults for older rows.
     Kept(&'a [Column]),
-    /// They are left out.
+    /// Leave them out of the file.
     Left,
 }
 
@@ -104,7 +103,7 @@ pub fn write_segment(
     dropped: Dropped<'_>,
 ) -> Result<u64, SegmentError> {
     let mut writer = SectionWriter::create(Arc::clone(disk), path, file)?;
-    // Vectors are the bulk: they go from where they are into the file.
+    // Vectors are most of the data, so they are written straight from where they are.
     for (column, _) in schema.vectors() {
         write_vectors(&mut writer, parts, column.id)?;
     }
@@ -151,8 +150,8 @@ fn write_vectors(
     Ok(())
 }
 
-/// Writes what the schema has, rows that are older than a column with its default. Where all
-/// are older the column is left out, as if the file were.
+/// Writes the schema's scalar columns. Rows older than a column get its default. If all rows are
+/// older, the column is left out, as in a file that predates it.
 fn write_scalars(
     writer: &mut SectionWriter,
     parts: &[SegmentPart<'_>],
@@ -195,7 +194,7 @@ fn write_dropped(
     Ok(())
 }
 
-/// Scalar columns that rows have and the schema has not any more.
+/// Scalar columns that the rows have but the schema no longer has.
 pub fn dropped(parts: &[SegmentPart<'_>], schema: &Schema) -> BTreeMap<ColumnId, DataType> {
     let of_parts = parts.iter().flat_map(|part| &part.rows.scalars);
     let is_declared = |id: ColumnId| schema.columns().iter().any(|column| column.id == id);

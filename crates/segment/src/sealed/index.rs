@@ -26,22 +26,22 @@ use vicinal_types::{Clock, ColumnId, RecallCurve};
 pub struct BuiltIndex {
     /// The vector column.
     pub column: ColumnId,
-    /// As it lies in its file.
+    /// The index as mapped from its file.
     mapped: Index,
     /// A copy in faster memory, while there is one.
     hot: ArcSwapOption<HotIndex>,
-    /// What was measured of it when it was built.
+    /// The recall curves measured when the index was built.
     pub curves: Vec<RecallCurve>,
     lessons: Lessons,
-    /// What is searched in its place by usual filters.
+    /// The partial indexes that frequent filters search instead.
     pub partial: Attachments<FilterHistory, PartialIndex>,
-    /// The number of the first of the queries remembered that it was not asked.
+    /// The number of the first recorded query that was not yet run on this index.
     pub next_query: AtomicU64,
-    /// The same of those by filters.
+    /// The number of the first recorded filtered query that was not yet run on this index.
     pub next_filtered: AtomicU64,
     /// The size of the file.
     pub file_bytes: u64,
-    /// Whether it is in memory alone, until the segment has the index that it should have.
+    /// Whether this is an in-memory stand-in until the segment has its final index.
     pub is_interim: bool,
 }
 
@@ -68,24 +68,24 @@ impl BuiltIndex {
         }
     }
 
-    /// One that leads to the rows until the segment has the index that it should have.
+    /// An index to use until the segment has its final index.
     pub fn interim(column: ColumnId, index: Index, curves: Vec<RecallCurve>) -> Self {
         let built = Self::new(column, index, (curves, Learned::default()), 0);
         Self { is_interim: true, ..built }
     }
 
-    /// The curve that users' queries are held against, if one was measured.
+    /// The curve that users' queries are compared with, if one was measured.
     pub fn measured(&self) -> Option<&RecallCurve> {
         self.curves.first().filter(|curve| !curve.points.is_empty())
     }
 
-    /// What users' queries made of what was measured, if there were any.
+    /// The measured curves as adjusted by users' queries, if there were any.
     pub fn learned_curves(&self) -> Guard<Option<Arc<Vec<RecallCurve>>>> {
         self.lessons.curves()
     }
 
-    /// Takes in the recall of a user's query at each point of the measured curve, and how many
-    /// times as much it visited; all that was learned by now, and how many queries of it are
+    /// Adds a user query's recall at each point of the measured curve, and its visits relative to
+    /// the measured ones. Returns everything learned so far, and how many of its queries are
     /// stored.
     pub fn learn(&self, asked: (Vec<f32>, f32)) -> (Learned, f64) {
         match self.measured() {
@@ -94,33 +94,33 @@ impl BuiltIndex {
         }
     }
 
-    /// All that was learned of users' queries.
+    /// Everything learned from users' queries.
     pub fn learned(&self) -> Learned {
         self.lessons.learned()
     }
 
-    /// Says that the manifest has what so many queries taught.
+    /// Records that the manifest has stored the results of `queries` queries.
     pub fn learned_is_stored(&self, queries: f64) {
         self.lessons.is_stored(queries);
     }
 
-    /// Recall@10 by effort, where all rows count.
+    /// Recall@10 by effort, without a filter.
     pub fn calibration(&self) -> &[(u32, f32)] {
         self.curves.first().map_or(&[], |curve| &curve.points)
     }
 
-    /// The index, where it is searched fastest.
+    /// The index to search: the copy if there is one, otherwise the file.
     #[inline]
     pub fn index(&self) -> IndexRef<'_> {
         IndexRef { mapped: &self.mapped, hot: self.hot.load() }
     }
 
-    /// What it reads here and there of its file, and how much of that is on disk alone.
+    /// The randomly accessed bytes of the index file, and how much of them is only on disk.
     pub(crate) fn mapped(&self) -> Option<(&Bytes, &OnDisk)> {
         self.mapped.mapped()
     }
 
-    /// The part of what it reads here and there that is on disk alone: none of a copy.
+    /// The share of the randomly accessed bytes that is only on disk. Zero for a copy.
     pub fn part_on_disk(&self) -> f32 {
         self.index().mapped().map_or(0.0, |(_, on_disk)| on_disk.part())
     }
@@ -135,7 +135,7 @@ impl BuiltIndex {
         !self.is_interim && self.hot.load().is_none() && memory.takes(&self.mapped)
     }
 
-    /// What was done to search it faster, once it is done.
+    /// Describes the copy in memory and its prefetch distance, once there is a copy.
     pub fn hot_report(&self, sealed: &SegmentFile) -> Option<String> {
         let hot = self.hot.load();
         let ahead = hot.as_ref()?.index().ahead(&sealed.rows.vectors(self.column)?.vectors)?;
@@ -144,7 +144,7 @@ impl BuiltIndex {
 
     /// Copies it to faster memory, if there is room.
     pub fn copy_to(&self, memory: &Arc<HotMemory>, sealed: &SegmentFile, clock: &dyn Clock) {
-        // Without vectors the column was dropped, and nobody searches it.
+        // If there are no vectors, the column was dropped and is no longer searched.
         let part = sealed.rows.vectors(self.column);
         if let Some((part, mut copy)) = part.zip(memory.copy(&self.mapped, 0)) {
             copy.measure_ahead(&part.vectors, clock);
@@ -152,19 +152,19 @@ impl BuiltIndex {
         }
     }
 
-    /// Bytes of the copy in faster memory, if there is one, and of what usual filters search.
+    /// Bytes of the copy in faster memory, if any, and of the partial indexes.
     pub fn copied_bytes(&self) -> u64 {
         let partial = self.partial.values().iter().map(|index| index.bytes()).sum::<u64>();
         partial + self.hot.load().as_ref().map_or(0, |hot| hot.bytes())
     }
 
-    /// Bytes of an index without a file, which is in memory until the segment has its own.
+    /// Bytes of an interim index, which has no file. Zero for other indexes.
     pub fn interim_bytes(&self) -> u64 {
         if self.is_interim { self.mapped.bytes() as u64 } else { 0 }
     }
 
-    /// Drops the copy in faster memory, and what usual filters search; searches that are in
-    /// them finish first.
+    /// Drops the copy in faster memory and the partial indexes. Searches that are using them finish
+    /// first.
     pub fn give_back_copy(&self) {
         self.partial.clear();
         self.hot.store(None);

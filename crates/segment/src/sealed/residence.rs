@@ -1,8 +1,8 @@
-//! How much of a sealed segment is on disk alone.
+//! Tracks how much of a sealed segment is only on disk.
 //!
-//! The system takes pages of files out of memory when it needs room. A look, once a second at
-//! most, tells searches to ask for what they need before they need it, and the planner what a way
-//! takes that reads from the disk.
+//! The system evicts file pages when it needs memory. Residency is sampled at most once a second.
+//! The result tells searches whether to prefetch, and tells the planner the cost of ways that read
+//! from the disk.
 
 use super::SealedView;
 use bytes::Bytes;
@@ -11,12 +11,12 @@ use vicinal_index::OnDisk;
 use vicinal_storage::part_on_disk;
 
 impl SealedView {
-    /// Looks at the rows and indexes that searches read.
+    /// Samples the residency of the rows and indexes that searches read.
     pub fn look_for_pages(&self) {
         self.mapped().for_each(|(bytes, on_disk)| look(bytes, on_disk));
     }
 
-    /// About how many bytes of these are on disk alone.
+    /// Estimated bytes of rows and indexes that are only on disk.
     pub fn cold_bytes(&self) -> u64 {
         let cold = |(bytes, on_disk): (&Bytes, &OnDisk)| bytes.len() as f64 * on_disk.part() as f64;
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "some bytes")]
@@ -27,18 +27,18 @@ impl SealedView {
     fn mapped(&self) -> impl Iterator<Item = (&Bytes, &OnDisk)> {
         let rows = self.file.rows.vectors.iter();
         let rows = rows.map(|(_, part)| (part.vectors.bytes(), part.vectors.on_disk()));
-        // Of one that is copied to memory nobody reads the file.
+        // The file of an index that was copied to memory is not read.
         let indexes = self.indexes.iter().filter(|built| !built.is_interim && !built.is_copied());
         rows.chain(indexes.filter_map(|built| built.mapped()))
     }
 }
 
 fn look(bytes: &[u8], on_disk: &OnDisk) {
-    /// It is the same for every look of this process: one line tells it.
+    /// Every sample in this process fails the same way, so log it only once.
     static REFUSED: Once = Once::new();
     match part_on_disk(bytes) {
         Ok(part) => on_disk.set_part(part),
-        // As if all were in memory: then it is the system that reads ahead.
+        // Assume that everything is in memory, which leaves read-ahead to the system.
         Err(error) => REFUSED.call_once(|| {
             tracing::warn!(
                 "the system does not tell which pages are in memory: {error}; searches of what is on disk alone are slower than they could be (system call mincore)"

@@ -9,7 +9,7 @@ use vicinal_scalar::{BuildError, Profile, ScalarIndex, choose};
 use vicinal_storage::{Disk, SectionFile};
 use vicinal_types::{Cancel, Column, ColumnId, ColumnIndex, Error, Result, ScalarType, Schema};
 
-/// What a segment's file of scalar indexes has; nothing without one.
+/// The contents of a segment's scalar index file. Empty if there is no file.
 #[derive(Debug, Default)]
 pub struct ScalarIndexes {
     columns: Vec<Indexed>,
@@ -25,7 +25,7 @@ pub(crate) struct Indexed {
     built: Option<Built>,
 }
 
-/// An index with the bytes that it takes; none if that is what was chosen.
+/// A built index and its size. A column has none if no index was chosen.
 #[derive(Debug)]
 struct Built {
     index: ScalarIndex,
@@ -79,7 +79,7 @@ impl ScalarIndexes {
         indexed.and_then(|indexed| indexed.built.as_ref()).map_or(0, |built| built.bytes)
     }
 
-    /// Whether a column has what is declared for it, or nothing where nothing can be.
+    /// Whether a column has its declared index, or has none if it cannot have one.
     pub fn is_as_declared(&self, column: &Column, scalar: ScalarType, rows: &Rows) -> bool {
         let indexed = self.columns.iter().find(|indexed| indexed.column == column.id);
         if rows.scalars(column.id).is_none() || !may_have(column.index, scalar, rows) {
@@ -88,7 +88,7 @@ impl ScalarIndexes {
         indexed.is_some_and(|indexed| indexed.declared == column.index)
     }
 
-    /// Whether all columns of a schema, and no others, have what is declared.
+    /// Whether all columns of a schema have their declared indexes, and no other column has one.
     pub fn are_as_declared(&self, schema: &Schema, rows: &Rows) -> bool {
         let living =
             |indexed: &Indexed| schema.scalars().any(|(column, ..)| column.id == indexed.column);
@@ -96,11 +96,11 @@ impl ScalarIndexes {
             && schema.scalars().all(|(column, scalar, _)| self.is_as_declared(column, scalar, rows))
     }
 
-    /// Writes a file with what is declared for the columns of these rows, and makes it
-    /// durable; says whether there was something to write. What is as declared is copied.
+    /// Writes a durable file with the declared indexes of these rows. Indexes that already match
+    /// are copied. Returns whether there was anything to write.
     ///
     /// # Errors
-    /// Those of the disk; `DeadlineExceeded` or `Cancelled` if it is cancelled.
+    /// Disk errors, or `Deadline` or `Cancelled` if it is cancelled.
     pub fn write(
         &self,
         disk: &Arc<dyn Disk>,
@@ -143,7 +143,7 @@ impl ScalarIndexes {
     }
 }
 
-/// Whether a segment of so many rows may have an index of that column at all.
+/// Whether a segment of this size can have an index on the column at all.
 fn may_have(declared: ColumnIndex, scalar: ScalarType, rows: &Rows) -> bool {
     let profile = Profile { rows: rows.len() as usize, nulls: 0, distinct: 0 };
     choose(declared, scalar, &profile).is_some()

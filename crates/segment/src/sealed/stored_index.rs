@@ -24,7 +24,7 @@ pub struct StoredIndex {
     flat_below_rows: u64,
 }
 
-/// Of parameters that a document does not have.
+/// Defaults for parameters that a document omits.
 impl Default for StoredIndex {
     fn default() -> Self {
         let IndexSpec {

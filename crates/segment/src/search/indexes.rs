@@ -15,7 +15,7 @@ use vicinal_types::{Result, Stopped};
 /// Rows that an index is asked for at first.
 const FIRST: usize = 32;
 
-/// How many times as many are asked for when too few of all that came are wanted.
+/// Factor by which the request grows when too few of the results are wanted.
 const GROWTH: usize = 4;
 
 impl Question {
@@ -32,8 +32,8 @@ impl Question {
         }
     }
 
-    /// The `k` nearest rows of the keys wanted, by the index of a sealed segment; none
-    /// if a scan is cheaper, or the index failed.
+    /// The `k` nearest rows in the wanted key range, found by a sealed segment's index. `None` if a
+    /// scan is cheaper or the index failed.
     pub(super) fn search_index(
         &self,
         query: &[u8],
@@ -77,7 +77,7 @@ impl Question {
         })
     }
 
-    /// [`search_index`](Self::search_index) of rows that have an index of their own.
+    /// [`search_index`](Self::search_index) for rows that have a partial index.
     pub(super) fn search_partial_index(
         &self,
         query: &[u8],
@@ -105,8 +105,8 @@ impl Question {
         })
     }
 
-    /// The `k` nearest rows of the keys wanted that `find` comes to know: it is asked for
-    /// so many rows, with an effort. None if it has none, or a plan is no index.
+    /// The `k` nearest rows in the wanted key range, found by calling `find` with a row count and
+    /// an effort. `None` if it gives no result, or if a plan does not use the index.
     pub(super) fn widen(
         &self,
         unit: EffortUnit,

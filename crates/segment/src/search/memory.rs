@@ -1,4 +1,4 @@
-//! Searching segments in memory: by their graph, and what that lacks by a scan.
+//! Searches segments in memory by their graph, and scans the rows that the graph lacks.
 
 use super::scans::Scan;
 use super::ways::memory_indexed;
@@ -13,7 +13,7 @@ use vicinal_planner::EffortUnit;
 use vicinal_types::{Bitmap, Result, Stopped};
 
 impl Question {
-    /// The segment in memory with a graph, if that is what is searched.
+    /// The segment's in-memory form, if it has a graph and is the form to search.
     pub(crate) fn memory_of<'a>(&self, segment: &'a SegmentView) -> Option<&'a MemoryView> {
         let memory = match segment {
             SegmentView::Memory(memory) => memory,
@@ -22,8 +22,8 @@ impl Question {
         memory.graph(self.column).map(|_| memory)
     }
 
-    /// A sealed segment as it is still in memory, if it is to be searched there. Not
-    /// under a filter, which says what passes by the rows of the file.
+    /// The in-memory form of a sealed segment, if it should be searched. Never with a filter, whose
+    /// result uses the file's row numbers.
     pub fn retained<'a>(&self, sealed: &'a SealedView) -> Option<&'a Retained> {
         let retained = sealed.retained.as_ref().filter(|_| self.filter.is_none())?;
         let is_used =
@@ -31,8 +31,8 @@ impl Question {
         is_used.then_some(retained)
     }
 
-    /// Adds the nearest rows of a segment in memory to what was found: `k` of those
-    /// in its graph and `k` of the others.
+    /// Adds the nearest rows of a segment in memory to the rows found: `k` from its graph and `k`
+    /// from the remaining rows.
     pub(crate) fn search_memory(
         &self,
         query: &[u8],
@@ -47,7 +47,7 @@ impl Question {
         if let Some(graph) = memory.graph(self.column) {
             let visible = graph.inserted().min(memory.row_count);
             let passing = || allowed.map_or(memory.row_count.into(), |rows| rows.count() as u64);
-            // Without a filter those that pass are those that live.
+            // Without a filter, the passing rows are the live rows.
             let rows = || match &self.filter {
                 None => passing(),
                 Some(_) => memory.live_count(),
@@ -93,7 +93,8 @@ impl Question {
         outcome.map(|()| work.distances)
     }
 
-    /// [`search_memory`](Self::search_memory) of a sealed segment; rows are its own.
+    /// [`search_memory`](Self::search_memory) for a sealed segment. The results use the sealed row
+    /// numbers.
     pub(crate) fn search_retained(
         &self,
         query: &[u8],

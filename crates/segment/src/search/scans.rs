@@ -1,4 +1,4 @@
-//! Comparing with rows that no index leads to.
+//! Scans rows that no index covers.
 
 use super::{Question, Target};
 use crate::columns::id_ref;
@@ -9,8 +9,8 @@ use vicinal_index::{RowOrder, Scratch, Search as IndexSearch, TopK, Work, scan_b
 use vicinal_planner::codes_suffice;
 use vicinal_types::{Bitmap, Result, Stopped};
 
-/// All codes of a part are looked at, whichever of its rows are left: where that is less than
-/// one in so many, these are read.
+/// A scan by codes reads all codes of a part. If fewer than one in this many of its rows need
+/// scanning, those rows are read directly.
 const PART_CODED: usize = 8;
 
 /// One query's scan of a segment.
@@ -56,13 +56,13 @@ impl Question {
         Ok(work.distances)
     }
 
-    /// Whether codes say which rows of a part are read.
+    /// Whether a scan of a part uses codes to choose the rows to read.
     pub fn goes_by_codes(&self, part: &VectorPart) -> bool {
         self.may_use_codes() && part.has_useful_codes()
     }
 
     fn may_use_codes(&self) -> bool {
-        // Rows that are too near take room among the nearest by codes.
+        // Rows that are too near would use up the candidate slots of a scan by codes.
         let is_near = self.keys.least > f32::NEG_INFINITY;
         codes_suffice(self.effort) && !is_near
     }

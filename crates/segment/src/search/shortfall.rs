@@ -34,11 +34,11 @@ impl Shortfall {
 }
 
 impl Question {
-    /// Goes on without what so many queries would still find in a segment.
+    /// Records that `queries` queries skip the rest of a segment, so that the search can go on.
     ///
     /// # Errors
-    /// What stopped the search, unless it is the deadline and the caller wants what there
-    /// is.
+    /// The reason why the search stopped, unless it is the deadline and a partial answer is
+    /// allowed.
     pub fn forgo(&self, stopped: Stopped, at: usize, queries: usize) -> Result<(), Stopped> {
         match stopped {
             Stopped::Deadline if self.takes_partial => {

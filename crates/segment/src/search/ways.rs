@@ -13,18 +13,18 @@ use vicinal_planner::{
 };
 use vicinal_types::{Density, Effort, IndexParams, Result};
 
-/// Any graph promises so much, with some effort.
+/// A recall that any graph promises, given enough effort.
 const RECALL_EASY: f32 = 0.98;
 
-/// What users' queries taught about the index of a segment.
+/// The recall learned from users' queries on a segment's index.
 pub(super) struct Taught {
     curves: LearnedCurves,
-    /// The same of searches by the filter at hand.
+    /// The recall learned from searches with the current filter.
     filtered: AskedCurve,
 }
 
 impl Question {
-    /// The rows of a segment that may be found, and what leads to them.
+    /// The rows of a segment that may be found, and their partial index, if any.
     pub fn passing(&self, segment: &SegmentView) -> Result<Passing> {
         if !segment.has_vectors(self.column) {
             return Ok(Passing::default());
@@ -41,7 +41,7 @@ impl Question {
         Ok(passing)
     }
 
-    /// Every way through a segment of which these rows pass.
+    /// Every way through a segment, given the rows that pass.
     pub fn candidates(&self, segment: &SegmentView, passing: &Passing) -> Candidates {
         if let Some(partial) = &passing.partial {
             let asked = partial.asked_curve();
@@ -70,8 +70,8 @@ impl Question {
         self.ways(k, Segment { rows, passing, index, row, is_coded })
     }
 
-    /// Whether an index of few rows leads to nearly all neighbours, if these are asked for: of
-    /// the segment's own more may be known.
+    /// Whether a partial index can promise the requested recall. For a very high target, the
+    /// segment's own index may be better measured.
     fn is_promised(&self, partial: &PartialIndex, segment: &SegmentView, passing: u64) -> bool {
         if !matches!(self.effort, Effort::MinRecall(recall) if recall > RECALL_EASY) {
             return true;
@@ -81,7 +81,7 @@ impl Question {
         ways.all().iter().any(|way| way.way == Way::PartialIndex && way.predicted.is_some())
     }
 
-    /// The ways to rows that have an index of their own.
+    /// The ways to search rows that have a partial index.
     pub(super) fn partial_ways(
         &self,
         segment: &SegmentView,
@@ -95,10 +95,10 @@ impl Question {
             .by_partial_index()
     }
 
-    /// Whether searches that have taken so long pay an index of the rows alone that pass.
+    /// Whether a partial index pays off, after searches have taken `spent` in total.
     pub fn pays_partial_index(&self, sealed: &SealedView, part: &SegmentPlan, spent: u64) -> bool {
         let taught = self.taught_of(sealed, &part.passing);
-        // Others cannot hand on what they know of these rows.
+        // Only a graph can pass on its knowledge of these rows to a partial index.
         let is_graph = |built: &&BuiltIndex| {
             !built.is_interim && matches!(built.index().params(), IndexParams::Graph(_))
         };
@@ -111,7 +111,7 @@ impl Question {
         after.is_some_and(|after| spent >= after)
     }
 
-    /// What comparing with a row of a segment in a file takes, and reading its index.
+    /// The cost of comparing with a row of a sealed segment, and of reading its index.
     pub(super) fn cost_in(&self, sealed: &SealedView) -> RowCost {
         let rows = sealed.file.rows.vectors(self.column);
         let index = sealed.index(self.column).map_or(0.0, BuiltIndex::part_on_disk);
@@ -135,16 +135,15 @@ impl Question {
         }
     }
 
-    /// Every way to the nearest `k` of those of a segment's rows that pass, which may have
-    /// codes.
+    /// Every way to find the `k` nearest passing rows of a segment. The rows may have codes.
     pub(super) fn ways(&self, k: usize, mut segment: Segment<'_>) -> Candidates {
-        // Exact as well, and rows that are too near take no room.
+        // A scan is exact too, and rows that are too near do not use up its slots.
         let is_near = self.keys.least > f32::NEG_INFINITY;
         segment.index.take_if(|index| index.unit() == EffortUnit::Nothing && is_near);
         plan_search(self.effort, k, &segment)
     }
 
-    /// How `k` rows of a segment with an index are found, that are more than was planned for.
+    /// Replans a segment with an index for `k` rows, which is more than first planned.
     pub(super) fn choose(
         &self,
         indexed: &Indexed<'_>,
@@ -159,7 +158,7 @@ impl Question {
         found.plan
     }
 
-    /// What the planner looks at of a sealed segment with an index.
+    /// Describes a sealed segment's index for the planner.
     pub(super) fn file_indexed<'a>(
         &self,
         sealed: &'a SealedView,
@@ -175,7 +174,7 @@ impl Question {
         Some(Indexed { rows, params, has_codes, calibration, curves, filtered })
     }
 
-    /// What users' queries taught about a segment's index, of which these rows pass.
+    /// The recall learned from users' queries on a segment's index, for these passing rows.
     pub(super) fn taught_of(&self, sealed: &SealedView, passing: &Passing) -> Taught {
         let built = sealed.index(self.column);
         let filtered = passing.found.as_ref().zip(built);
@@ -188,8 +187,7 @@ impl Question {
     }
 }
 
-/// What the planner looks at of a segment in memory with a graph, of so many rows that
-/// live.
+/// Describes the graph of a segment in memory for the planner. `rows` is the number of live rows.
 pub(super) fn memory_indexed<'a>(
     graph: &GrowingGraph,
     asked: &'a AskedCurve,

@@ -1,4 +1,4 @@
-//! What the types of the settings do not say: ranges, and what goes together.
+//! Checks the ranges and combinations of settings.
 
 use super::{Config, ConfigError};
 use std::collections::BTreeMap;
@@ -10,7 +10,7 @@ use vicinal_types::{
     CollectionSpec, Column, ColumnId, ElementType, IdType, Metric, Schema, VectorType, limits,
 };
 
-/// A day: longer waits are mistakes of unit.
+/// One day. A longer wait suggests a wrong unit.
 const MS_MAX: u64 = 24 * 60 * 60 * 1000;
 
 /// More threads than the largest machines have cores.
@@ -88,7 +88,8 @@ impl Config {
         const MIB: usize = 1024 * 1024;
         let Self { http, storage, limits: caps, metrics, .. } = self;
         within("http.max_connections", http.max_connections, &(1..=65_536))?;
-        // Above: what the log itself takes. Below: a file is made every few writes.
+        // The maximum is the log's own limit. Below the minimum, every few writes would start a new
+        // file.
         within("storage.log_file_bytes", storage.log_file_bytes, &(MIB as u64..=1 << 30))?;
         within("storage.log_max_bytes", storage.log_max_bytes, &(4 * MIB as u64..=1 << 40))?;
         within("storage.log_cache_bytes", storage.log_cache_bytes, &(0..=64 << 30))?;
@@ -130,7 +131,7 @@ impl Config {
         if memory.limit_bytes == 0 {
             return Ok(());
         }
-        // Below: what an empty server needs for its log, caches and threads.
+        // The minimum is the memory an empty server needs for its log, caches and threads.
         within("memory.limit_bytes", memory.limit_bytes, &(64 << 20..=u64::MAX))
     }
 
@@ -154,7 +155,7 @@ impl Config {
         Ok(())
     }
 
-    /// A collection that names nothing must be one that can be created.
+    /// Checks that a collection can be created with only the defaults.
     fn check_collection_defaults(&self) -> Result<(), ConfigError> {
         let wrong = |error: vicinal_types::Error| ConfigError::Value {
             key: "segments and index",

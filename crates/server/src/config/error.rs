@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-/// Why there is no configuration to start with.
+/// Why the configuration could not be loaded.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// The file is not there or cannot be read.
@@ -18,7 +18,7 @@ pub enum ConfigError {
     File {
         /// The file.
         path: PathBuf,
-        /// What is wrong, with its line and key.
+        /// The error, with its line and key.
         message: String,
     },
     /// An environment variable names no setting.
@@ -26,7 +26,7 @@ pub enum ConfigError {
     UnknownVariable {
         /// The variable.
         variable: String,
-        /// What there is instead.
+        /// Lists the valid names.
         reason: String,
     },
     /// An environment variable has a value of the wrong type.
@@ -36,15 +36,15 @@ pub enum ConfigError {
         variable: String,
         /// Its value.
         value: String,
-        /// What is wrong with it.
+        /// Why it is invalid.
         message: String,
     },
-    /// A value is not one that works.
+    /// A setting has an unusable value.
     #[error("configuration: {key} {reason}")]
     Value {
         /// The setting, for example `limits.max_requests`.
         key: &'static str,
-        /// The value, the limit and the way out.
+        /// The value, its limit and how to fix it.
         reason: String,
     },
 }

@@ -7,23 +7,23 @@ use std::path::PathBuf;
 use vicinal_engine::DeviceOptions;
 use vicinal_types::limits;
 
-/// GPUs that take a part in searches.
+/// GPUs used for searches.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct GpuConfig {
-    /// Whether they are used.
+    /// Whether GPUs are used.
     pub enabled: GpuUse,
-    /// Which, by their places among those that can be used; none: all.
+    /// The GPUs to use, by index among the usable ones. Empty means all.
     pub devices: Vec<usize>,
-    /// Percent of each one's memory that rows may take.
+    /// Percent of each GPU's memory that rows may use.
     pub memory_percent: u64,
-    /// Bytes of each one's memory that rows may take; 0: by the percentage.
+    /// Bytes of each GPU's memory that rows may use. 0 uses `memory_percent`.
     pub memory_bytes: u64,
     /// Microseconds that the first query of a batch waits for others.
     pub gather_us: u64,
     /// Queries of a batch, unless a single request has more.
     pub batch_queries: usize,
-    /// Queries that wait for one GPU; the CPU searches for others.
+    /// Maximum queries waiting for one GPU. Further queries run on the CPU.
     pub max_waiting_queries: usize,
     /// Where compiled kernels are kept; empty: `kernels` in the data directory.
     pub kernel_directory: PathBuf,
@@ -33,11 +33,11 @@ pub struct GpuConfig {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum GpuUse {
-    /// Those that there are.
+    /// Use GPUs if there are any.
     Auto,
-    /// None.
+    /// Use no GPUs.
     Off,
-    /// The server does not start without one.
+    /// Refuse to start without a GPU.
     Required,
 }
 

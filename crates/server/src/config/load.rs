@@ -1,4 +1,4 @@
-//! Reads the file, then lays environment variables over it.
+//! Reads the file, then applies overrides from environment variables.
 
 use super::origins::{Loaded, Origin, Origins};
 use super::{Config, ConfigError};
@@ -6,15 +6,15 @@ use crate::yaml::{parse_yaml, yaml_text};
 use serde_json::Value;
 use std::path::Path;
 
-/// What the names of variables that are settings start with.
+/// The prefix of environment variables that are settings.
 const PREFIX: &str = "VICINAL_";
 
-/// What stands between section and key.
+/// The separator between section and key.
 const SEPARATOR: &str = "__";
 
 impl Config {
-    /// Reads the file, if there is one, and lays over it the variables among
-    /// `env` that are named `VICINAL_SECTION__KEY`.
+    /// Reads the file, if any, and overrides it with the variables in `env` that are named
+    /// `VICINAL_SECTION__KEY`.
     ///
     /// # Errors
     /// [`ConfigError`] naming the file, line and key, or the variable.
@@ -74,7 +74,7 @@ impl Config {
             *key.split(SEPARATOR).fold(&mut tree[section], |tree, key| &mut tree[key]) = value;
             serde_json::from_value(tree).map_err(|error| wrong(error.to_string()))
         };
-        // Names that are one of a few may have any letter case, as in the file.
+        // Enum values may have any letter case, as in the file.
         with(value).or_else(|error| {
             with(&value.to_lowercase()).or_else(|_| with(&value.to_uppercase())).map_err(|_| error)
         })
@@ -82,8 +82,8 @@ impl Config {
 }
 
 impl Loaded {
-    /// Reads the file, if there is one, and lays over it the variables among `env` that
-    /// are named `VICINAL_SECTION__KEY`.
+    /// Reads the file, if any, and overrides it with the variables in `env` that are named
+    /// `VICINAL_SECTION__KEY`.
     ///
     /// # Errors
     /// [`ConfigError`] naming the file, line and key, or the variable.

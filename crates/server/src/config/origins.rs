@@ -15,14 +15,14 @@ pub struct Loaded {
     pub(super) origins: Origins,
 }
 
-/// Who says what a setting is.
+/// The source of a setting's value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Origin {
     File(String),
     Variable(String),
 }
 
-/// The settings that somebody named, by section and key; the others have their defaults.
+/// The explicit settings, by section and key. All others have their defaults.
 #[derive(Debug, Default)]
 pub(super) struct Origins(BTreeMap<(String, String), Origin>);
 
@@ -34,7 +34,7 @@ impl fmt::Display for Origin {
 }
 
 impl Loaded {
-    /// All settings as a configuration file, each that is no default with where it comes from.
+    /// Prints all settings as a configuration file. Each explicit one is annotated with its source.
     pub fn yaml(&self) -> String {
         let mut shown = self.config.clone();
         shown.snapshots.store = shown_url(&shown.snapshots.store);
@@ -57,7 +57,7 @@ impl Loaded {
 }
 
 impl Origins {
-    /// What a file that was read without an error names.
+    /// The settings named in a file that parsed successfully.
     pub(super) fn of_file(path: &Path, text: &str) -> Self {
         let tree: Value = parse_yaml(text).unwrap_or_default();
         let sections = tree.as_object().into_iter().flatten();
@@ -78,7 +78,8 @@ impl Origins {
         self.0.get(&(section.to_owned(), key.to_owned()))
     }
 
-    /// The error, with the variable that gave the setting its value: nobody sees it in the file.
+    /// Adds to the error the environment variable that set the value, since the file does not show
+    /// it.
     pub(super) fn named_in(&self, error: ConfigError) -> ConfigError {
         let ConfigError::Value { key, reason } = error else { return error };
         let origin = key.split_once('.').and_then(|(section, key)| self.get(section, key));

@@ -173,7 +173,7 @@ fn a_wrong_value_of_a_variable_names_the_variable() {
     );
 }
 
-/// Says why the value of one variable is refused: the setting and its limit.
+/// Asserts that a variable's value is refused with the setting and its limit.
 fn check_refused(name: &str, value: &str, key: &str, reason: &str) {
     let name = format!("VICINAL_{name}");
     let error = Config::load(None, variables(&[(&name, value)])).expect_err("a wrong value");

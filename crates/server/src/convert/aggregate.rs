@@ -7,10 +7,10 @@ use vicinal_engine::{Aggregate, Aggregated, Figure, Function, Group, GroupColumn
 use vicinal_filter::TimeUnit;
 use vicinal_types::{Error, Result, ScalarValue, limits};
 
-/// Groups of an answer when the request names no number.
+/// The default limit on the groups returned.
 const GROUPS_DEFAULT: u32 = 100;
 
-/// Parses an aggregation; whether it fits a collection is the engine's to say.
+/// Parses an aggregation. The engine checks it against the collection.
 pub(crate) fn aggregate_in(request: v1::AggregateRequest) -> Result<Aggregate> {
     let (count, max) = (request.figures.len(), limits::FIGURES_MAX);
     if count > max {

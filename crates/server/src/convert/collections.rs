@@ -1,4 +1,4 @@
-//! Declared collections, and descriptions of what became of them.
+//! Collection declarations and descriptions.
 
 use super::choices::{forecast_out, profile_out, queries_out};
 use super::indexes::{index_in, index_out, or};
@@ -15,7 +15,7 @@ use vicinal_types::{
     SegmentLimits, Ttl, VectorType, limits,
 };
 
-/// Parses a declaration; what it leaves out comes from the configuration.
+/// Parses a declaration. Omitted values come from the configuration.
 ///
 /// Columns are numbered from 1 in their order, vectors first.
 pub(crate) fn spec_in(
@@ -94,7 +94,7 @@ fn vector_column_in(
 pub(crate) fn spec_out(spec: &CollectionSpec) -> v1::CollectionSpec {
     let vector = |(column, kind): (&Column, VectorType)| v1::VectorColumn {
         name: column.name.clone(),
-        // Cannot be cut off: a dimension is made from a u32.
+        // Never saturates: a dimension is made from a u32.
         dimension: u32::try_from(kind.dim()).unwrap_or(u32::MAX),
         element: element_out(kind.element()).into(),
         metric: metric_out(kind.metric()).into(),
@@ -144,7 +144,7 @@ fn id_type_out(id_type: IdType) -> v1::IdType {
     }
 }
 
-/// What declaring a collection changed.
+/// Converts the changes made by applying a declaration.
 pub(crate) fn applied_out(applied: Applied) -> v1::ApplyCollectionResponse {
     let change = |Change { field, from, to }| v1::Change { field, from, to };
     v1::ApplyCollectionResponse {
@@ -154,7 +154,7 @@ pub(crate) fn applied_out(applied: Applied) -> v1::ApplyCollectionResponse {
     }
 }
 
-/// A collection, its segments and how far they are.
+/// Converts the description of a collection and its segments.
 pub(crate) fn description_out(description: Description) -> v1::DescribeCollectionResponse {
     v1::DescribeCollectionResponse {
         spec: Some(spec_out(&description.collection.spec)),
@@ -230,7 +230,7 @@ pub(crate) fn aliases_out(aliases: Vec<(String, String)>) -> v1::ListAliasesResp
     v1::ListAliasesResponse { aliases: aliases.into_iter().map(alias).collect() }
 }
 
-/// What the collections and the log use.
+/// Converts the resource use of the collections and the log.
 pub(crate) fn stats_out(
     collections: Vec<CollectionStats>,
     log: LogFigures,
@@ -258,7 +258,7 @@ pub(crate) fn stats_out(
     (collections.into_iter().map(stats).collect(), log)
 }
 
-/// A NUMA node and what was done there.
+/// Converts a NUMA node's statistics.
 pub(crate) fn node_out(node: NodeStats) -> v1::NumaNode {
     let number = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
     v1::NumaNode {
@@ -272,7 +272,7 @@ pub(crate) fn node_out(node: NodeStats) -> v1::NumaNode {
     }
 }
 
-/// A GPU, what it holds and what waits for it.
+/// Converts a GPU's memory and queue statistics.
 pub(crate) fn gpu_out(device: DeviceFigures) -> v1::Gpu {
     let DeviceFigures { state, queries_waiting } = device;
     v1::Gpu {

@@ -1,4 +1,4 @@
-//! How searches go, in their messages.
+//! Converts search plans to messages.
 
 use super::collections::state_out;
 use super::search::recall_out;
@@ -9,7 +9,7 @@ use vicinal_engine::{
 };
 use vicinal_types::{Error, Result};
 
-/// Turns an explanation into its message, without what the server knows.
+/// Turns an explanation into its message. The server adds its own fields afterwards.
 pub(crate) fn explanation_out(explanation: Explanation) -> v1::ExplainResponse {
     let Explanation {
         vector_column,
@@ -98,7 +98,7 @@ fn run_out(run: WayRun) -> v1::PlanRun {
 /// How much is to be explained.
 ///
 /// # Errors
-/// `Invalid` for a batch that is to be run.
+/// `Invalid` if the request asks to run a batch.
 pub(crate) fn explain_in(request: &v1::ExplainRequest) -> Result<Explain> {
     match (request.batch_queries, request.compare_rounds, request.analyze) {
         (0 | 1, 0, false) => Ok(Explain::Plan),

@@ -7,7 +7,7 @@ use vicinal_engine::RowFilter;
 use vicinal_filter::{Expression, Node, Operator, Parameters, Value};
 use vicinal_types::{Error, Result, limits};
 
-/// Parses a filter; whether it fits a collection is the engine's to say.
+/// Parses a filter. The engine checks it against the collection.
 pub(crate) fn filter_in(filter: v1::Filter) -> Result<RowFilter> {
     let v1::Filter { form, parameters } = filter;
     let expression = match form {
@@ -30,7 +30,7 @@ pub(crate) fn filter_in(filter: v1::Filter) -> Result<RowFilter> {
     Ok(RowFilter { expression, parameters })
 }
 
-/// A node and what is below it. Protobuf decodes a hundred levels at most.
+/// Parses a subtree recursively. Protobuf decodes at most a hundred levels.
 fn node_in(tree: v1::Expression, nodes_left: &mut usize) -> Result<Node> {
     let max = limits::FILTER_TOKENS_MAX;
     *nodes_left = nodes_left.checked_sub(1).ok_or_else(|| {
@@ -58,7 +58,7 @@ fn node_in(tree: v1::Expression, nodes_left: &mut usize) -> Result<Node> {
     })
 }
 
-/// A value, or what is wrong with it.
+/// Parses a value, or returns the reason it is invalid.
 pub(super) fn value_in(value: v1::FilterValue) -> Result<Value, String> {
     use filter_value::Kind;
     Ok(match value.kind {

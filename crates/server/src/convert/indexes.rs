@@ -1,4 +1,4 @@
-//! Index parameters: zero means what the configuration says.
+//! Index parameters. Zero means the configured default.
 
 use vicinal_api::v1;
 use vicinal_types::{
@@ -11,7 +11,7 @@ pub(super) fn or<T: Default + PartialEq>(given: T, default: T) -> T {
     if given == T::default() { default } else { given }
 }
 
-/// Parses index parameters; what they leave out comes from the configuration.
+/// Parses index parameters. Omitted ones come from the configuration.
 pub(super) fn index_in(given: v1::IndexSpec, default: IndexSpec) -> Result<IndexSpec> {
     Ok(IndexSpec {
         kind: kind_in(given.kind)?.unwrap_or(default.kind),

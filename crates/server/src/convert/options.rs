@@ -16,8 +16,8 @@ pub(crate) fn request_id_in(options: Option<&v1::WriteOptions>) -> Result<Option
     Ok(Some(RequestId(id)))
 }
 
-/// How fresh a read must be; the one node there is honours every level, and
-/// what was acknowledged here is visible here, whatever the session holds.
+/// Parses the consistency level. A single node satisfies every level: all acknowledged writes are
+/// visible, regardless of the session.
 pub(crate) fn consistency_in(options: Option<&v1::ReadOptions>) -> Result<Consistency> {
     let number = options.map_or(0, |options| options.consistency);
     match v1::Consistency::try_from(number) {
@@ -29,7 +29,7 @@ pub(crate) fn consistency_in(options: Option<&v1::ReadOptions>) -> Result<Consis
     }
 }
 
-/// Whether an answer without the rows of damaged segments is welcome.
+/// Whether the caller accepts an answer without the rows of damaged segments.
 pub(crate) fn partial_ok_in(options: Option<&v1::ReadOptions>) -> bool {
     options.is_some_and(|options| options.partial_ok)
 }

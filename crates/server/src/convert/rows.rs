@@ -128,7 +128,7 @@ pub(crate) fn rows_out(collection: &Collection, rows: RowBatch) -> Result<v1::Ro
     let RowBatch { ids, vectors, null_vectors, scalars } = rows;
     let mut columns = Vec::with_capacity(vectors.len() + scalars.len());
     for (id, array) in scalars {
-        // Added after the request was parsed: not for this answer.
+        // Skip a column that was added after the request was parsed.
         let Some(column) = column_numbered(collection, id) else { continue };
         let ColumnType::Scalar { scalar, .. } = column.kind else {
             return Err(Error::internal(format!(
@@ -193,13 +193,13 @@ pub(super) fn ids_out(ids: Ids) -> v1::Ids {
     v1::Ids { kind: Some(kind) }
 }
 
-/// Where a write stands in the shards that it touched.
+/// The positions of a write in the shards that it touched.
 pub(crate) fn positions_out(positions: Vec<(ShardId, u64)>) -> Vec<v1::Position> {
     let position = |(shard, index): (ShardId, u64)| v1::Position { shard: shard.0, index };
     positions.into_iter().map(position).collect()
 }
 
-/// Checks the number of names of columns wanted; the engine knows the names.
+/// Checks how many columns are requested. The engine checks their names.
 pub(crate) fn columns_in(columns: Vec<String>) -> Result<Vec<String>> {
     let (max, given) = (limits::COLUMNS_MAX, columns.len());
     if given > max {
@@ -210,7 +210,7 @@ pub(crate) fn columns_in(columns: Vec<String>) -> Result<Vec<String>> {
     Ok(columns)
 }
 
-/// Parses an order; whether the column has one is the engine's to say.
+/// Parses a sort order. The engine checks that the column is sortable.
 pub(crate) fn order_by_in(order: v1::OrderBy) -> Result<OrderBy> {
     let v1::OrderBy { column, direction } = order;
     let direction = match v1::Direction::try_from(direction) {

@@ -92,7 +92,7 @@ fn scalar_in(declared: &v1::ScalarColumn) -> Result<ScalarType> {
     })
 }
 
-/// The type of single values; arrays are asked for their items.
+/// The wire type of single values. For an array, use its item type.
 fn scalar_out(scalar: ScalarType) -> v1::ScalarType {
     match scalar {
         ScalarType::Bool => v1::ScalarType::Bool,
@@ -109,7 +109,7 @@ fn scalar_out(scalar: ScalarType) -> v1::ScalarType {
     }
 }
 
-/// Parses one value; its lists hold no lists, so that no message is too deep.
+/// Parses one value. Nested lists are rejected, which bounds the depth.
 pub(super) fn value_in(value: v1::Value) -> Result<ScalarValue, &'static str> {
     match value.kind {
         Some(Kind::ListValue(list)) => {

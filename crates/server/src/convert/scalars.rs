@@ -43,7 +43,7 @@ pub(super) fn scalars_in(
     }
 }
 
-/// Parses arrays: as many lengths as rows, as many items as they add up to.
+/// Parses arrays. There must be one length per row, and the lengths must sum to the item count.
 fn arrays_in(
     name: &str,
     item: ArrayItem,
@@ -138,7 +138,7 @@ pub(super) fn scalars_out(
     Ok((values, nulls_out(array)))
 }
 
-/// What the values are, in the words of the schema.
+/// The name of the values' type, as the schema spells it.
 pub(super) fn kind_of(values: &Values) -> &'static str {
     match values {
         Values::Vectors(_) => "vectors",

@@ -1,4 +1,4 @@
-//! Searches and what they found.
+//! Search requests and results.
 
 use super::filter::filter_in;
 use super::rows::{columns_in, ids_out, rows_out};
@@ -90,12 +90,12 @@ fn target<'a>(collection: &'a Collection, vector_column: &str) -> Result<Target<
     Ok(Target { collection: &collection.spec.name, column: &column.name, kind })
 }
 
-/// How hard to try where a request does not say.
+/// The effort for a request that sets none.
 fn default_effort(collection: &Collection, target: Target<'_>) -> Effort {
     Effort::MinRecall(collection.spec.index(target.column).min_recall.get())
 }
 
-/// What requests for one and for many queries have in common.
+/// The fields shared by single and batch requests.
 struct Wanted {
     k: u32,
     columns: Vec<String>,
@@ -136,8 +136,8 @@ impl Wanted {
             filter: self.filter.map(filter_in).transpose()?,
             cursor: self.cursor,
         };
-        // An answer without damaged segments is for those who asked for it, one of a
-        // moment for that moment, and nobody asks for a page twice.
+        // Do not cache answers that are not reusable. A partial answer suits only callers that
+        // allow it, `now()` changes, and a page is not requested twice.
         let is_of_now = search.filter.as_ref().is_some_and(|filter| filter.expression.uses_now());
         let is_common = !self.partial_ok && !is_of_now && search.cursor.is_none();
         let allow_cached = self.params.allow_cached && is_common;
@@ -145,7 +145,7 @@ impl Wanted {
     }
 }
 
-/// What groups rows, if anything does; whether it can is the engine's to say.
+/// Parses the grouping, if any. The engine checks that the column supports it.
 fn group_by_in(column: String, size: u32) -> Result<Option<GroupHits>> {
     match (column.is_empty(), size) {
         (true, 0) => Ok(None),
@@ -156,7 +156,8 @@ fn group_by_in(column: String, size: u32) -> Result<Option<GroupHits>> {
     }
 }
 
-/// The answer to a batch of one query as that to the query; `next` is where its next page begins.
+/// Converts the answer to a batch of one query into a single answer. `next` is the cursor of its
+/// next page.
 pub(crate) fn single_out(
     batch: v1::SearchBatchResponse,
     next: Vec<u8>,
@@ -215,7 +216,7 @@ fn report_out(report: SearchReport, engine_time: Duration) -> v1::SearchReport {
     }
 }
 
-/// What is known of a recall.
+/// Converts an expected recall and its evidence.
 pub(super) fn recall_out(recall: Recall) -> v1::ExpectedRecall {
     let Recall { expected, at_least, grounds } = recall;
     let (grounds, queries) = match grounds {

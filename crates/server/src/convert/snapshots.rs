@@ -1,4 +1,4 @@
-//! Snapshots: what is asked for, and what came of it.
+//! Snapshot requests and results.
 
 use crate::snapshots::{
     Create, Created, Damaged, Deleted, Job, Listed, Manifest, Restore, Restored, Verified,
@@ -7,16 +7,16 @@ use vicinal_api::v1;
 use vicinal_engine::RestoreAs;
 use vicinal_types::{Error, Result};
 
-/// What a snapshot shall have.
+/// Parses a request to create a snapshot.
 pub(crate) fn create_snapshot_in(request: v1::CreateSnapshotRequest) -> Create {
     let v1::CreateSnapshotRequest { store, database, collections, label } = request;
     Create { store, database, collections, label }
 }
 
-/// What to bring back.
+/// Parses a request to restore a snapshot.
 ///
 /// # Errors
-/// `Invalid` for a new name of all collections.
+/// `Invalid` if a new name is given without selecting one collection.
 pub(crate) fn restore_snapshot_in(request: v1::RestoreSnapshotRequest) -> Result<Restore> {
     let named = |name: String| Some(name).filter(|name| !name.is_empty());
     let to = RestoreAs {
@@ -32,7 +32,7 @@ pub(crate) fn restore_snapshot_in(request: v1::RestoreSnapshotRequest) -> Result
     Ok(Restore { store, snapshot, collection: named(collection), to, aliases })
 }
 
-/// How far a job is.
+/// Converts a job's progress.
 pub(crate) fn progress_out(job: &Job) -> v1::SnapshotProgress {
     let progress = job.progress();
     v1::SnapshotProgress {
@@ -60,7 +60,7 @@ pub(crate) fn listed_out(listed: Vec<Listed>) -> v1::ListSnapshotsResponse {
     v1::ListSnapshotsResponse { snapshots: listed.into_iter().map(out).collect() }
 }
 
-/// Collections that are back.
+/// Converts the list of restored collections.
 pub(crate) fn restored_out(restored: Vec<Restored>) -> v1::RestoredSnapshot {
     let out = |restored| {
         let Restored { id, database, collection, rows, bytes } = restored;
@@ -69,7 +69,7 @@ pub(crate) fn restored_out(restored: Vec<Restored>) -> v1::RestoredSnapshot {
     v1::RestoredSnapshot { collections: restored.into_iter().map(out).collect() }
 }
 
-/// What was found.
+/// Converts the result of a verification.
 pub(crate) fn verified_out(verified: Verified) -> v1::VerifiedSnapshot {
     let out = |damaged| {
         let Damaged { key, database, collection, name, reason } = damaged;
@@ -79,7 +79,7 @@ pub(crate) fn verified_out(verified: Verified) -> v1::VerifiedSnapshot {
     v1::VerifiedSnapshot { files, bytes, damaged: damaged.into_iter().map(out).collect() }
 }
 
-/// What was removed.
+/// Converts the counts of removed files and bytes.
 pub(crate) fn deleted_out(deleted: &Deleted) -> v1::DeleteSnapshotResponse {
     v1::DeleteSnapshotResponse { removed_files: deleted.files, removed_bytes: deleted.bytes }
 }

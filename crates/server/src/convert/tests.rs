@@ -1,4 +1,4 @@
-//! Round trips, and what is refused at the door.
+//! Round trips, and requests that conversion rejects.
 
 mod declarations;
 mod rows;

@@ -5,7 +5,7 @@ use vicinal_api::v1;
 use vicinal_engine::{Trial, TrialFigures, TrialRequest, TrialState};
 use vicinal_types::{Effort, IndexSpec, Result};
 
-/// Parses what is to be tried; what the index leaves out comes from the configuration.
+/// Parses a trial request. Omitted index parameters come from the configuration.
 pub(crate) fn trial_in(request: v1::StartTrialRequest, index: IndexSpec) -> Result<TrialRequest> {
     let Effort::MinRecall(default) = Effort::DEFAULT else {
         unreachable!("searches ask for recall")

@@ -3,7 +3,7 @@
 use vicinal_api::v1;
 use vicinal_types::{ElementType, Error, Metric, Nearer, Result, VectorInput, VectorType};
 
-/// Where vectors are going, for messages.
+/// The column that receives the vectors, for error messages.
 #[derive(Clone, Copy)]
 pub(super) struct Target<'a> {
     /// The collection's name.
@@ -22,7 +22,7 @@ pub(super) struct Parsed {
 }
 
 impl Target<'_> {
-    /// Parses vectors of any number.
+    /// Parses any number of vectors.
     pub(super) fn parse(self, vectors: v1::Vectors) -> Result<Parsed> {
         let given = element_in(vectors.element)?;
         match vectors.data {
@@ -88,7 +88,7 @@ impl Target<'_> {
     }
 }
 
-/// How many elements `bytes` bytes are, if they are whole ones.
+/// The number of elements in `bytes` bytes, if it is whole.
 fn whole_elements(element: ElementType, bytes: usize) -> Option<usize> {
     match element {
         ElementType::Binary => bytes.checked_mul(8),
@@ -103,7 +103,7 @@ fn whole_elements(element: ElementType, bytes: usize) -> Option<usize> {
     }
 }
 
-/// Vectors on their way out.
+/// Converts vectors for a response.
 pub(super) fn vectors_out(input: VectorInput) -> v1::Vectors {
     match input {
         VectorInput::Packed { element, bytes } => v1::Vectors {

@@ -11,8 +11,8 @@ use tokio::time::Sleep;
 /// Bytes of HTTP/2's connection preface and the header of the frame behind it.
 const HANDSHAKE_BYTES: usize = 24 + 9;
 
-/// A stream that fails when the handshake takes too long. Afterwards
-/// keep-alive pings find out whether the peer lives.
+/// A stream that fails if the handshake takes too long. Afterwards, keep-alive pings detect dead
+/// peers.
 pub(super) struct Connection {
     stream: Stream,
     handshake: Option<Handshake>,

@@ -1,4 +1,4 @@
-//! Looking at the node from outside.
+//! Monitoring the node.
 
 use super::{Api, Node};
 use crate::call::Call;

@@ -1,4 +1,4 @@
-//! Declaring collections and looking at them.
+//! Declaring and inspecting collections.
 
 use super::{Api, concealment, write_error};
 use crate::call::Call;

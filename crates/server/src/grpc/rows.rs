@@ -10,7 +10,7 @@ use vicinal_api::v1::rows_server::Rows;
 use vicinal_engine::{Collection, Count, Engine, Get, Missing, Scroll, Write, WriteOutcome};
 use vicinal_types::{Cancel, Error, Result, limits};
 
-/// Rows of a page when the request names no number.
+/// The default number of rows per page.
 const SCROLL_ROWS_DEFAULT: u32 = 100;
 
 /// Where a write goes.
@@ -35,7 +35,7 @@ impl Api {
             request_id = request_id.map(|id| call.principal().own_request_id(id));
         }
         let write = parse(&collection)?;
-        // A disk that is slower than the writers slows them down, before it fails them.
+        // If the disk cannot keep up, writes are delayed before they start to fail.
         let delay = collection.write_delay();
         if !delay.is_zero() {
             tokio::time::sleep(delay).await;

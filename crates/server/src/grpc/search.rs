@@ -11,7 +11,7 @@ use vicinal_api::v1;
 use vicinal_engine::{CollectionHandle, Explanation, Pressure, Search, SearchAnswer};
 use vicinal_types::{Cancel, Error, Result};
 
-/// What an answer may take from the engine to the client.
+/// The time reserved for an answer to get from the engine to the client.
 const ANSWER_TIME_MAX: Duration = Duration::from_millis(10);
 
 impl Api {
@@ -42,8 +42,8 @@ impl Api {
         Ok(answer)
     }
 
-    /// The answers to one query or many, from the cache if they may and can, and where the next
-    /// page of a single one begins.
+    /// Answers one or many queries, from the cache if that is allowed and it has them. Also returns
+    /// the next page's cursor for a single query.
     async fn find(
         &self,
         call: &Call,
@@ -51,8 +51,8 @@ impl Api {
         collection: &CollectionHandle,
         asked: SearchIn,
     ) -> Result<(v1::SearchBatchResponse, Vec<u8>)> {
-        // The number is read before the search: an answer that saw more than its
-        // key says is stored under a number that no later search will read.
+        // Read the snapshot number before searching. If the search sees newer data, its answer is
+        // stored under a number that no later search will use.
         let cached = self.cached(collection, &asked)?;
         if let Some(mut answer) = cached.as_ref().and_then(|(cache, key)| cache.get(key)) {
             answer.report.get_or_insert_default().from_cache = true;
@@ -152,8 +152,8 @@ fn missing_rows(collection: &CollectionHandle, search: &Search) -> Result<Vec<St
     if search.partial_ok { collection.missing_rows() } else { Ok(Vec::new()) }
 }
 
-/// Until when the engine searches: where an answer of what was found is welcome, it ends
-/// early enough for that answer to arrive.
+/// The engine's deadline. If partial answers are allowed, it is early enough for one to arrive in
+/// time.
 fn until(cancel: &Cancel, search: &Search) -> Cancel {
     if search.partial_ok { cancel.keeping_back(ANSWER_TIME_MAX) } else { cancel.clone() }
 }

@@ -1,4 +1,4 @@
-//! Copying collections away, and bringing them back.
+//! Backing up and restoring collections.
 
 use super::snapshot_rights::{Stored, is_listed};
 use super::{Api, shutting_down};
@@ -17,18 +17,18 @@ use vicinal_api::v1;
 use vicinal_api::v1::snapshots_server::Snapshots;
 use vicinal_types::Result;
 
-/// Between two answers that only tell of progress.
+/// The interval between progress responses.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Answers that may wait for a slow reader; progress is skipped beyond.
+/// Responses buffered for a slow reader. Further progress updates are skipped.
 const ANSWERS_WAITING_MAX: usize = 2;
 
-/// The answers of a call that takes its time.
+/// The response stream of a long-running call.
 type Answers<M> = ReceiverStream<Result<M, Status>>;
 
 impl Api {
-    /// Runs a job to its end, whether or not anybody listens: what it began it
-    /// cleans up. It is asked to stop when nobody does.
+    /// Runs a job in its own task, so that it can always clean up. If the client disconnects, the
+    /// job is asked to stop.
     fn watch<M: Send + 'static, F: Future<Output = Result<M>> + Send + 'static>(
         &self,
         call: &Call,
@@ -58,7 +58,7 @@ impl Api {
             if let Some(written) = place.record.conclude(code_of(&outcome)) {
                 written.await;
             }
-            // Nobody is left to tell if the receiver is gone.
+            // If the receiver is gone, there is nowhere to report the outcome.
             drop(sender.send(outcome.map_err(|error| status(&error))).await);
             drop(place);
         };
@@ -66,7 +66,7 @@ impl Api {
         Response::new(ReceiverStream::new(receiver))
     }
 
-    /// Runs what is over soon to its end, whether or not anybody listens.
+    /// Runs short work to completion, even if the client disconnects.
     async fn to_its_end<T: Send + 'static>(
         &self,
         call: &Call,

@@ -1,4 +1,4 @@
-//! Trying indexes: trials run on tokio's threads for what blocks, and are asked after.
+//! Index trials. They run on tokio's blocking pool, and clients poll for their state.
 
 use super::Api;
 use crate::call::Call;
@@ -21,7 +21,7 @@ pub(crate) struct RunningTrials {
 }
 
 impl RunningTrials {
-    /// Takes a trial that is to run.
+    /// Registers a trial that is about to run.
     fn add(&self, trial: Trial) -> Result<Arc<Trial>> {
         let (id, collection) = (trial.collection().id, &trial.collection().spec.name);
         let mut trials = self.by_collection.lock();
@@ -30,7 +30,7 @@ impl RunningTrials {
                 "an index is being tried on collection `{collection}` already; wait for it or cancel that trial"
             )));
         }
-        // Those of collections that are gone are of no use to anybody.
+        // Forget finished trials of dropped collections.
         trials.retain(|_, trial| !trial.is_over() || trial.collection().is_there());
         let trial = Arc::new(trial);
         trials.insert(id, Arc::clone(&trial));

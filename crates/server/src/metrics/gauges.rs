@@ -1,4 +1,4 @@
-//! What is measured when somebody asks: rows, segments, the log, memory.
+//! Gauges that are computed on each scrape: rows, segments, the log and memory.
 //!
 //! Written straight from the engine's figures instead of through the recorder,
 //! so that a dropped collection leaves no series behind.
@@ -93,7 +93,8 @@ fn collections(text: &mut Text, collections: &[CollectionStats]) {
     }
 }
 
-/// How far users' queries miss more than was measured, of indexes that were asked enough.
+/// How far the recall of user queries falls below the measured recall, for indexes with enough
+/// queries.
 fn drifts(text: &mut Text, collections: &[CollectionStats]) {
     text.family(
         "vicinal_recall_drift",
@@ -140,8 +141,7 @@ fn admission(text: &mut Text, admission: AdmissionStats) {
     text.one("vicinal_searches_refused_total", "Searches refused.", admission.refused);
 }
 
-/// What lies on each NUMA node, and from where it is searched; with one node there is
-/// nothing to tell.
+/// The data on each NUMA node, and where it is searched from. Omitted with only one node.
 fn numa(text: &mut Text, nodes: &[NodeStats]) {
     if nodes.len() < 2 {
         return;
@@ -159,7 +159,7 @@ fn numa(text: &mut Text, nodes: &[NodeStats]) {
     }
 }
 
-/// What GPUs hold and have waiting; nothing where there is none.
+/// Each GPU's memory and queue. Omitted without GPUs.
 fn gpus(text: &mut Text, devices: &[DeviceFigures]) {
     if devices.is_empty() {
         return;
@@ -205,7 +205,7 @@ struct Text {
 }
 
 impl Text {
-    /// Begins a family; counters are those whose name says so.
+    /// Begins a metric family. Names that end in `_total` are counters.
     fn family(&mut self, name: &'static str, help: &str) {
         let kind = if name.ends_with("_total") { "counter" } else { "gauge" };
         self.name = name;

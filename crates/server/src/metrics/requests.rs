@@ -16,10 +16,10 @@ pub(super) const SECONDS: &str = "vicinal_request_seconds";
 const REQUESTS: &str = "vicinal_requests_total";
 const ERRORS: &str = "vicinal_request_errors_total";
 
-/// The label of collections beyond the number that is counted apart.
+/// The label shared by all collections beyond the limit.
 const OTHER: &str = "other";
 
-/// Says in the text what the metrics are.
+/// Registers the metrics' help texts.
 pub(super) fn describe() {
     describe_counter!(REQUESTS, "Requests answered, by RPC and collection.");
     describe_counter!(ERRORS, "Requests that failed, by RPC, collection and gRPC code.");
@@ -88,8 +88,8 @@ impl Requests {
         let mut series = self.series.write();
         let (database, name) = self.labels(&mut series, collection);
         let entry = Arc::new(Entry::new(rpc, database, name));
-        // Numbers of dropped collections stay in the map: far more than there can
-        // be of living ones means churn, and a fresh start costs only look-ups.
+        // Dropped collections stay in the map. Clear it when it is far larger than the live
+        // collections need; that costs only look-ups.
         if series.by_key.len() > 64 * (self.collections_max + 64) {
             series.by_key.clear();
         }

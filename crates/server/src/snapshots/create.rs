@@ -14,11 +14,11 @@ use vicinal_types::{Cancel, Error, Result};
 /// Bytes of a label.
 const LABEL_BYTES_MAX: usize = 1_024;
 
-/// What a snapshot shall have.
+/// A request to create a snapshot.
 pub(crate) struct Create {
     pub(crate) store: String,
     pub(crate) database: String,
-    /// None: all of the database.
+    /// Empty means all collections of the database.
     pub(crate) collections: Vec<String>,
     pub(crate) label: String,
 }
@@ -35,9 +35,8 @@ impl Snapshots {
     /// Takes a snapshot; it is in the store, whole, when this returns.
     ///
     /// # Errors
-    /// `NotFound` for a collection, `Corrupt` if one of its files is damaged, `Exhausted` if
-    /// the disk of the store has no room for them,
-    /// `Unavailable` with what the store says.
+    /// `NotFound` for a collection, `Corrupt` if one of its files is damaged, `Exhausted` if the
+    /// store's disk has no room, or `Unavailable` with the store's error.
     pub(crate) async fn create(&self, wanted: Create, job: Arc<Job>) -> Result<Created> {
         let Create { store, database, collections, label } = wanted;
         if label.len() > LABEL_BYTES_MAX {
@@ -84,8 +83,8 @@ impl Snapshots {
     }
 }
 
-/// Bytes of the files that no earlier snapshot has under the same name, in the same
-/// collection and as long: their hashes are not known yet, and files never change.
+/// Bytes of the files that no earlier snapshot has. Hashes are not known yet, so files are matched
+/// by collection, name and length. That works because files never change.
 fn new_bytes(pinned: &[Pinned], earlier: &[Listed]) -> u64 {
     let mut known = BTreeSet::new();
     for listed in earlier {
@@ -104,7 +103,7 @@ fn new_bytes(pinned: &[Pinned], earlier: &[Listed]) -> u64 {
     pinned.iter().map(of_collection).sum()
 }
 
-/// Holds on to the collections, one right after the other.
+/// Pins the collections in quick succession.
 fn pin(
     engine: &Engine,
     database: &str,
@@ -117,7 +116,7 @@ fn pin(
     let mut pinned: Vec<Pinned> = Vec::with_capacity(names.len());
     for name in names {
         let collection = engine.collection(database, &name)?;
-        // Two aliases of one collection are no two collections.
+        // Pin a collection only once, even if two aliases name it.
         if !pinned.iter().any(|pinned| pinned.collection.spec.name == collection.spec.name) {
             pinned.push(collection.pin(cancel)?);
         }

@@ -1,4 +1,4 @@
-//! Removing a snapshot, and files that none needs.
+//! Removing a snapshot, and files that no snapshot needs.
 
 use super::format::{DAMAGED, FILES, FileHash};
 use super::list::{Listed, manifests};
@@ -7,11 +7,11 @@ use super::{Snapshots, blocking, id_in};
 use std::collections::BTreeSet;
 use vicinal_types::{Error, Result};
 
-/// How old a file must be that no snapshot has ever named before it is removed: it
-/// may be one of a snapshot that is being taken, by a server of the same store.
+/// Minimum age for removing a file that no snapshot has named. A younger file may belong to a
+/// snapshot in progress on a server that shares the store.
 const LEFTOVER_AGE_US: u64 = 24 * 60 * 60 * 1_000_000;
 
-/// What was removed beside the manifest.
+/// The files removed in addition to the manifest.
 #[derive(Default)]
 pub(crate) struct Deleted {
     pub(crate) files: u64,
@@ -19,12 +19,12 @@ pub(crate) struct Deleted {
 }
 
 impl Snapshots {
-    /// Removes a snapshot: its manifest first, then its files that no other
-    /// snapshot names, then what interrupted ones left a day ago.
+    /// Removes a snapshot's manifest, then its files that no other snapshot names. Also removes
+    /// leftovers of interrupted snapshots that are over a day old.
     ///
     /// # Errors
-    /// `NotFound` if it is not there, `Corrupt` if another manifest cannot be read,
-    /// so that nobody knows what it needs.
+    /// `NotFound` if the snapshot does not exist. `Corrupt` if another manifest cannot be read,
+    /// since the files it needs are then unknown.
     pub(crate) async fn delete(&self, store: &str, id: &str) -> Result<Deleted> {
         let (id, changes) = (id_in(id)?, self.changes.lock().await);
         let store = self.open(store).await?;
@@ -33,8 +33,8 @@ impl Snapshots {
         let is_damaged =
             |listed: &Listed| matches!(listed, Listed::Damaged(found, _) if *found == id);
         if listed.iter().any(is_damaged) {
-            // Its files are known to nobody; once they are a day old, they go with
-            // the next snapshot that is deleted.
+            // Its files are unknown. A later delete removes them as leftovers once they are a day
+            // old.
             store.remove(&id.key()).await?;
             return Ok(Deleted::default());
         }
@@ -82,12 +82,12 @@ impl Snapshots {
     }
 }
 
-/// Whether what was written then and is named by no snapshot was left behind.
+/// Whether a file that no snapshot names is old enough to count as a leftover.
 fn is_leftover(modified_us: u64, now_us: u64) -> bool {
     modified_us.saturating_add(LEFTOVER_AGE_US) < now_us
 }
 
-/// Removes what interrupted writes left in a directory.
+/// Removes the leftovers of interrupted writes in a directory.
 async fn remove_unfinished(store: &Store, now_us: u64) -> Result<Deleted> {
     let store = store.clone();
     blocking(move || {

@@ -1,4 +1,4 @@
-//! How a snapshot lies in a store.
+//! The layout of snapshots in a store.
 //!
 //! | key                          | what                                        |
 //! |------------------------------|---------------------------------------------|
@@ -6,9 +6,9 @@
 //! | `snapshots/<id>`             | a manifest: which files make which collections |
 //! | `damaged/<sha256 in hex>`    | nothing; says that the file was found damaged, and is to be written anew |
 //!
-//! A manifest is a line `vicinal-snapshot <version> <sha256 of the rest>` and
-//! JSON. Names in it are data: keys are made of ids and hashes alone, which are
-//! checked when they are read, and of nothing else.
+//! A manifest is a line `vicinal-snapshot <version> <sha256 of the rest>`, followed by JSON. Names
+//! in it are never used in keys. Keys consist only of ids and hashes, which are validated when
+//! read.
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
@@ -19,7 +19,7 @@ use vicinal_types::{Error, Result};
 /// The version of the manifest.
 const VERSION: u32 = 1;
 
-/// What a manifest begins with.
+/// The first word of a manifest.
 const MAGIC: &str = "vicinal-snapshot";
 
 /// Bytes of a manifest: a million files.
@@ -37,7 +37,7 @@ pub(super) const SNAPSHOTS: &str = "snapshots";
 /// Characters of an id: `20261121T140000Z-1a2b3c4d`.
 const ID_CHARS: usize = 25;
 
-/// What a snapshot is.
+/// The description of a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Manifest {
     pub(crate) id: SnapshotId,
@@ -59,13 +59,13 @@ pub(crate) struct ManifestCollection {
 /// A file of a collection.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ManifestFile {
-    /// What the collection calls it.
+    /// The file's name within the collection.
     pub(crate) name: String,
     pub(crate) bytes: u64,
     pub(crate) sha256: FileHash,
 }
 
-/// The name of a snapshot; never one that a user chose.
+/// A snapshot's generated name. Users never choose it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub(crate) struct SnapshotId(String);
@@ -76,7 +76,7 @@ pub(crate) struct SnapshotId(String);
 pub(crate) struct FileHash([u8; 32]);
 
 impl SnapshotId {
-    /// An id of a time and something random.
+    /// Builds an id from a time and a random number.
     pub(crate) fn new(unix_micros: u64, random: u32) -> Self {
         let seconds = unix_micros / 1_000_000;
         let (year, month, day) = civil(seconds / 86_400);
@@ -84,7 +84,7 @@ impl SnapshotId {
         Self(format!("{year:04}{month:02}{day:02}T{hour:02}{minute:02}{second:02}Z-{random:08x}"))
     }
 
-    /// Takes a text for an id, if it is one.
+    /// Parses an id.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let is_right = |(at, byte): (usize, u8)| match at {
             8 => byte == b'T',
@@ -97,19 +97,19 @@ impl SnapshotId {
         is_id.then(|| Self(text.to_owned()))
     }
 
-    /// Where its manifest lies.
+    /// The key of its manifest.
     pub(super) fn key(&self) -> String {
         format!("{SNAPSHOTS}/{}", self.0)
     }
 }
 
 impl FileHash {
-    /// That of some bytes.
+    /// The hash of the bytes given to `hasher`.
     pub(super) fn finish(hasher: Sha256) -> Self {
         Self(hasher.finalize().into())
     }
 
-    /// Takes 64 lower-case digits for a hash.
+    /// Parses a hash from 64 lower-case hex digits.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let is_right = |byte: u8| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
         if text.len() != 64 || !text.bytes().all(is_right) {
@@ -122,20 +122,20 @@ impl FileHash {
         Some(Self(hash))
     }
 
-    /// Where the file lies.
+    /// The file's key in the store.
     pub(super) fn key(self) -> String {
         let hex = self.to_string();
         format!("{FILES}/{}/{hex}", &hex[..2])
     }
 
-    /// What is there if the file was found damaged.
+    /// The key of the marker that says the file is damaged.
     pub(super) fn mark(self) -> String {
         format!("{DAMAGED}/{self}")
     }
 }
 
 impl Manifest {
-    /// The bytes that are kept.
+    /// Encodes the manifest for storage.
     pub(super) fn encode(&self) -> Vec<u8> {
         let needs = self.collections.iter().filter_map(|of| of.collection.needs());
         let body = vicinal_engine::encode_document(self, needs);
@@ -146,8 +146,7 @@ impl Manifest {
     /// Reads the manifest of a snapshot.
     ///
     /// # Errors
-    /// `Corrupt` for what is not as it was written, `Invalid` for that of a newer
-    /// program.
+    /// `Corrupt` if the manifest is damaged, or `Invalid` if a newer program wrote it.
     pub(super) fn decode(bytes: &[u8], id: &SnapshotId) -> Result<Self> {
         let damaged = |reason: String| {
             Error::corrupt(format!("the manifest of snapshot {id} is damaged: {reason}"))
@@ -177,7 +176,7 @@ impl Manifest {
         Ok(manifest)
     }
 
-    /// All files, those of several collections as often.
+    /// All files. A file shared by several collections appears once for each.
     pub(super) fn files(&self) -> impl Iterator<Item = &ManifestFile> {
         self.collections.iter().flat_map(|collection| &collection.files)
     }

@@ -1,4 +1,4 @@
-//! A copy on its way: how far it is, how fast it may be, whether it goes on.
+//! A snapshot job's progress, rate limit and cancellation.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -6,16 +6,16 @@ use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 use vicinal_types::{Cancel, Clock, Result};
 
-/// How long a job that waits for its turn takes to notice that it shall stop.
+/// How long a throttled job may take to notice cancellation.
 const CANCEL_LATENCY: Duration = Duration::from_millis(100);
 
 /// One creation, restore or verification.
 pub(crate) struct Job {
     cancel: Cancel,
     clock: Arc<dyn Clock>,
-    /// Bytes in a second; none: as fast as it goes.
+    /// Bytes per second; `None` for no limit.
     rate: Option<u64>,
-    /// When the bytes taken so far are through, at that rate. Rank: a leaf.
+    /// When the bytes admitted so far will have been transferred at `rate`. Rank: a leaf.
     through: Mutex<Instant>,
     files: AtomicU64,
     files_total: AtomicU64,
@@ -23,7 +23,7 @@ pub(crate) struct Job {
     bytes_total: AtomicU64,
 }
 
-/// How far a job is.
+/// A job's progress.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Progress {
     pub(crate) files: u64,
@@ -33,7 +33,7 @@ pub(crate) struct Progress {
 }
 
 impl Job {
-    /// A job that moves at most `rate` bytes in a second; 0: as many as it can.
+    /// A job that moves at most `rate` bytes per second; 0 for no limit.
     pub(crate) fn new(cancel: Cancel, clock: Arc<dyn Clock>, rate: u64) -> Self {
         Self {
             cancel,
@@ -47,12 +47,12 @@ impl Job {
         }
     }
 
-    /// Whether it should go on.
+    /// The job's cancellation token.
     pub(crate) fn cancel(&self) -> &Cancel {
         &self.cancel
     }
 
-    /// How far it is.
+    /// The job's current progress.
     pub(crate) fn progress(&self) -> Progress {
         let load = |count: &AtomicU64| count.load(Ordering::Relaxed);
         Progress {
@@ -63,26 +63,26 @@ impl Job {
         }
     }
 
-    /// Says how much there is.
+    /// Sets the total files and bytes.
     pub(super) fn expect(&self, files: u64, bytes: u64) {
         self.files_total.store(files, Ordering::Relaxed);
         self.bytes_total.store(bytes, Ordering::Relaxed);
     }
 
-    /// Counts bytes that are dealt with.
+    /// Counts processed bytes.
     pub(super) fn add_bytes(&self, bytes: u64) {
         self.bytes.fetch_add(bytes, Ordering::Relaxed);
     }
 
-    /// Counts a file that is dealt with.
+    /// Counts a processed file.
     pub(super) fn add_file(&self) {
         self.files.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Waits until so many bytes may travel.
+    /// Waits until the rate limit allows `bytes` more bytes.
     ///
     /// # Errors
-    /// `Cancelled` or `Deadline` when nobody waits any more.
+    /// `Cancelled` or `Deadline` if the caller stopped waiting.
     pub(super) async fn pace(&self, bytes: u64) -> Result<()> {
         self.cancel.check()?;
         let Some(rate) = self.rate else { return Ok(()) };

@@ -1,4 +1,4 @@
-//! Which snapshots there are.
+//! Listing snapshots.
 
 use super::Snapshots;
 use super::format::{MANIFEST_BYTES_MAX, Manifest, SNAPSHOTS, SnapshotId};
@@ -17,7 +17,7 @@ impl Snapshots {
     /// The snapshots of a store, oldest first.
     ///
     /// # Errors
-    /// `Unavailable` with what the store says.
+    /// `Unavailable` with the store's error.
     pub(crate) async fn list(&self, store: &str) -> Result<Vec<Listed>> {
         manifests(&self.open(store).await?).await
     }
@@ -41,7 +41,7 @@ pub(super) async fn manifests(store: &Store) -> Result<Vec<Listed>> {
     .await
 }
 
-/// The ids of a store's snapshots; what has another name is none of ours.
+/// The ids of a store's snapshots. Objects with other names are ignored.
 async fn ids(store: &Store) -> Result<Vec<SnapshotId>> {
     let objects = store.list(SNAPSHOTS).await?;
     let name = |key: &str| key.strip_prefix(SNAPSHOTS)?.strip_prefix('/').map(str::to_owned);
@@ -52,7 +52,7 @@ async fn ids(store: &Store) -> Result<Vec<SnapshotId>> {
 /// The manifest of a snapshot.
 ///
 /// # Errors
-/// `NotFound` if there is none, `Corrupt` if it is not as it was written.
+/// `NotFound` if there is none, or `Corrupt` if it is damaged.
 pub(super) async fn manifest(store: &Store, id: &SnapshotId) -> Result<Manifest> {
     let key = id.key();
     let Some(bytes) = store.size(&key).await? else {

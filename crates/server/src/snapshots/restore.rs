@@ -1,4 +1,4 @@
-//! Bringing collections back.
+//! Restoring collections.
 
 use super::format::{Manifest, ManifestCollection};
 use super::job::Job;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 use vicinal_engine::{RestoreAs, Staging};
 use vicinal_types::{CollectionId, Error, Result};
 
-/// What to bring back, and under which name.
+/// The collections to restore, and their target names.
 pub(crate) struct Restore {
     pub(crate) store: String,
     pub(crate) snapshot: String,
@@ -21,7 +21,7 @@ pub(crate) struct Restore {
     pub(crate) aliases: bool,
 }
 
-/// A collection that is back.
+/// A restored collection.
 pub(crate) struct Restored {
     pub(crate) id: CollectionId,
     pub(crate) database: String,
@@ -31,8 +31,7 @@ pub(crate) struct Restored {
 }
 
 impl Snapshots {
-    /// Makes collections of a snapshot, one after another, each at once or not at
-    /// all.
+    /// Restores a snapshot's collections one after another, each atomically.
     ///
     /// # Errors
     /// `NotFound` for the snapshot or the collection, `AlreadyExists` for a name
@@ -70,7 +69,7 @@ impl Snapshots {
         }
     }
 
-    /// Copies the files of a collection and makes it of them.
+    /// Copies a collection's files and creates the collection from them.
     async fn bring(
         &self,
         store: &Store,

@@ -21,7 +21,7 @@ use vicinal_types::{Error, Result};
 /// Bytes that are sent or asked for at once. S3 takes at least 5 MiB.
 pub(super) const PART_BYTES: usize = 8 * 1024 * 1024;
 
-/// Parts that S3 takes of one file: one of more than 80 GB has larger ones.
+/// S3's limit on parts per file. Files over 80 GB use larger parts.
 const PARTS_MAX: usize = 10_000;
 
 /// Files under way at once: one is read while another is written.
@@ -33,12 +33,12 @@ pub(super) const PARTS_AT_ONCE: usize = 4;
 /// A store, opened.
 #[derive(Clone, Debug)]
 pub(super) struct Store {
-    /// For questions and removals, which are answered soon.
+    /// The client for metadata requests and removals, which are quick.
     objects: Arc<dyn ObjectStore>,
-    /// The same place, for what objects hold: that may take long.
+    /// The client for reading and writing contents, which may take long.
     contents: Arc<dyn ObjectStore>,
     prefix: Path,
-    /// As errors name it.
+    /// The store's URL, for error messages.
     url: Arc<str>,
     /// Where it is, if it is a directory.
     directory: Option<PathBuf>,
@@ -59,7 +59,7 @@ impl Store {
     /// is missing.
     ///
     /// # Errors
-    /// `Invalid` for what is no URL of a store that this build knows.
+    /// `Invalid` if the text is not a store URL that this build supports.
     pub(super) fn open(text: &str) -> Result<Self> {
         let place = Place::parse(text)?;
         let opened = match &place {
@@ -81,8 +81,8 @@ impl Store {
         Self { objects, contents, prefix, url: "memory".into(), directory: None }
     }
 
-    /// Refuses files of so many bytes that would leave less than `reserve` free on the disk
-    /// of a directory; a bucket has room.
+    /// Fails if writing `bytes` would leave less than `reserve` free on a directory's disk. Buckets
+    /// are assumed to have room.
     ///
     /// # Errors
     /// `Exhausted` with the figures, `Unavailable` if the disk cannot be asked.
@@ -100,10 +100,10 @@ impl Store {
         )))
     }
 
-    /// Writes an object, in one step as others see it.
+    /// Writes an object atomically.
     ///
     /// # Errors
-    /// `Unavailable` with what the store says; `Cancelled` by the job.
+    /// `Unavailable` with the store's error, or `Cancelled` if the job is cancelled.
     pub(super) async fn put(&self, key: &str, bytes: Bytes, job: &Job) -> Result<()> {
         let failed = |error| self.failed("write", key, &error);
         let path = self.path(key);
@@ -139,7 +139,7 @@ impl Store {
     /// A range of an object.
     ///
     /// # Errors
-    /// `NotFound` without the object, `Unavailable` with what the store says.
+    /// `NotFound` if the object is missing, or `Unavailable` with the store's error.
     pub(super) async fn read(&self, key: &str, range: Range<u64>) -> Result<Bytes> {
         let expected = range.end - range.start;
         let read = self.contents.get_range(&self.path(key), range).await;
@@ -154,10 +154,10 @@ impl Store {
         )))
     }
 
-    /// The bytes of an object; none if it is not there.
+    /// The size of an object; `None` if it does not exist.
     ///
     /// # Errors
-    /// `Unavailable` with what the store says.
+    /// `Unavailable` with the store's error.
     pub(super) async fn size(&self, key: &str) -> Result<Option<u64>> {
         match self.objects.head(&self.path(key)).await {
             Ok(meta) => Ok(Some(meta.size)),
@@ -169,7 +169,7 @@ impl Store {
     /// The objects in a folder, by key.
     ///
     /// # Errors
-    /// `Unavailable` with what the store says.
+    /// `Unavailable` with the store's error.
     pub(super) async fn list(&self, folder: &str) -> Result<Vec<Object>> {
         let mut metas = self.objects.list(Some(&self.path(folder)));
         let mut objects = Vec::new();
@@ -181,10 +181,10 @@ impl Store {
         Ok(objects)
     }
 
-    /// Removes an object; one that is not there is removed.
+    /// Removes an object. A missing object is not an error.
     ///
     /// # Errors
-    /// `Unavailable` with what the store says.
+    /// `Unavailable` with the store's error.
     pub(super) async fn remove(&self, key: &str) -> Result<()> {
         match self.objects.delete(&self.path(key)).await {
             Ok(()) | Err(object_store::Error::NotFound { .. }) => Ok(()),
@@ -208,7 +208,7 @@ impl Store {
         if matches!(error, object_store::Error::NotFound { .. }) {
             return Error::not_found(format!("there is no {key} in store {url}"));
         }
-        // Whoever takes snapshots has to know what the store says.
+        // Put the store's error into the message, because the user needs it.
         let reason = bucket::reason(error);
         Error::unavailable(format!("cannot {action} {key} in store {url}: {reason}"))
     }
@@ -246,7 +246,7 @@ impl Place {
 /// Checks the URL of a store without touching it.
 ///
 /// # Errors
-/// `Invalid` for what is no URL of a store.
+/// `Invalid` if the text is not a store URL.
 pub(crate) fn check(text: &str) -> Result<()> {
     Place::parse(text).map(|_| ())
 }
@@ -258,18 +258,18 @@ fn wrong(text: &str, reason: &str) -> Error {
     ))
 }
 
-/// Bytes of each part of a file of so many.
+/// The part size for a file of `file_bytes`.
 fn part_bytes(file_bytes: usize) -> usize {
     PART_BYTES.max(file_bytes.div_ceil(PARTS_MAX))
 }
 
-/// The two ways to a place, as a [`Store`] has them.
+/// The two clients of a [`Store`].
 struct Opened {
     objects: Arc<dyn ObjectStore>,
     contents: Arc<dyn ObjectStore>,
 }
 
-/// Of builds without buckets.
+/// A stub for builds without bucket support.
 #[cfg(not(feature = "s3"))]
 mod bucket {
     pub(super) fn open(_: &super::Url) -> Result<super::Opened, String> {
@@ -284,7 +284,7 @@ mod bucket {
 fn directory(path: &std::path::Path) -> Result<Opened, String> {
     FileDisk.create_dir_all(path).map_err(|error| format!("cannot be made: {error}"))?;
     let directory = LocalFileSystem::new_with_prefix(path);
-    // A snapshot that was reported is on stable storage.
+    // Use fsync, so that a snapshot is on stable storage when it is reported.
     let directory = directory.map_err(|error| format!("cannot be opened: {error}"))?;
     let objects: Arc<dyn ObjectStore> = Arc::new(directory.with_fsync(true));
     Ok(Opened { contents: Arc::clone(&objects), objects })

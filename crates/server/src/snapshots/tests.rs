@@ -25,7 +25,7 @@ fn job() -> Arc<Job> {
     Arc::new(Job::new(Cancel::never(), Arc::new(SystemClock), 0))
 }
 
-/// The data directory that the snapshots' store is below, if none is named.
+/// The data directory that holds the default snapshot store.
 fn storage(directory: &TempDir) -> StorageConfig {
     let directory = directory.path().to_owned();
     StorageConfig { directory, disk_reserve_bytes: 0, ..StorageConfig::default() }
@@ -83,7 +83,7 @@ impl Desk {
         self.directory.path().join("store").join(key)
     }
 
-    /// Stores a manifest that somebody else made.
+    /// Stores a manifest directly, bypassing snapshot creation.
     async fn put(&self, manifest: &Manifest) {
         let store = Store::open(&self.path("").display().to_string()).expect("a directory");
         let (key, job) = (manifest.id.key(), job());
@@ -248,7 +248,7 @@ async fn what_interrupted_writes_left_goes_a_day_later_with_the_next_delete() {
     let desk = Desk::new();
     let file = desk.create().await.manifest.files().next().expect("a file").sha256;
     let id = desk.create().await.manifest.id;
-    // As the library calls files until they are whole.
+    // The library uses such names until a file is complete.
     let place = |key: String, at: &str| desk.path(&format!("{key}#{at}"));
     let (old, new) = (place(file.key(), "1"), place(file.key(), "2"));
     let (manifest, foreign) = (place(id.key(), "1"), desk.path("files/notes#1"));

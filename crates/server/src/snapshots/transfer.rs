@@ -1,4 +1,4 @@
-//! Files on the way to a store and back, several at once.
+//! Concurrent file transfers to and from a store.
 
 use super::blocking;
 use super::format::{FileHash, ManifestFile};
@@ -12,9 +12,8 @@ use tracing::Instrument as _;
 use vicinal_engine::{PinnedFile, StagedFile};
 use vicinal_types::{Error, ErrorKind, Result};
 
-/// Runs work for every item, some at once, and gives the outcomes in the order
-/// of the items. After a failure nothing new is begun, and what is under way is
-/// waited for.
+/// Runs `work` for every item, several at a time, and returns the outcomes in item order. After a
+/// failure it starts nothing new, but waits for running work.
 pub(super) async fn for_each<I, T, F>(
     items: impl IntoIterator<Item = I>,
     work: impl Fn(I) -> F,
@@ -50,14 +49,14 @@ where
     Ok(done.into_iter().map(|(_, outcome)| outcome).collect())
 }
 
-/// A file that a store has by now.
+/// A file that is now in the store.
 pub(super) struct Sent {
     pub(super) file: ManifestFile,
     /// Whether the store did not have it before.
     pub(super) is_new: bool,
 }
 
-/// Checks a file and puts it into the store, unless that has it, undamaged as far as is known.
+/// Verifies a file and uploads it, unless the store has a copy that is not known to be damaged.
 pub(super) async fn send(store: Store, file: PinnedFile, job: Arc<Job>) -> Result<Sent> {
     let name = file.name.clone();
     let cancel = job.cancel().clone();
@@ -74,7 +73,7 @@ pub(super) async fn send(store: Store, file: PinnedFile, job: Arc<Job>) -> Resul
     let (key, bytes) = (sha256.key(), data.len() as u64);
     let mark = sha256.mark();
     let is_marked = store.size(&mark).await?.is_some();
-    // A file of another length is what somebody's accident left.
+    // A stored file of the wrong length is damaged, so replace it.
     let is_new = is_marked || store.size(&key).await? != Some(bytes);
     if is_new {
         store.put(&key, data, &job).await?;
@@ -87,10 +86,10 @@ pub(super) async fn send(store: Store, file: PinnedFile, job: Arc<Job>) -> Resul
     Ok(Sent { file: ManifestFile { name, bytes, sha256 }, is_new })
 }
 
-/// Reads a file of a store to its end, and perhaps keeps it.
+/// Reads a whole file from a store, and writes it to `into` if given.
 ///
 /// # Errors
-/// `Corrupt` if it is gone, or not what it was.
+/// `Corrupt` if the file is missing or damaged.
 pub(super) async fn fetch(
     store: &Store,
     file: &ManifestFile,

@@ -1,4 +1,4 @@
-//! Reading a snapshot to see whether it is whole.
+//! Reading a snapshot to check that it is intact.
 
 use super::format::{Manifest, ManifestFile};
 use super::job::Job;
@@ -10,14 +10,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use vicinal_types::Result;
 
-/// What was found.
+/// The result of a verification.
 pub(crate) struct Verified {
     pub(crate) files: u64,
     pub(crate) bytes: u64,
     pub(crate) damaged: Vec<Damaged>,
 }
 
-/// A file that is not what it was.
+/// A damaged file.
 pub(crate) struct Damaged {
     pub(crate) key: String,
     pub(crate) database: String,
@@ -27,12 +27,12 @@ pub(crate) struct Damaged {
 }
 
 impl Snapshots {
-    /// Reads every file of a snapshot, and marks in the store which are damaged: the next
-    /// snapshot that has the same file writes it anew, for all that need it.
+    /// Reads every file of a snapshot, and marks the damaged ones in the store. The next snapshot
+    /// with the same file rewrites it, which repairs every snapshot that uses it.
     ///
     /// # Errors
-    /// `NotFound` for the snapshot, `Corrupt` for its manifest, `Unavailable` with
-    /// what the store says; a damaged file is no error.
+    /// `NotFound` for the snapshot, `Corrupt` for its manifest, or `Unavailable` with the store's
+    /// error. A damaged file is not an error.
     pub(crate) async fn verify(&self, store: &str, id: &str, job: Arc<Job>) -> Result<Verified> {
         let (id, store) = (id_in(id)?, self.open(store).await?);
         let manifest = manifest(&store, &id).await?;
@@ -45,7 +45,7 @@ impl Snapshots {
             async move {
                 let Err(error) = fetch(&store, &file, None, &job).await else { return Ok(None) };
                 let reason = damage(error)?;
-                // At once: what comes after it may fail.
+                // Mark it right away, because later steps may fail.
                 let marked = store.put(&file.sha256.mark(), Bytes::new(), &job).await;
                 Ok(Some(marked.err().map_or(reason.clone(), |error| {
                     format!("{reason}; later snapshots will rely on it all the same: {error}")
@@ -72,7 +72,7 @@ fn distinct(manifest: &Manifest) -> BTreeMap<super::format::FileHash, &ManifestF
     manifest.files().map(|file| (file.sha256, file)).collect()
 }
 
-/// Who has a file, and under which name.
+/// The collections that use a file, with their names for it.
 fn uses<'a>(
     manifest: &'a Manifest,
     file: &ManifestFile,

@@ -1,4 +1,4 @@
-//! What is refused, with which code and which sentence.
+//! Invalid requests, with their codes and messages.
 
 use crate::serving::{DIM, TestServer, batch, docs, ids, nearest, packed, refused, vector};
 use std::time::Duration;
@@ -145,8 +145,8 @@ async fn wrong_reads_are_refused() {
     refused(server.rows().get(get).await, Code::InvalidArgument, "colour");
 }
 
-/// What the server answers: now and then the client's own clock is faster, and what
-/// it says then is not the server's.
+/// Retries until the server itself answers. The client's own timeout sometimes fires first, and has
+/// a different message.
 async fn answered<T, F>(ask: impl Fn() -> F) -> Result<Response<T>, Status>
 where
     F: Future<Output = Result<Response<T>, Status>>,
@@ -179,7 +179,7 @@ async fn a_deadline_that_passed_is_said_so() {
 async fn a_default_deadline_holds_for_requests_that_name_none() {
     let server = TestServer::start_with(|config| config.limits.default_timeout_ms = 1).await;
     let slow = v1::CreateCollectionRequest { spec: Some(docs("docs")), ..Default::default() };
-    // Creating waits for the disk; whether a millisecond is enough is the disk's affair.
+    // Creating waits for the disk, so a millisecond may or may not be enough.
     if let Err(status) = server.collections().create_collection(slow).await {
         assert_eq!(status.code(), Code::DeadlineExceeded, "{status}");
     }

@@ -1,4 +1,4 @@
-//! What the server says about itself: health, readiness, metrics, reflection, stats.
+//! The server's health, readiness, metrics, reflection and stats.
 
 use crate::serving::{TestServer, http, nearest, refused};
 use std::collections::BTreeSet;

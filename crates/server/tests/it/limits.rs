@@ -1,4 +1,4 @@
-//! The bounds on connections, requests and bytes, and who is turned away at them.
+//! The limits on connections, requests and bytes, and which calls they reject.
 
 use crate::serving::{TestServer, connect, nearest, refused};
 use std::time::Duration;
@@ -15,7 +15,7 @@ use vicinal_api::v1;
 use vicinal_api::v1::admin_client::AdminClient;
 use vicinal_types::Quota;
 
-/// A call whose messages are sent when we like.
+/// A call whose messages the test sends on demand.
 pub(crate) struct OpenCall<M, A> {
     pub send: mpsc::Sender<M>,
     pub answer: JoinHandle<Result<Response<A>, Status>>,
@@ -42,7 +42,7 @@ where
     OpenCall { send, answer }
 }
 
-/// Asks until the answer is as wanted: the other call has to arrive first.
+/// Polls until the expected answer comes, since the other call has to arrive first.
 async fn until<T>(mut ask: impl AsyncFnMut() -> Option<T>) -> T {
     for _ in 0..500 {
         if let Some(found) = ask().await {
@@ -95,7 +95,7 @@ async fn a_connection_that_says_nothing_is_closed() {
     let mut silent = TcpStream::connect(server.running.grpc_addr()).await.expect("a connection");
     let mut rest = Vec::new();
     let read = tokio::time::timeout(Duration::from_secs(5), silent.read_to_end(&mut rest)).await;
-    // Closed in order or reset: either way it is over.
+    // A clean close and a reset both end the connection.
     drop(read.expect("the server closes the connection"));
 }
 

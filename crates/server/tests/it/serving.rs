@@ -19,7 +19,7 @@ use vicinal_types::SystemClock;
 /// Dimensions of the collections that [`TestServer::with_docs`] makes.
 pub(crate) const DIM: usize = 4;
 
-/// A running server and its directory, which goes with it.
+/// A running server and its temporary directory.
 pub(crate) struct TestServer {
     pub running: Running,
     pub channel: Channel,
@@ -55,7 +55,7 @@ impl TestServer {
         Self::start_with(|_| {}).await
     }
 
-    /// A server with those settings but for what `change` does.
+    /// A server with the test settings, modified by `change`.
     pub(crate) async fn start_with(change: impl FnOnce(&mut Config)) -> Self {
         let directory = tempfile::tempdir().expect("a directory");
         let mut config = config(&directory);

@@ -1,4 +1,4 @@
-//! Starting twice, stopping in order.
+//! Starting twice, and shutting down cleanly.
 
 use crate::limits::open_call;
 use crate::serving::{TestServer, batch, config, connect, http};

@@ -18,7 +18,7 @@ fn expiring(ttl: Option<&str>) -> v1::CollectionSpec {
     v1::CollectionSpec { ttl: ttl.map(|column| v1::Ttl { column: column.to_owned() }), ..spec }
 }
 
-/// Rows that live for so many seconds, or for ever.
+/// Rows that expire after `seconds`, or never.
 fn living(values: &[i64], seconds: Option<i64>) -> v1::RowBatch {
     let now = i64::try_from(SystemClock.unix_micros()).expect("a time");
     let mut rows = batch(values.iter().copied());

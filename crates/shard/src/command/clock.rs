@@ -7,17 +7,17 @@ use vicinal_types::Clock;
 /// The times of a command, in microseconds since 1970.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CommandTime {
-    /// What the wall clock said, which may go back. Rows expire by it, and filters have it as
-    /// `now()`: a clock that was ahead for a moment must not decide about later writes.
+    /// The wall clock time, which may go backwards. Row expiry and `now()` in filters use it, so
+    /// that a clock that was briefly ahead does not affect later writes.
     pub wall_micros: u64,
-    /// Later than that of every command before. Nothing but the order may be read from it.
+    /// A timestamp later than that of every earlier command. Use it only for ordering.
     pub order_micros: u64,
 }
 
 /// Gives each command its times.
 pub struct CommandClock {
     clock: Arc<dyn Clock>,
-    /// The last command's place in the order, which the next exceeds.
+    /// The ordering timestamp of the last command. The next one is greater.
     last: AtomicU64,
 }
 
@@ -27,8 +27,8 @@ impl CommandClock {
         Self { clock, last: AtomicU64::new(0) }
     }
 
-    /// The times of a command for a group that has applied commands up to `applied_micros`.
-    /// These may be of another process, whose clock was ahead.
+    /// The times of a command for a group that has applied commands up to `applied_micros`. The
+    /// applied commands may come from another process, whose clock was ahead.
     pub fn next(&self, applied_micros: u64) -> CommandTime {
         let wall_micros = self.clock.unix_micros();
         let after = |last: u64| wall_micros.max(last.max(applied_micros).saturating_add(1));

@@ -1,5 +1,5 @@
-//! The filter of a write: all that it takes to evaluate it, whatever becomes of the
-//! schema until it is applied, or applied again after a crash.
+//! The filter of a write. It carries everything needed to evaluate it, because the schema may
+//! change before the write is applied, or replayed after a crash.
 
 use super::Header;
 use super::format::{self, CommandError, Envelope, Kind, Part, PartKind};
@@ -14,7 +14,7 @@ use vicinal_types::{Column, ColumnId, Error, Result, Schema};
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Body {
-    /// The number of the grammar of the text.
+    /// The grammar version of the filter text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     grammar: Option<u32>,
     text: String,
@@ -23,7 +23,7 @@ struct Body {
     columns: Vec<Column>,
 }
 
-/// Checks and writes a delete by filter, and what guards it.
+/// Checks and encodes a delete by filter with its guard.
 ///
 /// # Errors
 /// `Invalid` with the place in the filter's text.
@@ -69,8 +69,8 @@ pub(super) fn filter_part(
     Ok(Part { kind, column: ColumnId(0), bytes: bytes.into() })
 }
 
-/// The filter of a write by filter, which reads the columns that it was checked against;
-/// rows that have expired do not pass.
+/// Decodes the filter of a write by filter. It reads the columns that it was checked against.
+/// Expired rows do not pass.
 pub(crate) fn decode_filter(
     envelope: &Envelope,
     parts: &[Part],
@@ -86,7 +86,7 @@ pub(crate) fn decode_filter(
     })
 }
 
-/// A filter of any part that has one.
+/// Decodes the filter in any kind of part that holds one.
 pub(super) fn decode_part(
     envelope: &Envelope,
     Part { bytes, .. }: &Part,

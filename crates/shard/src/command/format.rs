@@ -47,11 +47,11 @@ use vicinal_types::{Bitmap, CollectionId, ColumnId, DatabaseId, RequestId};
 /// The version of this encoding.
 pub const VERSION: u16 = 1;
 
-/// What this node is able to apply.
+/// The highest feature level that this node can apply.
 pub const FEATURE_LEVEL: u32 = 5;
 
-/// The first version of Vicinal that has a feature level, for each level from 1 on. A new level
-/// gets the version that is released next. Those of the first release have zeros.
+/// The first Vicinal version that supports each feature level, starting at level 1. A new level
+/// gets the next release's version. Levels of the first release have zeros.
 const SINCE: [[u8; 3]; FEATURE_LEVEL as usize] = [[0; 3], [0; 3], [0; 3], [0; 3], [0, 5, 0]];
 
 const FORMAT: Range<usize> = 0..2;
@@ -72,7 +72,7 @@ const PART_BYTES: usize = 16;
 const ALIGNMENT: usize = 64;
 const _: () = assert!(HEADER_BYTES == 64, "the table above says so");
 
-/// What a command does.
+/// The operation that a command performs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// Adds rows with new ids.
@@ -106,11 +106,11 @@ pub struct Envelope {
     pub request: Option<RequestId>,
     /// When the command was made.
     pub time: CommandTime,
-    /// The feature level that a node needs because of what is in the parts.
+    /// The feature level that the contents of the parts require.
     pub level: u32,
 }
 
-/// What a part of a command holds.
+/// The kind of data in a part of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PartKind {
     /// The ids of the rows.
@@ -183,7 +183,7 @@ impl Kind {
         }
     }
 
-    /// What a node must be able to do to apply it.
+    /// The feature level needed to apply this kind of command.
     fn level(self) -> u32 {
         match self {
             Self::Insert | Self::Upsert | Self::Delete | Self::Catalogue => 1,
@@ -221,7 +221,7 @@ impl PartKind {
         }
     }
 
-    /// What a node must be able to do to apply a command that has it.
+    /// The feature level needed to apply a command with this kind of part.
     fn level(self) -> u32 {
         let of_filters = match Grammar::CURRENT {
             Grammar::First => 1,
@@ -292,7 +292,7 @@ pub(crate) fn encode(envelope: &Envelope, parts: &[Part]) -> Bytes {
 /// Checks that this program is able to apply a command.
 ///
 /// # Errors
-/// [`CommandError`] if it is too old.
+/// [`CommandError`] if this program is too old.
 pub fn check(bytes: &[u8]) -> Result<&[u8], CommandError> {
     let header = bytes.get(..HEADER_BYTES).ok_or(CommandError::Wrong("length"))?;
     let found = u16::from_le_bytes(field(header, FORMAT));

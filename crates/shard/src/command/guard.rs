@@ -1,4 +1,4 @@
-//! Guards: what the rows that a write meets decide when it is applied.
+//! Guards: conditions on existing rows that are checked when a write is applied.
 
 use super::Header;
 use super::filter::{decode_part, filter_part};
@@ -9,26 +9,26 @@ use vicinal_filter::{Expression, Parameters, RowFilter, Value};
 use vicinal_segment::CompiledFilter;
 use vicinal_types::{CollectionSpec, ColumnId, Result, Schema};
 
-/// What decides which rows a write finds, and whether it writes.
+/// The conditions that decide which rows a write finds, and whether it writes.
 #[derive(Default)]
 pub(crate) struct Guard {
-    /// What rows pass that have not expired at the command's time; none: all.
+    /// Matches rows that have not expired at the command's time. `None` matches all.
     pub(crate) living: Option<Box<CompiledFilter>>,
-    /// What the live row of an id must pass.
+    /// A filter that the live row of an id must pass.
     pub(crate) condition: Option<Box<CompiledFilter>>,
     /// Whether a row is left out if its id has no live row.
     pub(crate) existing_only: bool,
 }
 
 impl Guard {
-    /// The filters that it asks.
+    /// The filters that the guard evaluates.
     pub(crate) fn filters(&self) -> impl Iterator<Item = &CompiledFilter> {
         self.living.iter().chain(&self.condition).map(|filter| &**filter)
     }
 }
 
-/// Writes what tells rows that have expired at the command's time from the others, if
-/// the collection's rows do.
+/// Encodes the filter for rows that have not expired at the command's time, if the collection's
+/// rows expire.
 ///
 /// # Errors
 /// `Internal` if it does not fit the collection.
@@ -81,13 +81,13 @@ pub(crate) fn decode_guard(
 
 const MICROS: u64 = 1_000_000;
 
-/// What rows of a collection pass that have not expired; none if rows do not expire.
+/// A filter for the rows that have not expired, or `None` if the collection's rows do not expire.
 pub fn living(spec: &CollectionSpec, now_micros: u64) -> Option<RowFilter> {
     let column = &spec.ttl_column()?.name;
     Some(time_filter(&format!("`{column}` is null or `{column}` > {{second}}"), now_micros))
 }
 
-/// What rows pass whose time was past then.
+/// A filter for the rows that had expired at `then_micros`.
 pub fn expired(spec: &CollectionSpec, then_micros: u64) -> Option<RowFilter> {
     let column = &spec.ttl_column()?.name;
     Some(time_filter(&format!("`{column}` <= {{second}}"), then_micros))

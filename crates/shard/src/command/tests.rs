@@ -1,4 +1,4 @@
-//! Rows meet a newer schema than the one they were checked against.
+//! Rows are decoded with a newer schema than the one they were checked against.
 
 use super::*;
 use crate::validate;

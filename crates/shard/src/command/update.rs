@@ -17,33 +17,34 @@ use vicinal_types::{ColumnId, Ids, Result, Schema, limits};
 /// New values that passed validation, in stored form.
 #[derive(Debug)]
 pub struct CheckedUpdate {
-    /// The most rows that the update may be of.
+    /// Maximum number of rows that the update may change.
     pub rows_max: usize,
     /// The new vectors of each column, in stored form.
     pub vectors: Vec<(ColumnId, Encoded)>,
     pub(crate) scalars: Vec<(ColumnId, ArrayRef)>,
-    /// Bytes of vectors that it copies, as far as that is known.
+    /// Bytes of vectors that the update copies, as far as known.
     pub copied_bytes: u64,
 }
 
 /// An update as it is applied.
 pub(crate) struct Updated {
     pub(crate) rows: UpdatedRows,
-    /// At least as new as that which the update was checked against.
+    /// At least as new as the schema that the update was checked against.
     pub(crate) schema: Arc<Schema>,
     pub(crate) vectors: Vec<(ColumnId, VectorPart)>,
     /// Which of the new vectors are null.
     pub(crate) nulls: NullVectors,
-    /// Columns that were dropped since included: a later write of the log may have a
-    /// filter that reads them.
+    /// Includes columns dropped since, because the filter of a later write in the log may read
+    /// them.
     pub(crate) scalars: Vec<(ColumnId, ArrayRef)>,
 }
 
 /// Which rows are updated.
 pub(crate) enum UpdatedRows {
-    /// Columns have a value for each.
+    /// Rows selected by id. Each column has one value per id.
     Ids { ids: Ids, guard: Guard },
-    /// Columns have one value; nothing is done if more than `rows_max` pass.
+    /// Rows selected by a filter. Each column has a single value. Nothing is updated if more than
+    /// `rows_max` rows pass.
     Where { filter: Box<CompiledFilter>, rows_max: u32 },
 }
 
@@ -59,7 +60,7 @@ impl Updated {
     }
 }
 
-/// Writes an update, and what guards it.
+/// Encodes an update with its guard.
 ///
 /// # Errors
 /// `Invalid` with the place in the filter's text.

@@ -1,4 +1,4 @@
-//! What devices do for the builds of indexes.
+//! The work that devices do for index builds.
 
 use super::{Devices, guarded};
 use std::sync::Arc;
@@ -8,19 +8,19 @@ use std::time::{Duration, Instant};
 use vicinal_index::{AcceleratorError, DeviceWorkError, IndexError, Known, Question, Vectors};
 use vicinal_types::{Cancel, Clock, IndexParams, Stopped};
 
-/// A device that says nothing for so long hangs, and is asked no more: the most that it is
-/// asked for, the neighbours of a million long rows, is some minutes' work for a slow one.
+/// A device that does not answer within this time counts as hung and is not asked again. The
+/// largest task, finding the neighbours of a million long rows, takes a slow device a few minutes.
 const ANSWER_MAX: Duration = Duration::from_secs(600);
 
-/// Between two looks whether the index is still wanted.
+/// Pause between two checks of whether the index is still wanted.
 const WATCH_PERIOD: Duration = Duration::from_millis(10);
 
 impl Devices {
-    /// What a device finds out before an index is built over rows: nothing where that is of no
-    /// use, none has room, it fails, or the build is cancelled.
+    /// Lets a device precompute data for an index build. The result is empty if that would not
+    /// help, no device has room, the device fails, or the build is cancelled.
     ///
     /// # Errors
-    /// [`IndexError`] for parameters that no build takes.
+    /// [`IndexError`] for invalid build parameters.
     pub fn known(
         &self,
         params: &IndexParams,
@@ -59,7 +59,7 @@ impl Devices {
         let (accelerator, part) = (Arc::clone(&self.accelerator), cancel.part());
         let asked = part.clone();
         let ask = move || {
-            // Nobody listens any more if the build was stopped.
+            // The receiver is gone if the build was stopped.
             let _gone = sender.send(guarded(|| question.ask(&*accelerator, &asked)));
         };
         let failed = |reason: String| {
@@ -80,7 +80,7 @@ impl Devices {
     }
 }
 
-/// What comes until then, if anything does.
+/// Waits for an answer until `latest`. Returns `None` if there is none by then.
 fn wait<T>(
     receiver: &Receiver<T>,
     cancel: &Cancel,

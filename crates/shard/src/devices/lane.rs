@@ -1,8 +1,8 @@
-//! What waits for a device, and what runs there.
+//! A device's queue of waiting batches, and its running batch.
 //!
-//! Queries over the same rows that come within a short time, whoever asks them, are one
-//! batch. Nobody who searches waits: they are called back with what the device found, or
-//! with nothing, and then the CPU searches.
+//! Queries over the same rows that arrive within a short time form one batch, even if they come
+//! from different requests. Search threads do not wait. A callback gets the device's results, or
+//! nothing, in which case the CPU searches.
 
 use super::DeviceOptions;
 use super::lists::Probes;
@@ -15,35 +15,35 @@ use vicinal_index::{Candidates, Vectors, are_same_rows};
 use vicinal_planner::Line;
 use vicinal_types::{Bitmap, Cancel, Clock};
 
-/// Between two looks whether somebody does not want to wait any more.
+/// Pause between two checks for jobs that should wait no longer.
 const WATCH_PERIOD: Duration = Duration::from_millis(5);
 
-/// A batch is given up that takes so many times what it should, and this besides: a device
-/// that hangs says nothing.
+/// A batch is abandoned after this multiple of its predicted time, plus `LATE`. A hung device
+/// reports no error.
 const LATE_TIMES: f64 = 10.0;
 const LATE: Duration = Duration::from_millis(100);
 
-/// Rows, those that count, and the lists that are looked through.
+/// The rows, the allowed subset of them, and the lists to probe.
 pub(super) type Place<'a> = (&'a Vectors, Option<&'a Arc<Bitmap>>, Option<&'a Probes>);
 
-/// Hears what a device found for each query; `None`: nothing.
+/// Receives the device's results for each query, or `None` if the job is handed back.
 pub type Answer = Box<dyn FnOnce(Option<Vec<Candidates>>) + Send>;
 
 /// Queries for a device.
 pub struct Job {
-    /// What they are compared with, which the device has.
+    /// The rows to search. The device holds them.
     pub rows: Vectors,
-    /// Which of these count; none: all.
+    /// The rows that may be found. `None` allows all.
     pub allowed: Option<Arc<Bitmap>>,
-    /// Lists to look through; none: all rows.
+    /// The lists to probe. `None` searches all rows.
     pub probes: Option<Probes>,
     /// Stored vectors, one after another.
     pub queries: Bytes,
-    /// Neighbours of each.
+    /// Neighbours wanted per query.
     pub k: usize,
-    /// What a batch over these rows takes by its queries.
+    /// The time of a batch over these rows, as a function of its query count.
     pub pace: Line,
-    /// Whether anybody still waits.
+    /// Tells whether the caller is still waiting.
     pub cancel: Cancel,
     /// Called once with the result.
     pub answer: Answer,
@@ -52,7 +52,7 @@ pub struct Job {
 /// Why a job comes back without an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Returned {
-    /// As many queries wait as may.
+    /// The queue has reached its limit of queries.
     Full,
     /// Its deadline passed or its caller left.
     Stopped,
@@ -68,20 +68,20 @@ pub(super) enum Returned {
 pub(super) struct Lane {
     options: DeviceOptions,
     clock: Arc<dyn Clock>,
-    /// Rank: a leaf, nobody is answered while it is held.
+    /// Rank: a leaf, no job is answered while it is held.
     state: Mutex<State>,
     changed: Condvar,
 }
 
 #[derive(Default)]
 struct State {
-    /// In the order in which their first queries came.
+    /// Waiting batches, in the order in which their first queries arrived.
     waiting: Vec<Waiting>,
     running: Option<Running>,
     is_stopping: bool,
 }
 
-/// A batch that others may still join.
+/// A batch that more jobs may still join.
 struct Waiting {
     due: Instant,
     jobs: Vec<Job>,
@@ -91,7 +91,7 @@ struct Waiting {
 struct Running {
     since: Instant,
     nanos: f64,
-    /// Those that are gone were given back.
+    /// `None` marks a job that was handed back.
     jobs: Vec<Option<Job>>,
 }
 
@@ -110,7 +110,7 @@ impl Job {
         self.queries.len() / self.rows.vector_type().row_bytes()
     }
 
-    /// Says that the device does not answer it, and counts that.
+    /// Hands the job back without an answer, and counts the reason.
     pub(super) fn give_back(self, why: Returned) {
         let reason = match why {
             Returned::Full => "full",
@@ -126,7 +126,7 @@ impl Job {
 }
 
 impl Waiting {
-    /// Whether queries over some rows can go with it.
+    /// Whether queries over the given rows can join this batch.
     fn takes(&self, (rows, allowed, probes): Place<'_>) -> bool {
         let first = &self.jobs[0];
         are_same(first.allowed.as_ref(), allowed, Arc::ptr_eq)
@@ -148,7 +148,8 @@ fn are_same<T>(a: Option<&T>, b: Option<&T>, are_same: impl Fn(&T, &T) -> bool) 
 }
 
 impl Running {
-    /// What is left of it, as far as one can tell: what is late is taken to need as long again.
+    /// Estimated remaining time. An overdue batch is assumed to need as long again as it is
+    /// overdue.
     fn nanos_left(&self, now: Instant) -> f64 {
         (self.nanos - nanos(now.saturating_duration_since(self.since))).abs()
     }
@@ -182,7 +183,7 @@ impl State {
             rows: first.rows.clone(),
             allowed: first.allowed.clone(),
             probes: first.probes.clone(),
-            // Those who want fewer look at more candidates than they must.
+            // Jobs with a smaller k get more candidates than they need.
             k: batch.jobs.iter().map(|job| job.k).max().unwrap_or(0),
             queries: batch.jobs.iter().map(|job| job.queries.clone()).collect(),
         };
@@ -192,7 +193,7 @@ impl State {
         gathered
     }
 
-    /// Takes out what nobody should wait for any more.
+    /// Removes the jobs that were stopped or are held up by a late batch.
     fn take_returned(&mut self, now: Instant) -> Vec<(Job, Returned)> {
         let is_late = self.running.as_ref().is_some_and(|running| running.is_late(now));
         let why = |job: &Job| match job.cancel.check() {
@@ -235,7 +236,7 @@ impl Lane {
         self.state.lock().queries_waiting()
     }
 
-    /// How long it takes from now until so many more queries over some rows are answered.
+    /// Predicted time from now until `queries` more queries over the given rows are answered.
     pub(super) fn nanos_until_done(&self, place: Place<'_>, pace: Line, queries: usize) -> f64 {
         let (now, queries_max) = (self.clock.now(), self.options.batch_queries_max);
         let state = self.state.lock();
@@ -250,7 +251,7 @@ impl Lane {
         ahead.max(nanos(self.options.gather)) + own
     }
 
-    /// Has a job done with the next batch over its rows, or gives it back at once.
+    /// Adds a job to the next batch over its rows, or hands it back at once.
     pub(super) fn push(&self, job: Job) {
         let (now, count) = (self.clock.now(), job.count());
         let mut state = self.state.lock();
@@ -278,7 +279,7 @@ impl Lane {
         self.changed.notify_all();
     }
 
-    /// Waits for the next batch that is due or full; none: the engine closes.
+    /// Waits for the next batch that is due or full. Returns `None` when the engine closes.
     pub(super) fn next(&self) -> Option<Gathered> {
         let mut state = self.state.lock();
         while !state.is_stopping {
@@ -300,7 +301,7 @@ impl Lane {
         None
     }
 
-    /// Takes the jobs of the batch that ran, but for those that were given back.
+    /// Takes the jobs of the finished batch, except those that were handed back.
     pub(super) fn end(&self) -> Vec<Option<Job>> {
         self.state.lock().running.take().map(|running| running.jobs).unwrap_or_default()
     }
@@ -324,7 +325,7 @@ impl Lane {
         }
     }
 
-    /// Takes no more jobs and gives back those that are there.
+    /// Stops accepting jobs and hands back all current ones.
     pub(super) fn close(&self) {
         let mut state = self.state.lock();
         state.is_stopping = true;
@@ -368,7 +369,7 @@ mod tests {
             Self { lane: Lane::new(options, clock.clone()), clock }
         }
 
-        /// What its answer will be: whether there is one from the device.
+        /// Pushes a job. The receiver gets whether the device answered it.
         fn push(&self, rows: &Vectors, queries: &'static [u8], cancel: Cancel) -> Receiver<bool> {
             let (sender, receiver) = channel();
             self.lane.push(Job {

@@ -1,4 +1,4 @@
-//! Lists of indexes beside the rows that devices hold.
+//! Index lists that devices hold in addition to the rows.
 
 use super::{Devices, TRIED_QUERIES};
 use std::sync::Arc;
@@ -6,24 +6,24 @@ use vicinal_index::{AcceleratorError, Batch, Candidates, Index, Vectors};
 use vicinal_planner::Line;
 use vicinal_segment::BuiltIndex;
 
-/// Lists that are searched to find out what they take: few, and many.
+/// The small and the large number of lists that are probed to measure their cost.
 const TRIED_LISTS: (usize, usize) = (4, 32);
 
-/// What a search of an index looks through.
+/// The lists that a search of an index probes.
 #[derive(Clone, Debug)]
 pub struct Probes {
     /// The index that has the lists.
     pub index: Arc<BuiltIndex>,
-    /// Lists of each query.
+    /// Lists probed per query.
     pub lists: usize,
 }
 
-/// What a batch takes that searches lists.
+/// The cost model of a batch that probes lists.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct ListPace {
     base_nanos: f64,
     query_nanos: f64,
-    /// For each query.
+    /// Time per list and query.
     list_nanos: f64,
 }
 
@@ -34,7 +34,8 @@ impl Probes {
 }
 
 impl ListPace {
-    /// From what one query takes in few lists, and `queries` in few and in many.
+    /// Fits the model to three timings: one query in few lists, and `queries` queries in few and in
+    /// many lists.
     fn new([one, few, many]: [f64; 3], queries: f64) -> Self {
         let (few_lists, many_lists) = (TRIED_LISTS.0 as f64, TRIED_LISTS.1 as f64);
         let list_nanos = (many - few).max(0.0) / queries / (many_lists - few_lists);
@@ -43,7 +44,7 @@ impl ListPace {
         Self { base_nanos: (one - each).max(0.0), query_nanos, list_nanos }
     }
 
-    /// What a batch takes by its queries, of so many lists each.
+    /// The time of a batch as a function of its query count, with `lists` lists per query.
     pub(super) fn line(&self, lists: usize) -> Line {
         let unit_nanos = self.query_nanos + lists as f64 * self.list_nanos;
         Line { base_nanos: self.base_nanos, unit_nanos }
@@ -74,8 +75,8 @@ impl Devices {
         Ok(pace)
     }
 
-    /// Rows near each query in some lists. Nothing is known of other lists: what was found is
-    /// the answer, if it is enough.
+    /// The rows near each query in the probed lists. Other lists are not examined, so the rows
+    /// found are the answer if there are enough.
     pub(super) fn search_lists(
         &self,
         rows: &Vectors,

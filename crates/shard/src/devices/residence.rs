@@ -1,4 +1,4 @@
-//! Which rows devices should have: those that spare the CPU most for each byte.
+//! Chooses the rows to keep on devices: those that save the most CPU time per byte.
 
 use super::lists::{ListPace, Probes};
 use parking_lot::Mutex;
@@ -10,26 +10,26 @@ use vicinal_planner::Line;
 use vicinal_segment::{BuiltIndex, SegmentFile};
 use vicinal_types::ColumnId;
 
-/// What is left of a searched nanosecond a round later: half of it after a minute of
-/// rounds of 250 ms.
+/// Decay factor per round for recorded search time. With rounds of 250 ms, the time halves in a
+/// minute.
 const KEPT: f64 = 0.997;
 
-/// Copying a byte to a device, and reading it from a file for that: 4 GB/s. Rows are worth
-/// it once the CPU has worked longer on them, of late.
+/// Time to read a byte from a file and copy it to a device, at 4 GB/s. Rows are worth copying once
+/// their recent CPU search time exceeds the copy time.
 const COPY_BYTE_NANOS: f64 = 0.25;
 
-/// Rows take the place of others that are worth so much less: else they would drive each
-/// other out in turn.
+/// Rows evict others only if they are worth this many times as much. Otherwise they would keep
+/// evicting each other.
 const BETTER: f64 = 2.0;
 
-/// A column without searches is forgotten.
+/// A column is forgotten when its recent search time decays below this.
 const FORGOTTEN_NANOS: f64 = 1_000.0;
 
-/// Rounds after which a failed copy is tried again, at most.
+/// Maximum number of rounds before a failed copy is retried.
 const PAUSE_MAX: u32 = 1_024;
 
-/// A vector column of a sealed segment, by the segment's place in memory, which stays taken
-/// while an entry is there.
+/// Identifies a vector column of a sealed segment by the segment's address. The address is not
+/// reused while an entry exists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct Key(usize, ColumnId);
 
@@ -37,17 +37,17 @@ pub(super) struct Key(usize, ColumnId);
 #[derive(Clone)]
 pub(super) struct Held {
     pub(super) rows: Vectors,
-    /// The place of the device.
+    /// The number of the device.
     pub(super) lane: usize,
-    /// What a batch takes by its queries.
+    /// The time of a batch as a function of its query count.
     pub(super) pace: Line,
-    /// The index whose lists lie beside them, if any does, and what searching these takes.
+    /// The index whose lists are also on the device, if any, and the cost of searching them.
     pub(super) lists: Option<(Weak<BuiltIndex>, ListPace)>,
 }
 
 impl Held {
-    /// What so many queries take soonest: in lists, if the right ones are there, or over all
-    /// rows.
+    /// The faster way to run `queries` queries: in lists, if the device has the right ones, or over
+    /// all rows.
     pub(super) fn soonest(&self, probes: Option<Probes>, queries: usize) -> (Line, Option<Probes>) {
         let line = |probes: &Probes| {
             let (index, pace) = self.lists.as_ref()?;
@@ -64,25 +64,25 @@ impl Held {
 struct Entry {
     sealed: Weak<SegmentFile>,
     bytes: u64,
-    /// What searches took the CPU, or would have taken it, of late.
+    /// CPU time that recent searches took, or would have taken.
     nanos: f64,
     held: Option<Held>,
-    /// The index whose lists searches look through, and whether it was tried to copy them.
+    /// The index whose lists searches probe, and whether copying them was already tried.
     listed: Weak<BuiltIndex>,
     is_tried: bool,
-    /// Rounds until a copy is tried again, and how many it was last time.
+    /// Rounds until a copy is retried, and the length of the previous pause.
     pause: u32,
     last_pause: u32,
 }
 
-/// What is known of columns that are searched.
+/// Tracks the columns that are searched.
 #[derive(Default)]
 pub(super) struct Residence {
     /// Rank: only an accelerator's own locks are taken while it is held.
     entries: Mutex<HashMap<Key, Entry>>,
 }
 
-/// What could be on a device, or is.
+/// A column that is on a device, or could be.
 #[derive(Clone, Copy, Debug)]
 struct Column {
     key: Key,
@@ -91,7 +91,7 @@ struct Column {
     lane: Option<usize>,
 }
 
-/// A copy that is worth it, and what makes room for it.
+/// A column worth copying, and the columns to evict for it.
 #[derive(Debug, PartialEq, Eq)]
 struct Move {
     load: Key,
@@ -99,8 +99,8 @@ struct Move {
 }
 
 impl Residence {
-    /// Notes that a search of a column would take the CPU so long, and says whether a
-    /// device has it. `bytes` says what rows take there.
+    /// Records the CPU time that a search of a column would take, and returns the device's copy, if
+    /// any. `bytes` gives the size of rows on a device.
     pub(super) fn ask(
         &self,
         (sealed, column): (&Arc<SegmentFile>, ColumnId),
@@ -126,9 +126,9 @@ impl Residence {
         entry.held.clone()
     }
 
-    /// Forgets what was not searched for long; rows of segments that are gone, and those
-    /// that `home` does not find where they were, are no more on a device. The first are
-    /// returned, to be given up.
+    /// Forgets columns that have not been searched for a long time. Rows no longer count as
+    /// resident if their segment is gone, or if `home` does not find them on their device. Returns
+    /// the rows of segments that are gone, for eviction.
     pub(super) fn round(&self, home: impl Fn(&Vectors) -> Option<usize>) -> Vec<Vectors> {
         let mut gone = Vec::new();
         self.entries.lock().retain(|_, entry| {
@@ -144,8 +144,8 @@ impl Residence {
         gone
     }
 
-    /// The next rows to copy to a device, if any are worth it, and those to give up for
-    /// them. `free` is the room on each device that works.
+    /// The next rows worth copying to a device, and the rows to evict for them. `free` is the free
+    /// memory of each working device.
     pub(super) fn next(&self, free: &[Option<u64>]) -> Option<(Key, Vectors, Vec<Vectors>)> {
         let mut entries = self.entries.lock();
         let columns = entries.iter().filter(|(_, entry)| entry.pause == 0);
@@ -173,20 +173,20 @@ impl Residence {
         }
     }
 
-    /// Rows on a device beside which lists should lie that were not tried yet.
+    /// The next resident rows whose lists should be copied and have not been tried yet.
     pub(super) fn next_lists(&self) -> Option<(Key, Vectors, Arc<BuiltIndex>)> {
         let mut entries = self.entries.lock();
         entries.iter_mut().find_map(|(key, entry)| {
             let held = entry.held.as_mut().filter(|_| !entry.is_tried)?;
             let index = entry.listed.upgrade()?;
-            // Those of another index give way.
+            // The lists of any other index are dropped.
             held.lists = None;
             entry.is_tried = true;
             Some((*key, held.rows.clone(), index))
         })
     }
 
-    /// Notes that lists lie beside rows now.
+    /// Records that the lists are now on the device with their rows.
     pub(super) fn listed(&self, key: Key, index: &Arc<BuiltIndex>, pace: ListPace) {
         let mut entries = self.entries.lock();
         if let Some(held) = entries.get_mut(&key).and_then(|entry| entry.held.as_mut()) {
@@ -194,7 +194,7 @@ impl Residence {
         }
     }
 
-    /// Searches rows by the CPU until they are copied again, after a failure.
+    /// After a failure, leaves searches of these rows to the CPU until they are copied again.
     pub(super) fn distrust(&self, rows: &Vectors) {
         for entry in self.entries.lock().values_mut() {
             if entry.held.take_if(|held| are_same_rows(&held.rows, rows)).is_some() {
@@ -211,8 +211,8 @@ impl Entry {
     }
 }
 
-/// The column that spares the CPU most for each byte of those that are worth a copy and
-/// have room, perhaps in the place of others.
+/// The column that saves the most CPU time per byte, among those that are worth copying and that
+/// fit, possibly after evicting others.
 fn choose(mut columns: Vec<Column>, free: &[Option<u64>]) -> Option<Move> {
     let worth = |column: &Column| column.nanos / column.bytes.max(1) as f64;
     columns.sort_by(|a, b| worth(b).total_cmp(&worth(a)).then(a.key.cmp(&b.key)));
@@ -265,7 +265,7 @@ mod tests {
         assert_eq!(chosen(&columns[..1], &[Some(999)]), None, "no room");
         assert_eq!(chosen(&columns[2..], &[Some(999)]), None, "not worth a copy");
         assert_eq!(chosen(&columns, &[None]), None, "the device is lost");
-        // In the place of what is worth less, the least first, on either device.
+        // Evicts less valuable columns, the least valuable first, on either device.
         let columns = [(600, 1e6, None), (500, 4e5, Some(0)), (400, 1e5, Some(1))];
         assert_eq!(chosen(&columns, &[Some(100), Some(200)]), load(0, &[2]));
         assert_eq!(chosen(&columns, &[Some(100), None]), load(0, &[1]));

@@ -1,7 +1,7 @@
-//! Merging sealed segments: the rows that live in several, or in one with many
-//! deleted rows, go into a new segment, which takes their place.
+//! Merges sealed segments. The live rows of several segments, or of one with many deleted rows, go
+//! into a new segment that replaces them.
 //!
-//! The order of the steps is what makes a crash harmless at each of them:
+//! The order of the steps makes a crash harmless at any point:
 //! 1. the new segment's file and those of its indexes are written and made durable,
 //!    under names nobody refers to, and the rows in them are checked;
 //! 2. so are the tombstones of rows that were deleted meanwhile;
@@ -9,15 +9,15 @@
 //! 4. searches see the new segment in place of the old ones;
 //! 5. the old files are removed; searches that still read them keep their maps.
 //!
-//! A row is left out only if the write that deleted it is in the manifest's files.
-//! After a crash the log's tail is applied again, and must find every row that it
-//! found the first time: what was deleted later is copied with its tombstone. So it is
-//! with columns that were dropped and that writes of that tail read.
+//! A row is left out only if the write that deleted it is in the manifest's files. After a crash
+//! the log's tail is replayed, and must find every row that it found the first time. So a row
+//! deleted later is copied with its tombstone. The same rule protects dropped columns that writes
+//! in the tail read.
 //!
-//! Vectors and scalars are copied as they are stored. A graph keeps the links of those that
-//! are merged, and only the rows of smaller ones are searched for in the larger. Codes are
-//! made anew: a vertex's record has codes of its neighbours relative to itself, and with
-//! other neighbours few of them stay what they were.
+//! Vectors and scalars are copied as stored. The new graph keeps the links of the merged graphs,
+//! and only the rows of smaller graphs are searched for in the larger one. Codes are recomputed: a
+//! vertex's record encodes its neighbours relative to itself, so few codes stay the same when
+//! neighbours change.
 
 mod install;
 mod output;
@@ -37,25 +37,25 @@ use vicinal_planner::{
 use vicinal_segment::{ColumnSizes, SealedView, SegmentView};
 use vicinal_types::{Cancel, Error, Result, SegmentId, limits};
 
-/// What a segment should have at least before it is left alone, whatever its
-/// collection seals at: smaller ones cost searches more than merges cost. Bytes are a
-/// part of the machine's memory, of which building an index takes several times those of
+/// The size that a segment should reach before merging leaves it alone, whatever the collection's
+/// sealing limits. Smaller segments cost more in searches than merging them does. The byte target
+/// is a fraction of the machine's memory, because an index build needs several times the bytes of
 /// its rows.
 const TARGET_ROWS: u64 = 1 << 20;
 const TARGET_BYTES_MIN: u64 = 512 << 20;
 const TARGET_BYTES_MAX: u64 = 4 << 30;
 const TARGET_MEMORY_PART: u64 = 16;
 
-/// How long nobody must have written for all that fits together to be merged.
+/// After this long without writes, all segments that fit together are merged.
 const QUIET: Duration = Duration::from_secs(20);
 
 /// Merges that are queued or run.
 #[derive(Debug, Default)]
 pub(super) struct Merges {
     planned: Vec<Planned>,
-    /// The last write that was there at a look, and when it was seen first.
+    /// The latest write seen by a check, and when it was first seen.
     last_write: Option<(u64, Instant)>,
-    /// When one failed, if the last did.
+    /// When the last merge failed, if it did.
     failed_at: Option<Instant>,
 }
 
@@ -67,30 +67,30 @@ struct Planned {
     rows: u64,
     /// Bytes of memory that it takes, estimated.
     bytes: u64,
-    /// Stops with the shard, or when too many of the rows are deleted meanwhile.
+    /// Cancelled when the shard stops, or when too many of the rows are deleted meanwhile.
     cancel: Cancel,
 }
 
-/// What merges are there.
+/// The running and the queued merges.
 #[derive(Clone, Debug, Default)]
 pub(super) struct MergePlan {
     /// Segments being merged, by merge.
     pub(super) running: Vec<Vec<SegmentId>>,
-    /// Segments that will be.
+    /// Segments waiting to be merged, by merge.
     pub(super) queued: Vec<Vec<SegmentId>>,
 }
 
 /// Which deletions, of rows and of columns, a decision counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Deletions {
-    /// Those that the manifest's files hold: a merge leaves these out.
+    /// Only deletions that are in the manifest's files. A merge removes these.
     Durable,
     All,
 }
 
 impl Shard {
-    /// Queues every merge that is worth its work and has room in the budget. Where
-    /// only deletions that are not in files yet make one worth it, these are flushed.
+    /// Queues every merge that pays off and fits the budget. If a merge pays off only because of
+    /// unflushed deletions, flushes them.
     pub fn request_merges(self: &Arc<Self>, writes: Writes) {
         let Some(background) = self.background.upgrade() else {
             return;
@@ -102,7 +102,7 @@ impl Shard {
         }
         self.stop_obsolete_merges();
         while let Some(merge) = self.next_merge(Deletions::Durable, writes) {
-            // Those that are being written anew are joined with the others, all at once.
+            // Wait for segments that are being rewritten, so that all are joined in one merge.
             let is_join = writes == Writes::Quiet && merge.reason == MergeReason::Small;
             if is_join && self.is_rewriting() {
                 return;
@@ -117,7 +117,7 @@ impl Shard {
         }
     }
 
-    /// Whether the collection is written to; to be asked now and then.
+    /// Whether the collection is being written to. Call this periodically.
     pub fn writes(&self) -> Writes {
         let (now, applied) = (self.clock.now(), self.state.read().applied.index);
         let mut merges = self.merges.lock();
@@ -133,10 +133,10 @@ impl Shard {
         }
     }
 
-    /// Whether merges run, are queued, or should be if there are no more writes.
+    /// Whether merges are running or queued, or would be due if writes stopped.
     ///
     /// # Errors
-    /// `Exhausted` with the figures if all that should be have no room on the disk or in memory.
+    /// `Exhausted` with the figures if no due merge has room on the disk and in memory.
     pub fn has_merges(&self) -> Result<bool> {
         let is_planned = !self.merges.lock().planned.is_empty();
         if is_planned || self.next_merge(Deletions::All, Writes::Quiet).is_some() {
@@ -152,13 +152,13 @@ impl Shard {
         background.check_job(&what, cost).map(|()| true)
     }
 
-    /// Whether merges are planned that only leave out what is deleted.
+    /// Whether a merge is planned whose only purpose is to remove deleted data.
     fn is_rewriting(&self) -> bool {
         let merges = self.merges.lock();
         merges.planned.iter().any(|planned| planned.merge.reason != MergeReason::Small)
     }
 
-    /// Why the last merge failed a moment ago, if it did.
+    /// Whether the last merge failed.
     pub fn is_merge_failing(&self) -> bool {
         self.merges.lock().failed_at.is_some()
     }
@@ -195,8 +195,8 @@ impl Shard {
         plan
     }
 
-    /// The next merge that the disk and the memory have room for: where one does not fit, those
-    /// without its largest segment may.
+    /// The next merge that fits on the disk and in memory. If a merge does not fit, the choice is
+    /// repeated without its largest segment.
     fn next_merge(&self, deletions: Deletions, writes: Writes) -> Option<Merge> {
         let background = self.background.upgrade()?;
         let (mut figures, target) = (self.figures(deletions), self.segment_target());
@@ -244,8 +244,8 @@ impl Shard {
         }
     }
 
-    /// Stops merges whose outcome would have so many deleted rows, in files by now, that
-    /// another merge followed. What is left to copy shrinks each time, so merging ends.
+    /// Stops merges whose output would need another merge at once, because many of its rows are now
+    /// durably deleted. Each restart has fewer rows to copy, so merging ends.
     fn stop_obsolete_merges(&self) {
         let state = self.state.read();
         let kept = |id: &SegmentId| {
@@ -262,10 +262,10 @@ impl Shard {
         }
     }
 
-    /// Segments that may be merged. Those whose index is still to be built are left
-    /// alone: their rows would be scanned until the merge is done. But where so many are
-    /// deleted that a merge will follow anyway, it is done at once; and where so many were
-    /// deleted since the last flush, after the next.
+    /// The segments that may be merged. A segment that still waits for its index is left out,
+    /// because its rows would be scanned until the merge is done. The exception is a segment with
+    /// enough deleted rows to need a merge anyway. It is merged at once, or after the next flush if
+    /// that many rows were deleted since the last one.
     fn figures(&self, deletions: Deletions) -> Vec<SegmentFigures> {
         let view = self.view();
         let is_ready = |segment: &SegmentView| match segment {
@@ -280,8 +280,7 @@ impl Shard {
         let ready: Vec<_> = view.segments.iter().filter_map(is_ready).collect();
         let schema = &self.settings().schema;
         let state = self.state.read();
-        // Writes of the log's tail read columns that were dropped since, which a merge leaves
-        // out.
+        // Wait while writes in the log's tail read dropped columns, because a merge removes those.
         if deletions == Deletions::Durable && !state.may_drop_columns(schema) {
             return Vec::new();
         }
@@ -307,7 +306,7 @@ impl Shard {
         figures.collect()
     }
 
-    /// Says whether there was room for it.
+    /// Queues a merge. Returns whether there was room for it.
     fn queue_merge(self: &Arc<Self>, background: &Arc<Background>, merge: Merge) -> bool {
         let work = self.merge_cost(&merge.segments, Deletions::Durable);
         let Some(share) = background.work().take(work) else { return false };
@@ -327,8 +326,8 @@ impl Shard {
         submitted.is_ok()
     }
 
-    /// What merging them takes, estimated: memory for building indexes, disk for these and
-    /// the rows that are copied. Where none is, nothing is written.
+    /// The estimated cost of merging the segments: memory for index builds, and disk for the
+    /// indexes and copied rows. If no row is copied, nothing is written.
     fn merge_cost(&self, segments: &[SegmentId], deletions: Deletions) -> WorkBytes {
         let schema = &self.settings().schema;
         let (mut rows, mut cost) = (0, WorkBytes::default());
@@ -351,7 +350,7 @@ impl Shard {
         cost
     }
 
-    /// Segments, and which of their deleted rows a merge copies all the same.
+    /// The segments, each with the deleted rows that a merge must still copy.
     fn copied(&self, segments: &[SegmentId], deletions: Deletions) -> Vec<(SealedView, Vec<u32>)> {
         let state = self.state.read();
         let of_segment = |id: &SegmentId| {
@@ -406,7 +405,7 @@ impl Shard {
         }
     }
 
-    /// Merges the segments, if all of them are still there; the bytes written.
+    /// Merges the segments if they all still exist. Returns the bytes written.
     fn merge(
         &self,
         segments: &[SegmentId],
@@ -428,7 +427,7 @@ impl Shard {
             let bytes = output.as_ref().map_or(0, output::Output::bytes);
             self.install_merge(&inputs, output, &mut files).map(|()| bytes)
         });
-        // Unless the manifest may name them by now, they go.
+        // Remove the new files, unless the manifest may already name them.
         if installed.is_err() && self.check_manifest().is_ok() {
             self.remove_files(&files);
         }

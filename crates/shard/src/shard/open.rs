@@ -1,4 +1,4 @@
-//! Opening a shard: its manifest, its sealed segments, no leftovers.
+//! Opens a shard: reads its manifest and sealed segments, and removes leftovers.
 
 use super::files::{Body, Manifest, open_state, remove_leftovers};
 use super::indexes::{Choosing, Counted, build};
@@ -11,12 +11,12 @@ use vicinal_storage::{LogPosition, ManifestStore};
 use vicinal_types::{Cancel, Error, Result};
 
 impl Shard {
-    /// Opens the shard in its directory, which may be empty, and says up to
-    /// where its state is durable there: the log's tail comes on top.
+    /// Opens the shard in its directory, which may be empty. Also returns the position up to which
+    /// its state is durable. The log's tail is applied on top.
     ///
     /// # Errors
-    /// If the manifest cannot be read. A damaged segment is no error here: the
-    /// others serve, and reads say what is missing.
+    /// If the manifest cannot be read. A damaged segment is not an error here. The other segments
+    /// still serve, and reads report the missing rows.
     pub fn open(options: ShardOptions) -> Result<(Arc<Self>, LogPosition)> {
         let ShardOptions { group, collection, settings, disk, dir, clock, background, log } =
             options;

@@ -1,11 +1,10 @@
-//! How much searches find, by the queries that are really asked.
+//! Learns the recall of searches from real queries.
 //!
-//! The rows of a segment stand in for queries when its index is measured. Users' queries
-//! may be unlike them, so those that are remembered are asked again of every index, also of
-//! one that is built later, when there is time: exactly, and with every effort that was
-//! measured. What is learned so is searched with from then on, and goes into the manifest now
-//! and then. Queries by a filter that is often searched by are asked among the rows that pass
-//! it, and what they teach holds for that filter alone.
+//! When an index is calibrated, the segment's rows stand in for queries. Users' queries may differ,
+//! so recorded queries are rerun on every index when there is time, including indexes built later.
+//! Each runs exactly and with every measured effort. Later searches use the result, and it is saved
+//! to the manifest periodically. Queries with a frequent filter are rerun among the rows that pass
+//! it, and their result applies only to that filter.
 
 mod queries;
 
@@ -25,46 +24,45 @@ use vicinal_segment::{
 };
 use vicinal_types::{Bitmap, ColumnId, Error, Result, SegmentId};
 
-/// How long queries are asked again before others may use the thread.
+/// How long queries are rerun before other jobs may use the thread.
 const LEARN_FOR: Duration = Duration::from_millis(40);
 
-/// Queries whose true neighbours are found together, which takes a part of what it takes one by
-/// one.
+/// Number of queries whose true neighbours are found in one batch, which is faster than one by one.
 const TOGETHER: usize = 16;
 
-/// The part of one thread's time that learning has at most, one in so many: until an index
-/// was asked so many queries, and when only news are to be learned.
+/// Limits the share of one thread's time spent on learning. Each pair is a query count and a
+/// divisor, which applies until an index has had that many queries. After that only changes are
+/// left to learn, and `SHARE_LATER` applies.
 const SHARES: [(f64, u32); 2] = [(256.0, 5), (1_024.0, 20)];
 const SHARE_LATER: u32 = 100;
 
-/// The same of queries by one filter.
+/// Like `SHARES`, for the queries with one filter.
 const SHARES_FILTERED: [(f64, u32); 2] = [(128.0, 5), (512.0, 20)];
 
-/// Queries of an index that were learned from when this is stored first; each time it
-/// has doubled, or grown by the largest of these, it is stored again.
+/// An index's results are first stored after this many queries. They are stored again whenever the
+/// count has doubled or grown by `STORED_MORE_MAX`.
 const STORED_MIN: f64 = 32.0;
 const STORED_MORE_MAX: f64 = 256.0;
 
-/// When a shard's queries are asked again.
+/// Schedules the reruns of a shard's queries.
 #[derive(Debug, Default)]
 pub(super) struct Learning {
-    /// Whether a job that asks some is on its way.
+    /// Whether a job that reruns queries is queued or running.
     is_running: AtomicBool,
-    /// Until then others have the time: for queries among all rows, and for those by filters.
-    /// Rank: leaves.
+    /// The end of the current pause, for unfiltered and for filtered queries. Rank: leaves.
     pauses: [Mutex<Option<Instant>>; 2],
 }
 
-/// Queries that are to be asked again of one index.
+/// Queries to rerun on one index.
 struct Lesson<'a> {
-    /// Asked of the same rows.
+    /// Queries that all search the same rows.
     queries: Vec<Arc<RecordedQuery>>,
-    /// The first one's, by which indexes know what they were asked.
+    /// The number of the first query. Indexes track their progress by these numbers.
     number: u64,
     learner: Learner<'a>,
 }
 
-/// What learns from queries.
+/// An index that learns from queries.
 #[derive(Clone, Copy)]
 enum Learner<'a> {
     Built(&'a SealedView, &'a Arc<BuiltIndex>),
@@ -79,8 +77,8 @@ impl<'a> Learner<'a> {
         }
     }
 
-    /// The number of the first query that it was not asked, of those by filters or of the
-    /// others. Of graphs that grow only these are asked.
+    /// The number of the first filtered or unfiltered query not yet run on this index. Growing
+    /// graphs only learn from unfiltered queries.
     fn next_query(self, is_filtered: bool) -> Option<&'a AtomicU64> {
         match self {
             Self::Built(_, built) if is_filtered => Some(&built.next_filtered),
@@ -108,8 +106,8 @@ fn learners(segment: &SegmentView) -> impl Iterator<Item = Learner<'_>> {
 }
 
 impl Shard {
-    /// Has some of the queries that are remembered asked again, at a priority below searches,
-    /// which gain by it; to be called now and then.
+    /// Queues a rerun of some recorded queries, to improve later searches. It has a lower priority
+    /// than searches. Call this periodically.
     pub fn request_recall(self: &Arc<Self>) {
         let view = self.view();
         let is_due = |is_filtered: &bool| {
@@ -125,7 +123,7 @@ impl Shard {
             let shard = Arc::clone(self);
             let job = move || {
                 let learn = || due.iter().for_each(|of| shard.learn_for(LEARN_FOR, *of));
-                // A panic would leave it "running" for ever; the worker tells of it.
+                // A panic would leave the job "running" for ever. The worker reports the panic.
                 let outcome = catch_unwind(AssertUnwindSafe(learn));
                 shard.learning.is_running.store(false, Ordering::Release);
                 outcome.unwrap_or_else(|panic| resume_unwind(panic));
@@ -137,7 +135,7 @@ impl Shard {
         }
     }
 
-    /// Queries among all rows, or by a filter, for the index that is farthest behind, if one is.
+    /// The next filtered or unfiltered queries for the index that is farthest behind, if any.
     fn next_lesson<'a>(&self, view: &'a View, is_filtered: bool) -> Option<Lesson<'a>> {
         let queries = self.recorded.queries(is_filtered);
         let learners = view.segments.iter().flat_map(learners);
@@ -150,13 +148,13 @@ impl Shard {
         Some(Lesson { queries, number, learner })
     }
 
-    /// Asks queries again until so much time has gone by, one at least, and says when to go on.
+    /// Reruns queries for `time`, at least one, and sets when to continue.
     fn learn_for(&self, time: Duration, is_filtered: bool) {
         let (began, view, mut scratch) = (self.clock.now(), self.view(), Scratch::default());
         let spent = || self.clock.now().saturating_duration_since(began);
         let mut share = SHARE_LATER;
         while let Some(lesson) = self.next_lesson(&view, is_filtered) {
-            // Those that fail are not asked again and again.
+            // Advance first, so that failing queries are not retried for ever.
             if let Some(next) = lesson.learner.next_query(is_filtered) {
                 next.store(lesson.number + lesson.queries.len() as u64, Ordering::Relaxed);
             }
@@ -177,8 +175,8 @@ impl Shard {
         *self.learning.pauses[usize::from(is_filtered)].lock() = pause;
     }
 
-    /// Asks queries again. How many times what that takes should pass until the next: the
-    /// fewer the learner was asked, the less.
+    /// Reruns queries. Returns the interval until the next rerun, as a multiple of this one's
+    /// duration. It is shorter while the learner has had few queries.
     fn learn(&self, lesson: &Lesson<'_>, scratch: &mut Scratch) -> Result<u32> {
         let Lesson { queries, learner, .. } = lesson;
         match *learner {
@@ -207,7 +205,7 @@ impl Shard {
         }
     }
 
-    /// Asks queries again among the rows that pass their filter.
+    /// Reruns queries among the rows that pass their filter.
     fn learn_among(
         &self,
         queries: &[Arc<RecordedQuery>],
@@ -222,7 +220,7 @@ impl Shard {
             let asked = partial.learn(&queries, scratch, &self.cancel).map_err(search_error)?;
             return Ok(share(SHARES_FILTERED, asked.into()));
         }
-        // The efforts that are tried are those of graphs.
+        // The efforts that are tried only make sense for graphs.
         let is_graph = EffortUnit::of(&index.params()) == EffortUnit::Candidates;
         let Some(found) = found.filter(|_| is_graph) else { return Ok(SHARE_LATER) };
         if passing.count() < Recalls::ROWS_MIN as usize {
@@ -243,7 +241,7 @@ impl Shard {
         Ok(share(SHARES_FILTERED, recalls.queries().into()))
     }
 
-    /// Asks queries again among all rows.
+    /// Reruns queries among all rows.
     fn learn_of(
         &self,
         queries: &[Arc<RecordedQuery>],
@@ -267,7 +265,7 @@ impl Shard {
         Ok(share(SHARES, built.learned().queries))
     }
 
-    /// How far users' queries miss more than was measured, of each index that knows.
+    /// How much more users' queries miss than was measured, for each index with enough data.
     pub fn drifts(&self) -> Vec<RecallDrift> {
         let (view, settings) = (self.view(), self.settings());
         let sealed = view.segments.iter().filter_map(|segment| match segment {
@@ -298,7 +296,7 @@ impl Shard {
         Ok(truths(vectors, &queries, k as usize, allowed, &self.cancel)?)
     }
 
-    /// Puts what was learned of all indexes into the manifest.
+    /// Saves the learned results of all indexes in the manifest.
     fn store_learned(&self) -> Result<()> {
         self.check_manifest()?;
         let view = self.view();
@@ -310,7 +308,7 @@ impl Shard {
         let mut body = manifest.body.clone();
         let mut stored = Vec::new();
         for sealed in sealed {
-            // One that was merged away meanwhile needs nothing.
+            // Skip a segment that was merged away meanwhile.
             let Some(entry) = body.segment(sealed.file.id) else { continue };
             for built in &sealed.indexes {
                 let learned = built.learned();
@@ -327,7 +325,7 @@ impl Shard {
     }
 }
 
-/// How many times what it takes to ask a query passes until the next, after so many.
+/// The interval between reruns after `asked` queries, as a multiple of a rerun's duration.
 fn share(shares: [(f64, u32); 2], asked: f64) -> u32 {
     let share = shares.into_iter().find(|(queries, _)| asked < *queries);
     share.map_or(SHARE_LATER, |(_, share)| share)
@@ -340,13 +338,14 @@ fn search_error(error: SearchError) -> Error {
     }
 }
 
-/// How far users' queries of an index miss more than rows of it did when it was measured.
+/// How much lower an index's recall is for users' queries than for the rows it was measured with.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RecallDrift {
     /// The segment.
     pub segment: SegmentId,
     /// The vector column.
     pub column: String,
-    /// More of their neighbours, 0 to 1, with the effort that rows needed; below 0: less.
+    /// The extra share of neighbours that users' queries miss, 0 to 1, at the effort that the rows
+    /// needed. Below 0, they miss fewer.
     pub drift: f64,
 }

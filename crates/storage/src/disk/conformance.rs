@@ -1,4 +1,4 @@
-//! What every [`Disk`] must do, as a test that each implementation runs.
+//! The contract of [`Disk`], as a test that each implementation runs.
 
 use super::Disk;
 use std::io::ErrorKind;

@@ -1,4 +1,4 @@
-//! The real file system: the one home of `std::fs`.
+//! The real file system, which wraps `std::fs` for all other code.
 
 use super::{DirLock, Disk, DiskFile, LOCK_FILE, LockError, mmap, parent_of};
 use crate::fields::to_u64;
@@ -38,7 +38,7 @@ impl Disk for FileDisk {
         let mut file =
             OpenOptions::new().write(true).create_new(true).mode(FILE_MODE).open(path)?;
         match rustix::fs::fallocate(&file, FallocateFlags::empty(), 0, bytes) {
-            // This file system takes room for what is written alone.
+            // This file system cannot preallocate, so write zeros.
             Err(Errno::OPNOTSUPP) => {
                 io::copy(&mut io::repeat(0).take(bytes), &mut file)?;
                 Ok(())

@@ -13,16 +13,15 @@ pub(super) fn map(file: &File) -> io::Result<Bytes> {
     if file.metadata()?.len() == 0 {
         return Ok(Bytes::new());
     }
-    // SAFETY: nobody changes or cuts the file while it is mapped. Files that are
-    // mapped are immutable once they have their final name, the data directory
-    // is locked against a second server and open to its owner only (0700), and
-    // readers check length and checksums before they use the bytes.
+    // SAFETY: the file is not changed or truncated while it is mapped. Mapped files are immutable
+    // once they have their final name. The data directory is locked against a second server and
+    // open only to its owner (0700). Readers check length and checksums before they use the bytes.
     let mapping = unsafe { Mmap::map(file) };
     Ok(Bytes::from_owner(mapping.map_err(explained)?))
 }
 
-/// The error of a map, with the way out where the system has no room for one more: usually it
-/// is the number of maps that is at its limit, not memory.
+/// Adds advice to an out-of-memory error from mapping. The usual cause is the limit on the number
+/// of maps, not memory.
 fn explained(error: io::Error) -> io::Error {
     if error.raw_os_error() != Some(libc::ENOMEM) {
         return error;
@@ -31,25 +30,24 @@ fn explained(error: io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("{error}; {way_out}"))
 }
 
-/// Tells the system that mapped bytes are read here and there from now on: a read
-/// takes its own page from the disk, not those around it as well.
+/// Tells the system that mapped bytes will be accessed randomly. A read then fetches only its own
+/// page, without read-ahead.
 ///
-/// Bytes that are not mapped are none the worse for it.
+/// This is harmless for bytes that are not mapped.
 ///
 /// # Errors
-/// What the system says.
+/// The system's error.
 pub fn advise_scattered(bytes: &[u8]) -> io::Result<()> {
     advise(bytes, Advice::Random)
 }
 
-/// Reads mapped bytes into memory, so that whoever looks at them right after does not wait
-/// for the disk. A sector that it cannot read is an error here; met by a plain look it is
-/// SIGBUS, the end of the process.
+/// Reads mapped bytes into memory, so that accesses right afterwards do not wait for the disk. An
+/// unreadable sector is an error here, whereas a plain access would kill the process with SIGBUS.
 ///
-/// Bytes that are not mapped are none the worse for it.
+/// This is harmless for bytes that are not mapped.
 ///
 /// # Errors
-/// If the disk does not give the bytes.
+/// If the disk cannot read the bytes.
 pub(crate) fn fetch(bytes: &[u8]) -> io::Result<()> {
     if bytes.is_empty() {
         return Ok(());
@@ -58,29 +56,28 @@ pub(crate) fn fetch(bytes: &[u8]) -> io::Result<()> {
     let before = bytes.as_ptr().addr() % page;
     let (start, len) = (bytes.as_ptr().wrapping_sub(before), before + bytes.len());
     let start = start.cast_mut().cast::<c_void>();
-    // SAFETY: every page of the range has some of the borrowed bytes, hence is mapped; the
+    // SAFETY: every page of the range contains some of the borrowed bytes, so it is mapped. The
     // advice reads pages and changes nothing.
     match unsafe { madvise(start, len.next_multiple_of(page), Advice::LinuxPopulateRead) } {
         Err(error @ (Errno::FAULT | Errno::HWPOISON)) => Err(error.into()),
-        // Linux knows the advice from 5.14 on. Whatever else it says is not about the disk.
+        // Linux supports this advice since 5.14. Other errors are not about the disk.
         Ok(()) | Err(_) => Ok(()),
     }
 }
 
-/// Takes the pages of mapped bytes out of memory, for measuring: the next reads
-/// get them from the disk. The system leaves those in memory that another process
-/// has mapped.
+/// Evicts the pages of mapped bytes for benchmarks, so that the next reads go to the disk. Pages
+/// that another process has mapped stay in memory.
 ///
 /// # Errors
-/// What the system says.
+/// The system's error.
 pub fn page_out(bytes: &[u8]) -> io::Result<()> {
     advise(bytes, Advice::LinuxPageOut)
 }
 
-/// How many of the whole pages of mapped bytes are in memory, whoever read them.
+/// How many whole pages of the mapped bytes are in memory, regardless of which process read them.
 ///
 /// # Errors
-/// What the system says.
+/// The system's error.
 pub fn resident_pages(bytes: &[u8]) -> io::Result<usize> {
     let whole = whole_pages(bytes);
     if whole.is_empty() {
@@ -88,21 +85,21 @@ pub fn resident_pages(bytes: &[u8]) -> io::Result<usize> {
     }
     let mut pages = vec![0_u8; whole.len().div_ceil(rustix::param::page_size())];
     let (start, len) = (whole.as_ptr().cast_mut().cast::<c_void>(), whole.len());
-    // SAFETY: the range starts on a page and is borrowed, hence mapped; the system
-    // writes a byte for each of its pages, as many as `pages` has, and nothing else.
+    // SAFETY: the range is page-aligned and borrowed, so it is mapped. The system writes one byte
+    // per page, which is the length of `pages`, and nothing else.
     if unsafe { libc::mincore(start, len, pages.as_mut_ptr()) } != 0 {
         return Err(io::Error::last_os_error());
     }
     Ok(pages.iter().filter(|&&page| page & 1 == 1).count())
 }
 
-/// About the part of mapped bytes that is not in memory, by a sample of their pages: it takes
-/// some microseconds, however many bytes there are.
+/// Estimates the fraction of mapped bytes that is not in memory by sampling pages. It takes a few
+/// microseconds at any size.
 ///
 /// # Errors
-/// What the system says.
+/// The system's error.
 pub fn part_on_disk(bytes: &[u8]) -> io::Result<f32> {
-    /// Stretches that are looked at, and bytes of each.
+    /// The number of sampled ranges, and the size of each.
     const STRETCHES: usize = 32;
     const STRETCH_BYTES: usize = 128 * 1024;
     let whole = whole_pages(bytes);
@@ -119,13 +116,13 @@ pub fn part_on_disk(bytes: &[u8]) -> io::Result<f32> {
     Ok((all - resident) as f32 / all as f32)
 }
 
-/// Pages of 4 KiB that this thread has had read from disks since it began.
+/// Pages of 4 KiB read from disk for this thread since it started.
 pub fn pages_read_by_thread() -> u64 {
     /// The system counts in blocks of 512 bytes.
     const BLOCKS_PER_PAGE: u64 = 8;
     let mut usage = std::mem::MaybeUninit::<libc::rusage>::zeroed();
-    // SAFETY: the system fills the structure, which is all numbers, so that zeros are a value
-    // of it as well; of a thread there is always an answer.
+    // SAFETY: the system fills the structure. It contains only numbers, so all zeros is also a
+    // valid value. The call always succeeds for a thread.
     let usage = unsafe {
         libc::getrusage(libc::RUSAGE_THREAD, usage.as_mut_ptr());
         usage.assume_init()
@@ -139,14 +136,14 @@ fn advise(bytes: &[u8], advice: Advice) -> io::Result<()> {
         return Ok(());
     }
     debug_assert!(matches!(advice, Advice::Random | Advice::LinuxPageOut));
-    // SAFETY: the range starts on a page and is borrowed, hence mapped. Neither
-    // advice that comes here changes what its bytes are: the one says how much to
-    // read, the other writes pages back before it drops them.
+    // SAFETY: the range is page-aligned and borrowed, so it is mapped. Neither advice passed here
+    // changes its bytes: one controls read-ahead, and the other writes pages back before dropping
+    // them.
     unsafe { madvise(whole.as_ptr().cast_mut().cast(), whole.len(), advice) }?;
     Ok(())
 }
 
-/// The bytes without the parts of pages at either end, which others may share.
+/// The bytes without the partial pages at either end, which other data may share.
 fn whole_pages(bytes: &[u8]) -> &[u8] {
     let page = rustix::param::page_size();
     let start = bytes.as_ptr().align_offset(page).min(bytes.len());

@@ -1,4 +1,4 @@
-//! Finding out at start, not at the first write, that a directory is unusable.
+//! Detects an unusable directory at startup, before the first write.
 
 use super::{Disk, is_full, kind_of, parent_of};
 use std::io;
@@ -41,7 +41,7 @@ pub enum ProbeError {
     Io {
         /// The directory asked for.
         dir: PathBuf,
-        /// What the system said.
+        /// The system's error.
         source: io::Error,
     },
 }

@@ -1,4 +1,4 @@
-//! Replacing a whole small file: the old contents or the new, never a mixture.
+//! Replaces a small file atomically: it has either the old contents or the new.
 
 use super::{Disk, parent_of};
 use std::ffi::OsString;
@@ -18,14 +18,14 @@ pub(crate) fn temporary_path(path: &Path) -> PathBuf {
 /// How far a replacement came before it failed.
 #[derive(Debug)]
 pub enum ReplaceError {
-    /// The file still is what it was before the call.
+    /// The file is unchanged.
     Unchanged(io::Error),
-    /// The rename was asked for: a crash may leave the old or the new contents.
+    /// The rename was attempted, so a crash may leave the old or the new contents.
     Unknown(io::Error),
 }
 
 impl ReplaceError {
-    /// What the disk said.
+    /// The disk's error.
     pub fn into_source(self) -> io::Error {
         match self {
             Self::Unchanged(source) | Self::Unknown(source) => source,
@@ -33,8 +33,8 @@ impl ReplaceError {
     }
 }
 
-/// Puts a file under its name in one step: written aside, synced, renamed, and
-/// the directory synced. A leftover of an earlier attempt is removed first.
+/// Replaces a file atomically: writes and syncs a temporary file, renames it, and syncs the
+/// directory. A leftover from an earlier attempt is removed first.
 ///
 /// # Errors
 /// [`ReplaceError`], which says what the file may be now.

@@ -1,11 +1,11 @@
-//! Bugs on purpose, to prove that the crash harness notices them.
+//! Deliberate bugs, to prove that the crash harness detects them.
 //!
-//! They are here with the feature `seeded-bugs` only, which no server is built
-//! with, and only on a [`SimDisk`](crate::SimDisk) that a test planted one on.
+//! They exist only with the feature `seeded-bugs`, which no server is built with. A bug is active
+//! only on a [`SimDisk`](crate::SimDisk) where a test planted it.
 
 use crate::Disk;
 
-/// A mistake that would lose or bring back what it should not.
+/// A bug that would lose data or bring back removed data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
     /// A write is acknowledged when the log is written, not when it is synced.
@@ -14,17 +14,17 @@ pub enum Bug {
     SyncTriedAgain,
     /// A new log file is used before its name is durable.
     LogNameNotSynced,
-    /// A record at the torn end of the log is taken without its checksum.
+    /// A record at the torn end of the log is accepted without checking its checksum.
     TornTailAccepted,
-    /// A manifest counts before its name is durable.
+    /// A manifest takes effect before its name is durable.
     ManifestNameNotSynced,
     /// A manifest names a section file whose bytes are not synced.
     ManifestBeforeFile,
     /// A manifest names a section file whose name is not durable.
     FileNameNotSynced,
-    /// The log is purged before the manifest holds what it held.
+    /// The log is purged before the manifest covers the purged entries.
     PurgeBeforeManifest,
-    /// Replaced files go before the manifest that names their successors.
+    /// Replaced files are removed before the manifest names their successors.
     RemoveBeforeManifest,
     /// The manifest edit of a flush leaves the new tombstones out.
     TombstonesForgotten,
@@ -34,17 +34,17 @@ pub enum Bug {
     AppliedTooFar,
     /// A merge copies deleted rows and not their tombstones.
     MergeDropsTombstones,
-    /// A merge names its segment beside those that it was made of.
+    /// A merge lists its new segment without removing its inputs.
     MergeKeepsOld,
     /// Files that no manifest names stay for ever.
     LeftoversKept,
-    /// The catalogue's log is purged without its document.
+    /// The catalogue's log is purged without saving its document.
     CatalogueUnsaved,
     /// A restore counts on staged files whose bytes are not synced.
     StagedNotSynced,
     /// A restored manifest names files before their new names are durable.
     MovesNotSynced,
-    /// What is left of a restore's folder goes before a manifest says that it is done.
+    /// The rest of a restore's folder is removed before a manifest marks the restore as done.
     StageRemovedEarly,
 }
 

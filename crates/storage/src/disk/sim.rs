@@ -1,6 +1,6 @@
-//! A disk in memory that loses, tears and flips what was not synced.
+//! An in-memory disk that loses, tears and corrupts unsynced data.
 //!
-//! One seed is one run: the same calls in the same order give the same crash.
+//! Runs are deterministic: the same seed and sequence of calls give the same crash.
 
 mod call;
 mod faults;
@@ -33,9 +33,8 @@ const PAGE_BYTES: usize = 4096;
 
 /// A simulated [`Disk`]. Clones are the same disk.
 ///
-/// A crash keeps what was synced and an arbitrary part of the rest: see
-/// [`SimDisk::crash`]. Faults are asked for by count: "the third sync from now
-/// fails", "the power goes at the hundredth call".
+/// A crash keeps synced data and an arbitrary part of the rest, see [`SimDisk::crash`]. Faults are
+/// scheduled by count: "the third sync from now fails", "power fails at the hundredth call".
 #[derive(Clone)]
 pub struct SimDisk {
     shared: Arc<Shared>,
@@ -62,21 +61,21 @@ struct State {
     bug: Option<crate::Bug>,
 }
 
-/// What a crash leaves of the bytes and names that were not synced.
+/// Which unsynced bytes and names survive a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Survivors {
-    /// None of them.
+    /// No unsynced bytes or names.
     Nothing,
-    /// All of them.
+    /// All unsynced bytes and names.
     Everything,
     /// All bytes; no name that was created, changed or removed.
     Bytes,
     /// All names; none of the bytes.
     Names,
-    /// All bytes and names, but of each directory the one that was changed first:
-    /// what was written on top of it may be there already.
+    /// All bytes and names, except the first name change in each directory. Later changes that
+    /// build on it may survive.
     Newer,
-    /// Any part of them, torn and with bits flipped, as the seed decides.
+    /// An arbitrary part, chosen by the seed, with torn writes and flipped bits.
     Torn,
 }
 
@@ -113,21 +112,21 @@ impl SimDisk {
         }
     }
 
-    /// Whoever uses this disk, or a picture of it, has that bug from now on.
+    /// Enables the bug for all code that uses this disk or an image of it.
     #[cfg(feature = "seeded-bugs")]
     pub fn plant(&self, bug: Option<crate::Bug>) {
         self.shared.state.lock().bug = bug;
     }
 
-    /// The power goes and comes back, now. Of the bytes written since the last
-    /// sync of their file an arbitrary prefix stays, perhaps with sectors missing
-    /// or bits flipped; names not synced by `sync_dir` are kept or undone one by
-    /// one. Open handles and locks are dead, pending faults are forgotten.
+    /// Simulates a power failure and restart. Each file keeps an arbitrary prefix of its unsynced
+    /// bytes, perhaps with missing sectors or flipped bits. Names not synced by `sync_dir` are kept
+    /// or undone individually. Open handles and locks become invalid, and pending faults are
+    /// cleared.
     pub fn crash(&self) {
         self.crash_leaving(Survivors::Torn);
     }
 
-    /// A [`crash`](Self::crash) of which is known what it leaves.
+    /// A [`crash`](Self::crash) with the given survivors.
     pub fn crash_leaving(&self, survivors: Survivors) {
         let state = &mut *self.shared.state.lock();
         state.volume.crash(survivors, &mut state.rng);
@@ -135,23 +134,22 @@ impl SimDisk {
         self.shared.released.notify_all();
     }
 
-    /// The process dies, the machine lives on: everything written stays, open
-    /// handles and locks are dead.
+    /// Simulates killing the process. All written data stays, but open handles and locks become
+    /// invalid.
     pub fn kill(&self) {
         self.shared.state.lock().begin_epoch();
         self.shared.released.notify_all();
     }
 
-    /// The power goes at the `n`-th call from now (1 is the next): that call may
-    /// or may not take effect, it and all later ones fail until
-    /// [`SimDisk::restart`].
+    /// Cuts the power at the `n`-th call from now (1 is the next). That call may or may not take
+    /// effect. It and all later calls fail until [`SimDisk::restart`].
     pub fn crash_at(&self, n: u64) {
         self.shared.state.lock().faults.crash_at(n);
     }
 
-    /// The power goes now: every call fails until a [`crash`](Self::crash),
-    /// [`kill`](Self::kill) or [`restart`](Self::restart). What runs on the disk
-    /// can be ended in the meantime, without changing it any more.
+    /// Cuts the power now. Every call fails until a [`crash`](Self::crash), [`kill`](Self::kill) or
+    /// [`restart`](Self::restart). Meanwhile the code that uses the disk can be shut down without
+    /// changing it.
     pub fn power_off(&self) {
         self.shared.state.lock().faults.power_off();
     }
@@ -164,9 +162,8 @@ impl SimDisk {
         was_down
     }
 
-    /// The `n`-th sync from now, of a file or a directory, fails with an I/O
-    /// error; as on Linux, later syncs of that file succeed without saving what
-    /// the failed one lost.
+    /// Makes the `n`-th file or directory sync from now fail with an I/O error. As on Linux, later
+    /// syncs of that file succeed without saving the lost data.
     pub fn fail_sync(&self, n: u64) {
         self.shared.state.lock().faults.fail(Counted::Syncs, n);
     }
@@ -182,19 +179,19 @@ impl SimDisk {
         self.shared.state.lock().faults.fail(Counted::Any, n);
     }
 
-    /// The `n`-th call of this disk, counted from its first as by
-    /// [`calls`](Self::calls), fails that way; crashes do not forget it.
+    /// Makes the `n`-th call since the disk was created fail with `failure`, counted as by
+    /// [`calls`](Self::calls). The fault persists across crashes.
     pub fn fail_at(&self, n: u64, failure: Failure) {
         self.shared.state.lock().faults.fail_at(n, failure);
     }
 
-    /// The last call that failed on purpose, and what it was about.
+    /// The last call that was made to fail, and its path.
     #[must_use]
     pub fn struck(&self) -> Option<(DiskCall, PathBuf)> {
         self.shared.state.lock().faults.struck()
     }
 
-    /// No file can be created below a directory as long as it is named here.
+    /// Makes file creation fail below `dir`. `None` lifts this.
     pub fn fill(&self, dir: Option<&Path>) {
         self.shared.state.lock().faults.fill(dir);
     }
@@ -204,8 +201,8 @@ impl SimDisk {
         self.shared.state.lock().faults.capacity = bytes;
     }
 
-    /// A bug on purpose: syncs return at once and save nothing. Tests use it to
-    /// prove that they notice.
+    /// A deliberate bug: syncs return at once and save nothing. Tests use it to prove that they
+    /// detect data loss.
     pub fn ignore_syncs(&self, ignore: bool) {
         self.shared.state.lock().ignore_syncs = ignore;
     }
@@ -246,7 +243,7 @@ impl SimDisk {
         self.shared.state.lock().volume.used_bytes()
     }
 
-    /// A number that differs for disks of different names or contents.
+    /// A hash of all file names and contents.
     #[must_use]
     pub fn fingerprint(&self) -> u64 {
         let mut hasher = DefaultHasher::new();
@@ -263,7 +260,7 @@ impl SimDisk {
         self.shared.state.lock().volume.files().map(|(path, _)| path.clone()).collect()
     }
 
-    /// A disk of its own with the same contents, what is not synced included.
+    /// An independent copy of the disk, including unsynced data.
     #[must_use]
     pub fn fork(&self, seed: u64) -> Self {
         Self::with_volume(self.shared.state.lock().volume.fork(), seed)
@@ -308,8 +305,8 @@ impl SimDisk {
             Verdict::Fail(failure) => Err(failure.error()),
             Verdict::Down => Err(power_lost()),
             Verdict::Dying => {
-                // A sync that dies may have saved the bytes or not; what else
-                // dies is unsynced anyway, and the crash decides.
+                // An interrupted sync may or may not have saved the bytes. Any other interrupted
+                // call is unsynced anyway, so the crash decides its fate.
                 if !call.is_sync() || state.rng.coin() {
                     drop(act(&mut state)); // nobody is left to hear the outcome
                 }
@@ -320,7 +317,7 @@ impl SimDisk {
 }
 
 impl State {
-    /// Counts a call, takes its picture, and says what becomes of it.
+    /// Counts a call, records an image of the disk, and decides the call's outcome.
     fn next(&mut self, call: DiskCall, path: &Path) -> Verdict {
         if !self.faults.is_down() {
             self.picture(call, path);

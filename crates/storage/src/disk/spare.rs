@@ -1,4 +1,4 @@
-//! Room that is kept for when the disk is full.
+//! Space reserved for when the disk is full.
 
 use super::{DirLock, Disk, DiskFile, LockError, is_full};
 use crate::fields::to_u64;
@@ -8,15 +8,15 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Room that is given at once, beside what a write needs: for blocks of the file system's own.
+/// Extra space released with each write, for the file system's own blocks.
 const PIECE_BYTES: u64 = 64 * 1024;
 
-/// Another disk, and a file on it that is there for the room it takes.
+/// Wraps a disk, and keeps a spare file on it that only reserves space.
 ///
-/// Whatever makes room has to write first: a delete the log, a merge its new segment. Where a
-/// call fails because the disk is full, the file is shortened, and the call is made again. It gives
-/// no more than is needed, since the program that filled the disk may take the rest.
-/// [`Disk::keep_room`] makes the file anew.
+/// Freeing space requires writing first: a delete writes to the log, and a merge writes its new
+/// segment. If a call fails on a full disk, the spare file is shortened and the call is retried.
+/// Only the needed space is released, since the program that filled the disk may take the rest.
+/// [`Disk::keep_room`] recreates the file.
 #[derive(Clone, Debug)]
 pub struct SpareDisk {
     shared: Arc<Shared>,
@@ -33,13 +33,13 @@ struct Shared {
 }
 
 impl SpareDisk {
-    /// Keeps so many bytes in a file of that name.
+    /// Reserves `bytes` in the file at `path`.
     pub fn new(disk: Arc<dyn Disk>, path: PathBuf, bytes: u64) -> Self {
         let (turn, is_there) = (Mutex::default(), AtomicBool::new(false));
         Self { shared: Arc::new(Shared { disk, path, bytes, turn, is_there }) }
     }
 
-    /// Gives room for so many bytes to others; whether there was any.
+    /// Releases space for `bytes`, and returns whether there was any to release.
     fn give(&self, bytes: u64) -> bool {
         let Shared { disk, path, turn, is_there, .. } = &*self.shared;
         let _turn = turn.lock().unwrap_or_else(PoisonError::into_inner);
@@ -95,7 +95,7 @@ impl Disk for SpareDisk {
             disk.remove(path)?;
         }
         disk.create_allocated(path, *bytes).inspect_err(|_| {
-            // A part of it would be taken for all.
+            // Remove a partial file, which would be mistaken for a complete one.
             let _none = disk.remove(path);
         })?;
         is_there.store(true, Ordering::Release);
@@ -161,7 +161,7 @@ impl Disk for SpareDisk {
     }
 }
 
-/// A file whose appends may have the room that is kept.
+/// A file whose appends may use the reserved space.
 #[derive(Debug)]
 struct SpareFile {
     file: Box<dyn DiskFile>,
@@ -176,7 +176,7 @@ impl DiskFile for SpareFile {
             if !is_full(&error) || !self.disk.give(to_u64(bytes.len())) {
                 return Err(error);
             }
-            // A part of it may be there.
+            // The failed append may have written some bytes.
             self.file.truncate(self.end)?;
         }
         self.end += to_u64(bytes.len());
@@ -230,7 +230,7 @@ mod tests {
         disk.keep_room().expect("room");
         let mut log = disk.create_new(&dir.join("log")).expect("a file");
         log.append(b"before").expect("room");
-        // Somebody else takes the rest, to the last byte.
+        // Simulate another program filling the disk to the last byte.
         sim.set_capacity(Some(sim.used_bytes()));
         assert_eq!(disk.available_bytes(dir).expect("a figure"), 0);
         log.append(&[7; 6_000]).expect("the room that was kept");

@@ -1,4 +1,4 @@
-//! Files read whole where others are mapped.
+//! A disk that reads whole files instead of mapping them.
 
 use super::{DirLock, Disk, DiskFile, FileDisk, LockError};
 use crate::fields::to_u64;
@@ -9,19 +9,18 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The operating system's files, none of them mapped: what others map is read into
-/// memory, all of it. A file system that fails later ends in an error of the opening,
-/// where a map would end the process; in return nothing of it can be left to the page
-/// cache. Clones count together.
+/// The operating system's files, read fully into memory instead of mapped. A failing file system
+/// then causes an error on opening, whereas a map could kill the process later. The cost is that
+/// nothing can be left to the page cache. Clones share the memory count.
 #[derive(Clone, Debug, Default)]
 pub struct WholeFileDisk {
     held: Arc<AtomicU64>,
 }
 
-/// What a file held when it was read, counted while it lives.
+/// A file's contents in memory, counted until dropped.
 struct Whole {
-    /// Pages of their own: they start where a map would, go back to the system at once,
-    /// and too few of them are an error.
+    /// Dedicated pages. They are aligned like a map and return to the system at once when freed.
+    /// Running out of them is an ordinary error.
     memory: Mmap,
     held: Arc<AtomicU64>,
 }

@@ -32,7 +32,7 @@ const RESERVED: Range<usize> = INCARNATION.end..INCARNATION.end + 8;
 const FILE_BYTES: usize = RESERVED.end;
 const _: () = assert!(FILE_BYTES == 64, "the table above says so");
 
-/// What a file holds.
+/// The result of decoding a file.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Seen {
     Identity(Identity),
@@ -78,7 +78,7 @@ pub(super) fn decode(file: &[u8]) -> Seen {
     })
 }
 
-/// The file is the only one of its kind: no number to mix in.
+/// There is only one identity file, so no file number is mixed in.
 fn file_checksum(file: &[u8]) -> u32 {
     checksum(0, 0, &file[CRC.end..])
 }

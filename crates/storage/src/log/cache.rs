@@ -4,12 +4,12 @@ use super::LogEntry;
 use std::collections::{BTreeMap, VecDeque};
 use vicinal_types::GroupId;
 
-/// What an entry costs besides its data: itself, and its share of the maps.
+/// An entry's memory besides its data: the struct, and its share of the maps.
 const ENTRY_OVERHEAD_BYTES: usize = size_of::<Cached>() + 64;
 
 #[derive(Debug)]
 struct Cached {
-    /// Age over all groups: smaller came earlier.
+    /// Insertion order over all groups; smaller is older.
     sequence: u64,
     entry: LogEntry,
 }
@@ -20,8 +20,8 @@ impl Cached {
     }
 }
 
-/// Invariants: a group's cached entries are contiguous and end with its newest;
-/// `oldest` has one line per group with entries, by its first entry's age.
+/// Invariants: a group's cached entries are contiguous and end with its newest entry. `oldest` has
+/// one item per group with entries, keyed by its first entry's age.
 #[derive(Debug, Default)]
 pub(super) struct Cache {
     budget_bytes: usize,
@@ -40,8 +40,8 @@ impl Cache {
         self.bytes
     }
 
-    /// Remembers the newest entry of a group, in place of everything from its
-    /// index on; forgets the oldest entries of any group beyond the budget.
+    /// Caches a group's newest entry, replacing everything from its index on. Evicts the oldest
+    /// entries of any group to stay within the budget.
     pub(super) fn put(&mut self, group: GroupId, entry: LogEntry) {
         let sequence = self.next_sequence;
         self.next_sequence += 1;
@@ -52,7 +52,7 @@ impl Cache {
                 self.oldest.remove(&last.sequence);
             }
         }
-        // After a jump the older ones are no longer connected to the newest.
+        // After a gap, the older entries are no longer contiguous with the newest.
         if held.back().is_some_and(|last| last.entry.index + 1 != entry.index) {
             self.forget(group);
         }

@@ -1,4 +1,4 @@
-//! What can go wrong with the log.
+//! The log's errors.
 
 use crate::disk::kind_of;
 use std::io;
@@ -12,23 +12,23 @@ pub enum LogError {
     /// A disk call failed.
     #[error("cannot {action} {}: {source}", path.display())]
     Io {
-        /// What was tried: open, read, write, sync, create, remove.
+        /// The failed action: open, read, write, sync, create or remove.
         action: &'static str,
         /// The file or directory.
         path: PathBuf,
-        /// What the system said.
+        /// The system's error.
         source: io::Error,
     },
-    /// The disk has no room. Everything gathered is still there: another sync goes on, with
+    /// The disk is full. All gathered records are kept, and the sync can be retried. Returned with
     /// [`LogOptions::waits_for_room`](super::LogOptions::waits_for_room).
     #[error("cannot write {}: {source}", path.display())]
     Full {
         /// The file.
         path: PathBuf,
-        /// What the system said.
+        /// The system's error.
         source: io::Error,
     },
-    /// Bytes that were once durable are not what was written.
+    /// Bytes that were once durable are damaged.
     #[error(
         "log file {} is damaged at byte {offset}: {reason}; \
          nothing was changed: keep a copy of the directory, then restore this node \
@@ -41,7 +41,7 @@ pub enum LogError {
         path: PathBuf,
         /// Where in the file.
         offset: u64,
-        /// What is wrong there.
+        /// A description of the damage.
         reason: String,
     },
     /// A file of another format version.
@@ -70,7 +70,7 @@ pub enum LogError {
         /// A bit for each feature.
         mask: u32,
     },
-    /// An earlier write or sync failed: nobody knows what is on disk.
+    /// An earlier write or sync failed, so the state on disk is unknown.
     #[error(
         "the log stopped after a failure ({reason}): restart the server to read what is on disk"
     )]
@@ -87,7 +87,7 @@ pub enum LogError {
         first: u64,
         /// The highest index that may be written.
         next: u64,
-        /// The index that came.
+        /// The index that was given.
         found: u64,
     },
     /// The entry asked for was purged.
@@ -139,7 +139,7 @@ impl LogError {
         move |source| Self::Io { action, path: path.to_owned(), source }
     }
 
-    /// What the caller should do next.
+    /// The error's kind, which tells the caller what to do next.
     #[must_use]
     pub fn kind(&self) -> ErrorKind {
         match self {

@@ -23,11 +23,11 @@ const READ_BYTES: u64 = 1024 * 1024;
 struct LogFile {
     handle: Box<dyn DiskFile>,
     path: PathBuf,
-    /// Bytes written; of the newest file the gathered ones come on top.
+    /// Bytes written. For the newest file this excludes the gathered bytes.
     written: u64,
 }
 
-/// Where an entry is, and who it must turn out to be.
+/// An entry's location, with the group and position that its record must have.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Wanted {
     pub(super) group: GroupId,
@@ -74,8 +74,8 @@ impl Files {
         }
     }
 
-    /// Takes a file found at start, oldest first; the last one taken is the
-    /// newest and counts as not synced.
+    /// Adds a file found at startup. Call it for the oldest first. The last one added is the
+    /// newest, and counts as not synced.
     pub(super) fn adopt(&mut self, number: u32, written: u64) -> Result<(), LogError> {
         let path = self.path(number);
         let handle = self.disk.open(&path).map_err(LogError::io("open", &path))?;
@@ -117,7 +117,7 @@ impl Files {
         written + to_u64(self.gathered.len())
     }
 
-    /// Gathers a record for the newest file and says where it will stand.
+    /// Gathers a record for the newest file, and returns its future location.
     pub(super) fn push(&mut self, record: Record<'_>) -> Result<Slot, LogError> {
         let offset = self.newest_bytes();
         let narrow = "rotation keeps files below 4 GiB";
@@ -132,7 +132,7 @@ impl Files {
         };
         if self.gathered.len() > GATHERED_BYTES_MAX {
             match self.write() {
-                // The next sync hears of it.
+                // The next sync reports the full disk.
                 Err(LogError::Full { .. }) => {}
                 outcome => outcome?,
             }
@@ -159,7 +159,7 @@ impl Files {
         let file = self.newest_file();
         match file.handle.append(&gathered) {
             Err(source) if waits_for_room && is_full(&source) => {
-                // A part of it may be there.
+                // The failed write may have written some bytes.
                 let path = file.path.clone();
                 file.handle.truncate(file.written).map_err(LogError::io("cut", &path))?;
                 self.gathered = gathered;
@@ -198,9 +198,9 @@ impl Files {
         Ok(())
     }
 
-    /// Makes the newest file durable as it was found at start, of which only the
-    /// bytes below `durable` are known to be so. Its name is durable: `rotate`
-    /// sees to that before it writes anything.
+    /// Makes the newest file found at startup durable. Only the bytes below `durable` are known to
+    /// be durable already. Its name is durable, because `rotate` ensures that before writing
+    /// anything.
     pub(super) fn sync_found(&mut self, durable: u64) -> Result<(), LogError> {
         let file = self.newest_file();
         let rewritten = file.handle.rewrite(durable);
@@ -208,8 +208,8 @@ impl Files {
         self.sync()
     }
 
-    /// Syncs the newest file, then creates its successor. Its name is durable
-    /// when this returns; its header is with the next `sync`.
+    /// Syncs the newest file, then creates its successor. The new name is durable on return, and
+    /// its header after the next `sync`.
     pub(super) fn rotate(&mut self) -> Result<(), LogError> {
         if !self.files.is_empty() {
             self.sync()?;
@@ -232,8 +232,8 @@ impl Files {
         Ok(())
     }
 
-    /// Removes the oldest file durably, before the next one may go: what a crash
-    /// leaves has no gaps. Returns its bytes.
+    /// Removes the oldest file and returns its size. The removal is durable before the next one
+    /// starts, so a crash leaves no gaps.
     pub(super) fn remove_oldest(&mut self) -> Result<u64, LogError> {
         let oldest = self.oldest();
         assert!(oldest < self.newest, "the newest file stays");
@@ -258,7 +258,7 @@ impl Files {
         self.disk.sync_dir(&self.dir).map_err(LogError::io("sync", &self.dir))
     }
 
-    /// Reads entries that stand in ascending places; neighbours share a read.
+    /// Reads entries at ascending locations. Neighbours share a read.
     pub(super) fn read(&self, wanted: &[Wanted]) -> Result<Vec<Fetched>, LogError> {
         let mut fetched = Vec::with_capacity(wanted.len());
         let mut rest = wanted;

@@ -1,7 +1,7 @@
 //! Files and records of the write-ahead log, format version 1.
 //!
-//! A log is a row of files numbered without gaps. A file is a header and then
-//! records, one directly behind the other, to its end.
+//! A log is a sequence of files numbered without gaps. Each file has a header, followed by
+//! contiguous records to its end.
 //!
 //! File header:
 //!
@@ -14,8 +14,8 @@
 //! |     24 |     4 | features that a reader must have, a bit each           |
 //! |     28 |     4 | features that a reader may ignore                      |
 //!
-//! There are no features yet. A new kind of record is one that readers must have. Its writer
-//! begins a new file with that bit, so an unknown kind in any other file is damage.
+//! There are no features yet. A new kind of record is a feature that readers must support. Its
+//! writer starts a new file with that bit set, so an unknown kind in any other file is damage.
 //!
 //! Record:
 //!
@@ -38,9 +38,8 @@
 //!
 //! Payload of a state: vote's term, vote, commit, eight bytes each.
 //!
-//! Integers are little-endian. `synced` is what tells a torn write from damage:
-//! a record that says "everything below X is durable" proves that a bad record
-//! below X was once good.
+//! Integers are little-endian. `synced` distinguishes a torn write from damage: a record that says
+//! "everything below X is durable" proves that a bad record below X was once good.
 
 use crate::checksum::checksum;
 use crate::fields::{get_u16, get_u32, get_u64, put_u32, put_u64, to_u64};
@@ -84,20 +83,20 @@ const STATE_BYTES: usize = COMMIT.end;
 pub(super) const PAYLOAD_BYTES_MAX: usize = limits::MESSAGE_BYTES_MAX;
 const _: () = assert!(limits::COMMAND_BYTES_MAX < PAYLOAD_BYTES_MAX, "a command must fit");
 
-/// The highest index, so that the one behind it can always be named.
+/// The highest index, chosen so that the next index is always representable.
 pub(super) const INDEX_MAX: u64 = u64::MAX - 2;
 
-/// What a record is.
+/// The kind of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// An entry; it replaces everything from its index on of its group.
+    /// An entry. It replaces all entries of its group from its index on.
     Entry = 1,
-    /// The vote and the purged position of a group, whole.
+    /// A group's complete state: its vote and purged position.
     State = 2,
     /// The group is gone for good.
     Forget = 3,
-    /// A copy of an entry that stands in an older file, so that the older file
-    /// can go; it replaces nothing.
+    /// A copy of an entry from an older file, so that the older file can be removed. It replaces
+    /// nothing.
     Moved = 4,
 }
 
@@ -109,7 +108,7 @@ impl Kind {
     }
 }
 
-/// One record, its payload where it stands.
+/// One record, with a borrowed payload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Record<'a> {
     pub(super) kind: Kind,
@@ -150,9 +149,9 @@ impl std::fmt::Display for Bad {
     }
 }
 
-/// What stands at the start of a byte string.
+/// The result of decoding the start of a byte string.
 ///
-/// [`decode`] says what it sees; `recovery` says what it means.
+/// [`decode`] only reports it; `recovery` interprets it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Seen<'a> {
     Record { record: Record<'a>, bytes: usize },
@@ -160,7 +159,7 @@ pub(super) enum Seen<'a> {
     Bad(Bad),
 }
 
-/// Appends a record that will stand at `offset` of the file.
+/// Appends a record that will be stored at `offset` of the file.
 pub(super) fn encode(record: &Record<'_>, file: u32, offset: u64, out: &mut Vec<u8>) {
     let len = u32::try_from(record.payload.len()).ok();
     let len = len.filter(|_| record.payload.len() <= PAYLOAD_BYTES_MAX);
@@ -179,7 +178,7 @@ pub(super) fn encode(record: &Record<'_>, file: u32, offset: u64, out: &mut Vec<
     out.extend_from_slice(record.payload);
 }
 
-/// Says what stands at the start of `bytes`, which begin at `offset` of the file.
+/// Decodes the record at the start of `bytes`, which begin at `offset` of the file.
 pub(super) fn decode(bytes: &[u8], file: u32, offset: u64) -> Seen<'_> {
     if bytes.is_empty() {
         return Seen::End;
@@ -231,7 +230,7 @@ fn fields(kind: Kind, record: &[u8]) -> Record<'_> {
     }
 }
 
-/// [`decode`] with the bug that a wrong checksum is no reason.
+/// [`decode`] with a seeded bug: it ignores a wrong checksum.
 #[cfg(feature = "seeded-bugs")]
 pub(super) fn decode_unchecked(bytes: &[u8], file: u32, offset: u64) -> Seen<'_> {
     let seen = decode(bytes, file, offset);
@@ -246,7 +245,7 @@ pub(super) fn decode_unchecked(bytes: &[u8], file: u32, offset: u64) -> Seen<'_>
     }
 }
 
-/// What the header at the start of a byte string claims, unchecked.
+/// The unchecked fields of a record header.
 pub(super) struct Claim {
     pub(super) synced: u32,
     /// Bytes of the whole record.
@@ -255,8 +254,8 @@ pub(super) struct Claim {
     pub(super) entry: Option<(GroupId, u64)>,
 }
 
-/// Reads a header without checking the record: a cheap filter for the search
-/// behind a bad record, and a hint at what that was.
+/// Reads a header without checking the record. This is a cheap filter when searching past a bad
+/// record, and a hint at what the bad record was.
 pub(super) fn claim(bytes: &[u8]) -> Option<Claim> {
     let header = bytes.get(..RECORD_HEADER_BYTES)?;
     let is_entry = match Kind::from_byte(header[KIND])? {
@@ -271,7 +270,7 @@ pub(super) fn claim(bytes: &[u8]) -> Option<Claim> {
     })
 }
 
-/// What a state record says of its group besides the purged position.
+/// The contents of a state record, other than the purged position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct State {
     pub(super) vote: Option<VoteState>,
@@ -307,7 +306,7 @@ pub(super) fn decode_state(record: &Record<'_>) -> State {
     }
 }
 
-/// What stands at the start of a file.
+/// The result of decoding a file header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SeenHeader {
     Good,
@@ -327,8 +326,8 @@ pub(super) fn encode_file_header(file: u32) -> [u8; FILE_HEADER_BYTES] {
     header
 }
 
-/// Says what stands at the start of the file with that number. Magic, checksum
-/// and version keep their places in every version.
+/// Decodes the header of the file with that number. Magic, checksum and version keep their
+/// positions in every version.
 pub(super) fn decode_file_header(bytes: &[u8], file: u32) -> SeenHeader {
     let Some(header) = bytes.get(..FILE_HEADER_BYTES) else {
         return SeenHeader::Bad;

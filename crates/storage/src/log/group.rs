@@ -1,10 +1,10 @@
-//! What the log knows of one group: its state, and where its entries stand.
+//! One group's state in the log, and the locations of its entries.
 
 use super::{LogPosition, VoteState};
 use crate::fields::to_u64;
 use std::collections::VecDeque;
 
-/// Where the record of an entry stands.
+/// The location of an entry's record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Slot {
     pub(super) file: u32,
@@ -13,9 +13,9 @@ pub(super) struct Slot {
     pub(super) bytes: u32,
 }
 
-/// Invariants: the slots are those of the indexes `first`, `first + 1`, …; their
-/// files never decrease; `first` is one above the purged index, except while
-/// recovery reads files whose predecessors are gone.
+/// Invariants: the slots belong to the indexes `first`, `first + 1`, and so on. Their file numbers
+/// never decrease. `first` is one above the purged index, except while recovery reads files whose
+/// predecessors are gone.
 #[derive(Debug, Default)]
 pub(super) struct GroupLog {
     pub(super) vote: Option<VoteState>,
@@ -57,7 +57,7 @@ impl GroupLog {
         self.slots.front().map(|slot| slot.file)
     }
 
-    /// The oldest file that this group cannot do without.
+    /// The oldest file that this group needs.
     pub(super) fn oldest_file(&self) -> Option<u32> {
         let entry_file = self.oldest_entry_file();
         entry_file.into_iter().chain(self.state_file).min()
@@ -79,7 +79,7 @@ impl GroupLog {
         run.map(|(_, term)| *term)
     }
 
-    /// Holds an entry in place of everything from its index on.
+    /// Adds an entry, replacing everything from its index on.
     ///
     /// # Panics
     /// If the entry would leave a gap.
@@ -99,7 +99,7 @@ impl GroupLog {
         }
     }
 
-    /// Holds this entry only: what was held before is not connected to it.
+    /// Keeps only this entry, because the earlier ones are not contiguous with it.
     pub(super) fn restart_at(&mut self, position: LogPosition, slot: Slot) {
         self.clear();
         self.first = position.index;
@@ -108,18 +108,18 @@ impl GroupLog {
         self.terms.push_back((position.index, position.term));
     }
 
-    /// Says that the entries held now stand in other places.
+    /// Records new locations for all entries held.
     ///
     /// # Panics
-    /// If there is not one place for each.
+    /// If there is not exactly one slot per entry.
     pub(super) fn move_to(&mut self, slots: VecDeque<Slot>) {
         assert_eq!(slots.len(), self.slots.len(), "one new place for each entry");
         self.slots = slots;
     }
 
-    /// Drops what is durable elsewhere. Entries behind the position stay if they
-    /// follow from it: if the entry at its index has another term, or there is
-    /// none, they belong to another history and go too.
+    /// Drops entries up to a position, which are durable elsewhere. Later entries stay only if they
+    /// continue from it. If the entry at its index is missing or has another term, they belong to
+    /// another history and are dropped too.
     pub(super) fn purge(&mut self, up_to: LogPosition) {
         if up_to.index <= self.purged.index {
             return;

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::sync::Arc;
 use vicinal_types::GroupId;
 
-/// A log that is only read: nothing on disk changes, a torn end included.
+/// A read-only log. Nothing on disk changes, not even a torn end.
 #[derive(Debug)]
 pub struct LogInspection {
     log: Log,
@@ -36,7 +36,7 @@ impl LogInspection {
         Ok(Self { log, report: recovered.report })
     }
 
-    /// What the files hold, and whether they end in a torn write.
+    /// A summary of the files, including whether they end in a torn write.
     #[must_use]
     pub fn report(&self) -> &RecoveryReport {
         &self.report
@@ -48,7 +48,7 @@ impl LogInspection {
         self.log.purged(group)
     }
 
-    /// The entries of a group behind an index, one after the other.
+    /// Iterates over a group's entries after an index.
     ///
     /// # Errors
     /// As [`Log::entries`], for each entry.

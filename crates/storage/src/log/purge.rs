@@ -1,4 +1,4 @@
-//! Letting go of entries and files; the module above describes the scheme.
+//! Releases entries and files. The parent module describes the scheme.
 
 use super::files::Files;
 use super::format::{INDEX_MAX, Kind, Record};
@@ -12,15 +12,14 @@ use vicinal_types::GroupId;
 const MOVE_READ_BYTES: u64 = 4 * 1024 * 1024;
 
 impl Log {
-    /// Lets go of a group's entries up to a position, because they are durable
-    /// elsewhere, and removes the files that nobody needs any more. Returns the
-    /// bytes of these files. The position may lie beyond the last entry, as after
-    /// installing a snapshot. If the entry at its index has another term, the
-    /// group's entries are of another history and all go, as Raft wants it.
+    /// Releases a group's entries up to a position, because they are durable elsewhere. Removes the
+    /// files that no group needs any more, and returns their size. The position may be beyond the
+    /// last entry, as after installing a snapshot. If the entry at its index has another term, all
+    /// the group's entries belong to another history and are dropped, as Raft requires.
     ///
     /// # Errors
-    /// [`LogError::Io`] if the disk fails, [`LogError::Poisoned`] ever after;
-    /// [`LogError::OutOfRange`] for an index beyond all that there can be.
+    /// [`LogError::Io`] if the disk fails, and [`LogError::Poisoned`] for all later calls.
+    /// [`LogError::OutOfRange`] for an index above the maximum.
     pub fn purge(&mut self, group: GroupId, up_to: LogPosition) -> Result<u64, LogError> {
         self.check_alive()?;
         if up_to.index > INDEX_MAX {
@@ -31,7 +30,7 @@ impl Log {
         if up_to.index > self.purged(group).index {
             let log = self.groups.entry(group).or_default();
             log.purge(up_to);
-            // What could not be read may be gone.
+            // The unreadable entries may have been purged.
             self.stuck.remove(&group);
             let kept = if log.entry_count() == 0 { u64::MAX } else { up_to.index };
             self.cache.purge(group, kept);
@@ -41,7 +40,7 @@ impl Log {
         self.release()
     }
 
-    /// Drops a group for good: its number never comes back.
+    /// Drops a group permanently. Its number is never reused.
     ///
     /// # Errors
     /// As [`Log::purge`].
@@ -63,9 +62,9 @@ impl Log {
         self.release().map(|_| ())
     }
 
-    /// Removes files as a purge does, also those that only groups need which nobody purges for
-    /// long: their entries are copied to the end of the log, whatever their size, unless more
-    /// would be copied than may be freed. Returns the bytes of the files.
+    /// Removes files like a purge, including those pinned only by groups that will not be purged
+    /// soon. Those groups' entries are copied to the end of the log regardless of size, unless that
+    /// would copy more than it may free. Returns the bytes removed.
     ///
     /// # Errors
     /// As [`Log::purge`].
@@ -83,8 +82,8 @@ impl Log {
         self.release()
     }
 
-    /// Moves what pins the oldest file, if it is little, and removes the files in front of
-    /// the first that is needed, until nothing more goes.
+    /// Moves the entries that pin the oldest file if they are small, then removes all files before
+    /// the first needed one. Repeats until nothing more can be removed.
     fn release(&mut self) -> Result<u64, LogError> {
         let mut released = 0;
         loop {
@@ -98,8 +97,8 @@ impl Log {
         }
     }
 
-    /// The groups whose entries must move for the oldest file to go; none if it is
-    /// too early, or too much.
+    /// The groups whose entries must move so that the oldest file can be removed. Empty if the file
+    /// is too recent or the entries are too large.
     fn plan_moves(&self) -> Vec<GroupId> {
         let oldest = self.files.oldest();
         if self.files.newest() - oldest < MOVE_FILES_BEHIND {
@@ -119,8 +118,8 @@ impl Log {
         pinning().map(|(group, _)| *group).collect()
     }
 
-    /// Moves a group's entries, unless some cannot be read: that is no reason for others to
-    /// stop, and not tried again.
+    /// Moves a group's entries. If some are unreadable, marks the group as stuck and does not try
+    /// again. Other groups are unaffected.
     fn move_if_readable(&mut self, group: GroupId) -> Result<(), LogError> {
         if self.stuck.contains_key(&group) {
             return Ok(());
@@ -134,8 +133,8 @@ impl Log {
         }
     }
 
-    /// Copies all entries of a group to the end of the log. Until the last one is there,
-    /// the group has them where they were.
+    /// Copies all entries of a group to the end of the log. The group keeps the old locations until
+    /// the last one is copied.
     pub(super) fn move_entries(&mut self, group: GroupId) -> Result<(), LogError> {
         let (mut next, end) = (self.first_index(group), self.last_index(group) + 1);
         let mut slots = VecDeque::new();
@@ -159,7 +158,7 @@ impl Log {
         if self.files.oldest() >= needed {
             return Ok(0);
         }
-        // What replaces the files (purged positions, copies) must be durable.
+        // The purged positions and copies that replace the files must be durable first.
         self.files.sync()?;
         let freed = remove_below(&mut self.files, needed)?;
         self.freed_bytes += freed;

@@ -7,7 +7,7 @@ use std::ops::Range;
 use vicinal_types::GroupId;
 
 impl Log {
-    /// The term of an entry or of the purged position; none outside of these.
+    /// The term of an entry or of the purged position; `None` for any other index.
     ///
     /// # Errors
     /// [`LogError::Poisoned`] after a failed write or sync.
@@ -21,8 +21,8 @@ impl Log {
     /// many as fit into `bytes_max` of data.
     ///
     /// # Errors
-    /// [`LogError::Purged`] or [`LogError::OutOfRange`] if the log does not hold
-    /// the range, [`LogError::Damaged`] if a record is not what was written.
+    /// [`LogError::Purged`] or [`LogError::OutOfRange`] if the log does not hold the range, or
+    /// [`LogError::Damaged`] if a record is damaged.
     pub fn entries(
         &self,
         group: GroupId,
@@ -63,8 +63,8 @@ impl Log {
         Ok(())
     }
 
-    /// Some entries from the start of a range that is held: one from the cache,
-    /// or from disk up to the first cached one and about `bytes_max`.
+    /// Reads the first entries of a held range. Returns one entry from the cache, or reads about
+    /// `bytes_max` from disk, stopping at the first cached entry.
     fn next_entries(
         &self,
         group: GroupId,

@@ -1,4 +1,4 @@
-//! What the files of a log mean after a stop of any kind.
+//! Recovers a log from its files after any kind of stop.
 //!
 //! * Bad bytes in the last file are a torn write if nothing behind them proves
 //!   that they were durable once: the file is cut there, the loss was never
@@ -26,20 +26,20 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use vicinal_types::GroupId;
 
-/// Bytes to checksum at most in the search behind bad bytes: user data can look
-/// like the start of many records. About a fifth of a second.
+/// Maximum bytes to checksum when searching past bad bytes, since user data can look like the start
+/// of many records. This takes about a fifth of a second.
 pub(super) const SEARCH_BYTES_MAX: usize = 1024 * 1024 * 1024;
 
-/// What opening a log found.
+/// A summary of a log's recovery.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecoveryReport {
     /// Files read.
     pub files: usize,
-    /// Their bytes, without a torn tail.
+    /// Bytes of the files, without a torn tail.
     pub bytes: u64,
-    /// Good records in them.
+    /// Good records in the files.
     pub records: u64,
-    /// Groups known from them.
+    /// Groups found in the files.
     pub groups: usize,
     /// A write that a crash cut short, and that was removed. Worth a warning.
     pub torn: Option<TornTail>,
@@ -52,9 +52,9 @@ pub struct TornTail {
     pub path: PathBuf,
     /// Where its good bytes end.
     pub offset: u64,
-    /// Bytes removed behind that.
+    /// Bytes removed after `offset`.
     pub bytes: u64,
-    /// What was wrong with them.
+    /// Why the removed bytes were invalid.
     pub reason: String,
 }
 
@@ -67,7 +67,7 @@ impl fmt::Display for TornTail {
     }
 }
 
-/// The files and groups of a log, ready to go on.
+/// The recovered files and groups of a log.
 pub(super) struct Recovered {
     pub(super) files: Files,
     pub(super) groups: BTreeMap<GroupId, GroupLog>,
@@ -76,7 +76,7 @@ pub(super) struct Recovered {
     pub(super) report: RecoveryReport,
 }
 
-/// What is done with a torn end.
+/// How to handle a torn end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum TornEnd {
     Cut,
@@ -147,7 +147,7 @@ fn check_numbers(numbers: &[u32], files: &Files) -> Result<(), LogError> {
     Ok(())
 }
 
-/// Decides whether bad bytes are damage; returning means a torn write.
+/// Decides whether bad bytes are damage (an error) or a torn write (`Ok`).
 pub(super) fn judge(
     bytes: &[u8],
     number: u32,
@@ -181,7 +181,7 @@ enum Proof {
     Unclear,
 }
 
-/// Looks behind bad bytes for a record that was made when they were durable.
+/// Searches past bad bytes for a record written after they became durable.
 fn proof_of_durability(bytes: &[u8], number: u32, bad: usize) -> Proof {
     let mut budget = SEARCH_BYTES_MAX;
     for at in bad + 1..bytes.len() {
@@ -205,9 +205,9 @@ fn proof_of_durability(bytes: &[u8], number: u32, bad: usize) -> Proof {
     Proof::None
 }
 
-/// Removes a torn tail; a file that had no good header goes as a whole. The
-/// cut is made durable with the first sync of the opened log, the removal here:
-/// the file before would no longer be the last one if this one came back.
+/// Removes a torn tail, or the whole file if it has no good header. A truncation becomes durable
+/// with the opened log's first sync. A removal is synced here, because if the file came back, its
+/// predecessor would no longer be the last file.
 pub(super) fn cut(disk: &dyn Disk, dir: &Path, path: &Path, good: usize) -> Result<(), LogError> {
     if good == 0 {
         disk.remove(path).map_err(LogError::io("remove", path))?;
@@ -222,7 +222,7 @@ fn damaged(path: &Path, offset: usize, reason: String) -> LogError {
     LogError::Damaged { path: path.to_owned(), offset: to_u64(offset), reason }
 }
 
-/// How far a file was good, and what came then if not its end.
+/// The length of a file's good prefix, and the reason if it ends early.
 struct Scan {
     good_bytes: usize,
     bad: Option<String>,
@@ -327,14 +327,14 @@ impl Replay {
         if (group.first()..=group.last() + 1).contains(&position.index) {
             group.put(position, slot);
         } else {
-            // What comes between was in files that are gone; `check` decides
-            // in the end whether they could go.
+            // The entries in between were in removed files. `check` later verifies that they were
+            // not needed.
             group.restart_at(position, slot);
         }
         Ok(())
     }
 
-    /// Every entry behind the purged position must be there.
+    /// Checks that every entry after the purged position exists.
     fn check(&self, files: &Files) -> Result<(), LogError> {
         for (id, group) in &self.groups {
             if group.first() != group.purged.index + 1 {

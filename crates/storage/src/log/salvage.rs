@@ -1,9 +1,9 @@
-//! Going on without the damaged parts of a log, where there is no undamaged copy of it.
+//! Salvages a damaged log when there is no undamaged copy of it.
 //!
-//! Whatever record can be read counts, behind damage too. Entries that are missing between
-//! those of their group become empty ones, so that later entries keep their indexes. All
-//! entries are copied to new files behind the old ones, which go then, oldest first: a crash
-//! on the way leaves a log that can be salvaged again, or one that is whole.
+//! Every readable record is used, even after damage. Gaps in a group's entries are filled with
+//! empty entries, so that later ones keep their indexes. All entries are copied to new files after
+//! the old ones, which are then removed, oldest first. A crash meanwhile leaves a log that is
+//! either intact or can be salvaged again.
 
 use super::cache::Cache;
 use super::files::Files;
@@ -20,27 +20,27 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use vicinal_types::GroupId;
 
-/// What a damaged log still has.
+/// The readable contents of a damaged log.
 #[derive(Debug)]
 pub struct Salvage {
     disk: Arc<dyn Disk>,
     files: Files,
     groups: BTreeMap<GroupId, Salvaged>,
     damage: Vec<LogDamage>,
-    /// Whether some of it may have been more than the header of one record.
+    /// Whether any damaged range may have held more than one record header.
     has_lost: bool,
     /// Entries that headers of damaged records name.
     named: Vec<(GroupId, u64)>,
 }
 
-/// Bytes of a log file that are not what was written.
+/// A damaged range of a log file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogDamage {
     /// The log file.
     pub path: PathBuf,
-    /// Where they are.
+    /// The damaged byte range.
     pub bytes: Range<u64>,
-    /// What is wrong with them.
+    /// A description of the damage.
     pub reason: String,
 }
 
@@ -56,9 +56,9 @@ struct Salvaged {
 }
 
 impl Salvage {
-    /// Reads what can be read of the log in a directory that nobody uses. `durable` says up
-    /// to where others hold each group's entries, so that these are not missed. Nothing on
-    /// disk changes but for a torn end, which is cut off as by any start.
+    /// Reads as much as possible of the log in a directory that is not in use. `durable` gives the
+    /// position up to which each group's entries are stored elsewhere, so those do not count as
+    /// lost. The only change on disk is cutting off a torn end, as at any startup.
     ///
     /// # Errors
     /// [`LogError::Io`] if the disk fails, [`LogError::UnknownVersion`] for files of another
@@ -105,15 +105,14 @@ impl Salvage {
         Ok(salvage)
     }
 
-    /// What cannot be read.
+    /// The ranges that cannot be read.
     #[must_use]
     pub fn damage(&self) -> &[LogDamage] {
         &self.damage
     }
 
-    /// The indexes of entries that are lost, by group, unless it is known that nothing was in
-    /// them. The newest entries of a group can be lost without a trace if the headers of their
-    /// records are.
+    /// The indexes of lost entries by group, unless they are known to have been empty. A group's
+    /// newest entries can be lost without a trace if their record headers are lost too.
     #[must_use]
     pub fn lost(&self) -> BTreeMap<GroupId, Vec<u64>> {
         if !self.has_lost && !self.damage.is_empty() {
@@ -126,11 +125,11 @@ impl Salvage {
         lost.filter(|(_, lost): &(_, Vec<u64>)| !lost.is_empty()).collect()
     }
 
-    /// Writes what is left as a log without damage. The old files go to the directory
+    /// Writes the salvaged entries as an undamaged log. Moves the old files to the directory
     /// `aside`.
     ///
     /// # Errors
-    /// [`LogError::Io`] if the disk fails; the same may be tried again.
+    /// [`LogError::Io`] if the disk fails. The salvage can then be retried.
     pub fn write(self, aside: &Path) -> Result<(), LogError> {
         let newest = self.files.newest();
         let mut log = Log {
@@ -158,8 +157,8 @@ impl Salvage {
         Ok(())
     }
 
-    /// Reads the records of a file and cuts a torn end off; its bytes, or none if it was
-    /// being created and is gone.
+    /// Reads a file's records and cuts off a torn end. Returns its size, or `None` if it was only
+    /// partly created and has been removed.
     fn file(&mut self, number: u32, is_last: bool) -> Result<Option<usize>, LogError> {
         let path = self.files.path(number);
         let bytes = read_file(&*self.disk, &path).map_err(LogError::io("read", &path))?;
@@ -199,7 +198,7 @@ impl Salvage {
                     return Ok((at > 0).then_some(at));
                 }
                 Ok(()) | Err(_) => {
-                    // Where the file ends in it, nobody knows what came behind.
+                    // If the damage reaches the end of the file, it is unknown what followed.
                     self.has_lost |= next >= bytes.len() || next - at > format::RECORD_HEADER_BYTES;
                     let damaged = to_u64(at)..to_u64(next.min(bytes.len()));
                     self.damage.push(LogDamage { path: path.clone(), bytes: damaged, reason });
@@ -241,18 +240,18 @@ impl Salvaged {
         self.entries = self.entries.split_off(&(self.purged.index + 1));
     }
 
-    /// The last entry that there was, as far as anything tells.
+    /// The index of the last entry known to have existed.
     fn last(&self) -> u64 {
         let held = self.entries.last_key_value().map_or(0, |(index, _)| *index);
         let mut last = held.max(self.purged.index);
-        // What damaged headers say counts only where it goes on from what is known.
+        // Trust a damaged header only if its index directly follows the known ones.
         while self.named.contains(&(last + 1)) {
             last += 1;
         }
         last
     }
 
-    /// All entries in a row: where one is missing, the log gets an empty one.
+    /// Builds the group's contiguous log, writing an empty entry for each missing one.
     fn fill(&self, group: GroupId, log: &mut Log) -> Result<GroupLog, LogError> {
         let mut whole = GroupLog::default();
         whole.purge(self.purged);
@@ -282,8 +281,8 @@ fn slot(file: u32, offset: usize, bytes: usize) -> Slot {
     Slot { file, offset: narrow(offset), bytes: narrow(bytes) }
 }
 
-/// Where the next good record stands behind a bad one, or the end: also where user data looks
-/// like so many records that the search for a good one would take for ever.
+/// The offset of the next good record after a bad one, or the end. Also returns the end if user
+/// data resembles so many records that the search would take too long.
 fn next_record(bytes: &[u8], number: u32, bad: usize) -> usize {
     let mut left = SEARCH_BYTES_MAX;
     let mut is_record = |at: &usize| {
@@ -295,7 +294,7 @@ fn next_record(bytes: &[u8], number: u32, bad: usize) -> usize {
         left -= claim.bytes;
         matches!(format::decode(rest, number, to_u64(*at)), Seen::Record { .. })
     };
-    // Mostly the length is right, and nobody has to look at what users wrote.
+    // Usually the length is intact, which avoids searching through user data.
     let claimed = bytes.get(bad..).and_then(format::claim).map(|claim| bad + claim.bytes);
     let found = claimed.filter(&mut is_record);
     found.or_else(|| (bad..bytes.len()).find(is_record)).unwrap_or(bytes.len())

@@ -1,4 +1,4 @@
-//! What needs the inside of the format: golden bytes, hostile records.
+//! Tests that need the format's internals: golden bytes and hostile records.
 
 use super::format::{self, Kind, Record, State};
 use super::*;

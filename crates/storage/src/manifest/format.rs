@@ -30,7 +30,7 @@ const LEN: Range<usize> = SEQUENCE.end..SEQUENCE.end + 8;
 const HEADER_BYTES: usize = LEN.end;
 const _: () = assert!(HEADER_BYTES == 32, "the table above says so");
 
-/// What a file holds.
+/// The result of decoding a file.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Seen<'a> {
     Body(&'a [u8]),

@@ -1,4 +1,4 @@
-//! What can go wrong with a section file.
+//! Errors of section files.
 
 use crate::disk::kind_of;
 use std::io;
@@ -12,14 +12,14 @@ pub enum SegmentError {
     /// A disk call failed.
     #[error("cannot {action} {}: {source}", path.display())]
     Io {
-        /// What was tried: create, write, sync, rename, map.
+        /// The failed action: create, write, sync, rename or map.
         action: &'static str,
         /// The file or directory.
         path: PathBuf,
-        /// What the system said.
+        /// The system's error.
         source: io::Error,
     },
-    /// Header, table or trailer are not what was written.
+    /// The header, table or trailer is damaged.
     #[error(
         "segment file {} (number {file_number}) is damaged: {reason}; \
          restore it from a copy or a snapshot",
@@ -30,7 +30,7 @@ pub enum SegmentError {
         path: PathBuf,
         /// The number it should have.
         file_number: u64,
-        /// What is wrong.
+        /// A description of the damage.
         reason: String,
     },
     /// A newer program wrote it.
@@ -41,10 +41,10 @@ pub enum SegmentError {
     Unsupported {
         /// The file.
         path: PathBuf,
-        /// The version, features or codec found and known.
+        /// The version, features or codec that was found, and the supported ones.
         reason: String,
     },
-    /// The bytes of one section are not what was written.
+    /// The bytes of one section are damaged.
     #[error(
         "section {kind:#x} of segment file {} is damaged: {reason}; \
          restore the file from a copy or a snapshot",
@@ -55,7 +55,7 @@ pub enum SegmentError {
         path: PathBuf,
         /// The section.
         kind: u32,
-        /// What is wrong.
+        /// A description of the damage.
         reason: String,
     },
     /// The file has no such section.
@@ -76,7 +76,7 @@ pub enum SegmentError {
         path: PathBuf,
         /// The section.
         kind: u32,
-        /// Why not.
+        /// Why the section was rejected.
         reason: String,
     },
 }
@@ -86,7 +86,7 @@ impl SegmentError {
         move |source| Self::Io { action, path: path.to_owned(), source }
     }
 
-    /// What the caller should do next.
+    /// The error's kind, which tells the caller what to do next.
     #[must_use]
     pub fn kind(&self) -> ErrorKind {
         match self {

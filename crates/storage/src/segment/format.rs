@@ -17,7 +17,7 @@
 //! |     32 |     8 | compatible features: unknown ones may be ignored       |
 //! |     40 |    24 | reserved, zero                                         |
 //!
-//! Table, directly behind the zeros of the last section; one line per section:
+//! Table, directly after the last section's padding, with one line per section:
 //!
 //! | offset | bytes | field                                                  |
 //! |-------:|------:|--------------------------------------------------------|
@@ -40,8 +40,8 @@
 //! |     16 |     8 | bytes of the file                                      |
 //! |     24 |     8 | magic `VICNLEND`                                       |
 //!
-//! Integers are little-endian. Sections stand in the order of the table, each on
-//! the first boundary behind the one before, so the layout has no freedom.
+//! Integers are little-endian. Sections are stored in table order, each at the first boundary after
+//! the previous one, so the layout is fully determined.
 
 use crate::checksum::checksum;
 use crate::fields::{get_u16, get_u32, get_u64, put_u16, put_u32, put_u64, to_u64};
@@ -73,7 +73,7 @@ const HEAD_COMPATIBLE: Range<usize> = HEAD_INCOMPATIBLE.end..HEAD_INCOMPATIBLE.e
 const HEAD_RESERVED: Range<usize> = HEAD_COMPATIBLE.end..HEAD_COMPATIBLE.end + 24;
 const HEAD_BYTES: usize = HEAD_RESERVED.end;
 const _: () = assert!(HEAD_BYTES == 64, "the table above says so");
-/// The header with the zeros behind it.
+/// The header, including its zero padding.
 pub(super) const HEADER_BYTES: usize = 4096;
 const _: () = assert!(HEADER_BYTES as u64 == ALIGNMENT, "the first section follows");
 
@@ -107,7 +107,7 @@ pub(super) struct Line {
     pub(super) bytes: u64,
 }
 
-/// Why a file is not what it should be.
+/// Why a file is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Bad {
     Short { bytes: u64 },
@@ -155,12 +155,12 @@ impl fmt::Display for Bad {
     }
 }
 
-/// The first boundary at or behind an offset.
+/// The first boundary at or after an offset.
 pub(super) fn aligned(offset: u64) -> Option<u64> {
     offset.checked_next_multiple_of(ALIGNMENT)
 }
 
-/// The header with the zeros behind it.
+/// The header, including its zero padding.
 pub(super) fn encode_header(file_number: u64) -> Vec<u8> {
     let mut header = vec![0; HEADER_BYTES];
     header[HEAD_MAGIC].copy_from_slice(&MAGIC);
@@ -206,7 +206,7 @@ pub(super) fn check_zeros(file: &[u8], range: Range<usize>) -> Result<(), Bad> {
     }
 }
 
-/// Table and trailer of a file whose table stands at that offset.
+/// Encodes the table and trailer of a file whose table starts at `table_offset`.
 pub(super) fn encode_footer(lines: &[Line], file_number: u64, table_offset: u64) -> Vec<u8> {
     let mut footer = vec![0; lines.len() * LINE_BYTES + TRAILER_BYTES];
     for (line, bytes) in lines.iter().zip(footer.chunks_mut(LINE_BYTES)) {
@@ -234,7 +234,7 @@ fn footer_checksum(table: &[u8], trailer: &[u8], file_number: u64, table_offset:
     crc32c::crc32c_append(crc, &trailer[END_CRC.end..])
 }
 
-/// Bytes of table and trailer, as far as the trailer can be believed.
+/// The size of the table and trailer according to the unchecked trailer, capped at the maximum.
 pub(super) fn footer_bytes(file: &[u8]) -> usize {
     let count = file.last_chunk::<TRAILER_BYTES>().map_or(0, |trailer| get_u32(trailer, END_COUNT));
     let count = usize::try_from(count).unwrap_or(SECTIONS_MAX).min(SECTIONS_MAX);

@@ -11,11 +11,11 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Bytes that are read from the disk and then checked, at a time: they are still in the
-/// processor's cache, or in memory at least, when they are checked.
+/// Bytes read and checked at a time. They are then still in the CPU cache, or at least in memory,
+/// when checked.
 const CHECKED_BYTES: usize = 1024 * 1024;
 
-/// A section: its bytes where they are mapped, checked.
+/// A section's mapped and verified bytes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Section {
     /// The version of the section's own format.
@@ -24,14 +24,14 @@ pub struct Section {
     pub bytes: Bytes,
 }
 
-/// What the table says of a section.
+/// A section's entry in the table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SectionInfo {
-    /// What it is, unique in the file.
+    /// Its kind, unique in the file.
     pub kind: u32,
     /// The version of the section's own format.
     pub version: u16,
-    /// Its bytes.
+    /// Its size in bytes.
     pub bytes: u64,
 }
 
@@ -50,8 +50,8 @@ impl SectionFile {
     /// Maps a file and checks its header, table and trailer.
     ///
     /// # Errors
-    /// [`SegmentError::Damaged`] if they are not what was written under that
-    /// number, [`SegmentError::Unsupported`] if a newer program wrote them.
+    /// [`SegmentError::Damaged`] if they are damaged or belong to another file number, or
+    /// [`SegmentError::Unsupported`] if a newer program wrote them.
     pub fn open(disk: &dyn Disk, path: &Path, file_number: u64) -> Result<Self, SegmentError> {
         let map = disk.map(path).map_err(SegmentError::io("map", path))?;
         fetch_ends(&map).map_err(|error| SegmentError::Damaged {
@@ -75,8 +75,8 @@ impl SectionFile {
     /// check them.
     ///
     /// # Errors
-    /// [`SegmentError::Missing`] if there is none, [`SegmentError::Section`] if
-    /// its bytes are not what was written.
+    /// [`SegmentError::Missing`] if there is no such section, or [`SegmentError::Section`] if it is
+    /// damaged.
     pub fn section(&self, kind: u32) -> Result<Section, SegmentError> {
         let place = self.lines.iter().position(|line| line.kind == kind);
         let Some(place) = place else {
@@ -87,7 +87,7 @@ impl SectionFile {
         Ok(Section { version: self.lines[place].version, bytes: self.map.slice(self.range(place)) })
     }
 
-    /// What sections the file has, in its order.
+    /// The file's sections, in order.
     #[must_use]
     pub fn sections(&self) -> Vec<SectionInfo> {
         let info =
@@ -104,7 +104,7 @@ impl SectionFile {
     /// Reads and checks every section again, whatever was checked before.
     ///
     /// # Errors
-    /// [`SegmentError::Section`] for the first that is not what was written.
+    /// [`SegmentError::Section`] for the first damaged section.
     pub fn verify_all(&self) -> Result<(), SegmentError> {
         for (place, checked) in self.checked.iter().enumerate() {
             checked.store(false, Ordering::Release);

@@ -11,9 +11,9 @@ use std::sync::Arc;
 /// Bytes gathered before a write: large enough for any disk.
 const GATHERED_BYTES_MAX: usize = 1024 * 1024;
 
-/// Writes a section file beside its final name; [`SectionWriter::finish`] gives
-/// it the name. Dropping the writer before removes what it has written; a crash
-/// leaves a `.tmp` file, which the next writer of that path replaces.
+/// Writes a section file under a temporary name, until [`SectionWriter::finish`] renames it.
+/// Dropping the writer earlier removes the file. A crash leaves a `.tmp` file, which the next
+/// writer of that path replaces.
 #[derive(Debug)]
 pub struct SectionWriter {
     disk: Arc<dyn Disk>,
@@ -68,8 +68,7 @@ impl SectionWriter {
     /// version is that of the section's own format.
     ///
     /// # Errors
-    /// [`SegmentError::Rejected`] for a kind that is there already, or a section
-    /// more than [`SECTIONS_MAX`].
+    /// [`SegmentError::Rejected`] for a duplicate kind, or for more than [`SECTIONS_MAX`] sections.
     pub fn begin(&mut self, kind: u32, version: u16) -> Result<(), SegmentError> {
         self.end()?;
         let reason = if self.lines.iter().any(|line| line.kind == kind) {
@@ -137,8 +136,7 @@ impl SectionWriter {
         self.offset
     }
 
-    /// Completes the file, makes it durable, gives it its name, makes the name
-    /// durable, and returns its bytes.
+    /// Completes and syncs the file, renames it durably, and returns its size.
     ///
     /// # Errors
     /// [`SegmentError::Io`] if the disk fails; the file does not have its name

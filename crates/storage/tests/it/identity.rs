@@ -1,4 +1,4 @@
-//! A data directory knows whose it is.
+//! A data directory records its owner.
 
 use crate::golden::{check_golden, golden_path};
 use std::path::Path;

@@ -17,7 +17,7 @@ fn five_million_entries_in_three_groups_fit_into_a_few_files() {
     let options = LogOptions { file_bytes, cache_bytes: 1 << 20, ..LogOptions::default() };
     let (mut log, _) = open_with(&disk, options.clone()).unwrap();
     let (catalogue, busy, slow) = (GroupId(0), GroupId(1), GroupId(2));
-    // Never purged, and as old as can be: it must not pin the first file.
+    // The catalogue is written first and never purged, yet it must not pin the first file.
     log.append(catalogue, &batch(1, 100)).unwrap();
     let (mut appended, mut bytes_max, mut used_max) = (100, 0, 0);
     let (mut busy_last, mut slow_last) = (0, 0);
@@ -81,7 +81,7 @@ fn group_that_is_never_purged_moves_on_whatever_its_size() {
     let options = LogOptions { file_bytes: MIB, cache_bytes: 0, ..LogOptions::default() };
     let (mut log, _) = open_with(&disk, options.clone()).unwrap();
     let (big, busy) = (GroupId(1), GroupId(2));
-    // Three files full, with an entry of the busy group behind each of its own.
+    // The big group fills three files, with an entry of the busy group after each of its own.
     let mut moves = 0;
     for index in 1..=200 {
         if index <= 30 {
@@ -111,7 +111,7 @@ fn group_that_is_never_purged_moves_on_whatever_its_size() {
 fn group_that_cannot_be_read_stays_where_it_is_and_stops_nobody() {
     let options = LogOptions { file_bytes: MIB, cache_bytes: 0, ..LogOptions::default() };
     let (damaged, busy, whole) = (GroupId(1), GroupId(2), GroupId(3));
-    // One that every purge would move on, and one that is moved when the log is too long.
+    // Every purge would move the small entry. The large one moves only when the log is too long.
     for bytes in [1_000, 500_000] {
         let disk = SimDisk::new(1);
         let (mut log, _) = open_with(&disk, options.clone()).unwrap();

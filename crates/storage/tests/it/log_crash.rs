@@ -1,9 +1,8 @@
-//! Whatever fails and whenever: what was synced is there, nothing is invented.
+//! After any failure at any time, synced data survives and nothing is invented.
 //!
-//! A script of calls runs on a simulated disk until it is stopped. Beside it
-//! stands the list of all states the log went through, record by record. After
-//! the restart the log must be in one of the states from the last acknowledged
-//! sync to the last record that was tried.
+//! A script of calls runs on a simulated disk until it is stopped. A model lists every state of the
+//! log, record by record. After the restart, the log must be in a state between the last
+//! acknowledged sync and the last attempted record.
 
 use crate::log_model::{Model, contents, entry, open, position};
 use vicinal_storage::{Log, LogEntry, LogError, SimDisk, VoteState};
@@ -45,7 +44,7 @@ impl Run {
                 self.states.push(state);
                 log.set_vote(id, vote)
             }
-            // The second group is never purged by name, so its entries move.
+            // The second group is never purged explicitly, so its entries move.
             5 | 8 if group != 1 && !held.entries.is_empty() => {
                 let to = &held.entries[held.entries.len() / 2];
                 let up_to = position(to.index, to.term);
@@ -115,7 +114,7 @@ fn check(disk: &SimDisk, run: &Run, crash_at: Option<u64>) -> Result<(), String>
     }
     drop(log);
     survives_crash(disk, &found, "what an opened log shows must stay")?;
-    // It goes on from there.
+    // The recovered log must accept new writes.
     let (mut log, _) = open(disk).map_err(|error| error.to_string())?;
     let next = log.last_index(GroupId(9)) + 1;
     let appended = log.append(GroupId(9), &[entry(next, 1, 10)]);
@@ -166,7 +165,8 @@ fn script_reaches_rotation_purge_and_moves() {
     assert!(stats.freed_bytes > 3_000 && stats.moved_entries >= 2, "{stats:?}");
 }
 
-/// The model knows a group as soon as it looks at it, the log only with data.
+/// Drops empty groups. The model creates a group on first access, but the log only when it has
+/// data.
 fn prune(mut model: Model) -> Model {
     model.retain(|_, group| *group != crate::log_model::Group::default());
     model
@@ -184,8 +184,8 @@ fn crash_test_notices_missing_syncs() {
     assert!(error.contains("crash at call"), "{error}");
 }
 
-/// After the failure everything is refused with its reason, and a restart finds
-/// what was acknowledged.
+/// Checks that after the failure every call is refused with its reason, and that a restart finds
+/// all acknowledged data.
 fn check_poisoned(seed: u64, plan: impl Fn(&SimDisk, u64)) -> u64 {
     for n in 1.. {
         let disk = SimDisk::new(seed);

@@ -9,7 +9,7 @@ use vicinal_types::{ErrorKind, GroupId};
 const G: GroupId = GroupId(5);
 const HEADER: usize = 40;
 
-/// Entries 1, 2, …, each synced on its own, and where their records stand.
+/// A log with entries 1, 2, …, each synced separately, and the byte ranges of their records.
 fn log_of(count: u64) -> (SimDisk, PathBuf, Vec<Range<usize>>) {
     let disk = SimDisk::new(0);
     let (mut log, _) = open_with(&disk, LogOptions::default()).unwrap();

@@ -1,4 +1,4 @@
-//! What a log should hold, kept in the plainest way, and helpers around it.
+//! A simple model of a log's expected contents, and test helpers.
 
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use vicinal_types::GroupId;
 
 pub(crate) const DIR: &str = "log";
 
-/// All of one group.
+/// The complete state of one group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Group {
     pub(crate) vote: Option<VoteState>,
@@ -19,7 +19,7 @@ pub(crate) struct Group {
     pub(crate) entries: Vec<LogEntry>,
 }
 
-/// All groups that have anything.
+/// All groups that are not empty.
 pub(crate) type Model = BTreeMap<GroupId, Group>;
 
 impl Group {

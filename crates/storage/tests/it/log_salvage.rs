@@ -1,4 +1,4 @@
-//! What is left of a damaged log goes on.
+//! The readable part of a damaged log can be salvaged.
 
 use crate::log_model::{DIR, Model, contents, entry, log_files, open, position};
 use std::collections::BTreeMap;
@@ -11,8 +11,8 @@ const PURGED: GroupId = GroupId(1);
 const KEPT: GroupId = GroupId(2);
 const GONE: GroupId = GroupId(3);
 
-/// Several files with a group that is purged now and then, one that never is, and one that
-/// went; closed in order.
+/// A cleanly closed log of several files. One group is purged now and then, one never, and one was
+/// dropped.
 fn long_log() -> (SimDisk, Model) {
     let disk = SimDisk::new(0);
     let (mut log, _) = open(&disk).unwrap();
@@ -37,7 +37,7 @@ fn long_log() -> (SimDisk, Model) {
     (disk, model)
 }
 
-/// Gives up what is damaged; the entries that are said to be lost.
+/// Salvages the log and returns the entries reported as lost.
 fn salvage(disk: &SimDisk, model: &Model) -> Result<BTreeMap<GroupId, Vec<u64>>, LogError> {
     let durable = model.iter().map(|(group, of)| (*group, of.purged)).collect();
     let shared: Arc<dyn Disk> = Arc::new(disk.clone());
@@ -47,8 +47,8 @@ fn salvage(disk: &SimDisk, model: &Model) -> Result<BTreeMap<GroupId, Vec<u64>>,
     Ok(lost)
 }
 
-/// How many entries of the model are empty now, or gone from the end of their group; all
-/// others are as they were.
+/// The model's entries that are now empty, or missing from the end of their group. Asserts that all
+/// others are unchanged.
 fn missing(disk: &SimDisk, model: &Model) -> BTreeMap<GroupId, Vec<u64>> {
     let found = contents(&open(disk).unwrap().0).unwrap();
     let mut missing: BTreeMap<_, Vec<u64>> = BTreeMap::new();
@@ -92,7 +92,7 @@ fn a_flip_anywhere_costs_the_entry_that_it_hits_and_no_other() {
                 said += missing.len();
                 free += usize::from(missing.is_empty());
             } else {
-                // What the header of a group's last entry said is lost with it.
+                // If the header of a group's last entry is damaged, that loss cannot be reported.
                 assert!(lost.len() <= missing.len(), "{context}, said {lost:?}");
                 silent += 1;
             }

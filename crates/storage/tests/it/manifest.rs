@@ -37,7 +37,7 @@ fn newest_body_comes_back_and_two_files_are_kept() {
     assert_eq!((store.sequence(), newest), (5, Some(body(5))));
 }
 
-/// Commits until the power goes at the n-th call; says what was acknowledged.
+/// Commits until the power fails at the n-th call, and returns the last acknowledged sequence.
 fn commit_until_crash(disk: &SimDisk, n: u64) -> Option<u64> {
     disk.crash_at(n);
     let Ok((mut store, _)) = open(disk) else {

@@ -1,4 +1,4 @@
-//! Section files serve what was written, or nothing.
+//! Section files return exactly the written bytes, or an error.
 
 use crate::golden::{check_golden, golden_path};
 use proptest::prelude::*;
@@ -49,7 +49,7 @@ fn check_whole(file: &SectionFile) {
     file.verify_all().unwrap();
 }
 
-/// The first thing that is refused: the file, or one of its sections.
+/// Opens the file and reads all its sections, returning the first error.
 fn read_all(disk: &SimDisk) -> Result<(), SegmentError> {
     let file = open(disk)?;
     for info in file.sections() {
@@ -88,7 +88,7 @@ fn real_disk_maps_what_was_written() {
     assert_eq!(FileDisk.list(home.path()).unwrap(), ["1.rows"]);
 }
 
-/// What a map has behind the end of its file cannot be read, like a bad sector.
+/// Mapped bytes past the end of the file cannot be read, which simulates a bad sector.
 #[test]
 fn bytes_that_the_disk_does_not_give_are_damage_and_not_the_end_of_the_process() {
     let home = tempfile::tempdir().unwrap();

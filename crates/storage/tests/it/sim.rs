@@ -14,7 +14,7 @@ fn path(name: &str) -> std::path::PathBuf {
     Path::new(DIR).join(name)
 }
 
-/// A disk with one file that is durable as "synced", open for more.
+/// A disk with one open file whose durable content is "synced".
 fn disk_with_file(seed: u64) -> (SimDisk, Box<dyn DiskFile>) {
     let disk = SimDisk::new(seed);
     disk.create_dir_all(Path::new(DIR)).unwrap();

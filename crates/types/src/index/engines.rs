@@ -4,7 +4,7 @@ use super::IndexKind;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// The parameters of a graph that a foreign engine builds; its seed is its own.
+/// The parameters of a graph built by a foreign engine. The engine picks its own seed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ForeignGraph {
     /// Links of a vertex above the ground layer; twice as many on it. 2 to 255.
@@ -21,19 +21,18 @@ pub enum FaissParams {
     Flat,
     /// A navigable small-world graph.
     Hnsw(ForeignGraph),
-    /// Lists of product codes, the best compared again by their rows.
+    /// Lists of product codes. The best candidates are rescored with full vectors.
     IvfPq(FaissIvfPq),
 }
 
 /// The parameters of a faiss index of product codes in lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FaissIvfPq {
-    /// Lists that the rows are sorted into. 1 to 65536; fewer if the rows do not
-    /// suffice to train so many.
+    /// Number of lists, 1 to 65536. It is reduced if there are too few rows to train them.
     pub lists: u32,
-    /// Product codes of a row; divides the dimension.
+    /// Product codes per row. Must divide the dimension.
     pub subvectors: u32,
-    /// Bits of a product code: 8, or 4, which are compared many at once.
+    /// Bits per product code, 8 or 4. Codes of 4 bits are compared many at once.
     pub bits: u32,
 }
 

@@ -1,4 +1,4 @@
-//! The parameters of lists of near rows, and of FLAT over codes.
+//! The parameters of IVF indexes, and of FLAT over codes.
 
 use super::IndexKind;
 use serde::{Deserialize, Serialize};
@@ -11,38 +11,37 @@ pub struct IvfParams {
     /// [`LISTS_MAX`](crate::limits::LISTS_MAX); 0 for two or four times the square root
     /// of the rows. Never more than there are rows.
     pub lists: u32,
-    /// What the rows of a list are compared by first.
+    /// The codes used for the first comparison within a list.
     pub codes: IvfCodes,
     /// Decides which rows centroids and codewords are learnt from.
     pub seed: u64,
 }
 
-/// What the lists of an IVF index hold; the best are compared again by their
-/// rows.
+/// The contents of an IVF index's lists. The best candidates are rescored with full vectors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum IvfCodes {
     /// The rows themselves (IVF_FLAT).
     #[default]
     None,
-    /// 8 bits a dimension (IVF_SQ8).
+    /// 8 bits per dimension (IVF_SQ8).
     Sq8,
     /// Product codes (IVF_PQ).
     Pq {
         /// Bits of a code: 4 or 8.
         bits: u32,
-        /// Codes of a row, at most its dimensions; 0 for half of these with 4
-        /// bits, a quarter with 8.
+        /// Codes per row, at most the dimension. 0 means half the dimension with 4 bits, and a
+        /// quarter with 8.
         subvectors: u32,
     },
     /// Codes of a randomly rotated row (IVF_RABITQ).
     Rabitq {
-        /// Bits a dimension. 1 to 8.
+        /// Bits per dimension, 1 to 8.
         bits: u32,
     },
     /// Product codes of 4 bits that weigh errors along the row more (SCANN).
     Scann {
-        /// Codes of a row, at most its dimensions; 0 for half of these.
+        /// Codes per row, at most the dimension. 0 means half the dimension.
         subvectors: u32,
     },
 }
@@ -51,10 +50,10 @@ pub enum IvfCodes {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FlatCodes {
-    /// 8 bits a dimension; the answer is exact.
+    /// 8 bits per dimension. The answer is exact.
     Sq8,
-    /// 1 bit a dimension (RaBitQ); the answer is exact but for one row in
-    /// hundreds of thousands.
+    /// 1 bit per dimension (RaBitQ). The answer is exact except for one row in hundreds of
+    /// thousands.
     Rabitq,
 }
 

@@ -1,4 +1,4 @@
-//! What is built for one segment: the declaration, resolved.
+//! The index declaration, resolved to concrete parameters for one segment.
 
 use super::engines::{FaissParams, ForeignGraph};
 use super::lists::{FlatCodes, IvfParams};
@@ -15,12 +15,12 @@ pub enum IndexParams {
     Hnsw(HnswParams),
     /// A graph whose vertices carry 1-bit codes of their neighbours.
     Graph(GraphParams),
-    /// Look at the codes of every row, compare those that they do not rule out.
+    /// Scan the codes of every row, then compare the rows that the codes do not rule out.
     FlatCodes(FlatCodes),
     /// Lists of near rows.
     Ivf(IvfParams),
-    /// A navigable small-world graph in pages; its codes, of 8 bits if none are
-    /// named, steer the walk.
+    /// A navigable small-world graph stored in pages. Its codes guide the search, and have 8 bits
+    /// by default.
     Paged(HnswParams),
     /// A navigable small-world graph by the crate `hnsw_rs`.
     HnswRs(ForeignGraph),
@@ -31,7 +31,7 @@ pub enum IndexParams {
 /// The parameters of a graph whose vertices carry codes of their neighbours.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GraphParams {
-    /// A vertex has twice as many links, filled up to a multiple of 32. 2 to 256.
+    /// A vertex has 2 × `m` links, rounded up to a multiple of 32. Range: 2 to 256.
     pub m: u32,
     /// Candidates kept while the neighbours of a vertex are searched for. 4 to
     /// 4096.
@@ -49,23 +49,23 @@ pub struct HnswParams {
     pub ef_construction: u32,
     /// Decides the layers of the vertices and the order of their insertion.
     pub seed: u64,
-    /// What a search compares with before it looks at the rows themselves.
+    /// The codes that a search compares before it reads the full vectors.
     pub codes: HnswCodes,
 }
 
-/// What the vertices of an HNSW graph are compared by while it is built and
-/// walked; the best are compared again by their rows.
+/// The codes used to compare vertices while an HNSW graph is built and searched. The best
+/// candidates are rescored with full vectors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum HnswCodes {
-    /// The rows alone.
+    /// No codes, only the full vectors.
     #[default]
     None,
-    /// 8 bits a dimension; rows of 8-bit integers are their own codes.
+    /// 8 bits per dimension. Rows of 8-bit integers are their own codes.
     Sq8,
-    /// 4 bits a dimension.
+    /// 4 bits per dimension.
     Sq4,
-    /// 1 bit a dimension (RaBitQ; Gao and Long, 2024).
+    /// 1 bit per dimension (RaBitQ; Gao and Long, 2024).
     Rabitq1,
 }
 

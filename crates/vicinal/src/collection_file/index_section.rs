@@ -1,5 +1,5 @@
-//! Changing the index of a column in the YAML file that declares its collection, and
-//! nothing else: people keep comments there.
+//! Changes a column's index in a collection's YAML file. The rest of the file is left untouched to
+//! preserve comments.
 
 use super::CollectionFile;
 use crate::failure::Failure;
@@ -10,8 +10,8 @@ use vicinal_client::IndexSpec;
 /// Writes an index into the section of its column.
 ///
 /// # Errors
-/// If the file is laid out in a way that cannot be changed line by line; it stays as it is,
-/// and the message has what to write into it.
+/// If the file's layout cannot be edited line by line. The file is then unchanged, and the message
+/// says what to write into it.
 pub(crate) fn write(path: &Path, column: &str, index: IndexSpec) -> Result<(), Failure> {
     let text = std::fs::read_to_string(path).map_err(|error| Failure::file(path, error))?;
     let changed = changed(&text, column, index).ok_or_else(|| {
@@ -24,9 +24,9 @@ pub(crate) fn write(path: &Path, column: &str, index: IndexSpec) -> Result<(), F
     replace(path, &changed).map_err(|error| Failure::file(path, error))
 }
 
-/// Puts a text in the place of a file's, whole or not at all.
+/// Replaces a file's text atomically.
 fn replace(path: &Path, text: &str) -> std::io::Result<()> {
-    // A link stays one.
+    // Resolve symbolic links, so that the link itself is kept.
     let path = path.canonicalize()?;
     let folder = path.parent().unwrap_or(Path::new("."));
     let mut file = tempfile::NamedTempFile::new_in(folder)?;
@@ -37,7 +37,7 @@ fn replace(path: &Path, text: &str) -> std::io::Result<()> {
     Ok(())
 }
 
-/// The text with another index; none if that did not come to what was wanted.
+/// The text with the index replaced; `None` if the result does not parse as expected.
 fn changed(text: &str, column: &str, index: IndexSpec) -> Option<String> {
     let mut expected = CollectionFile::parse(text).ok()?;
     let vector = expected.vectors.iter_mut().find(|vector| vector.name == column)?;
@@ -66,8 +66,8 @@ fn says_nothing(line: &str) -> bool {
     line.trim().is_empty() || line.trim_start().starts_with('#')
 }
 
-/// The end of the lines behind `first` that are indented by `least` or more, without what
-/// says nothing at their end.
+/// The end of the lines after `first` that are indented by at least `least`, excluding trailing
+/// blank and comment lines.
 fn end_of_block(lines: &[&str], first: usize, least: usize) -> usize {
     let behind = lines.iter().enumerate().skip(first + 1);
     let inside = behind.take_while(|(_, line)| says_nothing(line) || indent(line) >= least);
@@ -136,7 +136,7 @@ fn with_index(lines: &[&str], item: &Item, index: IndexSpec) -> Vec<String> {
     changed
 }
 
-/// A value and the comment behind it, with the space between.
+/// Splits a value from its trailing comment. The space between them goes with the comment.
 fn split_comment(text: &str) -> (&str, &str) {
     let end = text.find(" #").map_or(text.len(), |at| text[..at].trim_end().len());
     text.split_at(end)
@@ -152,7 +152,7 @@ fn declared(index: IndexSpec) -> Vec<(&'static str, String)> {
         .collect()
 }
 
-/// The same on one line.
+/// The declared parameters as one line of YAML.
 fn flow(index: IndexSpec) -> String {
     let fields = declared(index).into_iter().map(|(name, value)| format!("{name}: {value}"));
     format!("{{ {} }}", fields.collect::<Vec<_>>().join(", "))
@@ -184,7 +184,7 @@ mod tests {
         }
     };
 
-    /// Lines that differ, of the new text.
+    /// The lines of the new text that are not in the old one.
     fn differing(text: &str, changed: &str) -> Vec<String> {
         let old: Vec<_> = text.lines().collect();
         let new = changed.lines().filter(|line| !old.contains(line));

@@ -21,22 +21,21 @@ pub(crate) struct Args {
     #[command(flatten)]
     target: Target,
 
-    /// The columns whose values make the groups, together: bools, integers, timestamps,
-    /// strings or arrays of these, whose rows count once for each distinct item. Timestamps
-    /// may be taken by the second, minute, hour, day, week, month, quarter or year. One group
-    /// of all rows if not said.
+    /// Columns to group by: bools, integers, timestamps, strings or arrays of those types. A row
+    /// with an array counts once per distinct item. For timestamps, UNIT may be second, minute,
+    /// hour, day, week, month, quarter or year. Default: one group of all rows.
     #[arg(long, value_delimiter = ',', value_name = "COLUMN[:UNIT]", value_parser = key)]
     by: Vec<Key>,
 
-    /// What to compute of each group: count, min, max, sum or avg of a column.
+    /// Aggregates to compute for each group: count, min, max, sum or avg of a column.
     #[arg(long, value_delimiter = ',', value_name = "FUNCTION:COLUMN", value_parser = figure)]
     figures: Vec<Figure>,
 
-    /// Which groups come first: those with the most rows, or those with the least key.
+    /// Sort groups by row count (largest first) or by key (smallest first).
     #[arg(long, value_enum, ignore_case = true, default_value_t = Order::Count, value_name = "count|key", hide_possible_values = true)]
     order: Order,
 
-    /// Groups to show.
+    /// Number of groups to show.
     #[arg(short = 'n', long, default_value_t = 20, value_name = "N")]
     limit: u32,
 
@@ -46,7 +45,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     read: ReadArgs,
 
-    /// Print JSON: one line a group.
+    /// Print JSON, one line per group.
     #[arg(long)]
     json: bool,
 }
@@ -160,7 +159,7 @@ fn print_table(args: &Args, found: &Groups, spec: &CollectionSpec) -> Result<(),
             Some(ScalarType::Timestamp | ScalarType::Array(ArrayItem::Timestamp))
         )
     };
-    // Groups and figures come as numbers.
+    // Timestamps in keys and aggregates arrive as plain numbers.
     let cell = |value: &Value<'_>, is_time: bool| {
         let micros = if let Value::Int(micros) = value { is_time.then_some(*micros) } else { None };
         micros.map_or_else(|| output::cell(value), |at| output::cell(&Value::Timestamp(at)))

@@ -30,15 +30,16 @@ pub(crate) struct Args {
     #[arg(long)]
     dry_run: bool,
 
-    /// Drop columns that the file does not have, with their values.
+    /// Drop columns that are missing from the file. This deletes their values.
     #[arg(long)]
     drop_columns: bool,
 
-    /// Wait, behind a bar, until live segments are re-indexed; so it is on a terminal.
+    /// Wait with a progress bar until live segments are re-indexed. This is the default on a
+    /// terminal.
     #[arg(long, conflicts_with = "no_wait")]
     wait: bool,
 
-    /// Do not wait for re-indexing; so it is when the output is not a terminal.
+    /// Do not wait for re-indexing. This is the default when the output is not a terminal.
     #[arg(long)]
     no_wait: bool,
 

@@ -18,7 +18,7 @@ the data directory, and the next server plans its searches with it.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The data directory of a server that does not run (`storage.directory`).
+    /// The data directory (`storage.directory`). Its server must be stopped.
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,
 

@@ -17,7 +17,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     target: Target,
 
-    /// The ids of rows to delete; or else --filter.
+    /// Ids of the rows to delete. Give either ids or --filter.
     #[arg(
         value_name = "ID",
         allow_negative_numbers = true,

@@ -1,4 +1,4 @@
-//! `vicinal demo`: the whole path with real data, in half a minute.
+//! `vicinal demo`: an end-to-end tour with real data, in half a minute.
 
 mod measure;
 mod words;
@@ -29,21 +29,21 @@ const WORDNET: &[u8] = include_bytes!("../../../../tests/data/wordnet10k.parquet
 /// The collection's name.
 const COLLECTION: &str = "words";
 
-/// Words that are searched for, as far as they are in the data.
+/// Words to search for, if they are in the data.
 const SEARCHED: [&str; 4] = ["hospital", "bicycle", "Paris", "love"];
 
-/// Neighbours shown for each.
+/// Neighbours shown for each word.
 const SHOWN: u32 = 6;
 
 /// Columns that scores and words take beside the glosses.
 const WORD_WIDTH: usize = 40;
 
-/// What the log may leave of a small disk.
+/// Free space that the log must leave, low enough for a small disk.
 const RESERVE_BYTES: u64 = 64 * 1024 * 1024;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Leave the data directory behind, to serve it again.
+    /// Keep the data directory, so that you can serve it again.
     #[arg(long)]
     keep: bool,
 
@@ -70,7 +70,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     told
 }
 
-/// Starts a server, tells the story, stops the server.
+/// Starts a server, runs the demo and stops the server.
 async fn tell(directory: &Path, data: Option<&Path>, words: &Words) -> Result<(), Failure> {
     let server = Server::start(config(directory)?, Arc::new(SystemClock))
         .await
@@ -104,7 +104,7 @@ fn config(directory: &Path) -> Result<Config, Failure> {
     config.http.address = any_port;
     config.storage.directory = directory.to_owned();
     config.storage.disk_reserve_bytes = RESERVE_BYTES;
-    // It would run beside what is shown.
+    // Profiling the machine would compete with the demo.
     config.search.profile_machine = false;
     Ok(config)
 }
@@ -147,7 +147,7 @@ fn print_loaded(loaded: &Loaded) -> Result<(), Failure> {
     }
 }
 
-/// A word's row and what is near to it.
+/// Prints a word's row and its neighbours.
 async fn print_neighbors(
     collection: &Collection,
     words: &Words,

@@ -38,7 +38,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     block_on(async {
         let collection = args.target.connect().await?;
         let described = collection.describe().await?;
-        // Who may not count now is told the rest.
+        // If counting fails right now, still show the rest.
         let counted = collection.count_partial(None).await.ok();
         let missing_rows = counted.map_or_else(Vec::new, |counted| counted.missing_rows);
         if args.json {
@@ -242,8 +242,8 @@ fn print_segments(segments: &[SegmentDescription]) -> Result<(), Failure> {
     grid.print()
 }
 
-/// recall@10 by effort, as measured when the indexes were built and, where users' queries
-/// were asked again since, of both together.
+/// Prints recall@10 by effort, as measured when the indexes were built. If user queries have been
+/// replayed since, also prints the combined curve.
 fn print_calibration(segments: &[SegmentDescription]) -> Result<(), Failure> {
     let calibrated = segments.iter().flat_map(|segment| {
         let indexes = segment.indexes.iter().filter(|index| !index.calibration.is_empty());

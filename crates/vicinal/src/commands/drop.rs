@@ -16,7 +16,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     target: Target,
 
-    /// Do not ask.
+    /// Do not ask for confirmation.
     #[arg(long, short = 'y')]
     yes: bool,
 }
@@ -41,7 +41,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     })
 }
 
-/// Asks whoever sits at the terminal.
+/// Asks the user at the terminal for confirmation.
 fn confirmed(name: &str, rows: &str) -> Result<bool, Failure> {
     let input = std::io::stdin();
     if !input.is_terminal() {

@@ -30,15 +30,15 @@ pub(crate) struct Args {
     #[command(flatten)]
     search: SearchArgs,
 
-    /// Run the search, too, and say what each part took.
+    /// Also run the search, and report the time of each phase.
     #[arg(long)]
     analyze: bool,
 
-    /// Run every way through every segment as well, so many times, in turns.
+    /// Also run every candidate plan of every segment this many times, interleaved.
     #[arg(long, value_name = "ROUNDS")]
     compare: Option<u32>,
 
-    /// Plan it as one of so many queries of a batch, which read rows together.
+    /// Plan the search as part of a batch of this many queries, which share their scans.
     #[arg(long, value_name = "QUERIES", conflicts_with_all = ["analyze", "compare"])]
     batch: Option<u32>,
 
@@ -189,7 +189,7 @@ fn way_cells(candidate: &PlanCandidate) -> [String; 9] {
     ]
 }
 
-/// What was done, as far as anything was.
+/// Lists the work counters that are not zero.
 fn work(analysis: &SegmentAnalysis) -> String {
     let counts = [
         ("distances", analysis.distances),

@@ -23,14 +23,14 @@ pub(crate) struct Args {
     #[arg(required = true, value_name = "ID", allow_negative_numbers = true)]
     ids: Vec<String>,
 
-    /// Columns wanted; `*`: all scalar columns, `**`: vectors, too.
+    /// Columns to show. `*` means all scalar columns; `**` includes vectors.
     #[arg(long, value_delimiter = ',', value_parser = parse_name, default_value = "*", value_name = "NAMES")]
     columns: Vec<String>,
 
     #[command(flatten)]
     read: ReadArgs,
 
-    /// Print JSON: one line a row.
+    /// Print JSON, one line per row.
     #[arg(long)]
     json: bool,
 }

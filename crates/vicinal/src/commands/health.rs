@@ -29,12 +29,12 @@ pub(crate) struct Args {
     )]
     http: String,
 
-    /// How long connecting and each part of the answer may take, for example `500ms`.
+    /// Timeout for connecting and for each read of the answer, for example `500ms`.
     #[arg(long, default_value = "2s", value_name = "TIME", value_parser = millis)]
     timeout: u32,
 }
 
-/// Succeeds if the server can serve, and says why not.
+/// Succeeds if the server can serve. Otherwise the error says why it cannot.
 pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     let Args { http, timeout } = args;
     let failed = |error: std::io::Error| {

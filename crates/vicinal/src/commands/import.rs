@@ -76,7 +76,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     condition: ConditionArgs,
 
-    /// With --upsert: leave out rows whose ids are new.
+    /// With --upsert: skip rows whose ids are new.
     #[arg(long, requires = "upsert")]
     existing_only: bool,
 
@@ -84,7 +84,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "ROWS", value_parser = clap::value_parser!(u32).range(1..=65_536))]
     batch_rows: Option<u32>,
 
-    /// Batches on their way at the same time.
+    /// Number of batches in flight at the same time.
     #[arg(long, default_value_t = 4, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=64))]
     in_flight: u32,
 
@@ -92,7 +92,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "ROWS_PER_S", value_parser = clap::value_parser!(u32).range(1..))]
     rate: Option<u32>,
 
-    /// Return only when every row is in a segment with its index.
+    /// Wait until every row is in an indexed segment.
     #[arg(long)]
     wait_indexed: bool,
 

@@ -15,7 +15,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     connection: Connection,
 
-    /// Print JSON: one line a collection.
+    /// Print JSON, one line per collection.
     #[arg(long)]
     json: bool,
 }

@@ -1,4 +1,4 @@
-//! `vicinal machine`, and what `vicinal calibrate` shows as well.
+//! `vicinal machine`, and the output it shares with `vicinal calibrate`.
 
 mod gpus;
 
@@ -30,15 +30,15 @@ const DIMS: [u32; 4] = [64, 256, 768, 1536];
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The data directory (`storage.directory`), of a server that runs or does not.
+    /// The data directory (`storage.directory`). Its server may be running or stopped.
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,
 
-    /// The configuration file that a server is started with.
+    /// The server's configuration file.
     #[arg(long, short = 'c', value_name = "FILE", conflicts_with = "address")]
     config: Option<PathBuf>,
 
-    /// The gRPC address of a server that runs, to see what lies on its GPUs.
+    /// The gRPC address of a running server, to show the data on its GPUs.
     #[arg(long, short = 'A', value_name = "HOST:PORT")]
     address: Option<String>,
 
@@ -50,7 +50,7 @@ pub(crate) struct Args {
     json: bool,
 }
 
-/// The figures with the GPUs behind them.
+/// The measurements, followed by the GPUs.
 #[derive(Serialize)]
 struct WithGpus<'a> {
     #[serde(flatten)]
@@ -73,7 +73,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     gpus.print()
 }
 
-/// Shows figures, as the file has them or as tables.
+/// Prints measurements as tables, or as the JSON stored in the file.
 pub(crate) fn show(measured: &Measured, form: output::Form) -> Result<(), Failure> {
     if form == output::Form::Json {
         return output::json(measured);
@@ -100,7 +100,7 @@ pub(crate) fn show(measured: &Measured, form: output::Form) -> Result<(), Failur
     others(&measured.profile)
 }
 
-/// A row for each way to compare.
+/// Prints one row per distance kernel.
 fn kernels(profile: &MachineProfile) -> Result<(), Failure> {
     let headers = DIMS.map(|dim| format!("{dim} dims"));
     let mut columns = vec![("comparing, in cache", Align::Left)];

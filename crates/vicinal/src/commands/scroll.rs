@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use vicinal_client::proto::Direction;
 use vicinal_terminal::flags::parse_name;
 
-/// Rows that the server gives at once.
+/// The server's maximum rows per page.
 const PAGE_ROWS_MAX: u32 = 16_384;
 
 pub(crate) const EXAMPLES: &str = "\
@@ -26,16 +26,16 @@ pub(crate) struct Args {
     #[command(flatten)]
     target: Target,
 
-    /// Show rows in the order of this column of bools, numbers, timestamps or strings, nulls
-    /// last, or of `id`. In no particular order if not said.
+    /// Sort by `id`, or by a bool, number, timestamp or string column. Nulls come last. Default: no
+    /// particular order.
     #[arg(long, value_name = "COLUMN")]
     order_by: Option<String>,
 
-    /// Begin with the greatest value.
+    /// Sort in descending order.
     #[arg(long, requires = "order_by")]
     descending: bool,
 
-    /// Rows to show.
+    /// Number of rows to show.
     #[arg(short = 'n', long, default_value_t = 20, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     limit: u32,
 
@@ -45,11 +45,11 @@ pub(crate) struct Args {
     #[command(flatten)]
     read: ReadArgs,
 
-    /// Columns wanted; `*`: all scalar columns, `**`: vectors, too.
+    /// Columns to show. `*` means all scalar columns; `**` includes vectors.
     #[arg(long, value_delimiter = ',', value_parser = parse_name, default_value = "*", value_name = "NAMES")]
     columns: Vec<String>,
 
-    /// Print JSON: one line a row.
+    /// Print JSON, one line per row.
     #[arg(long)]
     json: bool,
 }
@@ -69,7 +69,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
         if let Some(filter) = args.filter.filter()? {
             pages = pages.filter(filter);
         }
-        // A page ends where a message is full.
+        // A page may be cut short by the message size limit.
         let (mut left, mut missing) = (args.limit, BTreeSet::new());
         while left > 0 {
             pages = pages.page_rows(left.min(PAGE_ROWS_MAX));

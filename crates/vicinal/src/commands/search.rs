@@ -15,7 +15,7 @@ use vicinal_files::{Format, Role, VectorFile, parse_vector};
 use vicinal_terminal::flags::{EffortArgs, parse_name, vector_column};
 use vicinal_types::limits::K_MAX;
 
-/// Rows of a page: few pages, each far below what a message may have.
+/// Rows per page. This keeps pages few, and each far below the message size limit.
 const PAGE_ROWS: u32 = 4_096;
 
 pub(crate) const EXAMPLES: &str = "\
@@ -39,16 +39,16 @@ pub(crate) struct Args {
     #[command(flatten)]
     search: SearchArgs,
 
-    /// Find all rows that pass and are within the bounds, read in pages.
+    /// Find all rows that pass the filter and are within the radius bounds. They are read in pages.
     #[arg(long, conflicts_with_all = ["k", "offset", "group_by"])]
     all: bool,
 
-    /// Print JSON: one line a hit.
+    /// Print JSON, one line per hit.
     #[arg(long)]
     json: bool,
 }
 
-/// A search, whatever is done with it.
+/// The flags that describe a search, whether it is run or explained.
 #[derive(Debug, clap::Args)]
 pub(crate) struct SearchArgs {
     #[command(flatten)]
@@ -57,7 +57,7 @@ pub(crate) struct SearchArgs {
     #[command(flatten)]
     query: Query,
 
-    /// Which row of the file, from 0.
+    /// The row of --file to use, counted from 0.
     #[arg(long, default_value_t = 0, requires = "file", value_name = "N")]
     row: usize,
 
@@ -69,11 +69,11 @@ pub(crate) struct SearchArgs {
     #[arg(long, requires = "file")]
     format: Option<Format>,
 
-    /// Rows wanted, or groups; more than 16,384 rows are read in pages.
+    /// Number of rows or groups to find. More than 16,384 rows are read in pages.
     #[arg(short, long, default_value_t = 10)]
     k: u32,
 
-    /// Nearest rows, or groups, to pass over first.
+    /// Number of nearest rows or groups to skip.
     #[arg(long, default_value_t = 0, value_name = "N")]
     offset: u32,
 
@@ -96,7 +96,7 @@ pub(crate) struct SearchArgs {
     #[command(flatten)]
     pub(crate) read: ReadArgs,
 
-    /// Columns wanted with each hit; `*`: all scalar columns, `**`: vectors, too.
+    /// Columns to show with each hit. `*` means all scalar columns; `**` includes vectors.
     #[arg(long, value_delimiter = ',', value_parser = parse_name, default_value = "*", value_name = "NAMES")]
     columns: Vec<String>,
 
@@ -105,11 +105,11 @@ pub(crate) struct SearchArgs {
     vector_column: String,
 }
 
-/// What to search for: exactly one of the three.
+/// The query vector. Exactly one of the three flags is required.
 #[derive(Debug, clap::Args)]
 #[group(required = true, multiple = false)]
 struct Query {
-    /// The vector of the row with this id.
+    /// Search with the vector of the row that has this id.
     #[arg(long, value_name = "ID", allow_hyphen_values = true)]
     id: Option<String>,
 
@@ -125,33 +125,32 @@ struct Query {
 /// One argument. clap would take a `Vec` for several.
 type Numbers = Vec<f32>;
 
-/// What groups rows.
+/// Flags for grouping hits.
 #[derive(Clone, Debug, clap::Args)]
 struct Groups {
-    /// Find the nearest groups of rows with the same value in this column: of bools,
-    /// integers, timestamps or strings.
+    /// Group rows by this bool, integer, timestamp or string column, and find the nearest groups.
     #[arg(long, value_name = "COLUMN")]
     group_by: Option<String>,
 
-    /// Rows of each group, at most.
+    /// Maximum rows per group.
     #[arg(long, default_value_t = 1, requires = "group_by", value_name = "N")]
     group_size: u32,
 }
 
-/// Which scores are wanted.
+/// Bounds on the scores.
 #[derive(Clone, Copy, Debug, clap::Args)]
 struct Bounds {
-    /// Only rows whose score is below this, or above it under ip and cosine.
+    /// Return only rows that score below this (above this for ip and cosine).
     #[arg(long, value_name = "SCORE", allow_negative_numbers = true)]
     radius: Option<f32>,
 
-    /// Only rows whose score is at least this, or at most under ip and cosine.
+    /// Return only rows that score at least this (at most this for ip and cosine).
     #[arg(long, value_name = "SCORE", allow_negative_numbers = true)]
     inner_radius: Option<f32>,
 }
 
 impl SearchArgs {
-    /// The search, of a collection that is asked for the vector if need be.
+    /// Builds the search, fetching the query vector from the collection if needed.
     pub(crate) async fn request(&self, collection: &Collection) -> Result<Search<One>, Failure> {
         let vector = query(collection, self).await?;
         let columns = self.columns.iter().filter(|column| !column.is_empty()).cloned();
@@ -207,7 +206,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     })
 }
 
-/// Prints the nearest rows, so many, page by page; a table once all are there.
+/// Reads the `wanted` nearest rows in pages. JSON is printed page by page, a table only at the end.
 async fn walk(search: Search<One>, wanted: usize, form: output::Form) -> Result<(), Failure> {
     let mut pages = search.k(PAGE_ROWS).pages();
     let (mut left, mut all, mut missing_rows) = (wanted, Vec::new(), BTreeSet::new());
@@ -277,7 +276,7 @@ fn groups(found: &Found<Hits>) -> Vec<Cell<'_>> {
     groups.flat_map(|group| std::iter::repeat_n(group.key(), rows(group))).collect()
 }
 
-/// Prints the first so many.
+/// Prints the first `limit` hits.
 fn print_json(found: &Found<Hits>, limit: usize) -> Result<(), Failure> {
     let groups = groups(found);
     for (row, score) in found.hits.scores.iter().enumerate().take(limit) {
@@ -291,7 +290,7 @@ fn print_json(found: &Found<Hits>, limit: usize) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Prints the first so many of all pages.
+/// Prints the first `limit` hits of all pages.
 fn print_table(pages: &[Found<Hits>], limit: usize) -> Result<(), Failure> {
     let Some(first) = pages.first().filter(|found| !found.hits.rows.is_empty()) else {
         output::note(

@@ -18,7 +18,8 @@ pub(crate) struct Args {
     #[arg(long, short = 'c', value_name = "FILE")]
     config: Option<PathBuf>,
 
-    /// Start nothing: say what is wrong, or print all settings in force as a configuration file.
+    /// Check the configuration without starting the server. Prints the errors, or all effective
+    /// settings as a configuration file.
     #[arg(long)]
     check: bool,
 }
@@ -32,7 +33,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     vicinal_server::run(loaded.config).map_err(|error| Failure::new(error.to_string()))
 }
 
-/// What a server has that is started here with this file.
+/// The settings that a server started here with this file would use.
 pub(super) fn settings(file: Option<&Path>) -> Result<Config, Failure> {
     load(file).map(|loaded| loaded.config)
 }

@@ -1,4 +1,4 @@
-//! `vicinal snapshot`: collections to a directory or a bucket, and back.
+//! `vicinal snapshot`: backs up collections to a directory or a bucket, and restores them.
 
 mod create;
 mod delete;
@@ -26,7 +26,7 @@ pub(crate) struct Args {
 
 #[derive(Debug, clap::Subcommand)]
 enum Which {
-    /// Take a snapshot; reads and writes go on, and what the store has is not written again.
+    /// Take an incremental snapshot without blocking reads or writes.
     #[command(after_help = create::EXAMPLES)]
     Create(create::Args),
 
@@ -34,11 +34,11 @@ enum Which {
     #[command(after_help = list::EXAMPLES)]
     List(list::Args),
 
-    /// Make collections of a snapshot, in this server or another.
+    /// Restore collections from a snapshot, on the same server or another.
     #[command(after_help = restore::EXAMPLES)]
     Restore(restore::Args),
 
-    /// Read every file of a snapshot; exit code 1 if one is not what it was.
+    /// Read every file of a snapshot; exit with code 1 if any is damaged.
     #[command(after_help = verify::EXAMPLES)]
     Verify(verify::Args),
 
@@ -53,9 +53,9 @@ struct Store {
     #[command(flatten)]
     connection: Connection,
 
-    /// A directory of the server's machine (file:///backups, /backups) or a bucket
-    /// (s3://bucket/prefix). Default: the server's setting snapshots.store; others need
-    /// its setting snapshots.other_stores.
+    /// A directory on the server's machine (file:///backups, /backups) or a bucket
+    /// (s3://bucket/prefix). Default: the server's setting snapshots.store. Any other store must be
+    /// allowed by the setting snapshots.other_stores.
     #[arg(
         long,
         short = 's',
@@ -77,7 +77,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     }
 }
 
-/// Lets a bar follow a job.
+/// Returns a callback that shows a job's progress on the bar.
 fn follow(bar: &ProgressBar) -> impl FnMut(&SnapshotProgress) {
     |progress| {
         bar.set_length(progress.bytes_total);

@@ -28,7 +28,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     })
 }
 
-/// What the components add up to.
+/// The sum of all components.
 fn accounted(memory: &MemoryStats) -> u64 {
     memory.components.iter().map(|component| component.bytes).sum()
 }
@@ -89,7 +89,8 @@ pub(super) fn gpu_json(gpu: &Gpu) -> serde_json::Value {
     })
 }
 
-/// The part of a node's searches that read another's memory; none before the first.
+/// The fraction of a node's searches that read another node's memory; `None` before the first
+/// search.
 fn remote_share(node: &NumaNode) -> Option<f64> {
     let all = node.local_searches + node.remote_searches;
     (all > 0).then(|| node.remote_searches as f64 / all as f64)

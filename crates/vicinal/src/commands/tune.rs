@@ -48,7 +48,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     connection: Connection,
 
-    /// The collection whose rows are tried; or give a file.
+    /// The collection to sample rows from. Give either this or a file.
     #[arg(long, short = 'c', value_name = "NAME", required_unless_present = "file")]
     collection: Option<String>,
 
@@ -60,31 +60,33 @@ pub(crate) struct Args {
     #[arg(long)]
     format: Option<Format>,
 
-    /// The vector column, where there are several.
+    /// The vector column, if there are several.
     #[arg(long, value_name = "NAME")]
     column: Option<String>,
 
-    /// How a file's vectors are compared [default: as --write's file says, else l2].
+    /// The metric for a file's vectors [default: as in the --write file, or l2].
     #[arg(long, value_parser = parse_metric, value_name = "l2|ip|cosine|hamming|jaccard", conflicts_with = "collection")]
     metric: Option<Metric>,
 
-    /// How a file's vectors are stored [default: as --write's file says, else as they are].
+    /// The stored element type for a file's vectors [default: as in the --write file, or the
+    /// vectors' own type].
     #[arg(long, value_parser = parse_element, value_name = "f32|f16|bf16|i8|u8|binary", conflicts_with = "collection")]
     element: Option<ElementType>,
 
-    /// Queries of users: a file like those of vectors [default: rows of the sample].
+    /// A file of real queries, in any of the vector file formats [default: rows of the sample].
     #[arg(long, value_name = "FILE")]
     query: Option<PathBuf>,
 
-    /// What is tried and what counts: configs/tune.yaml has every key and its default.
+    /// A file with the parameters to try and the goals. configs/tune.yaml lists every key and its
+    /// default.
     #[arg(long, short = 's', value_name = "FILE")]
     settings: Option<PathBuf>,
 
-    /// Indexes that are built; in place of the settings'.
+    /// Number of indexes to build. Overrides the settings file.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     trials: Option<u32>,
 
-    /// The least recall; in place of the settings' [default: as the index declares].
+    /// The minimum recall. Overrides the settings file [default: as the index declares].
     #[arg(long, value_name = "RECALL")]
     min_recall: Option<f64>,
 
@@ -96,11 +98,11 @@ pub(crate) struct Args {
     #[arg(long, conflicts_with = "file")]
     apply: bool,
 
-    /// Only show the last trial that --apply began.
+    /// Show the last trial started by --apply, and exit.
     #[arg(long, conflicts_with_all = ["file", "apply", "cancel"])]
     last: bool,
 
-    /// Only stop the trial that --apply began; the live index stays.
+    /// Stop the trial started by --apply, and exit. The live index is kept.
     #[arg(long, conflicts_with_all = ["file", "apply"])]
     cancel: bool,
 
@@ -108,7 +110,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FILE.svg")]
     plot: Option<PathBuf>,
 
-    /// Print everything that was measured as JSON.
+    /// Print all measurements as JSON.
     #[arg(long)]
     json: bool,
 }
@@ -121,7 +123,7 @@ struct Threads {
     threads: usize,
 }
 
-/// What is tried: a sample, and the index that its column has.
+/// The input to tuning: a sample and its column's declared index.
 struct Subject {
     sample: Sample,
     name: String,
@@ -180,7 +182,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     }
 }
 
-/// Finds what is to be tried.
+/// Loads the sample and the declared index.
 fn subject(args: &Args, settings: &Settings) -> Result<Subject, Failure> {
     let file = args.write.as_deref().map(CollectionFile::read).transpose()?;
     let column = args.column.as_deref();
@@ -195,7 +197,7 @@ fn subject(args: &Args, settings: &Settings) -> Result<Subject, Failure> {
             Ok(Subject { sample, name, column, declared })
         })?;
         if let Some(file) = &file {
-            // Better now than after minutes of trials.
+            // Fail now rather than after minutes of trials.
             file.vector(Some(&subject.column))?;
         }
         return Ok(subject);
@@ -234,8 +236,8 @@ fn column_of(
     Ok((vector.name.clone(), vector_type(vector)?, index_spec(vector)?))
 }
 
-/// Builds and measures indexes until the budget is spent, the declared one first, which is
-/// never stopped: the others are compared with it.
+/// Builds and measures indexes until the budget is spent. The declared index goes first and is
+/// never stopped, because the others are compared with it.
 fn explore(
     data: &Dataset,
     settings: &Settings,

@@ -20,16 +20,16 @@ pub(crate) struct Args {
     #[command(flatten)]
     target: Target,
 
-    /// The ids of rows to update; with --filter only those that pass, without ids all that
-    /// pass.
+    /// Ids of the rows to update. With --filter, only those that pass are updated. Without ids, all
+    /// rows that pass are updated.
     #[arg(value_name = "ID", allow_negative_numbers = true, required_unless_present = "filter")]
     ids: Vec<String>,
 
     #[command(flatten)]
     filter: FilterArgs,
 
-    /// A scalar column and its new value in all these rows: as the column's type, a
-    /// JSON list for an array, or `null`; text in quotes is a string in any case.
+    /// A scalar column and its new value for all selected rows. Give a value of the column's type,
+    /// a JSON list for an array, or `null`. Quoted text is always a string.
     #[arg(long = "set", value_name = "NAME=VALUE", required = true)]
     sets: Vec<String>,
 

@@ -16,18 +16,18 @@ Examples:
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The data directory of a server that does not run (`storage.directory`).
+    /// The data directory (`storage.directory`). Its server must be stopped.
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,
 
-    /// Go on without what is damaged, and say what is lost: the rows of a segment, so that its
-    /// collection takes writes again, or writes that only the log had, so that the server starts
-    /// again. The files are kept in the folder `given-up`. To be used when neither an undamaged
-    /// copy of the file nor a snapshot is left.
+    /// Discard damaged data and report what is lost. Giving up a segment's rows lets its collection
+    /// accept writes again. Giving up writes that were only in the log lets the server start again.
+    /// The files are kept in the folder `given-up`. Use this only if you have neither an undamaged
+    /// copy of the file nor a snapshot.
     #[arg(long)]
     give_up_damaged: bool,
 
-    /// Print JSON: one line a file.
+    /// Print JSON, one line per file.
     #[arg(long)]
     json: bool,
 }

@@ -1,4 +1,4 @@
-//! `vicinal bench ann` and `bench table` on files of a test's own size.
+//! `vicinal bench ann` and `bench table` on small files.
 
 use super::{text, vicinal};
 use std::path::Path;
@@ -52,7 +52,7 @@ fn a_paged_graph_reads_a_page_for_a_vertex_and_a_table_tells_of_it() {
     let figure = |name| number(&line, name);
     let (expanded, touched, read) = (figure("expanded"), figure("pages"), figure("pages_read"));
     assert!(figure("recall") >= 0.95 && touched <= expanded, "{line}");
-    // More than touched: read ahead. Far fewer: they were not taken out of memory.
+    // Reading more pages than were touched means read-ahead. Far fewer means they were not evicted.
     assert!(read <= touched * 1.01 && read >= touched * 0.9, "{line}");
     let warm = ann(&["--index", "HNSW,layout=paged,efc=64"]);
     assert!(!warm.contains("pages_read") && number(&warm, "pages") == touched, "{warm}");
@@ -104,7 +104,7 @@ fn a_profile_tells_of_clusters_and_of_bytes() {
     let line = profile(&["--json"]);
     let figure = |name| number(&line, name);
     assert_eq!((figure("rows"), figure("dim"), figure("sampled")), (3_000.0, 64.0, 3_000.0));
-    // Bytes are themselves; a bit loses more than a third.
+    // 8-bit codes of bytes are lossless. 1-bit codes lose more than a third.
     assert!(figure("sq8") == 0.0 && figure("rabitq1") > 0.3, "{line}");
     assert!(figure("clustering") > 0.7 && figure("contrast") > 2.0, "{line}");
     let table = profile(&[]);

@@ -16,7 +16,7 @@ fn text(bytes: &[u8]) -> &str {
     std::str::from_utf8(bytes).expect("UTF-8")
 }
 
-/// Commands that are run, as one writes them behind `vicinal`.
+/// The commands to run, as typed after `vicinal`.
 const COMMANDS: [&str; 22] = [
     "",
     "serve",

@@ -1,5 +1,5 @@
-//! Columns of every type through a real server: declared in a file, written, read
-//! while they grow, from their file and after a kill; columns that come and go.
+//! Tests every column type on a real server: declared in a file, written, then read from growing
+//! segments, sealed segments and after a kill. Also adds and drops columns.
 
 use crate::process::{Server, Setup, write_file};
 use serde_json::{Value as Json, json};
@@ -76,7 +76,7 @@ impl Desk {
         file.display().to_string()
     }
 
-    /// Applies a declaration; what it says has changed.
+    /// Applies a declaration and returns the reported changes.
     #[track_caller]
     fn apply(&self, server: &Server, text: &str, flags: &[&str]) -> Vec<(String, String, String)> {
         let file = self.file(text);
@@ -93,7 +93,7 @@ async fn read(server: &Server, ids: &[i64]) -> Rows {
     things.get(ids.to_vec(), &["**"]).await.expect("rows")
 }
 
-/// Asserts that rows hold what others do, column by column.
+/// Asserts that two sets of rows are equal, column by column.
 #[track_caller]
 fn assert_same(found: &Rows, expected: &Rows) {
     assert_eq!(found.ids(), expected.ids());
@@ -142,7 +142,7 @@ async fn every_type_is_the_same_growing_sealed_and_after_a_kill() {
     check(&server).await;
     let described = server.run(&["describe", "-c", "things"]);
     assert!(described.contains("array<int16>, default [1, -2]"), "{described}");
-    // As declared, and in the segment that is there.
+    // Once in the declaration and once in the existing segment.
     assert_eq!(described.matches("trigram").count(), 2, "{described}");
     assert!(desk.apply(&server, DECLARED, &[]).is_empty(), "it is as declared");
     server.stop();
@@ -203,7 +203,7 @@ async fn columns_come_and_go_on_a_live_collection() {
     assert_eq!(desk.apply(&server, DECLARED, &["--drop-columns"]), expected);
     let rows = read(&server, &[1, 4]).await;
     assert_eq!(rows.value("stock", 0), None);
-    // A new column of an old name: nothing of the old one shines through.
+    // A new column that reuses a name has none of the old column's values.
     assert_eq!(rows.value("tags", 0), Some(Value::Array(vec![])));
     assert_eq!(rows.ids(), &Ids::Int(vec![1, 4]));
     server.stop();

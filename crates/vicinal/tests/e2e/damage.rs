@@ -1,5 +1,5 @@
-//! Data directories that are in use, damaged, full or not directories: what
-//! serves on, what is refused, and which file is named.
+//! Data directories that are in use, damaged, full or not directories. Checks which requests still
+//! work, which are refused, and which file the error names.
 
 use crate::process::{Ended, Server, Setup, names, vicinal, write_file};
 use std::path::{Path, PathBuf};
@@ -34,8 +34,8 @@ async fn create(client: &Client, name: &str) {
     client.create(spec).await.expect("a collection");
 }
 
-/// Collections `first` and `second`, rows 0 to 19 in each, some of them deleted
-/// after they were sealed; stopped in order.
+/// Creates collections `first` and `second` with rows 0 to 19 each, deletes some sealed rows, and
+/// shuts down cleanly.
 async fn filled(setup: &Setup) {
     let server = setup.start();
     let client = server.client().await;
@@ -51,7 +51,7 @@ async fn filled(setup: &Setup) {
     server.stop();
 }
 
-/// The first file in a directory whose name ends so.
+/// The first file in a directory whose name ends with `ending`.
 fn file(directory: &Path, ending: &str) -> PathBuf {
     let names = names(directory);
     let name = names.iter().find(|name| name.ends_with(ending));
@@ -64,7 +64,7 @@ fn manifest(directory: &Path) -> PathBuf {
     directory.join(names.max().expect("a manifest"))
 }
 
-/// Turns some bits of a file's byte.
+/// Flips some bits of one byte in a file.
 fn flip(path: &Path, at: usize) {
     let mut bytes = std::fs::read(path).expect("a file");
     bytes[at] ^= 0x55;
@@ -89,7 +89,7 @@ fn says<T: std::fmt::Debug>(outcome: Result<T, Error>, code: Code, words: &[&str
     }
 }
 
-/// `first` cannot be read or written and says which file it is; `second` serves.
+/// Asserts that reads and writes of `first` fail and name the file, while `second` works.
 async fn first_is_damaged(server: Server, file: &str) -> Ended {
     let client = server.client().await;
     let (first, lost, words) = (client.collection("first"), Code::DataLoss, &[file][..]);
@@ -104,7 +104,7 @@ async fn first_is_damaged(server: Server, file: &str) -> Ended {
     server.stop()
 }
 
-/// `first` answers those who ask for less, and says what is missing.
+/// Asserts that `first` gives partial answers on request, and reports the missing rows.
 async fn first_answers_in_part(server: Server, file: &str) {
     let client = server.client().await;
     let first = client.collection("first");
@@ -138,7 +138,7 @@ async fn first_answers_in_part(server: Server, file: &str) {
     server.stop();
 }
 
-/// A collection reads and writes.
+/// Asserts that a collection can be read and written.
 async fn serves(client: &Client, name: &str, count: u64) {
     let collection = client.collection(name);
     assert_eq!(collection.count().await.expect("a count"), count, "{name}");
@@ -159,7 +159,7 @@ async fn a_second_server_on_one_directory_is_refused_in_one_line() {
     setup.refused().says(&["is in use by", &data, pid.trim()]);
     client.collection("first").insert(rows([1])).await.expect("the first one serves on");
     server.kill();
-    // The lock of the dead is nobody's.
+    // A killed server no longer holds the lock.
     setup.start().stop();
 }
 
@@ -352,7 +352,7 @@ async fn a_flipped_byte_inside_the_log_is_refused_with_file_and_offset() {
     let server = setup.start();
     serves(&server.client().await, "first", 50).await;
     server.kill();
-    // Where there is no copy, all but the write that is hit can be had.
+    // Without a copy, everything except the damaged write can be recovered.
     flip(&log, whole.len() / 2);
     setup.refused().says(&["vicinal verify --give-up-damaged"]);
     let data = setup.data().display().to_string();
@@ -429,7 +429,7 @@ async fn a_directory_that_cannot_be_used_is_refused_in_one_line() {
     setup.refused().says(&["cannot open the data directory", &data]);
     let below = Setup::new(setup.data());
     below.refused().says(&["cannot open the data directory", &data]);
-    // Below /proc nobody can make a directory, root included.
+    // Not even root can create a directory below /proc.
     Setup::new(Path::new("/proc")).refused().says(&["/proc/data"]);
     drop(directory);
 }

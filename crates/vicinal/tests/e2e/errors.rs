@@ -1,5 +1,4 @@
-//! What is refused over the wire: with which code, in which words, and that
-//! nothing of it was written.
+//! Invalid requests over the wire: checks the code, the message, and that nothing was written.
 
 use crate::message::{
     collections_stub, column, ids, int_values, ints, names, packed, refused, rows_stub,
@@ -13,7 +12,7 @@ use vicinal_client::proto::column_values::Values;
 
 const INVALID: Code = Code::InvalidArgument;
 
-/// Bytes of a message that the servers here take.
+/// The message size limit of these tests' servers.
 const MESSAGE_BYTES: usize = 1 << 20;
 
 /// A server with a collection `docs` (ids 1 to 10) and one, `keys`, with string ids.
@@ -42,7 +41,7 @@ fn spec(name: &str) -> proto::CollectionSpec {
     }
 }
 
-/// Rows of `docs`, right ones.
+/// Valid rows for `docs`.
 fn batch(rows: impl IntoIterator<Item = i64> + Clone) -> proto::RowBatch {
     let list = || rows.clone().into_iter();
     let vectors: Vec<f32> = list().flat_map(|id| [id as f32, 1.0, 2.0, 3.0]).collect();
@@ -157,7 +156,7 @@ impl Docs {
         Ok(answer.into_inner().results.len())
     }
 
-    /// Both ways of writing rows refuse these.
+    /// Asserts that both insert and upsert refuse these rows.
     async fn refuses(&self, rows: proto::RowBatch, words: &str) {
         refused(self.insert(rows.clone()).await, INVALID, words);
         refused(self.upsert(rows).await, INVALID, words);

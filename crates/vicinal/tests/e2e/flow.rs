@@ -1,4 +1,4 @@
-//! What a user does from the command line, from the declaration to the drop.
+//! A user's command line workflow, from declaring a collection to dropping it.
 
 use crate::process::{Server, Setup, Starting, until, write_file};
 use serde_json::Value;
@@ -27,7 +27,7 @@ segments:
   max_rows: 1000
 ";
 
-/// The vector of a row; no two are alike, and neighbours in number are near.
+/// The vector of a row. All differ, and consecutive rows are near each other.
 fn vector(row: usize) -> [f32; DIM] {
     std::array::from_fn(|at| (row as f32) * 0.5 + ((row * 31 + at * 17) % 101) as f32 * 0.01)
 }
@@ -154,7 +154,7 @@ fn a_collection_is_declared_filled_searched_changed_and_dropped() {
     desk.server.stop();
 }
 
-/// Rows are found, near each other as they are in the file.
+/// Checks that searches find rows, and that adjacent rows of the file are neighbours.
 fn searches(desk: &Desk, data: &str) {
     let near = desk.json(&["search", "-c", "points", "--id", "1234", "-k", "3"]);
     assert_eq!((near.len(), near[0]["id"].clone()), (3, 1_234.into()));
@@ -193,7 +193,7 @@ fn the_shipped_declaration_and_both_vector_files_load() {
     assert_eq!(names, ["vecs", "words"]);
     let limited = ["import", "-c", "few", "--limit", "120", "--batch-rows", "50", &vecs];
     assert_eq!(desk.json(&limited)[0]["rows"], 120);
-    // Contradictions and broken files are said and load nothing.
+    // Contradictions and broken files are reported, and nothing is loaded.
     let wrong = ["import", "-c", "vecs", "--metric", "l2", &vecs];
     assert!(desk.server.fails(&wrong).contains("exists with ip, not l2"));
     let words = ["import", "-c", "words", &vecs];

@@ -1,7 +1,8 @@
 //! Data directories that released versions wrote, opened by this one.
 //!
-//! Each holds one of everything that can be stored, as a kill left it, and the answers that
-//! the version itself gave. `crates/vicinal/tests/golden/README.md` says how to make one.
+//! Each directory holds one of everything that can be stored, in the state left by a kill. It comes
+//! with the answers that its version gave. `crates/vicinal/tests/golden/README.md` says how to make
+//! one.
 
 mod answers;
 mod life;
@@ -16,7 +17,7 @@ use vicinal_storage::{Disk as _, FileDisk};
 /// A folder for each version.
 const GOLDEN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden");
 
-/// Nanoseconds of comparing a row: more than any index takes, so that none is passed by.
+/// Assumed nanoseconds per row comparison, high enough that the planner always uses the index.
 const COMPARING_NANOS: f64 = 100_000.0;
 
 fn versions() -> Vec<String> {
@@ -26,13 +27,13 @@ fn versions() -> Vec<String> {
     versions
 }
 
-/// A server that merges nothing, so that what is there stays as it was written.
+/// A server with merging disabled, so that files stay as they were written.
 fn setup(directory: &Path) -> Setup {
     let setup = Setup::new(directory);
     setup.with("FLUSH__COMPACTION", false).with("SEARCH__PROFILE_MACHINE", true)
 }
 
-/// The same over a copy of what a version wrote.
+/// Like `setup`, on a copy of the data that `version` wrote.
 fn copied(version: &str, directory: &Path) -> Setup {
     let setup = setup(directory);
     copy(&Path::new(GOLDEN).join(version).join("data"), setup.data());
@@ -52,9 +53,9 @@ fn copy(from: &Path, to: &Path) {
     }
 }
 
-/// Whether two lines about a column say the same. Version 0.1.0 compared 16-bit vectors by cosine
-/// as if rounding left their lengths alone, so its scores of these are off by up to 0.4 %, and near
-/// rows may change places.
+/// Whether two lines about a column agree. For cosine on 16-bit vectors, version 0.1.0 ignored the
+/// effect of rounding on lengths. Those scores are off by up to 0.4 %, and near rows may swap
+/// places.
 fn is_same(column: &str, found: &str, expected: &str) -> bool {
     if !["f16_cosine", "bf16_cosine"].contains(&column) {
         return found == expected;
@@ -83,7 +84,7 @@ fn assert_same(found: &str, expected: &str, whose: &str) {
     let mut column = "";
     let mut lines = found.lines().zip(expected.lines());
     let differs = lines.find(|(found, expected)| {
-        // What is found by a column stands below its name.
+        // A column's results follow the line with its name.
         column = expected.split_once(": xxh3 ").map_or(column, |(name, _)| name);
         !is_same(column, found, expected)
     });
@@ -131,7 +132,7 @@ async fn what_released_versions_wrote_is_written_to_closed_and_opened_again() {
     }
 }
 
-/// Also makes the directory of a release, see the page beside them.
+/// Also generates the golden directory of a release; see the README beside those directories.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_of_everything_survives_a_kill() {
     let directory = tempfile::tempdir().expect("a directory");
@@ -147,7 +148,7 @@ async fn one_of_everything_survives_a_kill() {
     let server = setup.start();
     assert_same(&answers(&server).await, &expected, "before the kill");
     server.stop();
-    // Never from today's program alone: the directory of a release stays what that wrote.
+    // Require an explicit binary: a release's directory must be written by that release.
     if std::env::var_os("UPDATE").is_some() && std::env::var_os("BINARY").is_some() {
         let golden = Path::new(GOLDEN).join(version);
         copy(&killed, &golden.join("data"));

@@ -1,5 +1,5 @@
-//! Parquet files into collections: into declared ones in the types that these have, into
-//! new ones in those of the file. Nothing is left out in silence.
+//! Imports Parquet files. Existing collections keep their types, and new ones take the file's.
+//! Nothing is skipped silently.
 
 mod ids;
 mod texts;
@@ -16,7 +16,7 @@ use serde_json::{Value as Json, json};
 use std::sync::Arc;
 use tempfile::TempDir;
 
-/// Nearly every type, each other than in the file.
+/// Nearly every type, each different from the type in the file.
 const DECLARED: &str = "\
 collection: things
 vectors:
@@ -61,7 +61,7 @@ impl Desk {
         self.server.run(&["apply", "-f", &file]);
     }
 
-    /// Imports a file; what was said beside the result.
+    /// Imports a file and returns the command's standard error.
     #[track_caller]
     fn import(&self, name: &str, file: &str) -> String {
         let output = self.server.command(&["import", "-c", name, file]).output().expect("it runs");
@@ -87,7 +87,7 @@ fn parquet(columns: Vec<(&str, ArrayRef)>) -> Vec<u8> {
     bytes
 }
 
-/// Lists of these lengths, the second one null or not.
+/// Lists of these lengths. The second is null if `has_null` is set.
 fn lists(items: ArrayRef, lengths: [usize; 3], has_null: bool) -> ArrayRef {
     let field = Arc::new(Field::new_list_field(items.data_type().clone(), true));
     let nulls = has_null.then(|| NullBuffer::from(vec![true, false, true]));
@@ -125,7 +125,7 @@ fn columns_go_into_those_that_are_declared() {
         ("at", array(TimestampMillisecondArray::from(vec![Some(5), None, Some(0)]))),
         ("flags", two(array(BooleanArray::from(vec![true, false])))),
         ("shorts", two(array(Int64Array::from(vec![1, -32_768])))),
-        // By itself it would be a vector.
+        // Without a declaration this column would be a vector.
         ("place", lists(array(place), [2; 3], false)),
         ("doubles", two(array(Float32Array::from(vec![0.5, 1.5])))),
         ("tags", two(array(StringArray::from(vec!["a", ""])))),

@@ -1,10 +1,8 @@
 //! SIGKILL at any moment: nothing acknowledged is lost, nothing deleted comes
 //! back, every start works, and the log stays small.
 //!
-//! Some kills are aimed at moments that the data directory shows from outside;
-//! the page cache survives a kill, so what was written but not synced is still
-//! there. The same is done on a disk that forgets such bytes by the tests of
-//! the engine.
+//! Some kills are timed by watching the data directory. The page cache survives a kill, so unsynced
+//! writes are not lost here. The engine's tests do the same on a disk that loses them.
 
 mod aim;
 mod check;
@@ -22,7 +20,7 @@ use vicinal_client::proto;
 use vicinal_types::{Clock as _, SystemClock};
 use writer::{DIM, Writer};
 
-/// Kills of one run: what they are aimed at, in turn.
+/// The moments that kills aim at, in rotation.
 const AIMS: [Aim; 10] = [
     Aim::AnyTime,
     Aim::Sealing,
@@ -39,22 +37,23 @@ const AIMS: [Aim; 10] = [
 /// Kills of one run.
 const KILLS: usize = 50;
 
-/// Kills between which the collections stay; then they are dropped and made
-/// again, and nothing of the old ones may be seen.
+/// After this many kills the collections are dropped and recreated. None of their old data may
+/// reappear.
 const KILLS_OF_A_LIFE: usize = 12;
 
-/// Written to without a pause, by several clients, and to by one now and then.
+/// Several clients write to the first collection without a pause. One client writes to the second
+/// now and then.
 const COLLECTIONS: [&str; 2] = ["busy", "calm"];
 
 /// Rows of a segment: a few dozen writes.
 const SEGMENT_ROWS: u64 = 400;
 
-/// From here on the server seals early to let go of its log.
+/// Above this log size the server seals early to free its log.
 const LOG_BYTES: u64 = 8 << 20;
 
-/// What the log may hold at any time: beyond that limit what the clients manage
-/// between two looks of the server and while a segment is sealed. Without the
-/// limit, kills that come faster than segments are due would let it grow for ever.
+/// Upper bound on the log's size. It allows for writes beyond `LOG_BYTES` between two checks by the
+/// server and while a segment is sealed. Without the server's limit, the log would grow forever if
+/// kills came faster than seals.
 const LOG_BYTES_MAX: u64 = 3 * LOG_BYTES;
 
 /// The server, the clients, and what happened so far.
@@ -137,7 +136,7 @@ impl Run {
         }
     }
 
-    /// One server's life, from its start to its death.
+    /// Runs one server from start to kill.
     async fn round(&mut self, kill: usize) {
         let aim = AIMS[kill % AIMS.len()];
         if aim == Aim::StartUp {
@@ -168,7 +167,7 @@ impl Run {
         self.record(aim, killed.is_hit, &killed.lines);
     }
 
-    /// Kills a server that is on its way up.
+    /// Kills a server during startup.
     async fn kill_at_start(&mut self) {
         let starting = self.setup.spawn();
         let typical = self.starts_ms.iter().min().copied().unwrap_or(50);
@@ -227,7 +226,7 @@ async fn fifty_kills_lose_nothing_acknowledged_and_bring_nothing_back() {
     let table = run.table();
     println!("{table}");
     for (aim, (kills, hits)) in &run.hits {
-        // A start is over in the twinkling of an eye, and may be missed now and then.
+        // Startup is very short, so some kills may miss it.
         assert!(*kills >= 5 && 2 * hits > *kills, "{aim:?} was met {hits} times\n{table}");
     }
     assert!(run.log_bytes_max <= LOG_BYTES_MAX, "the log grew\n{table}");

@@ -15,7 +15,7 @@ const DIM: usize = 24;
 /// Rows of each collection, all in one segment.
 const ROWS: usize = 2_500;
 
-/// Queries, which are no rows.
+/// Number of queries. They differ from all rows.
 const QUERIES: usize = 20;
 
 /// Neighbours wanted.
@@ -54,10 +54,10 @@ const DECLARED: [(&str, &str, &str); 18] = [
     ("hnsw_rs", "{ kind: HNSW, engine: hnsw_rs }", "hnsw_rs HNSW m=16 ef_construction=128"),
 ];
 
-/// Counts the indexes that were built, but for those of merges.
+/// Counts index builds, excluding builds for merges.
 const BUILDS: &str = "vicinal_index_builds_total";
 
-/// A vector of some clusters, the same for the same number.
+/// A clustered vector, determined by `number`.
 fn vector(number: usize) -> Vec<f32> {
     let noise = |at: usize| {
         let mixed = (number * 1_000 + at).wrapping_mul(0x9e37_79b9_7f4a_7c15);
@@ -137,7 +137,7 @@ async fn check_recall(server: &Server, name: &str, is_deleted: impl Fn(i64) -> b
     }
     let recall = |right: usize| right as f64 / (QUERIES * K) as f64;
     let (recall, promised) = (recall(right), recall(promised_right));
-    // Of 24 dimensions, few bits say little.
+    // With only 24 dimensions, low-bit codes are imprecise.
     let least = match name {
         "hnsw_sq4" => 0.75,
         "hnsw_rabitq" => 0.5,
@@ -147,8 +147,8 @@ async fn check_recall(server: &Server, name: &str, is_deleted: impl Fn(i64) -> b
     assert!(promised >= 0.9, "{name}: recall {promised} where 0.95 was asked for");
 }
 
-/// Gives a data directory the figures of a machine where a scan of few rows takes longer
-/// than any search of an index: else these would be scanned.
+/// Stores a machine profile in which even a small scan is slower than any index search. Otherwise
+/// small segments would be scanned.
 pub(crate) fn compare_slowly(directory: &Path, nanos: f64) {
     let mut profile = MachineProfile::TYPICAL;
     profile.kernels.iter_mut().for_each(|kernel| kernel.time.base_nanos = nanos);

@@ -1,4 +1,4 @@
-//! The figures of the machine: measured at the first start, kept, shown, measured anew.
+//! The machine profile is measured at first start, stored, shown and measured again.
 
 use crate::kinds::compare_slowly;
 use crate::process::{Setup, until, vicinal, write_file};
@@ -26,7 +26,7 @@ fn json(output: &Output) -> Value {
     serde_json::from_str(&stdout(output)).expect("JSON")
 }
 
-/// The figures, once there are some other than those before.
+/// Waits for figures that differ from `before`.
 fn new_figures(data: &Path, before: Option<&Value>) -> Value {
     until("figures of the machine", || {
         let output = ask("machine", data, &["--json"]);
@@ -47,7 +47,8 @@ fn the_machine_is_measured_at_the_first_start_and_after_damage() {
     assert!(refused.contains("in use by process"), "{refused}");
     server.stop();
 
-    // Figures of a machine at rest are not measured again. Beside other tests it is busy.
+    // Figures from an idle machine are not measured again. Fake them, since other tests keep this
+    // one busy.
     compare_slowly(setup.data(), 1.0);
     let figures = new_figures(setup.data(), None);
     setup.start().stop();

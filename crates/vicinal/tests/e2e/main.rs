@@ -1,4 +1,4 @@
-//! The binary as its users have it: real processes, real files, real signals.
+//! End-to-end tests of the binary with real processes, files and signals.
 
 mod access;
 mod columns;

@@ -1,4 +1,4 @@
-//! Messages as they go over the wire, right and wrong ones, and their stubs.
+//! Builders for valid and invalid wire messages, and their stubs.
 
 use tonic::transport::Channel;
 use tonic::{Code, Status};
@@ -8,7 +8,7 @@ use vicinal_client::proto::column_values::Values;
 use vicinal_client::proto::rows_client::RowsClient;
 use vicinal_client::proto::search_client::SearchClient;
 
-/// Bytes of a message that these stubs send and take: more than a server does.
+/// The message size limit of these stubs, which is above the server's.
 const MESSAGE_BYTES: usize = 256 << 20;
 
 pub(crate) fn rows_stub(channel: &Channel) -> RowsClient<Channel> {

@@ -11,14 +11,14 @@ use tonic::transport::{Channel, Endpoint};
 use vicinal_client::{Client, Retry};
 use vicinal_types::{Clock as _, SystemClock};
 
-/// How long anything may take: machines are busy at times.
+/// The timeout for any step, generous enough for a busy machine.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Between two looks at something that takes a while.
+/// The polling interval.
 pub(crate) const POLL: Duration = Duration::from_millis(5);
 
-/// A command line of the binary, or of the released one that `BINARY` names, without settings of
-/// whoever runs the tests.
+/// A command for the binary, or for the released one that `BINARY` names. It inherits no settings
+/// from the test environment.
 pub(crate) fn vicinal<S: AsRef<std::ffi::OsStr>>(
     arguments: impl IntoIterator<Item = S>,
 ) -> Command {
@@ -33,7 +33,7 @@ pub(crate) fn vicinal<S: AsRef<std::ffi::OsStr>>(
     command
 }
 
-/// Asks again and again until there is an answer.
+/// Polls until there is an answer.
 #[track_caller]
 pub(crate) fn until<T>(what: &str, mut ask: impl FnMut() -> Option<T>) -> T {
     let started = SystemClock.now();
@@ -54,21 +54,21 @@ pub(crate) struct Setup {
     settings: Vec<(String, String)>,
 }
 
-/// A server that is on its way up, or has failed.
+/// A server that is starting, or has failed to start.
 pub(crate) struct Starting {
     child: Child,
     lines: Receiver<String>,
     seen: Vec<String>,
 }
 
-/// A server that serves; dropped, it is killed.
+/// A running server. Dropping it kills the process.
 pub(crate) struct Server {
     process: Starting,
     grpc: SocketAddr,
     http: SocketAddr,
 }
 
-/// A process that is over: its status and what it wrote to standard error.
+/// An exited process: its status and its standard error.
 #[derive(Debug)]
 pub(crate) struct Ended {
     pub(crate) status: ExitStatus,
@@ -76,8 +76,8 @@ pub(crate) struct Ended {
 }
 
 impl Setup {
-    /// A server with its data below `directory`, free ports, few threads and
-    /// any free space on the disk.
+    /// A server with its data below `directory`, free ports, few threads and no minimum of free
+    /// disk space.
     pub(crate) fn new(directory: &Path) -> Self {
         let setup = Self { directory: directory.join("data"), settings: Vec::new() };
         setup
@@ -93,7 +93,7 @@ impl Setup {
             .with("FLUSH__BUILD_THREADS", 1)
     }
 
-    /// The same with a setting `SECTION__KEY` of another value.
+    /// Overrides the setting `SECTION__KEY`.
     pub(crate) fn with(mut self, key: &str, value: impl ToString) -> Self {
         self.settings.retain(|(known, _)| known != key);
         self.settings.push((key.to_owned(), value.to_string()));
@@ -105,7 +105,7 @@ impl Setup {
         &self.directory
     }
 
-    /// Starts the process and waits for nothing.
+    /// Starts the process without waiting for it.
     pub(crate) fn spawn(&self) -> Starting {
         let mut command = vicinal(["serve"]);
         command.env("VICINAL_STORAGE__DIRECTORY", &self.directory);
@@ -143,7 +143,7 @@ impl Starting {
         let (sender, lines) = channel();
         let read = move || {
             let lines = BufReader::new(stderr).lines();
-            // Ends with the process, or when nobody listens any more.
+            // Ends with the process, or when the receiver is dropped.
             let _end = lines.map_while(Result::ok).try_for_each(|line| sender.send(line));
         };
         let reader = std::thread::Builder::new().name("stderr".into()).spawn(read);
@@ -168,7 +168,7 @@ impl Starting {
         }
     }
 
-    /// Waits until the server serves, or is over.
+    /// Waits until the server serves or exits.
     #[track_caller]
     pub(crate) fn up(mut self) -> Result<Server, Ended> {
         let Some(line) = self.line_with("(gRPC)") else {
@@ -194,7 +194,7 @@ impl Starting {
         kill_process(Pid::from_child(&self.child), Signal::TERM).expect("a process of ours");
     }
 
-    /// Waits for the end of the process, which is near.
+    /// Waits for a process that is about to exit.
     #[track_caller]
     pub(crate) fn ended(mut self) -> Ended {
         let status =
@@ -207,7 +207,7 @@ impl Starting {
 
 impl Drop for Starting {
     fn drop(&mut self) {
-        // Both fail only if the process is over, which is what they are for.
+        // Both calls fail only if the process has already exited.
         let _killed = self.child.kill();
         let _waited = self.child.wait();
     }
@@ -219,7 +219,7 @@ impl Server {
         self.grpc.to_string()
     }
 
-    /// A connection for messages that the client would not send; made when it is used.
+    /// A lazy connection, for messages that the client would not send.
     pub(crate) fn channel(&self) -> Channel {
         let endpoint = Endpoint::from_shared(format!("http://{}", self.grpc));
         endpoint.expect("an address").connect_lazy()
@@ -277,7 +277,7 @@ impl Server {
         self.process.terminate();
     }
 
-    /// Waits for the end of the process, which is near.
+    /// Waits for a process that is about to exit.
     #[track_caller]
     pub(crate) fn ended(self) -> Ended {
         self.process.ended()
@@ -288,7 +288,7 @@ impl Server {
         kill_process(Pid::from_child(&self.process.child), Signal::HUP).expect("a process of ours");
     }
 
-    /// Stops the server in order.
+    /// Shuts the server down cleanly.
     #[track_caller]
     pub(crate) fn stop(self) -> Ended {
         self.terminate();
@@ -313,7 +313,7 @@ impl Ended {
     }
 }
 
-/// The one line that a failed command wrote to standard error; two more mark a place in a
+/// The error line of a failed command, without the two extra lines that mark a position in a
 /// filter.
 #[track_caller]
 pub(crate) fn one_line(output: &Output) -> String {
@@ -326,7 +326,7 @@ pub(crate) fn one_line(output: &Output) -> String {
     text
 }
 
-/// A page of an HTTP server; none if nobody answers.
+/// Fetches an HTTP page; `None` if there is no response.
 pub(crate) fn http(address: SocketAddr, path: &str) -> Option<(u16, String)> {
     let mut stream = TcpStream::connect(address).ok()?;
     let request = format!("GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
@@ -344,7 +344,7 @@ pub(crate) fn free_address() -> SocketAddr {
     listener.local_addr().expect("an address")
 }
 
-/// Puts a file there.
+/// Writes a file.
 #[expect(clippy::disallowed_methods, reason = "files that tests hand to the binary")]
 pub(crate) fn write_file(path: &Path, bytes: impl AsRef<[u8]>) {
     std::fs::write(path, bytes).unwrap_or_else(|error| panic!("{}: {error}", path.display()));

@@ -1,4 +1,4 @@
-//! What a read may leave out, and where from it may come, as flags of the command line.
+//! The command line flags for partial and cached answers.
 
 use crate::process::{Server, Setup, names, write_file};
 use serde_json::{Value, json};
@@ -21,7 +21,7 @@ async fn create(server: &Server) {
     server.client().await.create(spec).await.expect("a collection");
 }
 
-/// What a command printed, and what it said beside.
+/// Returns a command's standard output and standard error.
 #[track_caller]
 fn run(server: &Server, arguments: &[&str], flags: &[&str]) -> (String, String) {
     let output = server.command(&[arguments, flags].concat()).output().expect("it runs");
@@ -74,7 +74,7 @@ async fn an_answer_without_damaged_segments_says_so() {
     for read in reads {
         let refused = server.fails(read);
         assert!(refused.contains(&file), "{read:?}: {refused}");
-        // A limit that is no limit.
+        // A timeout too long to be reached.
         let flags = ["--partial-ok", "--timeout", "60min"];
         let printed = run(&server, read, &flags).0;
         let last = printed.lines().last().expect("a line");

@@ -1,5 +1,4 @@
-//! The life of a server: its start, its pages, its orderly end; and the help of
-//! every command.
+//! Tests server startup, HTTP pages and clean shutdown, and the help of every command.
 
 use crate::message::{column, ids, packed};
 use crate::process::{
@@ -34,15 +33,14 @@ async fn create(client: &Client, name: &str) {
     client.create(CollectionSpec::new(name).vector("v", vector)).await.expect("a collection");
 }
 
-/// A write of one row that the server has begun to take and whose message is
-/// still to be sent.
+/// A one-row write that the server has admitted, but whose message is not yet sent.
 struct InFlight {
     send: mpsc::Sender<proto::InsertRequest>,
     answer: tokio::task::JoinHandle<Result<proto::InsertResponse, tonic::Status>>,
 }
 
 impl InFlight {
-    /// Begins it at a server that takes one request at a time.
+    /// Starts the write on a server that takes one request at a time.
     async fn begin(server: &Server) -> Self {
         let client = server.client().await;
         let begun = async {
@@ -69,8 +67,8 @@ impl InFlight {
         Self { send, answer: tokio::spawn(call) }
     }
 
-    /// Waits until others are refused, and not because of one another; false if
-    /// this call is the one that was.
+    /// Waits until other calls are consistently refused because of this one. Returns false if this
+    /// call was refused instead.
     async fn has_arrived(&self, client: &Client) -> bool {
         let mut refusals = 0;
         while refusals < 5 && !self.answer.is_finished() {
@@ -131,7 +129,7 @@ async fn sigterm_finishes_what_is_in_flight_and_takes_nothing_new() {
     server.stop();
 }
 
-/// What `vicinal health` says, and whether it succeeds.
+/// Whether `vicinal health` succeeds, and its output.
 fn health(page: SocketAddr) -> (bool, String) {
     let output = vicinal(["health", "--http", &page.to_string()]).output();
     let output = output.expect("the binary starts");
@@ -170,7 +168,7 @@ fn a_check_says_what_a_start_would_and_starts_nothing() {
     };
     let server = Setup::new(&directory.path().join("other")).start();
     let address = server.address();
-    // It is another server's.
+    // Another server is using this address.
     let output = check(&[("VICINAL_SERVER__ADDRESS", &address)]);
     let shown = String::from_utf8(output.stdout).expect("UTF-8");
     assert!(output.status.success(), "{shown}");
@@ -220,7 +218,7 @@ async fn a_shutdown_ends_after_its_grace_and_at_once_at_a_second_signal() {
 fn a_peer_that_hangs_does_not_hold_up_a_shutdown() {
     let directory = tempfile::tempdir().expect("a directory");
     let server = Setup::new(directory.path()).with("SERVER__SHUTDOWN_GRACE_MS", 60_000).start();
-    // HTTP/2's preface and empty settings, and never a word again.
+    // Send the HTTP/2 preface and empty settings, then stay silent.
     let mut silent = TcpStream::connect(server.address()).expect("a connection");
     let preface = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
     silent.write_all(preface).expect("sent");
@@ -278,13 +276,13 @@ async fn a_client_rides_out_restarts_and_writes_once() {
     let writing = tokio::spawn(async move {
         for start in (0..6_000).step_by(10) {
             let answer = docs.insert(rows(start..start + 10)).await.expect("sent again until done");
-            // Sent twice, done once: the second attempt hears of the first.
+            // A write sent twice is applied once: the retry gets the first attempt's outcome.
             assert_eq!((answer.inserted, answer.already_exists), (10, vec![]));
             written.send_replace(start + 10);
         }
     });
     let mut restarts = 0;
-    // Every server writes something before it is killed: no call meets two of them.
+    // Every server completes a write before it is killed, so no call spans two kills.
     while progress.changed().await.is_ok() {
         tokio::time::sleep(Duration::from_millis(150)).await;
         server.kill();
@@ -322,7 +320,7 @@ async fn the_pages_say_what_happens() {
     has(&["vicinal_", "NOT_FOUND"]);
     has(&["vicinal_rows", "docs", " 100"]);
     has(&["vicinal_log_bytes"]);
-    // What does not speak HTTP/2 does no harm.
+    // A client that does not speak HTTP/2 does no harm.
     let garbage = http(server.address().parse().expect("an address"), "/");
     drop(garbage);
     assert_eq!(docs.count().await.expect("it serves on"), 100);

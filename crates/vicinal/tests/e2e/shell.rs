@@ -1,4 +1,4 @@
-//! What people type and read.
+//! Command line input and output.
 
 use crate::process::{Setup, write_file};
 use vicinal_client::Rows;

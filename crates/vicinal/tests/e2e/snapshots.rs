@@ -1,5 +1,5 @@
-//! Snapshots from the command line: taken under writes, kept once, restored here
-//! and elsewhere, damaged, interrupted, deleted.
+//! Snapshots from the command line: taken during writes, deduplicated, restored here and elsewhere,
+//! damaged, interrupted and deleted.
 
 use crate::process::{Server, Setup, Starting, names, until, write_file};
 use serde_json::Value as Json;
@@ -68,7 +68,7 @@ fn number(value: &Json, key: &str) -> u64 {
     value[key].as_u64().unwrap_or_else(|| panic!("no {key} in {value}"))
 }
 
-/// Takes a snapshot; its id, and the files and bytes that were written.
+/// Takes a snapshot. Returns its id and the numbers of files and bytes written.
 #[track_caller]
 fn create(server: &Server) -> (String, u64, u64) {
     let created = json(server, &["snapshot", "create", "-c", "points"]).remove(0);
@@ -154,7 +154,7 @@ async fn a_snapshot_answers_the_same_in_an_empty_server_and_beside_the_original(
     let taken = server.fails(&["snapshot", "restore", &id]);
     assert!(taken.contains("collection `points` exists"), "{taken}");
 
-    // What was restored is there after a kill, and is as good as the original.
+    // The restored collection survives a kill and matches the original.
     new.kill();
     let new = desk.setup("new").start();
     let copy = new.client().await.collection("points");
@@ -176,7 +176,7 @@ async fn a_snapshot_under_writes_is_of_one_moment() {
     let writer = tokio::spawn({
         let (collection, acknowledged) = (collection.clone(), Arc::clone(&acknowledged));
         async move {
-            // One batch after another: every moment is one number.
+            // Batches are sequential, so a row count identifies each point in time.
             for start in (0..).step_by(20) {
                 collection.insert(rows(start..start + 20)).await.expect("rows");
                 acknowledged.store(start + 20, Ordering::SeqCst);
@@ -290,7 +290,7 @@ async fn a_damaged_file_is_named_and_nothing_is_made_of_it() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_interrupted_snapshot_or_restore_is_none() {
     let desk = Desk::new();
-    // A few seconds, and none before the first file.
+    // The snapshot takes a few seconds, but its first file is not delayed.
     let slow = desk.setup("old").with("SNAPSHOTS__BYTES_PER_SECOND", 100_000);
     let server = slow.start();
     let collection = filled(&server).await;
@@ -299,10 +299,10 @@ async fn an_interrupted_snapshot_or_restore_is_none() {
         until("a file that is written", || (!desk.files().is_empty()).then_some(()));
         running
     };
-    // The caller goes away: the server stops, and nobody sees a snapshot.
+    // If the caller disconnects, the job stops and no snapshot appears.
     started(&server, &["snapshot", "create"]).kill();
     assert!(json(&server, &["snapshot", "list"]).is_empty());
-    // The server is killed: the next one finds nothing but files.
+    // If the server is killed, the next one finds files but no snapshot.
     let running = started(&server, &["snapshot", "create"]);
     server.kill();
     assert!(!running.ended().status.success());

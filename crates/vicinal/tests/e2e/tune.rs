@@ -1,5 +1,5 @@
-//! `vicinal tune` of a live collection: a sample is tried, then the best index beside the live
-//! one, which it replaces.
+//! `vicinal tune` on a live collection. It tunes on a sample, then tries the best index beside the
+//! live one and replaces it.
 
 use crate::process::{Setup, write_file};
 use serde_json::Value;
@@ -24,7 +24,7 @@ queries: 100
 parameters: { m: [4, 6] }
 ";
 
-/// Vectors as .fvecs; neighbours in number are near.
+/// Vectors as .fvecs. Consecutive rows are near each other.
 fn fvecs() -> Vec<u8> {
     let element = |row: u32, at: usize| {
         let noise = (u64::from(row) * 31 + at as u64 * 17) % 101;

@@ -1,4 +1,4 @@
-//! Where a recall and a rate lie, and the grid behind them.
+//! The recall and rate axes, and their grid.
 
 use super::{text, write_to};
 use crate::curve::{Curve, Point};
@@ -7,10 +7,10 @@ use crate::position::Position;
 /// Recalls that may have a tick.
 const RECALLS: [f64; 12] = [0.0, 0.3, 0.5, 0.7, 0.8, 0.9, 0.95, 0.98, 0.99, 0.995, 0.999, 1.0];
 
-/// What lies below is of no use to anyone, unless there is nothing else.
+/// Lower recalls are shown only if a curve never gets this high.
 const LEAST_USEFUL: f64 = 0.8;
 
-/// How much of the axis recall 1 gets: without it, it would be infinitely far.
+/// An offset that keeps recall 1 at a finite position on the axis.
 const SOFTENING: f64 = 0.001;
 
 /// Recall, from left to right.
@@ -40,7 +40,7 @@ impl RecallAxis {
         let lowest = curves.iter().flat_map(points).map(|point| point.recall).fold(1.0, f64::min);
         let wanted = lowest.max(LEAST_USEFUL.min(worst_best));
         let below = RECALLS.into_iter().rev().find(|tick| *tick <= wanted);
-        // Something must be seen to change.
+        // Keep the axis wide enough to show differences.
         Self { least: below.unwrap_or(0.0).min(0.9), left, right }
     }
 
@@ -56,7 +56,7 @@ impl RecallAxis {
 }
 
 impl RateAxis {
-    /// An axis that holds every rate at a useful recall, with some air.
+    /// An axis that holds every rate at a useful recall, with a margin.
     pub(super) fn new(curves: &[Curve], least_recall: f64, top: f64, bottom: f64) -> Self {
         let seen = curves.iter().flat_map(points).filter(|point| point.recall >= least_recall);
         let (mut least, mut most) = (f64::INFINITY, 0.0_f64);
@@ -75,8 +75,7 @@ impl RateAxis {
         self.bottom - (self.bottom - self.top) * part
     }
 
-    /// 1, 2 and 5 times the powers of ten that lie within; of a wide range only
-    /// the powers.
+    /// Ticks at 1, 2 and 5 times each power of ten. A wide range gets only the powers.
     fn ticks(&self) -> Vec<f64> {
         let is_wide = self.most / self.least > 2_000.0;
         let steps: &[f64] = if is_wide { &[1.0] } else { &[1.0, 2.0, 5.0] };
@@ -90,7 +89,7 @@ fn points(curve: &Curve) -> impl Iterator<Item = &Point> {
     curve.points.iter()
 }
 
-/// A rate in a few signs: `850`, `5.4k`, `19k`.
+/// Abbreviates a rate: `850`, `5.4k`, `19k`.
 fn short(qps: f64) -> String {
     let trimmed = |number: f64, unit: &str| {
         let digits = usize::from(number < 9.95);

@@ -1,4 +1,4 @@
-//! Colours, dashes and markers, told apart by people who see fewer colours too.
+//! Colours, dashes and markers that colour-blind readers can also tell apart.
 
 use super::write_to;
 use crate::position::Position;
@@ -16,17 +16,17 @@ text { font-family: Inter, 'Segoe UI', 'Helvetica Neue', Helvetica, Arial, 'Deja
 .small { font-size: 11px; fill: #6e7781; }
 ";
 
-/// Of Okabe and Ito: bright, for what was measured in this run.
+/// Okabe and Ito's bright palette, for curves measured in this run.
 const OURS: [&str; 7] =
     ["#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#24292f"];
 
-/// Of Tol's muted scheme, for others.
+/// Tol's muted palette, for the other curves.
 const OTHERS: [&str; 9] = [
     "#882255", "#44aa99", "#999933", "#332288", "#cc6677", "#117733", "#6699cc", "#aa4499",
     "#888888",
 ];
 
-/// The ways that others' lines are broken.
+/// Dash patterns for the other curves.
 const DASHES: [&str; 3] = ["7 5", "2 5", "10 4 2 4"];
 
 /// How a curve looks.

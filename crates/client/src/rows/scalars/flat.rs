@@ -1,4 +1,4 @@
-//! Values one after another: those of a column, or the items of its arrays.
+//! A flat list of a column's values, or of the items of its arrays.
 
 use crate::rows::Value;
 use vicinal_api::v1 as proto;
@@ -19,7 +19,7 @@ pub(super) enum Flat {
 }
 
 impl Flat {
-    /// Integers of fewer bits.
+    /// Widens narrower integers.
     pub(super) fn widened<T: Into<i64>>(values: Vec<T>) -> Self {
         Self::Int(values.into_iter().map(Into::into).collect())
     }
@@ -47,7 +47,7 @@ impl Flat {
         }
     }
 
-    /// Bytes on the wire, about.
+    /// The approximate size on the wire, in bytes.
     pub(super) fn bytes(&self) -> usize {
         match self {
             Self::Bool(values) => values.len(),
@@ -65,7 +65,7 @@ impl Flat {
         std::mem::discriminant(self) == std::mem::discriminant(other)
     }
 
-    /// Adds values of the same type behind these.
+    /// Appends values of the same type.
     pub(super) fn append(&mut self, other: Self) {
         match (self, other) {
             (Self::Bool(values), Self::Bool(more)) => values.extend(more),
@@ -92,7 +92,7 @@ impl Flat {
         }
     }
 
-    /// The values of a column; none of vectors and arrays.
+    /// The values of a column; `None` for vectors and arrays.
     pub(super) fn from_values(values: Values) -> Option<Self> {
         match values {
             Values::Bools(bools) => Some(Self::Bool(bools.values)),
@@ -106,7 +106,7 @@ impl Flat {
         }
     }
 
-    /// The items of arrays; none of JSON, of which there are no arrays.
+    /// The values as array items; `None` for JSON, which cannot be in arrays.
     pub(super) fn into_items(self) -> Option<Items> {
         match self {
             Self::Bool(values) => Some(Items::Bools(proto::BoolValues { values })),

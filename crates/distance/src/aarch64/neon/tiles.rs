@@ -1,8 +1,7 @@
 //! Tiles of many vectors against many with NEON.
 //!
-//! A register has four lanes and there are 32 of them, so a tile is four queries
-//! by four panels. Integers have no tiles here: their products are summed in
-//! pairs, which are not one row's.
+//! There are 32 registers of four lanes, so a tile is four queries by four panels. Integers have no
+//! tiles here, because their products are summed in pairs that belong to different rows.
 
 use crate::kernels::tiles::{LINE_BYTES, Panels, Tile, Tiles, WORDS};
 use std::arch::aarch64::*;
@@ -95,7 +94,7 @@ macro_rules! pack_kernel {
         /// As for [`Pack`](crate::tiles::Pack).
         #[target_feature(enable = "neon")]
         unsafe fn $name(vectors: &[u8], row_bytes: usize, room: Panels<'_>) {
-            // SAFETY: the caller's promise.
+            // SAFETY: guaranteed by the caller.
             unsafe { pack::<$bytes>(vectors, row_bytes, room, |block| super::$load(block)) }
         }
     };
@@ -161,7 +160,7 @@ macro_rules! tile_kernel {
         /// As for [`sum`].
         #[target_feature(enable = "neon")]
         unsafe fn $name(tile: &Tile<'_>, out: &mut [f32]) {
-            // SAFETY: the caller's promise; the counts are those of the tile.
+            // SAFETY: guaranteed by the caller; the counts match the tile.
             unsafe {
                 match (tile.query_count, tile.panels) {
                     (4, 4) => sum::<4, 4>(tile, out, $step),

@@ -1,4 +1,4 @@
-//! Keys of cosine: between -1 and 1, and least for a vector and itself, by every call.
+//! Cosine keys lie between -1 and 1 and are smallest for a vector and itself, in every call shape.
 
 use super::*;
 use proptest::collection::vec;
@@ -6,7 +6,7 @@ use proptest::prelude::*;
 
 const FLOATS: [ElementType; 3] = [ElementType::F32, ElementType::F16, ElementType::Bf16];
 
-/// The vector at length 1 and rounded, as columns store it, and what it holds then.
+/// Normalises and rounds the vector as columns do. Returns the stored bytes and their values.
 fn unit(element: ElementType, vector: &[f32]) -> (Vec<u8>, Vec<f64>) {
     #[expect(clippy::cast_possible_truncation, reason = "lengths are kept as f32")]
     let length = vector.iter().map(|x| f64::from(*x).powi(2)).sum::<f64>().sqrt() as f32;
@@ -32,7 +32,7 @@ fn exact_key(a: &[f64], b: &[f64]) -> f64 {
     -dot(a, b) / (dot(a, a) * dot(b, b)).sqrt()
 }
 
-/// A vector and others from near it to opposite it.
+/// A vector, plus others that range from nearly equal to opposite.
 fn near_vectors() -> impl Strategy<Value = Vec<Vec<f32>>> {
     let dims = prop_oneof![Just(2usize), Just(8), Just(37), Just(64), Just(768)];
     let vector = dims.prop_flat_map(|dim| (vec(-1f32..1.0, dim), vec(-1f32..1.0, dim)));
@@ -79,7 +79,7 @@ proptest! {
     }
 }
 
-/// In 32 bits, a direction is rounded in other places if the vector is longer.
+/// In 32 bits, a longer vector of the same direction is rounded differently.
 #[test]
 fn vectors_of_one_direction_are_equal() {
     for (dim, factor) in [(2u16, 3.0), (3, 0.1), (64, 7.3), (768, 1e-3)] {
@@ -93,7 +93,7 @@ fn vectors_of_one_direction_are_equal() {
     }
 }
 
-/// Bytes that no writer wrote.
+/// Writers never store such a vector.
 #[test]
 fn a_vector_without_a_length_is_far() {
     for element in [ElementType::F16, ElementType::Bf16] {

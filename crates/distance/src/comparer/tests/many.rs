@@ -1,4 +1,4 @@
-//! Keys of many vectors and many: each is the key of its pair.
+//! Many-to-many keys equal the keys of the individual pairs.
 
 use super::*;
 use proptest::collection::vec;
@@ -54,7 +54,7 @@ proptest! {
         }
     }
 
-    /// Whether a key is infinite, and which infinity, does not depend on the way.
+    /// Whether a key is infinite, and its sign, do not depend on the call shape.
     #[test]
     fn many_keys_of_special_values_are_ordered(
         (dim, queries, rows) in (1..=40usize, 4..=9usize, 0..=40usize),

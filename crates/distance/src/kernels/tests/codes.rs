@@ -94,7 +94,7 @@ proptest! {
         }
     }
 
-    /// Sixteen bytes have a way of their own.
+    /// Codes of sixteen bytes take a separate code path.
     #[test]
     fn rows_of_codes_are_compared_like_each(
         (len, count, bytes) in (prop_oneof![Just(16usize), 1..=70usize], 0..=9usize, vec(any::<u8>(), 70 * 13)),

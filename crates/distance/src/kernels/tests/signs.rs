@@ -1,4 +1,4 @@
-//! Signs of ways, estimates, sorted numbers and the smallest of many on every table.
+//! Tests signs of differences, estimates, sorted insertion and selection on every table.
 
 use crate::kernels::Estimate;
 use crate::scalar;

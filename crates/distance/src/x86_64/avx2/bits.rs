@@ -1,8 +1,8 @@
 //! Comparing 1-bit codes with queries of 4 bits with AVX2.
 //!
-//! Plainly: the sum of 2^b · |code ∧ plane b|. Half bytes of what a code shares with a
-//! plane look up how many bits they have, times the plane's weight, in a table of sixteen
-//! bytes. Eight rows are finished at a time.
+//! Plainly: the sum of 2^b · |code ∧ plane b|. Each nibble of code ∧ plane indexes a table of
+//! sixteen bytes, which holds its bit count times the plane's weight. Eight rows are finished at a
+//! time.
 
 use crate::kernels::{Levels, RECORDS_AT_ONCE};
 use std::arch::x86_64::*;
@@ -47,7 +47,7 @@ pub(super) fn bit_keys(
     below & ((1 << rows.len()) - 1)
 }
 
-/// Bits of a half byte, times the weight of each plane.
+/// The bit count of each nibble, times the weight of each plane.
 const WEIGHED_BITS: [[u8; 16]; 4] = [
     [0, 1, 1, 2, 1, 2, 2, 3, 1, 2, 2, 3, 2, 3, 3, 4],
     [0, 2, 2, 4, 2, 4, 4, 6, 2, 4, 4, 6, 4, 6, 6, 8],
@@ -55,10 +55,10 @@ const WEIGHED_BITS: [[u8; 16]; 4] = [
     [0, 8, 8, 16, 8, 16, 16, 24, 8, 16, 16, 24, 16, 24, 24, 32],
 ];
 
-/// 32 bytes of each plane, and the same moved down by half a byte.
+/// 32 bytes of each plane, both unshifted and shifted right by a nibble.
 type Planes = [[__m256i; 2]; 4];
 
-/// Zeros stand behind a plane's end; a last half of a block is there twice.
+/// Pads each plane with zeros. A final half block is loaded twice.
 #[inline]
 #[target_feature(enable = "avx2,fma,f16c,popcnt")]
 fn planes_at(planes: &[u8], at: usize) -> Planes {
@@ -97,7 +97,7 @@ fn shared(planes: &Planes, codes: __m256i) -> __m256i {
     _mm256_sad_epu8(sum, _mm256_setzero_si256())
 }
 
-/// The sums of the levels that the codes of eight records have.
+/// For each of eight records, the sum of the levels whose bit is set in its code.
 #[inline]
 #[target_feature(enable = "avx2,fma,f16c,popcnt")]
 fn sums(planes: &[u8], records: &[&[u8]; ROWS]) -> __m256i {
@@ -111,7 +111,7 @@ fn sums(planes: &[u8], records: &[&[u8]; ROWS]) -> __m256i {
             }
             continue;
         }
-        // What is left of two rows fits one register.
+        // The remainders of two rows fit one register.
         for (sums, records) in
             sums.as_chunks_mut::<2>().0.iter_mut().zip(records.as_chunks::<2>().0)
         {
@@ -121,7 +121,7 @@ fn sums(planes: &[u8], records: &[&[u8]; ROWS]) -> __m256i {
             sums[1] = _mm256_add_epi64(sums[1], _mm256_xor_si256(both, first));
         }
     }
-    // Sums are below 2³², in words of 64 bits: two of them share one.
+    // Sums are below 2³², so two of them can share a 64-bit word.
     let pair = |at: usize| _mm256_or_si256(sums[at], _mm256_slli_epi64::<32>(sums[at + 4]));
     let add = |a, b| _mm256_add_epi32(_mm256_unpacklo_epi64(a, b), _mm256_unpackhi_epi64(a, b));
     let (a, b) = (add(pair(0), pair(1)), add(pair(2), pair(3)));
@@ -154,7 +154,7 @@ fn keys_of(query: &Levels<'_>, sums: __m256i, records: &[&[u8]; ROWS]) -> __m256
         _mm256_add_ps(_mm256_mul_ps(step, _mm256_cvtepi32_ps(sums)), _mm256_mul_ps(low, bits));
     let product = _mm256_sub_ps(product, base);
     let key = _mm256_sub_ps(add, _mm256_mul_ps(_mm256_mul_ps(factor, scale), product));
-    // The second operand is what no number becomes.
+    // NaN becomes the second operand.
     _mm256_min_ps(key, _mm256_set1_ps(f32::INFINITY))
 }
 

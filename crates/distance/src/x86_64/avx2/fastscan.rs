@@ -1,12 +1,11 @@
 //! Block scans over 4-bit codes with AVX2.
 //!
-//! Plainly: sums[lane] += table[code of the lane], group by group. Tricks:
-//! (1) the table of a group is half a register and a byte shuffle looks up
-//! sixteen lanes of it at once; two groups fill a register. (2) Bytes are summed
-//! in 16-bit places without unpacking: adding the register as it is puts
-//! even + 256 · odd (modulo 2^16) into a place, adding it shifted right by eight
-//! puts odd there, and one subtraction at the end tells them apart. (3) A place
-//! sees at most 256 groups of at most 255, which fits; then it is widened.
+//! Plainly: sums[lane] += table[code of the lane], group by group. Tricks: (1) A group's table is
+//! half a register, so two groups fill one. A byte shuffle looks up sixteen lanes at once. (2)
+//! Bytes are summed in 16-bit slots without unpacking. Adding the register as it is accumulates
+//! even + 256 · odd (modulo 2^16). Adding it shifted right by eight accumulates odd. One
+//! subtraction at the end separates the two. (3) A slot is widened after 256 groups of at most 255,
+//! before it can overflow.
 
 use crate::kernels::Facts;
 use crate::kernels::tiles::LINE_BYTES;
@@ -22,8 +21,8 @@ pub(crate) fn fastscan(codes: &[u8], tables: &[u8], sums: &mut [u32; 32]) {
     scan(codes, tables, sums, || ());
 }
 
-/// Asks for a line at most with every step. A core can wait for some twenty lines, so many requests
-/// at once would stall it or be dropped.
+/// Prefetches at most one line per step. A core supports about twenty outstanding lines, so a burst
+/// of requests would stall it or be dropped.
 #[target_feature(enable = "avx2,fma,f16c,popcnt")]
 pub(crate) fn fastscan_ahead(codes: &[u8], tables: &[u8], ahead: &[u8], sums: &mut [u32; 32]) {
     let steps = (codes.len() / 32).max(1);
@@ -101,8 +100,8 @@ pub(crate) fn least_keys(sums: &[u32; 32], facts: &Facts<'_>, keys: &mut [f32; 3
     let reach = _mm256_set1_ps(facts.reach);
     let mut passing = 0;
     for at in (0..32).step_by(8) {
-        // SAFETY: eight numbers lie behind `at` in each array of 32; these loads
-        // need no alignment.
+        // SAFETY: each array of 32 has eight numbers starting at `at`; these loads need no
+        // alignment.
         let (sums, bias, scale, error) = unsafe {
             (
                 _mm256_loadu_si256(sums.as_ptr().add(at).cast()),
@@ -116,7 +115,7 @@ pub(crate) fn least_keys(sums: &[u32; 32], facts: &Facts<'_>, keys: &mut [f32; 3
         let least = _mm256_sub_ps(near, _mm256_mul_ps(reach, error));
         let mask = _mm256_movemask_ps(_mm256_cmp_ps::<_CMP_LE_OQ>(least, bound));
         passing |= mask.cast_unsigned() << at;
-        // SAFETY: eight floats lie behind `at`; this store needs no alignment.
+        // SAFETY: there are eight floats starting at `at`; this store needs no alignment.
         unsafe { _mm256_storeu_ps(keys.as_mut_ptr().add(at), least) };
     }
     passing

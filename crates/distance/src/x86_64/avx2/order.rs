@@ -1,4 +1,4 @@
-//! Sorted numbers and the smallest of many with AVX2.
+//! Sorted insertion and selection of the smallest numbers with AVX2.
 //!
 //! Numbers move up four at a time while the lowest of the four is above the new one. The last
 //! four places are written by minimum and maximum, without a branch. A masked store would do the
@@ -29,7 +29,7 @@ pub(crate) fn insert_sorted(numbers: &mut [u64], number: u64) -> usize {
     crate::scalar::order::insert_sorted(&mut numbers[..=end], number)
 }
 
-/// Eight keys at a time; a comparison's upper bits are the word's.
+/// Eight keys at a time. The top bits of the comparison become the bits of the word.
 #[target_feature(enable = "avx2,fma,f16c,popcnt")]
 pub(crate) fn at_most(keys: &[f32], bound: f32, words: &mut [u64]) {
     let (blocks, rest) = keys.as_chunks::<64>();

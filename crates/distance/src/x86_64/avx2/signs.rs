@@ -1,4 +1,4 @@
-//! Signs of ways and estimates from them with AVX2.
+//! Signs of vector differences, and estimates from them, with AVX2.
 //!
 //! Eight elements at a time; a comparison's upper bits are the signs.
 
@@ -41,8 +41,8 @@ pub(crate) fn estimates(
     let (scale, shift) = (_mm256_set1_ps(estimate.scale), _mm256_set1_ps(estimate.shift));
     let mut below = 0;
     for at in (0..32).step_by(8) {
-        // SAFETY: eight numbers lie behind `at` in each array of 32; these loads
-        // need no alignment.
+        // SAFETY: each array of 32 has eight numbers starting at `at`; these loads need no
+        // alignment.
         let (sums, adds, factors) = unsafe {
             (
                 _mm256_loadu_si256(sums.as_ptr().add(at).cast()),
@@ -54,7 +54,7 @@ pub(crate) fn estimates(
         let near = _mm256_fmadd_ps(factors, signs, _mm256_add_ps(base, adds));
         let mask = _mm256_movemask_ps(_mm256_cmp_ps::<_CMP_LT_OQ>(near, bound));
         below |= mask.cast_unsigned() << at;
-        // SAFETY: eight floats lie behind `at`; this store needs no alignment.
+        // SAFETY: there are eight floats starting at `at`; this store needs no alignment.
         unsafe { _mm256_storeu_ps(keys.as_mut_ptr().add(at), near) };
     }
     below

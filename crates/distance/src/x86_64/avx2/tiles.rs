@@ -112,7 +112,7 @@ macro_rules! pack_kernel {
         /// As for [`Pack`](crate::tiles::Pack).
         #[target_feature(enable = "avx2,fma,f16c,popcnt")]
         unsafe fn $name(vectors: &[u8], row_bytes: usize, room: Panels<'_>) {
-            // SAFETY: the caller's promise.
+            // SAFETY: guaranteed by the caller.
             unsafe { pack::<$bytes>(vectors, row_bytes, room, $widen) }
         }
     };
@@ -169,7 +169,7 @@ unsafe fn sum<const QUERIES: usize, const PANELS: usize>(
         let out = &mut out[query * tile.stride..][..tile.row_count];
         for (sum, out) in sums.iter().zip(out.chunks_mut(LANES)) {
             let key = _mm256_mul_ps(finish(*sum), sign);
-            // Of a NaN and a number, the minimum is the second.
+            // If an operand is NaN, the minimum is the second operand.
             let key = _mm256_add_ps(_mm256_min_ps(key, far), _mm256_setzero_ps());
             let lane = _mm256_set_epi32(7, 6, 5, 4, 3, 2, 1, 0);
             #[expect(clippy::cast_possible_truncation, reason = "a chunk has eight places")]
@@ -187,7 +187,7 @@ macro_rules! tile_kernel {
         /// As for [`sum`].
         #[target_feature(enable = "avx2,fma,f16c,popcnt")]
         unsafe fn $name(tile: &Tile<'_>, out: &mut [f32]) {
-            // SAFETY: the caller's promise; the counts are those of the tile.
+            // SAFETY: guaranteed by the caller; the counts match the tile.
             unsafe {
                 match (tile.query_count, tile.panels) {
                     (4, 2) => sum::<4, 2>(tile, out, $step, $finish),

@@ -51,7 +51,7 @@ fn six_steps(block: &mut [[f32; 8]; 8]) {
 #[inline]
 #[target_feature(enable = "avx2,fma,f16c,popcnt")]
 fn within(block: &[f32; 8]) -> __m256 {
-    // A place keeps its value or the value's negative and adds the other one.
+    // Each lane keeps or negates its value and adds its partner's.
     let keep = [
         _mm256_set_ps(-1.0, 1.0, -1.0, 1.0, -1.0, 1.0, -1.0, 1.0),
         _mm256_set_ps(-1.0, -1.0, 1.0, 1.0, -1.0, -1.0, 1.0, 1.0),
@@ -120,7 +120,7 @@ pub(crate) fn quantise_u8(values: &[f32], lo: f32, scale: f32, out: &mut [u8]) {
         // SAFETY: the block holds eight floats; this load needs no alignment.
         let x = unsafe { _mm256_loadu_ps(block.as_ptr()) };
         let x = _mm256_mul_ps(_mm256_sub_ps(x, v_lo), v_scale);
-        // Of a NaN and a number, the maximum is the second: NaN becomes zero.
+        // If an operand is NaN, the maximum is the second operand, so NaN becomes zero.
         let x = _mm256_max_ps(x, _mm256_setzero_ps());
         let x = _mm256_cvtps_epi32(_mm256_min_ps(x, _mm256_set1_ps(255.0)));
         let x = _mm_packus_epi32(_mm256_castsi256_si128(x), _mm256_extracti128_si256::<1>(x));
@@ -137,7 +137,7 @@ pub(crate) fn min_max(values: &[f32]) -> (f32, f32) {
     for block in blocks {
         // SAFETY: the block holds eight floats; this load needs no alignment.
         let x = unsafe { _mm256_loadu_ps(block.as_ptr()) };
-        // Of a NaN and a number, these give the second.
+        // If an operand is NaN, both instructions return the second operand.
         (min, max) = (_mm256_min_ps(x, min), _mm256_max_ps(x, max));
     }
     let (mut lows, mut highs) = ([0.0; 8], [0.0; 8]);

@@ -1,10 +1,9 @@
 //! The inner product and the cosine of bfloat16 by the instruction made for it, VDPBF16PS.
 //!
-//! It multiplies 32 pairs at once and adds neighbours, where widening takes 16. It
-//! takes numbers nearer to zero than 1.2e-38 for zero, and so are products that near:
-//! less than the rounding of any sum that matters. Squared distances stay as they
-//! are, for there is no such difference. Ice Lake has not got it, Zen 4 and Cooper
-//! Lake have.
+//! The instruction multiplies 32 pairs at once and adds neighbours, while widening handles 16. It
+//! flushes inputs and products of magnitude below 1.2e-38 to zero, which is less than the rounding
+//! error of any sum that matters. Squared distances keep their kernel, because there is no matching
+//! subtraction. Zen 4 and Cooper Lake have the instruction; Ice Lake does not.
 
 use super::{TABLE, first, kernel, tiles};
 use crate::kernels::{Isa, Kernel, Kernels, ROWS_AHEAD};
@@ -12,7 +11,7 @@ use crate::prefetch::prefetch;
 use crate::scalar::cosine;
 use std::arch::x86_64::*;
 
-/// All of AVX-512's table but these two.
+/// The AVX-512 table with the bfloat16 inner product and cosine replaced.
 pub(crate) static KERNELS: Kernels = Kernels {
     isa: Isa::Avx512Bf16,
     dot_bf16: kernel!(

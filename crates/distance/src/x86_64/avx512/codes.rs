@@ -4,7 +4,7 @@ use super::first;
 use crate::scalar::codes as scalar;
 use std::arch::x86_64::*;
 
-/// Calls `step` with 64 bytes of both at a time, zeros behind the last.
+/// Calls `step` with 64 bytes of both inputs at a time, padding the tail with zeros.
 #[inline]
 #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
 fn blocks(a: &[u8], b: &[u8], mut step: impl FnMut(__m512i, __m512i)) {

@@ -1,8 +1,7 @@
 //! Block scans over 4-bit codes with AVX-512.
 //!
-//! The tricks are those of AVX2, with four groups in a register instead of two.
-//! On Zen 4 this takes 0.92 (32 groups) to 0.97 (192 groups) of the time of the
-//! 256-bit form, so the table has it.
+//! Uses the same tricks as AVX2, with four groups in a register instead of two. It is in the table
+//! because on Zen 4 it takes 0.92 (32 groups) to 0.97 (192 groups) of the time of the 256-bit form.
 
 use crate::kernels::Facts;
 use std::arch::x86_64::*;
@@ -95,8 +94,8 @@ pub(crate) fn least_keys(sums: &[u32; 32], facts: &Facts<'_>, keys: &mut [f32; 3
     let reach = _mm512_set1_ps(facts.reach);
     let mut passing = 0;
     for at in [0, 16] {
-        // SAFETY: sixteen numbers lie behind `at` in each array of 32; these
-        // loads need no alignment.
+        // SAFETY: each array of 32 has sixteen numbers starting at `at`; these loads need no
+        // alignment.
         let (sums, bias, scale, error) = unsafe {
             (
                 _mm512_loadu_si512(sums.as_ptr().add(at).cast()),
@@ -109,13 +108,13 @@ pub(crate) fn least_keys(sums: &[u32; 32], facts: &Facts<'_>, keys: &mut [f32; 3
         let near = _mm512_add_ps(_mm512_add_ps(base, bias), _mm512_mul_ps(scale, sum));
         let least = _mm512_sub_ps(near, _mm512_mul_ps(reach, error));
         passing |= u32::from(_mm512_cmp_ps_mask::<_CMP_LE_OQ>(least, bound)) << at;
-        // SAFETY: sixteen floats lie behind `at`; this store needs no alignment.
+        // SAFETY: there are sixteen floats starting at `at`; this store needs no alignment.
         unsafe { _mm512_storeu_ps(keys.as_mut_ptr().add(at), least) };
     }
     passing
 }
 
-/// A mask includes a value in four of eight sums; the other eight are these and
+/// A mask adds a value to four of the first eight sums. The other eight are the first eight plus
 /// the last value. On Zen 4, sixteen sums at once take 1.7 times as long.
 #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
 pub(crate) fn subset_sums(values: &[f32], out: &mut [f32]) {

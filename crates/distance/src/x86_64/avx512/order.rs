@@ -1,8 +1,8 @@
-//! Sorted numbers and the smallest of many with AVX-512.
+//! Sorted insertion and selection of the smallest numbers with AVX-512.
 //!
-//! Plainly: from the end on, every number above the new one moves up by one
-//! place. Tricks: (1) eight at a time, (2) the comparison's mask is that of the
-//! store, so that finding the place and making room are one pass.
+//! Plainly: starting at the end, every number above the new one moves up one place. Tricks: (1)
+//! eight at a time, (2) the comparison's mask is also the store's mask, so one pass finds the
+//! position and makes room.
 
 use std::arch::x86_64::*;
 
@@ -16,7 +16,7 @@ pub(crate) fn insert_sorted(numbers: &mut [u64], number: u64) -> usize {
         let above = unsafe {
             let block = _mm512_loadu_si512(numbers.as_ptr().add(start).cast());
             let above = _mm512_cmpgt_epu64_mask(block, new);
-            // Ascending: the places behind those above are up to `end`.
+            // The numbers ascend, so the larger ones move to positions up to `end`.
             _mm512_mask_storeu_epi64(numbers.as_mut_ptr().add(start + 1).cast(), above, block);
             above
         };
@@ -29,8 +29,8 @@ pub(crate) fn insert_sorted(numbers: &mut [u64], number: u64) -> usize {
     }
     #[expect(clippy::cast_possible_truncation, reason = "fewer than eight lanes")]
     let mask = ((1_u16 << end) - 1) as __mmask8;
-    // SAFETY: the masks let through only the first `end` numbers, and the places
-    // one behind them, which exist because `end` is below the length.
+    // SAFETY: the masks select only the first `end` numbers and the position after each. Those
+    // positions exist because `end` is below the length.
     let above = unsafe {
         let block = _mm512_maskz_loadu_epi64(mask, numbers.as_ptr().cast());
         let above = _mm512_mask_cmpgt_epu64_mask(mask, block, new);

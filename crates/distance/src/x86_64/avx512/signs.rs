@@ -1,4 +1,4 @@
-//! Signs of ways and estimates from them with AVX-512.
+//! Signs of vector differences, and estimates from them, with AVX-512.
 //!
 //! Sixteen elements at a time; a comparison's mask is the signs.
 
@@ -37,8 +37,8 @@ pub(crate) fn estimates(
     let (scale, shift) = (_mm512_set1_ps(estimate.scale), _mm512_set1_ps(estimate.shift));
     let mut below = 0;
     for at in [0, 16] {
-        // SAFETY: sixteen numbers lie behind `at` in each array of 32; these
-        // loads need no alignment.
+        // SAFETY: each array of 32 has sixteen numbers starting at `at`; these loads need no
+        // alignment.
         let (sums, adds, factors) = unsafe {
             (
                 _mm512_loadu_si512(sums.as_ptr().add(at).cast()),
@@ -49,7 +49,7 @@ pub(crate) fn estimates(
         let signs = _mm512_fmadd_ps(_mm512_cvtepi32_ps(sums), scale, shift);
         let near = _mm512_fmadd_ps(factors, signs, _mm512_add_ps(base, adds));
         below |= u32::from(_mm512_cmp_ps_mask::<_CMP_LT_OQ>(near, bound)) << at;
-        // SAFETY: sixteen floats lie behind `at`; this store needs no alignment.
+        // SAFETY: there are sixteen floats starting at `at`; this store needs no alignment.
         unsafe { _mm512_storeu_ps(keys.as_mut_ptr().add(at), near) };
     }
     below

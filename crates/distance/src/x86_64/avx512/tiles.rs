@@ -1,12 +1,11 @@
 //! Tiles of many vectors against many with AVX-512.
 //!
-//! Bytes are multiplied by VNNI's unsigned times signed instruction, four to a
-//! word: the top bit of the rows' bytes is flipped, which adds 128 to a signed
-//! byte and takes 128 from an unsigned one, and the query's addend puts that
-//! right. A squared distance of integers is |q|² + |r|² - 2qr; it wraps around
-//! on the way and is exact in the end. Floats are subtracted before they are
-//! squared: |q|² + |r|² - 2qr would lose the near ones of far vectors, and on
-//! Zen 4 the subtraction goes to pipes that are idle otherwise.
+//! Bytes are multiplied by VNNI's unsigned times signed instruction, four to a word. The top bit of
+//! the rows' bytes is flipped, which adds 128 to a signed byte and subtracts 128 from an unsigned
+//! one. The query's addend corrects for that. A squared distance of integers is |q|² + |r|² - 2qr;
+//! intermediate values wrap around, but the result is exact. Floats are subtracted before they are
+//! squared, because |q|² + |r|² - 2qr would lose small distances between long vectors. On Zen 4 the
+//! subtraction runs on otherwise idle pipes.
 
 use super::{dot_i8_sum, dot_u8_sum, first, load_bf16, load_f16, load_f32};
 use crate::kernels::tiles::{LINE_BYTES, Panels, Tile, Tiles};
@@ -46,8 +45,8 @@ pub(crate) static DOT_I8: Tiles = Tiles { query_addend: Some(dot_addend_i8), sum
 
 /// Packs vectors by loading sixteen words of each of sixteen vectors.
 ///
-/// `load` gets a pointer and the number of bytes behind it, of which it reads at
-/// most sixteen words' worth.
+/// `load` gets a pointer and the number of valid bytes there. It reads at most sixteen words'
+/// worth.
 ///
 /// # Safety
 /// As for [`Pack`](crate::tiles::Pack).
@@ -127,9 +126,9 @@ macro_rules! pack_floats {
         /// As for [`Pack`](crate::tiles::Pack).
         #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
         unsafe fn $name(vectors: &[u8], row_bytes: usize, room: Panels<'_>) {
-            // SAFETY: the mask has the elements behind the pointer.
+            // SAFETY: the mask selects only the valid elements at the pointer.
             let load = |at, bytes| _mm512_castps_si512(unsafe { $load(at, lanes(bytes / $bytes)) });
-            // SAFETY: the caller's promise.
+            // SAFETY: guaranteed by the caller.
             unsafe { pack(vectors, row_bytes, room, $bytes, load) }
         }
     };
@@ -147,11 +146,11 @@ pack_floats!(pack_bf16, 2, load_bf16);
 unsafe fn pack_bytes<const FLIP: i8>(vectors: &[u8], row_bytes: usize, room: Panels<'_>) {
     let load = |at: *const u8, bytes| {
         let mask = if bytes >= 64 { __mmask64::MAX } else { first(bytes) };
-        // SAFETY: the mask has the bytes behind the pointer.
+        // SAFETY: the mask selects only the valid bytes at the pointer.
         let bytes = unsafe { _mm512_maskz_loadu_epi8(mask, at.cast()) };
         _mm512_xor_si512(bytes, _mm512_set1_epi8(FLIP))
     };
-    // SAFETY: the caller's promise.
+    // SAFETY: guaranteed by the caller.
     unsafe { pack(vectors, row_bytes, room, 4, load) }
 }
 
@@ -204,7 +203,7 @@ unsafe fn sum<const QUERIES: usize, const PANELS: usize>(
             // SAFETY: as above.
             let row_addend = unsafe { _mm512_load_si512(rows_at.add(panel)) };
             let key = _mm512_mul_ps(finish(*sum, row_addend, query_addend), sign);
-            // Of a NaN and a number, the minimum is the second.
+            // If an operand is NaN, the minimum is the second operand.
             let key = _mm512_add_ps(_mm512_min_ps(key, far), _mm512_setzero_ps());
             // SAFETY: the mask lets through as many keys as there are places.
             unsafe { _mm512_mask_storeu_ps(out.as_mut_ptr(), lanes(out.len()), key) };
@@ -219,7 +218,7 @@ macro_rules! tile_kernel {
         /// As for [`sum`].
         #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
         unsafe fn $name(tile: &Tile<'_>, out: &mut [f32]) {
-            // SAFETY: the caller's promise; the counts are those of the tile.
+            // SAFETY: guaranteed by the caller; the counts match the tile.
             unsafe {
                 match (tile.query_count, tile.panels) {
                     (8, 3) => sum::<8, 3>(tile, out, $step, $finish),
@@ -292,13 +291,13 @@ fn square_i8(vector: &[u8]) -> i32 {
     dot_i8_sum(vector, vector)
 }
 
-/// What the rows' lack of 128 takes from the product.
+/// Corrects the product for the 128 subtracted from the rows' bytes.
 #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
 fn dot_addend_u8(query: &[u8]) -> i32 {
     query.iter().fold(0i32, |sum, &byte| sum.wrapping_add(i32::from(byte))).wrapping_mul(128)
 }
 
-/// What the rows' excess of 128 adds to the product.
+/// Corrects the product for the 128 added to the rows' bytes.
 #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
 fn dot_addend_i8(query: &[u8]) -> i32 {
     let sum = query.iter().fold(0i32, |sum, byte| sum.wrapping_add(byte.cast_signed().into()));

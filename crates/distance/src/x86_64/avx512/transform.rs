@@ -30,7 +30,7 @@ pub(crate) fn rotate_fht(values: &mut [f32]) {
 #[inline]
 #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
 fn within(block: &mut [f32; 16]) {
-    // A place keeps its value or the value's negative and adds the other one.
+    // Each lane keeps or negates its value and adds its partner's.
     let one = _mm512_set1_ps(1.0);
     let keep = [0xaaaa, 0xcccc, 0xf0f0, 0xff00]
         .map(|negative| _mm512_mask_blend_ps(negative, one, _mm512_set1_ps(-1.0)));
@@ -97,7 +97,7 @@ pub(crate) fn quantise_u8(values: &[f32], lo: f32, scale: f32, out: &mut [u8]) {
     let (lo, scale) = (_mm512_set1_ps(lo), _mm512_set1_ps(scale));
     let levels = |x: __m512| {
         let x = _mm512_mul_ps(_mm512_sub_ps(x, lo), scale);
-        // Of a NaN and a number, the maximum is the second: NaN becomes zero.
+        // If an operand is NaN, the maximum is the second operand, so NaN becomes zero.
         let x = _mm512_max_ps(x, _mm512_setzero_ps());
         _mm512_cvtepi32_epi8(_mm512_cvtps_epi32(_mm512_min_ps(x, _mm512_set1_ps(255.0))))
     };
@@ -127,7 +127,7 @@ pub(crate) fn min_max(values: &[f32]) -> (f32, f32) {
     for block in blocks {
         // SAFETY: the block holds sixteen floats; this load needs no alignment.
         let x = unsafe { _mm512_loadu_ps(block.as_ptr()) };
-        // Of a NaN and a number, these give the second.
+        // If an operand is NaN, both instructions return the second operand.
         (min, max) = (_mm512_min_ps(x, min), _mm512_max_ps(x, max));
     }
     let (tail_min, tail_max) = scalar::min_max(tail);

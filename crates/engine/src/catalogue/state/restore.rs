@@ -1,4 +1,4 @@
-//! Collections that come from a snapshot, and what goes into one.
+//! Restores collections from a snapshot, and provides the declaration for making one.
 
 use super::{CatalogueOutcome, Entry, SharedEntry, State};
 use serde::{Deserialize, Serialize};
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use vicinal_storage::LogPosition;
 use vicinal_types::{CollectionId, CollectionSpec, Error, Result};
 
-/// What a restored collection began with.
+/// The data that a collection was restored from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Restored {
     /// The folder below the staging directory that had its files.
@@ -21,7 +21,7 @@ impl Restored {
         Self { staged, applied_index: applied.index, applied_term: applied.term }
     }
 
-    /// The position behind which the collection's own history begins.
+    /// The position after which the collection's own history begins.
     pub(crate) fn applied(&self) -> LogPosition {
         LogPosition { index: self.applied_index, term: self.applied_term }
     }
@@ -45,7 +45,7 @@ impl State {
         self.collections.get(&id).ok_or_else(gone)
     }
 
-    /// Creates a collection as it was; numbers of columns go on where they were.
+    /// Recreates a collection. Column numbering continues where it left off.
     pub(super) fn restore(
         &mut self,
         database: String,

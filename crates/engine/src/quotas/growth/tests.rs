@@ -1,4 +1,4 @@
-//! What is stored, and what is on its way.
+//! Quotas count stored data and writes in flight.
 
 use super::*;
 use vicinal_types::{Clock as _, ErrorKind, Quota, TestClock};

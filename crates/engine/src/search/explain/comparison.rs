@@ -1,4 +1,4 @@
-//! Every way through the segments of a search that is explained, run in turns.
+//! For an explained search, runs every way through each segment in turn.
 
 use super::Explaining;
 use crate::explanation::{ExplainedSegment, WayRun};
@@ -9,15 +9,16 @@ use vicinal_planner::SearchPlan;
 use vicinal_segment::{SegmentPlan, SegmentView};
 use vicinal_types::{Result, Stopped};
 
-/// No round begins after so long: the first may take what the dearest ways take.
+/// No new round starts after this time. The first round always runs, however slow its ways are.
 const ROUNDS_FOR: Duration = Duration::from_secs(1);
 
-/// Searches for other rows before one that is timed: a server's searches follow each other, and
-/// find in the caches what all of them read. Those that take long read more than these hold.
+/// Warm-up searches for other rows before each timed search. On a server, earlier searches leave
+/// commonly read data in the caches. Slow ways skip the warm-up, because they read more than the
+/// caches hold.
 const WARM_UPS: usize = 8;
 const WARMED_NANOS_MAX: u64 = 1_000_000;
 
-/// What the rounds of one way took, and the keys that it found.
+/// The time of each round of one way, and the keys that it found.
 struct Runs {
     way: usize,
     nanos: Vec<u64>,
@@ -25,8 +26,8 @@ struct Runs {
 }
 
 impl Plan {
-    /// Runs every way through every segment so many times, one after the other, so that what
-    /// disturbs the machine for a while disturbs all; each segment as if there were no others.
+    /// Runs every way through every segment `rounds` times. The ways take turns, so a temporary
+    /// disturbance affects them all. Each segment is searched as if it were the only one.
     pub(super) fn compare(
         &mut self,
         explaining: &Explaining,
@@ -53,7 +54,7 @@ impl Plan {
         Ok(())
     }
 
-    /// Goes one way through a segment once.
+    /// Runs one way through a segment once.
     fn run_way(
         &mut self,
         explaining: &Explaining,
@@ -80,7 +81,8 @@ impl Plan {
         outcome.map(|_| ())
     }
 
-    /// Some rows of a segment in a file, others in each round, if a way takes so little.
+    /// Rows of a sealed segment to use as warm-up queries, different in each round. Empty for a
+    /// slow way.
     fn others(&self, at: usize, round: usize, nanos: u64) -> impl Iterator<Item = &[u8]> {
         let vectors = match &self.view.segments[at] {
             SegmentView::Sealed(sealed) if nanos <= WARMED_NANOS_MAX => {
@@ -101,8 +103,7 @@ impl Plan {
     }
 }
 
-/// What the runs say of each way: the median of their times, and how much of what an exact
-/// way found this one did.
+/// Summarises the runs of each way: the median time, and the recall compared with an exact way.
 fn told(segment: &ExplainedSegment, runs: Vec<Runs>) -> Vec<Option<WayRun>> {
     let is_exact = |run: &&Runs| {
         let plan = segment.ways[run.way].predicted.map(|way| way.plan);

@@ -9,15 +9,15 @@ use vicinal_types::{Result, limits};
 
 /// The groups found so far.
 ///
-/// Invariant: between calls each has a row at least, and its rows are in order. Once
-/// closed, they are in order, and those that are wanted.
+/// Invariant: between calls, each group has at least one row, and its rows are in order. Once
+/// closed, only the wanted groups remain, in order.
 pub(super) struct Gathered<'a> {
     pub(super) grouping: &'a Grouping,
     view: &'a View,
     numbers: HashMap<GroupKey<'a>, usize>,
     groups: Vec<(GroupKey<'a>, Vec<Candidate>)>,
     is_closed: bool,
-    /// Those of the filter that leaves out rows.
+    /// The memory budget for the keys in the narrowing filter.
     texts: GroupTexts,
 }
 
@@ -28,7 +28,7 @@ impl<'a> Gathered<'a> {
         Self { grouping, view, numbers, groups, is_closed: false, texts }
     }
 
-    /// Takes rows that were found, some of them perhaps again.
+    /// Adds rows that were found. Some may have been added before.
     pub(super) fn add(&mut self, found: &[Candidate]) {
         for candidate in found {
             let key = self.grouping.key(source(self.view, candidate.segment, candidate.row));
@@ -51,7 +51,7 @@ impl<'a> Gathered<'a> {
         }
     }
 
-    /// Keeps the nearest of the groups that are known; no other will be.
+    /// Keeps the nearest of the known groups, and accepts no new groups.
     pub(super) fn close(&mut self) {
         self.is_closed = true;
         let order = by_distance(self.view);
@@ -66,7 +66,7 @@ impl<'a> Gathered<'a> {
         self.is_closed
     }
 
-    /// Whether nothing is missing.
+    /// Whether all wanted groups are known and full.
     pub(super) fn is_done(&self) -> bool {
         self.is_closed && self.open().next().is_none()
     }
@@ -82,7 +82,7 @@ impl<'a> Gathered<'a> {
         groups.map(|(key, _)| *key)
     }
 
-    /// The rows that can still count; none: all.
+    /// A filter for the rows that can still count. `None` means all rows.
     ///
     /// # Errors
     /// `Invalid` if the keys of that many groups are too long.
@@ -92,7 +92,7 @@ impl<'a> Gathered<'a> {
         if groups.is_empty() && among == Among::AllBut {
             return Ok(None);
         }
-        // As parameters, and compiled.
+        // The keys are held twice: as parameters and in compiled form.
         self.texts.replace(2 * text_bytes(groups.iter()))?;
         self.grouping.filter(&groups, among).map(Some)
     }
@@ -116,7 +116,7 @@ fn text_bytes<'k>(keys: impl Iterator<Item = &'k GroupKey<'k>>) -> usize {
     keys.map(|key| key.text_bytes()).sum()
 }
 
-/// Leaves the nearest, in order.
+/// Keeps the `count` nearest rows, in order.
 pub(super) fn keep_nearest(view: &View, rows: &mut Vec<Candidate>, count: usize) {
     rows.sort_unstable_by(by_distance(view));
     rows.truncate(count);

@@ -1,7 +1,6 @@
 //! Comparing with all rows that can still count: the nearest groups, then their rows.
 //!
-//! In two passes, so that what is kept is a few groups or the rows of a few, never all
-//! groups that there are.
+//! The scan takes two passes, so it only ever holds a few groups or their rows, never all groups.
 
 use super::GroupKey;
 use super::found::{Gathered, keep_nearest};
@@ -12,7 +11,7 @@ use std::collections::hash_map::Entry;
 use vicinal_segment::{Candidate, View, by_distance, source};
 use vicinal_types::{Result, Stopped};
 
-/// Kept beyond what is wanted, so that sorting it out is rare.
+/// Extra entries kept beyond the wanted ones, so that trimming is rare.
 const SPARE: usize = 64;
 
 impl Plan {
@@ -33,7 +32,8 @@ impl Plan {
             })?;
             Ok((nearest.into_rows(), distances))
         })?;
-        // One row of each group, not one of each segment: others may lie between those.
+        // Keep one row per group, not one per group and segment. Other rows of the group may lie
+        // between those.
         let mut nearest = NearestGroups::new(&self.view, wanted);
         for candidate in found {
             let source = source(&self.view, candidate.segment, candidate.row);
@@ -67,12 +67,12 @@ impl Plan {
     }
 }
 
-/// The nearest row of each group, as far as the group can be one of the nearest.
+/// The nearest row of each group that could be among the nearest groups.
 struct NearestGroups<'a> {
     view: &'a View,
     best: HashMap<GroupKey<'a>, Candidate>,
     wanted: usize,
-    /// Rows beyond this make no group one of them.
+    /// A row farther than this cannot put its group among the nearest.
     farthest: f32,
 }
 

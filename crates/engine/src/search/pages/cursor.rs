@@ -29,12 +29,12 @@ pub(super) struct After {
     pub(super) key: f32,
     /// Rows of all pages so far.
     pub(super) seen: u64,
-    /// What is to be expected of these, if that is known.
+    /// The expected recall of the pages so far, if known.
     pub(super) recall: Option<Recall>,
     pub(super) id: RowId,
 }
 
-/// A cursor to be made.
+/// A cursor to encode.
 pub(super) struct Cursor<'a> {
     pub(super) question: u64,
     pub(super) key: f32,
@@ -43,15 +43,15 @@ pub(super) struct Cursor<'a> {
     pub(super) id: IdRef<'a>,
 }
 
-/// What a cursor says.
+/// A decoded cursor.
 struct Said<'a> {
     question: u64,
     isa: &'a [u8],
     after: After,
 }
 
-/// A hash of what all pages of a walk have in common: rows and their scores. Effort and
-/// columns may change on the way.
+/// A hash of the request fields that determine a walk's rows and scores. Effort and columns may
+/// change between pages.
 pub(super) fn question(
     collection: &Collection,
     column: ColumnId,
@@ -82,11 +82,11 @@ impl Cursor<'_> {
         encode(self, kernels().isa().name())
     }
 
-    /// Where the last page of that walk ended; none: nowhere yet.
+    /// Decodes where the walk's previous page ended. `None` for the first page.
     ///
     /// # Errors
-    /// `Invalid` for what is no cursor, or one of another walk, or one that was made where
-    /// scores are computed in another way.
+    /// `Invalid` if the bytes are not a cursor, belong to another walk, or come from a machine that
+    /// computes scores differently.
     pub(super) fn decode(bytes: &[u8], question: u64, metric: Metric) -> Result<Option<After>> {
         if bytes.is_empty() {
             return Ok(None);
@@ -145,10 +145,10 @@ fn encode_recall(recall: Option<Recall>, cursor: &mut Vec<u8>) {
     cursor.extend_from_slice(&queries.to_le_bytes());
 }
 
-/// In the place of what a recall rests on that is not known.
+/// The code stored in place of the grounds when the recall is unknown.
 const NOT_KNOWN: u8 = 5;
 
-/// None: it is no recall, known or not.
+/// Returns `None` for invalid bytes, and `Some(None)` for an unknown recall.
 fn decode_recall(bytes: &[u8; 13]) -> Option<Option<Recall>> {
     let (expected, rest) = bytes.split_first_chunk()?;
     let (at_least, rest) = rest.split_first_chunk()?;

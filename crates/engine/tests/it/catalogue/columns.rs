@@ -67,7 +67,7 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// What the engine shall answer.
+/// The expected contents of the engine.
 struct Model {
     columns: Vec<Column>,
     /// By id: the value of each column, by the column's name.
@@ -374,9 +374,9 @@ fn a_declaration_adds_columns_and_drops_them_only_if_allowed() {
     engine.close();
 }
 
-/// Writers know what columns there were when they asked; whatever they meet when
-/// their rows are applied, all rows are there, each value is one that was written
-/// or the default, and the engine lives.
+/// Writers use the columns that existed when they looked them up. However the schema changes before
+/// their rows are applied, all rows exist, each value is a written one or the default, and the
+/// engine keeps running.
 #[test]
 fn columns_come_and_go_among_writes_and_searches() {
     let (disk, engine) = collection();

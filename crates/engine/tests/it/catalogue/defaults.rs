@@ -1,5 +1,5 @@
-//! Long defaults: the rows that are older than a column stand for more bytes than one
-//! array can hold.
+//! Long defaults. In the rows older than a column, the default adds up to more bytes than one array
+//! can hold.
 
 use crate::fixture::{NAME, engine, flush, insert, open, range, rows};
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use vicinal_types::{
     Cancel, Clock as _, Column, ColumnId, ErrorKind, ScalarType, ScalarValue, SystemClock,
 };
 
-/// Bytes of a default that come to more than 2 GiB in so many rows.
+/// A default's length and a row count that together exceed 2 GiB.
 const LONG: usize = 60_000;
 const ROWS: i64 = 40_000;
 
@@ -66,7 +66,7 @@ fn rows_that_leave_a_long_default_out_are_refused_in_numbers() {
 #[test]
 fn no_file_has_a_column_that_is_too_large() {
     let (disk, engine) = collection();
-    // With it, the rows before it would have the default written out.
+    // In one file with this row, the older rows would have the default written out.
     let long: arrow_array::ArrayRef = Arc::new(arrow_array::StringArray::from(vec!["short"]));
     let mut batch = rows(&[ROWS], 0);
     let schema = engine.collection("", NAME).expect("it is there").spec.schema.clone();

@@ -1,4 +1,5 @@
-//! Documents of a later version: what may be ignored is kept, what must not is named.
+//! Documents of a later version. Optional fields are kept, and missing required features are named
+//! in the error.
 
 use crate::fixture::{
     NAME, contents, delete, flush, flush_collection, insert, open, options, range, rows, spec,
@@ -79,7 +80,7 @@ fn fields_of_a_later_version_are_kept_when_a_document_is_written_again() {
     flush(&engine);
     engine.close();
     for (group, place) in PLACES {
-        // There is a column less before this one.
+        // One column before this one was dropped.
         let place_now = place.replace("columns/2", "columns/1");
         let found =
             document(&disk, group).pointer(&place_now).map(|fields| fields["later"].clone());
@@ -89,7 +90,7 @@ fn fields_of_a_later_version_are_kept_when_a_document_is_written_again() {
     assert_eq!(document(&disk, 1)["segments"][0]["tombstones"]["count"], 5);
 }
 
-/// What a document of a later version may look like: fields that are here have other types.
+/// A document as a later version might write it, with other types for existing fields.
 fn newer(document: &Value) -> Value {
     let mut newer = document.clone();
     newer["version"] = 2.into();

@@ -1,5 +1,5 @@
-//! A request looks a collection's name up once: what becomes of the name afterwards does
-//! not change which rows it reads and writes.
+//! A request looks up a collection's name once. Later changes to the name do not affect which rows
+//! it reads and writes.
 
 use crate::fixture::{NAME, contents, engine, insert, range, rows, spec, vector};
 use std::sync::mpsc;
@@ -13,7 +13,7 @@ fn other() -> CollectionSpec {
     CollectionSpec { name: "other".into(), ..spec(Metric::L2) }
 }
 
-/// For the row of id 1.
+/// A search for the row of id 1.
 fn search() -> Search {
     Search::new(VectorInput::Floats(vector(1, 0).to_vec()), 1)
 }

@@ -9,7 +9,7 @@ use vicinal_types::{Clock as _, Error, ErrorKind, Metric, RequestId, SystemClock
 /// Whether the collection is declared and cannot be used.
 fn is_closed(engine: &Engine) -> bool {
     match engine.count("", NAME) {
-        // Not a damaged segment, which waits for a person.
+        // This excludes a damaged segment, which needs an operator.
         Err(error) if error.to_string().contains("could not be opened: ") => {
             let message = error.to_string();
             assert!(message.contains("simulated"), "{message}");
@@ -112,8 +112,8 @@ fn a_collection_that_does_not_open_at_start_is_shown_when_it_has_all_its_rows() 
 #[test]
 fn a_collection_that_is_dropped_while_it_is_closed_is_gone() {
     let mut closed = 0;
-    // One or two calls of the disk keep it closed; which, and for how long, other threads have
-    // a say in, so a busy machine may need several rounds.
+    // Only one or two disk calls keep the collection closed when they fail. Which ones, and for how
+    // long, depends on other threads, so a busy machine may need several rounds.
     for n in (1..30).cycle().take(600) {
         if closed == 2 {
             break;
@@ -124,7 +124,7 @@ fn a_collection_that_is_dropped_while_it_is_closed_is_gone() {
         let created = engine.create_collection("", spec(Metric::L2), None);
         if created.is_err() && is_closed(&engine) {
             closed += 1;
-            // At some moment of what the ticker does about it.
+            // Drop the collection at varying moments of the ticker's attempt to reopen it.
             std::thread::park_timeout(Duration::from_millis(n * 13));
             engine.drop_collection("", NAME, None).expect("dropped");
             std::thread::park_timeout(Duration::from_millis(600));

@@ -1,4 +1,4 @@
-//! What must hold after a crash, whenever it came.
+//! The checks that must pass after a crash at any point.
 
 use super::script::Script;
 use super::step::{Change, Step, open};
@@ -11,18 +11,18 @@ use vicinal_engine::{Engine, FileRole, VerifiedFile, verify};
 use vicinal_storage::{Disk, SimDisk, Survivors};
 use vicinal_types::{Error, RequestId};
 
-/// What a run had come to when it ended.
+/// The state that a run had reached when it ended.
 pub(crate) struct Expected<'a> {
-    /// After everything that was acknowledged.
+    /// The world after all acknowledged steps.
     pub(crate) acknowledged: &'a World,
     /// The step that was under way, and the world after it.
     pub(crate) under_way: Option<(&'a Step, &'a World)>,
-    /// The steps before that, all acknowledged.
+    /// The completed steps, all acknowledged.
     pub(crate) done: &'a [Step],
 }
 
 impl<'a> Expected<'a> {
-    /// What must be there when the counter of [`Script::play`] was at `counter`.
+    /// The expected state when the counter of [`Script::play`] was at `counter`.
     pub(crate) fn at(script: &'a Script, worlds: &'a [World], counter: u64) -> Self {
         let done = usize::try_from(counter / 2).expect("a number of steps");
         let under_way = (counter % 2 == 1).then(|| (&script.steps[done], &worlds[done + 1]));
@@ -30,8 +30,7 @@ impl<'a> Expected<'a> {
     }
 }
 
-/// Opens what a crash left and holds it against the model. A panic is an error
-/// as any other.
+/// Opens the disk after a crash and compares it with the model. A panic counts as an error.
 pub(crate) fn check(disk: &SimDisk, expected: &Expected<'_>) -> Result<(), String> {
     catch_unwind(AssertUnwindSafe(|| check_all(disk, expected))).unwrap_or_else(|panic| {
         let text = panic.downcast_ref::<String>().map_or("without words", String::as_str);
@@ -42,7 +41,7 @@ pub(crate) fn check(disk: &SimDisk, expected: &Expected<'_>) -> Result<(), Strin
 fn check_all(disk: &SimDisk, expected: &Expected<'_>) -> Result<(), String> {
     let engine = open(disk).map_err(said("it does not open"))?;
     let checked = check_open(&engine, expected);
-    // Everything that was shown must survive what comes next.
+    // Everything that was visible must survive another crash.
     disk.power_off();
     engine.close();
     drop(engine);
@@ -70,8 +69,8 @@ fn check_open(engine: &Engine, expected: &Expected<'_>) -> Result<World, String>
     write_more(engine, found)
 }
 
-/// Inserts with request ids that were acknowledged, the last one and one before:
-/// handed in again they come to the same and change nothing.
+/// Resubmits two acknowledged inserts with request ids, the last one and an earlier one. They must
+/// return the same outcome and change nothing.
 fn repeat(engine: &Engine, expected: &Expected<'_>, found: &World) -> Result<(), String> {
     let requested = expected.done.iter().rev().filter_map(|step| {
         let Step::Write { to, change, request: Some(request) } = step else { return None };
@@ -101,8 +100,7 @@ fn is_sound(disk: &SimDisk) -> Result<(), String> {
     }
 }
 
-/// A write with a request id that was under way is done by handing it in again,
-/// and once.
+/// Resubmits an interrupted write with a request id. It must take effect exactly once.
 fn retry(engine: &Engine, expected: &Expected<'_>, found: World) -> Result<World, String> {
     let Some((step @ Step::Write { to, change, request: Some(request) }, after)) =
         expected.under_way
@@ -126,7 +124,7 @@ fn retry(engine: &Engine, expected: &Expected<'_>, found: World) -> Result<World
     if is_right { Ok(found) } else { Err(format!("the retry of {step:?} came to {outcome:?}")) }
 }
 
-/// What was found takes writes.
+/// Checks that the recovered database accepts writes.
 fn write_more(engine: &Engine, mut found: World) -> Result<World, String> {
     const NEW: i64 = 1_000_000;
     let Some((name, collection)) = found.collections.iter_mut().next() else {

@@ -1,5 +1,5 @@
-//! A disk call fails, at every place of every script: the failure is said, the
-//! node reads on, nothing acknowledged is lost.
+//! Makes a disk call fail at every point of every script. The failure is reported, reads continue,
+//! and nothing acknowledged is lost.
 
 use super::check::{Expected, check};
 use super::points::Caught;
@@ -14,7 +14,7 @@ use std::sync::atomic::AtomicU64;
 use vicinal_engine::Engine;
 use vicinal_storage::{DiskCall, Failure, SimDisk, Survivors};
 
-/// Failed calls by kind: those that nobody heard of but a log, and the others.
+/// Counts of failed calls by kind: those that were only logged, and those reported to a caller.
 pub(crate) type Heard = BTreeMap<DiskCall, [u64; 2]>;
 
 /// Lets every `every`-th call fail, one in each run.
@@ -48,8 +48,8 @@ pub(crate) fn fail_everywhere(
     Ok(heard)
 }
 
-/// Looks at a node after a failure, ends it, and opens it on a good disk. Says
-/// whether the failure was heard of.
+/// Checks a node after a failure, stops it, and reopens it on a good disk. Returns whether the
+/// failure was reported.
 fn fail(script: &Script, worlds: &[World], disk: &SimDisk, played: Played) -> Result<bool, String> {
     let Played { engine, snapshots: _, done, failed, said } = played;
     let mut counter = 2 * done as u64;
@@ -77,7 +77,7 @@ fn fail(script: &Script, worlds: &[World], disk: &SimDisk, played: Played) -> Re
     Ok(is_said)
 }
 
-/// Reads go on, but for what could not be opened, which says why.
+/// Reads continue, except for data that could not be opened, whose error says why.
 fn reads_on(engine: &Engine, expected: &Expected<'_>) -> Result<bool, String> {
     let found = match World::read(engine) {
         Ok(found) => found,
@@ -99,7 +99,7 @@ fn reads_on(engine: &Engine, expected: &Expected<'_>) -> Result<bool, String> {
     Ok(false)
 }
 
-/// The log is never tried again: writes say the first reason.
+/// A failed log is never retried, and writes report the first reason.
 fn refuses_writes_after_a_failed_log(engine: &Engine, found: &World) -> Result<(), String> {
     let Some(reason) = engine.failure() else {
         return Ok(());
@@ -121,7 +121,7 @@ pub(crate) fn every() -> u64 {
     asked.unwrap_or(5)
 }
 
-/// How many failures of a script were said.
+/// Runs a script with failures, and summarises how many were reported.
 fn passes(script: &Script) -> String {
     let of_failure = |failure: Failure| {
         let heard = fail_everywhere(script, failure, every(), SimDisk::new)

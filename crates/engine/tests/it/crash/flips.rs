@@ -1,5 +1,5 @@
-//! Bits flip in what was durable: verification names the file, a server says what
-//! is missing and serves the rest, and nobody gets wrong rows.
+//! Flips bits in durable data. Verification names the file. A server reports the missing rows,
+//! serves the rest, and never returns wrong rows.
 
 use super::points::record;
 use super::say;
@@ -27,8 +27,7 @@ fn ended(script: &Script) -> SimDisk {
     disk
 }
 
-/// What verification and a server make of a flipped bit; an error if one of them
-/// gets past it.
+/// Flips a bit, then runs verification and a server. Fails if either of them misses the damage.
 fn flip(good: &SimDisk, world: &World, path: &Path, at: u64) -> Result<Verification, String> {
     let disk = good.fork(at);
     disk.flip(path, at, 1 << (at % 8)).map_err(|error| error.to_string())?;
@@ -140,7 +139,7 @@ fn what_files_say_of_each_other_is_verified() {
         file.problem.as_ref().is_some_and(|problem| problem.contains("is missing")),
         "{file:?}"
     );
-    // The log was purged: an older manifest does not hold what it held.
+    // The log was purged, so an older manifest lacks the purged writes.
     let disk = SimDisk::new(1);
     let images = record(&Script::seal(), &disk);
     let before = images[images.len() / 2].disk(1);

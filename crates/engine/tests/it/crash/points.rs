@@ -16,16 +16,16 @@ pub(crate) struct Caught {
     pub(crate) how: String,
 }
 
-/// What one script came to.
+/// The counts for one script.
 #[derive(Debug, Default)]
 pub(crate) struct Tally {
     /// Crash points times kinds of crashes.
     pub(crate) crashes: usize,
-    /// Disks among them that differ in contents or in what was acknowledged.
+    /// Crashes that differ in disk contents or in acknowledged steps.
     pub(crate) different: usize,
 }
 
-/// Runs a script once, with a picture before each disk call.
+/// Runs a script once, taking a disk image before each disk call.
 pub(crate) fn record(script: &Script, disk: &SimDisk) -> Vec<DiskImage> {
     let counter = Arc::new(AtomicU64::new(0));
     disk.record(Arc::clone(&counter));
@@ -73,7 +73,7 @@ pub(crate) fn seeds() -> u64 {
     asked.unwrap_or(2)
 }
 
-/// How many crashes of a script were looked at.
+/// Crashes a script everywhere, and summarises how many crashes were checked.
 fn passes(script: &Script) -> String {
     let images = record(script, &SimDisk::new(1));
     assert!(images.len() as u64 >= CALLS_MIN, "{}: {} calls", script.name, images.len());

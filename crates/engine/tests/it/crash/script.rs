@@ -1,4 +1,4 @@
-//! The scripts: each a life of the database that works one part of it hard.
+//! The scripts. Each is a run of the database that stresses one of its parts.
 
 use super::snapshots::Snapshots;
 use super::step::{Change, Step, Stop};
@@ -14,7 +14,7 @@ use vicinal_types::IndexKind;
 /// Disk calls that a script makes at least.
 pub(crate) const CALLS_MIN: u64 = 300;
 
-/// A life in steps.
+/// A named list of steps.
 pub(crate) struct Script {
     pub(crate) name: &'static str,
     pub(crate) steps: Vec<Step>,
@@ -26,9 +26,9 @@ pub(crate) struct Played {
     pub(crate) snapshots: Snapshots,
     /// Steps done.
     pub(crate) done: usize,
-    /// Why the next step failed that others stand on.
+    /// The error of the next step, if it failed and later steps depend on it.
     pub(crate) failed: Option<String>,
-    /// Failures of other steps, which the script goes on after.
+    /// Failures of steps that did not end the script.
     pub(crate) said: Vec<String>,
 }
 
@@ -62,8 +62,8 @@ impl Script {
         worlds
     }
 
-    /// Runs the script until a step fails that others stand on. The counter
-    /// is twice the steps done, plus one while a step is under way.
+    /// Runs the script until a step that others depend on fails. The counter is twice the steps
+    /// done, plus one while a step is running.
     pub(crate) fn play(&self, disk: &SimDisk, counter: &Arc<AtomicU64>) -> Played {
         let (engine, snapshots) = (None, Snapshots::default());
         let mut played = Played { engine, snapshots, done: 0, failed: None, said: Vec::new() };
@@ -118,8 +118,8 @@ fn delete(to: &'static str, ids: &[i64]) -> Step {
 }
 
 impl Script {
-    /// The log: many small writes of two collections, one of which is sealed now
-    /// and then; files are begun, entries of the other one moved, files removed.
+    /// Stresses the log with many small writes to two collections, one of which is sealed now and
+    /// then. Log files are created and removed, and the other collection's entries are moved.
     pub(crate) fn log() -> Self {
         let mut steps = vec![Step::Create("often"), Step::Create("rarely")];
         for round in 0..45 {
@@ -172,7 +172,7 @@ impl Script {
         Self { name: "index: build, replace, manifest", steps }
     }
 
-    /// Merges: of small segments, of those with many deleted rows, of all but nothing.
+    /// Merges of small segments, of segments with many deleted rows, and of almost empty ones.
     pub(crate) fn compaction() -> Self {
         let mut steps = vec![Step::Create("points")];
         for round in 0..3 {
@@ -223,7 +223,8 @@ impl Script {
         Self { name: "catalogue: columns, aliases, drop", steps }
     }
 
-    /// Restarts after every kind of end, with writes between: the calls of opening.
+    /// Restarts after every kind of stop, with writes in between. This covers the disk calls of
+    /// opening.
     pub(crate) fn recovery() -> Self {
         let ends = [
             Stop::Kill,
@@ -252,7 +253,7 @@ impl Script {
         Self { name: "recovery: opening after every end", steps }
     }
 
-    /// Writes with request ids, each handed in once more later.
+    /// Writes with request ids, each resubmitted later.
     pub(crate) fn requests() -> Self {
         let mut steps = vec![Step::Create("points")];
         let mut requested = Vec::new();
@@ -277,8 +278,8 @@ impl Script {
         Self { name: "requests: exactly once", steps }
     }
 
-    /// Snapshots: held while files of theirs are merged away, their collection is
-    /// dropped and the node ends; brought back beside it and in its place.
+    /// Holds snapshots while their files are merged away, their collection is dropped and the node
+    /// stops. Restores them next to the collection and in its place.
     pub(crate) fn snapshot() -> Self {
         let mut steps = vec![Step::Create("points"), Step::SetAlias("alias", "points")];
         let rounds = [("copy-1", Stop::Kill), ("copy-2", Stop::Clean), ("copy-3", Stop::MidWrite)];

@@ -19,7 +19,7 @@ fn planted(bug: Bug, seed: u64) -> SimDisk {
     disk
 }
 
-/// What the harness says of a script under a bug; a panic is as good as an error.
+/// Runs the harness on a script with a bug enabled. A panic counts as catching the bug.
 fn try_script(bug: Bug, script: &Script) -> Result<(), Caught> {
     let guarded = |what: &mut dyn FnMut() -> Result<(), Caught>| {
         catch_unwind(AssertUnwindSafe(what)).unwrap_or_else(|panic| {
@@ -55,7 +55,7 @@ fn every_seeded_bug_is_caught() {
     let mut rows = Vec::new();
     let mut missed = Vec::new();
     for bug in Bug::ALL {
-        // Only this script has what these are in.
+        // Only the restore script runs the code that has these bugs.
         let is_of_restores =
             [Bug::StagedNotSynced, Bug::MovesNotSynced, Bug::StageRemovedEarly].contains(&bug);
         let scripts = if is_of_restores { &restores[..] } else { &scripts[..] };

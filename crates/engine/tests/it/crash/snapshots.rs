@@ -24,7 +24,7 @@ impl Snapshots {
         Ok(())
     }
 
-    /// Whatever became of the collection, its files are what they were.
+    /// Copies a held snapshot. Its files must be unchanged, whatever happened to the collection.
     pub(crate) fn keep(&mut self, name: &'static str) -> Result<()> {
         let pinned = self.held.remove(name).expect("scripts keep what they hold");
         self.kept.insert(name, keep(pinned)?);

@@ -31,7 +31,7 @@ pub(crate) enum Step {
     Write {
         to: &'static str,
         change: Change,
-        /// Repeated with the same number it is done once.
+        /// A write repeated with the same number is applied only once.
         request: Option<u8>,
     },
     /// Seals, builds indexes, and waits for both.
@@ -40,11 +40,11 @@ pub(crate) enum Step {
     Compact(&'static str),
     /// Another kind of index for all segments, and one of a scalar column.
     Reindex(&'static str, IndexKind),
-    /// Takes a snapshot, collection and name, and holds it.
+    /// Takes a snapshot and holds it. The fields are the collection and the snapshot's name.
     Pin(&'static str, &'static str),
     /// Copies the files of a snapshot that is held, and lets it go.
     Keep(&'static str),
-    /// Makes a collection, named last, of a snapshot that is kept.
+    /// Restores a kept snapshot. The last field is the new collection's name.
     Restore(&'static str, &'static str),
     Restart(Stop),
 }
@@ -61,15 +61,15 @@ pub(crate) enum Change {
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Stop {
     Clean,
-    /// The process; the machine lives on.
+    /// The process is killed, but the machine keeps running.
     Kill,
     Power(Survivors),
-    /// The power, while a write without effect goes to the log.
+    /// The power fails while a write without effect goes to the log.
     MidWrite,
 }
 
 impl Step {
-    /// Whether later steps stand on it: if it fails, the script ends.
+    /// Whether later steps depend on this one. If such a step fails, the script ends.
     pub(crate) fn is_needed(&self) -> bool {
         !matches!(self, Self::Flush(_) | Self::Compact(_) | Self::Reindex(..) | Self::Restart(_))
     }
@@ -151,8 +151,7 @@ impl Change {
     }
 }
 
-/// A second of it is ten milliseconds, so that pauses before another attempt are
-/// short.
+/// A clock whose second lasts ten milliseconds, so that retry pauses are short.
 struct FastClock {
     start: Instant,
 }

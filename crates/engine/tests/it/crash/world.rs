@@ -1,4 +1,4 @@
-//! What the database must hold: the model that every crash is compared with.
+//! The model of the database's contents, which every crash is compared with.
 
 use super::step::{Change, Step};
 use crate::fixture::{DIM, vector};
@@ -30,13 +30,13 @@ pub(crate) struct Row {
     pub(crate) extras: BTreeMap<String, i64>,
 }
 
-/// What a write puts into an added column.
+/// The value that a write puts into an added column.
 pub(crate) fn extra_value(id: i64, form: i64) -> i64 {
     id * 7 + form + 1_000
 }
 
 impl World {
-    /// Does a step; `snapshots` has what each that was taken holds.
+    /// Applies a step. `snapshots` holds the contents of each snapshot taken.
     pub(crate) fn apply(
         &mut self,
         step: &Step,

@@ -1,4 +1,4 @@
-//! Rows whose columns go with their vectors, against them, or with nothing.
+//! Rows whose columns correlate with their vectors positively, negatively, or not at all.
 
 use crate::fixture;
 use std::collections::HashMap;
@@ -73,7 +73,7 @@ impl Row {
     }
 }
 
-/// What so many thousandths of the rows are below.
+/// The value that `per_mille` thousandths of the rows are below.
 pub(super) fn quantile(rows: &[Row], column: &str, per_mille: usize) -> i64 {
     let mut values: Vec<_> = rows.iter().map(|row| row.value(column)).collect();
     values.sort_unstable();
@@ -92,7 +92,7 @@ fn kind(kind: IndexKind) -> IndexSpec {
     IndexSpec { kind, ..IndexSpec::default() }
 }
 
-/// The indexes of faiss: where it is there, the others were tested without it.
+/// The indexes of faiss. The other indexes are tested in the build without it.
 #[cfg(feature = "faiss")]
 pub(super) fn kinds() -> Vec<(String, IndexSpec)> {
     let foreign = [IndexKind::Flat, IndexKind::Hnsw, IndexKind::IvfPq].into_iter();
@@ -150,8 +150,8 @@ pub(super) fn spec(index: IndexSpec) -> CollectionSpec {
     spec
 }
 
-/// An engine with what `make` writes to a collection. Tests that ask for the same get copies
-/// of one disk: building the indexes takes longer than most of them.
+/// An engine whose collection was filled by `make`. Tests with the same declaration get copies of
+/// one disk, because building the indexes takes longer than most tests.
 pub(super) fn made_once(spec: &CollectionSpec, make: impl FnOnce(&Engine)) -> (SimDisk, Engine) {
     type Disks = Mutex<HashMap<String, Arc<OnceLock<SimDisk>>>>;
     static DISKS: LazyLock<Disks> = LazyLock::new(Disks::default);
@@ -208,7 +208,7 @@ pub(super) fn delete_where(
     engine.write_blocking("", NAME, Write::DeleteWhere(filter), request)
 }
 
-/// Seals and indexes; building all kinds takes its time where others run, too.
+/// Seals and indexes. Building all kinds can be slow while other tests run.
 pub(super) fn flush(engine: &Engine) {
     let deadline = SystemClock.now() + Duration::from_secs(600);
     let cancel = Cancel::new(Arc::new(SystemClock), Some(deadline));

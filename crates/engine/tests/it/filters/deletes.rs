@@ -45,7 +45,7 @@ fn rows_that_pass_are_gone_wherever_they_are_also_after_a_crash() {
     assert_eq!(contents(&engine), expected);
     let again = delete_where(&engine, condition.clone(), None).expect("a delete");
     assert_eq!(again.deleted, 0, "they are gone");
-    // Rows that come later are not its business.
+    // The delete must not affect rows that are written later.
     write(&engine, 1_500..1_600);
     let expected: BTreeSet<_> = expected.into_iter().chain(1_500..1_600).collect();
     disk.crash();
@@ -125,7 +125,7 @@ fn a_column_dropped_since_is_still_read_when_a_delete_is_applied_again() {
         let expected = contents(&engine);
         assert!(expected.len() < all, "some rows pass");
         engine.drop_column("", NAME, "shuffled", None).expect("dropped");
-        // Another column of that name is another column.
+        // A new column with the same name is a different column.
         data::add_columns(&engine);
         disk.crash();
         engine.close();

@@ -15,7 +15,7 @@ use vicinal_types::{
     IndexSpec, RowBatch, ScalarType, ScalarValue, Schema, VectorInput,
 };
 
-/// Rows of each of two sealed segments; half as many grow.
+/// Rows in each of two sealed segments. The growing segment has half as many.
 const SEGMENT_ROWS: i64 = 2_000;
 const ROWS: i64 = 2 * SEGMENT_ROWS + SEGMENT_ROWS / 2;
 
@@ -25,9 +25,8 @@ const COLUMNS: [&str; 4] = ["flag", "kind", "at", "doc"];
 const SIZES: [(usize, usize, usize); 6] =
     [(1, 1, 0), (10, 1, 0), (3, 4, 2), (4, 300, 0), (1_500, 3, 10), (10, 2, 5_000)];
 
-/// What groups rows: `flag` and `kind` go with the distance from queries, so that the
-/// nearest rows are of one group; `doc` has three rows at most. Of `score` there are no
-/// groups.
+/// A row's group key. `flag` and `kind` correlate with the distance from queries, so the nearest
+/// rows share a group. A `doc` group has at most three rows. `score` cannot be grouped by.
 pub(super) fn key(row: &Row, column: &str) -> Option<ScalarValue> {
     let id = row.id;
     match column {
@@ -39,7 +38,7 @@ pub(super) fn key(row: &Row, column: &str) -> Option<ScalarValue> {
     }
 }
 
-/// A float of 32 bits, below zero of half the rows.
+/// A float of 32 bits that is negative in half of the rows.
 fn score(row: &Row) -> f32 {
     f32::from(i16::try_from(row.value("near") / 100 - 5_000).expect("small")) / 8.0
 }
@@ -121,7 +120,7 @@ fn model<'a>(
     passes: impl Fn(&Row) -> bool,
 ) -> Vec<(Option<ScalarValue>, Vec<&'a Row>)> {
     let mut sorted: Vec<_> = rows.iter().filter(|row| passes(row)).collect();
-    // Scores are not negative: their bits have their order.
+    // Scores are not negative, so they order like their bits.
     sorted.sort_by_cached_key(|row| row.score(query).to_bits());
     let mut groups: Vec<(Option<ScalarValue>, Vec<&Row>)> = Vec::new();
     let mut numbers = BTreeMap::new();
@@ -136,8 +135,8 @@ fn model<'a>(
     groups
 }
 
-/// Checks all that holds whatever the recall is; the rows of the model that were found,
-/// and all of them.
+/// Checks everything that holds at any recall. Returns how many of the model's rows were found, and
+/// their total.
 fn check(engine: &Engine, rows: &[Row], asked: &Search, query: &[f32; DIM]) -> (usize, usize) {
     let GroupHits { column, size } = asked.group_by.clone().expect("a column");
     let radius = asked.radius.unwrap_or(f32::INFINITY);
@@ -194,7 +193,7 @@ fn every_index_finds_the_nearest_groups_and_their_nearest_rows() {
                     let (these, all) = check(&engine, &rows, &asked, &query);
                     (found, wanted) = (found + these, wanted + all);
                     if name == "paged" {
-                        // An exact search asks no index.
+                        // An exact search uses no index.
                         check(&engine, &rows, &Search { effort: Effort::Exact, ..asked }, &query);
                     }
                 }
@@ -276,7 +275,7 @@ fn rows_older_than_the_column_are_of_the_group_of_its_default() {
 fn a_group_of_all_rows_is_found_under_a_filter() {
     let (_, engine, rows) = collection(IndexSpec::default());
     data::add_columns(&engine);
-    // What is left out by groups is nothing, also of a growing segment with deleted rows.
+    // The narrowing by groups excludes no rows here, even in a growing segment with deleted rows.
     let filter = Some(data::filter("id % 50 < 25", &[]));
     let passing = rows.iter().filter(|row| row.id % 50 < 25).count();
     for effort in [Effort::DEFAULT, Effort::Exact] {

@@ -25,7 +25,7 @@ const TYPES: [(&str, ScalarType); 5] = [
     ("price", ScalarType::Int64),
 ];
 
-/// The items of a row, some of them several times; none: null.
+/// The items of a row, some of them repeated. `None` means null.
 fn items(id: i64, column: &str) -> Option<Vec<ScalarValue>> {
     if id % 9 == 4 {
         return None;
@@ -99,7 +99,7 @@ fn aggregate(engine: &Engine, asked: &Aggregate) -> Aggregated {
     engine.aggregate("", NAME, asked, &Cancel::never()).expect("groups")
 }
 
-/// What a row has in common with others of a group, in one column after the other.
+/// The keys of a group, one per column.
 type Keys = Vec<Option<ScalarValue>>;
 
 /// Texts that order as keys do, null last.

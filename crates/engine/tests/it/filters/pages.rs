@@ -10,7 +10,7 @@ use vicinal_types::{
     Cancel, ColumnId, Effort, Error, IndexCodes, IndexKind, IndexSpec, Result, VectorInput,
 };
 
-/// Ids and scores of a page, where the next begins, and what it took.
+/// The ids and scores of a page, the next cursor, and the search report.
 struct Page {
     hits: Vec<(i64, f32)>,
     next: Option<Vec<u8>>,
@@ -25,8 +25,8 @@ fn page(engine: &Engine, asked: Search) -> Result<Page> {
     Ok(Page { hits: ids.into_iter().zip(hits.scores).collect(), next, report })
 }
 
-/// All hits of a walk, and what each page took; checks that they come in order, so that
-/// none comes twice.
+/// All hits of a walk, and each page's report. Checks that the hits come in order, so that none
+/// comes twice.
 fn walk(engine: &Engine, asked: &Search) -> (Vec<(i64, f32)>, Vec<SearchReport>) {
     let (mut all, mut reports, mut cursor) = (Vec::new(), Vec::new(), Vec::new());
     loop {
@@ -46,7 +46,7 @@ fn walk(engine: &Engine, asked: &Search) -> (Vec<(i64, f32)>, Vec<SearchReport>)
     (all, reports)
 }
 
-/// Of the nearest so many rows, how many came among the first so many.
+/// How many of the `count` nearest rows are among the first `count` hits.
 fn found(all: &[(i64, f32)], exact: &[(i64, f32)], count: usize) -> usize {
     let first: BTreeSet<_> = all.iter().take(count).map(|hit| hit.0).collect();
     exact.iter().take(count).filter(|hit| first.contains(&hit.0)).count()
@@ -108,7 +108,7 @@ fn a_page_costs_what_is_passed_over_until_it_costs_an_exact_search() {
         Search { k: 100, effort: Effort::Candidates(10), ..data::search_for(&data::query(1)) };
     let (all, reports) = walk(&engine, &asked);
     let (exact, _) = walk(&engine, &Search { effort: Effort::Exact, ..asked });
-    // What an index does not find is passed over by the pages it makes, no more.
+    // Only the pages that use the index can skip rows that it misses.
     assert!(exact.len() == 20_000 && all.len() >= 19_900, "{} of {}", all.len(), exact.len());
     let came = found(&all, &exact, 400);
     assert!(came >= 390, "{came} of the first 400");

@@ -34,8 +34,8 @@ impl Ranked {
         Self { query, rows: scored.iter().map(near).collect(), places }
     }
 
-    /// Between the scores of two rows that follow each other, so that rounding is no matter.
-    /// None in front of the first.
+    /// A score midway between two consecutive rows, so that rounding does not matter. `None` before
+    /// the first row.
     fn between(&self, at: usize) -> Option<f32> {
         (at > 0).then(|| (self.rows[at - 1].score + self.rows[at].score) / 2.0)
     }
@@ -49,7 +49,7 @@ fn refused(engine: &Engine, search: Search) -> Error {
     engine.search_blocking("", NAME, search, Cancel::never()).expect_err("a wrong search")
 }
 
-/// The part of the rows wanted that a search found, in hits and in all.
+/// Returns how many of the wanted rows a search found, and how many were wanted.
 fn check(engine: &Engine, ranked: &Ranked, asked: &Search) -> (usize, usize) {
     let least = asked.inner_radius.unwrap_or(f32::NEG_INFINITY);
     let most = asked.radius.unwrap_or(f32::INFINITY);
@@ -74,7 +74,7 @@ fn every_index_finds_what_is_between_the_bounds() {
     let rows = super::rows();
     let queries: Vec<_> =
         (0..QUERIES).map(|query| Ranked::new(&rows, data::query(query))).collect();
-    // Of the farther rows faiss's product codes leave out a third.
+    // The product codes of faiss miss a third of the farther rows.
     let is_near = |name: &str| name != "faiss IvfPq";
     for (name, index) in data::kinds().into_iter().filter(|(name, _)| is_near(name)) {
         let (_, engine, _) = collection(index);

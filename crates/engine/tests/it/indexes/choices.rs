@@ -67,8 +67,8 @@ fn index(engine: &Engine) -> SegmentIndexDescription {
     described.segments[0].indexes[0].clone()
 }
 
-/// Changes the declaration while searches go on; what came of it, and whether its build was
-/// seen on the way.
+/// Changes the declaration while searches run. Returns the resulting index, and whether its build
+/// was observed.
 fn apply(engine: &Engine, spec: IndexSpec) -> (SegmentIndexDescription, bool) {
     let is_done = AtomicBool::new(false);
     std::thread::scope(|scope| {
@@ -129,7 +129,7 @@ fn every_constraint_changes_what_live_segments_get() {
     engine.close();
 }
 
-/// There is one memory for all collections.
+/// All collections share one memory budget.
 #[test]
 fn later_collections_get_the_memory_that_earlier_ones_leave() {
     let mut options = options(Arc::new(SimDisk::new(4)));
@@ -178,7 +178,7 @@ fn a_choice_outlives_restarts_and_what_is_searched() {
     engine.close();
 }
 
-/// Manifests from before choices were kept have none: they are made, and the index stays.
+/// Older manifests have no index choices. The choices are made, and the existing index stays.
 #[test]
 fn a_segment_without_a_choice_gets_one() {
     let disk = SimDisk::new(3);

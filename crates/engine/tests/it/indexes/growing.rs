@@ -1,5 +1,5 @@
-//! Graphs over growing segments: what was written is found at once, by less work than
-//! a scan, also while the segment is sealed and its index built.
+//! Graphs over growing segments. Written rows are found at once and with less work than a scan,
+//! even while the segment is sealed and indexed.
 
 use crate::fixture::{NAME, delete, flush, insert, open, range, spec, upsert, vector};
 use crate::searches::explain::explain;
@@ -7,7 +7,7 @@ use vicinal_engine::{Engine, GroupHits, Search, SearchAnswer, SearchPlan};
 use vicinal_storage::SimDisk;
 use vicinal_types::{Cancel, Effort, Ids, IndexKind, IndexSpec, Metric, VectorInput};
 
-/// Above the rows from which a segment in memory has a graph.
+/// More rows than a segment in memory needs to get a graph.
 const ROWS: i64 = 6_000;
 
 fn engine(disk: &SimDisk) -> Engine {
@@ -31,8 +31,8 @@ fn ids(answer: &SearchAnswer) -> Vec<i64> {
     }
 }
 
-/// Waits until searches compare with few of the rows, and no longer with fewer: all
-/// are in the graph.
+/// Waits until the number of compared rows is small and has stopped falling, which means that all
+/// rows are in the graph.
 fn wait_for_graph(engine: &Engine) {
     let (mut last, mut same) = (u64::MAX, 0);
     for _ in 0..1_000 {
@@ -88,7 +88,7 @@ fn rows_are_found_as_soon_as_they_are_acknowledged_and_deleted_ones_never() {
 fn a_graph_learns_while_it_grows_which_effort_is_enough() {
     let disk = SimDisk::new(5);
     let engine = engine(&disk);
-    // Of what is assumed before anything was asked.
+    // The effort that is assumed for this target before any query was run.
     let (assumed, target) = (60, Effort::MinRecall(0.95));
     for batch in 0..ROWS / 500 {
         insert(&engine, &range(batch * 500..batch * 500 + 500), 0).expect("an insert");
@@ -119,7 +119,7 @@ fn a_segment_is_never_scanned_while_it_is_sealed_and_indexed() {
     for batch in 0..ROWS / 500 {
         insert(&engine, &range(batch * 500..batch * 500 + 500), 0).expect("an insert");
     }
-    // Sealed rows have other places than those in memory.
+    // After this delete, sealed row numbers differ from those in memory.
     delete(&engine, &range(0..50)).expect("a delete");
     wait_for_graph(&engine);
     let is_indexed = std::thread::scope(|scope| {

@@ -1,4 +1,4 @@
-//! What users' queries teach about indexes, whatever happens on the way.
+//! Tests that learning from users' queries survives disruptions.
 
 use crate::fixture::{NAME, flush, options, range, rows, spec, vector};
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use vicinal_types::{
     SystemClock, VectorInput,
 };
 
-/// A clock whose first look by a thread that learns ends in a panic, once it is armed.
+/// Once armed, this clock panics the first time that a learning thread reads it.
 #[derive(Default)]
 struct Stumbling {
     is_armed: AtomicBool,

@@ -1,4 +1,4 @@
-//! Usual filters get an index of the rows alone that pass them, which finds what is there.
+//! Frequent filters get a partial index, which finds the right rows.
 
 use crate::fixture::{NAME, delete, range, vector};
 use crate::searches::explain::{explain, filtered, two_segments};
@@ -8,7 +8,7 @@ use vicinal_types::{Cancel, Clock, Effort, Ids, SystemClock, VectorInput};
 
 const FILTER: &str = "id < 2000";
 
-/// Queries of one request: they count each.
+/// Queries per request. Each one is counted.
 const QUERIES: i64 = 500;
 
 /// How the sealed segment is searched.
@@ -36,7 +36,7 @@ fn found(engine: &Engine, id: i64, effort: Effort) -> Vec<i64> {
     ids.clone()
 }
 
-/// The part of the true neighbours among rows that pass that searches find.
+/// The share of the true neighbours among the passing rows that searches find.
 fn recall(engine: &Engine) -> f64 {
     let (mut right, mut all) = (0, 0);
     for id in (0..4_000).step_by(37) {

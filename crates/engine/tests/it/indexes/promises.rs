@@ -1,4 +1,4 @@
-//! The recall that answers promise, of searches that take more rows than were planned at first.
+//! Tests the promised recall of searches that need more rows than first planned.
 
 use crate::fixture::{NAME, vector};
 use crate::searches::explain::{two_segments, two_segments_with};
@@ -20,7 +20,7 @@ fn ids(answer: &SearchAnswer) -> BTreeSet<i64> {
     }
 }
 
-/// The mean part of the true rows that was found, and the least bound that was told.
+/// The mean recall achieved, and the lowest bound reported.
 fn held(engine: &Engine, form: impl Fn(Search) -> Search) -> (f64, f32) {
     let (mut recalls, mut least) = (0.0, 1.0_f32);
     for id in 0..QUERIES {
@@ -51,7 +51,7 @@ fn radiuses_groups_and_pages_keep_the_recall_that_is_asked_for() {
     engine.close();
 }
 
-/// With a fixed effort the farther a search goes, the less is sure of what it finds.
+/// At a fixed effort, the reported recall falls as a search goes farther.
 #[test]
 fn what_is_told_falls_with_the_rows_that_a_search_takes() {
     // A good graph finds all of these rows with any effort.
@@ -87,7 +87,7 @@ fn beyond_an_inner_radius_only_an_exact_search_tells() {
     engine.close();
 }
 
-/// A page tells of all pages up to it, however that itself was found.
+/// A page's recall covers all pages so far, whatever effort the page itself used.
 #[test]
 fn a_page_tells_no_more_than_those_before_it() {
     let (_, engine) = two_segments();

@@ -1,5 +1,5 @@
-//! Indexes of scalar columns: built behind a flush, there after a restart, changed by a
-//! declaration, gone with their column.
+//! Scalar indexes are built after a flush, survive a restart, follow the declaration, and are
+//! removed with their column.
 
 use crate::fixture::{NAME, contents, delete, engine, flush, insert, open, range, spec, upsert};
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use vicinal_types::{
     Cancel, CollectionSpec, Column, ColumnId, ColumnIndex, Metric, ScalarType, ScalarValue, Schema,
 };
 
-/// Enough rows for an index that nobody names.
+/// Enough rows for an index to be chosen automatically.
 const ROWS: i64 = 5_000;
 
 /// Column and index of every sealed segment's scalar columns.
@@ -25,7 +25,7 @@ fn pairs(expected: &[(&str, &str)]) -> Vec<(String, String)> {
     expected.iter().map(|(column, index)| ((*column).to_owned(), (*index).to_owned())).collect()
 }
 
-/// Waits until every segment has what it should have.
+/// Waits until every segment has all its indexes.
 fn settle(engine: &Engine) {
     flush(engine);
     assert!(engine.describe("", NAME).expect("it is there").fully_indexed);

@@ -1,4 +1,4 @@
-//! Indexes tried beside the live ones: the better one stays, and nothing else does.
+//! Index trials. The better index stays, and nothing else is left behind.
 
 use crate::fixture::{NAME, flush, insert, nearest, open, range, spec};
 use crate::searches::explain::filtered;
@@ -62,7 +62,7 @@ fn indexes(engine: &Engine) -> (IndexSpec, String) {
     (declared, segment.indexes[0].index.clone())
 }
 
-/// Nothing is on the disk but what manifests name, and all of that is right.
+/// Checks that the disk has only files that manifests name, and that all are intact.
 fn is_sound(disk: &SimDisk) {
     let disk: Arc<dyn Disk> = Arc::new(disk.clone());
     let found = verify(&disk, Path::new("data")).expect("it can be read");

@@ -1,5 +1,5 @@
-//! Walks over the nearest rows in pages: against all rows, sorted by the test. Vectors are
-//! few and rows many, so that most rows are as near as others.
+//! Compares paged searches with all rows as sorted by the test. There are few distinct vectors and
+//! many rows, so most rows tie with others.
 
 use super::relations::{Act, act};
 use super::{compact, condition, filter, passing, search};
@@ -56,7 +56,7 @@ fn stored(metric: Metric, numbers: impl Iterator<Item = i64>) -> VectorInput {
     }
 }
 
-/// The score of two vectors, but of cosine, whose roots are not exact.
+/// The score of two vectors. Not for cosine, whose square roots are inexact.
 fn score(metric: Metric, a: i64, b: i64) -> f32 {
     let pairs = || floats(a).into_iter().zip(floats(b)).map(|(a, b)| (f32::from(a), f32::from(b)));
     let count = |of: fn(u8, u8) -> u8| {
@@ -148,13 +148,13 @@ fn metrics() -> impl Strategy<Value = Metric> {
     prop::sample::select(METRICS.to_vec())
 }
 
-/// What happens between two pages.
+/// An event between two pages.
 #[derive(Clone, Debug)]
 enum Event {
     Act(Act),
     /// New rows, whose ids and vectors come from a number.
     Insert(i64),
-    /// Rows as they are, by the remainder of their ids.
+    /// Rewrites rows unchanged, selected by the remainder of their ids.
     Again(i64),
     Delete(i64),
 }
@@ -168,11 +168,11 @@ fn event() -> impl Strategy<Value = Event> {
     ]
 }
 
-/// The rows there are while a walk goes on.
+/// The rows that exist during a walk.
 struct World {
     metric: Metric,
     living: Rows,
-    /// Ids of those that were there from the beginning.
+    /// Ids of the rows that have existed since the walk began.
     stayed: BTreeSet<i64>,
 }
 

@@ -11,7 +11,7 @@ use vicinal_engine::{ApplyMode, Engine, RestoreAs, Search, Write};
 use vicinal_storage::SimDisk;
 use vicinal_types::{ColumnId, Ids, IndexKind, IndexSpec, Metric, VectorInput};
 
-/// What is done to the files of a collection, not to its rows.
+/// An action that changes a collection's files but not its rows.
 #[derive(Clone, Debug)]
 pub(super) enum Act {
     Flush,
@@ -57,7 +57,7 @@ impl Act {
     }
 }
 
-/// Whether two collections, made by two ways, answer the same; they are closed.
+/// Checks that two collections built in different ways give the same answers, and closes them.
 fn agree(ways: [(SimDisk, Engine); 2], questions: &Questions) -> Result<(), TestCaseError> {
     let answers: [Answers; 2] = ways.map(|(_disk, engine)| {
         let answers = ask(&engine, NAME, questions);

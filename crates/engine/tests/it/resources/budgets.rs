@@ -66,7 +66,7 @@ fn a_full_memory_refuses_writes_and_nothing_else_until_there_is_room() {
     assert!(engine.collection("", NAME).expect("it is there").write_delay() > Duration::ZERO);
     assert_eq!(nearest(&engine, 7, 1, 1), [7]);
     delete(&engine, &[7]).expect("a delete makes room");
-    // The ticker seals what grows; nobody has to ask for it.
+    // The ticker seals the growing segment without being asked.
     until(|| insert(&engine, &range(next..next + 100), 1));
     assert!(contents(&engine).len() as i64 == next + 99);
     engine.close();

@@ -18,14 +18,14 @@ const ROWS: i64 = 60_000;
 struct Watched(Mutex<Vec<Bytes>>);
 
 impl Watched {
-    /// Has all that is mapped in memory.
+    /// Brings all mapped pages into memory.
     fn touch(&self) {
         let maps = self.0.lock().expect("no panic");
         let pages = maps.iter().flat_map(|map| map.iter().step_by(4_096));
         std::hint::black_box(pages.fold(0, |sum, byte| sum ^ byte));
     }
 
-    /// Has the system take it out of memory; whether it did.
+    /// Asks the system to evict the mapped pages. Returns whether it did.
     fn let_go(&self) -> bool {
         // Only pages that were touched can be sent away.
         self.touch();
@@ -88,7 +88,7 @@ impl Disk for Watched {
     }
 }
 
-/// What EXPLAIN says once it is as `is_so` says.
+/// Repeats EXPLAIN until its result satisfies `is_so`.
 fn once(engine: &Engine, asked: &Search, is_so: impl Fn(&Explanation) -> bool) -> Explanation {
     let latest = SystemClock.now() + Duration::from_secs(30);
     loop {
@@ -123,7 +123,7 @@ fn plans_know_what_comes_from_the_disk() {
     for asked in [&all, &some, &exact] {
         let warm = once(&engine, asked, |said| said.predicted.pages == 0);
         if !disk.let_go() {
-            // As a file system in memory.
+            // The pages were not evicted, as on an in-memory file system.
             return;
         }
         let cold = once(&engine, asked, |said| said.predicted.pages > 0);
@@ -132,7 +132,7 @@ fn plans_know_what_comes_from_the_disk() {
         let ran = explain(&engine, asked.clone(), true);
         let read = ran.segments[0].analysis.as_ref().expect("it ran").pages;
         assert!(read > 0, "{ran:?}");
-        // What a search read stays, and is not read again.
+        // Pages that a search has read stay in memory, and are not read again.
         let again = explain(&engine, asked.clone(), true);
         let read_again = again.segments[0].analysis.as_ref().expect("it ran").pages;
         assert!(read_again < read, "{read} pages, then {read_again}");

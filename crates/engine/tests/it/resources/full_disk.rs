@@ -1,4 +1,4 @@
-//! A disk that writes fill, and what makes room on it.
+//! Tests filling a disk with writes, and freeing space on it.
 
 use crate::fixture::{contents, delete, insert, open, options, range, spec};
 use std::sync::Arc;
@@ -12,7 +12,7 @@ fn a_disk_that_writes_filled_has_room_again_when_rows_are_deleted() {
     const BATCH: i64 = 1_000;
     let disk = SimDisk::new(2);
     let engine = Engine::open(EngineOptions {
-        // Of rows as small as these deletes take a good part.
+        // With rows this small, deletes take a large share of the space.
         disk_reserve_bytes: 5_000_000,
         compaction: Compaction::Automatic,
         log_file_bytes: 500_000,
@@ -25,13 +25,14 @@ fn a_disk_that_writes_filled_has_room_again_when_rows_are_deleted() {
     let end = SystemClock.now() + Duration::from_secs(120);
     let mut next = 0;
     let mut refusals = 0;
-    // What is refused first is written when the log has made room.
+    // The first refused writes succeed once the log has freed space.
     while refusals < 100 {
         assert!(SystemClock.now() < end, "the disk is never full: {next} rows");
         match insert(&engine, &range(next..next + BATCH), 0) {
             Ok(_) => {
                 (next, refusals) = (next + BATCH, 0);
-                // What is free is looked at four times a second: the reserve is for as long.
+                // Free space is checked four times a second, and the reserve must last between
+                // checks.
                 std::thread::park_timeout(Duration::from_millis(25));
             }
             Err(error) => {
@@ -64,7 +65,7 @@ fn a_log_without_room_waits_for_some_and_reads_go_on() {
     let engine = engine.expect("an empty disk");
     engine.create_collection("", spec(Metric::L2), None).expect("a right declaration");
     insert(&engine, &range(0..100), 0).expect("room");
-    // Somebody else takes the rest, to the last byte.
+    // Another program fills the rest of the disk, to the last byte.
     disk.set_capacity(Some(disk.used_bytes()));
     std::thread::scope(|scope| {
         let deleted = scope.spawn(|| delete(&engine, &range(0..50)));

@@ -1,4 +1,4 @@
-//! Figures of the machine: measured once, kept, and no obstacle to closing.
+//! The machine's figures are measured once and saved, and measuring does not block closing.
 
 use crate::fixture::{engine, open, slow_at_comparing};
 use std::path::Path;
@@ -11,7 +11,7 @@ use vicinal_types::{ErrorKind, SystemClock};
 
 const DIRECTORY: &str = "data";
 
-/// Waits until searches are planned with other figures than those it began with.
+/// Waits until the planner no longer uses its initial figures.
 fn measured(engine: &Engine) -> MachineProfile {
     for _ in 0..60_000 {
         let profile = *engine.machine_profile();

@@ -1,4 +1,4 @@
-//! Quotas of what is stored, with many writes on their way at once.
+//! Storage quotas with many writes in flight at once.
 
 use crate::fixture::{NAME, contents, delete, insert, options, range, rows, spec, upsert};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -19,12 +19,12 @@ fn limited() -> Engine {
     engine
 }
 
-/// Begins writes, all of them while none can be applied, and returns what they come to.
+/// Submits all writes while none can be applied, and returns their outcomes.
 fn at_once(engine: &Engine, writes: Vec<Write>) -> Vec<Result<WriteOutcome>> {
     let collection = engine.collection("", NAME).expect("it is there");
     let (is_held, held) = mpsc::channel();
     let (go_on, may_go_on) = mpsc::channel::<()>();
-    // Outcomes are told by the thread that applies writes: it waits here.
+    // Callbacks run on the apply thread, so this one blocks it.
     let hold = move |_| {
         is_held.send(()).expect("the test waits");
         may_go_on.recv().expect("the test goes on");
@@ -78,7 +78,7 @@ fn writers_together_never_exceed_the_quota_by_a_row() {
             move || {
                 let mut taken = 0;
                 for round in 0..300 {
-                    // A third of all ids is another's, too.
+                    // A third of all ids are shared with another writer.
                     let first = (seed * 31 + round * 17) % 140;
                     let ids = range(first..first + 1 + (round + seed) % 9);
                     let outcome = match (round + seed) % 4 {

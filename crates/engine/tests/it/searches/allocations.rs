@@ -1,4 +1,4 @@
-//! What a search allocates beyond its answer.
+//! Counts the allocations of a search beyond those of its answer.
 
 use crate::fixture::{NAME, flush, insert, open, options, range, spec, vector};
 use allocation_counter::measure;
@@ -12,11 +12,11 @@ use vicinal_types::{
 const SEGMENTS: i64 = 8;
 const ROWS: i64 = 1_500;
 
-/// The list of answers, of one the ids and the scores: what the caller gets.
+/// Allocations that the caller gets: the list of answers, and one answer's ids and scores.
 const ANSWER: u64 = 3;
 
-/// The plans of the segments, which go from thread to thread with the search, and
-/// the count of those who share the bytes of the queries.
+/// Other allocations: the segments' plans, which move between threads with the search, and the
+/// reference count of the query bytes.
 const BEYOND: u64 = 2;
 
 /// Eight sealed segments, and one that grows.
@@ -34,7 +34,7 @@ fn segments(kind: IndexKind) -> (SimDisk, Engine) {
     (disk, engine)
 }
 
-/// Searches on this thread; the answer and how often it allocated.
+/// Searches on this thread. Returns the answer and the number of allocations.
 fn search(engine: &Engine, id: i64, k: usize) -> (SearchAnswer, u64) {
     let bytes = vector(id, 1).into_iter().flat_map(f32::to_le_bytes).collect();
     let queries = VectorInput::Packed { element: ElementType::F32, bytes };
@@ -56,7 +56,7 @@ fn a_search_of_many_segments_allocates_its_answer_and_little_else() {
         assert!(warming > ANSWER + BEYOND, "the scratch grows, or nothing is counted");
         let searches = (0..20).flat_map(|id| [(id, 10), (id, 100)]);
         for (id, k) in searches.clone() {
-            // Scans and walks grow parts of their own, for some queries more.
+            // Scans and walks grow their own buffers, more so for some queries.
             search(&engine, id, k);
         }
         for (id, k) in searches {

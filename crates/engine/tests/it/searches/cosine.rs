@@ -1,5 +1,5 @@
-//! Cosine over every type of float: a row is the nearest to itself, and scores are cosines of
-//! what is stored, by every way to search.
+//! Tests cosine with every float type and way to search. A row is nearest to itself, and scores are
+//! the cosines of the stored vectors.
 
 use crate::fixture::{NAME, flush, open, spec};
 use half::{bf16, f16};
@@ -71,8 +71,8 @@ fn cosine(a: &[f64], b: &[f64]) -> f64 {
     dot(a, b) / (dot(a, a) * dot(b, b)).sqrt()
 }
 
-/// Rows of which each has three near it, the nearest so near that f32 hardly tells their
-/// cosine from 1. Of two that are near, the later one has the greater id.
+/// Rows that each have three close neighbours. The closest has a cosine that f32 can hardly tell
+/// from 1. Of two close rows, the later one has the greater id.
 fn near_rows(count: usize, dim: usize) -> Vec<Vec<f32>> {
     let mut state = 0x9e37_79b9_7f4a_7c15_u64;
     let mut next = || {
@@ -92,8 +92,8 @@ fn near_rows(count: usize, dim: usize) -> Vec<Vec<f32>> {
     rows
 }
 
-/// Each row finds itself, or one that differs by the rounding of stored vectors, and then
-/// others as they are near.
+/// Each row first finds itself, or a row that differs only by storage rounding, and then the others
+/// in order of distance.
 fn check(engine: &Engine, element: ElementType, rows: &[Vec<f32>], what: &str) {
     let values: Vec<_> = rows.iter().map(|row| stored(element, row)).collect();
     let together = hits(search(engine, exactly(rows, 6)));

@@ -1,4 +1,4 @@
-//! Searches that meet their deadline, and those that wait for others of their database.
+//! Searches that run out of time, and searches that wait for others of their database.
 
 use crate::fixture::{NAME, flush, insert, options, range, rows, spec, vector};
 use parking_lot::{Condvar, Mutex};
@@ -42,7 +42,7 @@ fn ids(answer: &SearchAnswer, query: usize) -> Vec<i64> {
     }
 }
 
-/// The segments that an answer is without, from 0 in the order of their ids.
+/// The segments missing from an answer, numbered from 0 in the order of their ids.
 fn missing(engine: &Engine, answer: &SearchAnswer) -> Vec<i64> {
     let segments = engine.describe("", NAME).expect("it is there").segments;
     let place = |line: &String| {
@@ -76,7 +76,7 @@ fn at_the_deadline_the_best_so_far_comes_back_if_it_is_welcome() {
             }
             let error = refused.expect_err("the same time");
             assert_eq!(error.kind(), ErrorKind::Deadline);
-            // What was found of all other segments is as good as without a deadline.
+            // The results from all other segments are as good as without a deadline.
             for query in 0..usize::try_from(queries).expect("a few") {
                 let found = ids(&answer, query);
                 let is_there = |id: &i64| !without.contains(&(id / ROWS));
@@ -159,7 +159,7 @@ fn the_deadline_ends_a_filter_amid_a_segment() {
         engine.count_where("", NAME, &filter(text), &TestClock::looks(most)).is_ok()
     };
     let (few, many) = (filled(1_000), filled(120_000));
-    // How often the clock is looked at until some rows are counted.
+    // Find how many clock readings it takes to count a few rows.
     let enough = (0..100).find(|most| counts(&few, &format!("number * 2 > {most}"), *most));
     let enough = enough.expect("in the end there is time for all");
     for most in 0..enough + 2 {
@@ -179,10 +179,10 @@ fn the_deadline_ends_a_filter_amid_a_segment() {
     many.close();
 }
 
-/// A clock at which threads that read wait until they are let go.
+/// A clock that blocks read threads until they are released.
 #[derive(Default)]
 struct Held {
-    /// How many wait, and whether they may go.
+    /// The number of waiting threads, and whether they are released.
     state: Mutex<(usize, bool)>,
     changed: Condvar,
 }
@@ -233,8 +233,8 @@ fn two_databases(searches_waiting_max: Duration) -> Engine {
     engine
 }
 
-/// Holds the only thread with a search of `flood`, queues searches of some databases, and
-/// lets go; all outcomes in their order.
+/// Blocks the only thread with a search of `flood`, queues searches of some databases, and releases
+/// the thread. Returns all outcomes in order.
 fn behind_a_held_search(engine: &Engine, databases: &[&str]) -> Vec<(String, Option<Error>)> {
     let (sender, receiver) = mpsc::channel();
     let ask = |database: &str, cancel| {

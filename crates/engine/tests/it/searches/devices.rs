@@ -23,7 +23,7 @@ use vicinal_types::{
 
 const ROWS: i64 = 600;
 
-/// A device that a test can hold, and that says what it was asked.
+/// A device that a test can block, and that records its calls.
 struct Held {
     device: SimulatedAccelerator,
     /// Queries of each batch.
@@ -31,7 +31,7 @@ struct Held {
     /// Centroids that it was asked for, and batches that went to lists.
     trained: AtomicUsize,
     listed: AtomicUsize,
-    /// Whether comparing with all rows takes it milliseconds.
+    /// Whether a scan of all rows takes the device milliseconds.
     is_slow: AtomicBool,
     is_held: Mutex<bool>,
     changed: Condvar,
@@ -148,7 +148,7 @@ impl IndexWork for Held {
     }
 }
 
-/// An engine whose CPU is so slow, it thinks, that devices get what they can.
+/// An engine that believes its CPU is very slow, so that devices get all the work they can do.
 fn engine(device: &Arc<Held>, devices: DeviceOptions) -> Engine {
     let mut machine = MachineProfile::TYPICAL;
     machine.kernels.iter_mut().for_each(|kernel| kernel.time.base_nanos = 100_000.0);
@@ -174,7 +174,7 @@ fn resident(device: &Arc<Held>) -> Engine {
     until("the rows are on the device", || {
         found(&engine, &search(1, 1));
         let state = &engine.stats().devices[0].state;
-        // Tried with one query and many, twice each, and then used.
+        // The rows are timed with one query and with many, twice each, before they are used.
         (state.resident == 1 || state.is_lost) && device.batches().len() > 4
     });
     device.batches.lock().clear();
@@ -189,7 +189,7 @@ fn until(what: &str, mut is_so: impl FnMut() -> bool) {
     }
 }
 
-/// Of so many queries, each near the row of an id from `first` on.
+/// A search of `queries` queries, each near the row of an id from `first` on.
 fn search(first: i64, queries: i64) -> Search {
     let floats = (first..first + queries).flat_map(|id| vector(id, 1)).collect();
     Search::new(VectorInput::Floats(floats), 5)

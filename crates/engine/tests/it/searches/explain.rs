@@ -1,4 +1,4 @@
-//! What EXPLAIN says agrees with what a search does.
+//! Tests that EXPLAIN agrees with the actual search.
 
 use crate::fixture::{NAME, delete, engine, flush, insert, open, options, range, spec, vector};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -174,12 +174,12 @@ fn filters_are_counted_and_remembered() {
     let said = explain(&engine, few, true);
     assert!(said.segments[0].filter_remembered, "the first one left it behind");
     let part = said.segments[0].analysis.as_ref().expect("it was run");
-    // Of rows that stand close together, those between are compared, too.
+    // When passing rows are close together, the rows between them are compared, too.
     assert!((49..=64).contains(&part.work.distances) && part.found == 10, "{part:?}");
     engine.close();
 }
 
-/// What was not chosen is run as well, and every way is held against an exact one.
+/// Ways that were not chosen are run too, and each is compared with an exact one.
 #[test]
 fn every_way_is_run_where_they_are_compared() {
     let (_, engine) = two_segments();
@@ -263,7 +263,7 @@ fn usual_filters_find_what_others_do_before_and_after_rows_are_deleted() {
         let Ids::Int(ids) = &answer.results[0].rows.ids else { panic!("integer ids") };
         ids.clone()
     };
-    // Many rows are walked to, few are compared.
+    // If many rows pass, the graph is walked. If few pass, they are scanned.
     for (first, often, once) in [(0, "id < 3500", "id <= 3499"), (1, "id < 700", "id <= 699")] {
         for id in 0..100 {
             found(id, often, Effort::MinRecall(0.9));

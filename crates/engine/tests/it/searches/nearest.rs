@@ -51,7 +51,7 @@ fn a_batch_answers_each_query_as_it_would_be_alone() {
     flush(&engine);
     insert(&engine, &range(200..1_500), 0).expect("an insert");
     delete(&engine, &range(0..400).into_iter().step_by(3).collect::<Vec<_>>()).expect("a delete");
-    // More queries than go over the rows together.
+    // More queries than can scan the rows together.
     let queries: Vec<f32> = (0..150).flat_map(|id| vector(id, 5)).collect();
     let all = search(&engine, Search::new(VectorInput::Floats(queries), 3));
     assert_eq!((all.results.len(), all.report.scanned_segments), (150, 2));
@@ -244,7 +244,7 @@ fn queries_are_asked_again_and_what_they_taught_is_kept() {
     engine.apply_collection("", with_hnsw(20), mode, None).expect("a right declaration");
     flush(&engine);
     assert_eq!(index(&engine).index, "HNSW m=20 ef_construction=128 codes=inlined");
-    // Nobody asks anew: the index is asked what the one before it was asked.
+    // No new queries are sent. The new index learns from those recorded for the previous one.
     wait_until_learned();
     let learned = index(&engine);
     engine.close();

@@ -1,4 +1,4 @@
-//! Segments on the NUMA nodes of a described machine.
+//! Segments on the NUMA nodes of a synthetic topology.
 
 use crate::fixture::{NAME, flush, insert, options, range, slow_at_comparing, spec, vector};
 use std::collections::BTreeSet;
@@ -61,7 +61,7 @@ fn searches(nodes: &[NodeStats]) -> u64 {
     nodes.iter().map(|node| node.local_searches + node.remote_searches).sum()
 }
 
-/// Whether the machine has the two cores that the described one has.
+/// Whether the machine has the two cores of the synthetic topology.
 fn has_cores() -> bool {
     let cores = Topology::detect();
     let cores: BTreeSet<_> = cores.nodes().iter().flat_map(|node| node.cores.clone()).collect();

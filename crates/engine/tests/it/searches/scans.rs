@@ -1,4 +1,4 @@
-//! Rows that no index leads to yet: found by their codes, of which most rule a row out.
+//! Rows without an index are searched by their codes, which rule out most of them.
 
 use crate::fixture::{NAME, flush, open};
 use crate::searches::explain::explain;
@@ -11,7 +11,7 @@ use vicinal_types::{
 };
 
 const ROWS: i64 = 20_000;
-/// So many that a segment is sealed for them.
+/// Enough rows in a burst for the segment to be sealed.
 const BURST: i64 = 85_000;
 const DIM: u32 = 96;
 
@@ -39,7 +39,7 @@ fn filled() -> Engine {
     };
     let schema = Schema::new(IdType::Int64, vec![column]).expect("a right schema");
     let mut spec = CollectionSpec::new(NAME, schema);
-    // Built in some seconds, but not in one.
+    // This index takes a few seconds to build, more than one.
     let index = IndexSpec { kind: IndexKind::IvfSq8, lists: 1_024, ..IndexSpec::default() };
     spec.indexes.insert("v".into(), index);
     engine.create_collection("", spec, None).expect("a right declaration");
@@ -101,7 +101,7 @@ fn few_of_the_rows_without_an_index_are_compared() {
 
 #[test]
 fn lists_lead_to_the_rows_of_a_burst_until_their_index_is_built() {
-    // Made before: a graph would take in most of the first rows meanwhile.
+    // Make the batch first, or a graph would take in most of the first rows meanwhile.
     let burst = batch(ROWS..BURST);
     let engine = filled();
     engine.write_blocking("", NAME, Write::Insert(burst), None).expect("an insert");

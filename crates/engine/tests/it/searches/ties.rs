@@ -12,7 +12,7 @@ use vicinal_types::{
 
 const ROWS: i64 = 6_000;
 
-/// Sixteen bits, of which five differ: thousands of rows are as near as others.
+/// Sixteen bits of which only five vary, so thousands of rows tie.
 fn bits(id: i64) -> [u8; 2] {
     [u8::try_from(id * 2_357 % 32).expect("five bits"), 0]
 }
@@ -67,8 +67,8 @@ fn expected(id_type: IdType, query: i64, passes: impl Fn(i64) -> bool) -> Vec<i6
     ids
 }
 
-/// Pages by offset, of one query and of three at once, among all rows and among some, of rows
-/// and of groups of one row each.
+/// Checks pages by offset: with one query and with three, with and without a filter, ungrouped and
+/// in groups of one row.
 fn check(options: EngineOptions, id_type: IdType) {
     let engine = filled(options, id_type);
     let some = || RowFilter::new(Expression::parse("number % 5 = 0").expect("a filter"));
@@ -109,7 +109,7 @@ fn the_lower_ids_of_equally_near_rows_are_found() {
 #[test]
 fn they_are_found_in_whatever_portions_the_rows_are_scanned() {
     let mut options = options(Arc::new(SimDisk::new(1)));
-    // Dear enough that rows are shared out to threads.
+    // Make comparisons expensive enough for the rows to be split among threads.
     options.machine.kernels.iter_mut().for_each(|kernel| kernel.time.base_nanos = 25_000.0);
     check(EngineOptions { search_threads: 3, ..options.clone() }, IdType::Int64);
     let topology = Topology::from_synthetic("node:2 core:1 pu:1").expect("hwloc knows it");

@@ -109,7 +109,8 @@ fn a_dropped_column_gives_its_bytes_back_and_stats_say_when() {
     flush(&engine);
     let before = space(&engine);
     assert_eq!((before.deleted_bytes, before.merges_queued), (0, 0));
-    // A delete that reads the column, before it goes: this must be in files first.
+    // A delete reads the column before it is dropped. The delete must reach the files before a
+    // merge removes the column.
     let expression = Expression::parse("word like '%59'").expect("a condition");
     let last = RowFilter { expression, parameters: Parameters::default() };
     let deleted = engine.write_blocking("", NAME, Write::DeleteWhere(last), None);
@@ -141,7 +142,7 @@ fn insert_long(engine: &Engine, ids: &[i64]) {
     flush(engine);
 }
 
-/// The engine anew, on a disk with so many bytes free.
+/// Reopens the engine on a disk with `free` free bytes.
 fn reopen_with_room(disk: &SimDisk, engine: Engine, free: u64) -> Engine {
     engine.close();
     drop(engine);
@@ -169,7 +170,7 @@ fn a_merge_without_room_leaves_the_others_to_be_done_and_says_what_it_needs() {
     insert(&engine, &range(100..160), 0).expect("an insert");
     flush(&engine);
     let engine = reopen_with_room(&disk, engine, 300_000);
-    // Of the first forty rows are left with 400,000 bytes, of the second half.
+    // The first segment keeps forty rows with 400,000 bytes. The second keeps half of its rows.
     delete(&engine, &[range(0..20), range(100..130)].concat()).expect("a delete");
     let refused = engine.compact("", NAME, &within(60)).expect_err("the first does not fit");
     assert_eq!(refused.kind(), ErrorKind::Exhausted, "{refused}");
@@ -190,8 +191,8 @@ fn a_merge_without_room_leaves_the_others_to_be_done_and_says_what_it_needs() {
     engine.close();
 }
 
-/// A collection with rows that are older than a column with a default, and such that are not;
-/// what is `between` is done before there is the column.
+/// A collection with rows written before and after a column with a default was added. `between`
+/// runs just before the column is added.
 fn rows_of_two_ages(engine: &Engine, between: impl FnOnce()) {
     let mut spec = spec(Metric::L2);
     spec.segments.max_interval_s = 1 << 30;
@@ -204,8 +205,8 @@ fn rows_of_two_ages(engine: &Engine, between: impl FnOnce()) {
     insert(engine, &range(10..20), 0).expect("an insert");
 }
 
-/// Deletes three of the older rows by the default, drops the column, and lets the disk have
-/// room and time go by until there is one sealed segment.
+/// Deletes three of the older rows by filtering on the default, and drops the column. Then frees
+/// disk space and advances time until there is one sealed segment.
 fn delete_by_default(engine: &Engine, disk: &SimDisk, clock: &TestClock) {
     let filter = RowFilter::new(Expression::parse("m = 5 and id < 3").expect("a condition"));
     let deleted = engine.write_blocking("", NAME, Write::DeleteWhere(filter), None);
@@ -224,9 +225,8 @@ fn delete_by_default(engine: &Engine, disk: &SimDisk, clock: &TestClock) {
     }
 }
 
-/// A delete in the log's tail reads a column that was dropped since, of rows that are older
-/// than the column. It is applied again after the segments were merged, or after they got
-/// their file.
+/// A delete in the log's tail reads a since-dropped column, in rows older than that column. It is
+/// replayed after the segments were merged or flushed.
 #[test]
 fn rows_deleted_by_the_default_of_a_dropped_column_stay_deleted() {
     for is_late in [false, true] {
@@ -264,7 +264,7 @@ fn deletions_that_come_during_the_merge_are_carried_over() {
         flush(&engine);
     }
     flush(&engine);
-    // The merge waits for its first sync; meanwhile rows go in every way.
+    // The merge waits for its first sync. Meanwhile rows are removed in every way.
     disk.hold_syncs(true);
     std::thread::scope(|scope| {
         let merge = scope.spawn(|| compact(&engine));
@@ -275,7 +275,7 @@ fn deletions_that_come_during_the_merge_are_carried_over() {
             delete(&engine, &range(0..10)).expect("a delete");
             upsert(&engine, &range(60..70), 1).expect("an upsert");
         });
-        // The log's sync is held, too: the delete is in its hands.
+        // Wait until the log's sync of the delete is held, too.
         while disk.syncs_waiting() < 2 {
             std::thread::yield_now();
         }
@@ -396,7 +396,8 @@ fn in_the_background_it_happens_by_itself_and_deletions_need_no_writes_to_come()
     engine.close();
 }
 
-/// A merge that finds half of its rows deleted, in files, would be done again.
+/// A merge restarts when half of its rows are durably deleted, because its output would need
+/// another merge.
 #[test]
 fn a_merge_of_rows_that_are_deleted_meanwhile_begins_again_without_them() {
     const ROWS: i64 = 12_000;
@@ -442,7 +443,7 @@ fn a_merge_of_rows_that_are_deleted_meanwhile_begins_again_without_them() {
     engine.close();
 }
 
-/// What happens to the collection.
+/// An operation on the collection.
 #[derive(Clone, Debug)]
 enum Op {
     Insert(i64, i64),
@@ -468,8 +469,8 @@ fn op() -> impl Strategy<Value = Op> {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
 
-    /// Whatever is written, merged and restarted in whatever order, the rows are those
-    /// of a map, and retried lookups of each find what the map says.
+    /// After any order of writes, merges and restarts, the rows match a map, and so do retried
+    /// lookups of each row.
     #[test]
     fn rows_are_those_of_a_map(ops in prop::collection::vec(op(), 1..24), automatic in any::<bool>()) {
         let compaction = if automatic { Compaction::Automatic } else { Compaction::OnRequest };

@@ -122,8 +122,7 @@ fn writers_that_outrun_the_disk_are_slowed_down_then_refused_and_nothing_is_lost
     let mut spec = crate::fixture::spec(vicinal_types::Metric::L2);
     spec.segments.max_rows = 1;
     engine.create_collection("", spec, None).expect("a right declaration");
-    // A segment's file, with its sections on pages, does not fit any more; the
-    // log's few records do.
+    // A segment file with its page-aligned sections no longer fits, but the log's few records do.
     disk.set_capacity(Some(disk.used_bytes() + 20_000));
     let mut delays = vec![engine.collection("", "points").expect("it is there").write_delay()];
     let mut written = 0;
@@ -133,7 +132,7 @@ fn writers_that_outrun_the_disk_are_slowed_down_then_refused_and_nothing_is_lost
             Err(error) => break error,
         }
         if written == 1 {
-            // The next attempt is seconds away: none takes the log's space meanwhile.
+            // The next flush attempt is seconds away, so none takes the log's space meanwhile.
             let never = vicinal_types::Cancel::never();
             engine.flush("", "points", false, &never).expect_err("the disk is full");
         }

@@ -4,9 +4,9 @@ use vicinal_engine::Engine;
 use vicinal_storage::SimDisk;
 use vicinal_types::Result;
 
-/// Runs a script on a disk that works, then lets the power fail during each of its disk
-/// calls. `look` sees what the next start finds and whether the whole script was
-/// acknowledged; it says whether what the script is about is done, or what is wrong.
+/// Runs a script on a working disk, then cuts the power during each of its disk calls. `look` gets
+/// the restarted engine and whether the whole script was acknowledged. It returns whether the
+/// script took effect, or an error.
 pub(crate) fn fail_power(
     open: impl Fn(&SimDisk) -> Result<Engine>,
     script: impl Fn(&Engine) -> Result<()>,

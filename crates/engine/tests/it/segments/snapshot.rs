@@ -1,4 +1,4 @@
-//! Snapshots: what was pinned comes back, here or elsewhere, at once or not at all.
+//! A pinned snapshot is restored atomically, on this node or another.
 
 use crate::fixture::{
     NAME, contents, delete, engine, flush, insert, nearest, open, options, range, spec, upsert,
@@ -166,7 +166,7 @@ fn an_empty_collection_and_one_with_a_dropped_column_come_back() {
     assert_eq!(source.add_column("", NAME, column("a"), None).expect("new"), ColumnId(4));
     source.drop_column("", NAME, "a", None).expect("there");
     restore(&source, &take(&source), &named("copy")).expect("a restore");
-    // Its number is not given again: old files may have values under it.
+    // A dropped column's number is not reused, because old files may have values under it.
     assert_eq!(source.add_column("", "copy", column("b"), None).expect("new"), ColumnId(5));
     source.close();
 }
@@ -239,11 +239,11 @@ fn try_restore(disk: &SimDisk, kept: &Kept) -> bool {
     restored
 }
 
-/// What verification makes of an accident: nothing is damaged, and the files of a
-/// restore that was acknowledged are accounted for, wherever they are by then.
+/// Verifies the disk after a failure. Nothing is damaged, and the files of an acknowledged restore
+/// are accounted for, wherever they are.
 fn check_offline(disk: &SimDisk, acknowledged: bool, at: u64) {
     let disk: Arc<dyn Disk> = Arc::new(disk.clone());
-    // Without an identity it is no data directory yet.
+    // Without an identity file this is not a data directory yet.
     let Ok(found) = verify(&disk, Path::new("data")) else {
         assert!(!acknowledged, "call {at}: an acknowledged restore cannot be verified");
         return;
@@ -257,8 +257,8 @@ fn check_offline(disk: &SimDisk, acknowledged: bool, at: u64) {
     assert!(count == 3 || (count == 0 && !acknowledged), "call {at}: {:?}", found.files);
 }
 
-/// What must hold after an accident: all of it or nothing, no leftovers, and
-/// what is there is used on.
+/// Checks the state after a failure. The restore is complete or absent, there are no leftovers, and
+/// the data remains usable.
 fn check_after(disk: &SimDisk, kept: &Kept, acknowledged: bool, expected: &[(i64, i64)], at: u64) {
     check_offline(disk, acknowledged, at);
     let engine = open(disk).unwrap_or_else(|error| panic!("call {at}: {error}"));
@@ -317,7 +317,7 @@ fn a_failed_disk_call_of_a_restore_is_an_error_and_leaves_all_of_it_or_nothing()
         let disk = SimDisk::new(at);
         disk.fail_call(at);
         let acknowledged = try_restore(&disk, &kept);
-        // A fault that this run did not meet is forgotten.
+        // Clears a fault that this run did not reach.
         disk.crash();
         check_after(&disk, &kept, acknowledged, &expected, at);
     }

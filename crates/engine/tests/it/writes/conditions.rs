@@ -1,5 +1,5 @@
-//! Upserts and updates with conditions: what the live rows say when they are applied
-//! decides, also after crashes; against a model.
+//! Tests conditional upserts and updates against a model. The live rows at apply time decide, also
+//! after crashes.
 
 use crate::fixture::{
     NAME, contents, delete, engine, flush, insert, open, range, rows, spec, upsert,
@@ -51,8 +51,7 @@ fn filter(text: &str, value: i64) -> RowFilter {
     RowFilter { expression: Expression::parse(text).expect("a filter"), parameters }
 }
 
-/// Of every third id any row passes, since its word is null; of the others those of
-/// forms below.
+/// Passes rows whose form is below `form`, and every third id, whose word is null.
 fn older_than(form: i64) -> RowFilter {
     filter("word is null or number - id * 10 < {value}", form)
 }
@@ -182,7 +181,7 @@ fn counting_by_conditional_upserts_loses_nothing() {
             scope.spawn(|| {
                 let mut done = 0;
                 while done < TIMES {
-                    // The form of row 1 is the counter; the other rows stand beside it.
+                    // The form of row 1 is the counter. The other rows are bystanders.
                     let (_, is) = contents(&engine)[1];
                     let condition = inserting(filter("number - id * 10 = {value}", is));
                     let outcome = upsert_if(&engine, &[1], is + 1, condition, None);

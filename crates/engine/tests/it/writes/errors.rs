@@ -1,4 +1,4 @@
-//! What is refused, with which kind and words; nothing is half-written.
+//! Refused requests, with their error kinds and messages. Nothing is half-written.
 
 use crate::fixture::{NAME, contents, engine, flush, insert, options, rows, spec, vector};
 use std::sync::Arc;
@@ -157,7 +157,7 @@ fn an_engine_that_does_not_open_leaves_nothing_running() {
         let opened = Engine::open(options(Arc::<SimDisk>::clone(&shared)));
         failed += u32::from(opened.is_err());
         let error = opened.map(|engine| engine.close()).err();
-        // Threads hold the disk; so would what they were given to do.
+        // Any leftover thread or job would still hold the disk.
         assert_eq!(Arc::strong_count(&shared), 1, "call {ahead}: {error:?}");
         if disk.calls() < at {
             break;

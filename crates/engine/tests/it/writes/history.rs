@@ -1,6 +1,6 @@
-//! Everything that can be done to a collection, in any order, against a model: what is not in
-//! files when the power fails is applied again from the log, to rows that others have changed,
-//! merged or given other columns since.
+//! Tests all operations on a collection in any order against a model. After a power failure,
+//! unflushed writes are replayed from the log. Their rows may since have been changed, merged or
+//! given other columns.
 
 use crate::fixture::{NAME, options, vector};
 use arrow_array::Int64Array;
@@ -29,10 +29,10 @@ enum Step {
     Event(Event),
 }
 
-/// What users do.
+/// An operation by a user.
 #[derive(Clone, Debug)]
 enum Change {
-    /// Some ids from the first on, with a value for every column but some.
+    /// Inserts a range of ids, leaving out some columns.
     Insert(i64, i64, i64),
     Upsert(i64, i64, i64),
     Delete(i64, i64),
@@ -45,12 +45,12 @@ enum Change {
     Drop(usize),
 }
 
-/// What becomes of it.
+/// Something that happens to the engine or its files.
 #[derive(Clone, Copy, Debug)]
 enum Event {
-    /// What grows is sealed, but no segment gets its file for a while.
+    /// The growing segment is frozen, but no segment gets its file for a while.
     Hold,
-    /// Those that wait for their files get them.
+    /// The waiting segments get their files.
     Release,
     Flush,
     Compact,
@@ -58,7 +58,7 @@ enum Event {
     PowerFailure,
 }
 
-/// A test of one column; none: whether it is null.
+/// A test of one column for a value. `None` tests for null.
 #[derive(Clone, Copy, Debug)]
 struct Test(usize, Option<i64>);
 
@@ -116,13 +116,13 @@ impl World {
         Engine::open(EngineOptions { clock, ..options }).expect("what is on disk opens")
     }
 
-    /// Lets segments have their files; those that were refused are tried again later.
+    /// Lets the disk accept segment files again. Refused flushes are retried later.
     fn release(&self) {
         self.disk.fill(None);
         self.clock.advance(Duration::from_secs(10));
     }
 
-    /// Flushes or merges, which may meet what the disk refused before.
+    /// Flushes or merges, retrying on errors left over from the full disk.
     fn release_and(&self, work: impl Fn(&Cancel) -> Result<u64>) {
         self.release();
         let end = SystemClock.now() + Duration::from_secs(60);
@@ -133,7 +133,7 @@ impl World {
         }
     }
 
-    /// Writes, if need be when older segments have their files.
+    /// Writes, first flushing older segments if the write is refused.
     fn write(&self, engine: &Engine, write: Write) -> WriteOutcome {
         loop {
             match engine.write_blocking("", NAME, write.clone(), None) {
@@ -147,13 +147,13 @@ impl World {
 }
 
 impl World {
-    /// Lets it happen to an engine; the one that is there then.
+    /// Applies an event to an engine. Returns the engine to use afterwards.
     fn meet(&self, engine: Engine, event: Event) -> Engine {
         match event {
             Event::Hold => {
                 self.disk.fill(Some("data/groups/1".as_ref()));
                 let at_once = Cancel::new(Arc::new(SystemClock), Some(SystemClock.now()));
-                // Too late, but not for what is growing.
+                // The deadline has passed, but the growing segment is still frozen.
                 drop(engine.flush("", NAME, true, &at_once));
             }
             Event::Release => {
@@ -161,7 +161,7 @@ impl World {
                 let segments = || engine.describe("", NAME).expect("it is there").segments;
                 while segments().iter().any(is_frozen) {
                     self.release();
-                    // Whoever writes asks for flushes.
+                    // A write triggers flushes.
                     self.write(&engine, Write::Delete(Ids::Int(vec![IDS])));
                     std::thread::yield_now();
                 }
@@ -187,7 +187,7 @@ impl Model {
         at.checked_rem(self.columns.len())
     }
 
-    /// The rows that pass, and the filter that says so; none without a column.
+    /// The rows that pass a test, and the matching filter. `None` if there is no column.
     fn passing(&self, Test(at, value): Test) -> Option<(Vec<i64>, RowFilter)> {
         let at = self.column(at)?;
         let name = &self.columns[at].0;
@@ -200,7 +200,7 @@ impl Model {
         Some((rows.map(|(id, _)| *id).collect(), filter))
     }
 
-    /// Rows from an id on, and what each has in the end.
+    /// A batch of rows from an id on, and the expected values of each row.
     fn batch(
         &self,
         engine: &Engine,
@@ -228,7 +228,7 @@ impl Model {
         (RowBatch { ids: Ids::Int(ids), vectors, scalars, null_vectors: Vec::new() }, rows)
     }
 
-    /// Has the engine do it, and does it, too.
+    /// Applies a change to both the engine and the model.
     fn change(&mut self, world: &World, engine: &Engine, change: &Change) {
         let write = |write| world.write(engine, write);
         let set = |rows, at: usize, to| Update {

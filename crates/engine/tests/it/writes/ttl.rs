@@ -1,6 +1,5 @@
-//! Rows that expire: no read and no write finds them from their time on, also after
-//! crashes, whatever is declared by then; against a model with a clock moved by hand, which
-//! jumps, too.
+//! Reads and writes never find an expired row, even after crashes or changed declarations. Tested
+//! against a model, with a manual clock that also jumps.
 
 use crate::fixture::{NAME, contents, delete, flush, nearest, options, range, rows, spec};
 use crate::segments::power::fail_power;
@@ -27,7 +26,7 @@ const MINUTE: i64 = 60 * SECOND;
 const HOUR: i64 = 60 * MINUTE;
 const DAY: i64 = 24 * HOUR;
 
-/// A disk and the time, which stay, and the engine on them.
+/// An engine, with a disk and a clock that survive its restarts.
 struct World {
     disk: SimDisk,
     clock: Arc<JumpingClock>,
@@ -112,7 +111,7 @@ impl World {
     }
 }
 
-/// Rows of a form that all live until then.
+/// Rows of one form that all expire at `until`.
 fn until(ids: &[i64], form: i64, until: Option<i64>) -> RowBatch {
     let times: ArrayRef = Arc::new(Int64Array::from(vec![until; ids.len()]));
     let batch = rows(ids, form);
@@ -125,9 +124,9 @@ fn filter(text: &str, value: i64) -> RowFilter {
     RowFilter { expression: Expression::parse(text).expect("a filter"), parameters }
 }
 
-/// What a collection should hold.
+/// The expected contents of a collection.
 struct Model {
-    /// Form and end of every row that is stored, expired or not.
+    /// The form and expiry time of every stored row, expired or not.
     rows: BTreeMap<i64, (i64, Option<i64>)>,
     is_expiring: bool,
     /// When the engine started or the wall clock jumped last, by both clocks.
@@ -135,7 +134,7 @@ struct Model {
 }
 
 impl Model {
-    /// Deletes the rows whose time was past an hour ago, if the clock has run evenly since.
+    /// Deletes the rows that expired at least an hour ago, if the clock has not jumped since.
     fn purge(&mut self, clock: Instant, wall: i64) {
         let elapsed =
             |since: Instant| i64::try_from((clock - since).as_micros()).expect("some days");
@@ -164,7 +163,8 @@ impl Model {
         ids.filter_map(|id| Some((*id, self.find(*id, now)?))).collect()
     }
 
-    /// Adds rows, or replaces those that are found if `replaces`, or leaves out new ones.
+    /// Writes rows. Existing rows are replaced only if `replaces`, and new rows are added only if
+    /// `inserts`.
     fn put(
         &mut self,
         ids: &[i64],
@@ -236,7 +236,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
     let step = prop_oneof![
         6 => (1..1_200_000_i64).prop_map(Step::Advance),
         3 => (MINUTE..100 * MINUTE).prop_map(Step::Advance),
-        // Some hardly, some by a second or two, some by days.
+        // Some jumps are tiny, some are a second or two, and some are days.
         1 => (-400_000..400_000_i64).prop_map(Step::Jump),
         1 => (-2 * SECOND..2 * SECOND).prop_map(Step::Jump),
         2 => (-3 * DAY..3 * DAY).prop_map(Step::Jump),
@@ -340,7 +340,8 @@ fn run(steps: Vec<Step>) {
             }
             Step::Change(step) => change(&world, &mut model, step),
         }
-        // The engine does the same by itself now and then: after each step, both are as far.
+        // The engine also purges on its own schedule. Purging after each step keeps it in step with
+        // the model.
         world.engine.collection("", NAME).and_then(|of| of.purge_expired()).expect("a purge");
         model.purge(world.clock.now(), world.now());
         check_reads(&world, &model);
@@ -396,7 +397,7 @@ fn rows_outlive_a_clock_that_was_ahead_for_a_moment() {
     let world = World::new();
     let tomorrow = Some(world.now() + DAY);
     world.write(Write::Insert(until(&range(0..100), 0, tomorrow)));
-    // As a clock that was wrong at boot.
+    // Simulate a clock that was wrong at boot.
     world.clock.advance(Duration::from_secs(2 * 3_600));
     world.clock.jump(7 * DAY);
     assert_eq!(contents(&world.engine), []);
@@ -407,7 +408,7 @@ fn rows_outlive_a_clock_that_was_ahead_for_a_moment() {
     );
     world.clock.jump(-7 * DAY);
     assert_eq!(contents(&world.engine).len(), 101);
-    // Nor do later commands go by the time that was wrong.
+    // Later commands do not use the wrong time either.
     world.clock.advance(Duration::from_secs(2 * 3_600));
     assert_eq!(
         world.engine.collection("", NAME).and_then(|of| of.purge_expired()).expect("a purge"),
@@ -484,7 +485,7 @@ fn an_insert_over_an_expired_row_is_repeated_as_it_was() {
     world.clock.advance(Duration::from_millis(500));
     let first = insert(&world);
     assert_eq!((first.inserted, first.left_out.len()), (2, 0));
-    // Applied again, and without a ttl, it finds what it found the first time.
+    // When replayed without a ttl, the insert finds the same rows as the first time.
     world.declare(false);
     let world = world.reopened();
     assert_eq!(contents(&world.engine), [(1, 1), (2, 0), (5, 1)]);
@@ -521,7 +522,7 @@ fn a_power_failure_at_every_disk_call_leaves_all_or_nothing_of_a_purge() {
     let clock = Arc::new(JumpingClock::default());
     let script = |engine: &Engine| -> Result<()> {
         engine.create_collection("", expiring(true), None)?;
-        // First, so that the engine does not delete them by itself.
+        // Advance the clock first, so that the engine does not delete the rows by itself.
         clock.advance(Duration::from_secs(3_600));
         let end = i64::try_from(clock.unix_micros()).expect("a time") - HOUR;
         for first in [0, 40] {

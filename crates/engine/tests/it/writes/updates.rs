@@ -1,4 +1,4 @@
-//! Updates: rows keep what is not given, also after crashes; against a model.
+//! Tests updates against a model. Columns that are not given keep their values, also after crashes.
 
 use crate::fixture::{DIM, NAME, delete, flush, insert, nearest, open, range, rows, spec, upsert};
 use crate::fixture::{engine, vector};
@@ -126,7 +126,7 @@ fn condition(text: &str) -> RowFilter {
     RowFilter::new(Expression::parse(text).expect("a filter"))
 }
 
-/// The rows as they are read; `values_of` says which row's values a vector is of.
+/// Reads the rows back. `shared` lists the (id, form) pairs whose vector is that of id 0.
 fn contents(engine: &Engine, model: &Model, shared: &BTreeMap<(i64, i64), ()>) -> Model {
     let page = engine.scroll("", NAME, &[], 1_000, &["**".to_owned()], &Cancel::never());
     let rows = page.expect("a page").rows;
@@ -298,8 +298,7 @@ fn a_column_dropped_since_is_still_read_when_updates_are_applied_again() {
             flush(&engine);
             insert(&engine, &range(100..130), 0).expect("an insert");
         }
-        // The column that is read is set by an update, and stays in rows whose other
-        // columns are.
+        // The filter's column is set by one update, and kept by updates of other columns.
         update_ids(&engine, &range(0..10), -1, None).expect("an update");
         let word = Sets { vector: false, word: Some(false), number: false };
         let update = word.update(Selection::Ids(Ids::Int(range(8..30))), 1);
@@ -416,7 +415,8 @@ fn an_update_that_would_write_too_many_bytes_is_refused_whole() {
         scalars: vec![(ColumnId(2), long.clone())],
         null_vectors: Vec::new(),
     };
-    // 192 MiB of a text, the offset of each and a vector of sixteen bytes.
+    // The limit is 192 MiB. Each row counts with its text, its offset and a vector of sixteen
+    // bytes.
     refused(words(all()), "3200 rows pass the filter of an update, which may be of 3071 here");
     for part in ["id < 1600", "id >= 1600"] {
         let outcome = write(&engine, Write::Update(words(Selection::Where(condition(part)))));

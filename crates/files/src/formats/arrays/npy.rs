@@ -11,7 +11,7 @@ use std::io::Read as _;
 use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 
-/// A header longer than this is not one of an array of numbers.
+/// Headers of numeric arrays are never longer than this.
 const HEADER_BYTES_MAX: u32 = 64 * 1024;
 
 /// The contents of a header.

@@ -1,7 +1,7 @@
-//! Moments of 96 bits, which Spark, Hive and Impala write, as microseconds.
+//! Reads the 96-bit timestamps written by Spark, Hive and Impala as microseconds.
 //!
-//! Left to itself the reader makes nanoseconds of them, and those that 64 bits do not hold
-//! come out as others: 9999-12-31, which stands for "no end", as a day of 1816.
+//! By default the reader converts them to nanoseconds, which can overflow 64 bits. For example
+//! 9999-12-31, which stands for "no end", would become a day in 1816.
 
 use arrow_schema::{DataType, Field, FieldRef, Schema, TimeUnit};
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions};
@@ -10,7 +10,7 @@ use parquet::errors::Result;
 use parquet::file::reader::ChunkReader;
 use std::sync::Arc;
 
-/// What a reader of the file has to know: its footer, and the types to read.
+/// The metadata for a reader: the file's footer and the types to read.
 pub(super) fn metadata<R: ChunkReader>(input: &R) -> Result<ArrowReaderMetadata> {
     // Parquet's own types are fewer than Arrow's: no dictionaries, one kind
     // of list, one kind of string.
@@ -26,8 +26,8 @@ pub(super) fn metadata<R: ChunkReader>(input: &R) -> Result<ArrowReaderMetadata>
     ArrowReaderMetadata::try_new(Arc::clone(metadata.metadata()), options.with_schema(schema))
 }
 
-/// The field with microseconds wherever the file has 96 bits; `leaves` are the file's own
-/// types of what is in the field, and then of what follows.
+/// Changes every 96-bit timestamp in the field to microseconds. `leaves` yields the physical types
+/// of this field's leaves, then those of later fields.
 fn in_micros(field: &FieldRef, leaves: &mut impl Iterator<Item = PhysicalType>) -> FieldRef {
     #[expect(clippy::wildcard_enum_match_arm, reason = "Arrow's other types hold no fields")]
     let kind = match field.data_type() {

@@ -138,7 +138,7 @@ fn long(header: &[u8], at: Range<usize>) -> u64 {
     header[at].iter().rev().fold(0, |long, &byte| long << 8 | u64::from(byte))
 }
 
-/// That what faiss read is what the header says.
+/// Checks that the index faiss loaded matches the header.
 fn check_native(
     native: &Native,
     shape: Shape,

@@ -1,5 +1,5 @@
-//! Reading and writing faiss's own format in memory: its calls back have no
-//! argument of ours, so what they are about stands in variables of the thread.
+//! Reads and writes faiss's own format in memory. Its callbacks take no user argument, so their
+//! state is kept in thread-local variables.
 
 use super::native::{Native, done};
 use crate::IndexError;
@@ -19,20 +19,20 @@ thread_local! {
     static OUTPUT: RefCell<Output> = const { RefCell::new(Output::Counted(0)) };
 }
 
-/// What is written, or how much.
+/// The written bytes, or only their count.
 enum Output {
     Counted(usize),
     Kept(Vec<u8>),
 }
 
-/// Reads an index; faiss believes what it reads, so it must have been checked.
+/// Reads an index. faiss trusts its input, so the bytes must have been checked.
 pub(super) fn read(file: Bytes) -> Result<Native, IndexError> {
     INPUT.set(file);
     let mut reader = Reader(null_mut());
     // SAFETY: it makes a reader that calls `read_some`.
     done("read", unsafe { faiss_CustomIOReader_new(&raw mut reader.0, Some(read_some)) })?;
     let mut index = null_mut();
-    // SAFETY: the reader lives; a reader of ours is a reader.
+    // SAFETY: the reader is alive, and a custom reader is a subtype of faiss's reader.
     let code = unsafe { faiss_read_index_custom(reader.0.cast(), 0, &raw mut index) };
     let rest = INPUT.take();
     done("read its index", code)?;
@@ -70,14 +70,14 @@ fn write(native: &Native, output: Output) -> Result<Output, IndexError> {
     let mut writer = Writer(null_mut());
     // SAFETY: it makes a writer that calls `write_some`.
     done("write", unsafe { faiss_CustomIOWriter_new(&raw mut writer.0, Some(write_some)) })?;
-    // SAFETY: index and writer live; a writer of ours is a writer.
+    // SAFETY: index and writer are alive, and a custom writer is a subtype of faiss's writer.
     let code = unsafe { faiss_write_index_custom(native.0.inner_ptr(), writer.0.cast(), 0) };
     let output = OUTPUT.replace(Output::Counted(0));
     done("write its index", code)?;
     Ok(output)
 }
 
-/// Like C's `fread`: how many items it gave, all or none.
+/// Like C's `fread`. Returns the number of items read: all or none.
 unsafe extern "C" fn read_some(to: *mut c_void, size: usize, items: usize) -> usize {
     INPUT.with_borrow_mut(|input| {
         let Some(wanted) = size.checked_mul(items).filter(|&wanted| wanted <= input.len()) else {
@@ -90,7 +90,7 @@ unsafe extern "C" fn read_some(to: *mut c_void, size: usize, items: usize) -> us
     })
 }
 
-/// Like C's `fwrite`: how many items it took, always all.
+/// Like C's `fwrite`. Returns the number of items written, which is always all.
 unsafe extern "C" fn write_some(from: *const c_void, size: usize, items: usize) -> usize {
     let given = size.saturating_mul(items);
     OUTPUT.with_borrow_mut(|output| match output {

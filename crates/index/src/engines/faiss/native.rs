@@ -1,5 +1,5 @@
-//! What we use of faiss: safe calls where its crate has them, its C interface for
-//! searches by many threads at once and for masks.
+//! Bindings to faiss. We use its crate's safe calls where they exist, and its C interface for
+//! concurrent searches and masks.
 
 use super::ENGINE;
 use crate::IndexError;
@@ -26,7 +26,7 @@ unsafe extern "C" {
 #[derive(Debug)]
 pub(super) struct Native(pub(super) IndexImpl);
 
-/// Runs `work` with at most so many threads of OpenMP.
+/// Runs `work` with at most `threads` OpenMP threads.
 pub(super) fn with_threads<T>(threads: usize, work: impl FnOnce() -> T) -> T {
     let set = |threads: usize| {
         let threads = c_int::try_from(threads).unwrap_or(c_int::MAX);
@@ -56,13 +56,13 @@ impl Native {
         self.0.add(rows).map_err(|error| failed("add rows", error))
     }
 
-    /// Adds rows that are called other than by their order.
+    /// Adds rows with explicit ids instead of sequential ones.
     pub(super) fn add_named(&mut self, rows: &[f32], names: &[u32]) -> Result<(), IndexError> {
         let names: Vec<Idx> = names.iter().map(|&row| Idx::new(row.into())).collect();
         self.0.add_with_ids(rows, &names).map_err(|error| failed("add rows", error))
     }
 
-    /// Whether it is a trained index of so many rows.
+    /// Whether the index is trained and has the given row count and dimension.
     pub(super) fn is_of(&self, rows: u32, dim: usize) -> bool {
         self.0.is_trained() && self.0.ntotal() == u64::from(rows) && self.0.d() as usize == dim
     }
@@ -152,12 +152,12 @@ impl Native {
             }
         });
         done("search", code)?;
-        // -1 where there are fewer.
+        // faiss fills missing results with -1.
         Ok(labels.into_iter().filter_map(|label| u32::try_from(label).ok()).collect())
     }
 }
 
-/// The rows of a mask, as faiss looks at them: where they lie.
+/// A mask that faiss reads in place.
 struct Selector<'a>(*mut FaissIDSelector, PhantomData<&'a Bitmap>);
 
 impl<'a> Selector<'a> {
@@ -174,7 +174,7 @@ impl<'a> Selector<'a> {
 
 impl Drop for Selector<'_> {
     fn drop(&mut self) {
-        // SAFETY: made by `new`, freed once, and what refers to it is gone.
+        // SAFETY: made by `new` and freed once; nothing refers to it any more.
         unsafe { faiss_IDSelector_free(self.0) };
     }
 }
@@ -188,7 +188,7 @@ impl Drop for SearchParams {
     }
 }
 
-/// An error if a call says that it failed.
+/// Turns a failing return code into an error.
 pub(super) fn done(task: &'static str, code: c_int) -> Result<(), IndexError> {
     if code == 0 {
         return Ok(());

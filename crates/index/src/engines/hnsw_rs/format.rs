@@ -24,9 +24,9 @@
 //!
 //! [`section::HNSW_DUPLICATES`]: as in our own graph.
 //!
-//! The crate's own files name every link by row, layer and rank, repeat the
-//! vectors and are many times as large; they are made anew when a graph is
-//! opened, the vectors from the segment's.
+//! The crate's own files identify every link by row, layer and rank, and repeat the vectors, so
+//! they are many times larger. They are regenerated when a graph is opened, using the segment's
+//! vectors.
 
 mod files;
 
@@ -170,7 +170,7 @@ impl<'a> Stored<'a> {
         Ok(stored)
     }
 
-    /// Reads over one vertex and counts it.
+    /// Skips over one vertex and counts it.
     fn next_place(&mut self, row: u32, at: &mut usize) -> Result<StoredVertex, IndexError> {
         let ends = || wrong(format!("it ends within row {row}"));
         let first = *self.words.get(*at).ok_or_else(ends)?;

@@ -13,7 +13,7 @@ use vicinal_types::ForeignGraph;
 /// Layers that a graph has, most of them empty; the crate stores no other number.
 pub(super) const LAYERS: u8 = 16;
 
-/// What its two files are called; it adds their endings.
+/// The base name of the crate's two files. The crate adds the extensions.
 pub(super) const BASENAME: &str = "graph";
 
 /// The crate's Euclidean distance, counted.
@@ -21,10 +21,10 @@ pub(super) const BASENAME: &str = "graph";
 pub(super) struct CountedL2;
 
 thread_local! {
-    /// Distances computed by this thread since it last looked.
+    /// Distances computed by this thread since the last reset.
     static DISTANCES: Cell<u64> = const { Cell::new(0) };
-    /// Where the vector lies that the first of them was about: a search begins with
-    /// its entry, which the crate does not tell otherwise.
+    /// The address of the first vector compared. A search starts at the entry point, which the
+    /// crate does not expose otherwise.
     static FIRST: Cell<*const f32> = const { Cell::new(std::ptr::null()) };
 }
 
@@ -42,8 +42,8 @@ impl Distance<f32> for CountedL2 {
 type Points<'a> = Hnsw<'a, f32, CountedL2>;
 
 self_cell!(
-    /// A loaded graph may refer to its loader, by its type if not in fact: the two
-    /// live in one place and die together, the graph first.
+    /// By its type, a loaded graph may borrow from its loader. So the two are stored and dropped
+    /// together, the graph first.
     struct Loaded {
         owner: HnswIo,
         #[not_covariant]
@@ -54,8 +54,7 @@ self_cell!(
 /// A graph over rows of floats.
 pub(super) struct Graph(Option<Loaded>);
 
-/// A vertex as it is stored: the layer up to which it is linked, and its links
-/// layer by layer, those of the last layers left out if there are none.
+/// A stored vertex: its top layer, and its links layer by layer. Trailing empty layers are omitted.
 pub(super) struct Vertex {
     pub(super) row: u32,
     pub(super) level: u8,
@@ -132,7 +131,7 @@ impl Graph {
         })
     }
 
-    /// About what it takes: the sizes of the crate's structures, links and vectors.
+    /// Approximate memory use of the crate's structures, links and vectors.
     pub(super) fn bytes(&self) -> usize {
         // A point, its lock, the heads of its lists of links; a link and its pointer.
         const POINT: usize = 64 + 56 + LAYERS as usize * 24 + 16;
@@ -177,8 +176,8 @@ impl std::fmt::Debug for Graph {
 }
 
 impl Drop for Graph {
-    /// The crate takes a graph apart on rayon's pool; outside of any that would
-    /// start rayon's own, with as many threads as there are cores, for good.
+    /// The crate drops a graph on the current rayon pool. Outside any pool, that would permanently
+    /// start rayon's global pool, with one thread per core.
     fn drop(&mut self) {
         let loaded = self.0.take();
         if rayon::current_thread_index().is_some() {

@@ -1,4 +1,4 @@
-//! The folder through which bytes get to loaders that only know files.
+//! A folder for passing bytes to loaders that only read files.
 
 use super::ENGINE;
 use crate::IndexError;

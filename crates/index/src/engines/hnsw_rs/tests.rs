@@ -25,7 +25,7 @@ fn sections(vectors: &Vectors) -> Vec<Section> {
         .sections()
 }
 
-/// What opening says with one word of a section changed.
+/// Opens the graph with one word of a section changed.
 fn with_word(sections: &[Section], kind: u32, at: usize, word: u32) -> Result<HnswRs, IndexError> {
     let changed = |found: u32| {
         let (_, _, bytes) =

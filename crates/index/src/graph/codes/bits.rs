@@ -9,9 +9,9 @@
 //! A query's values are rounded to 4 bits, cut into 4 planes of one bit each: its
 //! product with signs is a sum of counted bits.
 //!
-//! A record is the signs, then three floats: what is added to the estimate
-//! (`r · r`, or `-x · centre`), `r · r / |r|₁`, and how many signs are positive; then
-//! zeros, so that no record takes more lines of memory than it must.
+//! A record holds the signs, then three floats: the term added to the estimate (`r · r`, or
+//! `-x · centre`), `r · r / |r|₁`, and the number of positive signs. Zero padding keeps a record on
+//! as few cache lines as possible.
 
 use crate::Vectors;
 use crate::codes::floats::decode;
@@ -23,10 +23,10 @@ use vicinal_distance::{Kernels, Levels, RECORDS_AT_ONCE, kernels, prefetch};
 use vicinal_types::{Cancel, Metric, Stopped, VectorType};
 use zerocopy::IntoBytes;
 
-/// Rows that the centre is the mean of.
+/// Rows sampled to compute the centre.
 const CENTRE_ROWS: u32 = 16_384;
 
-/// Rows encoded between two looks at the clock.
+/// Rows encoded between two deadline checks.
 const ENCODED_PER_CHECK: usize = 256;
 
 /// Planes of a query: bits that its values are rounded to.
@@ -49,13 +49,13 @@ pub(crate) struct BitCodes {
     /// One float a dimension.
     centre: Words,
     sign_bytes: usize,
-    /// How often the estimated product counts: twice in a squared distance.
+    /// The weight of the estimated product, which is 2 in a squared distance.
     factor: f32,
     kernels: &'static Kernels,
     words: Words,
 }
 
-/// A query as bit codes are compared with it.
+/// A query prepared for comparison with bit codes.
 #[derive(Debug, Default)]
 pub(crate) struct BitQuery {
     levels: Vec<u8>,
@@ -64,9 +64,9 @@ pub(crate) struct BitQuery {
     step: f32,
     /// Twice the value of level 0.
     low: f32,
-    /// What all signs negative would give, negated.
+    /// The negated product with a code whose signs are all negative.
     base: f32,
-    /// How often the estimated product counts: twice in a squared distance.
+    /// The weight of the estimated product, which is 2 in a squared distance.
     factor: f32,
 }
 
@@ -100,8 +100,8 @@ impl BitCodes {
         Ok(codes)
     }
 
-    /// Takes stored codes of `rows` rows and their centre; nothing if either has
-    /// another length or the centre is none.
+    /// Opens stored codes of `rows` rows and their centre. `None` if either has the wrong length or
+    /// the centre is invalid.
     pub(crate) fn open(
         vector: VectorType,
         seed: u64,
@@ -134,8 +134,7 @@ impl BitCodes {
         }
     }
 
-    /// The same codes in memory of their own, with large pages: a look at those of rows that
-    /// lie anywhere finds few of them on the same small page.
+    /// A copy of the codes in large pages. The codes of scattered rows rarely share a small page.
     pub(crate) fn hot_copy(&self) -> Option<Self> {
         Some(Self { words: self.words.hot_copy()?, ..self.clone() })
     }
@@ -225,8 +224,8 @@ impl BitCodes {
 }
 
 impl BitCodes {
-    /// The keys of one to [`RECORDS_AT_ONCE`] rows at once; the bits of the answer are those
-    /// whose key is below `bound`.
+    /// Computes the keys of one to [`RECORDS_AT_ONCE`] rows. Returns a bit mask of the rows whose
+    /// key is below `bound`.
     #[inline]
     pub(crate) fn keys(
         &self,
@@ -239,7 +238,7 @@ impl BitCodes {
         self.kernels.bit_keys(&query.levels(), records, rows, bound, keys)
     }
 
-    /// Asks for the records of some rows.
+    /// Prefetches the records of some rows.
     #[inline]
     pub(crate) fn ask(&self, rows: &[u32]) {
         if self.record_bytes() > LINE_BYTES {

@@ -24,15 +24,15 @@ const SAMPLE_VALUES: usize = 1 << 18;
 /// The parts of the sampled values that may fall off each end of the scale.
 const CLIPPED: [f64; 7] = [0.0, 1e-4, 5e-4, 2e-3, 5e-3, 1e-2, 2e-2];
 
-/// Rows encoded between two looks at the clock.
+/// Rows encoded between two deadline checks.
 const ENCODED_PER_CHECK: usize = 1_024;
 
-/// What the levels of a code stand for.
+/// The mapping from code levels to values.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Scale {
     /// The value of level 0.
     pub(crate) offset: f32,
-    /// From one level to the next, above 0.
+    /// The difference between adjacent levels; above 0.
     pub(crate) step: f32,
 }
 
@@ -41,7 +41,7 @@ pub(crate) struct Scale {
 struct Shape {
     dim: usize,
     bits: u32,
-    /// Bytes of the codes, whole words; the rest is level 0 on both sides.
+    /// Bytes of the codes, in whole words. The padding is level 0 in both rows and queries.
     code_bytes: usize,
     has_sum: bool,
 }
@@ -82,8 +82,7 @@ impl Scale {
         best.0
     }
 
-    /// From the smallest to the largest of sorted values, without a part of
-    /// them at each end.
+    /// The scale that spans the sorted values, after cutting off the fraction `part` at each end.
     fn clipped(values: &[f32], part: f64, bits: u32) -> Self {
         #[expect(clippy::cast_possible_truncation, reason = "a part of a length")]
         let cut = (values.len() as f64 * part) as usize;
@@ -179,8 +178,8 @@ impl ScalarCodes {
         Ok(Self::of(scale, shape, words))
     }
 
-    /// Takes stored codes of `rows` rows; nothing if they have another length or
-    /// their scale is none.
+    /// Opens stored codes of `rows` rows. `None` if their length is wrong or their scale is
+    /// invalid.
     pub(crate) fn open(
         vector: VectorType,
         bits: u32,
@@ -261,7 +260,7 @@ impl Rows for ScalarCodes {
             8 => self.kernels.dot_u8(query, record),
             _ => self.kernels.dot_u4(query, record),
         };
-        // Sums read from damaged bytes may be no numbers; keys are.
+        // Sums read from damaged bytes may be NaN, but keys must not be.
         (-(product + self.bias * (query_sum + sum))).min(f32::INFINITY)
     }
 

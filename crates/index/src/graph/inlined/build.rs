@@ -11,8 +11,8 @@
 //! 4. What cannot be reached is linked, and the vertices are numbered as a
 //!    breadth-first walk meets them.
 //!
-//! Every step reads what the step before left and writes its own: the graph does
-//! not depend on the number of threads.
+//! Every step reads the previous step's output and writes its own, so the graph does not depend on
+//! the number of threads.
 
 use super::candidates::{
     CANDIDATES, CANDIDATES_PER_LINK, Candidates, EXPANDED_PER_NEAREST, NEAR_ROWS,
@@ -114,7 +114,7 @@ impl Steps<'_> {
         self.progress.set(u64::from(self.vectors.len()) * percent / 100);
     }
 
-    /// Links by leaves alone, or by the nearest rows, if somebody knows them.
+    /// Chooses the first links from the nearest rows if they are known, otherwise from the leaves.
     fn first_links(&self, near: Option<&NearRows>) -> Result<Links, Stopped> {
         let (Places { compact, leaves, .. }, cancel) = (self.place, self.cancel);
         let degree = degree(self.params);
@@ -142,7 +142,7 @@ impl Steps<'_> {
         Ok(links)
     }
 
-    /// Links by graphs that the rows were in.
+    /// Chooses links from the earlier graphs that held the rows.
     fn inherited(&self, heritage: &Heritage<'_>) -> Result<Links, Stopped> {
         let Self { params, vectors, place, cancel, .. } = *self;
         let (compact, degree) = (&place.compact, degree(params));
@@ -156,7 +156,8 @@ impl Steps<'_> {
         Ok(links)
     }
 
-    /// The places of a row's nearest, sorted; copies of rows have none.
+    /// Writes the places of a row's nearest neighbours, sorted. Copies have no place and are
+    /// skipped.
     fn known(&self, near: &NearRows, places: &[u32], place: u32, out: &mut Vec<Ranked>) {
         let Places { compact, rows, .. } = self.place;
         let own = compact.row(place);

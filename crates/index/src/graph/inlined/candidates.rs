@@ -1,4 +1,4 @@
-//! The nearest rows of every row, as far as leaves tell.
+//! Approximate nearest neighbours of every row, found within leaves.
 
 use super::compact::Compact;
 use crate::neighbors::Ranked;
@@ -9,14 +9,14 @@ use vicinal_types::{Cancel, Stopped};
 /// Nearest rows of every row that a build looks at, where they are known.
 pub(crate) const NEAR_ROWS: usize = 64;
 
-/// Neighbours that a row takes from each leaf at most, and from all leaves.
+/// Maximum neighbours that a row takes from one leaf, and from all leaves together.
 pub(super) const CANDIDATES: Quota = Quota { from_leaf: 16, width: NEAR_ROWS };
 
-/// Candidates that links are chosen from, for each place.
+/// Candidates considered per link slot.
 pub(super) const CANDIDATES_PER_LINK: usize = 4;
 
-/// About so many vertices are expanded for each of the nearest that a search of
-/// the draft keeps: `ef_construction` of them are looked at in all.
+/// A search of the draft expands about this many vertices per result it keeps. It visits
+/// `ef_construction` vertices in total.
 pub(super) const EXPANDED_PER_NEAREST: u32 = 3;
 
 /// Rows whose lists one lock guards together.
@@ -32,7 +32,7 @@ pub(super) struct Quota {
     pub(super) width: usize,
 }
 
-/// For every row the nearest found so far by their weighed keys, `width` places each.
+/// For every row, the `width` nearest rows found so far by weighted key.
 pub(super) struct Candidates {
     /// The place of the leaves' row 0.
     first: u32,
@@ -42,10 +42,10 @@ pub(super) struct Candidates {
 }
 
 impl Candidates {
-    /// Compares all rows of each leaf with each other; every row takes the
-    /// nearest `from_leaf` of each and keeps the nearest `width` of all.
+    /// Compares all rows of each leaf with each other. Every row takes its nearest `from_leaf` from
+    /// each leaf and keeps the nearest `width` overall.
     ///
-    /// What is kept does not depend on the order of the leaves.
+    /// The result does not depend on the order of the leaves.
     pub(super) fn find(
         compact: &Compact,
         leaves: &[Vec<u32>],

@@ -1,7 +1,7 @@
 //! Looking through the 1-bit codes of the rows that pass a filter.
 //!
-//! The fewer rows pass, the more vertices a walk from one to the next of them takes. Their
-//! codes cost the same wherever they are: a line of memory each.
+//! The fewer rows pass, the more vertices a walk needs to get from one passing row to the next.
+//! Reading a code costs one cache line, wherever the row is.
 
 use super::Graph;
 use crate::graph::codes::{BitCodes, BitQuery};
@@ -12,25 +12,24 @@ use crate::{Neighbor, Search, Vectors, Work};
 use vicinal_distance::RECORDS_AT_ONCE;
 use vicinal_types::{Bitmap, Cancel, Stopped};
 
-/// Words of the rows that pass, 64 a word, between two looks at the clock.
+/// Bitmap words, of 64 rows each, between two deadline checks.
 const WORDS_PER_CHECK: u32 = 256;
 
-/// Listed rows between two.
+/// Listed rows between two deadline checks.
 const ROWS_PER_CHECK: usize = 4_096;
 
-/// Codes that are asked for before they are looked at.
+/// Number of codes prefetched ahead.
 const CODES_AHEAD: usize = 2 * RECORDS_AT_ONCE;
 
-/// Rows compared again for each that is wanted, and for each candidate of the effort
-/// asked for.
+/// Rows reranked per requested result, and per unit of effort.
 const RERANKED_PER_RESULT: usize = 8;
 const RERANKED_PER_CANDIDATE: usize = 3;
 
-/// Codes that cost as much as what a walk does for a candidate among rows that all pass; it
-/// does as many times that as there are rows for each that passes. Measured on 384 dimensions.
+/// The cost of an unfiltered walk per candidate, in codes scanned. Under a filter, it grows with
+/// the ratio of all rows to passing rows. Measured on 384 dimensions.
 const CODES_PER_CANDIDATE: u64 = 60;
 
-/// Memory of a look, used again by the next.
+/// Scratch memory reused between scans of codes.
 #[derive(Debug, Default)]
 pub(super) struct CodedScratch {
     values: Vec<f32>,
@@ -39,18 +38,18 @@ pub(super) struct CodedScratch {
     nearest: Nearest,
 }
 
-/// The nearest of many, in no order. Twice as many are kept before the farther half is left
-/// out: that takes less than a sorted list of thousands.
+/// Collects the nearest rows, unordered. It keeps twice as many as needed and then drops the
+/// farther half, which is cheaper than a sorted list of thousands.
 #[derive(Debug, Default)]
 struct Nearest {
     ranked: Vec<Ranked>,
     keep: usize,
-    /// The key from which a row is none of them.
+    /// Rows with this key or a larger one are rejected.
     bound: f32,
 }
 
 impl Nearest {
-    /// Forgets all; from now on keeps `keep`, at least one.
+    /// Clears the list and sets the number of rows to `keep`, at least one.
     fn begin(&mut self, keep: usize) {
         self.ranked.clear();
         (self.keep, self.bound) = (keep, f32::INFINITY);
@@ -86,7 +85,7 @@ pub(super) enum Way {
 }
 
 impl Way {
-    /// The cheapest way to `passing` of `rows` rows.
+    /// The cheapest method when `passing` of `rows` rows pass.
     pub(super) fn choose(search: &Search<'_>, rows: u32, passing: usize) -> Self {
         let (effort, rows, passing) = (search.effort as u64, u64::from(rows), passing as u64);
         if passing <= 2 * reranked(search) as u64 || search.allowed.is_none() && effort >= rows {
@@ -158,8 +157,8 @@ impl Graph {
 
 /// Adds the rows whose bits are set, from row `first` on, a multiple of 64.
 fn add_rows(words: &[u64], first: u32, rows: &mut Vec<u32>) {
-    /// Rows written at once, whether there are so many or not: a loop that ends with the
-    /// last of a word would be mispredicted at every word.
+    /// Rows written at once, even if the word has fewer. A loop that stopped at a word's last row
+    /// would be mispredicted at every word.
     const WRITTEN: usize = 8;
     for (first, &word) in (first..).step_by(64).zip(words) {
         let mut rest = word;

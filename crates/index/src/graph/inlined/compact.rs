@@ -1,10 +1,10 @@
-//! One byte for every element, for building: a quarter of the memory traffic
-//! of floats and integer arithmetic, exact enough to choose links by.
+//! Codes of one byte per element, used for building. They need a quarter of the memory traffic of
+//! floats, use integer arithmetic, and are precise enough for choosing links.
 //!
-//! All dimensions share one scale, so that keys of codes order like keys of vectors but for the
-//! rounding. Vectors of one length are compared by L2 whatever their metric: the order is the
-//! same. For L2 the mean of each dimension is subtracted, or a part that all rows have in common
-//! would use up the range. Rows that bytes do not tell apart are taken as they are.
+//! All dimensions share one scale, so codes order like vectors, up to rounding. Vectors of equal
+//! length are compared by L2 whatever their metric, since the order is the same. For L2 the mean of
+//! each dimension is subtracted, because a common offset would use up the range. If bytes cannot
+//! tell rows apart, the original rows are used.
 
 use super::origin::mean;
 use super::probes::{Probes, WANTED};
@@ -23,10 +23,10 @@ const SAMPLE_ROWS: u32 = 4_096;
 /// a few outliers should not make the codes of all others coarse.
 const OUTLIERS: f64 = 1e-5;
 
-/// The part of the true neighbours that must be among twice as many nearest by bytes.
+/// The fraction of the k true neighbours that must be among the 2k nearest by byte codes.
 const FOUND_MIN: f32 = 0.95;
 
-/// Rows asked for before they are read.
+/// Number of rows prefetched ahead.
 const ROWS_AHEAD: usize = 8;
 
 /// A code for every row.
@@ -34,9 +34,10 @@ pub(super) struct Compact {
     comparer: Comparer,
     row_bytes: usize,
     codes: Vec<u8>,
-    /// Rows near the mean are hubs: they are near to all others, and would be everybody's
-    /// candidates. While candidates are collected, keys to a row are multiplied by its weight, which
-    /// falls with its distance from the mean. Among rows that are close together it changes nothing.
+    /// Rows near the mean are hubs: they are near all other rows and would be candidates of every
+    /// row. While candidates are collected, keys to a row are multiplied by its weight, which falls
+    /// with its distance from the mean. This does not change the order among rows that are close
+    /// together.
     weights: Vec<f32>,
 }
 
@@ -87,7 +88,7 @@ impl Compact {
         rows.iter().map(|&row| self.weights[row as usize]).collect()
     }
 
-    /// Sorts candidates and keeps each once. Of too many the nearest by their weights stay.
+    /// Sorts and deduplicates candidates. If there are too many, keeps the nearest by weighted key.
     pub(super) fn shortlist(&self, candidates: &mut Vec<Ranked>, count: usize) {
         candidates.sort_unstable();
         candidates.dedup();
@@ -138,7 +139,7 @@ impl Compact {
         &self.comparer
     }
 
-    /// Asks for a row before it is read.
+    /// Prefetches a row.
     pub(super) fn prefetch(&self, row: u32) {
         prefetch(self.row(row));
     }
@@ -148,7 +149,7 @@ impl Compact {
         self.comparer.keys_many(a, b, out);
     }
 
-    /// Copies the codes of some rows one behind the other.
+    /// Copies the codes of some rows into one contiguous buffer.
     pub(super) fn gather(&self, rows: impl Iterator<Item = u32> + Clone, out: &mut Vec<u8>) {
         out.clear();
         let mut later = rows.clone();
@@ -162,8 +163,8 @@ impl Compact {
     }
 }
 
-/// One over the distance of each code from the mean. No row counts as nearer to it than some
-/// fifth of what is usual.
+/// The reciprocal of each code's distance from the mean. The distance counts as at least about a
+/// fifth of the usual one.
 fn weights(comparer: &Comparer, codes: &[u8]) -> Vec<f32> {
     let mean = vec![0; comparer.vector_type().row_bytes()];
     let mut squares = vec![0.0; codes.len() / mean.len()];
@@ -172,13 +173,13 @@ fn weights(comparer: &Comparer, codes: &[u8]) -> Vec<f32> {
     squares.into_iter().map(|square| (square / usual + 0.05).sqrt().recip()).collect()
 }
 
-/// Rounds to the nearest signed byte; what is not a number becomes 0.
+/// Rounds to the nearest signed byte; NaN becomes 0.
 #[expect(clippy::cast_possible_truncation, reason = "clamped before; a cast of NaN gives 0")]
 fn code_of(value: f32) -> u8 {
     ((value.clamp(-127.0, 127.0) + 0.5_f32.copysign(value)) as i8).cast_unsigned()
 }
 
-/// What is subtracted from the values of each dimension, and what all are then multiplied with.
+/// The shift subtracted from each dimension, and the common scale applied afterwards.
 fn range(vectors: &Vectors, metric: Metric) -> (Vec<f32>, f32) {
     let kind = vectors.vector_type();
     let shifts = if metric == Metric::L2 { mean(vectors) } else { vec![0.0; kind.dim()] };

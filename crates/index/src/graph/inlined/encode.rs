@@ -9,11 +9,12 @@ use rayon::prelude::*;
 use vicinal_distance::prefetch;
 use vicinal_types::Metric;
 
-/// The centre of a vertex is the mean of so many nearest neighbours and, so many times, itself.
+/// The centre of a vertex is the mean of this many nearest neighbours and the vertex itself, which
+/// has the weight below.
 const CENTRE_NEIGHBORS: usize = 16;
 const CENTRE_OWN_WEIGHT: f32 = 4.0;
 
-/// What records are made from: the row at every place, less the mean and rotated.
+/// The input for records: the row at every place, minus the mean and rotated.
 pub(super) struct Encoder {
     metric: Metric,
     pub(super) dim: usize,
@@ -37,7 +38,7 @@ impl Encoder {
         Point { rotated, mean_dot: self.mean_dots[place as usize] }
     }
 
-    /// Writes the ways from a point to some places, each of which comes with its vertex.
+    /// Encodes the differences from a point to some places, each given with its vertex.
     pub(super) fn block(
         &self,
         layout: &Layout,
@@ -89,7 +90,7 @@ impl Encoder {
     }
 }
 
-/// Writes the centre of a vertex and the first of its neighbours.
+/// Writes the weighted mean of a vertex and its first neighbours.
 pub(super) fn centre_of<'a>(
     own: &[f32],
     near: impl Iterator<Item = &'a [f32]>,

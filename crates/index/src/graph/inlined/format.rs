@@ -13,8 +13,8 @@
 //! |     24 |     8 | `seed`, which also decides the rotation                     |
 //!
 //! [`section::GRAPH_RECORDS`]: the record of every vertex, see
-//! [`Layout`](super::records::Layout). What they say is checked when a search
-//! follows it: they are the bulk of an index and need not be in memory.
+//! [`Layout`](super::records::Layout). Their contents are checked only when a search uses them,
+//! because they are the bulk of an index and need not be in memory.
 //!
 //! [`section::GRAPH_ORDER`]: the row of every vertex.
 //!
@@ -163,7 +163,7 @@ fn word(header: &[u8; HEADER_BYTES], at: Range<usize>) -> u32 {
     header[at].iter().rev().fold(0, |word, &byte| word << 8 | u32::from(byte))
 }
 
-/// Every row that is no copy has one vertex.
+/// Checks that every row except copies has exactly one vertex.
 fn check_order(order: &[u32], rows: u32, duplicates: &Duplicates) -> Result<(), IndexError> {
     let mut seen = Bitmap::new(rows as usize);
     let is_right = order.len() + duplicates.len() == rows as usize

@@ -1,9 +1,8 @@
-//! Graphs that rows were in before they are built into a new one.
+//! Reusing the graphs that held rows before they go into a new graph.
 //!
-//! Rows that are sealed come from a growing graph, and rows that are merged from the graphs
-//! of several segments. Their links are as good among the new rows as they were among the
-//! old; what is missing are links between rows of different graphs, and in place of rows that
-//! are gone.
+//! Sealed rows come from a growing graph, and merged rows from the graphs of several segments.
+//! Their links are just as good in the new graph. Only two kinds are missing: links between rows of
+//! different graphs, and replacements for links to removed rows.
 //!
 //! 1. Every vertex keeps its links. In place of a neighbour that is gone come the neighbours
 //!    of that one (as in FreshDiskANN, Singh and others, 2021).
@@ -26,7 +25,7 @@ use crate::{Vectors, Work};
 use std::cell::RefCell;
 use vicinal_types::{Cancel, GraphParams, Stopped};
 
-/// A build from nothing costs as much as searching for every row so many times.
+/// A build from scratch costs as much as this many searches per row.
 const WALKS_PER_ROW: usize = 2;
 
 /// A graph over rows that go into a new index.
@@ -49,13 +48,14 @@ impl<'a> Former<'a> {
         Self { graph: Kind::Built(graph), kept, first_row }
     }
 
-    /// The same of a growing graph, which may lack the last of its rows.
+    /// Like `of`, for a growing graph, which may lack its last rows.
     pub fn growing(graph: &'a GrowingRecords, kept: &'a [u32], first_row: u32) -> Self {
         Self { graph: Kind::Growing(graph), kept, first_row }
     }
 
-    /// Whether a build from these is quicker than one from nothing, and as good: they have
-    /// most rows and as many links, and few rows must be searched for in many of them.
+    /// Whether building from these graphs is faster than building from scratch, and as good. They
+    /// must hold most rows and have the same degree, and only few rows may need searches in many of
+    /// them.
     pub(crate) fn pay(formers: &[Self], params: GraphParams, rows: u32) -> bool {
         let is_as_good = |former: &Self| {
             let of = former.params();
@@ -77,7 +77,7 @@ impl<'a> Former<'a> {
         }
     }
 
-    /// New rows that are in it.
+    /// The number of new rows that this graph holds.
     fn known(&self) -> usize {
         match self.graph {
             Kind::Built(_) => self.kept.len(),
@@ -85,7 +85,7 @@ impl<'a> Former<'a> {
         }
     }
 
-    /// The new rows that it may know, to be compared with those that there are.
+    /// The end of this graph's range of new rows, for checking against the row count.
     pub(super) fn end(&self) -> usize {
         self.first_row as usize + self.kept.len()
     }
@@ -157,13 +157,14 @@ fn neighbors(layout: &Layout, record: &[u8], visit: &mut impl FnMut(u32)) {
     }
 }
 
-/// What former graphs know of the rows of a new one.
+/// The information that former graphs have about the rows of a new one.
 pub(super) struct Heritage<'a> {
-    /// The one with the most rows first.
+    /// The former graphs, largest first.
     formers: Vec<Of<'a>>,
-    /// The graph, and the vertex there, of the row at each of the first places.
+    /// For each of the first places, the former graph and vertex of its row.
     homes: Vec<(u32, u32)>,
-    /// The nearest rows of those in no graph among each other, by places behind the homes.
+    /// Nearest neighbours among the rows that were in no graph. Their places follow those of
+    /// `homes`.
     strays: Candidates,
 }
 
@@ -223,7 +224,7 @@ impl<'a> Heritage<'a> {
         Ok((places, Self { formers: known, homes, strays }))
     }
 
-    /// Writes places near one of them, sorted, of which the links are chosen.
+    /// Writes the sorted candidates from which the links of a place are chosen.
     pub(super) fn candidates(
         &self,
         vectors: &Vectors,
@@ -280,12 +281,13 @@ impl<'a> Heritage<'a> {
 }
 
 impl Of<'_> {
-    /// The place of a vertex; that of none if its row is gone, or came later.
+    /// The place of a vertex, or `NO_PLACE` if its row was removed or added later.
     fn place(&self, vertex: u32) -> u32 {
         self.places.get(vertex as usize).copied().unwrap_or(NO_PLACE)
     }
 
-    /// Adds the places that a vertex linked to, or those behind them that are gone.
+    /// Adds the places that a vertex linked to. A removed neighbour is replaced by its own
+    /// neighbours.
     fn links(&self, vertex: u32, near: &mut Vec<u32>) {
         self.former.links(vertex, |neighbor| match self.place(neighbor) {
             NO_PLACE => self.former.links(neighbor, |next| {

@@ -1,17 +1,16 @@
 //! A graph of records that rows are inserted into while it is searched.
 //!
-//! Records are those of a graph that was built ([`Graph`](super::Graph)), and so is the walk.
-//! The rows lie with the caller, who says where; the number of a row is that of its vertex.
-//! One thread at a time inserts; those that search wait for nobody, see each vertex with the
-//! first link to it, and no record that is half written.
+//! The records and the walk are the same as in a built [`Graph`](super::Graph). The caller stores
+//! the rows and provides access to them. A row's number is also its vertex's number. One thread
+//! inserts at a time. Searches never wait, see a vertex as soon as it is linked, and never see a
+//! half-written record.
 //!
-//! What must be known before there are rows is taken from the first of them: the origin of
-//! estimates, and how vectors stand in records.
+//! Two things must be fixed up front and are derived from the first rows: the origin of estimates,
+//! and the format of vectors in records.
 //!
-//! Every vertex keeps the link through which it was first reached: these links are a tree
-//! that grows from row 0, so every row inserted is reachable at any moment. A row that is
-//! equal to a vertex found on its way in becomes a copy of it: copies are chained behind
-//! their vertex and have no record.
+//! Every vertex keeps the link through which it was first reached. These links form a tree rooted
+//! at row 0, so every inserted row is always reachable. A row that equals a vertex found during its
+//! insertion becomes a copy. Copies are chained to their vertex and have no record.
 
 mod frame;
 mod insert;
@@ -37,11 +36,10 @@ use vicinal_types::{Bitmap, Cancel, ElementType, GraphParams, Stopped};
 /// Blocks of landmarks at most.
 const LANDMARK_BLOCKS: usize = landmarks::COUNT_MAX / LANES;
 
-/// Rows compared between two looks at the clock.
+/// Rows compared between two deadline checks.
 const SCANNED_PER_CHECK: u32 = 512;
 
-/// Rows compared one by one that cost as much as what a walk does for one result, and as a
-/// vertex expanded.
+/// The cost of a walk in rows compared one by one: per result, and per vertex expanded.
 const SCANNED_PER_CANDIDATE: u64 = 12;
 const SCANNED_PER_VERTEX: u64 = 4;
 
@@ -52,11 +50,11 @@ pub struct GrowingRecords {
     frame: Frame,
     /// The record of every row, then blocks of landmarks.
     slots: Slots,
-    /// One above the copy behind a vertex or a copy.
+    /// For each vertex or copy, the next copy in its chain plus one.
     copies: Box<[AtomicU32]>,
-    /// Rows from 0 on that are all inserted.
+    /// All rows below this number are inserted.
     inserted: AtomicU32,
-    /// Bytes that rows inserted so far take.
+    /// Memory used by the rows inserted so far, in pages.
     bytes: AtomicU32,
     /// Held while a row is inserted.
     inserter: Mutex<Inserter>,
@@ -69,7 +67,7 @@ struct Visible<'a> {
     vertices: u32,
 }
 
-/// A search whose numbers are settled.
+/// A search with its parameters resolved.
 struct GrowingSearch<'a, F> {
     row: &'a F,
     visible: u32,
@@ -87,8 +85,8 @@ impl<'v, F: Fn(u32) -> &'v [u8]> GrowingSearch<'_, F> {
 }
 
 impl GrowingRecords {
-    /// An empty graph with room for `capacity` rows like those of `sample`, some of the first
-    /// that will be inserted. Only what rows were inserted takes memory.
+    /// An empty graph with room for `capacity` rows. `sample` holds some of the first rows to be
+    /// inserted. Only inserted rows take memory.
     ///
     /// # Errors
     /// [`IndexError`] for a parameter out of its bounds, or binary vectors.
@@ -120,7 +118,7 @@ impl GrowingRecords {
         u32::try_from(self.copies.len()).unwrap_or(u32::MAX)
     }
 
-    /// Rows from 0 on that are all inserted: searches may see these.
+    /// All rows below this number are inserted, and searches may see them.
     pub fn inserted(&self) -> u32 {
         self.inserted.load(Ordering::Acquire)
     }
@@ -133,7 +131,7 @@ impl GrowingRecords {
     /// Inserts the next row; `row` gives the stored bytes of every row up to it.
     ///
     /// # Errors
-    /// [`IndexError::NoMemory`] if the system has none; the row is not inserted then.
+    /// [`IndexError::NoMemory`] if the system is out of memory. The row is then not inserted.
     ///
     /// # Panics
     /// If there is no room for another row.
@@ -193,7 +191,7 @@ impl GrowingRecords {
         let ended = self.scan(task, scratch.pools, &mut work);
         task.search.cut(ended, &mut work)?;
         let neighbors = scratch.pools.take_top();
-        // A walk has said what it found, even if it came to no end.
+        // A walk has already reported its results, even if it did not finish.
         if task.search.competes {
             scratch.rivals.add_found(&neighbors);
         }
@@ -268,7 +266,8 @@ impl GrowingRecords {
             .map(|block| frame.landmarks.block(block, 0));
         let passes = |vertex| reach.passes.is_none_or(|passes| passes(vertex));
         let near = landmarks::nearest(blocks, kernels, &scratch.query, passes);
-        // Everything can be reached from the root: where it is far, others take its place.
+        // Offer the root too, since every vertex is reachable from it. Nearer candidates displace
+        // it.
         for (key, vertex) in near.into_iter().chain([(f32::MAX, 0)]) {
             if key < f32::INFINITY && vertex < vertices {
                 scratch.offer(kernels, key, vertex);
@@ -349,12 +348,12 @@ impl GrowingRecords {
         task.passes(vertex) || self.chained(vertex).any(|copy| task.passes(copy))
     }
 
-    /// A row and the copies behind it.
+    /// A row and the copies chained to it.
     pub(super) fn with_copies(&self, row: u32) -> impl Iterator<Item = u32> {
         std::iter::once(row).chain(self.chained(row))
     }
 
-    /// Shows the record of a vertex, if the row is one.
+    /// Calls `show` with the row's record, if the row is a vertex.
     pub(super) fn with_record(&self, vertex: u32, show: impl FnOnce(&Layout, &[u8])) {
         let reading = self.slots.read();
         if let Some(record) = reading.get(vertex) {

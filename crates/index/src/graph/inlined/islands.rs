@@ -1,14 +1,14 @@
-//! Clusters that their links keep to themselves.
+//! Islands: clusters whose links all stay inside.
 //!
 //! In a tight cluster with more rows than a vertex has candidates, all links stay inside. Hardly
 //! any walk finds the way in, so each such island gets a landmark.
 
 use super::links::Links;
 
-/// A vertex is on one island with so many of its nearest neighbours.
+/// A vertex shares an island with this many of its nearest neighbours.
 const NEAREST: usize = 8;
 
-/// In smaller clusters most links lead out, and these are answered by links that lead in.
+/// In smaller clusters most links lead out, and their reverse links lead in.
 const VERTICES_MIN: u32 = 16;
 
 /// A vertex of every island that has none of `landmarks`; `order` names the place of each vertex.
@@ -32,7 +32,7 @@ pub(super) fn without(landmarks: &[u32], links: &Links, order: &[u32]) -> Vec<u3
     (0..).zip(islands).filter(is_first).map(|(vertex, _)| vertex).collect()
 }
 
-/// The place that stands for a place's island; shortens the way there.
+/// The representative place of an island, found with path compression.
 fn root(parents: &mut [u32], mut place: u32) -> u32 {
     while parents[place as usize] != place {
         parents[place as usize] = parents[parents[place as usize] as usize];

@@ -1,4 +1,4 @@
-//! Vertices spread over all others: a search begins at those nearest to the
+//! Landmarks are vertices spread over the whole graph. A search begins at those nearest to the
 //! query instead of walking there from far away.
 
 use super::encode::Encoder;
@@ -10,11 +10,11 @@ use crate::random::mix;
 use bytes::Bytes;
 use vicinal_distance::Kernels;
 
-/// Random landmarks at most: to estimate so many keys costs about what it costs to
-/// expand four vertices.
+/// Maximum number of random landmarks. Estimating their keys costs about as much as expanding four
+/// vertices.
 pub(super) const COUNT_MAX: usize = 512;
 
-/// Vertices for each landmark, where there are few.
+/// Vertices per landmark in small graphs.
 pub(super) const VERTICES_PER_LANDMARK: usize = 16;
 
 /// Landmarks that a search begins at.
@@ -71,8 +71,7 @@ impl Landmarks {
         &self.bytes
     }
 
-    /// The nearest landmarks by their estimates; infinity and
-    /// vertex 0 where there are fewer.
+    /// The nearest landmarks by their estimates, padded with infinity and vertex 0.
     pub(super) fn nearest(
         &self,
         kernels: &Kernels,

@@ -12,7 +12,7 @@ use vicinal_types::{Cancel, Stopped};
 /// Rows whose links a thread chooses at once.
 const BLOCK: usize = 256;
 
-/// Candidates for links that come from the other side, for each place.
+/// Maximum reverse link candidates per link slot.
 const REVERSE_MAX: usize = 4;
 
 /// Up to `degree` links of every row with their keys; free places at the end.
@@ -22,14 +22,14 @@ pub(super) struct Links {
 }
 
 impl Links {
-    /// The links of a row; those first that were chosen first.
+    /// The links of a row, in the order they were chosen.
     pub(super) fn of(&self, row: u32) -> &[Ranked] {
         let places = &self.places[row as usize * self.degree..][..self.degree];
         &places[..places.iter().take_while(|place| **place < Ranked::FARTHEST).count()]
     }
 
-    /// Chooses every row's links among what `candidates` writes for it, sorted
-    /// and without the row itself: all of them where they fit.
+    /// Chooses every row's links from the output of `candidates`, which must be sorted and exclude
+    /// the row itself. All candidates are taken if they fit.
     pub(super) fn choose(
         compact: &Compact,
         degree: usize,
@@ -55,7 +55,7 @@ impl Links {
         Ok(Self { degree, places })
     }
 
-    /// All links with the rows they begin at, in the order of these.
+    /// All links with their source rows, ordered by source row.
     pub(super) fn all(&self) -> impl Iterator<Item = (u32, Ranked)> {
         let records = (0..).zip(self.places.chunks_exact(self.degree));
         records.flat_map(|(row, places)| {

@@ -1,15 +1,15 @@
-//! Rows that many searches are among, as a graph can use them.
+//! A frequently searched set of rows, prepared for one graph.
 //!
-//! A walk asks of every neighbour that is near enough whether it has such a row. The row of a
-//! vertex is a random read of a large table, its copies are another; a filter that is searched
-//! by again and again has one bit for each vertex instead. Where few rows pass, their codes are
-//! looked at, and a list of them spares going through all bits.
+//! A walk checks every near enough neighbour for an allowed row. Looking up a vertex's row is a
+//! random read of a large table, and its copies take another. So a frequently used filter gets one
+//! bit per vertex instead. If few rows pass, their codes are scanned, and a list of those rows
+//! saves going through all bits.
 
 use super::Graph;
 use crate::search::KnownRows;
 use vicinal_types::Bitmap;
 
-/// Rows are listed if they are at most one in so many.
+/// Rows are listed if at most one in this many is in the set.
 const LISTED_ONE_IN: usize = 8;
 
 /// How a walk knows which vertices may be results.
@@ -17,9 +17,9 @@ const LISTED_ONE_IN: usize = 8;
 pub(super) struct Passing<'a> {
     pub(super) graph: &'a Graph,
     pub(super) allowed: Option<&'a Bitmap>,
-    /// Of a set that has all allowed rows.
+    /// A prepared set that contains all allowed rows.
     pub(super) known: Option<&'a KnownRows>,
-    /// How many rows are allowed: as many as the set has, or some are gone since.
+    /// The number of allowed rows. It is below the set's size if rows were removed since.
     pub(super) count: usize,
 }
 

@@ -10,13 +10,13 @@ use vicinal_types::{Metric, VectorType};
 /// Dimensions of codes at least: short vectors get more than one bit a dimension.
 const ROTATED_DIM_MIN: usize = 128;
 
-/// Rows that the mean is taken of.
+/// Rows sampled for the mean.
 const MEAN_ROWS: u32 = 16_384;
 
-/// Rows that the usual length is taken of. They are read whenever a graph is opened.
+/// Rows sampled for the typical length. They are read whenever a graph is opened.
 const LENGTH_ROWS: u32 = 32;
 
-/// Codes are of rows less their mean, rotated.
+/// Rows are encoded after subtracting their mean and rotating.
 #[derive(Clone, Debug)]
 pub(super) struct Origin {
     pub(super) mean: Words,
@@ -30,7 +30,7 @@ impl Origin {
         Self::at(Words::from_floats(&mean(vectors)), vectors, seed)
     }
 
-    /// The same with a mean that was stored.
+    /// An origin with a stored mean.
     pub(super) fn at(mean: Words, vectors: &Vectors, seed: u64) -> Self {
         let kind = vectors.vector_type();
         let lengths =
@@ -43,8 +43,8 @@ impl Origin {
         }
     }
 
-    /// Writes a stored vector less the mean, rotated, and returns the product of that difference
-    /// and the mean.
+    /// Subtracts the mean from a stored vector and writes it rotated. Returns the product of that
+    /// difference and the mean.
     pub(super) fn rotate(&self, kind: VectorType, stored: &[u8], out: &mut [f32]) -> f32 {
         let (values, padding) = out.split_at_mut(kind.dim());
         padding.fill(0.0);

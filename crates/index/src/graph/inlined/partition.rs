@@ -1,10 +1,9 @@
-//! Cutting rows into overlapping leaves of near ones.
+//! Partitions rows into overlapping leaves of nearby rows.
 //!
-//! Random rows are leaders; every row joins the groups of its nearest few
-//! leaders; groups that are still large are cut again. A row and its true
-//! neighbours end up in one leaf often enough, and leaves are small enough to
-//! compare all their rows with each other, which costs no random access at all
-//! (the partitioning of PiPNN, Rubel et al., 2026).
+//! Random rows become leaders, and every row joins the groups of its nearest few leaders. Groups
+//! that are still large are split again. A row shares a leaf with its true neighbours often enough.
+//! Leaves are small enough to compare all pairs of their rows, which needs no random access. This
+//! is the partitioning of PiPNN (Rubel et al., 2026).
 
 use super::compact::Compact;
 use crate::random::mix;

@@ -1,8 +1,7 @@
-//! Where rows stand while a graph is built: near ones near each other.
+//! The order of rows during a build, which keeps similar rows together.
 //!
-//! Whatever is done for one row after the other (searching for it, choosing its
-//! links) then touches what was touched for the row before, which is still in the
-//! caches.
+//! Per-row work, such as searching for a row or choosing its links, then touches data that is still
+//! cached from the previous row.
 
 use super::compact::Compact;
 use super::partition;
@@ -11,14 +10,14 @@ use crate::duplicates::Duplicates;
 use rayon::prelude::*;
 use vicinal_types::{Bitmap, Cancel, Stopped};
 
-/// Of a copy, which is no vertex.
+/// The place of a copy, which is not a vertex.
 pub(super) const NO_PLACE: u32 = u32::MAX;
 
 /// The rows that become vertices, in the order of the leaves.
 pub(super) struct Places {
     /// The row at each place.
     pub(super) rows: Vec<u32>,
-    /// Their codes, in that order.
+    /// The code at each place.
     pub(super) compact: Compact,
     /// Places near each other; every place is in at least one leaf.
     pub(super) leaves: Vec<Vec<u32>>,
@@ -43,7 +42,7 @@ impl Places {
         Ok(Self { compact: compact.gathered(&rows), rows, leaves })
     }
 
-    /// The place of each of so many rows.
+    /// The place of each of `count` rows.
     pub(super) fn places(&self, count: u32) -> Vec<u32> {
         places_of(&self.rows, count)
     }

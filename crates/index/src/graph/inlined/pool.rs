@@ -1,44 +1,46 @@
 //! The candidates of a walk, and when it ends.
 //!
-//! Open candidates stand with their estimates, closed (expanded) ones with their exact keys. Both
-//! lists are sorted, and together they keep the nearest few. A walk ends when none of these is
+//! Open candidates are ranked by their estimates, closed (expanded) ones by their exact keys. Both
+//! lists are sorted, and together they keep the nearest few. A walk ends when no kept candidate is
 //! open, or when it has run out of patience.
 //!
-//! Patience is counted in vertices expanded. Those expanded before the answer last changed
-//! count half, and all count the more the farther the next candidate is beyond the answer. So a
-//! query that found its neighbours at once leaves its time to one that is still finding some.
+//! Patience is counted in vertices expanded. Expansions before the last change to the answer count
+//! half. All expansions count more when the next candidate is far beyond the answer. So a query
+//! that finds its neighbours at once leaves more time for queries that are still improving.
 //!
-//! Where only some vertices may be results, the way goes from one of them to the next. Links
-//! between these are rare if they are, so others lead on as well: they stand in a list of
-//! their own, and are gone by only where they are among the very nearest, and not many. So a
-//! walk need not see all that lies between the query and the results.
+//! Under a filter, the walk moves from one passing vertex to the next. If few vertices pass, links
+//! between them are rare, so it also goes through non-passing vertices, the *others*. These have
+//! their own list. Only a limited number are expanded, and only if they are among the very nearest.
+//! So a walk need not visit everything between the query and the results.
 
 use super::query::Query;
 use crate::neighbors::Ranked;
 use crate::rivals::{Own, Rivals};
 use vicinal_distance::Kernels;
 
-/// So many taken at the front of the list are worth closing up.
+/// The list is compacted once this many entries were taken from its front.
 const CLOSE_UP: usize = 256;
 
-/// Patience for each unit of effort. With this much an effort finds about what it found in version
-/// 0.1.0, or more: programs name efforts in their requests.
+/// Patience per unit of effort. With this value, an effort finds about as much as in version 0.1.0,
+/// or more. That matters because programs specify efforts in their requests.
 const PATIENCE: f32 = 2.5;
 
-/// Recall is measured for ten neighbours. A search for fewer goes the same way, so that it holds.
+/// Recall is measured for ten neighbours. A search for fewer takes the same path, so the
+/// measurement still holds.
 const WANTED_MIN: usize = 10;
 
-/// A far candidate makes expanded vertices count so many times at most: more effort must still
-/// lead out of a tight cluster.
+/// Maximum factor by which a far candidate inflates the count of expanded vertices. More effort
+/// must still lead out of a tight cluster.
 const HASTE_MAX: f32 = 3.0;
 
-/// Others to go by that are kept.
+/// Maximum number of non-passing vertices kept.
 const OTHERS_MAX: usize = 32;
 
-/// Others are gone by that are nearer than one of so many candidates.
+/// A non-passing vertex is expanded only if it ranks within the nearest `effort / OTHERS_NEAR`
+/// candidates.
 const OTHERS_NEAR: usize = 10;
 
-/// Others gone by at most, for each candidate that is kept.
+/// Maximum non-passing vertices expanded per kept candidate.
 const OTHERS_PER_CANDIDATE: usize = 4;
 
 /// The lists, used again by the next search.
@@ -48,20 +50,20 @@ pub(super) struct Pool {
     /// How many candidates are kept.
     width: usize,
     patience: f32,
-    /// From `first` on those not expanded by their estimates, nearest first.
+    /// From index `first` on, the unexpanded candidates, nearest first by estimate.
     open: Vec<Ranked>,
     first: usize,
-    /// Those expanded by their exact keys, nearest first.
+    /// The expanded candidates, nearest first by exact key.
     closed: Vec<Ranked>,
-    /// Those to go by that may be no results, nearest first, and how many were.
+    /// Non-passing vertices to walk through, nearest first, and the number already taken.
     others: Vec<Ranked>,
     others_taken: usize,
-    /// Results wanted at least, and how many exact keys came in.
+    /// The minimum number of results wanted, and the number of exact keys received.
     wanted: usize,
     results: usize,
-    /// How many had come in when the last of them changed the answer.
+    /// The value of `results` when the answer last changed.
     changed_at: usize,
-    /// What was found in other segments, if that counts.
+    /// Results from other segments, if they compete with this walk.
     rivals: Option<Rivals>,
 }
 
@@ -82,14 +84,14 @@ impl Pool {
         self.rivals = None;
     }
 
-    /// Lets what was found elsewhere compete with what this walk finds.
+    /// Lets results from elsewhere compete with this walk's results.
     pub(super) fn compete(&mut self, mut rivals: Rivals, rows: u32) {
         rivals.begin(self.effort, Own::Records, rows);
         self.rivals = Some(rivals);
     }
 
-    /// The rivals with what this walk found, and whether they took part in ending it:
-    /// what is beyond them was no candidate.
+    /// Returns the rivals, including this walk's results, and whether they helped end the walk by
+    /// ruling out farther candidates.
     pub(super) fn take_rivals(&mut self) -> Option<(Rivals, bool)> {
         let rivals = self.rivals.take()?;
         let is_beaten = rivals.end().is_some();
@@ -131,7 +133,7 @@ impl Pool {
         true
     }
 
-    /// Makes a vertex that may be no result one to go by, if it is near enough.
+    /// Keeps a non-passing vertex to walk through, if it is near enough.
     #[inline]
     pub(super) fn offer_other(&mut self, kernels: &Kernels, key: f32, vertex: u32) -> bool {
         let other = Ranked::new(key, vertex);
@@ -147,7 +149,8 @@ impl Pool {
         true
     }
 
-    /// The nearest to go by, if it is nearer than the candidate and not one too many.
+    /// Takes the nearest non-passing vertex, if it is nearer than the next candidate and the limit
+    /// is not reached.
     fn take_other(&mut self, next: Option<Ranked>) -> Option<Ranked> {
         let other = *self.others.first()?;
         let is_next = next.is_none_or(|next| other < next) && self.is_near(other);
@@ -158,8 +161,8 @@ impl Pool {
         Some(self.others.remove(0))
     }
 
-    /// Whether others are left that are nearer than every result: the query is where hardly
-    /// any row passes, and results may be all around it.
+    /// Whether non-passing vertices remain that are nearer than every result. If so, hardly any row
+    /// near the query passes, and results may lie in any direction.
     pub(super) fn is_surrounded(&self) -> bool {
         let nearest = self.closed.first();
         self.others.first().is_some_and(|other| nearest.is_none_or(|nearest| other < nearest))
@@ -169,7 +172,7 @@ impl Pool {
         self.closed.get(self.effort / OTHERS_NEAR).is_none_or(|near| other < *near)
     }
 
-    /// The nearest open candidate, from now on no longer one.
+    /// Removes and returns the nearest open candidate.
     #[inline]
     pub(super) fn take(&mut self, query: &Query) -> Option<Ranked> {
         if let Some(other) = self.take_other(self.next()) {
@@ -186,7 +189,7 @@ impl Pool {
         Some(next)
     }
 
-    /// The farthest of the results wanted, once there are so many.
+    /// The farthest of the wanted results, once enough have been found.
     #[inline]
     pub(super) fn last_of_answer(&self) -> Option<Ranked> {
         self.closed.get(self.wanted.checked_sub(1)?).copied()
@@ -206,7 +209,7 @@ impl Pool {
         self.open.get(self.first).copied()
     }
 
-    /// The nearest open candidates, so many at most.
+    /// Up to `count` nearest open candidates.
     pub(super) fn nearest(&self, count: usize) -> &[Ranked] {
         let open = &self.open[self.first..];
         &open[..open.len().min(count)]

@@ -1,7 +1,7 @@
 //! Some rows with their true neighbours, to tell whether rounded vectors are exact enough.
 //!
-//! The range of the values does not tell that. Places of one town differ in their fourth digit,
-//! and variants of one text by less than a byte can say.
+//! The range of the values cannot tell this. Locations in one town differ in their fourth digit,
+//! and variants of one text differ by less than a byte can resolve.
 
 use crate::codes::floats;
 use crate::{Neighbor, TopK, Vectors, Work, scan_many};
@@ -10,7 +10,7 @@ use vicinal_types::{Cancel, Stopped};
 /// Rows that are searched for. Comparing them with all rows is less than 1 % of a build.
 const ROWS: u32 = 48;
 
-/// Neighbours that must be told from the others, and neighbours that are known of each row.
+/// Neighbours per row that must be distinguishable from the rest, and neighbours stored per row.
 pub(super) const WANTED: usize = 10;
 const KNOWN: usize = 40;
 
@@ -26,7 +26,7 @@ impl Probes {
         Ok(Self(rows.into_iter().zip(tops.into_iter().map(TopK::into_sorted)).collect()))
     }
 
-    /// The part of the rows for which something holds, given their neighbours.
+    /// The fraction of rows for which `holds` is true, given their neighbours.
     pub(super) fn part(&self, holds: impl Fn(u32, &[Neighbor]) -> bool) -> f32 {
         self.0.iter().filter(|(row, near)| holds(*row, near)).count() as f32
             / self.0.len().max(1) as f32

@@ -13,7 +13,7 @@ use crate::neighbors::Ranked;
 use vicinal_distance::Comparer;
 use vicinal_types::Metric;
 
-/// The cosines of these two angles.
+/// The cosines of 60 and 53 degrees.
 pub(super) const APART: f32 = 0.5;
 const FAIRLY_APART: f32 = 0.6;
 
@@ -24,16 +24,16 @@ const LINKS_AT_ONCE: usize = 8;
 #[derive(Debug, Default)]
 pub(super) struct PruneScratch {
     kept: Vec<Ranked>,
-    /// Their codes, one behind the other.
+    /// The codes of the kept links, contiguous.
     codes: Vec<u8>,
-    /// One over twice the length of each, with which a cosine takes no root and no division.
+    /// One over twice the length of each kept link, so that a cosine needs no root or division.
     shares: Vec<f32>,
-    /// The others, each with whether it is fairly apart from the first links.
+    /// The dropped candidates, each with whether it is fairly apart from the first links.
     dropped: Vec<(Ranked, bool)>,
 }
 
-/// How much a link stands in the way of a candidate that is no nearer: the cosine between them.
-/// Takes their keys from the vertex and the key between them.
+/// How much a link occludes a candidate that is at least as far: the cosine between them. Takes
+/// their keys from the vertex and the key between them.
 #[inline]
 pub(super) fn overlap(comparer: &Comparer, [link, candidate]: [f32; 2], between: f32) -> f32 {
     if comparer.vector_type().metric() != Metric::L2 {
@@ -59,7 +59,7 @@ impl PruneScratch {
         self.choose_by(compact.comparer(), |id| compact.row(id), candidates, degree).0
     }
 
-    /// The same by any codes. Also says how many of the links, the first, are well apart.
+    /// Like `choose`, with any codes. Also returns how many of the leading links are well apart.
     pub(super) fn choose_by<'a>(
         &mut self,
         comparer: &Comparer,
@@ -103,7 +103,8 @@ impl PruneScratch {
         self.codes.extend_from_slice(code);
     }
 
-    /// Of a candidate and the links from `first` on; ends early above [`FAIRLY_APART`].
+    /// The greatest overlap of a candidate with the links from `first` on. Stops early above
+    /// [`FAIRLY_APART`].
     fn greatest_overlap(
         &self,
         comparer: &Comparer,

@@ -19,10 +19,11 @@ pub(super) struct Query {
     pub(super) shift: f32,
     /// The key of the query and the rows' mean.
     pub(super) mean_key: f32,
-    /// How many times as long as the rows it is, under inner product; else 1. Estimates are good
-    /// for queries that lie among the rows, so they are made for this length and scaled back.
+    /// For inner product, the ratio of the query's length to the rows'; otherwise 1. Estimates are
+    /// good for queries that lie among the rows, so they are made at the rows' length and scaled
+    /// back.
     pub(super) stretch: f32,
-    /// The squared distance from a row is about the first plus the second times the row's key.
+    /// `(a, b)` such that the squared distance to a row is about `a + b · key`.
     squared: (f32, f32),
 }
 

@@ -1,4 +1,4 @@
-//! One record a vertex: all that a search needs when it gets there.
+//! One record per vertex, holding all that a search needs there.
 //!
 //! | bytes                           | field                                         |
 //! |--------------------------------:|-----------------------------------------------|
@@ -8,7 +8,7 @@
 //! | 4 · `degree`                    | what it multiplies the sum of signs with      |
 //! | 4 · `degree`                    | the neighbours                                |
 //!
-//! A free place adds infinity, so that nobody goes there.
+//! A free lane adds infinity, so no walk follows it.
 //!
 //! # The estimate
 //! All vectors are taken relative to the rows' mean, and rotated. The key of a neighbour `v`
@@ -50,8 +50,7 @@ pub(super) struct Layout {
     pub(super) ids: Range<usize>,
     pub(super) bytes: usize,
     pub(super) degree: usize,
-    /// Lines that a walk asks for before it needs them, where that was measured; those
-    /// of one record otherwise.
+    /// The measured number of lines that a walk prefetches. If unset, it prefetches one record.
     pub(super) ahead: Option<usize>,
     /// Whether factors carry pulls, as they do from version 2 on.
     pub(super) has_pulls: bool,
@@ -80,17 +79,17 @@ impl Layout {
     }
 }
 
-/// One way in a record: where it leads, and how.
+/// One link in a record: its target and the points it connects.
 pub(super) struct Lane<'a> {
     pub(super) at: usize,
     pub(super) vertex: u32,
     pub(super) from: Point<'a>,
     pub(super) to: Point<'a>,
-    /// Where the estimate is to be best, rotated.
+    /// The rotated point at which the estimate should be most accurate.
     pub(super) centre: &'a [f32],
 }
 
-/// A row less the mean.
+/// A row minus the mean.
 #[derive(Clone, Copy)]
 pub(super) struct Point<'a> {
     pub(super) rotated: &'a [f32],
@@ -105,16 +104,16 @@ pub(super) struct LaneScratch {
     end: Vec<f32>,
 }
 
-/// What a walk knows when it estimates the neighbours of a vertex.
+/// The inputs for estimating the neighbours of a vertex.
 #[derive(Clone, Copy)]
 pub(super) struct Outlook<'a> {
     /// The exact key of the vertex.
     pub(super) key: f32,
-    /// What sums of signs are lowered by.
+    /// The amount subtracted from sums of signs.
     pub(super) caution: f32,
     /// Only keys below this are of interest.
     pub(super) bound: f32,
-    /// Memory to ask for meanwhile.
+    /// Memory to prefetch meanwhile.
     pub(super) ahead: &'a [u8],
 }
 
@@ -164,7 +163,7 @@ impl Layout {
         self.bytes / LINE
     }
 
-    /// Bytes that a walk asks for, of two records at most.
+    /// Bytes that a walk prefetches, at most two records.
     pub(super) fn bytes_ahead(&self) -> usize {
         self.ahead.map_or(self.bytes, |lines| (lines * LINE).min(2 * self.bytes))
     }
@@ -184,7 +183,7 @@ impl Layout {
         self.put_terms(lane.at, &terms, lane.vertex, record);
     }
 
-    /// Makes a lane one that nobody takes.
+    /// Marks a lane as unused.
     pub(super) fn put_nothing(&self, lane: usize, record: &mut [u8]) {
         self.put_terms(lane, &Terms { add: f32::INFINITY, factor: 0.0 }, 0, record);
     }
@@ -215,7 +214,7 @@ fn words_of<T: FromBytes + KnownLayout + Immutable>(bytes: &[u8]) -> &T {
     T::ref_from_bytes(bytes).expect("records are aligned and as long as their layout says")
 }
 
-/// What a query's estimate of one neighbour needs beside the signs.
+/// The terms needed to estimate one neighbour, besides the signs.
 struct Terms {
     add: f32,
     factor: f32,
@@ -229,7 +228,7 @@ fn terms(metric: Metric, lane: &Lane<'_>, LaneScratch { signs, end }: &mut LaneS
     #[expect(clippy::cast_possible_truncation, reason = "it saturates, and no number becomes 0")]
     let steps = (-along / length / PULL_STEP) as i8;
     let pull = f32::from(steps) * PULL_STEP;
-    // The way, moved so that it begins at the centre.
+    // The difference vector, moved so that it begins at the centre.
     let ends = from.iter().zip(to).zip(lane.centre);
     end.clear();
     end.extend(ends.map(|((from, to), centre)| to - from + pull * from + centre));
@@ -256,7 +255,7 @@ fn put_signs(signs: &[u8], lane: usize, block: &mut [u8]) {
     }
 }
 
-/// Links of a vertex: blocks are full.
+/// Links per vertex, rounded up to full blocks.
 pub(super) fn degree(params: GraphParams) -> usize {
     (2 * params.m as usize).next_multiple_of(LANES)
 }

@@ -1,10 +1,9 @@
 //! Making every vertex reachable from the root.
 //!
-//! Choosing can drop the last link to a vertex. Such a vertex gets a link from
-//! the nearest of its own neighbours that is reachable and has a free place, or
-//! one whose link no other vertex depends on: the links through which vertices
-//! were first reached form a tree, and only links outside of it are replaced. A
-//! tree of `n` vertices has `n - 1` links, so there is always a place.
+//! Pruning can drop the last link to a vertex. That vertex then gets a link from its nearest
+//! reachable neighbour that has a free slot or a replaceable link. The links through which vertices
+//! were first reached form a tree, and only links outside it are replaceable. A tree of `n`
+//! vertices has `n - 1` links, so there is always a slot.
 
 use super::compact::Compact;
 use super::links::Links;
@@ -21,9 +20,8 @@ struct Tree {
     parents: Vec<u32>,
 }
 
-/// Links every row that the first of them cannot reach, and returns them all in
-/// the order in which a breadth-first walk meets them: neighbours
-/// lie near each other in it.
+/// Links every row that is unreachable from the first row. Returns all rows in breadth-first order,
+/// which keeps neighbours close together.
 pub(super) fn connect(links: &mut Links, compact: &Compact) -> Vec<u32> {
     let rows = compact.rows();
     if rows == 0 {

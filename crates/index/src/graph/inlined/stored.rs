@@ -1,6 +1,6 @@
-//! How vectors stand in records: as the rows do, but for binary32, of which
-//! half the bits are kept. The nearest are compared again by their rows then.
-//! Rows that 16 bits do not tell apart keep all 32.
+//! How vectors are stored in records. They keep the rows' format, except that binary32 is rounded
+//! to half its size. The nearest results are then reranked by their rows. Rows that 16 bits cannot
+//! tell apart keep all 32.
 
 use super::probes::{Probes, WANTED};
 use crate::codes::floats;
@@ -11,13 +11,13 @@ use rayon::prelude::*;
 use vicinal_distance::{Comparer, kernels};
 use vicinal_types::{ElementType, Metric, VectorType};
 
-/// Between these, the largest value of all rows leaves binary16 enough range on
-/// either side: above it overflows, below it loses its precision.
+/// binary16 has enough range if the largest value of all rows is within these limits. Above them it
+/// overflows, and below them it loses precision.
 const F16_LARGEST: std::ops::Range<f32> = 0.01..60_000.0;
 
 const F16_MAX: f32 = f16::MAX.to_f32_const();
 
-/// One more row for so many is compared again where records hold rounded vectors.
+/// If records hold rounded vectors, one extra row is reranked per this many results.
 const RERANKED_PART: usize = 4;
 
 /// Rows that must be compared again before their keys say how large rounding errors are.
@@ -107,7 +107,7 @@ pub(super) fn with_metric(kind: VectorType, metric: Metric) -> VectorType {
     VectorType::new(dim, kind.element(), metric).expect("all numbers have L2")
 }
 
-/// Writes a row as it stands in records; what is beyond binary16 becomes its largest.
+/// Converts a row to the format of records. Values beyond the range of binary16 are clamped.
 pub(super) fn convert(kind: VectorType, row: &[u8], stored: VectorType, out: &mut [u8]) {
     if stored.element() == kind.element() {
         return out.copy_from_slice(row);

@@ -1,4 +1,4 @@
-//! What a walk relies on: everything can be reached, estimates are near.
+//! Tests the invariants of a walk: every vertex is reachable, and estimates are close.
 
 use super::records::{LANES, Outlook};
 use super::*;

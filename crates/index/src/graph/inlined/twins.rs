@@ -1,8 +1,8 @@
 //! Rows that are nearly equal share a vertex, as equal ones do.
 //!
-//! Each of them would take a place in the records of its neighbours and a step of every walk, and
-//! lead nowhere new. Twins are a few rows that are far nearer to each other than to any other row.
-//! A search compares each of them with the query once it has found their vertex.
+//! Otherwise each would take a slot in its neighbours' records and a step of every walk, without
+//! leading anywhere new. Twins are a few rows that are far nearer to each other than to any other
+//! row. Once a search finds their vertex, it compares each of them with the query.
 
 use super::candidates::{Candidates, Quota};
 use super::compact::Compact;
@@ -14,13 +14,15 @@ use crate::{Neighbor, Vectors};
 use rayon::prelude::*;
 use vicinal_types::{Cancel, Stopped};
 
-/// Copies of a vertex that may differ from it. Where there are more, all are equal to it.
+/// Maximum number of copies that may differ from their vertex. If there are more, all equal the
+/// vertex.
 pub(crate) const TWINS_MAX: usize = 15;
 
-/// The next row is so many times as far as the farthest twin, squared.
+/// Minimum ratio of the next row's squared distance to the farthest twin's.
 const GAP: f32 = 400.0;
 
-/// Looking for twins takes a fifth of a build. It is done if so large a part of the rows has some.
+/// Looking for twins takes a fifth of a build, so it is done only if this fraction of the rows has
+/// twins.
 const WORTH_PART: f32 = 0.1;
 
 /// Finds equal rows and twins, on the pool it is called in.
@@ -70,7 +72,7 @@ pub(super) fn find(
     Ok(Duplicates::of_pairs(pairs, rows))
 }
 
-/// Those of a row's nearest that come before a gap.
+/// The nearest neighbours of a row that come before a gap.
 fn twins<'a>(compact: &Compact, near: &'a [Ranked]) -> &'a [Ranked] {
     let is_gap = |pair: &[Ranked]| pair[0].key().max(compact.rounding()) * GAP < pair[1].key();
     &near[..near.windows(2).take(TWINS_MAX).rposition(is_gap).map_or(0, |last| last + 1)]

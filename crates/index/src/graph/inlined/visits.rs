@@ -6,12 +6,12 @@
 /// How often a vertex may become a candidate.
 const OFFERS_MAX: u64 = 2;
 
-/// In place of that count, once the vertex is expanded.
+/// The state that replaces the offer count once a vertex is expanded.
 const EXPANDED: u64 = 3;
 
 const PER_WORD: u32 = u64::BITS / 2;
 
-/// Memory of a walk, used again by the next.
+/// Scratch memory reused between walks.
 #[derive(Debug, Default)]
 pub(super) struct Visits {
     words: Vec<u64>,

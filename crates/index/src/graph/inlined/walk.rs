@@ -25,41 +25,41 @@ use crate::rivals::Rivals;
 use vicinal_distance::{Comparer, Kernels, prefetch_far, prefetch_pages};
 use vicinal_types::{Cancel, Stopped};
 
-/// What a sum of signs is lowered by, a part of the distance from the query to the vertex
-/// that the ways begin at: so much for each block of neighbours, less [`CAUTION_OF_NONE`].
-/// The sum is off by 0.6 of that distance (standard deviation). More blocks are more ways to
-/// each vertex, of which the luckiest counts.
+/// Sums of signs are lowered by a fraction of the distance from the query to the current vertex.
+/// The fraction is this value per block of neighbours, minus [`CAUTION_OF_NONE`]. The sum's
+/// standard deviation is 0.6 of that distance. More blocks mean more estimates of each vertex, and
+/// the luckiest one counts.
 const CAUTION_PER_BLOCK: f32 = 0.2;
 const CAUTION_OF_NONE: f32 = 0.1;
 
-/// Bytes that are asked for at once: twelve lines, for which a core has room.
+/// Bytes prefetched in one burst: twelve lines, which a core can have in flight.
 const BURST_BYTES: usize = 768;
 
 /// Records that are read from the disk together.
 const RECORDS_READ_AHEAD: usize = 8;
 
-/// Places of the vertices whose records were asked for.
+/// Size of the table of vertices whose records were requested from disk.
 const ASKED: usize = 256;
 
-/// Expansions between two looks at the clock.
+/// Expansions between two deadline checks.
 const EXPANDED_PER_CHECK: u64 = 64;
 
-/// Memory of a search, used again by the next.
+/// Scratch memory reused between searches.
 #[derive(Debug, Default)]
 pub(crate) struct GraphScratch {
     pub(super) query: Query,
-    /// The query as vectors stand in records.
+    /// The query in the vector format of records.
     pub(super) stored: Vec<u8>,
     visits: Visits,
     /// Candidates by estimate.
     pool: Pool,
     pub(super) coded: CodedScratch,
-    /// The last walk ended before it had found what it looked for.
+    /// Whether the last walk gave up before it finished.
     pub(super) has_given_up: bool,
-    /// It ended because nearer rows are in other segments.
+    /// Whether the last walk ended because other segments have nearer rows.
     pub(super) is_beaten: bool,
-    /// Vertices whose records the disk was asked for, each in a place of several: it is asked
-    /// again for some.
+    /// Vertices whose records were requested from disk. Several vertices share a slot, so some are
+    /// requested again.
     asked: Vec<u32>,
     /// Exact keys of the vertices expanded, in that order.
     pub(super) found: Vec<Ranked>,
@@ -67,8 +67,8 @@ pub(crate) struct GraphScratch {
 
 /// Where the record of a vertex lies.
 pub(super) trait Records {
-    /// The record of one of the vertices that a walk was told of, and the same bytes
-    /// until it ends: as long as its layout says, from an address divisible by four on.
+    /// The record of a vertex within the walk's range. The bytes stay unchanged until the walk
+    /// ends, have the layout's length, and are aligned to four bytes.
     fn record(&self, vertex: u32) -> &[u8];
 }
 
@@ -85,16 +85,15 @@ impl Records for Contiguous<'_> {
     }
 }
 
-/// What is walked on, and how far.
+/// The graph to walk, and how far.
 pub(super) struct Walk<'a, R> {
     pub(super) kernels: &'static Kernels,
     pub(super) comparer: &'a Comparer,
     pub(super) layout: &'a Layout,
     pub(super) records: &'a R,
-    /// Bytes that are asked for: of the next record, what is left of that of the
-    /// candidate behind it.
+    /// Bytes to prefetch from the next record. Any excess goes to the candidate after it.
     pub(super) bytes_ahead: usize,
-    /// Whether some records are on disk alone.
+    /// Whether some records are only on disk.
     pub(super) is_on_disk: bool,
     pub(super) vertices: usize,
     pub(super) reach: Reach<'a>,
@@ -107,21 +106,21 @@ pub(super) struct Reach<'a> {
     pub(super) effort: usize,
     /// Results wanted, at most `effort`. 0 in builds, which take all that was expanded.
     pub(super) wanted: usize,
-    /// A vertex to pass by as if it were not there.
+    /// A vertex to skip as if it did not exist.
     pub(super) without: Option<u32>,
     /// Which vertices may be results; `None`: all.
     pub(super) passes: Option<&'a dyn Fn(u32) -> bool>,
-    /// A walk gives up after so many vertices: to compare with all rows costs less.
+    /// A walk gives up after this many vertices, because comparing with all rows is then cheaper.
     pub(super) expanded_max: u64,
     pub(super) cancel: &'a Cancel,
 }
 
-/// How much farther a walk goes that found itself surrounded.
+/// The factor on the effort when a walk finds itself surrounded by non-passing vertices.
 const FARTHER: usize = 4;
 
 impl Reach<'_> {
-    /// As far, where only `passing` of so many vertices may be results. These have fewer links
-    /// to each other, so that finding as many of the nearest takes more candidates.
+    /// The equivalent reach when only `passing` of `vertices` vertices may be results. Those have
+    /// fewer links to each other, so the same recall needs more candidates.
     pub(super) fn among(self, passing: usize, vertices: usize) -> Self {
         let rarity = vertices as f64 / passing.max(1) as f64;
         #[expect(
@@ -133,8 +132,8 @@ impl Reach<'_> {
         Self { effort, ..self }
     }
 
-    /// Again and farther, if the walk that left this scratch found itself surrounded by
-    /// vertices that are no results.
+    /// A larger reach for a second walk, if the last walk with this scratch was surrounded by
+    /// non-passing vertices.
     pub(super) fn farther(self, scratch: &GraphScratch) -> Option<Self> {
         let effort = self.effort.saturating_mul(FARTHER);
         let goes_on = scratch.pool.is_surrounded() && !scratch.has_given_up;
@@ -143,7 +142,7 @@ impl Reach<'_> {
 }
 
 impl GraphScratch {
-    /// Forgets the last search, but for the query.
+    /// Resets the search state but keeps the query.
     pub(super) fn begin(&mut self, vertices: usize, reach: &Reach<'_>) {
         self.visits.begin(vertices);
         self.pool.begin(reach.effort, reach.wanted);
@@ -151,7 +150,7 @@ impl GraphScratch {
         (self.has_given_up, self.is_beaten) = (false, false);
     }
 
-    /// Lets what was found elsewhere compete with what the walk finds.
+    /// Lets results from elsewhere compete with the walk's results.
     pub(super) fn compete(&mut self, rivals: &mut Rivals, rows: u32) {
         self.pool.compete(std::mem::take(rivals), rows);
     }
@@ -170,7 +169,7 @@ impl GraphScratch {
 }
 
 impl<R: Records> Walk<'_, R> {
-    /// Walks from the candidates in the scratch on; leaves what it found there.
+    /// Walks from the candidates in the scratch and leaves the results there.
     pub(super) fn run(&self, scratch: &mut GraphScratch, work: &mut Work) -> Result<(), Stopped> {
         if let Some(without) = self.reach.without {
             scratch.visits.expand(without);
@@ -216,7 +215,7 @@ impl<R: Records> Walk<'_, R> {
         None
     }
 
-    /// Asks the disk for a record, and for those of the candidates behind it: several reads
+    /// Requests a record from disk together with those of the next candidates, since several reads
     /// take as long as one.
     #[cold]
     fn ask_disk(&self, vertex: u32, GraphScratch { pool, asked, .. }: &mut GraphScratch) {
@@ -230,8 +229,8 @@ impl<R: Records> Walk<'_, R> {
         }
     }
 
-    /// What is asked for before, during and after the pass over the codes: the next record, and of
-    /// the one after it as much as `bytes_ahead` leaves.
+    /// The memory to prefetch before, during and after the pass over the codes: the next record,
+    /// and the one after it as far as `bytes_ahead` allows.
     #[inline]
     fn ahead(&self, next: Option<u32>, then: Option<Ranked>) -> [&[u8]; 3] {
         let Some(record) = next.map(|next| self.records.record(next)) else { return [&[]; 3] };
@@ -253,7 +252,7 @@ impl<R: Records> Walk<'_, R> {
         self.reach.passes.is_none_or(|passes| passes(vertex))
     }
 
-    /// What sums of signs are lowered by at a vertex with this key.
+    /// The amount subtracted from sums of signs at a vertex with this key.
     #[inline]
     fn caution(&self, key: f32, query: &Query) -> f32 {
         let blocks = (self.layout.degree / LANES) as f32;

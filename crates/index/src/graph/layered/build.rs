@@ -1,10 +1,9 @@
-//! Building a graph: every vertex is searched for in what there is already, and
-//! linked to what was found, by all threads of a pool at once.
+//! Builds a graph on all threads of a pool. Each vertex is searched for in the graph so far and
+//! linked to the results.
 //!
-//! All layers are known before the first insertion, and the vertices of the
-//! upper ones come first: the entry vertex never changes. A vertex is linked
-//! from the ground upwards, so that whoever meets it on an upper layer finds it
-//! linked below.
+//! All layers are known before the first insertion. Vertices of upper layers go first, so the entry
+//! vertex never changes. A vertex is linked from the ground upwards, so a search that meets it on
+//! an upper layer finds it linked below.
 
 use super::layers::{LAYERS_MAX, Tower, UpperLayer};
 use super::linker::{LinkScratch, OpenLayer, Selection};
@@ -52,8 +51,8 @@ pub(super) fn build(
 ) -> Result<Hnsw, IndexError> {
     let codes = pool.install(|| Codes::build(params.codes, vectors, params.seed, cancel))?;
     let near = near_rows(vectors);
-    // A graph for shorter codes is built on codes of 8 bits: what they confuse,
-    // a walk on it still finds its way through.
+    // A graph for shorter codes is built on 8-bit codes, so a walk still finds its way among rows
+    // that the codes confuse.
     let mut hnsw = match &codes {
         None => build_on(&near, params, vectors, pool, progress, cancel),
         Some(Codes::Scalar(codes))
@@ -73,9 +72,9 @@ pub(super) fn build(
 
 /// The rows as the graph compares them with each other.
 ///
-/// Rows of one length are in the same order by distance, which codes tell more exactly than a
-/// product. Where lengths differ, rows are linked by what is searched for: by distance hardly a
-/// link would lead to the long rows, which most queries want.
+/// Rows of equal length have the same order by distance, which codes estimate more precisely than a
+/// product. If lengths differ, rows are linked by the search metric. By distance, hardly any link
+/// would lead to the long rows, which most queries want.
 fn near_rows(vectors: &Vectors) -> Vectors {
     let vector = vectors.vector_type();
     if vector.metric() != Metric::InnerProduct || !floats::orders_by_distance(vectors) {
@@ -210,7 +209,7 @@ impl<'a, R: Rows<Query = [u8]> + Sync> Builder<'a, R> {
         Ok(())
     }
 
-    /// Links a vertex to those selected, and them to it.
+    /// Links a vertex and its selected neighbours in both directions.
     fn link(&self, layer: usize, row: u32, scratch: &mut LinkScratch) {
         let open = &self.layers[layer];
         let vertex = open.slot(row);

@@ -1,15 +1,14 @@
 //! A graph that rows are inserted into while it is searched.
 //!
-//! The rows lie with the caller, who says where. Writers link as the builder
-//! does; readers take no lock and see each vertex as soon as the first link to it
-//! is there.
+//! The caller stores the rows and provides access to them. Writers link as the builder does.
+//! Readers take no lock and see a vertex as soon as it is linked.
 //!
-//! Every vertex keeps the link through which it was first reached: these links
-//! are a tree that grows from row 0, so every row inserted is reachable at any
-//! moment, and if rows are inserted in order, through rows below it only.
+//! Every vertex keeps the link through which it was first reached. These links form a tree rooted
+//! at row 0, so every inserted row is always reachable. If rows are inserted in order, each is
+//! reachable through lower rows only.
 //!
-//! A row that is equal to a vertex found on its way in becomes a copy of it:
-//! copies are chained behind their vertex and have no links.
+//! A row that equals a vertex found during its insertion becomes a copy. Copies are chained to
+//! their vertex and have no links.
 
 use super::build::{lay_out, level};
 use super::layers::LAYERS_MAX;
@@ -30,7 +29,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use vicinal_distance::{Comparer, kernels};
 use vicinal_types::{Bitmap, Cancel, HnswCodes, Stopped, VectorType};
 
-/// Rows compared between two looks at the clock.
+/// Rows compared between two deadline checks.
 const SCANNED_PER_CHECK: u32 = 512;
 
 /// An HNSW graph of a growing segment.
@@ -43,20 +42,20 @@ pub struct GrowingHnsw {
     comparer: Comparer,
     /// Ground first; laid out for all rows there is room for.
     layers: Vec<OpenLayer>,
-    /// By level, one above the first row inserted whose level is higher than all
-    /// before it.
+    /// The entry row of each level, plus one. A row becomes an entry if its level is higher than
+    /// all before it.
     entries: [AtomicU32; LAYERS_MAX + 1],
     /// Held while a row is inserted that will be an entry.
     entering: Mutex<()>,
-    /// One above the copy behind a vertex or a copy.
+    /// For each vertex or copy, the next copy in its chain plus one.
     copies: Box<[AtomicU32]>,
     /// Held while a copy is chained.
     chaining: Mutex<()>,
     /// 1 for every row inserted.
     done: Box<[AtomicU32]>,
-    /// Rows from 0 on that are all inserted.
+    /// All rows below this number are inserted.
     inserted: AtomicU32,
-    /// Memory of writers that are not at work.
+    /// Idle scratch memory for writers.
     spare: Mutex<Vec<LinkScratch>>,
 }
 
@@ -96,8 +95,7 @@ impl<'v, F: Fn(u32) -> &'v [u8]> Rows for CallersRows<'_, 'v, F> {
 impl GrowingHnsw {
     /// An empty graph with room for `capacity` rows.
     ///
-    /// Only what rows were inserted takes memory, on systems that give fresh
-    /// memory out when it is first written.
+    /// Only inserted rows take memory, on systems that allocate pages at the first write.
     ///
     /// # Errors
     /// [`IndexError`] for a parameter out of its bounds.
@@ -130,7 +128,7 @@ impl GrowingHnsw {
         u32::try_from(self.copies.len()).unwrap_or(u32::MAX)
     }
 
-    /// Rows from 0 on that are all inserted: searches may see these.
+    /// All rows below this number are inserted, and searches may see them.
     pub fn inserted(&self) -> u32 {
         self.inserted.load(Ordering::Acquire)
     }
@@ -146,9 +144,8 @@ impl GrowingHnsw {
         self.params
     }
 
-    /// Inserts a row, once. Any threads may insert different rows at a time, after
-    /// row 0 was inserted; `row` gives the stored bytes of every row that was or is
-    /// being inserted.
+    /// Inserts a row, once. After row 0 is inserted, threads may insert different rows
+    /// concurrently. `row` returns the stored bytes of every row that was or is being inserted.
     ///
     /// # Panics
     /// If there is no room for the row, it was inserted before, or another was
@@ -239,7 +236,7 @@ impl GrowingHnsw {
         }
         let mut neighbors = scratch.pools.results(ranked.len());
         neighbors.extend(ranked.iter().map(|found| found.neighbor()));
-        // A walk has said what it found, even if it came to no end.
+        // A walk has already reported its results, even if it did not finish.
         if !is_walked && search.competes {
             scratch.rivals.add_found(&neighbors);
         }
@@ -313,8 +310,8 @@ impl GrowingHnsw {
         equal.is_none()
     }
 
-    /// Links a vertex to those selected, and them to it; on the ground at least
-    /// one of them.
+    /// Links a vertex and its selected neighbours in both directions. On the ground, it gets at
+    /// least one incoming link.
     fn link<R: Rows<Query = [u8]>>(
         &self,
         rows: &R,
@@ -332,7 +329,7 @@ impl GrowingHnsw {
         }
         scratch.selected[layer] = selected;
         if open.is_orphan(vertex) {
-            // All of them are full of links that must stay: any row with place.
+            // All neighbours are full of links that must stay, so use any row with a free slot.
             let links = |from: &u32| {
                 let key = rows.key(rows.bytes(*from), new);
                 open.link_back(rows, *from, Ranked::new(key, vertex), scratch);
@@ -357,7 +354,7 @@ impl GrowingHnsw {
         std::iter::successors(next(&vertex), next)
     }
 
-    /// Notes a row as inserted, and how many from 0 on are.
+    /// Marks a row as inserted and advances the count of contiguous inserted rows.
     fn count(&self, new: u32) {
         self.done[new as usize].store(1, Ordering::SeqCst);
         loop {
@@ -366,7 +363,7 @@ impl GrowingHnsw {
             if !self.done.get(inserted as usize).is_some_and(is_done) {
                 return;
             }
-            // Whoever comes second finds it counted already and looks again.
+            // A thread that loses the race finds the row already counted and retries.
             _ = self.inserted.compare_exchange(
                 inserted,
                 inserted + 1,
@@ -414,8 +411,8 @@ impl GrowingHnsw {
         ended
     }
 
-    /// The nearest `k` allowed rows of the vertices found; says whether there are
-    /// as many.
+    /// Collects the nearest `k` allowed rows of the vertices found. Returns whether there are
+    /// enough.
     fn with_copies<R: Rows>(
         &self,
         rows: &R,

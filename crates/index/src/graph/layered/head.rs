@@ -1,4 +1,4 @@
-//! What the header of a graph says, and the parts that graphs have in common.
+//! The header of a graph, and the parts that graphs have in common.
 //!
 //! Integers are little-endian.
 //!
@@ -56,7 +56,7 @@ pub(crate) struct Head {
     pub(crate) params: HnswParams,
     pub(crate) entry: u32,
     pub(crate) layers: Vec<UpperLayer>,
-    /// Of scalar codes; zeros for others.
+    /// The scale of scalar codes; zeros for other codes.
     pub(crate) scale: Scale,
 }
 

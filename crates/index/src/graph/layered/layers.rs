@@ -3,7 +3,7 @@
 use crate::words::Words;
 use vicinal_distance::prefetch;
 
-/// Ends a vertex's links that are fewer than its layer's degree.
+/// Terminates a list of links that is shorter than the layer's degree.
 pub(crate) const NONE: u32 = u32::MAX;
 
 /// Layers above the ground: with `m` = 2, the sixteenth holds one row in 65,536,
@@ -34,24 +34,24 @@ pub(crate) struct Tower {
 
 /// Where a walk can go from a vertex.
 ///
-/// The vertices linked to are those of one layer, whose row never changes;
-/// links may change while they are read.
+/// Links lead to vertices of the same layer. A vertex's row never changes, but its links may change
+/// while they are read.
 pub(crate) trait Links {
-    /// The vertices that `vertex` links to. A walk asks once a vertex expanded.
+    /// The vertices that `vertex` links to. A walk calls this once per expanded vertex.
     fn neighbors(&self, vertex: u32) -> impl Iterator<Item = u32>;
 
     /// The row of a vertex, by which it is compared.
     fn row(&self, vertex: u32) -> u32;
 
-    /// Asks for the links of a vertex before they are read.
+    /// Prefetches the links of a vertex.
     fn prefetch(&self, vertex: u32);
 
-    /// Whether links may be on disk alone.
+    /// Whether some links may be only on disk.
     fn is_on_disk(&self) -> bool {
         false
     }
 
-    /// Has the links of a vertex read from the disk, if they are.
+    /// Starts reading a vertex's links if they are on disk.
     fn read(&self, _vertex: u32) {}
 }
 
@@ -75,13 +75,13 @@ impl UpperLayer {
         &words.get()[self.start..self.start + self.count]
     }
 
-    /// The slot in the layer below of every slot; on the first layer its row.
+    /// For every slot, its slot in the layer below. On the first layer, that is its row.
     pub(crate) fn below<'a>(&self, words: &'a Words) -> &'a [u32] {
         let start = self.start + self.count;
         &words.get()[start..start + self.count]
     }
 
-    /// `m` slots of this layer a slot.
+    /// The links: `m` per slot, each a slot of this layer.
     pub(crate) fn links<'a>(&self, words: &'a Words, m: u32) -> &'a [u32] {
         let start = self.start + 2 * self.count;
         &words.get()[start..start + self.count * m as usize]

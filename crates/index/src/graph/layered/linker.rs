@@ -1,8 +1,8 @@
 //! Layers under construction: searching them, selecting, linking.
 //!
-//! Links are atomic words, so that readers need no lock: whoever reads a list
-//! while it is rewritten sees a mixture of old and new links, all of them
-//! vertices, or a shorter list. Writers of one list exclude each other.
+//! Links are atomic words, so readers need no lock. A thread that reads a list during a rewrite
+//! sees a shorter list, or a mix of old and new links, all valid. Writers of one list exclude each
+//! other.
 
 use super::layers::{Layer, Links, NONE};
 use super::select::{fill, select};
@@ -22,14 +22,13 @@ pub(crate) struct OpenLayer {
     pub(crate) degree: usize,
     /// The row of every slot, above the ground.
     pub(crate) vertices: Option<Vec<u32>>,
-    /// The slot below of every slot, above the ground.
+    /// For every slot, its slot in the layer below. Only used above the ground.
     pub(crate) below: Vec<u32>,
-    /// One above the vertex linked to, so that fresh memory is no links: what
-    /// was never written takes no memory.
+    /// The target vertex plus one, so that zeroed memory means no links. Pages that were never
+    /// written take no memory.
     links: Box<[AtomicU32]>,
-    /// One above the vertex through whose link each was first reached; such
-    /// links stay, so that every vertex can always be reached. Empty if that is
-    /// seen to at the end.
+    /// For each vertex, the vertex through which it was first reached, plus one. These links are
+    /// kept, so every vertex stays reachable. Empty if reachability is repaired at the end instead.
     parents: Box<[AtomicU32]>,
     /// One for each vertex's list of links: held while it is rewritten, never
     /// together with another.
@@ -74,7 +73,8 @@ impl OpenLayer {
         }
     }
 
-    /// Whether no link leads to a vertex of a layer that keeps all reachable.
+    /// Whether a vertex has no incoming link. Always false unless the layer keeps its vertices
+    /// reachable.
     pub(crate) fn is_orphan(&self, vertex: u32) -> bool {
         self.parents.get(vertex as usize).is_some_and(|parent| parent.load(Ordering::Relaxed) == 0)
     }
@@ -105,7 +105,7 @@ impl OpenLayer {
         }
     }
 
-    /// Searches for a row and selects whom to link it to, in `selected[layer]`.
+    /// Searches for a row and writes its chosen neighbours to `selected[layer]`.
     pub(crate) fn candidates<R: Rows<Query = [u8]>>(
         &self,
         walk: &Walk<'_, R>,
@@ -166,9 +166,9 @@ impl OpenLayer {
         self.write(vertex, kept.iter().map(|kept| kept.id()));
     }
 
-    /// Adds to the links kept the candidates that are only reached through
-    /// them, in place of the last that are not; so also the new link, if nothing
-    /// leads to it and there is place.
+    /// Keeps the candidates that are reachable only through this vertex, replacing the last links
+    /// that are not needed for reachability. Also keeps the new link if its target has no incoming
+    /// link and there is room.
     fn keep_children(
         &self,
         vertex: u32,
@@ -196,7 +196,7 @@ impl OpenLayer {
         debug_assert!(kept.len() <= self.degree, "there are at most as many children");
     }
 
-    /// Notes that a vertex is reached through another, if it was through none.
+    /// Records `vertex` as the parent of `child`, unless it has one.
     fn adopt(&self, vertex: u32, child: u32) {
         if self.is_orphan(child) {
             self.parents[child as usize].store(vertex + 1, Ordering::Relaxed);

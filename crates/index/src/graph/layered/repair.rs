@@ -1,10 +1,9 @@
 //! Making every vertex reachable from the entry on the ground layer.
 //!
-//! Selection can drop the last link to a vertex. Such a vertex gets a link from
-//! the nearest reachable one that has a free place, or a link that no other
-//! vertex depends on: the links through which the vertices were first reached
-//! form a tree, and only links outside of it are replaced. A tree of `n`
-//! vertices has `n - 1` links, so there is always a place.
+//! Selection can drop the last link to a vertex. That vertex then gets a link from the nearest
+//! reachable vertex with a free slot or a replaceable link. The links through which vertices were
+//! first reached form a tree, and only links outside it are replaceable. A tree of `n` vertices has
+//! `n - 1` links, so there is always a slot.
 
 use super::Hnsw;
 use super::layers::NONE;
@@ -14,7 +13,7 @@ use crate::graph::rows::Rows;
 use crate::words::Words;
 use vicinal_types::{Bitmap, Cancel, Stopped};
 
-/// Candidates looked at for a near place; farther ones are searched in order.
+/// Nearby candidates checked for a free slot. After them, vertices are tried in order.
 const EFFORT: usize = 64;
 
 struct Tree {

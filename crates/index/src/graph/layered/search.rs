@@ -1,5 +1,4 @@
-//! Searching a graph: down the layers, through the ground, and with codes once
-//! more over the best.
+//! Searching a graph: descend the layers, walk the ground, and rerank the best if codes were used.
 
 use super::layers::{Layer, Links, Tower};
 use super::points::Points;
@@ -33,7 +32,7 @@ pub(crate) struct Layered<'a> {
     pub(crate) ahead: Option<usize>,
 }
 
-/// A search whose numbers are settled.
+/// A search with its parameters resolved.
 #[derive(Clone, Copy)]
 pub(crate) struct Settled<'a> {
     pub(super) target: Target<'a>,
@@ -77,8 +76,8 @@ impl Layered<'_> {
             if work.is_cut || ended == Ended::Converged && neighbors.len() == search.k {
                 return Ok(Found { neighbors, work });
             }
-            // Fewer than there are, or more work than a scan: the mask and the query
-            // disagree, or the graph has few vertices near.
+            // The walk found too few rows or cost more than a scan. Either the allowed rows are far
+            // from the query, or the graph has few vertices near it.
             pools.put_results(neighbors);
         }
         exact(self.vectors, target.query, search, pools, work, cancel)
@@ -164,10 +163,10 @@ impl Hnsw {
         graph.search(&task, scratch, pools, |scratch, work| self.rank(&graph, &task, scratch, work))
     }
 
-    /// Searches on the ground for the neighbours of a vertex as if it were not
-    /// there; `without` must have no duplicates, and a mask must not have it. It walks even where
-    /// a search would compare with all that are allowed, which finds more: what is between two
-    /// masks that were measured is then not promised too much.
+    /// Searches the ground for a vertex's neighbours as if the vertex did not exist. `without` must
+    /// have no duplicates and must not be in the mask. This always walks, even where a normal
+    /// search would scan the allowed rows and find more. That way, recall between two measured
+    /// masks is not overstated.
     pub(crate) fn search_without(
         &self,
         vectors: &Vectors,
@@ -202,7 +201,7 @@ impl Hnsw {
         }
     }
 
-    /// How many vertices found are compared by their rows at least.
+    /// The minimum number of vertices to rerank by their rows.
     fn reranked(&self, k: usize) -> usize {
         self.codes.as_ref().map_or(k, |codes| codes.reranked(k, 0))
     }
@@ -245,8 +244,8 @@ impl Hnsw {
     }
 }
 
-/// The nearest `k` allowed rows of the vertices found, which stand in the
-/// scratch by their rows, nearest first.
+/// The nearest `k` allowed rows of the vertices found. The scratch lists those vertices by row,
+/// nearest first.
 fn with_duplicates(
     duplicates: &Duplicates,
     search: &Search<'_>,
@@ -279,9 +278,8 @@ fn with_duplicates(
 /// Whether the graph is likely to be cheaper than comparing with every passing
 /// row.
 ///
-/// A walk keeps `effort` passing vertices and expands about `rows / passing`
-/// times as many; measured, each costs ten comparisons of rows not seen before,
-/// which are half as dear again as those of a scan.
+/// A walk keeps `effort` passing vertices and expands about `rows / passing` times as many. As
+/// measured, each expansion compares ten unseen rows, at 1.5 times the cost per row of a scan.
 pub(crate) fn walk_pays(search: &Search<'_>, rows: u32, passing: usize) -> bool {
     const SCANNED_PER_VERTEX: u64 = 16;
     let walked = search.effort as u64 * u64::from(rows) / passing as u64;
@@ -291,24 +289,24 @@ pub(crate) fn walk_pays(search: &Search<'_>, rows: u32, passing: usize) -> bool 
     }
 }
 
-/// Comparing the rows of vertices that were found by their codes.
+/// Reranks vertices that were found by their codes.
 struct Again<'a> {
     vectors: &'a Vectors,
     query: &'a [u8],
     k: usize,
     /// How many to compare at least.
     least: usize,
-    /// An exact key is this times the code's, and something that the query adds to
-    /// all, but for the code's error.
+    /// An exact key is the code's key times this factor, plus a per-query offset, up to the code's
+    /// error.
     unit: f32,
 }
 
 impl Again<'_> {
-    /// Compares the nearest by code, and goes on until the error that codes have had
-    /// so far leaves the next no place among the best. Sorts what it has compared
-    /// and drops the rest.
+    /// Compares candidates in order of their codes. Stops when, given the code errors seen so far,
+    /// the next one cannot be among the best. Sorts the compared candidates and drops the rest.
     fn compare(&self, found: &mut Vec<Ranked>, work: &mut Work) {
-        /// Deviations by which a code may be wrong: further ones find next to nothing.
+        /// Standard deviations of code error to allow for. Allowing more finds almost nothing
+        /// extra.
         const DEVIATIONS: f64 = 2.0;
         let Self { vectors, query, k, least, unit } = *self;
         let estimate = |found: Ranked| f64::from(unit * found.key());

@@ -1,4 +1,4 @@
-//! What only the inside can see: reachability and shape of the graph.
+//! Tests of internals: the graph's reachability and shape.
 
 use super::walk::Walk;
 use super::*;

@@ -4,15 +4,13 @@
 //! nearest, mark it expanded and compare the query with those of its neighbours
 //! that were not seen before.
 //!
-//! Tricks: (1) candidates are single integers, key above number, in a sorted
-//! array whose end falls off; (2) the lowest bit says "expanded", so the array is
-//! queue and result at once; (3) a vertex's unseen neighbours are collected
-//! first, and each is asked for a few before it is compared: asking for all at
-//! once is more than a core can wait for, and measured a fifth slower; how many
-//! is measured again where a large graph is opened; (4) the
-//! links of the next candidate are asked for before the comparisons; (5) seen
-//! vertices are one bit each, cleared at once; (6) nothing is allocated after the
-//! first search.
+//! Tricks: (1) Candidates are single integers, key above number, in a sorted array that drops its
+//! last entry. (2) The lowest bit means "expanded", so the array is both queue and result. (3) A
+//! vertex's unseen neighbours are collected first, and each is prefetched a few steps ahead.
+//! Prefetching all at once overloads a core and measured a fifth slower. The distance is measured
+//! again when a large graph is opened. (4) The next candidate's links are prefetched before the
+//! comparisons. (5) Seen vertices are one bit each, cleared at once. (6) Nothing is allocated after
+//! the first search.
 
 use super::layers::{Layer, Links, NONE, Tower};
 use crate::graph::rows::Rows;
@@ -31,15 +29,15 @@ const LONG_ROW_BYTES: usize = 2_048;
 /// Vertices whose links are read from the disk together.
 const READ_AHEAD: usize = 8;
 
-/// Places of the vertices whose links were asked for.
+/// Size of the table of vertices whose links were requested from disk.
 const ASKED: usize = 256;
 
-/// Expansions between two looks at the clock.
+/// Expansions between two deadline checks.
 const EXPANDED_PER_CHECK: u64 = 32;
 
 const _: () = assert!(limits::SEGMENT_ROWS_MAX < 1 << 31, "a vertex shares 32 bits with a flag");
 
-/// Memory of a walk, used again by the next.
+/// Scratch memory reused between walks.
 #[derive(Debug, Default)]
 pub(crate) struct WalkScratch {
     seen: Seen,
@@ -49,7 +47,7 @@ pub(crate) struct WalkScratch {
     asked: DiskRequests,
     queue: BinaryHeap<Reverse<Ranked>>,
     results: TopK,
-    /// What was found in other segments, if that counts.
+    /// Results from other segments, if they compete with this walk.
     rivals: Option<Rivals>,
 }
 
@@ -57,21 +55,21 @@ pub(crate) struct WalkScratch {
 #[derive(Debug, Default)]
 struct Seen(Vec<u64>);
 
-/// Vertices whose links the disk was asked for, each in a place of several: it is asked again for
-/// some.
+/// Vertices whose links were requested from disk. Several vertices share a slot, so some are
+/// requested again.
 #[derive(Debug, Default)]
 struct DiskRequests(Vec<u32>);
 
-/// Where to and how far.
+/// The query and the limits of a walk.
 pub(crate) struct Walk<'a, R: Rows> {
     pub(crate) rows: &'a R,
     pub(crate) query: &'a R::Query,
     /// Candidates kept.
     pub(crate) effort: usize,
-    /// How many rows are asked for before they are compared.
+    /// How many rows are prefetched ahead.
     pub(crate) ahead: usize,
     pub(crate) cancel: &'a Cancel,
-    /// Whether to end with what there is at the deadline.
+    /// Whether to return partial results at the deadline.
     pub(crate) partial_ok: bool,
 }
 
@@ -84,7 +82,7 @@ pub(crate) enum Ended {
     Beaten,
     /// It made more comparisons than it was allowed.
     OverBudget,
-    /// The deadline came, and what was found by then is wanted.
+    /// The deadline passed, and partial results are wanted.
     Late,
 }
 
@@ -95,8 +93,8 @@ impl WalkScratch {
         self.seen.0.resize((vertices as usize).div_ceil(64), 0);
     }
 
-    /// Lets what was found elsewhere compete with what the next walk finds, of such an
-    /// effort through so many rows.
+    /// Lets results from elsewhere compete with the next walk, which has this `effort` and number
+    /// of `rows`.
     pub(crate) fn compete(&mut self, rivals: &mut Rivals, effort: usize, rows: u32) {
         rivals.begin(effort, Own::Growing, rows);
         self.rivals = Some(std::mem::take(rivals));
@@ -109,7 +107,7 @@ impl WalkScratch {
         }
     }
 
-    /// Makes the next walk pass by `vertex`.
+    /// Makes the next walk skip `vertex`.
     pub(crate) fn skip(&mut self, vertex: u32) {
         self.seen.insert(vertex);
     }
@@ -120,7 +118,7 @@ impl WalkScratch {
     }
 }
 
-/// Whether a candidate has no part in the answer any more.
+/// Whether the rivals rule a candidate out of the answer.
 #[inline]
 fn is_beaten(rivals: Option<&Rivals>, candidate: Ranked) -> bool {
     rivals.and_then(Rivals::end).is_some_and(|end| end < candidate)
@@ -145,7 +143,7 @@ impl Seen {
 }
 
 impl DiskRequests {
-    /// Has the links of the next vertices read.
+    /// Requests the links of the next vertices from disk.
     fn read<L: Links>(&mut self, layer: &L, next: impl Iterator<Item = u32>) {
         self.0.resize(ASKED, NONE);
         for vertex in next.take(READ_AHEAD) {
@@ -225,8 +223,8 @@ impl<R: Rows> Walk<'_, R> {
         Ok(Ended::Converged)
     }
 
-    /// Walks with heaps, through all vertices, keeping those that pass; left in
-    /// the scratch, as far as `budget` comparisons go.
+    /// Walks with heaps through any vertices, for at most `budget` comparisons. Leaves those that
+    /// pass in the scratch.
     pub(crate) fn heaps<L: Links>(
         &self,
         layer: &L,
@@ -274,7 +272,7 @@ impl<R: Rows> Walk<'_, R> {
             }
             self.collect(layer, candidate.id() / 2, seen, fresh);
             if layer.is_on_disk() {
-                // The first of a heap are near, if not the nearest.
+                // The first entries of a heap are near, though not always the nearest.
                 asked.read(layer, queue.iter().map(|Reverse(next)| next.id() / 2));
             }
             if let Some(Reverse(next)) = queue.peek() {
@@ -285,8 +283,8 @@ impl<R: Rows> Walk<'_, R> {
         Ok(ended)
     }
 
-    /// Puts a candidate where it belongs, unless the array is full of nearer
-    /// ones; says where.
+    /// Inserts a candidate in order and returns its position, unless the array is full of nearer
+    /// ones.
     #[inline]
     fn offer(&self, pool: &mut Vec<Ranked>, ranked: Ranked) -> Option<usize> {
         if pool.len() >= self.effort {
@@ -315,7 +313,7 @@ impl<R: Rows> Walk<'_, R> {
         fresh.truncate(count);
     }
 
-    /// Compares the query with the vertices, asking for each of them early.
+    /// Compares the query with the vertices, prefetching each.
     #[inline]
     fn compare<L: Links>(
         &self,
@@ -346,7 +344,7 @@ impl<R: Rows> Walk<'_, R> {
         }
     }
 
-    /// Counts an expansion; says whether to end with what there is.
+    /// Counts an expansion. Returns whether to stop with partial results.
     #[inline]
     fn is_late(&self, work: &mut Work) -> Result<bool, Stopped> {
         work.expanded += 1;
@@ -368,8 +366,8 @@ impl<R: Rows> Walk<'_, R> {
 }
 
 impl Tower {
-    /// Walks down to the ground; the vertex arrived at, and the entry's own, from
-    /// which every vertex can be reached, if that is another.
+    /// Walks down to the ground and returns the vertex reached. If the entry's ground vertex
+    /// differs, returns that too, because every vertex is reachable from it.
     pub(crate) fn descend<R: Rows>(
         &self,
         walk: &Walk<'_, R>,

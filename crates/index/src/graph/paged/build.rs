@@ -36,8 +36,8 @@ pub(super) fn build(
     Ok(Paged { params, rows, records, row_of, tower, codes, duplicates })
 }
 
-/// The codes that steer: 8 bits where nothing else is asked for, and rows that
-/// are as small themselves.
+/// The codes that steer a walk. The default is 8-bit codes, or the rows themselves if they are that
+/// small.
 fn steering(codes: HnswCodes, vectors: &Vectors) -> HnswCodes {
     match vectors.vector_type().element() {
         ElementType::F32 | ElementType::F16 | ElementType::Bf16 if codes == HnswCodes::None => {
@@ -97,12 +97,11 @@ fn gathered(vectors: &Vectors, row_of: &[u32]) -> Result<Vectors, IndexError> {
     Vectors::new(vectors.vector_type(), Bytes::from(rows))
 }
 
-/// The layers above the ground with other numbers for the ground's vertices:
-/// slots ascend with these.
+/// Rebuilds the upper layers for renumbered ground vertices. Slots ascend with the new numbers.
 fn renumbered(tower: &Tower, vertex_of: &[u32]) -> Tower {
     let mut words = Vec::with_capacity(tower.words.get().len());
     let mut layers = Vec::with_capacity(tower.layers.len());
-    // The new slot of every old one, of the layer below.
+    // Maps old slots to new slots in the layer below.
     let mut lower: Vec<u32> = vertex_of.to_vec();
     for layer in &tower.layers {
         let rows = layer.vertices(&tower.words);

@@ -13,10 +13,10 @@
 //!
 //! [`section::PAGED_ROWS`]: the row of every vertex.
 //!
-//! [`section::HNSW_UPPER`], [`section::HNSW_DUPLICATES`], [`section::HNSW_CODES`]
-//! and [`section::HNSW_CENTRE`] are those of an HNSW index whose rows are the
-//! vertices; only the duplicates are rows. Where that has no codes, they are the
-//! rows of all vertices.
+//! [`section::HNSW_UPPER`], [`section::HNSW_DUPLICATES`], [`section::HNSW_CODES`] and
+//! [`section::HNSW_CENTRE`] are as in an HNSW index, with vertex numbers in place of rows. Only the
+//! duplicates use row numbers. Where HNSW would have no codes, the codes are the rows of all
+//! vertices.
 
 use super::Paged;
 use super::records::{Records, Shape};
@@ -91,7 +91,7 @@ fn steering_rows(
         })
 }
 
-/// Every vertex has a row of its own that is no copy.
+/// Checks that every vertex has a distinct row that is not a copy.
 fn check_rows(row_of: &[u32], duplicates: &Duplicates, rows: u32) -> Result<(), IndexError> {
     let mut seen = Bitmap::new(rows as usize);
     let is_right = |&row: &u32| row < rows && !duplicates.is_duplicate(row) && seen.insert(row);

@@ -1,11 +1,11 @@
 //! Records of vertices in pages.
 //!
-//! A record is the number of its links, places for all links that a vertex may
-//! have, and the vertex's row. As many stand in a page as fit; one that is larger
-//! than a page begins a page and takes as many as it needs.
+//! A record holds its link count, slots for the maximum number of links, and the vertex's row. A
+//! page holds as many records as fit. A record larger than a page starts on a page boundary and
+//! takes as many pages as it needs.
 //!
-//! What the records say is checked as it is read: looking at all of them when a
-//! graph is opened would read the whole disk.
+//! Records are checked as they are read. Checking them all when a graph is opened would read
+//! everything from disk.
 
 use crate::OnDisk;
 use crate::graph::layered::Links;
@@ -62,7 +62,7 @@ impl Shape {
         Self { degree, row_bytes, record_bytes, per_page, pages_each }
     }
 
-    /// Bytes of the pages that hold so many records.
+    /// Bytes of the pages that hold `vertices` records.
     pub(super) fn bytes(self, vertices: u32) -> usize {
         (vertices as usize).div_ceil(self.per_page) * self.pages_each * PAGE_BYTES
     }
@@ -98,7 +98,7 @@ impl Records {
         self.words.bytes()
     }
 
-    /// How much of the pages is on disk alone.
+    /// How much of the pages is only on disk.
     pub(super) fn on_disk(&self) -> &OnDisk {
         &self.on_disk
     }

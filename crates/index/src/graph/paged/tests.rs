@@ -1,4 +1,4 @@
-//! What only the inside can see: where records lie, what reading them takes.
+//! Tests of internals: the placement of records and the cost of reading them.
 
 use super::records::{PAGE_BYTES, PagedLinks, Shape};
 use super::*;

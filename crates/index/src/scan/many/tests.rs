@@ -59,8 +59,7 @@ fn vectors(kind: VectorType, values: &[f32]) -> Vectors {
     Vectors::new(kind, Bytes::from(element_bytes(kind.element(), values))).expect("whole rows")
 }
 
-/// What the queries find together and one by one in two chunks of a segment, and
-/// what that takes.
+/// Checks batched against separate scans over two chunks of a segment, in results and work.
 fn check(chunks: &[Vectors; 2], queries: &[u8], k: usize, allowed: Option<&Bitmap>) {
     let kind = chunks[0].vector_type();
     let never = Cancel::never();
@@ -113,7 +112,7 @@ proptest! {
         at in 0..KINDS.len(),
     ) {
         let (element, metric) = KINDS[at];
-        // Of bits, whole bytes.
+        // Binary vectors need whole bytes.
         let dim = if element == ElementType::Binary { 8 * DIM.div_ceil(8) } else { DIM };
         let kind = VectorType::new(dim, element, metric).expect("a right type");
         let chunks = [vectors(kind, &values(rows, seed)), vectors(kind, &values(more_rows, !seed))];
@@ -125,7 +124,7 @@ proptest! {
         check(&chunks, queries.bytes(), k, (density < 5).then_some(&allowed));
     }
 
-    /// Copies and near copies: keys are equal, or but for the last bits.
+    /// Copies and near copies, whose keys are equal or differ only in the last bits.
     #[test]
     fn near_ties_are_ranked_as_alone(seed in any::<u64>(), at in 0usize..9, k in 1usize..30) {
         let (element, metric) = KINDS[at];

@@ -7,7 +7,7 @@ use vicinal_types::{
     VectorProfile,
 };
 
-/// Vectors with what a profile says of how near they are to each other.
+/// A vector type with the neighbourhood figures of its profile.
 struct Set {
     name: &'static str,
     vector: VectorType,
@@ -44,7 +44,7 @@ impl Set {
     }
 }
 
-/// Chooses for so many rows of a set.
+/// Chooses the index for `rows` rows of a set.
 fn choose(set: &Set, rows: u64, spec: &IndexSpec) -> IndexChoice {
     let profile = set.profile();
     let facts = SegmentFacts { profile: Some(&profile), ..SegmentFacts::new(rows, set.vector) };
@@ -128,7 +128,7 @@ fn memory_is_saved_as_much_as_is_asked_for() {
         assert!(chosen.memory_bytes <= before.memory_bytes, "{megabytes}: {chosen:?}");
         before = chosen;
     }
-    // What could not be built is not chosen.
+    // An index that cannot be built is not chosen.
     let facts = SegmentFacts::new(rows, set.vector);
     let build_bytes = estimate_build_bytes(rows, set.vector, &fastest.params);
     let facts = SegmentFacts { build_memory: Some(build_bytes - 1), ..facts };

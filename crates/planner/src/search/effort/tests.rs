@@ -22,7 +22,7 @@ fn graph(rows: u64, calibration: Option<Calibration<'_>>) -> Indexed<'_> {
     Indexed { rows, params: GRAPH, has_codes: false, calibration, curves: &[], filtered: None }
 }
 
-/// What is planned where all rows can be found.
+/// The plan for an unfiltered search.
 fn plan(effort: Effort, k: usize, indexed: &Indexed<'_>) -> Prediction {
     let vector = VectorType::new(128, ElementType::F32, Metric::L2).expect("a right type");
     let (rows, row) = (indexed.rows, MachineProfile::TYPICAL.row_cost(vector));
@@ -60,7 +60,7 @@ fn exact_is_scanned_and_candidates_are_taken_at_their_word() {
     check(Effort::Candidates(5), 10, 1_000_000, Some(10));
 }
 
-/// What is known of a recall where so many candidates are kept.
+/// The predicted recall with `effort` candidates.
 fn recall_of(effort: usize, k: usize) -> Recall {
     plan(Effort::Candidates(effort), k, &graph(10_000_000, Some(CURVE))).recall
 }
@@ -133,7 +133,7 @@ fn queries_are_expected_to_miss_more_than_rows() {
     assert!((ten.expected - hundred.expected).abs() < 1e-6, "{ten:?}, {hundred:?}");
 }
 
-/// What users' queries were seen to miss is sure, what rows missed is not.
+/// Misses observed on users' queries are reliable evidence; misses on stored rows are not.
 #[test]
 fn the_more_queries_were_asked_again_the_narrower_is_the_bound() {
     let width = |live| {
@@ -183,7 +183,7 @@ fn an_effort_of_lists_is_at_most_all_of_them() {
     assert_eq!(chosen(Effort::MinRecall(0.95), 10, &unmeasured), Some(17));
 }
 
-/// Where curves among some of the rows were measured, these are gone by.
+/// Curves over subsets of the rows are used if they exist.
 #[test]
 fn under_a_filter_goes_what_was_measured_among_as_many() {
     let curve = |among, points: &[(u32, f32)]| RecallCurve {
@@ -218,7 +218,7 @@ fn under_a_filter_goes_what_was_measured_among_as_many() {
     assert!(effort(0.90, 10, 10).is_ok_and(|(fewest, _)| fewest == 10), "as among the fewest");
 }
 
-/// Lists without codes of all rows are measured among some of them as graphs are.
+/// Lists without codes of all rows are measured over subsets, like graphs.
 #[test]
 fn lists_go_by_what_was_measured_among_so_many() {
     let params = IndexParams::Ivf(IvfParams { lists: 1_000, codes: IvfCodes::None, seed: 0 });
@@ -290,7 +290,7 @@ fn every_share_has_a_recall_and_a_cost() {
     }
 }
 
-/// What was counted is gone by, beyond it by what is usual.
+/// Costs use the counted visits, and the usual growth outside their range.
 #[test]
 fn costs_follow_what_was_visited() {
     let visits = [100.0, 150.0, 250.0];
@@ -307,8 +307,8 @@ fn costs_follow_what_was_visited() {
     assert!(nanos(Calibration { visits: &many, ..CURVE }) > 2 * nanos(curve));
 }
 
-/// What queries found under the very filter is gone by, and where one effort walks and the
-/// next looks at codes there is none between.
+/// A filter's own curve takes precedence. Efforts are not interpolated between a walk and a code
+/// scan.
 #[test]
 fn a_known_filter_goes_by_its_own_queries() {
     let of_all = [RecallCurve {
@@ -337,11 +337,11 @@ fn a_known_filter_goes_by_its_own_queries() {
     assert!(effort(&curves, 25_000) > 100);
     assert_eq!(effort(&indexed, 25_000), 19, "on the way to recall 0.96");
     assert_eq!(effort(&indexed, 100_000), effort(&curves, 100_000), "no filter");
-    // 10,700 rows are looked at from effort 20 on, 11,000 not yet at 20.
+    // At effort 20, codes are scanned for 10,700 passing rows but not for 11,000.
     assert_eq!([10_700, 11_000].map(|passing| effort(&indexed, passing)), [20, 19]);
 }
 
-/// What was measured for many neighbours is gone by where many are asked for.
+/// Searches for many neighbours use the curve measured for many.
 #[test]
 fn many_neighbours_go_by_what_was_measured_for_many() {
     let many = RecallCurve {

@@ -156,7 +156,7 @@ fn codes_are_looked_at_with_more_effort_where_a_walk_costs_more() {
     assert!(looks_at_codes(effort, ROWS, ROWS / 5) && !looks_at_codes(effort - 1, ROWS, ROWS / 5));
     assert!(codes.recall.at_least >= walk.recall.at_least);
     assert_eq!(all.best().cost.nanos, codes.cost.nanos.min(walk.cost.nanos));
-    // Who names an effort gets that.
+    // An explicit effort is used as given.
     let named = planned(GRAPH, Effort::Candidates(20), ROWS / 5);
     assert_eq!(ways(&named), [Way::Index, Way::Survivors]);
 }
@@ -180,7 +180,7 @@ fn a_scan_by_codes_is_cheaper_and_not_called_exact() {
     for effort in [Effort::Exact, Effort::MinRecall(0.999)] {
         assert_eq!(plan(effort, ROWS, true), plan(effort, ROWS, false));
     }
-    // Few rows that pass are read; some codes of others would be in vain.
+    // If few rows pass, they are read directly. Scanning the other rows' codes would be wasted.
     assert_eq!(plan(Effort::DEFAULT, 10, true).cost, plan(Effort::DEFAULT, 10, false).cost);
 }
 

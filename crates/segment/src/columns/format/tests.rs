@@ -1,4 +1,4 @@
-//! Every type comes back, hostile bytes never panic.
+//! Every type round-trips, and hostile bytes never cause a panic.
 
 use super::*;
 use arrow_array::types::ArrowPrimitiveType;
@@ -74,7 +74,7 @@ fn a_column_of_nulls_of_every_type_comes_back() {
     }
 }
 
-/// A slice's buffers are its rows' alone: nothing else gets into a file.
+/// A slice encodes only its own rows, so no other data gets into a file.
 #[test]
 fn a_slice_is_as_small_as_its_rows() {
     fn check<T: ArrowPrimitiveType>(numbers: &PrimitiveArray<T>) {

@@ -1,4 +1,4 @@
-//! What lies in a file, and where it is read.
+//! Tests the contents of a segment file, and that they are read in place.
 
 use super::*;
 use crate::memory::{Chunk, MemorySegment};
@@ -58,7 +58,7 @@ fn sealed(dir: &Path, chunks: Vec<Chunk>, written: &Schema, opened: &Schema) -> 
     sealed_with(dir, chunks, (written, &[]), opened)
 }
 
-/// The same where some dropped columns are known.
+/// Like `sealed`, with some known dropped columns.
 fn sealed_with(
     dir: &Path,
     chunks: Vec<Chunk>,

@@ -1,9 +1,9 @@
-//! What searches among the rows of a segment that pass a filter find.
+//! Statistics of searches among the rows of a segment that pass a filter.
 //!
-//! Many collections are searched by a few filters over and over. How hard the rows that pass
-//! are to find differs from one to the other by more than a sample of made-up filters can
-//! tell, so what users' queries find is learned of each by itself, and what an index can make of
-//! the rows that pass is made once. It is forgotten together with these rows.
+//! Many collections are searched with the same few filters again and again. Filters differ in
+//! difficulty more than a sample of synthetic filters can show. So the recall of users' queries is
+//! learned for each filter. The data that an index derives from the passing rows is also computed
+//! only once. Both are dropped with the cached rows.
 
 use super::BuiltIndex;
 use crate::attachments::Attachments;
@@ -14,28 +14,29 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use vicinal_index::KnownRows;
 use vicinal_types::{Bitmap, ColumnId, Density, IndexParams};
 
-/// Searches by a filter from which its queries are worth remembering: most are asked once.
+/// Searches with a filter before its queries are worth remembering. Most filters are used once.
 const SEARCHES_MIN: u32 = 64;
 
-/// So many searches after these all of its queries are, then some: it is learned soon.
+/// For this many searches after `SEARCHES_MIN`, all queries are remembered so that recall is
+/// learned quickly. After that, only a sample is.
 const SEARCHES_NEW: u32 = 512;
 
 /// Which queries by a filter are worth remembering.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Worth {
-    /// None: it may never be searched by again.
+    /// No queries: the filter may never be used again.
     Nothing,
-    /// One now and then: it is well known.
+    /// An occasional query: the filter is well known.
     Sample,
-    /// Every one: it has just become a usual filter.
+    /// Every query: the filter has just become frequent.
     Everything,
 }
 
-/// An index of the rows alone is weighed whenever searches have taken so much more: one in so
+/// A partial index is considered again when the total search time has grown by one part in this
 /// many.
 const WEIGHED_ONE_IN: u64 = 4;
 
-/// The right to build an index of the rows alone that pass.
+/// The exclusive right to build a partial index of the rows that pass.
 pub struct Claim(Arc<FilterHistory>);
 
 impl Drop for Claim {
@@ -44,7 +45,7 @@ impl Drop for Claim {
     }
 }
 
-/// What was learned of one filter and segment.
+/// The state learned for one filter and segment.
 #[derive(Debug)]
 pub struct FilterHistory {
     /// Those that pass, deleted or not.
@@ -52,11 +53,11 @@ pub struct FilterHistory {
     /// How they stand.
     density: Density,
     searches: AtomicU32,
-    /// What indexes made of them.
+    /// The data that each index derived from the passing rows.
     known: Attachments<BuiltIndex, KnownRows>,
     is_making: AtomicBool,
-    /// What searches among them were predicted to take, in nanoseconds, and how much that is
-    /// when an index of them alone is weighed next.
+    /// The total predicted time of searches among these rows, in nanoseconds, and the total at
+    /// which a partial index is next considered.
     spent: AtomicU64,
     weighed_at: AtomicU64,
     is_building: AtomicBool,
@@ -86,17 +87,17 @@ impl FilterHistory {
         }
     }
 
-    /// How some rows stand, which are all or what is left of them.
+    /// The density of `rows`, which are the passing rows or a subset of them.
     pub(crate) fn density_of(&self, rows: &Arc<Bitmap>) -> Density {
         if Arc::ptr_eq(rows, &self.rows) { self.density } else { rows.density() }
     }
 
-    /// What an index made of the rows that pass, if there were many searches.
+    /// The data that an index derives from the passing rows. Computed only after many searches.
     pub fn known(&self, built: &Arc<BuiltIndex>) -> Option<Arc<KnownRows>> {
         if let Some(known) = self.known.get(built) {
             return Some(known);
         }
-        // Others that come meanwhile search without.
+        // Searches that arrive meanwhile run without this data.
         if !self.is_often() || self.is_making.swap(true, Ordering::AcqRel) {
             return None;
         }
@@ -112,8 +113,7 @@ impl FilterHistory {
         &self.rows
     }
 
-    /// Counts what a search is predicted to take; if it is time to weigh an index of them
-    /// alone, how much that is by now.
+    /// Adds a search's predicted time. Returns the total if it is time to consider a partial index.
     pub fn spend(&self, nanos: u64) -> Option<u64> {
         let spent = self.spent.fetch_add(nanos, Ordering::Relaxed).saturating_add(nanos);
         let weighed_at = self.weighed_at.load(Ordering::Relaxed);
@@ -126,22 +126,22 @@ impl FilterHistory {
         is_due.then_some(spent)
     }
 
-    /// Forgets what was spent, which has paid for an index.
+    /// Resets the time spent, once it has paid for an index.
     pub fn begin_spending(&self) {
         self.spent.store(0, Ordering::Relaxed);
         self.weighed_at.store(0, Ordering::Relaxed);
     }
 
-    /// The right to build an index of them alone, unless somebody has it.
+    /// Claims the right to build a partial index, unless it is already claimed.
     pub fn claim(self: &Arc<Self>) -> Option<Claim> {
         let is_free = !self.is_building.swap(true, Ordering::AcqRel);
         is_free.then(|| Claim(Arc::clone(self)))
     }
 
-    /// Counts a search; which of its queries are worth remembering.
+    /// Counts a search and returns which of its queries are worth remembering.
     pub fn count(&self) -> Worth {
         let known = SEARCHES_MIN + SEARCHES_NEW;
-        // Stays as it is then, so that threads do not fight for it.
+        // Stop counting at the threshold, so that threads do not contend for the counter.
         let is_known = self.searches.load(Ordering::Relaxed) >= known;
         if is_known || self.searches.fetch_add(1, Ordering::Relaxed) >= known {
             Worth::Sample
@@ -156,13 +156,13 @@ impl FilterHistory {
         self.searches.load(Ordering::Relaxed) > SEARCHES_MIN
     }
 
-    /// What queries found of an index; nothing while too few were asked.
+    /// The recall curve of users' queries on an index. Empty until there were enough queries.
     pub fn curve(&self, column: ColumnId, params: IndexParams) -> AskedCurve {
         let all = self.by_index.load();
         find(&all, column, params).map_or_else(|| Guard::from_inner(None), |of| of.recalls.curve())
     }
 
-    /// Where it is learned what queries find of an index.
+    /// The recall statistics that users' queries on an index are added to.
     pub fn recalls(&self, column: ColumnId, params: IndexParams) -> Arc<Recalls> {
         let new = OfIndex { column, params, recalls: Arc::default() };
         let before = self.by_index.rcu(|all| {

@@ -1,4 +1,4 @@
-//! What users' queries have taught about an index.
+//! The recall of an index as learned from users' queries.
 
 use arc_swap::{ArcSwapOption, Guard};
 use parking_lot::Mutex;
@@ -6,28 +6,27 @@ use std::sync::Arc;
 use vicinal_planner::Learned;
 use vicinal_types::RecallCurve;
 
-/// The curves as users' queries made them, of an index that there is and that they were
-/// asked of.
+/// The curves adjusted by users' queries. Empty if there is no index, or if no query was run on it.
 pub(crate) type LearnedCurves = Option<Guard<Option<Arc<Vec<RecallCurve>>>>>;
 
-/// What was learned since the index was built, and what follows from it.
+/// The results of queries since the index was built, and the curves derived from them.
 #[derive(Debug)]
 pub(crate) struct Lessons {
     /// Rank: a leaf.
     tally: Mutex<Tally>,
-    /// What searches go by, once something was learned.
+    /// The curves that searches use, once something was learned.
     curves: ArcSwapOption<Vec<RecallCurve>>,
 }
 
 #[derive(Debug)]
 struct Tally {
     learned: Learned,
-    /// Queries of it that the manifest has.
+    /// The number of learned queries that the manifest has stored.
     stored: f64,
 }
 
 impl Lessons {
-    /// Those that the manifest has of an index of which so much was measured.
+    /// Starts from the results in the manifest and the index's measured curves.
     pub(crate) fn new(learned: Learned, measured: &[RecallCurve]) -> Self {
         let curves = ArcSwapOption::empty();
         if learned.queries > 0.0 {
@@ -37,13 +36,13 @@ impl Lessons {
         Self { tally, curves }
     }
 
-    /// The curves as users' queries made them, if there were any.
+    /// The curves adjusted by users' queries, if there were any.
     pub(crate) fn curves(&self) -> Guard<Option<Arc<Vec<RecallCurve>>>> {
         self.curves.load()
     }
 
-    /// Takes in the recall of a query and what it visited; all that was learned, and how many
-    /// queries of it are stored.
+    /// Adds a query's recall and visit count. Returns everything learned so far, and how many of
+    /// its queries are stored.
     pub(crate) fn add(
         &self,
         (recalls, visited): &(Vec<f32>, f32),

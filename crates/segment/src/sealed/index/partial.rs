@@ -1,9 +1,9 @@
-//! Indexes of the rows alone that pass a usual filter.
+//! Partial indexes, which hold only the rows that pass a frequent filter.
 //!
-//! A walk under a filter passes by rows that do not count, and the fewer pass the longer it is.
-//! Who searches by the same filter all the time is served sooner by an index without the
-//! others: what Postgres calls a partial index, made where it pays without being asked for. It
-//! lies in memory, and is forgotten with the rows that pass.
+//! A filtered graph walk visits rows that do not pass, and takes longer the fewer rows pass. An
+//! index without those rows is faster for a filter that is used all the time. Postgres calls this a
+//! partial index. Here it is built automatically when it pays off. It lives in memory and is
+//! dropped with the cached filter result.
 
 use crate::index_copies::HotIndex;
 use crate::recalls::{AskedCurve, Recalls};
@@ -12,7 +12,7 @@ use vicinal_index::{Found, Index, Scratch, Search, SearchError, Vectors, truths}
 use vicinal_planner::{Calibration, Indexed};
 use vicinal_types::{Bitmap, Cancel, RecallCurve};
 
-/// Where more of its rows are gone than one in so many, it is built anew.
+/// The index is rebuilt when more than one in this many of its rows are deleted.
 const GONE_ONE_IN: u64 = 5;
 
 /// An index of some rows of a segment.
@@ -20,20 +20,21 @@ const GONE_ONE_IN: u64 = 5;
 pub struct PartialIndex {
     index: HotIndex,
     vectors: Vectors,
-    /// The rows of the segment that it has.
+    /// The rows of the segment that the index covers.
     own: Bitmap,
-    /// The same as a list: the row in the segment of each of its own.
+    /// Maps each row of the index to its row in the segment.
     rows: Vec<u32>,
     /// How many rows of the segment were deleted when it was built.
     deleted_count: u32,
-    /// What was measured of it then.
+    /// The recall curves measured when the index was built.
     curves: Vec<RecallCurve>,
-    /// What users' queries found since.
+    /// The recall of users' queries since the index was built.
     recalls: Recalls,
 }
 
 impl PartialIndex {
-    /// Of these rows of a segment, so many of which were deleted, with their vectors.
+    /// A partial index of the segment rows `own`, with their vectors. `deleted_count` is the
+    /// segment's number of deleted rows at build time.
     pub fn new(
         index: HotIndex,
         vectors: Vectors,
@@ -69,7 +70,7 @@ impl PartialIndex {
         self.index.index()
     }
 
-    /// What users' queries found.
+    /// The recall curve of users' queries.
     pub fn asked_curve(&self) -> AskedCurve {
         self.recalls.curve()
     }
@@ -85,7 +86,7 @@ impl PartialIndex {
         self.rows.is_empty()
     }
 
-    /// What the planner looks at of it.
+    /// Describes the index for the planner.
     pub fn indexed<'a>(&'a self, asked: &'a AskedCurve) -> Indexed<'a> {
         let curve = asked.as_deref().or(self.curves.first());
         Indexed {
@@ -98,16 +99,16 @@ impl PartialIndex {
         }
     }
 
-    /// Those of its rows that pass, by their places; none: all.
+    /// The rows of the index that pass, in its own numbering. `None` means all.
     pub fn mask(&self, passing: Option<&Bitmap>, count: u64) -> Option<Bitmap> {
         let there = passing.filter(|_| count < self.rows.len() as u64)?;
         Some(places_of(&self.own, there))
     }
 
-    /// The nearest rows, by their numbers in the segment; a mask is of its own ones.
+    /// The nearest rows, numbered as in the segment. A mask uses the index's own numbering.
     ///
     /// # Errors
-    /// As of [`Index::search`](vicinal_index::Index::search).
+    /// The errors of [`Index::search`](vicinal_index::Index::search).
     pub fn search(
         &self,
         query: &[u8],
@@ -121,8 +122,8 @@ impl PartialIndex {
         Ok(found)
     }
 
-    /// Learns from contiguous queries of the filter how much searches find; how many taught it
-    /// something by now.
+    /// Learns the recall of searches from the filter's queries, which are stored contiguously.
+    /// Returns how many queries have contributed so far.
     ///
     /// # Errors
     /// As [`search`](Self::search).

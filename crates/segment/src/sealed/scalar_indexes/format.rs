@@ -6,10 +6,9 @@
 //! |                 |         | declared (1), zero (3)                             |
 //! | 0x1000000 + col |       1 | index of a column, as `vicinal-scalar` writes it   |
 //!
-//! Declared is 0 auto, 1 none, 2 bitmap, 3 sorted, 4 inverted, 5 trigram. A column
-//! without a section has no index: none was chosen. Integers are little-endian; every
-//! section begins at a multiple of 4096 bytes, so that indexes are read where they are
-//! mapped.
+//! The declared kind is 0 auto, 1 none, 2 bitmap, 3 sorted, 4 inverted, 5 trigram. A column has no
+//! section if no index was chosen for it. Integers are little-endian. Every section begins at a
+//! multiple of 4096 bytes, so mapped indexes are read in place.
 
 use bytes::Bytes;
 use std::path::Path;
@@ -31,7 +30,7 @@ const CODES: [(u8, ColumnIndex); 6] = [
     (5, ColumnIndex::Trigram),
 ];
 
-/// Writes what was declared and the indexes that there are, and makes the file durable.
+/// Writes the table of declarations and the built indexes, and makes the file durable.
 pub(super) fn write(
     disk: &Arc<dyn Disk>,
     path: &Path,
@@ -54,10 +53,10 @@ pub(super) fn write(
     Ok(())
 }
 
-/// What was declared for which columns.
+/// Reads the declared index kind of each column.
 ///
 /// # Errors
-/// `Corrupt` if the table is none.
+/// `Corrupt` if the table is malformed.
 pub(super) fn read_table(file: &SectionFile) -> Result<Vec<(ColumnId, ColumnIndex)>> {
     let table = checked(file, file.section(TABLE)?)?;
     let (entries, rest) = table.as_chunks::<ENTRY_BYTES>();
@@ -75,7 +74,7 @@ pub(super) fn read_table(file: &SectionFile) -> Result<Vec<(ColumnId, ColumnInde
 /// The bytes of a column's index, if it has one.
 ///
 /// # Errors
-/// `Corrupt` if they are not what was written.
+/// `Corrupt` if the bytes are damaged.
 pub(super) fn read_index(file: &SectionFile, column: ColumnId) -> Result<Option<Bytes>> {
     let Some(kind) = INDEXES.checked_add(column.0) else { return Ok(None) };
     if !file.has_section(kind) {

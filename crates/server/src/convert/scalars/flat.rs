@@ -1,4 +1,4 @@
-//! Values one after another: those of a column, or the items of its arrays.
+//! A flat list of a column's values, or of the items of its arrays.
 
 use arrow_array::cast::AsArray as _;
 use arrow_array::types::{
@@ -24,16 +24,16 @@ pub(super) enum Flat {
     Json(Vec<String>),
 }
 
-/// Why values are not those of a type.
+/// Why values do not fit a type.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Misfit {
-    /// They are of another.
+    /// The values have a different type.
     Type,
     /// An integer beyond the type's range.
     Range { at: usize, value: i64 },
 }
 
-/// What the items are, in the words of messages.
+/// The name of the items' type, as messages spell it.
 pub(super) fn items_kind(items: &Items) -> &'static str {
     match items {
         Items::Bools(_) => "bools",
@@ -46,7 +46,7 @@ pub(super) fn items_kind(items: &Items) -> &'static str {
 }
 
 impl Flat {
-    /// The values of a column; none of vectors and arrays.
+    /// The values of a column; `None` for vectors and arrays.
     pub(super) fn from_values(values: Values) -> Option<Self> {
         match values {
             Values::Bools(bools) => Some(Self::Bools(bools.values)),
@@ -71,7 +71,7 @@ impl Flat {
         }
     }
 
-    /// No values of a type.
+    /// An empty list of a type.
     pub(super) fn empty(scalar: ScalarType) -> Self {
         Self::from_array(scalar, &arrow_array::new_empty_array(&scalar.arrow()))
     }
@@ -99,7 +99,7 @@ impl Flat {
         }
     }
 
-    /// The values as Arrow has those of a type.
+    /// Converts the values to an Arrow array of the given type.
     pub(super) fn into_array(
         self,
         scalar: ScalarType,
@@ -141,7 +141,7 @@ impl Flat {
         let ints = || array.as_primitive::<Int64Type>().values().to_vec();
         let strings = || {
             let array = array.as_string::<i32>();
-            // A null's value may be anything; what is behind it is nobody's business.
+            // The value under a null is arbitrary, so do not expose it.
             array.iter().map(|value| value.unwrap_or_default().to_owned()).collect()
         };
         match scalar {
@@ -175,7 +175,7 @@ impl Flat {
         }
     }
 
-    /// The items of arrays, of which there are none of JSON.
+    /// The values as array items; `None` for JSON, which cannot be in arrays.
     pub(super) fn into_items(self) -> Option<Items> {
         match self {
             Self::Bools(values) => Some(Items::Bools(v1::BoolValues { values })),
@@ -193,7 +193,7 @@ fn numbers<T: ArrowPrimitiveType>(values: Vec<T::Native>, nulls: Option<NullBuff
     Arc::new(PrimitiveArray::<T>::new(ScalarBuffer::from(values), nulls))
 }
 
-/// Integers in fewer bits; what a null covers is ignored.
+/// Narrows integers, ignoring the values at null positions.
 fn narrowed<T: ArrowPrimitiveType>(
     values: &[i64],
     nulls: Option<NullBuffer>,

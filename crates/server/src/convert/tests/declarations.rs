@@ -114,7 +114,7 @@ fn index_parameters_come_back_as_they_were_sent() {
     }
 }
 
-/// Says why a declaration is refused that differs by `change` from a right one.
+/// Asserts that a valid declaration is refused with `expected` after `change`.
 fn check(change: impl FnOnce(&mut v1::CollectionSpec), expected: &str) {
     let mut spec = declared();
     change(&mut spec);

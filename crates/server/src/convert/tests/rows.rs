@@ -75,7 +75,7 @@ proptest! {
     }
 }
 
-/// A column of the collection, in and out again.
+/// Asserts that a column survives conversion in both directions.
 fn round_trip(rows: i64, column: v1::ColumnValues) {
     let docs = collection(IdType::Int64);
     let rows = rows_in(&docs, batch(rows, column.clone())).expect("a right column");
@@ -146,7 +146,7 @@ fn nulls_are_set_bits_and_come_back_with_clean_padding() {
     assert_eq!(out.columns[0].nulls, [0b0000_0010]);
 }
 
-/// Says why a batch of `rows` rows with that one column is refused.
+/// Asserts that a batch of `rows` rows with this column is refused with `expected`.
 fn check(rows: i64, column: v1::ColumnValues, expected: &str) {
     refused(rows_in(&collection(IdType::Int64), batch(rows, column)), expected);
 }

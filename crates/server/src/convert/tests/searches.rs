@@ -20,12 +20,12 @@ fn search_batch(vectors: v1::Vectors, k: u32) -> v1::SearchBatchRequest {
     let vector_column = "v".to_owned();
     v1::SearchBatchRequest { vector_column, vectors: Some(vectors), k, ..Default::default() }
 }
-/// Says why a search is refused.
+/// Asserts that a search is refused with `expected`.
 fn check(request: v1::SearchRequest, expected: &str) {
     refused(search_in(&collection(IdType::Int64), request), expected);
 }
 
-/// Says why a batch of that many queries is refused.
+/// Asserts that a batch with this many queries is refused with `expected`.
 fn check_batch(queries: usize, k: u32, expected: &str) {
     let vectors = floats(vec![0.5; DIM * queries]);
     refused(batch_in(&collection(IdType::Int64), search_batch(vectors, k)), expected);

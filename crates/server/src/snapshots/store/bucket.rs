@@ -1,4 +1,4 @@
-//! Buckets that speak S3: how long they may take, and why they fail.
+//! S3 buckets, with their timeouts and error messages.
 
 use super::{FILES_AT_ONCE, Opened, PART_BYTES, PARTS_AT_ONCE};
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
@@ -9,20 +9,20 @@ use std::ffi::OsStr;
 use std::sync::Arc;
 use url::Url;
 
-/// The slowest link that snapshots are made over, 1 Mbit/s, in bytes a second.
+/// The slowest supported link, 1 Mbit/s, in bytes per second.
 const LINK_BYTES_PER_S: usize = 125_000;
 
-/// How long a part may take: as long as such a link takes for all that are under way with it,
-/// and the half minute that any request has.
+/// The timeout for one part: the time that the slowest link needs for all concurrent parts, plus
+/// the half minute that any request gets.
 const CONTENTS_TIMEOUT_S: usize =
     30 + FILES_AT_ONCE * PARTS_AT_ONCE * PART_BYTES / LINK_BYTES_PER_S;
 
-/// The variable by which users say themselves how long a request may take.
+/// The environment variable that overrides the request timeout.
 const TIMEOUT_VARIABLE: &str = "AWS_TIMEOUT";
 
 /// Opens a bucket, with the settings of the environment.
 pub(super) fn open(url: &Url) -> Result<Opened, String> {
-    // One provider for the process; somebody else may have installed it.
+    // There is one provider per process, and it may already be installed.
     let _installed = rustls::crypto::ring::default_provider().install_default();
     let questions = AmazonS3Builder::from_env().with_url(url.as_str());
     // Objects are removed one by one, so stores without DeleteObjects serve as well.
@@ -36,7 +36,7 @@ pub(super) fn open(url: &Url) -> Result<Opened, String> {
     Ok(Opened { objects: build(questions)?, contents: build(contents)? })
 }
 
-/// The same with time for parts, unless the user said how long requests may take.
+/// Sets the longer timeout for parts, unless the user has set a timeout.
 fn for_contents(builder: AmazonS3Builder, timeout: Option<&OsStr>) -> AmazonS3Builder {
     if timeout.is_some() {
         return builder;
@@ -45,8 +45,7 @@ fn for_contents(builder: AmazonS3Builder, timeout: Option<&OsStr>) -> AmazonS3Bu
     builder.with_config(key, format!("{CONTENTS_TIMEOUT_S} seconds"))
 }
 
-/// What a store says, with the causes that its error keeps to itself, and the way out where a
-/// link is too slow.
+/// A store's error message, with the causes that it omits. Adds advice if the link is too slow.
 pub(super) fn reason(error: &object_store::Error) -> String {
     let mut reason = error.to_string().trim_end().to_owned();
     let (mut cause, mut is_late) = (error.source(), false);

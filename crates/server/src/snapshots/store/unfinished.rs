@@ -1,8 +1,8 @@
 //! Files that interrupted writes left in the directory of a store.
 //!
-//! A write goes into a file `NAME#N`, which gets its name at the end. The library leaves such
-//! files out where it lists objects. What a bucket has of interrupted writes nobody can list who
-//! only reads and writes objects: a rule of the bucket removes it.
+//! A write goes to a file `NAME#N`, which is renamed at the end. The library omits such files from
+//! listings. In a bucket, interrupted writes cannot be listed by a client that only reads and
+//! writes objects, so a bucket rule must remove them.
 
 use super::Store;
 use crate::snapshots::format::{DAMAGED, FILES, FileHash, SNAPSHOTS, SnapshotId};
@@ -21,10 +21,10 @@ pub(in crate::snapshots) struct Unfinished {
 }
 
 impl Store {
-    /// The unfinished files of a directory; none of a bucket. It blocks.
+    /// The unfinished files of a directory; empty for a bucket. This call blocks.
     ///
     /// # Errors
-    /// `Unavailable` with what the system says.
+    /// `Unavailable` with the system's error.
     pub(in crate::snapshots) fn unfinished(&self) -> Result<Vec<Unfinished>> {
         let Some(directory) = &self.directory else { return Ok(Vec::new()) };
         let mut found = Vec::new();
@@ -38,10 +38,10 @@ impl Store {
 }
 
 impl Unfinished {
-    /// Removes it. It blocks.
+    /// Removes the file. This call blocks.
     ///
     /// # Errors
-    /// `Unavailable` with what the system says.
+    /// `Unavailable` with the system's error.
     pub(in crate::snapshots) fn remove(&self) -> Result<()> {
         match FileDisk.remove(&self.path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
@@ -53,7 +53,7 @@ impl Unfinished {
     }
 }
 
-/// Collects the unfinished files of a folder and of those in it.
+/// Collects the unfinished files of a folder and its subfolders.
 fn look(folder: &Path, found: &mut Vec<Unfinished>) -> io::Result<()> {
     let entries = match std::fs::read_dir(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
@@ -76,7 +76,7 @@ fn look(folder: &Path, found: &mut Vec<Unfinished>) -> io::Result<()> {
     Ok(())
 }
 
-/// Whether a name is one of ours with `#` and a number behind it.
+/// Whether a name is one of ours followed by `#` and a number.
 fn is_unfinished(name: &str) -> bool {
     name.rsplit_once('#').is_some_and(|(name, number)| {
         !number.is_empty()

@@ -1,4 +1,4 @@
-//! Going on without segments that are damaged, where there is no undamaged copy of them.
+//! Gives up damaged segments that have no undamaged copy.
 
 use super::load::{is_damage, open_segment};
 use super::manifest::{Body, FileKind, SegmentEntry, file_path};
@@ -10,13 +10,13 @@ use vicinal_storage::{Disk, ManifestStore, SectionFile};
 use vicinal_types::{Error, Result};
 
 impl ShardFiles<'_> {
-    /// Takes what is damaged out of the manifest and says what is lost, a line for each
-    /// segment. Its files go to the directory `aside`: first, so that whatever happens on the way
-    /// they are in one place or the other.
+    /// Removes damaged segments from the manifest and describes the loss, one line per segment.
+    /// Their files are moved to the directory `aside` first, so after any failure they are in one
+    /// place or the other.
     ///
     /// # Errors
-    /// `Corrupt` if the manifest itself is damaged, `Unavailable` if the disk fails; the same
-    /// may be tried again.
+    /// `Corrupt` if the manifest itself is damaged, `Unavailable` if the disk fails. The call can
+    /// be repeated.
     pub fn give_up_damaged(&self, disk: &Arc<dyn Disk>, aside: &Path) -> Result<Vec<String>> {
         let (mut store, document) = ManifestStore::open(Arc::clone(disk), self.dir)?;
         let Some(document) = document else { return Ok(Vec::new()) };
@@ -56,7 +56,7 @@ impl ShardFiles<'_> {
         Ok(lost)
     }
 
-    /// Whether a segment opens, with every checksum of its rows.
+    /// Checks that a segment opens and that all checksums of its rows match.
     fn open_whole(&self, disk: &dyn Disk, entry: &mut SegmentEntry) -> Result<()> {
         let path = file_path(self.dir, FileKind::Rows, entry.file);
         SectionFile::open(disk, &path, entry.file).and_then(|file| file.verify_all())?;
@@ -71,7 +71,7 @@ impl ShardFiles<'_> {
         disk.create_dir_all(aside).map_err(failed)?;
         for path in files {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
-            // It may be what is wrong that there is none.
+            // The damage may be that the file is missing.
             if disk.exists(path).map_err(failed)? {
                 let to = aside.join(format!("{}-{name}", self.group));
                 disk.rename(path, &to).map_err(failed)?;
@@ -81,7 +81,7 @@ impl ShardFiles<'_> {
     }
 }
 
-/// Refuses to give files up that may be read another time.
+/// Refuses to give up files that may be readable later.
 fn check_damage(disk: &dyn Disk, paths: &[PathBuf], error: &Error) -> Result<()> {
     if is_damage(disk, paths, error) {
         return Ok(());

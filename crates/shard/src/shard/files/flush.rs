@@ -1,6 +1,6 @@
 //! From memory to files: a frozen segment becomes a sealed one.
 //!
-//! The order of the steps is what makes a crash harmless at each of them:
+//! The order of the steps makes a crash harmless at any point:
 //! 1. the segment's file, the tombstones against older segments and the recent
 //!    request ids are written and made durable, under names nobody refers to;
 //! 2. one manifest names them all together with the position up to which they
@@ -8,8 +8,8 @@
 //! 3. searches see the sealed segment in place of the frozen one;
 //! 4. the log is purged up to that position, replaced files are removed.
 //!
-//! Only what was written up to the frozen segment's position goes into the
-//! files: later tombstones come again from the log, with the writes they are of.
+//! Only writes up to the frozen segment's position go into the files. Later tombstones are
+//! recreated when their writes are replayed from the log.
 
 use super::id_range::IdRange;
 use super::manifest::{Body, FileKind, SegmentEntry, TombstonesEntry, file_path};
@@ -27,11 +27,11 @@ use vicinal_segment::{
 use vicinal_storage::LogPosition;
 use vicinal_types::{Error, Result, SegmentId};
 
-/// Sealed segments that stay in memory until they have their index: where builds are
-/// slower than writes, memory must not fill up with them.
+/// Maximum number of sealed segments kept in memory until they have their index. Without a limit,
+/// builds that are slower than writes would fill the memory.
 const INTERIMS_MAX: usize = 4;
 
-/// What of the state a flush writes: everything up to `at`.
+/// The part of the state that a flush writes: everything up to `at`.
 struct Batch {
     at: LogPosition,
     /// The oldest frozen segment and its siblings.
@@ -59,8 +59,8 @@ impl Frozen {
 }
 
 impl Shard {
-    /// Queues a flush unless one is queued or runs; a full queue is no loss, the
-    /// next maintenance round asks again.
+    /// Queues a flush unless one is queued or running. If the queue is full, the next maintenance
+    /// round tries again.
     pub fn request_flush(self: &Arc<Self>) {
         let Some(background) = self.background.upgrade() else {
             return;
@@ -81,9 +81,9 @@ impl Shard {
         failed_at.is_some_and(|at| self.clock.now().saturating_duration_since(at) < RETRY_PAUSE)
     }
 
-    /// Seals one segment and queues behind the other shards for the next: those
-    /// that are written to all the time must not keep the workers for themselves,
-    /// or the log, which goes on where the slowest shard is, never ends.
+    /// Seals one segment, then queues behind the other shards for the next. Busy shards must not
+    /// monopolise the workers: the log can only be purged up to the slowest shard, and would keep
+    /// growing.
     fn run_flush(self: &Arc<Self>) {
         if self.has_frozen() && self.is_flushed() {
             let started = self.clock.now();
@@ -130,8 +130,8 @@ impl Shard {
         let (sealed, obsolete) = match named {
             Ok(files) => files,
             Err(error) => {
-                // Unless the manifest may name them by now, they go: the next
-                // attempt writes its own, and a full disk needs the space.
+                // Remove the files, unless the manifest may already name them. The next attempt
+                // writes new ones, and a full disk needs the space.
                 if self.check_manifest().is_ok() {
                     self.remove_files(&written.paths(&self.dir));
                 }
@@ -145,7 +145,7 @@ impl Shard {
         Ok(())
     }
 
-    /// Refuses to write files that no manifest could name.
+    /// Fails if the manifest can no longer be written, so that no useless files are made.
     pub fn check_manifest(&self) -> Result<()> {
         match self.manifest.lock().store.failure() {
             None => Ok(()),
@@ -159,7 +159,7 @@ impl Shard {
     /// One manifest edit makes durable everything up to the batch's position.
     fn name_files(&self, batch: &Batch, written: &Written) -> Result<()> {
         let mut manifest = self.manifest.lock();
-        // Index builds may have named files since; only what is ours is changed.
+        // Index builds may have added files since, so change only this flush's entries.
         let mut body = manifest.body.clone();
         body.set_applied(batch.at);
         body.applied_micros = self.applied_micros();
@@ -231,7 +231,7 @@ impl Shard {
         }
         let file = self.take_file();
         let path = file_path(&self.dir, FileKind::Rows, file);
-        // Taken after the batch: it knows every column that rows of it have.
+        // Read the settings after the batch, so that they know every column of its rows.
         let settings = self.settings();
         let (schema, dropped) = (&settings.schema, Dropped::Kept(&settings.dropped));
         let parts = SegmentPart::of_memory(view, kept);
@@ -255,8 +255,8 @@ impl Shard {
                 file: Arc::new(sealed),
                 indexes: Vec::new(),
                 scalar_indexes: Arc::default(),
-                // Looking at vectors takes longer than writing them: it is done at once, but
-                // not while writers wait.
+                // Profiling the vectors takes longer than writing them. It happens right after the
+                // flush, so that writers do not wait for it.
                 choices: Arc::default(),
                 live: None,
                 deleted_count: 0,
@@ -269,7 +269,7 @@ impl Shard {
                 tombstone.row = u32::try_from(place).expect("rows have 32-bit offsets");
                 view.delete(tombstone.row);
             }
-            // It knows of these deletions, and hears of those to come.
+            // The interim already has these deletions, and is told of later ones.
             let interims = state.sealed.iter().filter(|of| of.view.retained.is_some()).count();
             if interims < INTERIMS_MAX && !self.has_vector_indexes(&view) {
                 view.retained = Retained::new(frozen.view, kept);
@@ -283,8 +283,7 @@ impl Shard {
         self.manifest.lock().body.take_file()
     }
 
-    /// Removes files that the manifest names no more; what cannot be removed now
-    /// is a leftover that the next start removes.
+    /// Removes files that the manifest no longer names. If that fails, the next start removes them.
     pub(crate) fn remove_files(&self, paths: &[PathBuf]) {
         for path in paths {
             if let Err(error) = self.disk.remove(path) {
@@ -294,7 +293,7 @@ impl Shard {
     }
 }
 
-/// Files that are durable but not yet named.
+/// Files that are durable but not yet in the manifest.
 #[derive(Default)]
 struct Written {
     segments: Vec<SegmentEntry>,

@@ -1,4 +1,4 @@
-//! Which ids a segment has, said by a manifest for when its file cannot be read.
+//! The id range of a segment, kept in the manifest in case its file cannot be read.
 
 use arrow_array::ArrayRef;
 use arrow_array::cast::AsArray;
@@ -6,8 +6,8 @@ use arrow_array::types::Int64Type;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// Bytes of a string id that are kept: enough to know it by, few beside what else a
-/// manifest says of each of thousands of segments.
+/// Bytes kept of a string id. This is enough to recognise the id, and adds little to a manifest
+/// with thousands of segments.
 const TEXT_BYTES_MAX: usize = 48;
 
 /// The least and the greatest id of a segment, deleted ones included.
@@ -15,12 +15,12 @@ const TEXT_BYTES_MAX: usize = 48;
 #[serde(untagged)]
 pub(crate) enum IdRange {
     Int(i64, i64),
-    /// Each cut at [`TEXT_BYTES_MAX`], with an ellipsis then.
+    /// Longer ids are cut at [`TEXT_BYTES_MAX`] and end with an ellipsis.
     Str(String, String),
 }
 
 impl IdRange {
-    /// That of an id column; none without rows.
+    /// The range of an id column, or `None` if it is empty.
     pub(crate) fn of(ids: &ArrayRef) -> Option<Self> {
         if let Some(ids) = ids.as_primitive_opt::<Int64Type>() {
             let ids = ids.values().iter();

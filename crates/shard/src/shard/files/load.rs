@@ -36,11 +36,11 @@ pub(crate) fn open_state(
     State::new(sealed, damaged, requests, body.applied(), body.next_segment)
 }
 
-/// The outcomes of recent requests. Rows are whole without them, so a damaged file is said
-/// and left behind.
+/// The outcomes of recent requests. Rows do not depend on them, so a damaged file is reported and
+/// skipped.
 ///
 /// # Errors
-/// If the disk fails in a way that may pass.
+/// If the disk fails in a way that may be temporary.
 fn open_requests(disk: &dyn Disk, dir: &Path, body: &mut Body) -> Result<RequestWindow> {
     let Some(file) = body.requests_file else { return Ok(RequestWindow::default()) };
     let path = file_path(dir, FileKind::Requests, file);
@@ -102,8 +102,7 @@ pub(crate) fn open_segment(
     Ok(SealedState { view, tombstones })
 }
 
-/// The indexes of a segment. A damaged one is no loss: the segment is scanned
-/// until it is rebuilt.
+/// The indexes of a segment. If one is damaged, the segment is scanned until it is rebuilt.
 fn open_indexes(
     disk: &dyn Disk,
     dir: &Path,
@@ -113,7 +112,7 @@ fn open_indexes(
     let mut indexes = Vec::new();
     entry.indexes.retain(|index| {
         let path = file_path(dir, FileKind::Index, index.file);
-        // The column was dropped: its index goes with the segment.
+        // The column was dropped. Its index file is removed together with the segment.
         let Some(part) = sealed.rows.vectors(index.column) else { return true };
         let opened = open_index(disk, &path, index.file, part);
         let (column, measured) = (index.column, (index.curves(), index.learned()));
@@ -131,8 +130,8 @@ fn open_indexes(
     indexes
 }
 
-/// The indexes of a segment's scalar columns. A damaged file is no loss: the columns are
-/// read until it is rebuilt.
+/// The indexes of a segment's scalar columns. If the file is damaged, the columns are read until it
+/// is rebuilt.
 fn open_scalar_indexes(
     disk: &dyn Disk,
     dir: &Path,
@@ -172,9 +171,9 @@ pub(crate) fn open_index(
     Ok((index, file.bytes_len()))
 }
 
-/// Removes files that no manifest names: a crash came between writing them and
-/// naming them, or between naming their successors and removing them. What cannot
-/// be removed harms nobody and is tried again at the next start.
+/// Removes files that no manifest names. A crash leaves them between writing and naming a file, or
+/// between replacing and removing it. A failure to remove one is harmless, and the next start tries
+/// again.
 pub(crate) fn remove_leftovers(disk: &dyn Disk, dir: &Path, body: &Body) {
     #[cfg(feature = "seeded-bugs")]
     if vicinal_storage::Bug::LeftoversKept.is_on(disk) {
@@ -195,8 +194,8 @@ pub(crate) fn remove_leftovers(disk: &dyn Disk, dir: &Path, body: &Body) {
     }
 }
 
-/// Whether files are damaged or gone. If they are there and could not be read, the disk may have
-/// a bad moment, or somebody else may be allowed to.
+/// Whether files are damaged or missing. Other read errors may be a temporary disk fault or a lack
+/// of permission.
 pub(crate) fn is_damage(disk: &dyn Disk, paths: &[PathBuf], error: &Error) -> bool {
     let is_missing = |path: &PathBuf| disk.exists(path).is_ok_and(|exists| !exists);
     error.kind() == ErrorKind::Corrupt || paths.iter().any(is_missing)

@@ -1,4 +1,4 @@
-//! The manifest of a shard: what is durable of it, as one JSON document.
+//! The manifest of a shard: one JSON document that describes its durable state.
 //!
 //! Everything written up to `applied` is in the files that it names; the log
 //! holds the rest. A file that it does not name is a leftover.
@@ -14,21 +14,21 @@ use vicinal_segment::ColumnChoice;
 use vicinal_storage::{LogPosition, ManifestStore};
 use vicinal_types::{Among, CollectionId, ColumnId, Error, RecallCurve, Result, SegmentId};
 
-/// The manifest in force and where the next is written.
+/// The current manifest, and the store that the next one is written to.
 #[derive(Debug)]
 pub(crate) struct Manifest {
     pub(crate) store: ManifestStore,
     pub(crate) body: Body,
 }
 
-/// What a manifest says.
+/// The contents of a manifest.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Body {
     version: u32,
     pub(crate) collection: CollectionId,
     applied_index: u64,
     applied_term: u64,
-    /// No command up to there is later in the order of times.
+    /// An upper bound on the ordering timestamps of all commands up to the applied position.
     #[serde(default, skip_serializing_if = "document::is_zero")]
     pub(crate) applied_micros: u64,
     pub(crate) next_file: u64,
@@ -37,7 +37,7 @@ pub(crate) struct Body {
     pub(crate) segments: Vec<SegmentEntry>,
     /// Outcomes of recent requests.
     pub(crate) requests_file: Option<u64>,
-    /// What the shard was asked for.
+    /// The shard's mix of queries and writes.
     #[serde(default, skip_serializing_if = "is_nothing")]
     pub(crate) queries: QueryMix,
     #[serde(flatten)]
@@ -50,7 +50,7 @@ pub(crate) struct SegmentEntry {
     pub(crate) id: SegmentId,
     pub(crate) file: u64,
     pub(crate) rows: u32,
-    /// None in manifests from before it was kept.
+    /// The segment's id range. Older manifests lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) ids: Option<IdRange>,
     pub(crate) tombstones: Option<TombstonesEntry>,
@@ -58,8 +58,7 @@ pub(crate) struct SegmentEntry {
     /// The file of its scalar columns' indexes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) scalar_indexes: Option<u64>,
-    /// The indexes that its vector columns should have; none in manifests from before it was
-    /// kept.
+    /// The indexes that the vector columns should have. Empty in older manifests.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) choices: Vec<ColumnChoice>,
     #[serde(flatten)]
@@ -87,38 +86,40 @@ pub(crate) struct IndexEntry {
     pub(crate) file: u64,
     /// Effort and recall@10 in millionths, among all rows.
     calibration: Vec<(u32, u32)>,
-    /// The neighbours and the queries of that curve; [`FIRST_SAMPLE`] where it does not say.
+    /// The neighbour and query counts of the first curve. Defaults to [`FIRST_SAMPLE`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     sample: Option<(u32, u32)>,
-    /// What these searches visited, in tenths.
+    /// The visit counts of the curve's searches, in tenths.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     visits: Vec<u64>,
-    /// The same of other searches.
+    /// The curves of other kinds of searches.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     curves: Vec<CurveEntry>,
-    /// What users' queries taught, if anything.
+    /// The results learned from users' queries, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     learned: Option<LearnedEntry>,
     #[serde(flatten)]
     later: Later,
 }
 
-/// What users' queries taught about an index, in thousandths.
+/// The results learned from users' queries on an index, in thousandths.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct LearnedEntry {
     queries: u64,
-    /// By point of the first curve.
+    /// The missed neighbours at each point of the first curve.
     missed: Vec<u64>,
-    /// Times as much as rows visited; none in manifests of old: as much.
+    /// Visits relative to those measured with rows as queries. Older manifests lack this, which
+    /// means equally many.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     visited: Option<u64>,
 }
 
-/// What was measured of an index.
+/// A measured recall curve of an index.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct CurveEntry {
     k: u32,
-    /// The percentage of the rows that counted, strewn or in clumps; all if neither.
+    /// The percentage of rows that passed, either scattered or in clumps. If neither is set, all
+    /// rows passed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     strewn: Option<u8>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -126,12 +127,12 @@ struct CurveEntry {
     queries: u32,
     /// Effort and recall in millionths.
     points: Vec<(u32, u32)>,
-    /// What these searches visited, in tenths.
+    /// The visit counts of the curve's searches, in tenths.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     visits: Vec<u64>,
 }
 
-/// What a file of a shard holds; its name's ending.
+/// The kind of a shard's file, which gives its extension.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FileKind {
     Rows,
@@ -141,7 +142,7 @@ pub(crate) enum FileKind {
     Requests,
 }
 
-/// Up to where the files hold every write that a manifest names.
+/// The position up to which a manifest's files hold every write.
 ///
 /// # Errors
 /// As [`Body::decode`].
@@ -150,7 +151,7 @@ pub fn applied(manifest: &[u8], dir: &Path) -> Result<LogPosition> {
 }
 
 impl Body {
-    /// That of a shard that was never written to.
+    /// The manifest of a shard that was never written to.
     pub(crate) fn empty(collection: CollectionId) -> Self {
         Self {
             version: document::VERSION,
@@ -170,7 +171,7 @@ impl Body {
     /// Reads a document.
     ///
     /// # Errors
-    /// `Corrupt` for what no program writes, `Invalid` for what a later one wrote.
+    /// `Corrupt` if the document is malformed, `Invalid` if a later version wrote it.
     pub(crate) fn decode(bytes: &[u8], dir: &Path) -> Result<Self> {
         document::decode(&format!("the manifest in {}", dir.display()), bytes)
     }
@@ -203,12 +204,12 @@ impl Body {
         self.segments.iter_mut().find(|entry| entry.id == id)
     }
 
-    /// The names of all files that it names.
+    /// The names of all files in the manifest.
     pub(crate) fn file_names(&self) -> Vec<String> {
         self.files().into_iter().map(|(name, _)| name).collect()
     }
 
-    /// All files that it names, with their numbers.
+    /// All files in the manifest, with their numbers.
     pub(crate) fn files(&self) -> Vec<(String, u64)> {
         let of_segment = |entry: &SegmentEntry| {
             let rows = [(FileKind::Rows, entry.file)].into_iter();
@@ -230,7 +231,7 @@ impl Body {
         self.segments.iter().map(of_segment).sum()
     }
 
-    /// Checks what no shard of ours ever says: numbers given twice or not yet.
+    /// Checks that no file or segment number is used twice, or before it was assigned.
     ///
     /// # Errors
     /// `Corrupt` naming the number.
@@ -251,7 +252,7 @@ impl Body {
 }
 
 impl SegmentEntry {
-    /// A segment without anything but its file of so many rows.
+    /// A segment that has only its row file, with `rows` rows.
     pub(crate) fn new(id: SegmentId, file: u64, rows: u32) -> Self {
         Self {
             id,
@@ -266,7 +267,7 @@ impl SegmentEntry {
         }
     }
 
-    /// What is missing because of a problem with its files.
+    /// Describes the rows that are missing because of a problem with the segment's files.
     pub(crate) fn loss(&self, problem: &dyn fmt::Display) -> String {
         let (id, rows) = (self.id, self.rows);
         let deleted = self.tombstones.map_or(0, |tombstones| tombstones.count);
@@ -277,7 +278,7 @@ impl SegmentEntry {
 }
 
 impl IndexEntry {
-    /// An index with what was measured of it, first of all recall@10 among all rows.
+    /// An index with its measured curves. The first curve is recall@10 among all rows.
     pub(crate) fn new(column: ColumnId, file: u64, curves: &[RecallCurve]) -> Self {
         let sample = curves.first().map(|first| (first.k, first.queries));
         let mut curves = curves.iter().map(CurveEntry::new);
@@ -287,7 +288,7 @@ impl IndexEntry {
         Self { column, file, calibration, sample, visits, curves, learned, later }
     }
 
-    /// What users' queries taught.
+    /// The results learned from users' queries.
     pub(crate) fn learned(&self) -> Learned {
         self.learned.as_ref().map_or_else(Learned::default, |learned| Learned {
             queries: learned.queries as f64 / 1e3,
@@ -296,7 +297,7 @@ impl IndexEntry {
         })
     }
 
-    /// Keeps what users' queries taught.
+    /// Stores the results learned from users' queries.
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_sign_loss,
@@ -310,7 +311,7 @@ impl IndexEntry {
         self.learned = (queries > 0).then_some(LearnedEntry { queries, missed, visited });
     }
 
-    /// What was measured of it, in that order.
+    /// The measured curves, in their original order.
     pub(crate) fn curves(&self) -> Vec<RecallCurve> {
         if self.calibration.is_empty() {
             return Vec::new();
@@ -440,7 +441,7 @@ mod tests {
         assert_eq!(IndexEntry::new(ColumnId(1), 2, &[]).curves(), []);
     }
 
-    /// Manifests from before scalar indexes say nothing of them.
+    /// Manifests that predate scalar indexes do not mention them.
     #[test]
     fn a_file_of_scalar_indexes_is_named_if_there_is_one() {
         let with = GOLDEN.replace("950000]]}]}]", "950000]]}],\"scalar_indexes\":6}]");
@@ -449,7 +450,7 @@ mod tests {
         assert!(body.file_names().contains(&"00000006.scalars".to_owned()));
     }
 
-    /// Nor of how indexes were chosen, and what was asked for.
+    /// Older manifests have neither index choices nor a query mix.
     #[test]
     fn choices_are_read_as_they_are_written() {
         const CHOICES: &str = r#","choices":[{"column":1,"spec":{"kind":"AUTO","engine":"native","objective":"latency","min_recall":0.95,"memory_budget":0,"codes":"auto","layout":"memory","m":16,"ef_construction":128,"lists":0,"pq_bits":0,"pq_subvectors":0,"flat_below_rows":4096},"profile":{"rows":10,"sampled":10,"duplicates":0.1,"zeros":0.0,"norms":{"least":0.5,"mean":1.0,"greatest":1.5},"deviations":{"least":0.1,"mean":0.2,"greatest":0.3},"correlation":0.4,"effective_dims":7.5,"neighborhood":{"intrinsic_dim":12.5,"contrast":1.7,"clustering":0.6},"codes":{"sq8":0.0001,"sq4":0.02,"rabitq1":0.36,"rabitq4":0.01}},"choice":{"params":{"graph":{"m":16,"ef_construction":128,"seed":0}},"reason":"the shortest searches","forecasts":[{"params":{"ivf":{"lists":8,"codes":{"pq":{"bits":4,"subvectors":2}},"seed":0}},"effort":3,"recall":0.95,"latency_nanos":5,"searches_per_s":6,"memory_bytes":7,"build_millis":8},{"params":"flat","effort":0,"recall":1.0,"latency_nanos":5,"searches_per_s":6,"memory_bytes":7,"build_millis":8}]}}]"#;
@@ -463,7 +464,7 @@ mod tests {
         assert_eq!(body.segments[0].choices[0].choice.forecasts.len(), 2);
     }
 
-    /// Nor did older ones say which ids a segment has.
+    /// Older manifests have no id ranges.
     #[test]
     fn what_is_missing_is_said_with_its_ids_where_they_are_known() {
         let body = Body::decode(GOLDEN.as_bytes(), Path::new("dir")).expect("version 1");

@@ -1,23 +1,22 @@
-//! Holding on to what is durable of a shard while it is copied away.
+//! Keeps a shard's durable files readable while they are copied.
 
 use crate::shard::Shard;
 use vicinal_storage::{LogPosition, SectionFile};
 use vicinal_types::{Error, Result};
 
-/// Everything that the files of a shard held at one moment. They stay readable
-/// whatever becomes of their names.
+/// The files of a shard at one moment. They stay readable even if they are removed.
 pub struct PinnedShard {
-    /// The manifest that names them.
+    /// The manifest that names the files.
     pub state: serde_json::Value,
     /// The files by name.
     pub files: Vec<(String, SectionFile)>,
-    /// Rows in them that are not deleted.
+    /// Rows in the files that are not deleted.
     pub rows: u64,
 }
 
 impl Shard {
-    /// Freezes what is growing and says up to where files must hold every write
-    /// before they hold all that was acknowledged by now; none if they do.
+    /// Freezes the growing segment. Returns the position that files must reach to hold every write
+    /// acknowledged so far, or `None` if they already do.
     pub fn freeze_up_to_now(&self) -> Option<LogPosition> {
         self.freeze();
         self.state.read().memory.iter().rev().find_map(|segment| segment.frozen_at)
@@ -28,11 +27,11 @@ impl Shard {
         self.manifest.lock().body.applied() >= position
     }
 
-    /// Opens the files that the manifest names now: what it names is not removed
-    /// while it is held, and open files outlive their names.
+    /// Opens the files that the manifest names now. They cannot be removed while the manifest is
+    /// locked, and once open they stay readable.
     ///
     /// # Errors
-    /// `Corrupt` for the first that is not what was written.
+    /// `Corrupt` for the first damaged file.
     pub fn pin(&self) -> Result<PinnedShard> {
         self.view().check_whole()?;
         self.check_manifest()?;

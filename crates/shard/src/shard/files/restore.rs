@@ -1,6 +1,6 @@
 //! From staged files to a shard: the last steps of a restore.
 //!
-//! The order is what makes a crash harmless at each of them:
+//! The order of the steps makes a crash harmless at any point:
 //! 1. the files are written into a folder of their own and made durable, a
 //!    manifest that names them last;
 //! 2. a command of the catalogue creates the collection and names the folder;
@@ -9,8 +9,8 @@
 //! 4. a manifest there names them, for the new collection;
 //! 5. the folder is removed.
 //!
-//! A crash before 2 is durable leaves a folder that nobody names, which the next
-//! start removes. After it, every start goes through 3 to 5 until 4 has happened.
+//! A crash before step 2 is durable leaves an unreferenced folder, which the next start removes.
+//! After that, every start repeats steps 3 to 5 until step 4 has happened.
 
 use super::load::open_state;
 use super::manifest::Body;
@@ -20,11 +20,11 @@ use std::sync::Arc;
 use vicinal_storage::{Disk, LogPosition, ManifestStore};
 use vicinal_types::{CollectionId, Error, Result, Schema};
 
-/// The names of the files that a shard's state needs, and up to where they hold
-/// every write.
+/// The names of the files that a shard's state needs, and the position up to which they hold every
+/// write.
 ///
 /// # Errors
-/// `Corrupt` if it is no state of a shard, `Invalid` for that of a newer program.
+/// `Corrupt` if the value is not a shard's state, `Invalid` if a newer program wrote it.
 pub fn staged_names(
     state: &serde_json::Value,
     dir: &Path,
@@ -34,8 +34,7 @@ pub fn staged_names(
     Ok((body.file_names().into_iter().collect(), body.applied()))
 }
 
-/// Checks that the staged files are what the state says, all of it, and makes
-/// them durable.
+/// Checks that the staged files fully match the state, and makes them durable.
 ///
 /// # Errors
 /// `Corrupt` naming what is wrong.

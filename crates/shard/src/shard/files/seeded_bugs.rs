@@ -1,4 +1,4 @@
-//! Bugs of a flush on purpose, see [`Bug`].
+//! Deliberate bugs in a flush, see [`Bug`].
 
 use super::manifest::{Body, SegmentEntry};
 use crate::shard::Shard;
@@ -26,7 +26,7 @@ impl Shard {
         }
     }
 
-    /// A merge that takes deleted rows for live ones.
+    /// Makes a merge treat deleted rows as live.
     pub(crate) fn without_tombstones(
         &self,
         mut inputs: Vec<(SealedView, Vec<Tombstone>)>,
@@ -37,7 +37,7 @@ impl Shard {
         inputs
     }
 
-    /// And forgets that they are deleted.
+    /// Makes a merge forget the tombstones of the rows that it copied.
     pub(crate) fn miscarry(&self, mut carried: Vec<Tombstone>) -> Vec<Tombstone> {
         if self.disk.bug() == Some(Bug::MergeDropsTombstones) {
             carried.clear();
@@ -45,7 +45,7 @@ impl Shard {
         carried
     }
 
-    /// A merge whose inputs stay named.
+    /// Makes a merge leave its inputs in the manifest.
     pub(crate) fn misreplace(
         &self,
         body: &mut Body,
@@ -58,7 +58,7 @@ impl Shard {
         }
     }
 
-    /// What comes behind the manifest, done before it.
+    /// Runs steps before the manifest is written that should come after it.
     pub(crate) fn misorder(&self, at: LogPosition, obsolete: &[PathBuf]) {
         let bug = self.disk.bug();
         if bug == Some(Bug::RemoveBeforeManifest) {

@@ -1,4 +1,4 @@
-//! What the files of a shard take, and what of it will come back.
+//! The disk space of a shard's files, and how much of it will be reclaimed.
 
 use crate::shard::Shard;
 use crate::shard::write::SealedState;
@@ -7,21 +7,21 @@ use vicinal_planner::{DELETED_ONE_IN, DROPPED_ONE_IN};
 use vicinal_segment::{BuiltIndex, SealedView, SegmentFile, SegmentView};
 use vicinal_types::SegmentId;
 
-/// What a collection's files take.
+/// The disk space of a collection's files.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Space {
-    /// Bytes of segment and index files, as far as their rows live.
+    /// Bytes of segment and index files that belong to live rows.
     pub live_bytes: u64,
-    /// The rest of them: what deleted rows and dropped columns hold.
+    /// Bytes of segment and index files that belong to deleted rows and dropped columns.
     pub deleted_bytes: u64,
-    /// Bytes of files that were replaced and are removed, but which searches still
-    /// read: the disk has them back when the last of these ends.
+    /// Bytes of replaced and removed files that searches still read. The space is freed when the
+    /// last such search ends.
     pub removal_bytes: u64,
     /// Merges that run.
     pub merges_running: u64,
     /// Merges that wait: for their turn, for memory, or for deletions to be flushed.
     pub merges_queued: u64,
-    /// Which of the deleted bytes come back when.
+    /// Describes when the deleted bytes will be reclaimed.
     pub outlook: String,
 }
 
@@ -50,7 +50,7 @@ impl Retired {
 }
 
 impl Shard {
-    /// What the shard's files take now, and what will come back.
+    /// The current size of the shard's files, and how much will be reclaimed.
     pub fn space(&self) -> Space {
         let plan = self.merge_plan();
         let is_in = |merges: &[Vec<SegmentId>], id| merges.iter().any(|of| of.contains(&id));
@@ -88,8 +88,8 @@ impl Shard {
     }
 }
 
-/// What rows that live take of a segment's files, if all take the same, and what deleted
-/// rows and dropped columns take.
+/// Splits a segment's file bytes between live rows, and deleted rows plus dropped columns. Assumes
+/// that all rows have the same size.
 fn shares(view: &SealedView, dropped: u64) -> (u64, u64) {
     let (all, rows) = (view.file_bytes(), u64::from(view.file.rows.len()).max(1));
     let bytes = all.saturating_sub(dropped);

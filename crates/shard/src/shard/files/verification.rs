@@ -10,7 +10,7 @@ use vicinal_segment::{ScalarIndexes, SegmentFile, read_tombstones};
 use vicinal_storage::{LogInspection, SectionFile};
 use vicinal_types::{Bitmap, CollectionId, Error, GroupId, Result, Schema};
 
-/// A shard's directory and what its files are held against.
+/// A shard's directory, and the data that its files are checked against.
 pub struct ShardFiles<'a> {
     /// The shard's Raft group.
     pub group: GroupId,
@@ -28,7 +28,7 @@ pub struct ShardFiles<'a> {
 type Live = (u64, usize, u32);
 
 impl ShardFiles<'_> {
-    /// Checks every file, and what they say of each other.
+    /// Checks every file, and that the files are consistent with each other.
     ///
     /// # Errors
     /// If a directory cannot be listed.
@@ -40,7 +40,8 @@ impl ShardFiles<'_> {
                 path = newest;
                 Body::decode(&body, self.dir)
             }
-            // Created just before the end, or damaged, which is said already.
+            // The shard was created just before the node stopped, or its damage was already
+            // reported.
             None => Ok(Body::empty(self.collection)),
         };
         let body = match body {
@@ -79,8 +80,8 @@ impl ShardFiles<'_> {
         Ok(())
     }
 
-    /// Checks the files of a restore that the next start completes: it moves them into
-    /// the group's directory, where some of them may be already.
+    /// Checks the files of a restore that the next start will complete. Some may already have been
+    /// moved into the group's directory.
     ///
     /// # Errors
     /// If a directory cannot be listed.
@@ -182,7 +183,8 @@ impl ShardFiles<'_> {
         for index in &entry.indexes {
             let path = file_path(self.dir, FileKind::Index, index.file);
             let checked = check_sections(findings, &path, index.file).and_then(|()| {
-                // Without vectors the column was dropped; its index goes with the segment.
+                // Without vectors the column was dropped. Its index file is removed together with
+                // the segment.
                 let Some(part) = sealed.rows.vectors(index.column) else { return Ok(()) };
                 let opened = open_index(&*findings.disk, &path, index.file, part);
                 opened.map(drop).map_err(|error| error.to_string())
@@ -201,14 +203,15 @@ impl ShardFiles<'_> {
     }
 }
 
-/// Every section's checksum, those of dropped columns included.
+/// Checks every section's checksum, including those of dropped columns.
 fn check_sections(findings: &Findings, path: &Path, file: u64) -> Result<(), String> {
     let opened = SectionFile::open(&*findings.disk, path, file);
     let checked = opened.and_then(|file| file.verify_all());
     checked.map_err(|error| Error::from(error).to_string())
 }
 
-/// The rows that the manifest says, each once in the id index, under its own hash.
+/// Checks that the row count matches the manifest, and that each row is in the id index once, under
+/// its own hash.
 fn check_ids(sealed: SegmentFile, entry: &SegmentEntry) -> Result<SegmentFile, String> {
     let rows = sealed.rows.len();
     if rows != entry.rows {

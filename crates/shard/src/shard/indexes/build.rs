@@ -16,15 +16,15 @@ use vicinal_segment::{BuiltIndex, SealedView, SegmentFile, SegmentView};
 use vicinal_storage::SectionWriter;
 use vicinal_types::{Among, Cancel, ColumnId, Error, IndexParams, Result, SegmentId, VectorType};
 
-/// Neighbours that calibration asks for first of all.
+/// The main number of neighbours that calibration measures.
 const CALIBRATION_K: u32 = 10;
 /// Rows that calibration takes as queries: enough for a standard error of half a
 /// percent at recall 0.95, a second or two of one core's time.
 const CALIBRATION_SAMPLES: u32 = 256;
 
-/// What is measured of an index: a few neighbours among all rows, many, and a few where
-/// filters leave some of the rows. Half as many queries do for these: between two shares
-/// both tell.
+/// The cases measured for an index: a few neighbours among all rows, many neighbours, and a few
+/// under filters that leave a share of the rows. Filtered cases need only half as many queries,
+/// because an estimate between two shares uses both.
 const CALIBRATION: [Calibration; 13] = {
     const K: usize = CALIBRATION_K as usize;
     const SAMPLES: usize = CALIBRATION_SAMPLES as usize;
@@ -51,7 +51,7 @@ const CALIBRATION: [Calibration; 13] = {
 /// Indexes that are queued or being built, by segment and column.
 pub(crate) type Builds = BTreeMap<(SegmentId, ColumnId), Arc<Build>>;
 
-/// An index on its way.
+/// An index build that is queued or running.
 #[derive(Debug)]
 pub struct Build {
     params: IndexParams,
@@ -62,17 +62,17 @@ pub struct Build {
     failed_at: Mutex<Option<Instant>>,
     /// Bytes that the build takes, estimated.
     bytes: u64,
-    /// Stops with the shard, or when nobody needs the index any more.
+    /// Cancelled when the shard stops or the index is no longer needed.
     cancel: Cancel,
 }
 
 impl Build {
-    /// What is being built.
+    /// The name of the index being built.
     pub fn name(&self) -> String {
         self.params.to_string()
     }
 
-    /// How far it is, 0 to 1.
+    /// The progress, 0 to 1.
     pub fn progress(&self) -> f64 {
         let total = self.progress.total();
         if total == 0 { 0.0 } else { self.progress.done() as f64 / total as f64 }
@@ -85,7 +85,7 @@ impl Build {
 }
 
 impl Shard {
-    /// The vector columns of a sealed segment that have another index than was chosen.
+    /// The vector columns of a sealed segment whose index differs from the chosen one.
     pub(crate) fn missing_indexes(&self, view: &SealedView) -> Vec<(ColumnId, IndexParams)> {
         let settings = self.settings();
         let wanted = settings.schema.vectors().filter_map(|(column, _)| {
@@ -105,14 +105,14 @@ impl Shard {
         self.has_vector_indexes(view) && self.has_scalar_indexes(view)
     }
 
-    /// What is queued or being built for a column of a segment.
+    /// The queued or running build for a column of a segment.
     pub fn build_of(&self, segment: SegmentId, column: ColumnId) -> Option<Arc<Build>> {
         let build = self.builds.lock().get(&(segment, column)).cloned();
         build.filter(|build| build.failed_at.lock().is_none())
     }
 
-    /// Stops the builds of segments that a merge is to replace: it would begin later, for
-    /// indexes that nobody keeps.
+    /// Stops the builds of segments that a merge will replace. They would delay the merge, and
+    /// their indexes would be discarded.
     pub(crate) fn stop_builds(&self, segments: &[SegmentId]) {
         let builds = self.builds.lock();
         let of_segments = builds.iter().filter(|((of, _), _)| segments.contains(of));
@@ -148,8 +148,7 @@ impl Shard {
         }
     }
 
-    /// Has indexes copied to faster memory in the background, as far as there is
-    /// room.
+    /// Copies indexes to faster memory in the background, while there is room.
     pub fn request_copies(self: &Arc<Self>) {
         let Some(background) = self.background.upgrade() else {
             return;
@@ -173,7 +172,7 @@ impl Shard {
         let submitted = background.flushers().submit(move || {
             for view in wanted {
                 let built = view.indexes.iter().filter(|built| built.wants_copy(&memory));
-                // Memory is of the node whose thread touches it first.
+                // Memory is allocated on the node of the thread that touches it first.
                 pools.on_node(view.file.node(&pools), || {
                     built.for_each(|built| built.copy_to(&memory, &view.file, &*shard.clock));
                 });
@@ -223,7 +222,7 @@ impl Shard {
         }
     }
 
-    /// Why a build cannot begin for want of memory or disk, if so.
+    /// Why a build cannot start, if it lacks memory or disk space.
     pub fn build_waits(
         &self,
         sealed: &SegmentFile,
@@ -300,8 +299,8 @@ impl Shard {
         installed
     }
 
-    /// Builds and measures an index, and makes its file durable; nothing if the
-    /// column was dropped. Graphs that rows were in before make it quicker.
+    /// Builds and measures an index, and makes its file durable. Does nothing if the column was
+    /// dropped. Earlier graphs of the same rows speed up the build.
     pub(crate) fn write_index(
         &self,
         sealed: &SegmentFile,
@@ -318,7 +317,8 @@ impl Shard {
         let seed = self.group.0 << 32 | sealed.id.0;
         let params = params.with_seed(seed);
         let index = self.make_index(&params, (&part.vectors, origins), pool, progress, cancel)?;
-        // Measuring takes as long as leaving rows out of a graph.
+        // Reuse earlier curves if possible, because measuring takes as long as removing rows from a
+        // graph.
         let known = match origins {
             [origin] => origin.measured(&params, part.vectors.len()),
             _ => None,
@@ -346,8 +346,8 @@ impl Shard {
         Ok(Some((file, BuiltIndex::new(column, index, (curves, Learned::default()), file_bytes))))
     }
 
-    /// Builds an index in memory. It begins with the graphs that its rows were in, or a
-    /// device begins it, if there is one with room.
+    /// Builds an index in memory. The build starts from earlier graphs of its rows, or from a
+    /// device's results if a device has room.
     pub(crate) fn make_index(
         &self,
         params: &IndexParams,
@@ -379,7 +379,7 @@ impl Shard {
         let mut manifest = self.manifest.lock();
         let mut body = manifest.body.clone();
         let Some(entry) = body.segment(segment) else {
-            // A merge has put another in its place, with an index of its own.
+            // A merge has replaced the segment, and the new one has its own index.
             let unused = built.map(|(file, _)| file_path(&self.dir, FileKind::Index, file));
             drop(manifest);
             self.remove_files(unused.as_slice());
@@ -420,7 +420,7 @@ impl Shard {
     }
 }
 
-/// What a column's index is, as the planner names it; a scan if there is none to stay.
+/// The planner's parameters for a column's index. A missing or interim index counts as a scan.
 pub fn params_of(built: Option<&BuiltIndex>) -> IndexParams {
     let to_stay = built.filter(|built| !built.is_interim);
     to_stay.map_or(IndexParams::Flat, |built| built.index().params().with_seed(0))

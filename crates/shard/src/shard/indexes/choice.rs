@@ -1,9 +1,8 @@
 //! Which index each vector column of a sealed segment should have.
 //!
-//! That is decided right after a segment is sealed, when segments are merged and when a
-//! declaration changes, and kept in the manifest until the next of these: what a forecast
-//! makes of another day's searches is no reason to build an index anew. A graph that turns out
-//! not to reach the declared recall is one.
+//! The choice is made right after sealing, at a merge, and when a declaration changes. The manifest
+//! keeps it until the next such event. A different forecast from another day's searches does not
+//! cause a rebuild. A graph that fails to reach the declared recall does.
 
 use super::build::params_of;
 use crate::background::WorkBytes;
@@ -23,14 +22,14 @@ use vicinal_types::{
     ColumnId, Effort, Error, IndexParams, IndexSpec, Result, SegmentId, VectorType,
 };
 
-/// One query in so many is counted, for all of them.
+/// One query in this many is counted, and stands for all of them.
 const COUNTED_ONE_IN: u64 = 16;
 
-/// The part of the memory that indexes take, all together, whose declarations do not say.
+/// Percent of the memory shared by all indexes that declare no budget.
 const MEMORY_PERCENT: u64 = 60;
 
-/// The part of the memory that building one index may take at most, and at least even where
-/// less is free at the moment.
+/// Divisors of the memory that bound the allowance of one index build: its maximum, and its minimum
+/// even if less is free at the moment.
 const BUILD_PART: u64 = 2;
 const BUILD_PART_MIN: u64 = 4;
 
@@ -38,11 +37,11 @@ const BUILD_PART_MIN: u64 = 4;
 #[derive(Debug, Default)]
 pub(crate) struct Choosing {
     is_running: AtomicBool,
-    /// When and why that failed, if it did the last time. Rank: a leaf.
+    /// When and why the last attempt failed, if it did. Rank: a leaf.
     failure: Mutex<Option<(Instant, String)>>,
 }
 
-/// What a shard was asked for.
+/// Counts of a shard's queries and writes.
 #[derive(Debug, Default)]
 pub(crate) struct Counted {
     seen: AtomicU64,
@@ -51,19 +50,19 @@ pub(crate) struct Counted {
 }
 
 impl Counted {
-    /// Goes on from what a manifest says.
+    /// Continues from the counts in a manifest.
     pub(crate) fn new(mix: QueryMix) -> Self {
         Self { seen: AtomicU64::default(), mix: Mutex::new(mix) }
     }
 }
 
 impl Shard {
-    /// What it was asked for until now; what is long ago counts little.
+    /// The shard's query mix so far. Old requests have little weight.
     pub fn queries(&self) -> QueryMix {
         *self.counted.mix.lock()
     }
 
-    /// Counts a search of so many queries.
+    /// Counts a search with `queries` queries.
     pub fn count_queries(&self, queries: u64, k: usize, effort: Effort, is_filtered: bool) {
         if !self.counted.seen.fetch_add(1, Ordering::Relaxed).is_multiple_of(COUNTED_ONE_IN) {
             return;
@@ -89,13 +88,13 @@ impl Shard {
         self.counted.mix.lock().add(&more);
     }
 
-    /// Counts rows that were written, and rows that are gone or have others in their place.
+    /// Counts rows that were written, and rows that were deleted or replaced.
     pub(crate) fn count_writes(&self, written: u64, replaced: u64) {
         self.counted.mix.lock().add(&QueryMix { written, replaced, ..QueryMix::default() });
     }
 
-    /// Looks at the vectors of a merged segment, which comes in the place of others, and
-    /// chooses its indexes: some tenths of a second.
+    /// Profiles the vectors of a merged segment that replaces others, and chooses its indexes.
+    /// Takes a few tenths of a second.
     pub(crate) fn choose_indexes(
         &self,
         sealed: &SegmentFile,
@@ -113,7 +112,7 @@ impl Shard {
         columns.collect()
     }
 
-    /// Finds out about the vectors what the facts lack, and chooses.
+    /// Measures the missing facts about the vectors, and chooses an index.
     fn choose(
         &self,
         column: ColumnId,
@@ -123,7 +122,7 @@ impl Shard {
     ) -> Result<ColumnChoice> {
         let profile = facts.profile.map_or_else(|| profile(vectors, &self.cancel), |of| Ok(*of))?;
         let mut facts = SegmentFacts { profile: Some(&profile), ..facts };
-        // Without memory for the sample the forecasts have to do.
+        // If there is no memory for the sample, rely on the forecasts alone.
         if facts.hardness.is_none()
             && let Some(indexes) = Hardness::to_measure(&facts, &spec)
             && let Some(background) = self.background.upgrade()
@@ -139,13 +138,13 @@ impl Shard {
         Ok(ColumnChoice { column, spec, profile, hardness: facts.hardness, choice })
     }
 
-    /// What a column's index is declared to be.
+    /// The declared index of a column.
     pub(crate) fn index_spec(&self, column: ColumnId) -> IndexSpec {
         self.settings().indexes.get(&column).copied().unwrap_or_default()
     }
 
-    /// What would be chosen for so many rows of a column, of which nothing more is known, in the
-    /// place of some segments.
+    /// The index that would be chosen for a segment that replaces others, knowing only its row
+    /// count.
     pub(crate) fn foresee(
         &self,
         (column, kind): (ColumnId, VectorType),
@@ -158,7 +157,7 @@ impl Shard {
         self.on_this_node(facts, |facts| weigh_indexes(facts, &spec)).params
     }
 
-    /// What a segment would get if this were declared of one of its columns.
+    /// The index that a segment's column would get under this declaration.
     pub fn would_have(
         &self,
         view: &SealedView,
@@ -202,9 +201,9 @@ impl Shard {
         self.on_this_node(facts, |facts| choose_instead(facts, spec, reached))
     }
 
-    /// What the indexes of a column's other segments leave of its memory budget. Without one
-    /// it is what all other indexes leave of a part of the memory that there is: what searches
-    /// touch all over must stay there.
+    /// The part of a column's memory budget that its other segments' indexes leave. Without a
+    /// budget, all indexes share a fixed part of the memory, because randomly accessed data must
+    /// stay in memory.
     fn memory_left(
         &self,
         column: ColumnId,
@@ -228,15 +227,15 @@ impl Shard {
         Some(budget.saturating_sub(taken(counts)))
     }
 
-    /// Bytes that searches keep busy of the indexes that were chosen, of all columns.
+    /// The working set of searches in the chosen indexes of all columns, in bytes.
     pub fn index_bytes(&self) -> u64 {
         let view = self.view();
         let choices = sealed(&view.segments).flat_map(|of| of.choices.iter());
         choices.filter_map(busy_bytes).sum()
     }
 
-    /// The part of a column's memory budget that a segment has whose index is chosen anew:
-    /// by its rows, among all of which that is so.
+    /// A segment's share of the column's remaining memory budget. The segments that need a new
+    /// choice split it by row count.
     fn memory_share(&self, of: &SealedView, column: ColumnId, spec: &IndexSpec) -> Option<u64> {
         let is_chosen = |of: &SealedView| of.choice(column).is_some_and(|of| of.spec == *spec);
         let left = self.memory_left(column, spec, &is_chosen)?;
@@ -252,7 +251,8 @@ impl Shard {
         Some((left as f64 * part.min(1.0)) as u64)
     }
 
-    /// Whether the indexes of a segment were chosen as they are declared now, and are to stay.
+    /// Whether a segment's indexes were chosen under the current declaration and need no
+    /// replacement.
     pub fn has_choices(&self, view: &SealedView) -> bool {
         let settings = self.settings();
         let mut columns = settings.schema.vectors().map(|(column, _)| column.id);
@@ -266,7 +266,7 @@ impl Shard {
         })
     }
 
-    /// Has the indexes chosen of all segments that are new, or whose declaration changed.
+    /// Queues index choices for all segments that are new or whose declaration changed.
     pub(crate) fn request_choices(self: &Arc<Self>) {
         let view = self.view();
         if sealed(&view.segments).all(|of| self.has_choices(of) || self.is_merging(of.file.id)) {
@@ -284,7 +284,7 @@ impl Shard {
         }
     }
 
-    /// Says why indexes were not chosen, if that failed the last time.
+    /// Returns an error if the last attempt to choose indexes failed.
     ///
     /// # Errors
     /// `Unavailable`; it is tried again after a while.
@@ -297,7 +297,7 @@ impl Shard {
         }
     }
 
-    /// Forgets an earlier failure: it is tried again at once.
+    /// Forgets an earlier failure, so that the choice is retried at once.
     pub fn forget_choices_failure(&self) {
         *self.choosing.failure.lock() = None;
     }
@@ -318,7 +318,7 @@ impl Shard {
         }
     }
 
-    /// Chooses what is not chosen as it is declared, and keeps it in the manifest.
+    /// Chooses the indexes whose choice is missing or out of date, and saves them in the manifest.
     fn choose_again(&self) -> Result<()> {
         self.check_manifest()?;
         let view = self.view();
@@ -331,7 +331,7 @@ impl Shard {
         let mut body = manifest.body.clone();
         body.queries = self.queries();
         for (segment, choices) in &chosen {
-            // One that was merged away meanwhile needs nothing.
+            // Skip a segment that was merged away meanwhile.
             if let Some(entry) = body.segment(*segment) {
                 entry.choices.clone_from(choices);
             }
@@ -340,7 +340,7 @@ impl Shard {
         manifest.body = body;
         drop(manifest);
         if let Some(background) = self.background.upgrade() {
-            // Counted at once, for whoever chooses next.
+            // Count the bytes at once, so that the next choice sees them.
             let choices = chosen.iter().flat_map(|(_, choices)| choices);
             background.add_index_bytes(choices.filter_map(busy_bytes).sum());
         }
@@ -377,7 +377,7 @@ impl Shard {
     }
 }
 
-/// What is known of a segment's column already.
+/// The facts already known about a segment's column.
 fn facts_of(view: &SealedView, column: ColumnId, kind: VectorType) -> SegmentFacts<'_> {
     let (known, built) =
         (view.choice(column), view.index(column).filter(|built| !built.is_interim));
@@ -389,7 +389,7 @@ fn facts_of(view: &SealedView, column: ColumnId, kind: VectorType) -> SegmentFac
     }
 }
 
-/// Bytes that searches keep busy of an index that was chosen.
+/// The working set of searches in a chosen index, in bytes.
 fn busy_bytes(chosen: &ColumnChoice) -> Option<u64> {
     Some(chosen.choice.forecasts.first()?.memory_bytes)
 }

@@ -8,33 +8,32 @@ use vicinal_planner::{INTERIM_ROWS_MIN, choose_growing, choose_interim};
 use vicinal_segment::{GrowingGraph, MemoryView, Pressure, SegmentView, VectorPart, View};
 use vicinal_types::{ElementType, Result, SegmentId, limits};
 
-/// Rows between two looks at whether a segment still grows.
+/// Rows inserted between two checks of whether a segment still grows.
 const ROWS_PER_LOOK: u32 = 64;
 
-/// Rows by which a segment may have grown since the last look for a graph to be begun:
-/// one that is filled within seconds, as by an import, is sealed before a graph of it
-/// would be of use.
+/// A graph is started only if the segment grew by at most this many rows since the last check. A
+/// segment that fills within seconds, as in an import, is sealed before a graph would help.
 const GROWTH_MAX: u32 = 8_192;
 
-/// Rows that a graph lacks from which the segment is sealed instead of waiting for it.
+/// If a graph lacks this many rows, the segment is sealed instead of waiting for the graph.
 const BURST_ROWS_MIN: u64 = 2 * INTERIM_ROWS_MIN;
 
-/// Looks in a row, a second in all, at which few rows had come, after which a burst is over.
+/// A burst is over after this many consecutive checks with few new rows, one second in total.
 const BURST_LOOKS: u32 = 4;
 
-/// Rows of a part of a segment that are scanned from which it is coded: fewer are soon put
-/// together with others, or in a graph.
+/// Minimum number of scanned rows for a part of a segment to get codes. Smaller parts are soon
+/// merged with others or inserted into a graph.
 const CODED_ROWS_MIN: usize = 4_096;
 
-/// Dimensions from which codes rule out most rows.
+/// Minimum dimensions for codes to rule out most rows.
 const CODED_DIM_MIN: usize = 64;
 
-/// Rows that a graph has room for at most; those beyond are scanned.
+/// Maximum rows in a graph. Further rows are scanned.
 const GRAPH_ROWS_MAX: u64 = 1 << 20;
 
 impl Shard {
-    /// Begins graphs over the growing segment where they pay, and has the rows that
-    /// came since inserted.
+    /// Starts graphs over the growing segment if they pay off, and queues the insertion of new
+    /// rows.
     pub fn request_growth(self: &Arc<Self>) {
         let Some(background) = self.background.upgrade() else {
             return;
@@ -75,8 +74,8 @@ impl Shard {
         }
     }
 
-    /// Forgets what is in memory of sealed segments: these are scanned until they have
-    /// their index.
+    /// Drops the interim structures of sealed segments. These segments are then scanned until they
+    /// have their index.
     fn give_back_interims(&self) {
         let is_held = |segment: &SegmentView| match segment {
             SegmentView::Sealed(sealed) => sealed.has_interims(),
@@ -89,7 +88,7 @@ impl Shard {
         }
     }
 
-    /// Looks in a row at which the growing segment had not grown too fast for a graph.
+    /// The number of consecutive checks at which the segment grew slowly enough for a graph.
     fn slow_looks(&self, view: &View) -> u32 {
         let Some(growing) = view.growing().find(|of| !of.is_sibling) else { return 0 };
         let rows: u32 = view.growing().map(|of| of.row_count).sum();
@@ -103,8 +102,8 @@ impl Shard {
         seen.slow_looks
     }
 
-    /// Whether so many rows came at once that the segment is better sealed: lists lead to the
-    /// rows of a file sooner than a graph that takes one row after another.
+    /// Whether a burst of rows makes it better to seal the segment. Building lists over a file is
+    /// faster than inserting rows into a graph one by one.
     fn lacks_most(&self, growing: &MemoryView) -> bool {
         let settings = self.settings();
         settings.schema.vectors().filter(|(column, _)| growing.has_vectors(column.id)).any(
@@ -136,7 +135,7 @@ impl Shard {
             let graph = GrowingGraph::new(column, params, kind, (growing, capacity))?;
             let graph = Arc::new(graph);
             let mut state = self.state.write();
-            // Sealed meanwhile: its file gets an index.
+            // If the segment was sealed meanwhile, its file gets an index instead.
             let segment = state.all_growing().find(|segment| segment.view.id == growing.id);
             if let Some(segment) = segment {
                 segment.view.graphs.push(graph);
@@ -146,8 +145,8 @@ impl Shard {
         Ok(())
     }
 
-    /// Inserts what the graphs lack. A segment that was frozen is finished if most of
-    /// it is there, else left alone: its index will be there first.
+    /// Inserts the rows that the graphs lack. The graph of a frozen segment is finished only if it
+    /// has most rows already. Otherwise the segment's index will be ready first.
     fn insert_rows(&self) {
         let (view, mut scratch) = (self.view(), Scratch::default());
         for memory in view.segments.iter().filter_map(in_memory) {
@@ -172,8 +171,8 @@ impl Shard {
         }
     }
 
-    /// Codes what searches would have to read, which takes a hundredth of the time that a
-    /// graph takes.
+    /// Builds codes for the vectors that searches would have to scan. This takes a hundredth of the
+    /// time of a graph.
     fn code_rows(&self) {
         for part in self.uncoded(&self.view()) {
             if let Err(error) = part.code(&self.cancel)
@@ -184,7 +183,7 @@ impl Shard {
         }
     }
 
-    /// Vectors without codes that no index leads to.
+    /// Vectors that have neither codes nor an index.
     fn uncoded(&self, view: &View) -> Vec<VectorPart> {
         let settings = self.settings();
         let mut uncoded = Vec::new();
@@ -223,16 +222,16 @@ impl Shard {
     }
 }
 
-/// The growing segment as it was looked at last.
+/// The growing segment as of the last check.
 #[derive(Debug, Default)]
 pub(crate) struct Seen {
     segment: SegmentId,
     rows: u32,
-    /// Looks up to then between which few rows had come.
+    /// The number of consecutive checks that saw few new rows.
     slow_looks: u32,
 }
 
-/// A graph to be begun.
+/// A graph to start.
 type GraphWish = (vicinal_types::ColumnId, vicinal_types::VectorType, vicinal_index::HnswParams);
 
 fn in_memory(segment: &SegmentView) -> Option<&MemoryView> {

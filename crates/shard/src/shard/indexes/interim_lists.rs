@@ -1,7 +1,7 @@
-//! Lists that lead to the rows of a sealed segment until its index is built.
+//! Interim lists that index a sealed segment until its own index is built.
 //!
-//! A graph over some hundred thousand rows takes half a minute of two cores, and lists a tenth
-//! of that. They stay in memory, and no manifest names them.
+//! A graph over a few hundred thousand rows takes half a minute on two cores. Lists take a tenth of
+//! that. They stay in memory and are not in any manifest.
 
 use crate::background::WorkBytes;
 use crate::shard::Shard;
@@ -11,7 +11,7 @@ use vicinal_planner::{choose_interim, estimate_build_bytes};
 use vicinal_segment::{BuiltIndex, SealedView, SegmentView, View};
 use vicinal_types::{Among, ColumnId, IndexParams, IvfParams, Result, SegmentId};
 
-/// What is measured of them: enough to search by for half a minute.
+/// The calibration of interim lists. It only has to serve for half a minute.
 const CALIBRATION: [Calibration; 1] = [Calibration { k: 10, among: Among::All, queries: 128 }];
 
 /// Lists to be made.
@@ -22,7 +22,7 @@ pub(crate) struct ListWish {
 }
 
 impl Shard {
-    /// The largest segment whose rows nothing leads to yet, and that is not to be scanned.
+    /// The largest segment that should have an index and has not even an interim one yet.
     pub(crate) fn unlisted(&self, view: &View) -> Option<ListWish> {
         let settings = self.settings();
         let wishes = view.segments.iter().flat_map(|segment| {
@@ -42,7 +42,8 @@ impl Shard {
         wishes.max_by_key(|wish| wish.view.live_count())
     }
 
-    /// Whether a column is scanned that is to have an index. A merge takes as long as a build.
+    /// Whether a column is scanned although it should have an index. A pending merge makes no
+    /// difference, since it takes as long as a build.
     fn waits_for_index(&self, sealed: &SealedView, column: ColumnId) -> bool {
         let chosen = sealed.choice(column).map(|chosen| chosen.choice.params);
         sealed.index(column).is_none()
@@ -50,7 +51,7 @@ impl Shard {
             && sealed.file.rows.vectors(column).is_some()
     }
 
-    /// Makes the lists of one segment: others wait for their codes meanwhile.
+    /// Builds the lists of only one segment, because others wait for their codes meanwhile.
     pub(crate) fn list_rows(&self) {
         let Some(wish) = self.unlisted(&self.view()) else { return };
         if let Err(error) = self.make_lists(&wish)
@@ -85,7 +86,7 @@ impl Shard {
         Ok(())
     }
 
-    /// Lets searches go by lists, unless the index was there first, or a merge.
+    /// Publishes the lists to searches, unless the index or a merge finished first.
     fn install_lists(&self, segment: SegmentId, built: BuiltIndex) -> bool {
         let mut state = self.state.write();
         let Some(at) = state.sealed_at(segment) else { return false };

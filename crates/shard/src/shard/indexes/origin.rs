@@ -1,18 +1,18 @@
-//! Graphs that rows were in before they were sealed or merged: a new index begins with them.
+//! The graphs that rows were in before they were sealed or merged. A new index starts from them.
 
 use std::borrow::Cow;
 use vicinal_index::{Former, GrowingRecords};
 use vicinal_segment::{BuiltIndex, IndexRef, SealedView};
 use vicinal_types::{ColumnId, IndexParams, RecallCurve};
 
-/// A graph over rows of a segment, of which some go into a new one.
+/// A graph over a segment, some of whose rows go into a new segment.
 pub(crate) struct Origin<'a> {
     graph: Graph<'a>,
-    /// Those rows of the graph, ascending.
+    /// The graph's rows that are kept, ascending.
     kept: Cow<'a, [u32]>,
-    /// The row that the first of them is in the new segment.
+    /// The number of the first kept row in the new segment.
     first_row: u32,
-    /// The index, unless it grows.
+    /// The built index, or `None` for a growing graph.
     built: Option<&'a BuiltIndex>,
 }
 
@@ -22,8 +22,8 @@ enum Graph<'a> {
 }
 
 impl<'a> Origin<'a> {
-    /// The graph over the rows `kept`, ascending, of a sealed segment: its index, or what is
-    /// there in memory until it has one.
+    /// The graph over the rows `kept`, ascending, of a sealed segment. It is the segment's index,
+    /// or its in-memory graph until that is built.
     pub(crate) fn new(
         view: &'a SealedView,
         column: ColumnId,
@@ -39,8 +39,8 @@ impl<'a> Origin<'a> {
         Some(Self { graph, kept: retained.rows_of(kept).into(), first_row, built: None })
     }
 
-    /// What was measured of a graph like a new one that had its `rows`, and others that are gone
-    /// since: among fewer rows searches find a little more.
+    /// This graph's curves, if the new graph has the same parameters and all its `rows` come from
+    /// this one. Reusing them is safe, because recall is slightly higher among fewer rows.
     pub(crate) fn measured(&self, params: &IndexParams, rows: u32) -> Option<&'a [RecallCurve]> {
         let built = self.built.filter(|built| built.measured().is_some())?;
         let is_alike = built.index().params().with_seed(0) == params.with_seed(0);
@@ -48,7 +48,8 @@ impl<'a> Origin<'a> {
         (is_alike && self.kept.len() == rows as usize).then_some(&built.curves)
     }
 
-    /// What the index library needs of it, unless the index is no such graph.
+    /// The graph in the form that the index library needs, or `None` if the index is not a suitable
+    /// graph.
     pub(crate) fn former(&self) -> Option<Former<'_>> {
         match &self.graph {
             Graph::Built(index) => Former::of(index, &self.kept, self.first_row),

@@ -1,4 +1,4 @@
-//! Building indexes of the rows alone that pass a usual filter.
+//! Builds partial indexes, which hold only the rows that pass a frequent filter.
 
 use super::origin::Origin;
 use crate::background::{Background, WorkBytes};
@@ -11,13 +11,14 @@ use vicinal_segment::{
 };
 use vicinal_types::{Among, ColumnId, Result};
 
-/// What is measured of them: enough to search by until users' queries have taught more.
+/// The calibration of a partial index. It only has to serve until more is learned from users'
+/// queries.
 const CALIBRATION: [Calibration; 1] = [Calibration { k: 10, among: Among::All, queries: 128 }];
 
 /// An index to be built.
 struct Wish {
     view: SealedView,
-    /// The segment's own index of the column, whose links it begins with.
+    /// The segment's own index of the column. The partial index starts from its links.
     built: Arc<BuiltIndex>,
     filter: Arc<CompiledFilter>,
     found: Arc<FilterHistory>,
@@ -25,8 +26,8 @@ struct Wish {
 }
 
 impl Shard {
-    /// Has an index built of the rows alone of a segment that pass a filter, if there is room.
-    /// It has the place of the segment's own index for searches by this filter.
+    /// Queues the build of a partial index for the rows of a segment that pass a filter, if there
+    /// is room. Searches with this filter then use it instead of the segment's index.
     pub fn request_partial_index(
         self: &Arc<Self>,
         view: &SealedView,
@@ -53,7 +54,7 @@ impl Shard {
         if built.partial.get(found).is_some_and(|partial| partial.suits(view)) {
             return;
         }
-        // Without room it is asked for again, when more was spent.
+        // If there is no room, the index is requested again after more search time.
         let Some(share) = background.work().take(WorkBytes::of_memory(bytes)) else { return };
         let wish = Wish {
             view: view.clone(),
@@ -96,7 +97,7 @@ impl Shard {
         let curves = calibrate(&index, &vectors, pools.build(), &CALIBRATION, seed, cancel)?;
         let beside = vectors.bytes().len() + size_of_val(&rows[..]) + own.len() / 8;
         let memory = background.partial_memory();
-        // Memory is of the node whose thread touches it first.
+        // Memory is allocated on the node of the thread that touches it first.
         let copy = pools.on_node(view.file.node(pools), || {
             let mut copy = memory.copy(&index, beside)?;
             copy.measure_ahead(&vectors, &*self.clock);
@@ -117,7 +118,7 @@ impl Shard {
         Ok(())
     }
 
-    /// Looks how much of its segments' files is in memory.
+    /// Samples how much of the segments' files is in memory.
     pub fn look_for_pages(&self) {
         for segment in &self.view().segments {
             if let SegmentView::Sealed(sealed) = segment {
@@ -126,7 +127,7 @@ impl Shard {
         }
     }
 
-    /// Lets go of indexes of the rows that pass filters by which nobody searches any more.
+    /// Drops the partial indexes of filters that are no longer used.
     pub fn tidy_partial_indexes(&self) {
         for segment in &self.view().segments {
             if let SegmentView::Sealed(sealed) = segment {

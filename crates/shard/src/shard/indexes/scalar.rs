@@ -1,8 +1,8 @@
 //! Giving sealed segments the indexes of scalar columns that are declared.
 //!
-//! All of a segment's are in one file, which is written anew when a declaration has
-//! changed: that takes less than a second for a million rows. Until it is there, filters
-//! read the columns.
+//! All scalar indexes of a segment are in one file, which is rewritten when a declaration changes.
+//! That takes less than a second for a million rows. Until the file exists, filters read the
+//! columns.
 
 use crate::background::WorkBytes;
 use crate::shard::Shard;
@@ -14,7 +14,8 @@ use std::time::Instant;
 use vicinal_segment::{ScalarIndexes, SealedView, SegmentView};
 use vicinal_types::{Error, Result, SegmentId};
 
-/// Segments whose scalar indexes are queued or being built, or when that failed last.
+/// Segments whose scalar indexes are queued or being built (`None`), or the time when their last
+/// build failed.
 pub(crate) type ScalarBuilds = BTreeMap<SegmentId, Option<Instant>>;
 
 impl Shard {
@@ -29,7 +30,7 @@ impl Shard {
         self.scalar_builds.lock().get(&segment).is_some_and(Option::is_none)
     }
 
-    /// Queues what is missing and not queued yet.
+    /// Queues the missing scalar indexes that are not queued yet.
     pub(crate) fn request_scalar_indexes(self: &Arc<Self>) {
         let Some(background) = self.background.upgrade() else {
             return;
@@ -108,8 +109,8 @@ impl Shard {
         installed
     }
 
-    /// Names the file in the manifest, then lets searches see it; `None` takes away what
-    /// is there.
+    /// Names the file in the manifest, then publishes it to searches. `None` removes the current
+    /// file.
     fn install_scalar_indexes(
         &self,
         view: &SealedView,
@@ -122,7 +123,7 @@ impl Shard {
         let Some(entry) = body.segment(id) else {
             drop(manifest);
             let path = file.map(|file| file_path(&self.dir, FileKind::ScalarIndexes, file));
-            // It was merged with others meanwhile.
+            // The segment was merged with others meanwhile.
             self.remove_files(path.as_slice());
             return Ok(());
         };

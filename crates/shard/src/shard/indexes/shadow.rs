@@ -1,4 +1,4 @@
-//! Indexes beside the live ones, that no search and no manifest knows.
+//! Shadow indexes, built next to the live ones but unknown to searches and the manifest.
 
 use crate::background::WorkBytes;
 use crate::shard::Shard;
@@ -9,14 +9,14 @@ use vicinal_index::Progress;
 use vicinal_segment::{BuiltIndex, SealedView, SegmentView};
 use vicinal_types::{Cancel, ColumnId, IndexParams, Result, VectorType};
 
-/// Segments that an index is tried on, at most.
+/// Maximum number of segments that an index is tried on.
 const SEGMENTS_MAX: usize = 4;
 
-/// Between two looks whether there is room for a build.
+/// Pause between two checks for room for a build.
 const MEMORY_POLL: Duration = Duration::from_millis(50);
 
-/// An index of a sealed segment with a file of its own, which goes with it. After a crash
-/// no manifest names the file, so that the next start removes it.
+/// An index of a sealed segment whose file is removed when it is dropped. No manifest names the
+/// file, so after a crash the next start removes it.
 pub struct Shadow {
     shard: Arc<Shard>,
     segment: SealedView,
@@ -26,12 +26,13 @@ pub struct Shadow {
 }
 
 impl Shard {
-    /// For work that ends early when the shard goes away.
+    /// A cancel token for work that should end when the shard closes.
     pub fn part_of_life(&self) -> Cancel {
         self.cancel.part()
     }
 
-    /// The largest sealed segments with a column, until they have half of all sealed rows.
+    /// The largest sealed segments that have a column, enough of them to cover half of all sealed
+    /// rows.
     pub fn largest_segments(&self, column: ColumnId) -> Vec<SealedView> {
         let view = self.view();
         let sealed = view.segments.iter().filter_map(|segment| match segment {
@@ -51,11 +52,11 @@ impl Shard {
         sealed
     }
 
-    /// Builds an index beside the live one: on the threads of builds, within their memory.
+    /// Builds an index next to the live one, using the threads and memory budget of builds.
     ///
     /// # Errors
-    /// `Exhausted` if it takes more memory or disk than there may be, `Cancelled` when `cancel` says
-    /// so, or why the build failed.
+    /// `Exhausted` if it needs more memory or disk than allowed, `Cancelled` when `cancel` says so,
+    /// or the build's error.
     pub fn build_shadow(
         self: &Arc<Self>,
         segment: &SealedView,
@@ -89,7 +90,7 @@ impl Shadow {
         &self.built.as_ref().expect("it is there until it is adopted").1
     }
 
-    /// Makes it the segment's index, in place of a build of the same.
+    /// Makes this the segment's index, so that it need not be built again.
     pub fn adopt(mut self) -> Result<()> {
         let built = self.built.take().expect("it is adopted once");
         let (id, file) = (self.segment.file.id, built.0);

@@ -1,4 +1,4 @@
-//! Putting a merged segment in the place of those it was made of.
+//! Replaces the inputs of a merge with the merged segment.
 
 use super::output::{Input, Output};
 use crate::shard::Shard;
@@ -12,8 +12,8 @@ use vicinal_segment::{SealedView, Tombstone, write_tombstones};
 use vicinal_types::{Error, Result, SegmentId};
 
 impl Shard {
-    /// Names the output, if any row lives, in place of the inputs, then lets searches
-    /// see it and removes the inputs' files. Files written are added to `files`.
+    /// Replaces the inputs in the manifest with the output, if any row is live. Then publishes the
+    /// change to searches and removes the inputs' files. Files written are added to `files`.
     pub(super) fn install_merge(
         &self,
         inputs: &[Input],
@@ -60,10 +60,10 @@ impl Shard {
         Ok(Some(TombstonesEntry { file, count: carried.len() as u64 }))
     }
 
-    /// One manifest edit; the files that no manifest names then.
+    /// Records the merge in one manifest edit. Returns the files that are now obsolete.
     fn name_merge(&self, inputs: &[Input], entry: Option<SegmentEntry>) -> Result<Vec<PathBuf>> {
         let mut manifest = self.manifest.lock();
-        // Index builds may have named files since; only what is ours is changed.
+        // Index builds may have added files since, so change only this merge's entries.
         let mut body = manifest.body.clone();
         let is_input = |id: SegmentId| inputs.iter().any(|input| input.id() == id);
         let replaced = body.segments.iter().filter(|entry| is_input(entry.id));
@@ -79,7 +79,7 @@ impl Shard {
         Ok(obsolete)
     }
 
-    /// Lets searches see the output; what they no longer see.
+    /// Publishes the output to searches. Returns the replaced segments.
     fn show_merge(&self, inputs: &[Input], output: Option<Output>) -> Vec<SealedState> {
         let mut state = self.state.write();
         let tombstones = carry(&state, inputs).expect("only merges take segments away, in turn");
@@ -111,10 +111,11 @@ impl Shard {
     }
 }
 
-/// The deletions of rows that the output has, by its rows, in order of their versions.
+/// The tombstones of rows that were copied to the output, with the output's row numbers, in version
+/// order.
 ///
 /// # Errors
-/// `Internal` if an input is gone, or more or fewer of its rows live than were kept.
+/// `Internal` if an input is gone, or if its live row count does not match the kept rows.
 fn carry(state: &State, inputs: &[Input]) -> Result<Vec<Tombstone>> {
     let mut carried = Vec::new();
     let (mut first_row, mut live) = (0, 0);
@@ -154,7 +155,7 @@ fn entry(output: &Output, tombstones: Option<TombstonesEntry>) -> SegmentEntry {
     }
 }
 
-/// Puts the entry where the first of those was that it replaces.
+/// Puts the entry at the position of the first segment that it replaces.
 fn replace(body: &mut Body, is_input: impl Fn(SegmentId) -> bool, entry: Option<SegmentEntry>) {
     let place = body.segments.iter().position(|entry| is_input(entry.id));
     body.segments.retain(|entry| !is_input(entry.id));

@@ -1,4 +1,4 @@
-//! What a merge reads and the segment that it makes, until it is installed.
+//! The inputs of a merge, and its output until that is installed.
 
 use crate::shard::Shard;
 use crate::shard::files::{FileKind, file_path};
@@ -16,13 +16,13 @@ use vicinal_types::{Bitmap, Cancel, ColumnId, Error, IndexParams, Result, Segmen
 /// A segment that is merged.
 pub(super) struct Input {
     pub(super) view: SealedView,
-    /// Rows that the new segment has, too.
+    /// The rows that are copied to the new segment.
     live: Bitmap,
-    /// The same as a list, ascending.
+    /// The copied rows as an ascending list.
     kept: Vec<u32>,
 }
 
-/// The new segment, durable but not named yet.
+/// The new segment, durable but not yet in the manifest.
 pub(super) struct Output {
     pub(super) sealed: SegmentFile,
     pub(super) file: u64,
@@ -30,22 +30,22 @@ pub(super) struct Output {
     pub(super) choices: Vec<ColumnChoice>,
     /// Its indexes and the numbers of their files.
     pub(super) indexes: Vec<(u64, Arc<BuiltIndex>)>,
-    /// Whether columns that were dropped are no longer there.
+    /// Whether the merge left out dropped columns.
     pub(super) leaves_columns: bool,
 }
 
-/// What can be said of a set of rows in a few bytes: two sets with the same sum have
-/// the same ids with the same versions, each as often.
+/// A small checksum of a set of rows. Two sets with the same sum have the same ids and versions,
+/// each equally often.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct RowSum {
     rows: u64,
-    /// Of the rows' hashes.
+    /// The xor and the sum of the rows' hashes.
     xor: u64,
     sum: u64,
 }
 
 impl Input {
-    /// Without the deleted rows.
+    /// An input that keeps all rows except `deleted`.
     pub(super) fn new(view: SealedView, deleted: &[Tombstone]) -> Self {
         let mut live = Bitmap::full(view.file.rows.len() as usize);
         for tombstone in deleted {
@@ -69,7 +69,7 @@ impl Input {
         self.kept.len()
     }
 
-    /// The place among those of a row that is kept.
+    /// The position of a row among the kept rows.
     pub(super) fn place(&self, row: u32) -> Option<usize> {
         self.kept.binary_search(&row).ok()
     }
@@ -101,7 +101,7 @@ impl RowSum {
     }
 }
 
-/// Refuses a segment that has not just the rows that live in those it is to replace.
+/// Checks that the output has exactly the kept rows of the inputs.
 fn check_rows(inputs: &[Input], output: &Rows) -> Result<()> {
     let (mut before, mut after) = (RowSum::default(), RowSum::default());
     for input in inputs {
@@ -129,16 +129,16 @@ fn origins(inputs: &[Input], column: ColumnId) -> Vec<Origin<'_>> {
 }
 
 impl Shard {
-    /// Whether nothing that the log may have to apply again asks for columns that were
-    /// dropped: every write whose filter reads one is in the manifest's files. Later ones
-    /// were checked against a schema without these columns.
+    /// Whether dropped columns can be removed without affecting a log replay. That holds once every
+    /// write whose filter reads one is in the manifest's files. Later writes were checked against a
+    /// schema without these columns.
     pub(super) fn may_drop_columns(&self) -> bool {
         let settings = self.settings();
         self.state.read().may_drop_columns(&settings.schema)
     }
 
-    /// Writes the rows that live, checks what was written, and builds its indexes;
-    /// nothing if no row lives. Files that are there now are added to `files`.
+    /// Writes the live rows, checks the result, and builds its indexes. Writes nothing if no row is
+    /// live. New files are added to `files`.
     pub(super) fn write_output(
         &self,
         inputs: &[Input],
@@ -150,7 +150,7 @@ impl Shard {
         if inputs_with_rows().next().is_none() {
             return Ok(None);
         }
-        // Taken after the inputs: it knows every column that rows of them have.
+        // Read the schema after the inputs, so that it knows every column of their rows.
         let schema = Arc::clone(&self.settings().schema);
         let parts: Vec<_> = inputs_with_rows()
             .map(|input| SegmentPart {
@@ -197,7 +197,7 @@ impl Shard {
             let built = self.write_index(sealed, column_of, &params, &progress, cancel, pool)?;
             let Some((file, built)) = built else { continue };
             files.push(file_path(&self.dir, FileKind::Index, file));
-            // Before searches come, who would read the file's pages cold.
+            // Copy before searches arrive, or they would read the file's cold pages.
             if let Some(memory) = memory.as_ref().filter(|memory| built.wants_copy(memory)) {
                 built.copy_to(memory, sealed, &*self.clock);
             }

@@ -1,7 +1,7 @@
 //! Queries that users asked lately.
 //!
-//! They are asked again, to learn how much searches find, and indexes are tried with them.
-//! They stay in memory, and a restart forgets them.
+//! The queries are rerun to learn the recall of searches, and are used in index trials. They are
+//! kept only in memory, so a restart forgets them.
 
 use crate::shard::Shard;
 use parking_lot::Mutex;
@@ -11,28 +11,29 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use vicinal_segment::{CompiledFilter, Worth};
 use vicinal_types::ColumnId;
 
-/// Queries that are kept: enough to tell recall 0.99 from 0.992.
+/// Maximum number of queries kept. It is enough to tell recall 0.99 from 0.992.
 const KEPT_MAX: usize = 1_024;
 
-/// Bytes of their vectors, so that a node may have thousands of shards.
+/// Maximum bytes of the kept query vectors, so that a node can have thousands of shards.
 const KEPT_BYTES_MAX: usize = 512 * 1024;
 
-/// Queries that are all looked at. They may be few different ones, asked over and over.
+/// This many queries at the start are all considered, because they may be a few distinct ones
+/// repeated often.
 const LOOKED_AT_FIRST: u64 = 4 * KEPT_MAX as u64;
 
-/// After these, one query in so many is looked at.
+/// After `LOOKED_AT_FIRST` queries, one in this many is considered.
 const LOOKED_AT_ONE_IN: u64 = 64;
 
 /// The queries of a shard.
 #[derive(Debug, Default)]
 pub(crate) struct Recorded {
-    /// Those among all rows.
+    /// Queries without a filter.
     plain: Queries,
-    /// Those by filters that are often searched by.
+    /// Queries with frequent filters.
     filtered: Queries,
 }
 
-/// Queries of one kind, each of them once.
+/// Queries of one kind, without duplicates.
 #[derive(Debug, Default)]
 pub(crate) struct Queries {
     seen: AtomicU64,
@@ -55,13 +56,13 @@ pub struct RecordedQuery {
     pub column: ColumnId,
     /// Neighbours that were asked for.
     pub k: usize,
-    /// What the rows had to pass.
+    /// The filter that the rows had to pass.
     pub filter: Option<Arc<CompiledFilter>>,
     /// As vectors are stored.
     pub vector: Vec<u8>,
 }
 
-/// What is asked: a column, so many neighbours, and what they have to pass.
+/// A query's column, neighbour count and filter.
 pub type AskedFor<'a> = (ColumnId, usize, Option<&'a Arc<CompiledFilter>>);
 
 impl RecordedQuery {
@@ -69,7 +70,7 @@ impl RecordedQuery {
         self.vector == vector && self.is_of(asked)
     }
 
-    /// Whether it is asked of the same rows and column as another one.
+    /// Whether both queries search the same rows and column.
     pub fn is_alike(&self, other: &Self) -> bool {
         self.is_of((other.column, other.k, other.filter.as_ref()))
     }
@@ -85,15 +86,15 @@ impl RecordedQuery {
 }
 
 impl Recorded {
-    /// Those by filters, or the others.
+    /// The filtered or the unfiltered queries.
     pub(crate) fn queries(&self, is_filtered: bool) -> &Queries {
         if is_filtered { &self.filtered } else { &self.plain }
     }
 }
 
 impl Queries {
-    /// Takes in the first queries and then one now and then, unless all are worth it, whether
-    /// they come alone or in batches; `vectors` are of `row_bytes` each.
+    /// Records all of the first queries and then a sample, unless all are worth keeping. Batched
+    /// queries count individually. Each of the `vectors` has `row_bytes` bytes.
     fn add(&self, asked: AskedFor<'_>, worth: Worth, vectors: &[u8], row_bytes: usize) {
         let vectors = vectors.chunks_exact(row_bytes);
         let seen = self.seen.fetch_add(vectors.len() as u64, Ordering::Relaxed);
@@ -104,15 +105,15 @@ impl Queries {
         }
     }
 
-    /// The number of the first query of a column from a number on.
+    /// The number of a column's first query at or after `from`.
     pub(crate) fn next(&self, column: ColumnId, from: u64) -> Option<u64> {
         let kept = self.kept.lock();
         let next = kept.from(from).find(|(_, query)| query.column == column);
         next.map(|(number, _)| number)
     }
 
-    /// The first query of a column from a number on, and those behind it that are asked of the
-    /// same column with the same filter, `most` at most. None if it was dropped meanwhile.
+    /// A column's first query at or after `from`, and the following ones with the same column and
+    /// filter, up to `most`. Empty if the query was dropped meanwhile.
     pub(crate) fn alike(
         &self,
         column: ColumnId,
@@ -127,7 +128,7 @@ impl Queries {
         std::iter::once(first).chain(others).cloned().collect()
     }
 
-    /// Those of a column by a filter.
+    /// The queries on a column with the given filter.
     pub(crate) fn by(
         &self,
         column: ColumnId,
@@ -155,7 +156,7 @@ impl Kept {
         (self.first..).zip(&self.queries).skip(skipped)
     }
 
-    /// Takes a query in, in place of the oldest if there are enough, unless it is here.
+    /// Adds a query unless it is already kept. At the limit it replaces the oldest.
     fn add(&mut self, asked: AskedFor<'_>, vector: &[u8]) {
         if self.queries.iter().any(|query| query.is(asked, vector)) {
             return;
@@ -172,13 +173,13 @@ impl Kept {
 }
 
 impl Shard {
-    /// Remembers queries, each of `row_bytes`, or some of them: of searches for a recall.
+    /// Records some or all queries of a search with a recall target. Each has `row_bytes` bytes.
     pub fn record(&self, asked: AskedFor<'_>, worth: Worth, vectors: &[u8], row_bytes: usize) {
         self.recorded.queries(asked.2.is_some()).add(asked, worth, vectors, row_bytes);
     }
 
-    /// What was asked of a column lately: among all rows, then by filters that are often
-    /// searched by, those of each one after another.
+    /// The recent queries on a column: first the unfiltered ones, then those with frequent filters,
+    /// grouped by filter.
     pub fn recorded(&self, column: ColumnId) -> Vec<Arc<RecordedQuery>> {
         let mut recorded = self.recorded.plain.of(column);
         let mut filtered = self.recorded.filtered.of(column);
@@ -194,8 +195,8 @@ impl Shard {
     }
 }
 
-/// Whether a query is one of those that are looked at later on. Not each 64th: queries may come
-/// in a circle, of which that would be the same few again and again.
+/// Whether a query is in the later sample. Taking every 64th would pick the same few again and
+/// again if queries repeat in a cycle.
 fn is_drawn(number: u64) -> bool {
     // 2^64 over the golden ratio spreads numbers evenly.
     number.wrapping_mul(0x9E37_79B9_7F4A_7C15) < u64::MAX / LOOKED_AT_ONE_IN
@@ -207,7 +208,7 @@ mod tests {
 
     const COLUMN: ColumnId = ColumnId(1);
 
-    /// Asks queries that are their numbers, in one batch.
+    /// Records one batch of queries whose vectors are their numbers.
     fn ask(recorded: &Queries, numbers: std::ops::Range<u64>) {
         let vectors: Vec<u8> = numbers.flat_map(u64::to_le_bytes).collect();
         recorded.add((COLUMN, 10, None), Worth::Sample, &vectors, 8);
@@ -228,7 +229,7 @@ mod tests {
         assert_eq!(kept(&recorded), Vec::from_iter(0..1_024));
         ask(&recorded, 1_024..LOOKED_AT_FIRST);
         assert_eq!(kept(&recorded), Vec::from_iter(3_072..4_096));
-        // In a circle of a thousand each comes by.
+        // Any query in a cycle of a thousand can be drawn.
         let before = kept(&recorded);
         (0..100).for_each(|_| ask(&recorded, 10_000..11_000));
         let drawn = kept(&recorded).iter().filter(|number| !before.contains(number)).count();

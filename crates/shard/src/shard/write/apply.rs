@@ -1,4 +1,4 @@
-//! What committed commands do to a shard.
+//! Applies committed commands to a shard.
 
 use super::live_rows::{Applied, Existing, existing, passing};
 use super::state::State;
@@ -31,8 +31,8 @@ impl Shard {
     /// Applies commands in order; one outcome each.
     ///
     /// # Panics
-    /// If an entry is no command of this shard: a bug, or the log of another
-    /// program; the group stops and says so.
+    /// If an entry is not a command of this shard, which means a bug or another program's log. The
+    /// group stops and reports it.
     pub fn apply(self: &Arc<Self>, commands: &[Committed]) -> Vec<Applied> {
         let decoded: Vec<_> = commands.iter().map(|command| self.decode(command)).collect();
         let settings = self.settings();
@@ -74,7 +74,7 @@ impl Shard {
         outcomes
     }
 
-    /// Learns that entries without a command are applied, too.
+    /// Records the applied position, which also covers entries without a command.
     pub fn applied(&self, position: LogPosition) {
         let mut state = self.state.write();
         state.applied = state.applied.max(position);
@@ -177,8 +177,8 @@ impl Shard {
     }
 }
 
-/// Whether one file could not hold a growing segment with what the write adds to it: a
-/// column would be too large. Rows that are older than a column count with its default.
+/// Whether the write would make a column of the growing segment too large for one file. Rows older
+/// than a column count with its default.
 fn is_too_much(growing: &MemorySegment, write: &Write, settings: &Settings) -> bool {
     let (brought, copied) = match write {
         Write::Rows { chunk, .. } => (ColumnSizes::of(&chunk.rows), 0),
@@ -225,7 +225,7 @@ fn apply_rows(
     (outcome, kept)
 }
 
-/// Deletes rows by id. Those that have expired go, too, as if they were gone before.
+/// Deletes rows by id. Expired rows are removed too, but count as already gone.
 fn apply_delete(state: &mut State, index: u64, ids: &Ids, guard: &Guard) -> WriteOutcome {
     let mut outcome = WriteOutcome::default();
     let ids = (0..ids.len()).map(|at| request_id(ids, at)).map(|id| (id.hash(), id));
@@ -242,7 +242,8 @@ fn apply_delete(state: &mut State, index: u64, ids: &Ids, guard: &Guard) -> Writ
     outcome
 }
 
-/// Deletes what passes in the state that the command meets; nothing else decides.
+/// Deletes the rows that pass the filter. The result depends only on the state when the command is
+/// applied.
 fn apply_delete_where(state: &mut State, index: u64, filter: &CompiledFilter) -> WriteOutcome {
     let places = passing(state, filter);
     for (ordinal, place) in (0..).zip(&places) {

@@ -1,4 +1,4 @@
-//! The live rows of a write's ids, as the write meets them.
+//! Looks up the live rows of a write's ids when the write is applied.
 
 use super::state::{LiveRow, State};
 use crate::command::Guard;
@@ -7,8 +7,8 @@ use vicinal_segment::CompiledFilter;
 use vicinal_segment::columns::IdRef;
 use vicinal_types::{Cancel, ErrorKind, limits};
 
-/// Rows whose columns are brought together to be looked at: few enough that one Arrow
-/// array holds their values, whatever these are.
+/// Rows whose columns are gathered for one filter evaluation. The number is small enough for one
+/// Arrow array to hold any values.
 const TOGETHER_MAX: usize = 32;
 
 const _: () = assert!(
@@ -16,21 +16,21 @@ const _: () = assert!(
     "a value came with a command, and offsets of an array have 32 bits"
 );
 
-/// What there is of an id.
+/// The existing row of an id, if any.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Existing {
     /// No live row.
     None,
-    /// One that passes the write's condition, if there is one.
+    /// A live row that passes the write's condition, if there is one.
     Passing(LiveRow),
-    /// One that does not.
+    /// A live row that fails the write's condition.
     Refused,
-    /// One that has expired: who looks for it finds nothing.
+    /// An expired row, which counts as absent.
     Expired(LiveRow),
 }
 
-/// What there is of each id, in their order. The ids are different, so that what is done
-/// to one row changes nothing for the others.
+/// The existing row of each id, in order. The ids are distinct, so changing one row does not affect
+/// the others.
 pub(crate) fn existing<'a>(
     state: &State,
     ids: impl Iterator<Item = (u64, IdRef<'a>)>,
@@ -51,7 +51,7 @@ pub(crate) fn existing<'a>(
     all
 }
 
-/// Rows that are there and do not pass, by their places in the list.
+/// The existing rows that fail the filter, with their positions in the list.
 fn failing(state: &State, all: &[Existing], filter: &CompiledFilter) -> Vec<(usize, LiveRow)> {
     let of_row = |(row, existing): (usize, &Existing)| match *existing {
         Existing::Passing(place) => Some((row, place)),
@@ -69,7 +69,7 @@ fn failing(state: &State, all: &[Existing], filter: &CompiledFilter) -> Vec<(usi
     failing
 }
 
-/// What a write came to: its outcome, or why nothing was done.
+/// The outcome of a write, or why nothing was done.
 pub type Applied = Result<WriteOutcome, (ErrorKind, String)>;
 
 /// The live rows that pass.

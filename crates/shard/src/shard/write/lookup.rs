@@ -1,4 +1,4 @@
-//! Reading rows by id: where they are, in a view that has them.
+//! Locates rows by id, with a view that contains them.
 
 use super::state::LiveRow;
 use crate::shard::Shard;
@@ -7,7 +7,7 @@ use vicinal_segment::View;
 use vicinal_segment::columns::request_id;
 use vicinal_types::Ids;
 
-/// A row of a view: the place of its segment there, and its offset.
+/// A row of a view: its segment's position in the view, and its offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RowPlace {
     /// The segment's position in the view.

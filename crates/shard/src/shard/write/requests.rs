@@ -1,8 +1,8 @@
-//! Outcomes of recent writes, by request id: a retry gets the first one's.
+//! Outcomes of recent writes by request id, so that a retry gets the first attempt's outcome.
 //!
-//! Which ones a command may ask for is a function of the log alone, so that every replica
-//! says the same, also when it applies the command again after a crash. For that they are
-//! kept for longer: until the files hold every command that may ask for them.
+//! Which outcomes a command can see depends only on the log. So every replica answers the same,
+//! even when it replays the command after a crash. To allow this, an outcome is kept until the
+//! files hold every command that could see it.
 //!
 //! The file that keeps them over a restart has one section, kind 1, version 1:
 //! for each outcome, oldest first, little-endian: Raft index (8), request id
@@ -21,7 +21,7 @@ const REQUESTS: u32 = 1;
 const SECTION_VERSION: u16 = 1;
 const FIXED_BYTES: usize = 40;
 
-/// Outcomes that are let go together, and shared with who writes them to a file.
+/// Outcomes per block. A block is dropped as a whole, and shared with the flush that writes it.
 const BLOCK: usize = 4_096;
 
 /// The outcomes of recent writes.
@@ -29,13 +29,13 @@ const BLOCK: usize = 4_096;
 pub(crate) struct RequestWindow {
     /// Oldest first; all blocks but the last are full.
     blocks: VecDeque<Arc<Vec<Outcome>>>,
-    /// Outcomes that were let go.
+    /// The number of outcomes dropped so far.
     gone: u64,
-    /// The last outcome of each request, counted from the first that there was.
+    /// The sequence number of each request's latest outcome, counting dropped outcomes too.
     numbers: HashMap<RequestId, u64>,
 }
 
-/// What a write did, without where: that is the index it is stored under.
+/// The result of a write. Its position is only stored as the index.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Outcome {
     index: u64,
@@ -70,7 +70,7 @@ impl RequestWindow {
 
     /// Remembers the outcome of the write at `index`.
     pub(crate) fn insert(&mut self, index: u64, request: RequestId, outcome: &WriteOutcome) {
-        // Only a delete by filter may be of more: a retry is told the largest number.
+        // Only a delete by filter can exceed 32 bits. A retry then gets the maximum.
         let count = |rows: u64| u32::try_from(rows).unwrap_or(u32::MAX);
         self.put(Outcome {
             index,
@@ -101,14 +101,14 @@ impl RequestWindow {
         self.blocks.back()?.last()
     }
 
-    /// Lets some outcomes go that no command behind `durable` may ask for, if there are any:
-    /// those up to it are never applied again.
+    /// Drops some outcomes that no command after `durable` can see, if there are any. Commands up
+    /// to that index are never replayed.
     pub(crate) fn forget(&mut self, durable: u64) {
         let full = self.blocks.front().filter(|block| block.len() == BLOCK);
         let Some(newest) = full.and_then(|block| block.last()) else { return };
         let is_behind = newest.index + REQUEST_IDS_KEPT <= durable;
         let is_crowded = |left_out| left_out > newest.left_out_so_far + REQUEST_PLACES_KEPT;
-        // Nearly never are they, which the last one tells at once.
+        // The limit is almost never reached, which the last outcome shows cheaply.
         let is_crowded = self.last().is_some_and(|last| is_crowded(last.left_out_so_far))
             && is_crowded(self.left_out_until(durable));
         if !is_behind && !is_crowded {
@@ -116,7 +116,7 @@ impl RequestWindow {
         }
         let block = self.blocks.pop_front().unwrap_or_default();
         for (number, outcome) in (self.gone..).zip(&*block) {
-            // The id may have come again since.
+            // The id may have been used again since.
             if self.numbers.get(&outcome.request) == Some(&number) {
                 self.numbers.remove(&outcome.request);
             }
@@ -150,10 +150,10 @@ impl RequestWindow {
         capacity * size_of::<Outcome>() + self.numbers.capacity() * number + places * 4
     }
 
-    /// Reads what [`Remembered::write`] wrote.
+    /// Reads a file written by [`Remembered::write`].
     ///
     /// # Errors
-    /// `Corrupt` if the file is not what was written.
+    /// `Corrupt` if the file is damaged.
     pub(crate) fn read(disk: &dyn Disk, path: &Path, file: u64) -> Result<Self> {
         let section = SectionFile::open(disk, path, file)?.section(REQUESTS)?;
         let mut window = Self::default();
@@ -172,12 +172,12 @@ impl RequestWindow {
     }
 }
 
-/// A list, without memory of its own if it is empty, as nearly all are.
+/// A shared list. Nearly all are empty, and those allocate nothing.
 fn shared(places: &[u32]) -> Arc<[u32]> {
     if places.is_empty() { Arc::default() } else { places.into() }
 }
 
-/// Outcomes on their way to a file: those up to an index.
+/// The outcomes up to an index, to be written to a file.
 pub(crate) struct Remembered {
     blocks: Vec<Arc<Vec<Outcome>>>,
     index: u64,

@@ -1,4 +1,4 @@
-//! The segments of a shard as its writer has them.
+//! The writer's state of a shard's segments.
 
 use super::deletions::Deletions;
 use super::requests::RequestWindow;
@@ -11,7 +11,7 @@ use vicinal_segment::{
 use vicinal_storage::LogPosition;
 use vicinal_types::{ColumnId, Schema, SegmentId, Version};
 
-/// Everything that applied writes have made.
+/// The state built by all applied writes.
 #[derive(Debug)]
 pub(crate) struct State {
     /// Sealed segments, oldest first.
@@ -24,12 +24,12 @@ pub(crate) struct State {
     pub(crate) requests: RequestWindow,
     /// The last applied entry.
     pub(crate) applied: LogPosition,
-    /// The manifest's files hold every write up to this Raft index; what came later
-    /// comes again from the log after a crash.
+    /// The manifest's files hold every write up to this Raft index. After a crash, later writes are
+    /// replayed from the log.
     pub(crate) durable: u64,
     /// When the first write since the last freeze was applied.
     pub(crate) first_change: Option<Instant>,
-    /// The last write that does what a column's values say, by column.
+    /// For each column, the last write whose effect depends on its values.
     last_read: BTreeMap<ColumnId, u64>,
     /// Counts rows that are deleted and not replaced.
     pub(crate) deletions: Deletions,
@@ -49,9 +49,9 @@ pub(crate) struct SealedState {
 /// Where a live row is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum LiveRow {
-    /// Place of the segment among those in memory, row.
+    /// The segment's position among those in memory, and the row.
     Memory(usize, u32),
-    /// Place of the segment among the sealed ones, row.
+    /// The segment's position among the sealed ones, and the row.
     Sealed(usize, u32),
 }
 
@@ -116,7 +116,7 @@ impl State {
         }
     }
 
-    /// Deletes a live row that no other takes the place of.
+    /// Deletes a live row that is not being replaced.
     pub(crate) fn remove(&mut self, place: LiveRow, version: Version) {
         self.deletions.count_one();
         self.delete(place, version);
@@ -182,7 +182,7 @@ impl State {
         self.sealed.iter().position(|segment| segment.view.file.id == id)
     }
 
-    /// What searches see of it.
+    /// A view of the state for searches.
     pub(crate) fn view(&self) -> View {
         let sealed = self.sealed.iter().map(|segment| SegmentView::Sealed(segment.view.clone()));
         let memory = self.memory.iter().map(|segment| SegmentView::Memory(segment.view.clone()));
@@ -202,7 +202,7 @@ impl State {
         self.reads(index, filters.flat_map(CompiledFilter::reads));
     }
 
-    /// Notes that what the write at `index` does depends on columns.
+    /// Records that the effect of the write at `index` depends on these columns.
     pub(crate) fn reads(&mut self, index: u64, columns: impl Iterator<Item = ColumnId>) {
         self.last_read.extend(columns.map(|column| (column, index)));
     }

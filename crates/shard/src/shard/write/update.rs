@@ -1,4 +1,4 @@
-//! What committed updates do: rows are written anew with what changes and what stays.
+//! Applies committed updates. Each row is rewritten with its new and its unchanged values.
 
 use super::live_rows::{Applied, Existing, existing, passing};
 use super::state::{LiveRow, State};
@@ -10,8 +10,8 @@ use vicinal_segment::columns::{self, request_id};
 use vicinal_segment::{Chunk, Rows, VectorPart, Versions, by_block, fetch_scalars};
 use vicinal_types::{ColumnId, ErrorKind, Version, limits};
 
-/// Rows to be updated: where each is, and which of the new values is its; and which of
-/// the ids have none.
+/// The rows to update: the place of each and the position of its new values. Also lists the ids
+/// without a row.
 #[derive(Default)]
 struct Targets {
     places: Vec<LiveRow>,
@@ -89,7 +89,7 @@ fn check_kept(
     if bytes <= max {
         return Ok(());
     }
-    // Applied again after a crash it must find them all, those dropped since included.
+    // A replay after a crash must find all these columns, including any dropped since.
     state.reads(index, columns.into_iter());
     Err((
         ErrorKind::Exhausted,
@@ -149,7 +149,7 @@ struct Group<'a> {
     blocks: &'a [&'a Rows],
     /// Block of each row, and place in it.
     places: Vec<(usize, usize)>,
-    /// Which of the new values is its.
+    /// For each row, the position of its new values.
     values: Vec<u32>,
 }
 
@@ -183,20 +183,20 @@ impl Group<'_> {
         }
         let own = self.blocks[self.places[0].0].vectors(column);
         let own = own.expect("the group's blocks have the column");
-        // Blocks of other groups may lack it; no place is in them.
+        // Blocks of other groups may lack the column, but no row is read from them.
         let parts: Vec<_> =
             self.blocks.iter().map(|rows| rows.vectors(column).unwrap_or(own)).collect();
         VectorPart::interleave(&parts, &self.places)
     }
 
-    /// What the group's rows have in a column that was dropped.
+    /// The values of the group's rows in a dropped column.
     fn dropped(&self, column: ColumnId) -> ArrayRef {
         if let Some(array) = self.update.scalars(column) {
             return columns::take(array, &self.values);
         }
         let own = self.blocks[self.places[0].0].scalars(column);
         let own = own.expect("the group's blocks have the column");
-        // Blocks of other groups may lack it; no place is in them.
+        // Blocks of other groups may lack the column, but no row is read from them.
         let arrays: Vec<_> =
             self.blocks.iter().map(|rows| rows.scalars(column).unwrap_or(own)).collect();
         columns::interleave(&arrays, &self.places)

@@ -3,41 +3,41 @@
 /// A method of [`Disk`](super::Disk) or [`DiskFile`](super::DiskFile).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DiskCall {
-    /// A new file.
+    /// Creates a file.
     Create,
-    /// An existing file.
+    /// Opens an existing file.
     Open,
-    /// A whole file as memory.
+    /// Maps a whole file.
     Map,
-    /// A new name for a file.
+    /// Renames a file.
     Rename,
-    /// A file goes.
+    /// Removes a file.
     Remove,
-    /// The names in a directory.
+    /// Lists the names in a directory.
     List,
-    /// A new directory.
+    /// Creates a directory.
     CreateDir,
-    /// A directory with all in it goes.
+    /// Removes a directory with its contents.
     RemoveDir,
-    /// Names of a directory made durable.
+    /// Makes a directory's names durable.
     SyncDir,
-    /// Whether a name is taken.
+    /// Checks whether a name exists.
     Exists,
-    /// Free space.
+    /// Reads the free space.
     AvailableBytes,
-    /// A directory taken for a process.
+    /// Locks a directory.
     Lock,
-    /// Bytes at the end of a file.
+    /// Appends bytes to a file.
     Append,
-    /// Bytes of a file made durable.
+    /// Makes a file's bytes durable.
     Sync,
-    /// Bytes written once more as they are.
+    /// Rewrites bytes unchanged.
     Rewrite,
-    /// Bytes of a file.
+    /// Reads bytes of a file.
     Read,
-    /// The length of a file.
+    /// Reads the length of a file.
     Len,
-    /// A file cut.
+    /// Truncates a file.
     Truncate,
 }
 
@@ -64,7 +64,7 @@ impl DiskCall {
         Self::Truncate,
     ];
 
-    /// Whether a crash right after it may find another disk than right before.
+    /// Whether this call can change the state that a crash leaves.
     #[must_use]
     pub fn is_change(self) -> bool {
         match self {

@@ -22,12 +22,12 @@ impl Failure {
     }
 }
 
-/// What becomes of a call.
+/// The outcome of a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     Proceed,
     Fail(Failure),
-    /// The power goes during this call.
+    /// The power fails during this call.
     Dying,
     /// The power is gone.
     Down,
@@ -64,10 +64,10 @@ pub(super) struct Faults {
     by_kind: [u64; DiskCall::ALL.len()],
     pub(super) capacity: Option<u64>,
     planned: Vec<Fault>,
-    /// The call, counted from the first ever, that fails; no crash forgets it.
+    /// The call that fails, counted from the disk's first call. It persists across crashes.
     failing: Option<(u64, Failure)>,
     struck: Option<(DiskCall, PathBuf)>,
-    /// Where no file can be created; no crash makes room.
+    /// The directory where no file can be created. It persists across crashes.
     full: Option<PathBuf>,
     crash_left: Option<u64>,
     down: bool,
@@ -111,7 +111,7 @@ impl Faults {
         self.by_kind[call as usize]
     }
 
-    /// Forgets what was planned; counters and capacity stay.
+    /// Clears the planned faults. Counters and capacity stay.
     pub(super) fn reset(&mut self) {
         self.planned.clear();
         self.crash_left = None;

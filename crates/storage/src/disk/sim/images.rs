@@ -1,4 +1,4 @@
-//! A picture of the disk before each call: a crash at every call of one run.
+//! Records an image of the disk before each call, so that one run can test a crash at every call.
 
 use super::call::DiskCall;
 use super::volume::Volume;
@@ -13,11 +13,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 pub struct DiskImage {
     /// The call that came next.
     pub call: DiskCall,
-    /// What it was about.
+    /// The path of the next call.
     pub path: PathBuf,
-    /// What the counter given to [`SimDisk::record`] said.
+    /// The value of the counter given to [`SimDisk::record`].
     pub tag: u64,
-    /// Counts the changes: images of one number hold the same.
+    /// A change counter. Images with the same value have the same contents.
     pub state: u64,
     volume: Arc<Volume>,
     #[cfg(feature = "seeded-bugs")]
@@ -25,7 +25,7 @@ pub struct DiskImage {
 }
 
 impl DiskImage {
-    /// A disk of its own with this contents, nothing of which has been lost yet.
+    /// An independent disk with this image's contents, before any crash losses.
     #[must_use]
     pub fn disk(&self, seed: u64) -> SimDisk {
         let disk = SimDisk::with_volume(self.volume.fork(), seed);
@@ -50,21 +50,21 @@ pub(super) struct Recording {
 }
 
 impl Recording {
-    /// The disk was changed by something else than a call.
+    /// Invalidates the current image after a change that was not a call.
     pub(super) fn forget(&mut self) {
         self.now = None;
     }
 }
 
 impl SimDisk {
-    /// Keeps a picture of the disk before each call from now on, with what `tag`
-    /// says then: whoever runs the script counts its steps there.
+    /// Starts recording an image of the disk before each call, with the current value of `tag`. The
+    /// test script counts its steps in that counter.
     pub fn record(&self, tag: Arc<AtomicU64>) {
         let recording = Recording { tag, images: Vec::new(), now: None, state: 0 };
         self.shared.state.lock().recording = Some(recording);
     }
 
-    /// Ends the recording; the pictures so far.
+    /// Ends the recording and returns its images.
     #[must_use]
     pub fn take_images(&self) -> Vec<DiskImage> {
         let recording = self.shared.state.lock().recording.take();

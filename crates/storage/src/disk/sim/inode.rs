@@ -1,4 +1,4 @@
-//! The contents of one simulated file: what is there, and what would survive.
+//! The current and the durable contents of one simulated file.
 
 use super::Survivors;
 use super::rng::Rng;
@@ -15,13 +15,13 @@ const SECTOR_BYTES: usize = 512;
 /// Invariant: the durable contents are `bytes[..synced]` followed by `cut`.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Inode {
-    /// Shared with pictures of the disk until it is changed.
+    /// Shared with images of the disk until it is changed.
     bytes: Arc<Vec<u8>>,
     synced: usize,
     /// Durable bytes that a truncation removed and no sync has confirmed yet.
     cut: Vec<u8>,
-    /// After a failed sync the kernel calls the pages clean: later syncs succeed
-    /// and save nothing.
+    /// After a failed sync the kernel marks the pages clean, so later syncs succeed and save
+    /// nothing.
     lost: bool,
 }
 
@@ -61,7 +61,7 @@ impl Inode {
         }
     }
 
-    /// Makes the pages from an offset on count as changed again.
+    /// Marks the pages from an offset on as dirty again.
     pub(super) fn rewrite(&mut self, from: u64) {
         if usize::try_from(from).is_ok_and(|from| from <= self.synced) {
             self.lost = false;
@@ -89,7 +89,7 @@ impl Inode {
         Ok(())
     }
 
-    /// Keeps the durable bytes and of the rest what survives.
+    /// Keeps the durable bytes, and the unsynced bytes that survive.
     pub(super) fn crash(&mut self, survivors: Survivors, rng: &mut Rng) {
         let bytes = Arc::make_mut(&mut self.bytes);
         match survivors {
@@ -132,8 +132,7 @@ fn kept(len: usize, rng: &mut Rng) -> usize {
 fn damage(bytes: &mut [u8], file_offset: usize, rng: &mut Rng) {
     match rng.below(4) {
         0 => {
-            // Sectors lie on boundaries of the file; the first one is shared
-            // with synced bytes.
+            // Sectors are aligned within the file, so the first one is shared with synced bytes.
             let first = (SECTOR_BYTES - file_offset % SECTOR_BYTES).min(bytes.len());
             let (head, rest) = bytes.split_at_mut(first);
             for sector in std::iter::once(head).chain(rest.chunks_mut(SECTOR_BYTES)) {

@@ -1,4 +1,4 @@
-//! Where the simulated disk's chance comes from.
+//! The simulated disk's random number generator.
 
 /// SplitMix64: small, fast, and the same everywhere.
 pub(super) struct Rng(pub(super) u64);

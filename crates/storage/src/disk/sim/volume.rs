@@ -1,4 +1,4 @@
-//! The name space of the simulated disk: what is there, and what would survive.
+//! The current and the durable name space of the simulated disk.
 
 use super::Survivors;
 use super::inode::{Inode, SharedInode, below};
@@ -206,7 +206,7 @@ impl Volume {
         self.live.files.iter()
     }
 
-    /// A volume of its own with the same contents; nobody has a directory of it.
+    /// An independent copy of the volume, with no directory locked.
     pub(super) fn fork(&self) -> Self {
         let mut twins: BTreeMap<*const Mutex<Inode>, SharedInode> = BTreeMap::new();
         let mut twin = |inode: &SharedInode| {
@@ -248,8 +248,8 @@ impl Volume {
     }
 }
 
-/// Which changes a crash keeps. Of the torn crashes half keep a prefix of them, as
-/// journals do; the other half any subset, as the standard allows.
+/// Which changes a crash keeps. Half of the torn crashes keep a prefix, as journals do. The other
+/// half keep any subset, as the standard allows.
 fn surviving(changes: &[Pending], survivors: Survivors, rng: &mut Rng) -> Vec<bool> {
     let prefix = |kept: usize| (0..changes.len()).map(|position| position < kept).collect();
     match survivors {

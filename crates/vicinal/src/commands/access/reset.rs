@@ -17,7 +17,7 @@ Stop the server first. The change takes effect at its next start. Collections ar
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The data directory of a server that does not run (`storage.directory`).
+    /// The data directory (`storage.directory`). Its server must be stopped.
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,
 

@@ -16,7 +16,7 @@ const K: u32 = 10;
 /// Times that every query is sent.
 const ROUNDS: usize = 4;
 
-/// What was measured.
+/// The measured recall and latency.
 pub(super) struct Measured {
     pub(super) queries: usize,
     pub(super) searches: usize,

@@ -60,8 +60,8 @@ impl Words {
         Vectors::from(self.rows.vector(&self.column, row).unwrap_or_default())
     }
 
-    /// The first row of each word that is there; the first rows of the file if
-    /// none is.
+    /// The first row of each word found in the file. Falls back to the file's first rows if none is
+    /// found.
     pub(super) fn pick(&self, words: &[&str]) -> Vec<usize> {
         let first = |word: &&str| (0..self.len()).find(|row| self.word(*row) == **word);
         let found: Vec<_> = words.iter().filter_map(first).collect();

@@ -7,7 +7,7 @@ use vicinal_client::proto::{
     DescribeCollectionResponse, IndexForecast, QueryMix, SegmentIndex, VectorProfile,
 };
 
-/// Indexes of a segment that a table shows, with the one that was chosen; --json has all.
+/// Indexes shown per segment, including the chosen one. --json has all of them.
 const SHOWN: usize = 4;
 
 pub(super) fn forecast_json(forecast: &IndexForecast) -> Value {
@@ -53,7 +53,7 @@ pub(super) fn queries_json(queries: &QueryMix) -> Value {
     })
 }
 
-/// Prints what was asked for, what vectors are like, and what indexes were weighed by.
+/// Prints the query mix, the vector profiles and the forecasts by which indexes were chosen.
 pub(super) fn print(described: &DescribeCollectionResponse) -> Result<(), Failure> {
     let indexes = described.segments.iter().flat_map(|segment| {
         let name = format!("{}.{}", segment.shard, segment.segment);

@@ -14,7 +14,7 @@ pub(super) fn spread_json(spread: &ValueSpread) -> Value {
     })
 }
 
-/// Prints what the values of the largest segment are like: of others --json tells.
+/// Prints the value distributions of the largest segment. --json also has the other segments.
 pub(super) fn print(described: &DescribeCollectionResponse) -> Result<(), Failure> {
     let largest = described.segments.iter().max_by_key(|segment| segment.rows);
     let spreads = largest.into_iter().flat_map(|segment| {

@@ -1,4 +1,4 @@
-//! Rows that a collection has, held against those of a file with the same ids.
+//! Compares a file's rows with the collection's rows that have the same ids.
 
 use crate::failure::Failure;
 use half::{bf16, f16};
@@ -9,29 +9,29 @@ pub(super) struct StoredVectors {
     pub(super) collection: Collection,
     /// Their names and types.
     pub(super) columns: Vec<(String, VectorType)>,
-    /// Rows that one answer may have.
+    /// Maximum rows per response.
     pub(super) rows_max: usize,
     /// Rows of the collection before the import.
     pub(super) rows_before: u64,
 }
 
-/// What became of rows that were looked for.
+/// The result of looking up rows.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Found {
-    /// Rows whose ids are there.
+    /// Rows whose ids exist.
     pub(super) there: usize,
-    /// Places of those that are there with other vectors.
+    /// Indexes of the rows that exist with different vectors.
     pub(super) others: Vec<usize>,
 }
 
 impl StoredVectors {
-    /// Looks for the rows at some places, which are in order.
+    /// Looks up the rows at `places`, which must be ascending.
     pub(super) async fn find(&self, rows: &Rows, places: &[usize]) -> Result<Found, Failure> {
         let columns: Vec<_> = self.columns.iter().map(|(name, _)| name.as_str()).collect();
         let mut found = Found::default();
         for places in places.chunks(self.rows_max) {
             let stored = self.collection.get(ids_at(rows.ids(), places), &columns).await?;
-            // The answer has the order of the ids, without those that are not there.
+            // The answer keeps the order of the ids and omits missing ones.
             let mut at = 0;
             for &place in places {
                 if at < stored.len() && stored.ids().get(at) == rows.ids().get(place) {
@@ -61,7 +61,7 @@ fn ids_at(ids: &Ids, places: &[usize]) -> Ids {
     }
 }
 
-/// Whether a column that was given one vector answers with the other.
+/// Whether writing `given` to a column of this type would read back as `stored`.
 fn is_stored_as(kind: VectorType, given: &[f32], stored: &[f32]) -> bool {
     let rounded = |value: f32| match kind.element() {
         ElementType::F16 => f16::from_f32(value).to_f32(),
@@ -77,11 +77,11 @@ fn is_stored_as(kind: VectorType, given: &[f32], stored: &[f32]) -> bool {
     given.iter().zip(stored).all(|(given, stored)| rounded(*given) == *stored)
 }
 
-/// Whether two vectors differ by no more than a cosine column's rounding: it stores unit
-/// vectors and lengths, and rounds before and after it puts them together. Their lengths are
-/// not compared, as vectors too long for 16-bit floats come back without theirs.
+/// Whether two vectors differ by no more than a cosine column's rounding. Such a column stores a
+/// unit vector and a length, and rounds before and after multiplying them. Lengths are not
+/// compared, because vectors too long for 16-bit floats come back at unit length.
 fn have_one_direction(element: ElementType, given: &[f32], stored: &[f32]) -> bool {
-    // Digits, and half of the least number beside zero.
+    // Bits of precision, and half of the smallest positive number.
     let (digits, least) = match element {
         ElementType::F16 => (11, 2.0_f64.powi(-25)),
         ElementType::Bf16 => (8, 0.0),
@@ -91,7 +91,7 @@ fn have_one_direction(element: ElementType, given: &[f32], stored: &[f32]) -> bo
         |vector: &[f32]| vector.iter().map(|x| f64::from(*x) * f64::from(*x)).sum::<f64>().sqrt();
     let given_length = length(given);
     let scale = given_length / length(stored);
-    // Each number is rounded twice, and the lengths that are made of them are off by as much.
+    // Each element is rounded twice, and the lengths computed from them have the same error.
     let relative = 8.0 * 2.0_f64.powi(-digits);
     let absolute = 2.0 * least * (given_length + 1.0);
     given.iter().zip(stored).all(|(given, stored)| {

@@ -11,28 +11,28 @@ use vicinal_files::{Batch, IdSource, Place};
 /// Rows that a message names.
 const NAMED_MAX: usize = 3;
 
-/// Rows on their way into a collection, where none replaces another.
+/// An import in progress that never replaces rows.
 pub(super) struct Insertion {
     stored: Arc<StoredVectors>,
     /// If they are positions in a file, none of them may be another row's id.
     ids: IdSource,
-    /// Whether the collection has had all rows so far: then it is asked for the next ones
-    /// before they are sent. Later the server sorts out what is there.
+    /// Whether all rows so far already existed. While this holds, rows are looked up before they
+    /// are sent. Afterwards the server skips existing rows itself.
     is_resuming: bool,
     in_flight: usize,
     flying: JoinSet<Result<Added, Failure>>,
     added: Added,
 }
 
-/// What became of rows.
+/// The outcome of adding rows.
 #[derive(Debug, Default)]
 pub(super) struct Added {
     pub(super) inserted: u64,
-    /// Rows whose ids were there.
+    /// Rows whose ids already existed.
     pub(super) already_there: u64,
-    /// Of these, rows that have other vectors there.
+    /// Rows that already existed with different vectors.
     pub(super) others: u64,
-    /// The first of them, by their places in the file.
+    /// The first rows with different vectors, with their positions in the file.
     first_others: Vec<(Place, RowId)>,
 }
 
@@ -43,8 +43,8 @@ impl Insertion {
         Self { stored, ids: ids.clone(), is_resuming, in_flight, flying, added }
     }
 
-    /// Whether the collection has had all rows so far, as after an interruption or when a file
-    /// is imported again.
+    /// Whether all rows so far already existed, as after an interruption or when a file is imported
+    /// again.
     pub(super) fn is_resuming(&self) -> bool {
         self.is_resuming
     }
@@ -65,7 +65,8 @@ impl Insertion {
             }
             insert(&stored, &places, rows).await
         });
-        // Another file's row numbers show in the first batch: before a row of it is written.
+        // Wait for the first batch. It reveals a clash with another file's row numbers before any
+        // row is written.
         if is_resuming && self.added.already_there == 0 { self.land(0).await } else { Ok(()) }
     }
 
@@ -75,8 +76,8 @@ impl Insertion {
         Ok(self.added)
     }
 
-    /// Waits until no more than some batches are in flight, and for all of them if a row number
-    /// turned out to be the id of another row.
+    /// Waits until at most `left_max` batches are in flight. Waits for all of them if a row number
+    /// turned out to be another row's id.
     async fn land(&mut self, left_max: usize) -> Result<(), Failure> {
         let is_refused = |added: &Added| self.ids.may_be_positions() && added.others > 0;
         while (self.flying.len() > left_max || is_refused(&self.added))
@@ -113,9 +114,9 @@ impl Insertion {
     }
 }
 
-/// Sends rows, and compares those that are there.
+/// Sends rows, and compares those that already exist.
 async fn insert(stored: &StoredVectors, places: &[Place], rows: Rows) -> Result<Added, Failure> {
-    // The comparison needs no more than this; the rest is gone with the request.
+    // Keep only what the comparison needs. The request consumes the rest.
     let mut sent = Rows::new(rows.ids().clone());
     for (name, _) in &stored.columns {
         if let Some(vectors) = rows.vector_column(name) {
@@ -149,8 +150,8 @@ impl Added {
         self.first_others.truncate(NAMED_MAX);
     }
 
-    /// The sentence for rows that stay as they are, though the file has others; none if there
-    /// is none.
+    /// The message about rows that were kept although the file has different vectors, if there are
+    /// any.
     pub(super) fn others_kept(&self) -> Option<String> {
         let count = self.others;
         let first = self.first_others.iter().map(|(place, id)| format!("{id} (row {})", place.row));

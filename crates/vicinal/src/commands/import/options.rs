@@ -22,7 +22,7 @@ pub(crate) struct Options {
     /// None: as [`CHUNK`] says.
     pub(crate) batch_rows: Option<usize>,
     pub(crate) in_flight: usize,
-    /// Rows a second; none: as fast as it goes.
+    /// Rows per second; `None` for no limit.
     pub(crate) rate: Option<u32>,
     pub(crate) wait_indexed: bool,
 }

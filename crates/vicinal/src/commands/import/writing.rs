@@ -29,7 +29,8 @@ pub(crate) struct Loaded {
     pub(crate) bad_rows: u64,
     /// From the first byte read to the last acknowledgement.
     pub(crate) seconds: f64,
-    /// From the same start until everything was indexed, if that was waited for.
+    /// Seconds from the first byte read until everything was indexed, if the import waited for
+    /// that.
     pub(crate) indexed_s: Option<f64>,
 }
 

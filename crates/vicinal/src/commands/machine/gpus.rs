@@ -9,25 +9,25 @@ use std::path::Path;
 use vicinal_client::{ClientBuilder, proto};
 use vicinal_server::{FoundGpu, find_gpus};
 
-/// What is known of GPUs.
+/// The GPUs to report.
 pub(super) enum Gpus {
     /// A server started here would use these.
     Found(Vec<FoundGpu>),
     /// A server uses these.
     InUse(Vec<proto::Gpu>),
-    /// There are none, for a reason.
+    /// No GPUs, with the reason.
     None(String),
 }
 
 impl Gpus {
-    /// Those that a server would use with this configuration and data directory.
+    /// The GPUs that a server would use with this configuration and data directory.
     pub(super) fn here(config: Option<&Path>, data_dir: &Path) -> Result<Self, Failure> {
         let mut config = serve::settings(config)?;
         data_dir.clone_into(&mut config.storage.directory);
         Ok(find_gpus(&config).map_or_else(|none| Self::None(none.to_string()), Self::Found))
     }
 
-    /// Those that a server uses.
+    /// The GPUs that a running server uses.
     pub(super) fn of_server(address: &str, client: ClientBuilder) -> Result<Self, Failure> {
         let stats = block_on(async { Ok(client.connect(address).await?.stats().await?) })?;
         if stats.gpus.is_empty() {

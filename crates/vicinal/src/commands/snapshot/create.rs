@@ -18,11 +18,11 @@ pub(crate) struct Args {
     #[command(flatten)]
     store: Store,
 
-    /// Name or alias of a collection; several with several flags. Default: all.
+    /// Name or alias of a collection. May be given several times. Default: all collections.
     #[arg(long = "collection", short = 'c', value_name = "NAME")]
     collections: Vec<String>,
 
-    /// Whatever helps to tell it from others.
+    /// Free text to identify the snapshot.
     #[arg(long, default_value = "", hide_default_value = true, value_name = "TEXT")]
     label: String,
 

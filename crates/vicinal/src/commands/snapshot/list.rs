@@ -17,7 +17,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     store: Store,
 
-    /// Print JSON: one line a snapshot.
+    /// Print JSON, one line per snapshot.
     #[arg(long)]
     json: bool,
 }

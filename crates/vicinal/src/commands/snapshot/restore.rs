@@ -18,27 +18,27 @@ pub(crate) struct Args {
     #[command(flatten)]
     store: Store,
 
-    /// The snapshot, as `vicinal snapshot list` names it.
+    /// The snapshot's id, as shown by `vicinal snapshot list`.
     #[arg(value_name = "SNAPSHOT")]
     snapshot: String,
 
-    /// The collection to restore, by the name it had. Default: all of the snapshot.
+    /// The original name of the collection to restore. Default: all collections in the snapshot.
     #[arg(long, short = 'c', value_name = "NAME")]
     collection: Option<String>,
 
-    /// The name that the collection gets. Default: the one it had.
+    /// Restore the collection under this name. Default: its original name.
     #[arg(long, requires = "collection", value_name = "NAME")]
     into: Option<String>,
 
-    /// The database that it comes into. Default: the one it was in.
+    /// Restore into this database. Default: the original database.
     #[arg(long, value_name = "NAME")]
     into_database: Option<String>,
 
-    /// Set the aliases that it had, too; they are moved if they point elsewhere.
+    /// Also restore aliases. An alias that points elsewhere is moved.
     #[arg(long)]
     aliases: bool,
 
-    /// Print JSON: one line a collection.
+    /// Print JSON, one line per collection.
     #[arg(long)]
     json: bool,
 }

@@ -17,7 +17,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     store: Store,
 
-    /// The snapshot, as `vicinal snapshot list` names it.
+    /// The snapshot's id, as shown by `vicinal snapshot list`.
     #[arg(value_name = "SNAPSHOT")]
     snapshot: String,
 

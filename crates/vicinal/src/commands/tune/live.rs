@@ -25,7 +25,7 @@ pub(super) fn look(args: &Args) -> Result<(), Failure> {
     })
 }
 
-/// Begins a trial, follows it to its end and shows what came of it.
+/// Starts a trial, waits for it and shows the outcome.
 pub(super) fn try_index(
     args: &Args,
     column: &str,
@@ -55,7 +55,7 @@ async fn collection(args: &Args) -> Result<Collection, Failure> {
     Ok(args.connection.connect().await?.collection(name))
 }
 
-/// Waits, behind a bar, until a trial is over.
+/// Waits for a trial to end, showing a progress bar.
 async fn watched(collection: &Collection) -> Result<Trial, Failure> {
     let bar = output::bar(100, "trying beside the live index");
     loop {

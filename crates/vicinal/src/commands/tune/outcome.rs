@@ -1,5 +1,4 @@
-//! What came of the trials: which index is best, which are beaten by none, in words, as
-//! JSON and as a picture.
+//! Reports the best index and the Pareto front of the trials, as text, JSON or a plot.
 
 use super::settings::Settings;
 use super::trials::Trial;
@@ -18,18 +17,18 @@ const RECALLS: [f64; 3] = [0.90, 0.95, 0.99];
 /// All trials, the declared index first.
 pub(super) struct Outcome {
     pub(super) trials: Vec<Trial>,
-    /// Queries a second that a speed of 1 stands for.
+    /// The queries per second that correspond to a speed of 1.
     pub(super) rate: f64,
     pub(super) rows: u32,
     pub(super) wishes: Wishes,
 }
 
-/// What an index is to be good for, by the settings; `declared` is the first trial.
+/// Derives the tuning goals from the settings. `declared` is the first trial.
 pub(super) fn wishes(settings: &Settings, declared: &Trial, rate: f64, rows: u32) -> Wishes {
     let given = |value: f64| (value > 0.0).then_some(value);
     let objective = settings.objective(&declared.spec);
     let half = || match objective {
-        // The smallest index of all is none.
+        // Require a minimum rate, or having no index would always win on memory.
         IndexObjective::Memory => declared.figures_at(settings.min_recall(), rate).rate / 2.0,
         IndexObjective::Latency | IndexObjective::Throughput => 0.0,
     };
@@ -49,7 +48,7 @@ pub(super) fn wishes(settings: &Settings, declared: &Trial, rate: f64, rows: u32
 }
 
 impl Outcome {
-    /// What a trial comes to at the recall that is asked for.
+    /// A trial's figures at the requested recall.
     pub(super) fn figures(&self, at: usize) -> Figures {
         self.trials[at].figures_at(self.wishes.min_recall, self.rate)
     }
@@ -61,13 +60,13 @@ impl Outcome {
         best.filter(|best| self.wishes.prefer(&self.figures(*best), &self.figures(0))).unwrap_or(0)
     }
 
-    /// The best index, if it is another than the declared one.
+    /// The best index, if it differs from the declared one.
     pub(super) fn winner(&self) -> Option<IndexSpec> {
         let best = self.best();
         (best > 0).then(|| self.trials[best].spec)
     }
 
-    /// Trial and place of every point that no other beats.
+    /// The trial and point index of every point on the Pareto front.
     fn front(&self) -> BTreeSet<(usize, usize)> {
         let (mut places, mut all) = (Vec::new(), Vec::new());
         for (at, trial) in self.trials.iter().enumerate() {
@@ -103,7 +102,7 @@ impl Outcome {
         }
     }
 
-    /// Prints a line for each index that no other beats, and what follows.
+    /// Prints a line for each index on the Pareto front, then the verdict.
     pub(super) fn print(&self) -> Result<(), Failure> {
         let mut recalls: Vec<_> = RECALLS.into_iter().chain([self.wishes.min_recall]).collect();
         recalls.sort_by(f64::total_cmp);
@@ -194,8 +193,7 @@ impl Outcome {
         })
     }
 
-    /// The indexes that no other beats as a picture; a legend's line has bytes and build
-    /// time.
+    /// Plots the indexes on the Pareto front. The legend shows bytes and build time.
     pub(super) fn draw(&self, figure: &Figure) -> String {
         let curve = |at: usize| {
             let curve = self.trials[at].curve(self.rate);

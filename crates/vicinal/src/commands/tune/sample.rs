@@ -1,4 +1,4 @@
-//! Rows and queries to try indexes on: of a file, or of a collection on a server.
+//! Samples rows and queries for tuning, from a file or from a collection on a server.
 
 use super::settings::Settings;
 use crate::failure::Failure;
@@ -10,13 +10,13 @@ use vicinal_client::{Collection, ElementType, Metric, VectorType};
 use vicinal_files::{Role, VectorFile};
 use vicinal_index::Vectors;
 
-/// Rows below which nothing is to be learned: every index is as good as a scan.
+/// Minimum rows for tuning. With fewer, no index differs from a scan.
 const ROWS_MIN: u32 = 256;
 
 /// How a column stores the vectors of a file.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Storage {
-    /// None: as the file does, but bytes as floats, like `vicinal import`.
+    /// `None` uses the file's type, except that bytes become floats, as in `vicinal import`.
     pub(super) element: Option<ElementType>,
     pub(super) metric: Metric,
 }
@@ -28,15 +28,15 @@ pub(super) struct LiveColumn<'a> {
     pub(super) rows: u64,
 }
 
-/// Vectors of a column, some of all there are.
+/// A sample of a column's vectors.
 pub(super) struct Sample {
     vectors: Vectors,
-    /// Rows that there are.
+    /// Total rows in the source.
     pub(super) all_rows: u64,
 }
 
 impl Sample {
-    /// Rows of a file, strewn over all of it.
+    /// Samples rows evenly from a whole file.
     pub(super) fn of_file(
         path: &Path,
         mut file: VectorFile,
@@ -55,8 +55,7 @@ impl Sample {
         Ok(Self { vectors: stored(path, &matrix, element, to.metric)?, all_rows })
     }
 
-    /// Rows of a collection. A scroll goes by the hashes of the ids, so that the first
-    /// rows are as good a sample as any.
+    /// Samples a collection. A scroll is ordered by id hash, so its first rows are a fair sample.
     pub(super) async fn of_collection(
         collection: &Collection,
         LiveColumn { name: column, kind, rows: all_rows }: LiveColumn<'_>,
@@ -99,7 +98,8 @@ impl Sample {
         self.vectors.vector_type()
     }
 
-    /// The rows with queries, of a file or taken out of them, and their true neighbours.
+    /// Adds queries and their true neighbours. The queries come from a file, or are held out from
+    /// the sample.
     pub(super) fn with_queries(
         self,
         path: Option<&Path>,
@@ -134,13 +134,13 @@ impl Sample {
     }
 }
 
-/// Whether one of `wanted` rows, spread evenly over `all`, is this one.
+/// Whether `row` is among `wanted` rows spread evenly over `all`.
 fn is_chosen(row: u64, wanted: u64, all: u64) -> bool {
     let before = |row: u64| u128::from(row) * u128::from(wanted) / u128::from(all.max(1));
     before(row + 1) > before(row)
 }
 
-/// Takes rows out as queries, spread over all; a quarter of them at most.
+/// Holds out evenly spread rows as queries, at most a quarter of all rows.
 fn held_out(vectors: &Vectors, wanted: usize) -> (Vectors, Vectors) {
     let rows = u64::from(vectors.len());
     let wanted = (wanted as u64).min(rows / 4);

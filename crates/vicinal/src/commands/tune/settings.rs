@@ -1,4 +1,4 @@
-//! What is tried and what counts: configs/tune.yaml.
+//! The tuning parameters and goals of configs/tune.yaml.
 
 use crate::failure::Failure;
 use serde::Deserialize;
@@ -9,13 +9,13 @@ use vicinal_client::{IndexObjective, IndexSpec, VectorType};
 use vicinal_planner::{OnlyWith, Parameter, Point, Strategy};
 use vicinal_server::{parse_yaml, yaml_text};
 
-/// The file that explains every key is also the defaults.
+/// The file that documents every key also supplies the defaults.
 const DEFAULTS: &str = include_str!("../../../../../configs/tune.yaml");
 
 /// The parameter that decides which others there are.
 const KIND: &str = "kind";
 
-/// Values of a range at most: a search sees some dozen.
+/// Maximum values in a range. The tuner tries only a few dozen.
 const VALUES_MAX: usize = 4_096;
 
 /// The keys of the file.
@@ -26,9 +26,9 @@ pub(super) struct Settings {
     pub(super) trials: usize,
     pub(super) seconds: u64,
     pub(super) seed: u64,
-    /// None: the declared index's.
+    /// `None` uses the value of the declared index.
     objective: Option<IndexObjective>,
-    /// None: the declared index's.
+    /// `None` uses the value of the declared index.
     pub(super) min_recall: Option<f64>,
     pub(super) min_queries_per_s: f64,
     pub(super) max_bytes_per_row: f64,
@@ -39,10 +39,10 @@ pub(super) struct Settings {
     parameters: BTreeMap<String, Value>,
 }
 
-/// The parameters of an index that may change, with what each may be.
+/// The tunable parameters of an index, with their possible values.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Space {
-    /// What stays as it is.
+    /// Supplies the parameters that are not tuned.
     base: IndexSpec,
     parameters: Vec<(String, Vec<Value>)>,
 }
@@ -60,7 +60,7 @@ struct Range {
 }
 
 impl Settings {
-    /// The defaults, with what a file says in their place.
+    /// The defaults, overridden by the file if one is given.
     pub(super) fn read(path: Option<&Path>) -> Result<Self, Failure> {
         let Some(path) = path else { return Self::parse("").map_err(Failure::new) };
         let file = std::fs::read(path).map_err(|error| Failure::file(path, error))?;
@@ -84,22 +84,22 @@ impl Settings {
         Ok(settings)
     }
 
-    /// What the index shall be good for.
+    /// The objective to optimize for.
     pub(super) fn objective(&self, declared: &IndexSpec) -> IndexObjective {
         self.objective.unwrap_or(declared.objective)
     }
 
-    /// Asks for the recall that searches of the declared index have, if nobody named another.
+    /// Uses the declared index's recall as the target, unless one is already set.
     pub(super) fn aim_at(&mut self, declared: &IndexSpec) {
         self.min_recall.get_or_insert_with(|| recall_of(declared));
     }
 
-    /// The least recall.
+    /// The minimum recall.
     pub(super) fn min_recall(&self) -> f64 {
         self.min_recall.unwrap_or_else(|| recall_of(&IndexSpec::default()))
     }
 
-    /// Refuses what measures nothing.
+    /// Rejects settings that would measure nothing.
     pub(super) fn check(&self) -> Result<(), String> {
         let counts = [
             ("trials", self.trials),
@@ -116,7 +116,7 @@ impl Settings {
         Ok(())
     }
 
-    /// The parameters over a declared index.
+    /// The parameter space, based on a declared index.
     pub(super) fn space(&self, declared: IndexSpec) -> Result<Space, String> {
         let base = IndexSpec { objective: self.objective(&declared), ..declared };
         // The kind comes first: the others depend on it.
@@ -143,7 +143,7 @@ fn recall_of(declared: &IndexSpec) -> f64 {
     (f64::from(declared.min_recall.get()) * 1e6).round() / 1e6
 }
 
-/// What a list or a range stands for.
+/// Expands a list or range into its values.
 fn values(domain: &Value) -> Result<Vec<Value>, String> {
     if let Value::Array(values) = domain {
         let is_empty = values.is_empty();
@@ -207,8 +207,8 @@ impl Space {
         let chosen = chosen.filter_map(|((name, values), place)| {
             place.map(|place| (name.as_str(), &values[place]))
         });
-        // What was declared for one kind need not go with another; what searches are promised
-        // does.
+        // Parameters declared for one kind may not suit another, but the promises to searches carry
+        // over.
         let kind = chosen.clone().find(|(name, _)| *name == KIND);
         let mut base = self.base;
         if let Some((_, kind)) = kind

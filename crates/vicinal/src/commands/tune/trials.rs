@@ -1,4 +1,4 @@
-//! Building indexes and measuring them, each in turns with the one that is declared.
+//! Builds indexes and measures each one interleaved with the declared index.
 
 use super::settings::Settings;
 use crate::failure::Failure;
@@ -11,13 +11,13 @@ use vicinal_index::{Index, IndexError, IndexParams, Progress};
 use vicinal_planner::{EffortUnit, Figures, choose_index};
 use vicinal_types::{Cancel, Clock as _, SystemClock};
 
-/// Candidates of a graph for ten neighbours; for more they grow with these.
+/// Graph efforts for ten neighbours. They scale up for more neighbours.
 const CANDIDATES: [usize; 11] = [10, 16, 24, 32, 48, 64, 96, 128, 200, 320, 512];
 
 /// Lists probed.
 const LISTS: [usize; 9] = [1, 2, 4, 8, 16, 32, 64, 128, 256];
 
-/// Above this recall, and the one that is asked for, a curve is not followed.
+/// A curve stops once it exceeds both this recall and the requested one.
 const RECALL_ENOUGH: f64 = 0.99;
 
 /// Passes over all queries at each effort; the median counts.
@@ -32,18 +32,18 @@ pub(super) struct Trial {
     pub(super) spec: IndexSpec,
     pub(super) params: IndexParams,
     pub(super) build_s: f64,
-    /// Of the index and the rows.
+    /// Size of the index and the rows.
     pub(super) bytes: u64,
     /// By ascending effort.
     pub(super) points: Vec<TrialPoint>,
 }
 
-/// What an effort gives.
+/// The measurements at one effort.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct TrialPoint {
     pub(super) effort: usize,
     pub(super) recall: f64,
-    /// Queries a second for each one that the reference answered meanwhile.
+    /// The query rate divided by the reference's rate during the same period.
     pub(super) speed: f64,
 }
 
@@ -56,11 +56,12 @@ pub(super) struct Bench<'a> {
     reference: Option<Reference>,
 }
 
-/// What all are measured in turns with, so that others' work on the machine slows both.
+/// The index that is measured interleaved with each other one, so that background load slows both
+/// equally.
 struct Reference {
     segment: Rc<[Segment; 1]>,
     effort: usize,
-    /// Queries a second, pass by pass.
+    /// Queries per second in each pass.
     rates: Vec<f64>,
 }
 
@@ -109,7 +110,7 @@ impl<'a> Bench<'a> {
         Ok(Some(Trial { spec, params, build_s, bytes, points }))
     }
 
-    /// The smallest effort that finds what is asked for, or the largest.
+    /// The smallest effort that reaches the requested recall, or else the largest effort.
     fn effort_for_recall(
         &self,
         segment: &[Segment],
@@ -172,7 +173,7 @@ impl<'a> Bench<'a> {
         }
     }
 
-    /// Queries a second that a speed of 1 stands for: the median of all passes.
+    /// The queries per second that correspond to a speed of 1: the median of all passes.
     pub(super) fn rate(&self) -> f64 {
         let rates = self.reference.as_ref().map(|reference| reference.rates.clone());
         rates.map_or(0.0, |mut rates| median(&mut rates))
@@ -195,7 +196,7 @@ impl Trial {
         }
     }
 
-    /// What it comes to at every effort.
+    /// The trial's figures at every effort.
     pub(super) fn figures(&self, rate: f64) -> Vec<Figures> {
         let (bytes, build_s) = (self.bytes, self.build_s);
         let figures = |point: &TrialPoint| Figures {
@@ -207,7 +208,7 @@ impl Trial {
         self.points.iter().map(figures).collect()
     }
 
-    /// What it comes to at a recall, read off its curve; else where it finds most.
+    /// The trial's figures at a recall, read off its curve. Falls back to its highest recall.
     pub(super) fn figures_at(&self, recall: f64, rate: f64) -> Figures {
         let (bytes, build_s) = (self.bytes, self.build_s);
         if let Some(qps) = self.curve(rate).qps_at(recall) {

@@ -1,7 +1,7 @@
-//! Everything that a database can be asked, as a text.
+//! Dumps a database's answers to all kinds of requests as text.
 //!
-//! It holds what a user relies on: what is declared, every value of every row, what filters
-//! select and what searches find. How a server comes to it is left out.
+//! The text covers the behaviour that users rely on: declarations, every value of every row, filter
+//! results and search results. It omits how the server computes them.
 
 use super::life::{VECTORS, VectorColumn};
 use crate::process::Server;
@@ -12,7 +12,8 @@ use vicinal_client::{
 };
 use xxhash_rust::xxh3::xxh3_64;
 
-/// What is counted and listed of the collection of scalars: each test of each type and index.
+/// Filters for counting and listing the scalar collection. They cover each test of each type and
+/// index.
 const FILTERS: [&str; 24] = [
     "bool = true",
     "bool is null",
@@ -44,7 +45,7 @@ const FILTERS: [&str; 24] = [
 /// a scan would.
 const EFFORT: usize = 400;
 
-/// Candidates, or lists of six, so few that no index is passed by.
+/// An effort (candidates, or lists out of six) low enough that every index is used.
 const FEW: usize = 2;
 
 /// All answers of a server.
@@ -89,7 +90,7 @@ async fn describe(client: &Client, name: &str, text: &mut String) {
     writeln!(text, "nearest: {}", hits(&found.hits)).expect("a text");
 }
 
-/// What was declared, parameter by parameter.
+/// Writes the declaration, parameter by parameter.
 fn declaration(spec: &proto::CollectionSpec, text: &mut String) {
     let proto::SegmentLimits { max_rows, max_bytes, max_interval_s } =
         spec.segments.unwrap_or_default();
@@ -132,7 +133,7 @@ async fn rows(collection: &Collection) -> Rows {
     all
 }
 
-/// Places of rows, by their ids.
+/// The ids with their row positions, sorted by id.
 fn sorted(rows: &Rows) -> Vec<(String, usize)> {
     let mut ids: Vec<(String, usize)> = match rows.ids() {
         Ids::Int(ids) => ids.iter().map(|id| format!("{id:04}")).zip(0..).collect(),
@@ -159,7 +160,7 @@ fn hits(hits: &Hits) -> String {
     pairs.collect::<Vec<_>>().join(", ")
 }
 
-/// What the vectors of each column are, and what their index finds.
+/// Writes each column's vectors and search results.
 async fn vectors(collection: &Collection, rows: &Rows, text: &mut String) {
     let order = sorted(rows);
     let ids: Vec<&str> = order.iter().map(|(id, _)| id.as_str()).collect();
@@ -179,7 +180,7 @@ async fn vectors(collection: &Collection, rows: &Rows, text: &mut String) {
     }
 }
 
-/// An index that is there and useless would be passed by, and rows compared in its place.
+/// Checks that the index is really used. A scan would otherwise hide an unusable index.
 async fn is_searched_by_its_index(collection: &Collection, column: &VectorColumn) {
     let search = |effort| {
         let search = collection.search(column.of([4_000])).vector_column(column.name).k(5);
@@ -187,7 +188,7 @@ async fn is_searched_by_its_index(collection: &Collection, column: &VectorColumn
     };
     let few = search(Effort::Candidates(FEW)).await.expect("hits");
     let by_index = few.report.segments - few.report.scanned_segments;
-    // This column is declared to have none.
+    // This column is declared without an index.
     assert_eq!(by_index > 0, column.name != "binary_jaccard", "{}: {:?}", column.name, few.report);
     let exact = search(Effort::Exact).await.expect("hits");
     let near = few.hits.scores.iter().filter(|score| exact.hits.scores.contains(score));

@@ -10,7 +10,7 @@ use vicinal_client::{
     proto,
 };
 
-/// Rows of the collection of vectors, from 1 on: as few as lists are made of.
+/// Rows in the vector collection, numbered from 1. Just enough to build IVF lists.
 const ROWS: i64 = 260;
 
 /// A vector column: its name, elements, metric and index.
@@ -103,7 +103,7 @@ vectors:
 segments: { max_interval_s: 1000000000 }
 ";
 
-/// A number below 100 that three others decide.
+/// A number below 100, derived from the three arguments.
 fn number(row: i64, column: usize, at: u32) -> u8 {
     let mut bits = (row.unsigned_abs() << 16 | (column as u64) << 8 | u64::from(at)) + 1;
     bits = bits.wrapping_mul(0x9e37_79b9_7f4a_7c15);
@@ -117,7 +117,7 @@ impl VectorColumn {
         if self.element == ElementType::Binary { 64 } else { 8 }
     }
 
-    /// The vectors of some rows. Whole numbers: sums of their products are exact on any
+    /// The vectors of some rows. Elements are whole numbers, so sums of products are exact on any
     /// machine.
     pub(crate) fn of(&self, rows: impl IntoIterator<Item = i64>) -> Vectors {
         let column = VECTORS.iter().position(|of| of.name == self.name).expect("one of them");
@@ -148,7 +148,7 @@ fn every<T>(numbers: &Range<i8>, value: impl Fn(i8) -> T) -> Vec<T> {
     numbers.clone().map(value).collect()
 }
 
-/// The same, but one in five has none.
+/// Like `every`, but one value in five is `None`.
 fn most<T>(numbers: &Range<i8>, value: impl Fn(i8) -> T) -> Vec<Option<T>> {
     every(numbers, |n| (n % 5 != 0).then(|| value(n)))
 }
@@ -205,7 +205,7 @@ fn declare(server: &Server, directory: &Path, database: &str, yaml: &str) {
     server.run(&["apply", "--database", database, "-f", &file.display().to_string()]);
 }
 
-/// Lives such a life that a kill leaves one of everything in the data directory; `directory`
+/// Runs a workload after which a kill leaves one of everything in the data directory. `directory`
 /// is for other files.
 pub(crate) async fn live(server: &Server, data: &Path, directory: &Path) {
     let client = server.client().await;
@@ -229,8 +229,8 @@ pub(crate) async fn live(server: &Server, data: &Path, directory: &Path) {
     tenant.collection("gone").drop_collection().await.expect("it was there");
 }
 
-/// A segment with every index, what users' queries taught of one, and rows that only the log
-/// has.
+/// Creates a segment with every index, a recall curve learned from user queries, and rows that are
+/// only in the log.
 async fn vectors(server: &Server, client: &Client, data: &Path, directory: &Path) {
     let mut yaml = "collection: vectors\nvectors:\n".to_owned();
     for of in &VECTORS {
@@ -248,7 +248,7 @@ async fn vectors(server: &Server, client: &Client, data: &Path, directory: &Path
         let search = all.search(VECTORS[0].of([query])).vector_column(VECTORS[0].name);
         search.min_recall(0.9).send().await.expect("hits");
     }
-    // Queries are asked again when there is time, and what they teach is then stored.
+    // The server replays queries when idle, then stores what it learned.
     until("what queries taught", || has(data, b"\"learned\"").then_some(()));
     all.delete([3, 5, 8]).await.expect("rows");
     all.flush(FlushUntil::Indexed).await.expect("tombstones");
@@ -258,7 +258,7 @@ async fn vectors(server: &Server, client: &Client, data: &Path, directory: &Path
     all.update(moved).await.expect("a row");
 }
 
-/// Two segments, between which columns came and went, and every kind of write behind them.
+/// Creates two segments, adding and dropping columns between them, then makes every kind of write.
 async fn all_things(server: &Server, client: &Client, directory: &Path) {
     declare(server, directory, "default", THINGS);
     let all = client.collection("things");
@@ -296,8 +296,8 @@ async fn all_things(server: &Server, client: &Client, directory: &Path) {
     all.delete_where("float64 between -20 and -19").await.expect("rows");
 }
 
-/// Inserts rows by a request whose id is `request`, 16 times; how many are new. A repeated
-/// request does nothing, and has the outcome that it had.
+/// Inserts rows with a request id of 16 `request` bytes, and returns how many are new. A repeated
+/// request does nothing and returns its first outcome.
 pub(crate) async fn insert_once(server: &Server, request: u8, rows: Range<i64>) -> u64 {
     let vectors: Vec<f32> = rows.clone().flat_map(|_| [1.0, 2.0]).collect();
     let columns = vec![column("v", Values::Vectors(packed(&vectors)))];
@@ -311,7 +311,7 @@ pub(crate) async fn insert_once(server: &Server, request: u8, rows: Range<i64>) 
     answer.into_inner().inserted
 }
 
-/// Requests of which a file knows the outcome, and one that only the log has.
+/// Makes one request whose outcome is stored in a file, and one that is only in the log.
 async fn requests(server: &Server, client: &Client, directory: &Path) {
     declare(server, directory, "default", REQUESTS);
     insert_once(server, 1, 0..3).await;
@@ -319,7 +319,7 @@ async fn requests(server: &Server, client: &Client, directory: &Path) {
     insert_once(server, 2, 3..5).await;
 }
 
-/// Makes a collection of the notes in a snapshot.
+/// Restores the notes from a snapshot into a new collection.
 async fn restore(tenant: &Client, snapshot: &str, name: &str) {
     let request = proto::RestoreSnapshotRequest {
         snapshot: snapshot.to_owned(),
@@ -330,7 +330,7 @@ async fn restore(tenant: &Client, snapshot: &str, name: &str) {
     tenant.restore_snapshot(request, |_| ()).await.expect("a collection");
 }
 
-/// Asserts that the snapshot that there is makes the same collection as before.
+/// Asserts that the existing snapshot restores the same collection as before.
 pub(crate) async fn check_snapshot(server: &Server) {
     let tenant = server.client().await.with_database("tenant");
     let snapshots = tenant.list_snapshots("").await.expect("a list");
@@ -343,7 +343,7 @@ pub(crate) async fn check_snapshot(server: &Server) {
     assert_eq!(again.map(|rows| rows.len()), Some(20), "those that have not expired");
 }
 
-/// Writes to every collection, so that all is written anew that can be.
+/// Writes to every collection, so that as much as possible is rewritten.
 pub(crate) async fn go_on(server: &Server, directory: &Path) {
     let client = server.client().await;
     let vectors = client.collection("vectors");

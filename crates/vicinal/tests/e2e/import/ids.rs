@@ -1,9 +1,9 @@
-//! No row is lost for its id: files without ids, ids that come twice, ids that are there.
+//! No row is lost because of its id. Covers files without ids, duplicate ids and existing ids.
 
 use super::*;
 use vicinal_client::{CollectionSpec, ElementType, Metric, Rows, ScalarType, VectorType};
 
-/// Three vectors that point where those of another `first` do not.
+/// Three vectors whose directions depend on `first`.
 fn three(first: u8) -> ArrayRef {
     let row = |row: u8| [f32::from(first) + 0.1, f32::from(row) + 0.7];
     lists(array(Float32Array::from((0..3).flat_map(row).collect::<Vec<_>>())), [2; 3], false)
@@ -22,14 +22,15 @@ impl Desk {
         self.file(name, parquet(columns))
     }
 
-    /// Imports a file; the rows that were new, there, and there with other vectors.
+    /// Imports a file. Returns the counts of new rows, existing rows, and existing rows with
+    /// different vectors.
     #[track_caller]
     fn loaded(&self, name: &str, file: &str, flags: &[&str]) -> [u64; 3] {
         let said = self.json(&[&["import", "-c", name, file], flags].concat()).remove(0);
         ["rows", "already_there", "other_vectors"].map(|key| said[key].as_u64().expect("a count"))
     }
 
-    /// What an import says that must fail.
+    /// Runs an import that must fail, and returns its error.
     #[track_caller]
     fn refused(&self, name: &str, file: &str, flags: &[&str]) -> String {
         self.server.fails(&[&["import", "-c", name, file], flags].concat())
@@ -125,7 +126,7 @@ fn ids_are_taken_from_columns_of_other_names() {
     assert_eq!(desk.ids("keys"), ["a", "b", "c"]);
     let error = desk.refused("keys", &file, &["--id", "vector"]);
     assert!(error.contains("no column `vector` of integers or strings") && error.contains("`key`"));
-    // Parts of documents: no ids of rows.
+    // These rows are parts of documents, so `doc_id` does not identify them.
     let parts = vec![("doc_id", numbers([1, 1, 2])), ("vector", three(1))];
     let said = desk.import("parts", &desk.rows("parts.parquet", parts));
     assert!(said.contains("ids are row numbers, from 0"), "{said}");

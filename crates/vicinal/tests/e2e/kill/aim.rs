@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use vicinal_types::{Clock as _, SystemClock};
 
-/// Between two looks at the data directory; a sync takes ten times as long.
+/// The polling interval for the data directory. A sync takes ten times as long.
 const LOOK: Duration = Duration::from_micros(50);
 
-/// What a kill is aimed at.
+/// The moment that a kill aims at.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Aim {
-    /// Nothing: any moment.
+    /// Any moment.
     AnyTime,
     /// While the server replays its log.
     StartUp,
@@ -19,12 +19,12 @@ pub(super) enum Aim {
     Sealing,
     /// While a manifest is written, or just after it got its name.
     ManifestChange,
-    /// Just after a file of the log was removed: others, and files that the new
-    /// manifest does not name, are still to go.
+    /// Just after a log file was removed. Other log files, and files that the new manifest does not
+    /// name, have yet to be removed.
     LogPurge,
 }
 
-/// What can be seen of a data directory from outside.
+/// The state of a data directory as seen from outside.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Sight {
     /// A segment's file is half written.
@@ -50,7 +50,7 @@ impl Watch {
         Self { data: data.to_owned(), log_bytes_max: 0 }
     }
 
-    /// What there is to see now.
+    /// Reads the directory's current state.
     pub(super) fn look(&mut self) -> Sight {
         let mut sight = Sight::default();
         let groups = self.data.join("groups");
@@ -65,7 +65,7 @@ impl Watch {
         }
         let log = self.data.join("log");
         let files = names(&log);
-        // A file may go while it is looked at.
+        // A file may be removed at any time.
         let bytes = |name: &String| std::fs::metadata(log.join(name)).map_or(0, |file| file.len());
         sight.log_bytes = files.iter().map(bytes).sum();
         sight.oldest = files.into_iter().next();
@@ -73,7 +73,7 @@ impl Watch {
         sight
     }
 
-    /// Lets the server work for `run`, waits for the moment, kills. Says whether
+    /// Lets the server work for `run`, waits for the targeted moment and kills it. Reports whether
     /// the moment came, and what was left behind.
     pub(super) fn kill(mut self, server: Server, aim: Aim, run: Duration) -> Killed {
         let started = SystemClock.now();
@@ -94,7 +94,7 @@ impl Watch {
         let left = self.look();
         let is_hit = match aim {
             Aim::AnyTime | Aim::StartUp | Aim::LogPurge => is_met,
-            // A dead server's directory proves what it was about.
+            // The directory shows what the server was doing when it was killed.
             Aim::Sealing => left.is_sealing,
             Aim::ManifestChange => is_met && (left.is_changing || left.newest == now.newest),
         };
@@ -111,9 +111,9 @@ fn is_moment(aim: Aim, before: &Sight, now: &Sight) -> bool {
     }
 }
 
-/// What a kill met.
+/// The outcome of a kill.
 pub(super) struct Killed {
-    /// The moment that was aimed at.
+    /// Whether the kill hit the targeted moment.
     pub(super) is_hit: bool,
     /// The log of the server.
     pub(super) lines: Vec<String>,

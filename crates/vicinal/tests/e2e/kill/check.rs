@@ -1,4 +1,4 @@
-//! What a restarted server holds, against what was acknowledged.
+//! Compares a restarted server's rows with the acknowledged writes.
 
 use super::writer::{DIM, Model, Writer, text, vector};
 use crate::message::{floats, ints, packed, rows_stub, search_stub};
@@ -7,10 +7,10 @@ use tonic::transport::Channel;
 use vicinal_client::proto;
 use vicinal_client::proto::column_values::Values;
 
-/// Rows of a page: more than one, so that paging is part of the check.
+/// Rows per page, few enough that paging is part of the check.
 const PAGE_ROWS: u32 = 1_000;
 
-/// Every row of a collection, its content checked: id and form.
+/// Reads and checks every row of a collection, and returns each id with its form.
 pub(super) async fn contents(channel: &Channel, collection: &str) -> Model {
     let mut found = Model::new();
     let mut cursor = Vec::new();
@@ -38,7 +38,7 @@ pub(super) async fn contents(channel: &Channel, collection: &str) -> Model {
     found
 }
 
-/// Rows whose columns all belong to the form that they say they have.
+/// Checks that every column of each row matches the row's form.
 fn checked(rows: proto::RowBatch) -> Vec<(i64, i64)> {
     let values = |name: &str| {
         let column = rows.columns.iter().find(|column| column.name == name);
@@ -60,8 +60,8 @@ fn checked(rows: proto::RowBatch) -> Vec<(i64, i64)> {
     rows.map(|(_, row)| row).collect()
 }
 
-/// An exact search for everything finds the rows there are and no others; one by
-/// index finds rows there are, each with its own score.
+/// Checks that an exact search for everything finds exactly the existing rows. An index search must
+/// find only existing rows, each with the right score.
 pub(super) async fn searches(channel: &Channel, collection: &str, rows: &Model) {
     use proto::search_params::EffortKind;
     let at = vector(1, 1);
@@ -91,8 +91,8 @@ pub(super) async fn searches(channel: &Channel, collection: &str, rows: &Model) 
     }
 }
 
-/// Compares a writer's rows with what is acknowledged, and settles the write of
-/// which nobody knows: by asking again with its request id, or by what is there.
+/// Compares a writer's rows with its acknowledged writes. Resolves a write with an unknown outcome
+/// by retrying its request id, or by inspecting the rows.
 pub(super) async fn settle(channel: &Channel, writer: &mut Writer, found: &Model, asks: bool) {
     let found: Model = found.range(writer.ids.clone()).map(|(id, form)| (*id, *form)).collect();
     let collection = writer.collection;
@@ -109,7 +109,7 @@ pub(super) async fn settle(channel: &Channel, writer: &mut Writer, found: &Model
         difference(&found, &with),
     );
     if asks {
-        // Done before the kill or now: the answer is that of the first attempt.
+        // Whether it was applied before the kill or now, the answer is the first attempt's.
         let outcome = write.send(channel, collection).await.expect("a repeated write");
         writer.acknowledge(&write, &outcome);
     } else if found == with {

@@ -1,4 +1,4 @@
-//! A client that writes to its own ids and knows what must come of it.
+//! A client that writes to its own ids and tracks the expected state.
 
 use crate::message::{column, ids, int_values, packed, rows_stub, strings};
 use rand::rngs::SmallRng;
@@ -16,16 +16,16 @@ use vicinal_client::proto::column_values::Values;
 /// Dimensions of the vectors.
 pub(super) const DIM: usize = 16;
 
-/// Bytes of a row's text, about: the log shall be written fast.
+/// Approximate bytes of a row's text, large enough to fill the log quickly.
 const TEXT_BYTES: usize = 500;
 
-/// Before a refused write is sent again.
+/// The delay before a refused write is sent again.
 const PUT_OFF: Duration = Duration::from_millis(20);
 
 /// Rows of a write.
 const WRITE_ROWS: Range<usize> = 1..33;
 
-/// What is stored of each id: which of its forms.
+/// The stored form of each id.
 pub(super) type Model = BTreeMap<i64, i64>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,7 +44,7 @@ pub(super) struct Write {
     request_id: [u8; 16],
 }
 
-/// What a server says of a write.
+/// The server's answer to a write.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Outcome {
     inserted: u64,
@@ -53,19 +53,19 @@ pub(super) struct Outcome {
     already_exists: Vec<u32>,
 }
 
-/// Writes to the ids of its own, one write after another.
+/// Writes to its own ids, one write at a time.
 pub(super) struct Writer {
     pub(super) collection: &'static str,
     pub(super) ids: Range<i64>,
-    /// Between two writes.
+    /// The pause between two writes.
     pub(super) pause: Duration,
     pub(super) random: SmallRng,
-    /// What is acknowledged.
+    /// The state after all acknowledged writes.
     pub(super) model: Model,
-    /// The write that was sent and not acknowledged: done as a whole, or not at all.
+    /// The write that was sent but not acknowledged. It was applied completely or not at all.
     pub(super) pending: Option<Write>,
     pub(super) acknowledged: u64,
-    /// Writes that were refused, and sent again, as too much waited to be sealed.
+    /// Writes that were refused and resent because too much data was waiting to be sealed.
     pub(super) put_off: u64,
     /// The form of the last write.
     forms: i64,
@@ -87,7 +87,7 @@ pub(super) fn text(id: i64, form: i64) -> String {
 }
 
 impl Write {
-    /// The server's words for it, given what is stored.
+    /// The expected answer to this write, given the stored rows.
     pub(super) fn expected(&self, model: &Model) -> Outcome {
         let is_there = |id: &&i64| model.contains_key(*id);
         let there = self.ids.iter().filter(is_there).count() as u64;
@@ -103,7 +103,7 @@ impl Write {
         }
     }
 
-    /// What it makes of what is stored.
+    /// Applies this write to the model.
     pub(super) fn apply(&self, model: &mut Model) {
         for id in &self.ids {
             match self.kind {
@@ -205,7 +205,7 @@ impl Writer {
                     self.acknowledge(&write, &outcome);
                     write = self.draw();
                 }
-                // Only a status that tonic made up has a cause: the connection's.
+                // Only a status created by tonic has a source, which is the connection error.
                 Err(status) if status.source().is_some() => {
                     self.pending = Some(write);
                     return self;
@@ -222,7 +222,7 @@ impl Writer {
         }
     }
 
-    /// Takes an answer, which must be what is known about the rows.
+    /// Checks an answer against the model, then applies the write to it.
     pub(super) fn acknowledge(&mut self, write: &Write, outcome: &Outcome) {
         let expected = write.expected(&self.model);
         assert_eq!(*outcome, expected, "{write:?} into {:?}", self.collection);

@@ -12,7 +12,7 @@ use arrow_buffer::{NullBuffer, OffsetBuffer};
 use std::sync::Arc;
 use vicinal_types::{ScalarType, ScalarValue};
 
-/// A value of a type, the ends of its range and what is easily lost among them.
+/// A value of a type. The choices include the ends of its range and values that are easily mangled.
 pub(crate) fn value(scalar: ScalarType, seed: usize) -> ScalarValue {
     let pick = |count: usize| seed % count;
     match scalar {

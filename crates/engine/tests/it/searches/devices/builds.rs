@@ -7,7 +7,7 @@ use vicinal_types::{CollectionSpec, IndexCodes, IndexKind, IndexSpec};
 
 const ROWS: i64 = 3_000;
 
-/// An engine whose sealed rows are to have an index of a kind, made without being waited for.
+/// An engine with sealed rows and a declared index of the given kind. Does not wait for the build.
 fn sealed(device: &Arc<Held>, kind: IndexKind) -> Engine {
     let accelerator: Arc<dyn Accelerator> = device.clone();
     let disk = Arc::new(SimDisk::new(1));

@@ -22,7 +22,8 @@ fn engine(accelerator: Option<Arc<dyn Accelerator>>) -> Engine {
     engine
 }
 
-/// A search of so many lists: for a recall each engine takes as many as it has learned by then.
+/// A search with a fixed number of lists. With a recall target, the number would depend on what
+/// each engine has learned.
 fn search(first: i64, queries: i64) -> Search {
     Search { effort: Effort::Candidates(8), ..super::search(first, queries) }
 }
@@ -35,7 +36,7 @@ fn lists_on_a_device_answer_as_those_of_the_cpu() {
     let listed = || device.listed.load(Ordering::Relaxed);
     until("the lists are searched on the device", || {
         found(&engine, &search(1, 1));
-        // They were tried with three batches, twice each.
+        // The lists are first timed with three batches, twice each.
         listed() > 6
     });
     let (before, batches) = (listed(), device.batches().len());

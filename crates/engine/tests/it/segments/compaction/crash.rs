@@ -20,7 +20,7 @@ fn prepare(disk: &SimDisk) -> Vec<(i64, i64)> {
     rows
 }
 
-/// Merges, deletes, merges; says how far it came.
+/// Merges, deletes and merges again. Returns the number of completed steps.
 fn run(disk: &SimDisk) -> (u64, Option<Engine>) {
     let steps: [fn(&Engine) -> Result<()>; 3] = [
         |engine| engine.compact("", NAME, &within(60)).map(drop),
@@ -44,8 +44,8 @@ fn prepared(seed: u64) -> (SimDisk, Vec<(i64, i64)>) {
     (disk, rows)
 }
 
-/// Whether the rows are those that the steps done leave, or one more, which may have
-/// been done unheard.
+/// Whether the rows match the completed steps, or one more step that was applied but not
+/// acknowledged.
 fn is_right(found: &[(i64, i64)], before: &[(i64, i64)], done: u64) -> bool {
     let after: Vec<_> = before.iter().filter(|(id, _)| !(30..90).contains(id)).copied().collect();
     match done {
@@ -87,7 +87,7 @@ fn a_power_failure_at_every_disk_call_of_merges_loses_nothing_and_brings_nothing
         assert!(is_right(&found, &before, done), "call {at}, {done} done: {found:?}");
         let segments = engine.describe("", NAME).expect("there").segments.len();
         merged += u64::from(segments < 5);
-        // What was found can still be merged, and no file is left over.
+        // The recovered data can still be merged, and no file is left over.
         let sealed = engine.compact("", NAME, &within(60)).expect("merges after the restart");
         assert_eq!(contents(&engine), found, "call {at}");
         engine.close();
@@ -107,7 +107,7 @@ fn a_failed_disk_call_of_a_merge_is_an_error_and_never_a_loss() {
         let (disk, before) = prepared(at);
         disk.fail_call(at);
         let (done, engine) = run(&disk);
-        // What serves on serves the right rows, whatever failed.
+        // If the engine still serves after the failure, it serves the right rows.
         if let Some(engine) = engine.filter(|engine| engine.count("", NAME).is_ok()) {
             assert!(is_right(&contents(&engine), &before, done), "call {at}, {done} done");
             engine.close();

@@ -17,7 +17,7 @@ const LAYER: u32 = 0x000a_676f;
 const POINT: u32 = 0x000a_678f;
 const DATA: u32 = 0xa67f_0000;
 
-/// Points and links by layer and rank beside their rows.
+/// The mode that stores the layer and rank of points and links, in addition to their rows.
 const FULL: u8 = 1;
 
 /// The graph: a description, the points of each level with all their links, the

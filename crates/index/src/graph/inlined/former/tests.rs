@@ -1,4 +1,4 @@
-//! Graphs made from graphs have every row, and find as much as others.
+//! Graphs built from earlier graphs hold every row and have the same recall as others.
 
 use super::*;
 use crate::{Index, Known, Progress, Scratch, Search, TopK, scan};
@@ -43,14 +43,14 @@ fn grown(vectors: &Vectors, rows: u32) -> GrowingRecords {
     graph
 }
 
-/// A segment whose rows go on, and how.
+/// Describes a segment whose rows go into the new graph.
 #[derive(Clone, Debug)]
 struct Part {
     rows: u32,
-    /// Whether its graph is a growing one that lacks so many rows.
+    /// If set, the graph is a growing one that lacks this many rows.
     lacks: Option<u32>,
     has_graph: bool,
-    /// Every row with this remainder of 8 is gone, and all of one cluster.
+    /// The removed rows: those with these remainders modulo 8, and one whole cluster.
     gone: BTreeSet<u32>,
     cluster_gone: Option<u32>,
 }

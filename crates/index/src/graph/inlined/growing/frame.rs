@@ -1,4 +1,4 @@
-//! What was fixed before the first row was inserted.
+//! Settings that are fixed before the first row is inserted.
 
 use crate::Vectors;
 use crate::codes::floats;
@@ -10,28 +10,28 @@ use crate::graph::inlined::stored;
 use vicinal_distance::{Comparer, kernels};
 use vicinal_types::{Cancel, GraphParams, Metric, VectorType};
 
-/// How rows stand in records and are compared.
+/// How rows are stored in records and compared.
 #[derive(Debug)]
 pub(super) struct Frame {
     pub(super) kind: VectorType,
-    /// Of the rows as the caller has them.
+    /// Compares rows in the caller's format.
     pub(super) rows: Comparer,
     /// The type of the vectors in records.
     pub(super) stored: VectorType,
     pub(super) comparer: Comparer,
-    /// Links are chosen by this: vectors of one length by L2, whatever they are searched by.
+    /// The comparer for choosing links. Vectors of equal length use L2, whatever the search metric.
     pub(super) of_links: Comparer,
-    /// That length, squared, where keys are products and links go by L2.
+    /// The rows' common squared length, if keys are products but links use L2.
     squared_length: Option<f32>,
     pub(super) layout: Layout,
-    /// Of blocks of landmarks.
+    /// The layout of landmark blocks.
     pub(super) landmarks: Layout,
-    /// By the first rows.
+    /// The origin of estimates, derived from the first rows.
     pub(super) origin: Origin,
 }
 
 impl Frame {
-    /// Takes what it must know of the rows from some of them.
+    /// Derives the settings from a sample of the rows.
     pub(super) fn new(params: GraphParams, sample: &Vectors) -> Self {
         let kind = sample.vector_type();
         let probes = Probes::new(sample, &Cancel::never()).expect("nobody cancels");

@@ -8,7 +8,7 @@
 //!    new one stands in the way of, and they of it, is read off estimates: the row was
 //!    searched for, so one pass over a record gives its distances to all neighbours there.
 //!
-//! A record takes one way more or less at a time, so only one of its codes is made anew.
+//! A record changes by one link at a time, so only one of its codes is recomputed.
 
 use super::frame::Frame;
 use super::slots::Writer;
@@ -27,27 +27,27 @@ use vicinal_types::Cancel;
 /// Bytes are counted in pages.
 pub(super) const PAGE_BYTES: usize = 4_096;
 
-/// Of the candidates that a search for a row is to keep, the walk keeps so many times fewer:
-/// it looks at two vertices or three for each.
+/// The walk keeps `ef_construction` divided by this many candidates, because it visits two or three
+/// vertices for each.
 const EXPANDED_PER_NEAREST: u32 = 3;
 
 /// A walk that finds nothing nearer than the mean has probably stayed among hubs. It is repeated
-/// with so many times the candidates.
+/// with this many times the candidates.
 const WIDER: usize = 5;
 
-/// Candidates that links are chosen from, for each place.
+/// Candidates considered per link slot.
 const CANDIDATES_PER_LINK: usize = 2;
 
 /// The root, through which every vertex can be reached.
 const ROOT: u32 = 0;
 
-/// What the one who inserts knows beside the records, and its memory.
+/// The inserting thread's state outside the records, and its scratch memory.
 #[derive(Debug, Default)]
 pub(super) struct Inserter {
     writer: Writer,
     /// Keys of the links of every row, by lane; infinity where there is none.
     keys: Vec<f32>,
-    /// A bit for every lane whose link another stands in the way of.
+    /// One bit per lane, set if another link occludes this lane's link.
     covered: Vec<u32>,
     /// The vertex through which a row was first reached.
     parents: Vec<u32>,
@@ -59,28 +59,28 @@ pub(super) struct Inserter {
     prune: PruneScratch,
     near: Vec<Ranked>,
     chosen: Vec<Ranked>,
-    /// The new row and those chosen, rotated.
+    /// The new row and its chosen neighbours, rotated.
     rotated: Vec<f32>,
     lanes: LaneScratch,
 }
 
-/// A row on its way in.
+/// The row being inserted.
 struct New<'a> {
     row: u32,
     point: Point<'a>,
-    /// The centre of it and its nearest neighbours.
+    /// The centre of the row and its nearest neighbours.
     centre: &'a [f32],
 }
 
 impl Inserter {
-    /// Bytes that it and the records take.
+    /// Bytes used by the inserter and the records.
     pub(super) fn bytes(&self, graph: &GrowingRecords) -> usize {
         let words = self.keys.len() + self.covered.len() + self.parents.len();
-        // A place and a copy for every row.
+        // Each row has one word for its place and one for its next copy.
         graph.slots.written_bytes(&self.writer) + 4 * (words + 2 * self.parents.len())
     }
 
-    /// Makes the row behind the last a vertex with links, or a copy.
+    /// Inserts the next row, either as a linked vertex or as a copy.
     pub(super) fn insert<'v>(
         &mut self,
         graph: &GrowingRecords,
@@ -158,7 +158,7 @@ impl Inserter {
         found.filter(is_alike).find(|&vertex| row(vertex) == row(new))
     }
 
-    /// Chooses the links of a row among what was found.
+    /// Chooses a row's links among the vertices found.
     fn choose(&mut self, graph: &GrowingRecords, new: u32) {
         let frame = &graph.frame;
         let (degree, words) = (frame.layout.degree, frame.layout.degree / LANES);
@@ -185,7 +185,7 @@ impl Inserter {
         (open..chosen.len()).for_each(|lane| covered[lane / LANES] |= 1 << (lane % LANES));
     }
 
-    /// Writes a row's record, then puts links to it into those of the others.
+    /// Writes a row's record, then adds links to it in its neighbours' records.
     fn link(&mut self, graph: &GrowingRecords, row: u32) -> Result<(), IndexError> {
         let (frame, chosen) = (&graph.frame, std::mem::take(&mut self.chosen));
         let dim = frame.origin.rotation.rotated_dim();
@@ -282,8 +282,8 @@ impl Inserter {
         Ok(())
     }
 
-    /// The lane of another's record where the link to a row has its place; none if all that
-    /// are there are better. Notes what stands in the way of what.
+    /// Picks the lane in another vertex's record for a link to the new row. `None` if all existing
+    /// links are better. Also records which links are occluded.
     fn place(&mut self, graph: &GrowingRecords, of: Ranked) -> Option<usize> {
         let Frame { layout, of_links, .. } = &graph.frame;
         let (degree, words) = (layout.degree, layout.degree / LANES);
@@ -291,7 +291,7 @@ impl Inserter {
         let keys = &self.keys[of.id() as usize * degree..][..degree];
         let covered = &mut self.covered[of.id() as usize * words..][..words];
         let (query, own) = (&self.walk.query, of.key());
-        // Lanes that the row stands in the way of, and whether one stands in its own.
+        // The lanes that the new row occludes, and whether any lane occludes the new row.
         let (mut newly, mut is_covered) = ([0_u32; LANES_MAX / LANES], false);
         for (at, covered) in covered.iter().enumerate() {
             let block = layout.block(record, at);
@@ -360,8 +360,9 @@ impl Inserter {
         Ok(of)
     }
 
-    /// Makes a row a landmark if it is its turn: one in some at first, then one of all so far
-    /// with equal chances, so that they are spread over all. The root stays one.
+    /// Decides whether a row becomes a landmark. At first, rows are picked at a fixed interval.
+    /// Later, all rows so far have equal chances, so landmarks stay evenly spread. The root always
+    /// stays a landmark.
     fn put_landmark(&mut self, graph: &GrowingRecords, new: &New<'_>) -> Result<(), IndexError> {
         let first = (self.vertices as usize - 1) / VERTICES_PER_LANDMARK;
         let number = if first < COUNT_MAX {

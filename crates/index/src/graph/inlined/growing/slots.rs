@@ -1,16 +1,15 @@
 //! Records that are replaced while others read them.
 //!
-//! A record that can be seen never changes. A new one is written to a slot that nobody
-//! knows, and one store puts the slot into the record's place. The slot of the old record
-//! is written again when nobody can be reading it any more: readers count themselves in by
-//! the epoch in which they begin, of which there are never more than two with readers.
+//! A visible record never changes. A new version is written to an unused slot and published with a
+//! single store. The old slot is reused once no reader can still access it. To track this, readers
+//! register in the epoch in which they begin. At most two epochs have readers at a time.
 //!
 //! 1. What was replaced in an epoch can be known only to readers that began in it or before:
 //!    who begins in a later one sees what stood in the places when it began.
 //! 2. The epoch goes on only when nobody is left of the one before. What was replaced in that
 //!    one is free then.
 //!
-//! Readers wait for nobody; a reader that is slow keeps slots from being written again.
+//! Readers never wait. A slow reader delays the reuse of slots.
 
 use crate::IndexError;
 use crate::graph::inlined::walk::Records;
@@ -22,17 +21,17 @@ use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 /// Bytes of a chunk at most, unless that is less than one record.
 const CHUNK_BYTES: usize = 32 << 20;
 
-/// Slots for records that were replaced and may still be read, beside an eighth of those in
-/// their places.
+/// Slots for replaced records that may still be read, in addition to one eighth of the live
+/// records.
 const SPARE_SLOTS: usize = 8_192;
 
 /// Records in places, each in one piece.
 #[derive(Debug)]
 pub(super) struct Slots {
     record_bytes: usize,
-    /// The slots of a chunk are 2 to the power of this.
+    /// The base-2 logarithm of the number of slots per chunk.
     chunk_bits: u32,
-    /// The slot of every record; 0, which is never written, where there is none.
+    /// The slot of every record, or 0 if there is no record. Slot 0 is never written.
     places: Box<[AtomicU32]>,
     chunks: Box<[OnceLock<Chunk>]>,
     epoch: OwnLine,
@@ -40,7 +39,7 @@ pub(super) struct Slots {
     readers: [OwnLine; 2],
 }
 
-/// What the one who writes knows.
+/// The writer's private state.
 #[derive(Debug, Default)]
 pub(super) struct Writer {
     free: Vec<u32>,
@@ -65,18 +64,18 @@ struct Chunk {
 
 // SAFETY: the pointer is to memory that the chunk owns, wherever it is dropped.
 unsafe impl Send for Chunk {}
-// SAFETY: a shared chunk only gives its address away; what is behind it is read and written
-// under the rules of `Slots`.
+// SAFETY: a shared chunk only exposes its address. The memory is read and written under the rules
+// of `Slots`.
 unsafe impl Sync for Chunk {}
 
-/// Somebody who reads records; none that it can see is written over.
+/// A read guard. No record that it can see is overwritten while it lives.
 pub(super) struct Reading<'a> {
     slots: &'a Slots,
     readers: &'a AtomicU64,
 }
 
 impl Slots {
-    /// Room for so many records, which takes memory as they are written.
+    /// Room for `places` records. Memory is allocated as they are written.
     pub(super) fn new(record_bytes: usize, places: usize) -> Self {
         let chunk_bits = (CHUNK_BYTES / record_bytes).max(1).ilog2();
         let slots = places + places / 8 + 2 * SPARE_SLOTS;
@@ -102,7 +101,7 @@ impl Slots {
             let epoch = self.epoch.0.load(Ordering::SeqCst);
             let readers = self.readers_of(epoch);
             readers.fetch_add(1, Ordering::SeqCst);
-            // Counted in while the epoch lasted, so whoever ends it sees the count.
+            // We registered before the epoch ended, so the writer that ends it sees our count.
             if self.epoch.0.load(Ordering::SeqCst) == epoch {
                 return Reading { slots: self, readers };
             }
@@ -117,15 +116,15 @@ impl Slots {
     /// The record in a place as the writer left it.
     pub(super) fn written<'a>(&'a self, _writer: &'a Writer, place: u32) -> Option<&'a [u8]> {
         let slot = self.places[place as usize].load(Ordering::Relaxed);
-        // SAFETY: the slot is in a place, and it takes the writer to write another.
+        // SAFETY: the slot is published, and writing needs the `Writer`, which is borrowed here.
         (slot != 0).then(|| unsafe { self.slot(slot) })
     }
 
-    /// Puts what `write` makes of the old record, or of none, into a place. The bytes it
-    /// writes to may hold anything.
+    /// Replaces the record in a place. `write` gets the old record, if any, and an output buffer
+    /// with arbitrary contents.
     ///
     /// # Errors
-    /// [`IndexError::NoMemory`] if the system has none; nothing is changed then.
+    /// [`IndexError::NoMemory`] if the system is out of memory. Nothing is changed in that case.
     pub(super) fn replace(
         &self,
         writer: &mut Writer,
@@ -134,12 +133,12 @@ impl Slots {
     ) -> Result<(), IndexError> {
         let slot = self.take(writer)?;
         let old = self.places[place as usize].load(Ordering::Relaxed);
-        // SAFETY: the slot is in a place, and it takes the writer to write another.
+        // SAFETY: the slot is published, and writing needs the `Writer`, which is borrowed here.
         let old_record = (old != 0).then(|| unsafe { self.slot(old) });
         let start = self.start(slot);
-        // SAFETY: the slot was free: it is in no place, nobody who began to read when it was
-        // still reads, and there is one writer. Its memory was zeroed, so all bytes are
-        // initialised.
+        // SAFETY: the slot was free, so it is unpublished and all readers that began while it was
+        // published have finished. There is only one writer. The memory was zeroed, so all bytes
+        // are initialised.
         let record = unsafe { std::slice::from_raw_parts_mut(start, self.record_bytes) };
         write(old_record, record);
         self.places[place as usize].store(slot, Ordering::Release);
@@ -149,7 +148,7 @@ impl Slots {
         Ok(())
     }
 
-    /// Frees what was replaced, if nobody can be reading it.
+    /// Frees the slots of replaced records if no reader can still access them.
     pub(super) fn reclaim(&self, writer: &mut Writer) {
         let epoch = self.epoch.0.load(Ordering::Relaxed);
         if self.readers_of(epoch + 1).load(Ordering::SeqCst) == 0 {
@@ -166,7 +165,7 @@ impl Slots {
         retired > SPARE_SLOTS + writer.last as usize / 16
     }
 
-    /// A slot that nobody knows.
+    /// Takes an unused slot.
     fn take(&self, writer: &mut Writer) -> Result<u32, IndexError> {
         if let Some(slot) = writer.free.pop() {
             return Ok(slot);
@@ -183,7 +182,7 @@ impl Slots {
         Ok(slot)
     }
 
-    /// Where a slot begins that was taken once, or slot 0.
+    /// The address of slot 0, or of a slot that has been taken before.
     #[inline]
     fn start(&self, slot: u32) -> *mut u8 {
         let chunk = self.chunks[slot as usize >> self.chunk_bits].get();
@@ -195,12 +194,12 @@ impl Slots {
     /// The bytes of a slot.
     ///
     /// # Safety
-    /// As long as they are borrowed nobody writes to the slot: it is in a place and there is
-    /// no writer at work, or it was in one after a reader began that still reads.
+    /// The slot must not be written while its bytes are borrowed. Either it is published and no
+    /// writer is active, or it was still published after a reader began that is still active.
     #[inline]
     unsafe fn slot(&self, slot: u32) -> &[u8] {
         let start = self.start(slot);
-        // SAFETY: the caller's promise; the slot lies within its chunk, which was zeroed.
+        // SAFETY: guaranteed by the caller; the slot lies within its chunk, which was zeroed.
         unsafe { std::slice::from_raw_parts(start, self.record_bytes) }
     }
 }
@@ -209,17 +208,19 @@ impl Reading<'_> {
     /// The record in a place, if there is one.
     pub(super) fn get(&self, place: u32) -> Option<&[u8]> {
         let slot = self.slots.places[place as usize].load(Ordering::Acquire);
-        // SAFETY: it is in its place after this reader began, which ends when `self` does.
+        // SAFETY: the slot was seen in its place after this reader began, and the reader lasts as
+        // long as `self`.
         (slot != 0).then(|| unsafe { self.slots.slot(slot) })
     }
 }
 
 impl Records for Reading<'_> {
-    /// The record in a place; zeros, or what is in slot 0, where there is none.
+    /// The record in a place. If there is none, returns slot 0, which holds zeros.
     #[inline]
     fn record(&self, place: u32) -> &[u8] {
         let slot = self.slots.places[place as usize].load(Ordering::Acquire);
-        // SAFETY: it is in its place after this reader began, which ends when `self` does.
+        // SAFETY: the slot was seen in its place after this reader began, and the reader lasts as
+        // long as `self`.
         unsafe { self.slots.slot(slot) }
     }
 }

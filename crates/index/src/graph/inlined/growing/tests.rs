@@ -1,4 +1,4 @@
-//! What a walk relies on: everything can be reached, and what is read stays as it is.
+//! Tests the invariants of a walk: every row is reachable, and records do not change while read.
 
 use super::*;
 use crate::graph::inlined::walk::Records as _;
@@ -36,7 +36,7 @@ fn reached(graph: &GrowingRecords) -> usize {
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(64) })]
 
-    /// Rows far from all others lose every link to them but the one that must stay.
+    /// Rows far from all others lose every incoming link except the one that must stay.
     #[test]
     fn every_row_can_be_reached_at_any_moment(
         m in 2u32..20,
@@ -62,8 +62,7 @@ proptest! {
 
 #[test]
 fn a_vertex_with_too_many_links_loses_none_that_others_need() {
-    // A star: nobody but the centre is near a point, and each that comes is nearer than
-    // those before it, or as near.
+    // A star: each point is near only the centre, and at least as near as the points before it.
     const DIM: u32 = 128;
     for nearer in [0.5, 0.0] {
         let value = |at: u32| {

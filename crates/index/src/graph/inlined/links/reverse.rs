@@ -7,22 +7,22 @@ use rayon::prelude::*;
 /// Parts for each thread: some rows have many more links to them than others.
 const PARTS_PER_THREAD: usize = 4;
 
-/// For every row those that link to it.
+/// The incoming links of every row.
 pub(super) struct Reverse {
     part_rows: usize,
     parts: Vec<Part>,
 }
 
-/// The same for some rows one behind the other.
+/// The incoming links of a range of rows.
 struct Part {
-    /// Where the sources of a row begin; one more, where the last end.
+    /// The start offset of each row's sources, followed by the end offset.
     starts: Vec<u32>,
     sources: Vec<Ranked>,
 }
 
 impl Reverse {
-    /// Turns all links around, on the pool it is called in. Every part looks at
-    /// all links, in order: reading them is the least of it.
+    /// Reverses all links on the current pool. Every part reads all links sequentially, which is
+    /// the smallest share of the cost.
     pub(super) fn new(links: &Links, rows: usize) -> Self {
         let count = rayon::current_num_threads() * PARTS_PER_THREAD;
         let part_rows = rows.div_ceil(count).max(1);
