@@ -103,10 +103,15 @@ pub(crate) fn denormalise(element: ElementType, dim: usize, unit: &[u8], norms: 
         for (row, norm) in floats.chunks_exact_mut(dim).zip(norms) {
             row.iter_mut().for_each(|x| *x *= norm);
         }
-        // A length whose product overflows f16 was refused when the vector was written.
         match from_floats(element, &floats) {
             Ok(bytes) => out.extend(bytes),
-            Err(_) => out.extend_from_slice(unit),
+            // A vector that was sent as f32 may be too long for f16. It keeps its direction.
+            Err(_) if norms.len() == 1 => out.extend_from_slice(unit),
+            Err(_) => {
+                for (unit, norm) in unit.chunks(element.row_bytes(dim)).zip(norms) {
+                    out.extend(denormalise(element, dim, unit, &[*norm]));
+                }
+            }
         }
     }
     out
@@ -402,5 +407,12 @@ mod tests {
                 encode("v", kind(element, Metric::L2), 1, &VectorInput::Floats(floats.clone()));
             assert_eq!(widen(element, &encoded.expect("small whole numbers").bytes), floats);
         }
+    }
+
+    #[test]
+    fn a_vector_too_long_for_f16_does_not_change_its_neighbours() {
+        let unit = from_floats(ElementType::F16, &[1.0, 0.0, 0.0, 1.0]).expect("small numbers");
+        let bytes = denormalise(ElementType::F16, 2, &unit, &[3.0, 1e6]);
+        assert_eq!(widen(ElementType::F16, &bytes), [3.0, 0.0, 0.0, 1.0]);
     }
 }
