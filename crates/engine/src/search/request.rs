@@ -98,15 +98,13 @@ fn checked_query_count(column: &str, kind: VectorType, search: &Search) -> Resul
     }
     let (count, max) = (len / unit, limits::QUERIES_MAX);
     if count > max {
-        return Err(Error::invalid(format!(
-            "{count} queries are more than the limit of {max}; split them"
-        )));
+        return Err(Error::invalid(format!("{count} queries are not the 1 to {max} of one batch")));
     }
     let k = (k + offset) * search.group_by.as_ref().map_or(1, |groups| groups.size);
     let (hits, hits_max) = (count * k, limits::HITS_MAX);
     if hits > hits_max {
         return Err(Error::invalid(format!(
-            "{count} queries for {k} rows each, offset included, want {hits} rows, the limit is {hits_max}; split them"
+            "{count} queries for {k} rows each are {hits} hits, more than the {hits_max} of one batch; send fewer queries at once"
         )));
     }
     Ok(count)

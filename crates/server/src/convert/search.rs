@@ -56,18 +56,10 @@ pub(crate) fn batch_in(
             "{elements} elements are not whole vectors of the {dim} dimensions that {at} takes"
         )));
     }
-    let (queries, max) = (elements / dim, limits::QUERIES_MAX);
-    if queries == 0 || queries > max {
-        return Err(Error::invalid(format!(
-            "{queries} queries are not the 1 to {max} of one batch"
-        )));
-    }
-    let (hits, max) = (u64::from(request.k) * queries as u64, limits::HITS_MAX as u64);
-    if hits > max {
-        let k = request.k;
-        return Err(Error::invalid(format!(
-            "{queries} queries for {k} rows each are {hits} hits, more than the {max} of one batch; send fewer queries at once"
-        )));
+    // The engine checks the upper limits of a batch.
+    if elements == 0 {
+        let max = limits::QUERIES_MAX;
+        return Err(Error::invalid(format!("0 queries are not the 1 to {max} of one batch")));
     }
     let wanted = Wanted {
         k: request.k,

@@ -53,8 +53,6 @@ fn wrong_searches_are_refused() {
 #[test]
 fn wrong_batches_are_refused() {
     check_batch(0, 1, "0 queries are not the 1 to 16384");
-    check_batch(16_385, 1, "16385 queries");
-    check_batch(1_000, 2_000, "2000000 hits, more than the 1048576");
     check_batch(2, 0, "k 0");
     let torn = search_batch(floats(vec![0.5; 7]), 1);
     let text = "7 elements are not whole vectors";
