@@ -299,7 +299,7 @@ fn segments_to_reindex(live: &LiveCollection, spec: &CollectionSpec) -> Result<u
             live.info.spec.schema.vectors().filter(|(column, _)| segment.has_vectors(column.id));
         columns.filter(|(column, _)| stays(&column.name)).any(|(column, kind)| {
             let wanted =
-                shard.would_have(sealed, (column.id, kind), &available(spec.index(&column.name)));
+                shard.would_have(sealed, column.id, kind, &available(spec.index(&column.name)));
             params_of(sealed.index(column.id)) != wanted
         })
     };

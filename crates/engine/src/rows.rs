@@ -93,7 +93,7 @@ impl CollectionHandle {
         let bytes_max = scroll.bytes_max.unwrap_or(bytes_max).min(bytes_max);
         let room = self.engine.resources().room().unbounded();
         self.engine.read(reading, nanos, cancel, done, move |reading, cancel| {
-            page(reading, &scroll, (bytes_max, &room), cancel)
+            page(reading, &scroll, bytes_max, &room, cancel)
         });
     }
 }
@@ -112,7 +112,8 @@ fn walk_nanos(reading: &Reading, scroll: &Scroll) -> u64 {
 fn page(
     reading: &Reading,
     scroll: &Scroll,
-    (answer_bytes_max, room): (usize, &AnswerRoom),
+    answer_bytes_max: usize,
+    room: &AnswerRoom,
     cancel: &Cancel,
 ) -> Result<Page> {
     let schema = &reading.live.info.spec.schema;

@@ -141,7 +141,7 @@ impl Trial {
 
     /// The index that the segment would get.
     fn choice(&self, segment: &SealedView) -> IndexParams {
-        self.shard.would_have(segment, (self.column, self.kind), &self.request.index)
+        self.shard.would_have(segment, self.column, self.kind, &self.request.index)
     }
 
     /// Builds the new index of each segment, or `None` for a segment that would be scanned.
@@ -151,12 +151,18 @@ impl Trial {
             let params = self.choice(segment);
             let progress = Arc::new(Progress::default());
             *self.building.lock() = Arc::clone(&progress);
-            let (column, watch) = ((self.column, self.kind), (&*progress, &self.cancel));
             let is_scanned = params == IndexParams::Flat;
             let shadow = if is_scanned {
                 None
             } else {
-                self.shard.build_shadow(segment, column, &params, watch)?
+                self.shard.build_shadow(
+                    segment,
+                    self.column,
+                    self.kind,
+                    &params,
+                    &progress,
+                    &self.cancel,
+                )?
             };
             shadows.push(shadow);
             self.note(|report| report.built_segments += 1);
@@ -237,8 +243,8 @@ impl Engine {
         });
         let shadows = trial.build(&segments)?;
         trial.note(|report| report.state = TrialState::Replaying);
-        let (column, pool) = ((trial.column, trial.kind), self.pools().build());
-        let queries = Queries::new(&trial.shard, column, &segments, (pool, &trial.cancel))?;
+        let (column, kind, pool) = (trial.column, trial.kind, self.pools().build());
+        let queries = Queries::new(&trial.shard, column, kind, &segments, pool, &trial.cancel)?;
         trial.note(|report| {
             report.recorded_queries = queries.recorded;
             report.made_queries = queries.made;

@@ -225,7 +225,7 @@ impl CompiledFilter {
     fn own_of_sealed(&self, sealed: &SealedView, cancel: &Cancel) -> Result<Known, EvaluateError> {
         let live = sealed.live.as_deref();
         let evaluate = |within, begun: &mut Begun| {
-            self.evaluate(&sealed.file.rows, (within, cancel), begun, |leaf| match leaf.column {
+            self.evaluate(&sealed.file.rows, within, cancel, begun, |leaf| match leaf.column {
                 ColumnRef::Id => None,
                 ColumnRef::Column(id) => sealed.scalar_index(id)?.answer(leaf),
             })
@@ -252,7 +252,7 @@ impl CompiledFilter {
         for placed in &memory.chunks {
             cancel.check()?;
             let evaluate = |begun: &mut Begun| {
-                self.evaluate(&placed.chunk.rows, (None, cancel), begun, |_| None)
+                self.evaluate(&placed.chunk.rows, None, cancel, begun, |_| None)
             };
             match &self.cached {
                 Some((cache, asked)) if placed.chunk.len() >= CACHED_CHUNK_ROWS => {
@@ -304,7 +304,8 @@ impl CompiledFilter {
     fn evaluate(
         &self,
         rows: &Rows,
-        (within, cancel): (Option<&Bitmap>, &Cancel),
+        within: Option<&Bitmap>,
+        cancel: &Cancel,
         begun: &mut Begun,
         mut index: impl FnMut(&Leaf) -> Option<Bitmap>,
     ) -> Result<Bitmap, EvaluateError> {

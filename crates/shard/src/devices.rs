@@ -189,13 +189,15 @@ impl Devices {
     /// to a device in the background.
     pub fn offer(
         &self,
-        place: (&Arc<SegmentFile>, ColumnId),
-        (allowed, probes): (Option<&Arc<Bitmap>>, Option<Probes>),
+        file: &Arc<SegmentFile>,
+        column: ColumnId,
+        allowed: Option<&Arc<Bitmap>>,
+        probes: Option<Probes>,
         queries: usize,
         cpu_nanos: f64,
     ) -> Option<Offer> {
         let bytes = |rows: &Vectors| self.accelerator.bytes(rows);
-        let held = self.residence.ask(place, (cpu_nanos, probes.as_ref()), bytes)?;
+        let held = self.residence.ask(file, column, cpu_nanos, probes.as_ref(), bytes)?;
         let (pace, probes) = held.soonest(probes, queries);
         let (rows, lane) = (&held.rows, held.lane);
         let nanos =

@@ -83,10 +83,10 @@ impl<'a> KeyColumn<'a> {
         let (array, places) = self.by.values(rows, batch);
         match self.by.scalar.item() {
             None => {
-                self.number(self.by.scalar, (&array, &places), held, out)?;
+                self.number(self.by.scalar, &array, &places, held, out)?;
                 Ok(None)
             }
-            Some(item) => self.number_items(item.scalar(), (&array, &places), held, out).map(Some),
+            Some(item) => self.number_items(item.scalar(), &array, &places, held, out).map(Some),
         }
     }
 
@@ -95,7 +95,8 @@ impl<'a> KeyColumn<'a> {
     fn number_items(
         &mut self,
         item: ScalarType,
-        (array, places): (&ArrayRef, &[u32]),
+        array: &ArrayRef,
+        places: &[u32],
         held: &GroupTexts,
         out: &mut Vec<u32>,
     ) -> Result<Vec<u32>> {
@@ -110,7 +111,7 @@ impl<'a> KeyColumn<'a> {
         };
         let items: Vec<_> = places.iter().flat_map(|place| range(*place as usize)).collect();
         let mut numbers = Vec::with_capacity(items.len());
-        self.number(item, (lists.values(), &items), held, &mut numbers)?;
+        self.number(item, lists.values(), &items, held, &mut numbers)?;
         let (mut left, mut members) = (&mut numbers[..], Vec::with_capacity(places.len()));
         for (row, &place) in (0..).zip(places) {
             if lists.is_null(place as usize) {
@@ -133,7 +134,8 @@ impl<'a> KeyColumn<'a> {
     fn number(
         &mut self,
         scalar: ScalarType,
-        (array, places): (&ArrayRef, &[u32]),
+        array: &ArrayRef,
+        places: &[u32],
         held: &GroupTexts,
         out: &mut Vec<u32>,
     ) -> Result<()> {

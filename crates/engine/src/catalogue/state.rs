@@ -291,7 +291,7 @@ impl State {
         let outcome = match command {
             CatalogueCommand::Create { database, spec } => self.create(database, spec),
             CatalogueCommand::Restore { database, spec, schema_version, next_column, restored } => {
-                self.restore(database, spec, (schema_version, next_column), restored)
+                self.restore(database, spec, schema_version, next_column, restored)
             }
             CatalogueCommand::Alter { database, spec, drops } => self.alter(&database, spec, drops),
             CatalogueCommand::AddColumn { database, collection, column, index } => {

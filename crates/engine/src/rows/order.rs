@@ -114,12 +114,18 @@ impl<'a> Order<'a> {
             let passing = frame.reading.passing(segment_view, cancel)?;
             match segment_view {
                 SegmentView::Sealed(sealed) => {
-                    self.offer(&mut first, &sealed.file.rows, (segment, 0), &passing, cancel)?;
+                    self.offer(&mut first, &sealed.file.rows, segment, 0, &passing, cancel)?;
                 }
                 SegmentView::Memory(memory) => {
                     for placed in &memory.chunks {
-                        let at = (segment, placed.first_row);
-                        self.offer(&mut first, &placed.chunk.rows, at, &passing, cancel)?;
+                        self.offer(
+                            &mut first,
+                            &placed.chunk.rows,
+                            segment,
+                            placed.first_row,
+                            &passing,
+                            cancel,
+                        )?;
                     }
                 }
             }
@@ -137,7 +143,8 @@ impl<'a> Order<'a> {
         &'v self,
         first: &mut FirstStops<'v>,
         rows: &'v Rows,
-        (segment, first_row): (usize, u32),
+        segment: usize,
+        first_row: u32,
         passing: &Passing,
         cancel: &Cancel,
     ) -> Result<()> {

@@ -60,7 +60,7 @@ impl Request {
                 && self.pays_partial_index(sealed, part, spent)
                 && let Ok(shard) = self.live.shard()
             {
-                shard.request_partial_index(sealed, self.column, (filter, found));
+                shard.request_partial_index(sealed, self.column, filter, found);
             }
         }
     }

@@ -57,11 +57,12 @@ impl Plan {
             if nanos < GIVEN_NANOS_MIN {
                 continue;
             }
-            let (place, allowed) = ((&sealed.file, self.column), part.passing.rows.as_ref());
+            let allowed = part.passing.rows.as_ref();
             let probes =
                 self.probes(sealed, part).filter(|of| devices.takes(self.vector, of.lists));
             let nanos_of_all = part.nanos as f64 * queries;
-            let offer = devices.offer(place, (allowed, probes), count, nanos_of_all);
+            let offer =
+                devices.offer(&sealed.file, self.column, allowed, probes, count, nanos_of_all);
             // One query's search of a segment is not split among threads.
             let by_cpu = all.max(part.nanos as f64 * rounds);
             if let Some(offer) = offer.filter(|offer| offer.nanos + given[offer.lane] < by_cpu) {

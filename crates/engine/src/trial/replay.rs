@@ -50,9 +50,11 @@ impl Queries {
     /// Recent user queries. If there are too few, adds vectors generated between rows.
     pub(super) fn new(
         shard: &Shard,
-        (column, kind): (ColumnId, VectorType),
+        column: ColumnId,
+        kind: VectorType,
         segments: &[SealedView],
-        (pool, cancel): (&ThreadPool, &Cancel),
+        pool: &ThreadPool,
+        cancel: &Cancel,
     ) -> Result<Self> {
         let mut recorded = shard.recorded(column);
         recorded.retain(|query| query.vector.len() == kind.row_bytes());
@@ -69,7 +71,7 @@ impl Queries {
         let (count, mut made) = (recorded.len(), Vec::new());
         if let Some(part) = segments.first().and_then(|view| view.file.rows.vectors(column)) {
             let missing = QUERIES_MIN.saturating_sub(count);
-            made = between_rows(&part.vectors, missing, (pool, cancel))?;
+            made = between_rows(&part.vectors, missing, pool, cancel)?;
         }
         let number = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
         let (recorded, made_count) = (number(count), number(made.len()));
@@ -89,7 +91,8 @@ impl Queries {
 fn between_rows(
     vectors: &Vectors,
     count: usize,
-    (pool, cancel): (&ThreadPool, &Cancel),
+    pool: &ThreadPool,
+    cancel: &Cancel,
 ) -> Result<Vec<Vec<u8>>> {
     let (rows, flat) = (vectors.len() as usize, flat(vectors, pool));
     let count = count.min(rows / 2);

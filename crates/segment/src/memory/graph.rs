@@ -55,7 +55,8 @@ impl GrowingGraph {
         column: ColumnId,
         params: HnswParams,
         kind: VectorType,
-        (view, capacity): (&MemoryView, u32),
+        view: &MemoryView,
+        capacity: u32,
     ) -> Result<Self, IndexError> {
         let (graph, params) = if kind.element() == ElementType::Binary {
             let graph = Kind::Hnsw(Box::new(GrowingHnsw::new(params, kind, capacity)?));

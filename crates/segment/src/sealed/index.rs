@@ -50,7 +50,8 @@ impl BuiltIndex {
     pub fn new(
         column: ColumnId,
         index: Index,
-        (curves, learned): (Vec<RecallCurve>, Learned),
+        curves: Vec<RecallCurve>,
+        learned: Learned,
         file_bytes: u64,
     ) -> Self {
         let (hot, lessons) = (ArcSwapOption::empty(), Lessons::new(learned, &curves));
@@ -70,7 +71,7 @@ impl BuiltIndex {
 
     /// An index to use until the segment has its final index.
     pub fn interim(column: ColumnId, index: Index, curves: Vec<RecallCurve>) -> Self {
-        let built = Self::new(column, index, (curves, Learned::default()), 0);
+        let built = Self::new(column, index, curves, Learned::default(), 0);
         Self { is_interim: true, ..built }
     }
 

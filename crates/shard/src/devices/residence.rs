@@ -103,8 +103,10 @@ impl Residence {
     /// any. `bytes` gives the size of rows on a device.
     pub(super) fn ask(
         &self,
-        (sealed, column): (&Arc<SegmentFile>, ColumnId),
-        (nanos, probes): (f64, Option<&Probes>),
+        sealed: &Arc<SegmentFile>,
+        column: ColumnId,
+        nanos: f64,
+        probes: Option<&Probes>,
         bytes: impl Fn(&Vectors) -> u64,
     ) -> Option<Held> {
         let key = Key(Arc::as_ptr(sealed).addr(), column);

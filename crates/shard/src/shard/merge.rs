@@ -342,7 +342,7 @@ impl Shard {
         }
         let has_vectors = |id| copied.iter().any(|(view, _)| view.file.rows.vectors(id).is_some());
         for (column, kind) in schema.vectors().filter(|(column, _)| has_vectors(column.id)) {
-            let params = self.foresee((column.id, kind), rows, segments);
+            let params = self.foresee(column.id, kind, rows, segments);
             let of_index = WorkBytes::of_index(rows, kind, &params);
             cost.memory += of_index.memory;
             cost.disk += of_index.disk;

@@ -8,8 +8,8 @@
 
 mod queries;
 
-pub(crate) use queries::Recorded;
 pub use queries::{AskedFor, RecordedQuery};
+pub(crate) use queries::{Recorded, Scope};
 
 use super::Shard;
 use parking_lot::Mutex;
@@ -79,11 +79,11 @@ impl<'a> Learner<'a> {
 
     /// The number of the first filtered or unfiltered query not yet run on this index. Growing
     /// graphs only learn from unfiltered queries.
-    fn next_query(self, is_filtered: bool) -> Option<&'a AtomicU64> {
+    fn next_query(self, scope: Scope) -> Option<&'a AtomicU64> {
         match self {
-            Self::Built(_, built) if is_filtered => Some(&built.next_filtered),
+            Self::Built(_, built) if scope == Scope::Filtered => Some(&built.next_filtered),
             Self::Built(_, built) => Some(&built.next_query),
-            Self::Growing(_, graph) => (!is_filtered).then_some(&graph.next_query),
+            Self::Growing(_, graph) => (scope == Scope::AllRows).then_some(&graph.next_query),
         }
     }
 }
@@ -110,12 +110,12 @@ impl Shard {
     /// than searches. Call this periodically.
     pub fn request_recall(self: &Arc<Self>) {
         let view = self.view();
-        let is_due = |is_filtered: &bool| {
-            let pause = *self.learning.pauses[usize::from(*is_filtered)].lock();
+        let is_due = |scope: &Scope| {
+            let pause = *self.learning.pauses[*scope as usize].lock();
             let is_over = pause.is_none_or(|end| self.clock.now() >= end);
-            is_over && self.next_lesson(&view, *is_filtered).is_some()
+            is_over && self.next_lesson(&view, *scope).is_some()
         };
-        let due: Vec<_> = [false, true].into_iter().filter(is_due).collect();
+        let due: Vec<_> = [Scope::AllRows, Scope::Filtered].into_iter().filter(is_due).collect();
         if due.is_empty() || self.learning.is_running.swap(true, Ordering::AcqRel) {
             return;
         }
@@ -136,11 +136,11 @@ impl Shard {
     }
 
     /// The next filtered or unfiltered queries for the index that is farthest behind, if any.
-    fn next_lesson<'a>(&self, view: &'a View, is_filtered: bool) -> Option<Lesson<'a>> {
-        let queries = self.recorded.queries(is_filtered);
+    fn next_lesson<'a>(&self, view: &'a View, scope: Scope) -> Option<Lesson<'a>> {
+        let queries = self.recorded.queries(scope);
         let learners = view.segments.iter().flat_map(learners);
         let lessons = learners.filter_map(|learner| {
-            let from = learner.next_query(is_filtered)?.load(Ordering::Relaxed);
+            let from = learner.next_query(scope)?.load(Ordering::Relaxed);
             Some((queries.next(learner.column(), from)?, learner))
         });
         let (number, learner) = lessons.min_by_key(|(number, _)| *number)?;
@@ -149,13 +149,13 @@ impl Shard {
     }
 
     /// Reruns queries for `time`, at least one, and sets when to continue.
-    fn learn_for(&self, time: Duration, is_filtered: bool) {
+    fn learn_for(&self, time: Duration, scope: Scope) {
         let (began, view, mut scratch) = (self.clock.now(), self.view(), Scratch::default());
         let spent = || self.clock.now().saturating_duration_since(began);
         let mut share = SHARE_LATER;
-        while let Some(lesson) = self.next_lesson(&view, is_filtered) {
+        while let Some(lesson) = self.next_lesson(&view, scope) {
             // Advance first, so that failing queries are not retried for ever.
-            if let Some(next) = lesson.learner.next_query(is_filtered) {
+            if let Some(next) = lesson.learner.next_query(scope) {
                 next.store(lesson.number + lesson.queries.len() as u64, Ordering::Relaxed);
             }
             match self.learn(&lesson, &mut scratch) {
@@ -172,7 +172,7 @@ impl Shard {
             }
         }
         let pause = self.clock.now().checked_add(spent() * (share - 1));
-        *self.learning.pauses[usize::from(is_filtered)].lock() = pause;
+        *self.learning.pauses[scope as usize].lock() = pause;
     }
 
     /// Reruns queries. Returns the interval until the next rerun, as a multiple of this one's
@@ -194,10 +194,10 @@ impl Shard {
                 let filter = queries.first().and_then(|query| query.filter.as_ref());
                 let learned = match filter {
                     Some(filter) => {
-                        let passing = filter.passing_of_sealed(sealed, &self.cancel)?;
-                        self.learn_among(queries, (built, &part.vectors), passing, scratch)?
+                        let (passing, found) = filter.passing_of_sealed(sealed, &self.cancel)?;
+                        self.learn_among(queries, built, &part.vectors, passing, found, scratch)?
                     }
-                    None => self.learn_of(queries, (built, &part.vectors), scratch)?,
+                    None => self.learn_of(queries, built, &part.vectors, scratch)?,
                 };
                 metrics::counter!("vicinal_recall_samples_total").increment(queries.len() as u64);
                 Ok(learned)
@@ -209,8 +209,10 @@ impl Shard {
     fn learn_among(
         &self,
         queries: &[Arc<RecordedQuery>],
-        (built, vectors): (&Arc<BuiltIndex>, &Vectors),
-        (passing, found): (Arc<Bitmap>, Option<Arc<FilterHistory>>),
+        built: &Arc<BuiltIndex>,
+        vectors: &Vectors,
+        passing: Arc<Bitmap>,
+        found: Option<Arc<FilterHistory>>,
         scratch: &mut Scratch,
     ) -> Result<u32> {
         let index = built.index();
@@ -245,7 +247,8 @@ impl Shard {
     fn learn_of(
         &self,
         queries: &[Arc<RecordedQuery>],
-        (built, vectors): (&BuiltIndex, &Vectors),
+        built: &BuiltIndex,
+        vectors: &Vectors,
         scratch: &mut Scratch,
     ) -> Result<u32> {
         let Some(measured) = built.measured() else { return Ok(SHARE_LATER) };

@@ -50,7 +50,8 @@ impl State {
         &mut self,
         database: String,
         spec: CollectionSpec,
-        (schema_version, next_column): (u32, u32),
+        schema_version: u32,
+        next_column: u32,
         restored: Restored,
     ) -> Result<CatalogueOutcome> {
         let outcome = self.create(database, spec)?;

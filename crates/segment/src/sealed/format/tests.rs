@@ -55,14 +55,15 @@ fn chunk(schema: &Schema, first: i64, index: u64) -> Chunk {
 
 /// Seals chunks under one schema and opens the file under another.
 fn sealed(dir: &Path, chunks: Vec<Chunk>, written: &Schema, opened: &Schema) -> SegmentFile {
-    sealed_with(dir, chunks, (written, &[]), opened)
+    sealed_with(dir, chunks, written, &[], opened)
 }
 
 /// Like `sealed`, with some known dropped columns.
 fn sealed_with(
     dir: &Path,
     chunks: Vec<Chunk>,
-    (written, dropped): (&Schema, &[Column]),
+    written: &Schema,
+    dropped: &[Column],
     opened: &Schema,
 ) -> SegmentFile {
     let mut segment = MemorySegment::new(SegmentId(1));
@@ -153,7 +154,7 @@ fn rows_that_lack_a_dropped_column_are_sealed_with_its_default() {
     let dropped = old.column("c2").expect("it is there").clone();
     let dropped = [Column { default: Some(ScalarValue::Int(5)), ..dropped }];
     let chunks = vec![chunk(&old, 0, 1), chunk(&new, 1_000, 2)];
-    let sealed = sealed_with(dir.path(), chunks, (&new, &dropped), &new);
+    let sealed = sealed_with(dir.path(), chunks, &new, &dropped, &new);
     let array = sealed.rows.scalars(ColumnId(2)).expect("kept");
     let values = array.as_primitive::<arrow_array::types::Int8Type>().values();
     let (older, newer) = values.split_at(ROWS as usize);

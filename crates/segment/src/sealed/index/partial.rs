@@ -38,7 +38,8 @@ impl PartialIndex {
     pub fn new(
         index: HotIndex,
         vectors: Vectors,
-        (own, deleted_count): (Bitmap, u32),
+        own: Bitmap,
+        deleted_count: u32,
         curves: Vec<RecallCurve>,
     ) -> Self {
         let (rows, recalls) = (own.iter().collect(), Recalls::default());

@@ -115,10 +115,10 @@ fn open_indexes(
         // The column was dropped. Its index file is removed together with the segment.
         let Some(part) = sealed.rows.vectors(index.column) else { return true };
         let opened = open_index(disk, &path, index.file, part);
-        let (column, measured) = (index.column, (index.curves(), index.learned()));
+        let (column, curves, learned) = (index.column, index.curves(), index.learned());
         match opened {
             Ok((index, file_bytes)) => {
-                indexes.push(Arc::new(BuiltIndex::new(column, index, measured, file_bytes)));
+                indexes.push(Arc::new(BuiltIndex::new(column, index, curves, learned, file_bytes)));
                 true
             }
             Err(error) => {

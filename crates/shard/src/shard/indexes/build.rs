@@ -316,7 +316,7 @@ impl Shard {
         };
         let seed = self.group.0 << 32 | sealed.id.0;
         let params = params.with_seed(seed);
-        let index = self.make_index(&params, (&part.vectors, origins), pool, progress, cancel)?;
+        let index = self.make_index(&params, &part.vectors, origins, pool, progress, cancel)?;
         // Reuse earlier curves if possible, because measuring takes as long as removing rows from a
         // graph.
         let known = match origins {
@@ -343,7 +343,7 @@ impl Shard {
         drop(index);
         let opened = open_index(&*self.disk, &path, file, part);
         let (index, file_bytes) = opened.inspect_err(|_| self.remove_files(&[path]))?;
-        Ok(Some((file, BuiltIndex::new(column, index, (curves, Learned::default()), file_bytes))))
+        Ok(Some((file, BuiltIndex::new(column, index, curves, Learned::default(), file_bytes))))
     }
 
     /// Builds an index in memory. The build starts from earlier graphs of its rows, or from a
@@ -351,7 +351,8 @@ impl Shard {
     pub(crate) fn make_index(
         &self,
         params: &IndexParams,
-        (vectors, origins): (&Vectors, &[Origin<'_>]),
+        vectors: &Vectors,
+        origins: &[Origin<'_>],
         pool: &rayon::ThreadPool,
         progress: &Progress,
         cancel: &Cancel,

@@ -147,7 +147,8 @@ impl Shard {
     /// count.
     pub(crate) fn foresee(
         &self,
-        (column, kind): (ColumnId, VectorType),
+        column: ColumnId,
+        kind: VectorType,
         rows: u64,
         replaced: &[SegmentId],
     ) -> IndexParams {
@@ -161,7 +162,8 @@ impl Shard {
     pub fn would_have(
         &self,
         view: &SealedView,
-        (column, kind): (ColumnId, VectorType),
+        column: ColumnId,
+        kind: VectorType,
         spec: &IndexSpec,
     ) -> IndexParams {
         let known = view.choice(column);

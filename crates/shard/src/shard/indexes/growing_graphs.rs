@@ -132,7 +132,7 @@ impl Shard {
         let rows = self.settings().segments.max_rows + limits::WRITE_ROWS_MAX as u64;
         let capacity = u32::try_from(rows.min(GRAPH_ROWS_MAX)).unwrap_or(u32::MAX);
         for (column, kind, params) in self.missing_graphs(growing) {
-            let graph = GrowingGraph::new(column, params, kind, (growing, capacity))?;
+            let graph = GrowingGraph::new(column, params, kind, growing, capacity)?;
             let graph = Arc::new(graph);
             let mut state = self.state.write();
             // If the segment was sealed meanwhile, its file gets an index instead.

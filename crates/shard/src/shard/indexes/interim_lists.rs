@@ -74,7 +74,7 @@ impl Shard {
         let (pools, cancel, started) = (background.pools(), &self.cancel, self.clock.now());
         let pool = pools.grow();
         let progress = Progress::default();
-        let index = self.make_index(&params, (&part.vectors, &[]), pool, &progress, cancel)?;
+        let index = self.make_index(&params, &part.vectors, &[], pool, &progress, cancel)?;
         let seed = view.file.id.0;
         let curves = calibrate(&index, &part.vectors, pool, &CALIBRATION, seed, cancel)?;
         let built = BuiltIndex::interim(*column, index, curves);

@@ -3,6 +3,7 @@
 use super::origin::Origin;
 use crate::background::{Background, WorkBytes};
 use crate::shard::Shard;
+use crate::shard::recall::Scope;
 use std::sync::Arc;
 use vicinal_index::{Calibration, Progress, Scratch, Vectors, calibrate};
 use vicinal_planner::estimate_build_bytes;
@@ -32,7 +33,8 @@ impl Shard {
         self: &Arc<Self>,
         view: &SealedView,
         column: ColumnId,
-        (filter, found): (&Arc<CompiledFilter>, &Arc<FilterHistory>),
+        filter: &Arc<CompiledFilter>,
+        found: &Arc<FilterHistory>,
     ) {
         let (Some(background), Some(built)) =
             (self.background.upgrade(), view.shared_index(column))
@@ -92,7 +94,7 @@ impl Shard {
         let (params, progress, cancel) =
             (built.index().params(), Progress::default(), &self.cancel);
         let index =
-            self.make_index(&params, (&vectors, &origin), pools.build(), &progress, cancel)?;
+            self.make_index(&params, &vectors, &origin, pools.build(), &progress, cancel)?;
         let seed = view.file.id.0;
         let curves = calibrate(&index, &vectors, pools.build(), &CALIBRATION, seed, cancel)?;
         let beside = vectors.bytes().len() + size_of_val(&rows[..]) + own.len() / 8;
@@ -105,8 +107,8 @@ impl Shard {
         });
         drop(index);
         let Some(copy) = copy else { return Ok(()) };
-        let index = PartialIndex::new(copy, vectors, (own, view.deleted_count), curves);
-        let asked = self.recorded.queries(true).by(built.column, filter);
+        let index = PartialIndex::new(copy, vectors, own, view.deleted_count, curves);
+        let asked = self.recorded.queries(Scope::Filtered).by(built.column, filter);
         let queries: Vec<u8> = asked.iter().flat_map(|query| &query.vector).copied().collect();
         index.learn(&queries, &mut Scratch::default(), cancel)?;
         let seconds = self.clock.now().saturating_duration_since(started).as_secs_f64();

@@ -60,9 +60,11 @@ impl Shard {
     pub fn build_shadow(
         self: &Arc<Self>,
         segment: &SealedView,
-        (column, kind): (ColumnId, VectorType),
+        column: ColumnId,
+        kind: VectorType,
         params: &IndexParams,
-        (progress, cancel): (&Progress, &Cancel),
+        progress: &Progress,
+        cancel: &Cancel,
     ) -> Result<Option<Shadow>> {
         let Some(background) = self.background.upgrade() else { return Ok(None) };
         let work = WorkBytes::of_index(segment.file.rows.len().into(), kind, params);

@@ -172,14 +172,15 @@ impl Shard {
         check_rows(inputs, &sealed.rows)?;
         let replaced: Vec<_> = inputs.iter().map(Input::id).collect();
         let choices = self.choose_indexes(&sealed, &replaced)?;
-        let indexes = self.write_indexes(inputs, (&sealed, &choices), cancel, pool, files)?;
+        let indexes = self.write_indexes(inputs, &sealed, &choices, cancel, pool, files)?;
         Ok(Some(Output { sealed, file, choices, indexes, leaves_columns }))
     }
 
     fn write_indexes(
         &self,
         inputs: &[Input],
-        (sealed, choices): (&SegmentFile, &[ColumnChoice]),
+        sealed: &SegmentFile,
+        choices: &[ColumnChoice],
         cancel: &Cancel,
         pool: &rayon::ThreadPool,
         files: &mut Vec<PathBuf>,

@@ -85,10 +85,20 @@ impl RecordedQuery {
     }
 }
 
+/// The rows that a query searched.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Scope {
+    AllRows,
+    Filtered,
+}
+
 impl Recorded {
     /// The filtered or the unfiltered queries.
-    pub(crate) fn queries(&self, is_filtered: bool) -> &Queries {
-        if is_filtered { &self.filtered } else { &self.plain }
+    pub(crate) fn queries(&self, scope: Scope) -> &Queries {
+        match scope {
+            Scope::AllRows => &self.plain,
+            Scope::Filtered => &self.filtered,
+        }
     }
 }
 
@@ -175,7 +185,8 @@ impl Kept {
 impl Shard {
     /// Records some or all queries of a search with a recall target. Each has `row_bytes` bytes.
     pub fn record(&self, asked: AskedFor<'_>, worth: Worth, vectors: &[u8], row_bytes: usize) {
-        self.recorded.queries(asked.2.is_some()).add(asked, worth, vectors, row_bytes);
+        let scope = if asked.2.is_some() { Scope::Filtered } else { Scope::AllRows };
+        self.recorded.queries(scope).add(asked, worth, vectors, row_bytes);
     }
 
     /// The recent queries on a column: first the unfiltered ones, then those with frequent filters,
