@@ -31,7 +31,7 @@ pub enum Isa {
     /// x86-64 with AVX-512 F, BW, DQ, VL, VNNI and VPOPCNTDQ (Ice Lake, Zen 4
     /// and later).
     Avx512,
-    /// The AVX-512 features of `Avx512`, plus BF16 (Cooper Lake, Zen 4 and later).
+    /// The AVX-512 features of `Avx512`, plus BF16 (for example Zen 4 and later).
     Avx512Bf16,
 }
 

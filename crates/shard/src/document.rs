@@ -20,11 +20,11 @@ pub const VERSION: u32 = 1;
 const FEATURES: [Feature; 2] = [ACCESS, VECTOR_OPTIONS];
 
 /// An older program would ignore them and serve everybody.
-pub const ACCESS: Feature = Feature { feature: "users, keys and roles", since: "0.5.0" };
+pub const ACCESS: Feature = Feature { feature: "users, keys and roles", since: "0.8.0" };
 
 /// Vector columns that are nullable, or declared as the default.
 pub const VECTOR_OPTIONS: Feature =
-    Feature { feature: "nullable and default vector columns", since: "0.5.0" };
+    Feature { feature: "nullable and default vector columns", since: "0.8.0" };
 
 /// Something in a document that older programs must not ignore.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use vicinal_access::{Grant, Key, Object, Principal, Registry, Right, RowRule, Scope, User};
 use vicinal_types::{Error, Result};
 
-/// Records as version 0.5.0 stores them. They never change.
+/// Records as version 0.8.0 stores them. They never change.
 const STORED: [&str; 3] = [
     r#"{"role":{"name":"tenant","grants":[{"right":"write","scope":"shop/*","rows":{"grammar":null,"text":"tenant = {claim_tenant}"}}]}}"#,
     r#"{"user":{"name":"ada","profile":{"roles":["admin"],"claims":{}},"password_hash":null,"certificate_names":["ada.test"]}}"#,
@@ -13,7 +13,7 @@ const STORED: [&str; 3] = [
 const STORED_KEY: &str = "vk_0123456789ab_example";
 
 fn stored() -> Registry {
-    Registry::read(STORED).expect("the records of 0.5.0")
+    Registry::read(STORED).expect("the records of 0.8.0")
 }
 
 fn grant(right: Right, scope: &str, rows: Option<&str>) -> Grant {

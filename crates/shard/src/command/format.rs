@@ -52,7 +52,7 @@ pub const FEATURE_LEVEL: u32 = 5;
 
 /// The first Vicinal version that supports each feature level, starting at level 1. A new level
 /// gets the next release's version. Levels of the first release have zeros.
-const SINCE: [[u8; 3]; FEATURE_LEVEL as usize] = [[0; 3], [0; 3], [0; 3], [0; 3], [0, 5, 0]];
+const SINCE: [[u8; 3]; FEATURE_LEVEL as usize] = [[0; 3], [0; 3], [0; 3], [0; 3], [0, 8, 0]];
 
 const FORMAT: Range<usize> = 0..2;
 const KIND: usize = FORMAT.end;
@@ -423,7 +423,7 @@ mod tests {
             Part { kind: PartKind::NullVectors, column: ColumnId(2), bytes: encode_bitmap(&nulls) };
         let bytes = encode(&example().0, &[part]);
         assert_eq!(bytes[LEVEL], [5, 0, 0, 0]);
-        assert_eq!(bytes[SINCE_VERSION], [0, 5, 0]);
+        assert_eq!(bytes[SINCE_VERSION], [0, 8, 0]);
         assert_eq!(bytes[64..72], [10, 0, 0, 0, 2, 0, 0, 0]);
         assert_eq!(bytes[128..], [9, 0, 0, 0, 0, 0, 0, 0]);
         assert_eq!(decode_bitmap(&bytes[128..], 4), Ok(nulls));

@@ -102,7 +102,7 @@ fn access_survives_a_kill_and_a_reset_lets_the_owner_back_in() {
     server.kill();
     let catalogue = all_files(&setup.data().join("groups/0"));
     assert!(
-        catalogue.contains(r#"{"feature":"users, keys and roles","since":"0.5.0"}"#),
+        catalogue.contains(r#"{"feature":"users, keys and roles","since":"0.8.0"}"#),
         "older releases must refuse it"
     );
     let spare = desk.check(offline(), "users reset --data-dir data", "next start");

@@ -217,7 +217,7 @@ fn the_catalogue_needs_the_feature_only_while_it_is_used() {
     };
     assert!(!catalogue().contains("needs") && !catalogue().contains("is_default"));
     engine.add_column("", NAME, nullable("w"), None).expect("added");
-    let needs = r#"{"needs":[{"feature":"nullable and default vector columns","since":"0.5.0"}],"#;
+    let needs = r#"{"needs":[{"feature":"nullable and default vector columns","since":"0.8.0"}],"#;
     assert!(catalogue().starts_with(needs));
     assert!(catalogue().contains(r#""vector":{"nullable":true,"is_default":false}"#));
     let engine = after_crash(&disk, engine);

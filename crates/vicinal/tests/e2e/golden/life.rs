@@ -198,6 +198,26 @@ fn notes(of: Range<i8>) -> Rows {
         .column("until", Scalars::timestamps(every(&of, until)))
 }
 
+/// A vector column that came later and became the default. Rows with and without a vector in it
+/// lie in files and in the log.
+async fn models(server: &Server, client: &Client, directory: &Path) {
+    let first = "collection: models\nsegments: { max_interval_s: 1000000000 }\nvectors:\n  - { name: v, dimension: 2, metric: l2 }\n";
+    let second = "  - { name: w, dimension: 2, metric: l2, nullable: true }\ndefault_vector: w\n";
+    let points = |of: &Range<i8>, y: f32| every(of, |n| [f32::from(n), y]).concat();
+    let rows = |of: &Range<i8>| Rows::new(every(of, i64::from)).vectors("v", points(of, 1.0));
+    let both = |of: Range<i8>| {
+        let nulls = every(&of, |n| n % 2 == 0);
+        rows(&of).vectors("w", Vectors::from(points(&of, 9.0)).with_nulls(nulls))
+    };
+    let models = client.collection("models");
+    declare(server, directory, "default", first);
+    models.insert(rows(&(0..4))).await.expect("rows before the column");
+    declare(server, directory, "default", &format!("{first}{second}"));
+    models.insert(both(4..8)).await.expect("rows for files");
+    server.run(&["flush", "-c", "models"]);
+    models.insert(both(8..12)).await.expect("rows for the log");
+}
+
 /// Declares a collection by the command line, as users do.
 fn declare(server: &Server, directory: &Path, database: &str, yaml: &str) {
     let file = directory.join("collection.yaml");
@@ -212,6 +232,7 @@ pub(crate) async fn live(server: &Server, data: &Path, directory: &Path) {
     vectors(server, &client, data, directory).await;
     all_things(server, &client, directory).await;
     requests(server, &client, directory).await;
+    models(server, &client, directory).await;
     let tenant = client.clone().with_database("tenant");
     declare(server, directory, "tenant", NOTES);
     let all = tenant.collection("notes");
