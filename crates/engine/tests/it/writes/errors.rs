@@ -92,7 +92,7 @@ fn wrong_searches_are_refused() {
     refused(&|s| s.queries = VectorInput::Floats(vec![1.0; 5]), "4 dimensions");
     refused(&|s| s.queries = VectorInput::Floats(vec![]), "0 were sent");
     refused(&|s| s.queries = VectorInput::Floats(vec![f32::INFINITY; 4]), "NaN or an infinity");
-    refused(&|s| s.queries = VectorInput::Floats(vec![0.0; 4 * 20_000]), "limit of 16384");
+    refused(&|s| s.queries = VectorInput::Floats(vec![0.0; 4 * 20_000]), "not the 1 to 16384");
     refused(
         &|s| (s.queries, s.k) = (VectorInput::Floats(vec![0.0; 400]), 16_384),
         "100 queries for 16384 rows each",
