@@ -2,7 +2,6 @@
 
 import typing
 from collections.abc import Mapping
-from dataclasses import KW_ONLY, dataclass
 from datetime import datetime
 from types import NoneType, UnionType
 from typing import Any, TypedDict
@@ -23,30 +22,54 @@ _TYPES: dict[object, str] = {
 _VALUE_FIELDS: dict[object, str] = {bool: "bool_value", int: "int_value", float: "double_value"}
 
 
-@dataclass(frozen=True)
-class Vector:
+class _Record:
+    """Compares and prints its attributes. `dataclasses` would add a third to the import's time."""
+
+    def __eq__(self, other: object) -> bool:
+        return type(other) is type(self) and vars(other) == vars(self)
+
+    def __repr__(self) -> str:
+        fields = ", ".join(f"{name}={value!r}" for name, value in vars(self).items())
+        return f"{type(self).__name__}({fields})"
+
+
+class Vector(_Record):
     """A vector column. `index` is a kind like "hnsw", or parameters like {"kind": "hnsw", "m": 32}."""
 
-    dimension: int
-    metric: Metric
-    _: KW_ONLY
-    element: Element = "f32"
-    nullable: bool = False
-    index: str | Mapping[str, object] | None = None
+    def __init__(
+        self,
+        dimension: int,
+        metric: Metric,
+        *,
+        element: Element = "f32",
+        nullable: bool = False,
+        index: str | Mapping[str, object] | None = None,
+    ) -> None:
+        self.dimension = dimension
+        self.metric: Metric = metric
+        self.element: Element = element
+        self.nullable = nullable
+        self.index = index
 
 
-@dataclass(frozen=True)
-class Column:
+class Column(_Record):
     """A scalar column.
 
     `type` is a Python type like `str`, `int | None` or `list[str]`, or a name like "int16".
     """
 
-    type: object
-    _: KW_ONLY
-    nullable: bool = False
-    default: object = None
-    index: str | None = None
+    def __init__(
+        self,
+        type: object,
+        *,
+        nullable: bool = False,
+        default: object = None,
+        index: str | None = None,
+    ) -> None:
+        self.type = type
+        self.nullable = nullable
+        self.default = default
+        self.index = index
 
 
 class Declaration(TypedDict, total=False):
