@@ -4,7 +4,7 @@
     VICINAL=target/release/vicinal benches/access.py
 
 It makes its own data and starts its own servers on loopback. It needs openssl, and valgrind to count
-instructions. It takes about 80 seconds and prints a Markdown table. ROWS, PAIRS and SECONDS_EACH change
+instructions. It takes about three minutes and prints a Markdown table. ROWS, PAIRS and SECONDS_EACH change
 the size. Each figure is the median of pairs that run in alternating order.
 """
 
@@ -28,7 +28,7 @@ from pathlib import Path
 
 VICINAL = str(Path(os.environ.get("VICINAL", "target/release/vicinal")).resolve())
 ROWS = int(os.environ.get("ROWS", "20000"))
-PAIRS = int(os.environ.get("PAIRS", "8"))
+PAIRS = int(os.environ.get("PAIRS", "15"))
 SECONDS = float(os.environ.get("SECONDS_EACH", "1"))
 ENVIRONMENT = {name: text for name, text in os.environ.items() if not name.startswith("VICINAL_")}
 DIM = 128
@@ -137,14 +137,25 @@ def under_wrong_passwords(server: Server, options: str) -> Figures:
     return figures | {"wrong_per_s": len(statuses) / took}
 
 
+def without_hashing(profile: str) -> int:
+    """Valgrind hides the CPU's SHA instructions, so it would count a hash in software."""
+    total, is_hash = 0, False
+    for line in profile.splitlines():
+        if line.startswith("fn="):
+            is_hash = "sha256_block_data_order" in line
+        elif line[:1].isdigit() and not is_hash:
+            total += int(line.split()[1])
+    return total
+
+
 def instructions(way: str) -> Figures:
     """Subtracts a short run from a long one, which leaves out the start and the stop."""
     wrapper = ["valgrind", "--tool=cachegrind", "--cache-sim=no", "--cachegrind-out-file=counts"]
     counts, queries = [], []
-    for seconds in [0.2 * SECONDS, 2 * SECONDS]:
+    for seconds in [0.2 * SECONDS, 4 * SECONDS]:
         with serve(way, wrapper) as server:
             queries.append(server.load("-c tiny --clients 1", seconds)["queries"])
-        counts.append(int(Path("counts").read_text().rsplit("summary:")[-1]))
+        counts.append(without_hashing(Path("counts").read_text()))
     return {"instructions": (counts[1] - counts[0]) / (queries[1] - queries[0])}
 
 
@@ -175,8 +186,8 @@ def main() -> None:
         for server in [plain, key]:
             server.run("drop -c rows --yes")
     if shutil.which("valgrind"):
-        pairs = [(instructions("open"), instructions("key"))]
-        row("a key: instructions a search, SHA-256 in software", pairs, "instructions")
+        pairs = [(instructions("open"), instructions("key")) for _ in range(3)]
+        row("a key: instructions a search, without its one SHA-256", pairs, "instructions")
     else:
         print("instructions were not counted: apt-get install valgrind", file=sys.stderr)
 

@@ -2,6 +2,7 @@
 
 import multiprocessing
 import os
+import statistics
 import subprocess
 import sys
 import time
@@ -62,7 +63,9 @@ def main(vicinal: str, folder: Path, rows_max: int) -> None:
             with multiprocessing.Pool(1) as pool:
                 pool.apply(write, (path, rows))
             size = path.stat().st_size / 1e6
-            reading, _ = run(vicinal, "inspect", path)
+            # Otherwise the system writes the file out while it is read.
+            os.sync()
+            reading = statistics.median(run(vicinal, "inspect", path)[0] for _ in range(3))
             run(vicinal, "apply", "-f", folder / "rows.yaml")
             seconds, peak = run(vicinal, "import", "-c", "rows", path)
             run(vicinal, "drop", "-c", "rows", "--yes")

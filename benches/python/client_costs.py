@@ -10,12 +10,13 @@ import threading
 import time
 from collections.abc import Callable
 from pathlib import Path
-from statistics import median
+from statistics import median, quantiles
 from typing import Any, NamedTuple
 
 import numpy as np
 import vicinal
 
+PAIRS = 15
 ROUNDS = 3
 COLUMN = vicinal.Vector(128, "l2")
 QUERY = np.random.default_rng(1).random(128, np.float32)
@@ -75,7 +76,7 @@ def loading(rows: int, folder: str) -> None:
 def searching(db: vicinal.Database, folder: str, seconds: int) -> None:
     np.save(f"{folder}/query.npy", QUERY[None])
     points, ours, theirs = db["a"], [], []
-    for _ in range(ROUNDS):
+    for _ in range(PAIRS):
         load = command(
             db,
             "bench",
@@ -86,9 +87,10 @@ def searching(db: vicinal.Database, folder: str, seconds: int) -> None:
         )
         theirs.append(load["p50_us"])
         ours.append(cost(lambda: points.search(QUERY).scores, seconds).latency_us)
+    low, more, high = quantiles([python - rust for python, rust in zip(ours, theirs, strict=True)])
     row(
         "a search of 100 rows",
-        f"{median(ours):.0f} µs, from Rust {median(theirs):.0f} µs",
+        f"{more:.0f} µs more than Rust's {median(theirs):.0f} µs (quartiles {low:.0f} to {high:.0f})",
         "30 µs more",
     )
 
