@@ -45,6 +45,15 @@ id!(
     /// The number of a node within its cluster, from 1.
     NodeId(u64)
 );
+id!(
+    /// The number of a replica within its group, from 1; never reused.
+    ReplicaId(u64)
+);
+
+impl ReplicaId {
+    /// The only replica of a group that began on one node.
+    pub const FIRST: Self = Self(1);
+}
 
 /// A shard is named by its Raft group.
 pub type ShardId = GroupId;

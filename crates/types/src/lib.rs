@@ -7,6 +7,9 @@
 //! * **database**: a namespace of collections; `default` exists from the start.
 //! * **collection**: rows of one [`Schema`], cut into shards.
 //! * **shard**: a range of id-hash slots of a collection; one Raft group each.
+//! * **replica**: one node's copy of a Raft group. A *voter* counts for majorities, a *learner* only
+//!   follows.
+//! * **seed**: a group's state at one position of its log, from which another replica begins.
 //! * **segment**: a part of a shard's rows, *growing* in memory or *sealed* in a
 //!   file that never changes.
 //! * **frozen**: a full segment in memory that waits for its file.
@@ -55,6 +58,7 @@ mod rows;
 mod scalar;
 mod schema;
 mod stopwatch;
+mod threads;
 mod vector;
 
 pub use bitmap::{Bitmap, Density};
@@ -64,8 +68,8 @@ pub use collection::{CollectionSpec, SegmentLimits, Ttl, check_object_name};
 pub use column_index::ColumnIndex;
 pub use error::{Error, ErrorKind, Result};
 pub use ids::{
-    CollectionId, ColumnId, DatabaseId, GroupId, NodeId, RequestId, RowId, SegmentId, ShardId,
-    Version,
+    CollectionId, ColumnId, DatabaseId, GroupId, NodeId, ReplicaId, RequestId, RowId, SegmentId,
+    ShardId, Version,
 };
 pub use index::{
     FaissIvfPq, FaissParams, ForeignGraph, GraphParams, HnswCodes, HnswParams, IndexCodes,
@@ -81,4 +85,5 @@ pub use rows::{Ids, RowBatch, VectorInput};
 pub use scalar::{ArrayItem, ScalarType, ScalarValue, ValueError};
 pub use schema::{Column, ColumnType, IdType, Schema, VectorOptions};
 pub use stopwatch::{Phase, Stopwatch};
+pub use threads::Threads;
 pub use vector::{ElementType, Metric, VectorType};

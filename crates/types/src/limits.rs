@@ -139,6 +139,23 @@ pub const PROPOSALS_WAITING_MAX: usize = 4_096;
 /// Bytes of commands waiting in all groups of a node.
 pub const PROPOSAL_BYTES_WAITING_MAX: usize = 256 * 1024 * 1024;
 
+/// Reads waiting for one replica to be fresh enough. They are small, and share their round trips.
+pub const READS_WAITING_MAX: usize = 65_536;
+
+/// Voters of one group. Seven survive three failures, and more only slow every write down.
+pub const VOTERS_MAX: usize = 7;
+
+/// Nodes of a cluster, and so the replicas of one group. Every node connects to every other.
+pub const NODES_MAX: usize = 64;
+
+/// Bytes of a frame with heartbeats, votes and acknowledgements. It must arrive well within a
+/// heartbeat, also on a slow link.
+pub const BEAT_FRAME_BYTES_MAX: usize = 64 * 1024;
+
+/// Bytes of a frame with log entries: the largest command, and room for its headers.
+pub const FRAME_BYTES_MAX: usize = 64 * 1024 * 1024;
+
+const _: () = assert!(COMMAND_BYTES_MAX < FRAME_BYTES_MAX, "a command travels in one frame");
 const _: () = assert!(COMMAND_BYTES_MAX < MESSAGE_BYTES_MAX, "a command came in one message");
 const _: () = assert!(COMMAND_BYTES_MAX < PROPOSAL_BYTES_WAITING_MAX, "one command must fit");
 const _: () = assert!(UPDATED_BYTES_MAX < COLUMN_BYTES_MAX / 2, "and it must fit");

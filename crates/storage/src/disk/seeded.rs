@@ -46,10 +46,40 @@ pub enum Bug {
     MovesNotSynced,
     /// The rest of a restore's folder is removed before a manifest marks the restore as done.
     StageRemovedEarly,
+    /// The commit index of a group with several replicas is written only along with a vote.
+    CommitIndexNotWritten,
+    /// New members count before their record is synced.
+    MembersNotSynced,
+    /// A replica that began alone forgets at a restart that others have joined.
+    AloneElectsItself,
+    /// A replica sends its vote before the vote is synced.
+    VoteBeforeSync,
+    /// A leader commits the entries that only its own disk holds.
+    AckBeforeQuorum,
+    /// A follower answers a strong read from its own commit index.
+    ReadWithoutQuorum,
+    /// A leader answers a strong read without asking whether it still leads.
+    DeposedLeaderReads,
+    /// A node that lost its disk takes part again under its old number.
+    LostDiskVotes,
+    /// A replica answers in place of an earlier one that was removed from its node.
+    RemovedReplicaVotes,
+    /// A seed leaves the outcomes of requests out.
+    SnapshotWithoutRequests,
+    /// Entries of another history stay in the log behind a seed.
+    SnapshotKeepsTail,
+    /// A start does not finish adopting a seed that the log has already moved to.
+    SnapshotHalfInstalled,
+    /// The leader purges the entries behind a seed that is still on its way.
+    PurgedUnderTransfer,
+    /// Rows that pass a filter get their versions in the order of the segments.
+    VersionsByLayout,
+    /// A command's time may lie before that of the command applied before it.
+    TimeGoesBack,
 }
 
 impl Bug {
-    /// All of them.
+    /// The bugs that crashes of a single node bring out.
     pub const ALL: [Self; 19] = [
         Self::AckBeforeSync,
         Self::SyncTriedAgain,
@@ -70,6 +100,23 @@ impl Bug {
         Self::StagedNotSynced,
         Self::MovesNotSynced,
         Self::StageRemovedEarly,
+    ];
+
+    /// The bugs that need several nodes.
+    pub const OF_CLUSTERS: [Self; 13] = [
+        Self::CommitIndexNotWritten,
+        Self::MembersNotSynced,
+        Self::AloneElectsItself,
+        Self::VoteBeforeSync,
+        Self::AckBeforeQuorum,
+        Self::ReadWithoutQuorum,
+        Self::DeposedLeaderReads,
+        Self::LostDiskVotes,
+        Self::RemovedReplicaVotes,
+        Self::SnapshotWithoutRequests,
+        Self::SnapshotKeepsTail,
+        Self::SnapshotHalfInstalled,
+        Self::PurgedUnderTransfer,
     ];
 
     /// Whether a test planted this bug on the disk.
