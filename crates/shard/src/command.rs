@@ -16,7 +16,8 @@ pub(crate) use nulls::NullVectors;
 pub use update::{CheckedUpdate, encode_update};
 pub(crate) use update::{Updated, UpdatedRows, decode_update};
 
-use arrow_array::ArrayRef;
+use arrow_array::cast::AsArray as _;
+use arrow_array::{Array as _, ArrayRef};
 use bytes::Bytes;
 use format::{CommandError, Envelope, Kind, Part, PartKind};
 use std::sync::Arc;
@@ -200,7 +201,8 @@ impl<'a> Parts<'a> {
         self.parts.iter().filter(is_dropped).map(|part| {
             let array = columns::format::decode(&part.bytes).ok();
             let array = array.filter(|array| array.len() == self.len);
-            Ok((part.column, array.ok_or(CommandError::Wrong("column of scalars"))?))
+            let array = array.ok_or(CommandError::Wrong("column of scalars"))?;
+            Ok((part.column, without_hidden_text(array)))
         })
     }
 
@@ -229,8 +231,20 @@ impl<'a> Parts<'a> {
         let is_right =
             |array: &ArrayRef| array.len() == self.len && array.data_type() == &scalar.arrow();
         let array = array.filter(is_right).ok_or(CommandError::Wrong("column of scalars"));
-        Some(array.map(|array| (column.id, array)))
+        Some(array.map(|array| (column.id, without_hidden_text(array))))
     }
+}
+
+/// Removes any text that a client sent in the place of a null. A flush would remove it later, and
+/// the size of a row must be the same before and after.
+fn without_hidden_text(array: ArrayRef) -> ArrayRef {
+    let (Some(texts), Some(nulls)) = (array.as_string_opt::<i32>(), array.nulls()) else {
+        return array;
+    };
+    if nulls.iter().zip(texts.offsets().lengths()).all(|(is_valid, len)| is_valid || len == 0) {
+        return array;
+    }
+    columns::take(&array, &(0..).take(array.len()).collect::<Vec<_>>())
 }
 
 #[cfg(test)]

@@ -6,7 +6,8 @@
 //! This crate knows no names of collections, no quotas and no Raft node.
 //!
 //! # Invariants
-//! * Applying a command always yields an outcome, the same on every replica.
+//! * Applying a command always yields an outcome, the same on every replica. Rows, versions and
+//!   outcomes do not depend on flushes, merges or restarts.
 //! * An id has at most one live row in any view.
 //! * Every file that the manifest names is durable. Any other file is a leftover.
 

@@ -3,6 +3,7 @@
 mod conditions;
 mod errors;
 mod history;
+mod layouts;
 mod retries;
 mod ttl;
 mod updates;

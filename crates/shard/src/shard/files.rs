@@ -20,6 +20,8 @@ pub(crate) use manifest::{
 };
 pub use pins::PinnedShard;
 pub use restore::{check_staged, install, staged_names};
+#[cfg(feature = "seeded-bugs")]
+pub(crate) use seeded_bugs::misopen;
 pub(crate) use space::Retired;
 pub use space::Space;
 pub use verification::ShardFiles;

@@ -36,6 +36,8 @@ impl Shard {
         let mut manifest = Manifest { store, body };
         let counted = Counted::new(manifest.body.queries);
         let state = open_state(&*disk, &dir, &settings.schema, &mut manifest.body);
+        #[cfg(feature = "seeded-bugs")]
+        let (state, applied_micros) = super::files::misopen(&*disk, state, applied_micros);
         let cancel = Cancel::new(Arc::clone(&clock), None);
         let shard = Self {
             group,

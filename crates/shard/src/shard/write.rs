@@ -1,6 +1,7 @@
 //! The write side of a shard: its state, and how commands change it.
 
 mod apply;
+mod copies;
 mod deletions;
 mod live_rows;
 mod lookup;

@@ -1,11 +1,18 @@
-//! Deliberate bugs in a flush, see [`Bug`].
+//! Deliberate bugs in a start, a flush or a merge, see [`Bug`].
 
 use super::manifest::{Body, SegmentEntry};
 use crate::shard::Shard;
+use crate::shard::write::State;
 use std::path::PathBuf;
 use vicinal_segment::{SealedView, Tombstone};
-use vicinal_storage::{Bug, LogPosition};
+use vicinal_storage::{Bug, Disk, LogPosition};
 use vicinal_types::SegmentId;
+
+/// Tells the state of a planted bug, and may forget the time of the last applied command.
+pub(crate) fn misopen(disk: &dyn Disk, mut state: State, applied_micros: u64) -> (State, u64) {
+    state.bug = disk.bug();
+    (state, if Bug::TimeGoesBack.is_on(disk) { 0 } else { applied_micros })
+}
 
 impl Shard {
     /// A manifest that says too little or too much.

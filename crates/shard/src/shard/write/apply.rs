@@ -17,7 +17,7 @@ use vicinal_segment::columns::{id_ref, request_id};
 use vicinal_segment::{Chunk, ColumnSizes, CompiledFilter, MemorySegment};
 use vicinal_storage::LogPosition;
 use vicinal_types::limits::{COLUMN_BYTES_MAX, UPDATED_BYTES_MAX};
-use vicinal_types::{Ids, Schema, Version};
+use vicinal_types::{Ids, Version};
 
 /// A command, decoded before the state is locked.
 enum Write {
@@ -43,13 +43,7 @@ impl Shard {
             if state.all_growing().any(|growing| is_too_much(growing, &write, &settings)) {
                 state.freeze();
             }
-            outcomes.push(self.apply_one(
-                &mut state,
-                command.index,
-                &envelope,
-                write,
-                &settings.schema,
-            ));
+            outcomes.push(self.apply_one(&mut state, command.index, &envelope, write, &settings));
             state.applied = LogPosition { index: command.index, term: command.term };
             self.applied_micros.fetch_max(envelope.time.order_micros, Ordering::AcqRel);
             state.growing().command_bytes += command.data.len() as u64;
@@ -130,8 +124,9 @@ impl Shard {
         index: u64,
         envelope: &Envelope,
         write: Write,
-        schema: &Schema,
+        settings: &Settings,
     ) -> Applied {
+        let schema = &*settings.schema;
         let repeated = envelope.request.and_then(|request| state.requests.get(request, index));
         if let Some((first, mut outcome)) = repeated {
             outcome.positions = vec![(self.group, first)];
@@ -165,7 +160,7 @@ impl Shard {
                         state.filtered(index, std::iter::once(&**filter));
                     }
                 }
-                apply_update(state, index, &update)?
+                apply_update(state, index, &update, settings)?
             }
         };
         if let Some(request) = envelope.request {
@@ -182,7 +177,8 @@ impl Shard {
 fn is_too_much(growing: &MemorySegment, write: &Write, settings: &Settings) -> bool {
     let (brought, copied) = match write {
         Write::Rows { chunk, .. } => (ColumnSizes::of(&chunk.rows), 0),
-        Write::Update(_) => (ColumnSizes::default(), UPDATED_BYTES_MAX as u64),
+        // The defaults and the other values that an update copies have a limit each.
+        Write::Update(_) => (ColumnSizes::default(), 2 * UPDATED_BYTES_MAX as u64),
         Write::Delete { .. } | Write::DeleteWhere(_) => return false,
     };
     let largest = ColumnSizes::largest(&[&growing.sizes, &brought], settings.scalars());

@@ -72,7 +72,8 @@ fn failing(state: &State, all: &[Existing], filter: &CompiledFilter) -> Vec<(usi
 /// The outcome of a write, or why nothing was done.
 pub type Applied = Result<WriteOutcome, (ErrorKind, String)>;
 
-/// The live rows that pass.
+/// The live rows that pass, oldest version first. Their order gives the ordinals of the versions
+/// that the write makes, so it must not depend on the segments that hold them.
 pub(crate) fn passing(state: &State, filter: &CompiledFilter) -> Vec<LiveRow> {
     let fits = "the filter was checked against the columns that rows have";
     let (mut places, to_the_end) = (Vec::new(), Cancel::never());
@@ -83,6 +84,18 @@ pub(crate) fn passing(state: &State, filter: &CompiledFilter) -> Vec<LiveRow> {
     for (at, segment) in state.memory.iter().enumerate() {
         let rows = filter.of_memory(&segment.view, &to_the_end).expect(fits);
         places.extend(rows.iter().map(|row| LiveRow::Memory(at, row)));
+    }
+    #[cfg(feature = "seeded-bugs")]
+    if state.bug == Some(vicinal_storage::Bug::VersionsByLayout) {
+        return places;
+    }
+    let version = |place: &LiveRow| {
+        let (rows, row) = state.source(*place);
+        rows.versions.get(row)
+    };
+    // Segments mostly hold their rows in this order already.
+    if !places.iter().map(version).is_sorted() {
+        places.sort_by_cached_key(version);
     }
     places
 }

@@ -36,6 +36,9 @@ pub(crate) struct State {
     /// Views published so far.
     pub(crate) published: u64,
     next_segment: SegmentId,
+    /// The bug that a test planted.
+    #[cfg(feature = "seeded-bugs")]
+    pub(crate) bug: Option<vicinal_storage::Bug>,
 }
 
 /// A sealed segment with the tombstones that its next file must hold.
@@ -84,6 +87,8 @@ impl State {
             deletions: Deletions::default(),
             published: 0,
             next_segment,
+            #[cfg(feature = "seeded-bugs")]
+            bug: None,
         };
         state.add_growing();
         state

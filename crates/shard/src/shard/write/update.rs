@@ -1,14 +1,16 @@
 //! Applies committed updates. Each row is rewritten with its new and its unchanged values.
 
+use super::copies::Copies;
 use super::live_rows::{Applied, Existing, existing, passing};
 use super::state::{LiveRow, State};
 use crate::command::{Updated, UpdatedRows};
+use crate::shard::Settings;
 use crate::write::WriteOutcome;
 use arrow_array::ArrayRef;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use vicinal_segment::columns::{self, request_id};
 use vicinal_segment::{Chunk, Rows, VectorPart, Versions, by_block, fetch_scalars};
-use vicinal_types::{ColumnId, ErrorKind, Version, limits};
+use vicinal_types::{ColumnId, ErrorKind, Version};
 
 /// The rows to update: the place of each and the position of its new values. Also lists the ids
 /// without a row.
@@ -20,9 +22,14 @@ struct Targets {
 }
 
 /// Gives live rows new versions with the columns that the update sets.
-pub(crate) fn apply_update(state: &mut State, index: u64, update: &Updated) -> Applied {
+pub(crate) fn apply_update(
+    state: &mut State,
+    index: u64,
+    update: &Updated,
+    settings: &Settings,
+) -> Applied {
     let targets = find(state, update)?;
-    check_kept(state, index, update, &targets)?;
+    Copies { update, places: &targets.places, settings }.check(state, index)?;
     let chunks: Vec<_> =
         write_anew(state, index, update, &targets).into_iter().map(Chunk::new).collect();
     for (ordinal, place) in (0..).zip(&targets.places) {
@@ -66,38 +73,6 @@ fn find(state: &State, update: &Updated) -> Result<Targets, (ErrorKind, String)>
         }
     }
     Ok(targets)
-}
-
-/// Refuses an update that would copy too many bytes of columns that it does not set.
-fn check_kept(
-    state: &mut State,
-    index: u64,
-    update: &Updated,
-    targets: &Targets,
-) -> Result<(), (ErrorKind, String)> {
-    let (mut bytes, mut columns) = (0, BTreeSet::new());
-    for place in &targets.places {
-        let (rows, row) = state.source(*place);
-        for (id, array) in &rows.scalars {
-            if update.scalars(*id).is_none() {
-                bytes += columns::value_bytes(array, row as usize);
-                columns.insert(*id);
-            }
-        }
-    }
-    let max = limits::UPDATED_BYTES_MAX;
-    if bytes <= max {
-        return Ok(());
-    }
-    // A replay after a crash must find all these columns, including any dropped since.
-    state.reads(index, columns.into_iter());
-    Err((
-        ErrorKind::Exhausted,
-        format!(
-            "{} rows of an update have {bytes} bytes in columns that it does not set, which are copied; the limit is {max}; nothing was changed: update fewer rows at once",
-            targets.places.len()
-        ),
-    ))
 }
 
 /// The rows as they are after the update. Those of blocks with different dropped columns
@@ -159,7 +134,14 @@ impl Group<'_> {
         let schema = &self.update.schema;
         let vectors = schema.vectors().filter(|(column, _)| !self.lacking.contains(&column.id));
         let vectors = vectors.map(|(column, _)| (column.id, self.vectors(column.id)));
-        let scalars = schema.scalars().map(|(column, scalar, _)| {
+        // A column that none of the rows has may be newer than the update, if the log is replayed.
+        // Its default would then take bytes that the update was never checked for.
+        let is_there = |id| {
+            self.update.scalars(id).is_some()
+                || self.blocks.iter().any(|rows| rows.scalars(id).is_some())
+        };
+        let scalars = schema.scalars().filter(|(column, ..)| is_there(column.id));
+        let scalars = scalars.map(|(column, scalar, _)| {
             let given = self.update.scalars(column.id);
             let kept = || fetch_scalars(column, scalar, self.blocks, &self.places);
             (column.id, given.map_or_else(kept, |array| columns::take(array, &self.values)))
