@@ -59,7 +59,8 @@ pub use disk::{
 pub use identity::{IDENTITY_FILE, Identity, IdentityError};
 pub use log::{
     Log, LogDamage, LogEntry, LogError, LogInspection, LogOptions, LogPosition, LogStats,
-    MOVE_FILES_BEHIND, MOVE_GROUP_BYTES_MAX, RecoveryReport, Salvage, TornTail, VoteState,
+    MOVE_FILES_BEHIND, MOVE_GROUP_BYTES_MAX, Member, Members, Membership, RecoveryReport, Salvage,
+    TornTail, VoteState,
 };
 pub use manifest::{InspectedManifest, ManifestError, ManifestStore};
 pub use segment::{SECTIONS_MAX, Section, SectionFile, SectionInfo, SectionWriter, SegmentError};

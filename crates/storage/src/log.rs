@@ -9,7 +9,7 @@
 //! # Purging
 //! A file is removed, oldest first, when no group needs it:
 //! * Entries are no longer needed behind [`Log::purge`].
-//! * Votes and purged positions are repeated for every group at the start of
+//! * Votes, members and purged positions are repeated for every group at the start of
 //!   every file, so no older file is needed for them.
 //! * A group that writes rarely (the catalogue) would pin old files with a few
 //!   entries. When the oldest file is [`MOVE_FILES_BEHIND`] or more behind the
@@ -27,6 +27,7 @@ mod files;
 mod format;
 mod group;
 mod inspect;
+mod members;
 mod purge;
 mod read;
 mod recovery;
@@ -37,6 +38,7 @@ mod tests;
 
 pub use error::LogError;
 pub use inspect::LogInspection;
+pub use members::{Member, Members, Membership};
 pub use recovery::{RecoveryReport, TornTail};
 pub use salvage::{LogDamage, Salvage};
 
@@ -44,7 +46,7 @@ use crate::disk::Disk;
 use bytes::Bytes;
 use cache::Cache;
 use files::Files;
-use format::{Kind, Record, State};
+use format::{Kind, Record};
 use group::{GroupLog, Slot};
 use recovery::TornEnd;
 use std::collections::BTreeMap;
@@ -97,7 +99,7 @@ pub struct LogEntry {
 pub struct VoteState {
     /// The latest term seen.
     pub term: u64,
-    /// The node voted for in that term; 0 is none.
+    /// The replica voted for in that term; 0 is none.
     pub vote: u64,
     /// The highest index known to be committed.
     pub commit: u64,
@@ -282,6 +284,23 @@ impl Log {
         self.groups.get(&group).map_or(0, GroupLog::last)
     }
 
+    /// Bytes of the records of those entries in the range that the log holds.
+    #[must_use]
+    pub fn bytes_of(&self, group: GroupId, range: std::ops::Range<u64>) -> u64 {
+        let Some(log) = self.groups.get(&group) else {
+            return 0;
+        };
+        let held = range.start.max(log.first())..range.end;
+        held.map_while(|index| log.slot(index)).map(|slot| u64::from(slot.bytes)).sum()
+    }
+
+    /// The bug that a test planted on the log's disk.
+    #[cfg(feature = "seeded-bugs")]
+    #[must_use]
+    pub fn bug(&self) -> Option<crate::Bug> {
+        self.files.bug()
+    }
+
     /// Groups that have entries, a vote or a purged position.
     #[must_use]
     pub fn groups(&self) -> Vec<GroupId> {
@@ -367,59 +386,56 @@ impl Log {
     }
 
     fn push_state(&mut self, group: GroupId) -> Result<(), LogError> {
-        let log = self.groups.entry(group).or_default();
-        let position = log.purged;
-        let (detail, payload) =
-            format::encode_state(State { vote: log.vote, is_empty: log.entry_count() == 0 });
-        let slot = self.push_record(Record {
-            kind: Kind::State,
-            detail,
-            synced: 0,
-            group,
-            position,
-            payload: &payload,
-        })?;
-        self.groups.entry(group).or_default().state_file = Some(slot.file);
-        Ok(())
+        self.make_room()?;
+        self.groups.entry(group).or_default().push_state(group, &mut self.files)
     }
 
     fn push_record(&mut self, record: Record<'_>) -> Result<Slot, LogError> {
-        if self.is_full() {
-            match self.rotate() {
-                // Keep using the current file until there is room.
-                Err(LogError::Full { .. }) => {}
-                outcome => outcome?,
-            }
-        }
+        self.make_room()?;
         self.files.push(record)
+    }
+
+    /// Starts a new file if the newest is full.
+    fn make_room(&mut self) -> Result<(), LogError> {
+        match self.is_full().then(|| self.rotate()) {
+            // Keep using the current file until there is room.
+            None | Some(Err(LogError::Full { .. })) => Ok(()),
+            Some(outcome) => outcome,
+        }
     }
 
     fn is_full(&self) -> bool {
         self.files.newest_bytes() >= self.options.file_bytes
     }
 
-    /// Starts a new file, beginning with every group's state.
     fn rotate(&mut self) -> Result<(), LogError> {
-        self.files.rotate()?;
+        self.rotate_to(self.files.features())
+    }
+
+    /// Starts a new file with these features, beginning with every group's state.
+    fn rotate_to(&mut self, features: u32) -> Result<(), LogError> {
+        self.files.rotate(features)?;
         self.push_states()?;
         self.files.sync()
     }
 
-    /// Writes every group's state into the newest file, however full it is.
+    /// Writes every group's members and state into the newest file, however full it is.
     fn push_states(&mut self) -> Result<(), LogError> {
-        for (&group, log) in &mut self.groups {
-            let (detail, payload) =
-                format::encode_state(State { vote: log.vote, is_empty: log.entry_count() == 0 });
-            let slot = self.files.push(Record {
-                kind: Kind::State,
-                detail,
-                synced: 0,
-                group,
-                position: log.purged,
-                payload: &payload,
-            })?;
-            log.state_file = Some(slot.file);
-        }
+        self.groups.iter_mut().try_for_each(|(&group, log)| {
+            log.push_members(group, &mut self.files)?;
+            log.push_state(group, &mut self.files)
+        })
+    }
+}
+
+impl GroupLog {
+    /// Gathers the record of the vote and the purged position.
+    fn push_state(&mut self, group: GroupId, files: &mut Files) -> Result<(), LogError> {
+        let state = format::State { vote: self.vote, is_empty: self.entry_count() == 0 };
+        let (detail, payload) = format::encode_state(state);
+        let (kind, position) = (Kind::State, self.purged);
+        let record = Record { kind, detail, synced: 0, group, position, payload: &payload };
+        self.state_file = Some(files.push(record)?.file);
         Ok(())
     }
 }

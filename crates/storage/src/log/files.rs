@@ -49,6 +49,8 @@ pub(super) struct Files {
     dir: PathBuf,
     files: BTreeMap<u32, LogFile>,
     newest: u32,
+    /// The features that a reader of the newest file must have. Later files keep them.
+    features: u32,
     /// Records of the newest file that are not written yet.
     gathered: Vec<u8>,
     /// Bytes of the newest file that are durable.
@@ -66,6 +68,7 @@ impl Files {
             dir: dir.to_owned(),
             files: BTreeMap::new(),
             newest: 0,
+            features: 0,
             gathered: Vec::new(),
             synced: 0,
             writes: 0,
@@ -92,6 +95,15 @@ impl Files {
 
     pub(super) fn newest(&self) -> u32 {
         self.newest
+    }
+
+    pub(super) fn features(&self) -> u32 {
+        self.features
+    }
+
+    /// Notes the features in the header of a file found at startup.
+    pub(super) fn found_features(&mut self, features: u32) {
+        self.features |= features;
     }
 
     pub(super) fn oldest(&self) -> u32 {
@@ -148,6 +160,11 @@ impl Files {
     #[cfg(feature = "seeded-bugs")]
     pub(super) fn has_bug(&self, bug: crate::Bug) -> bool {
         bug.is_on(&*self.disk)
+    }
+
+    #[cfg(feature = "seeded-bugs")]
+    pub(super) fn bug(&self) -> Option<crate::Bug> {
+        self.disk.bug()
     }
 
     pub(super) fn write(&mut self) -> Result<(), LogError> {
@@ -210,7 +227,7 @@ impl Files {
 
     /// Syncs the newest file, then creates its successor. The new name is durable on return, and
     /// its header after the next `sync`.
-    pub(super) fn rotate(&mut self) -> Result<(), LogError> {
+    pub(super) fn rotate(&mut self, features: u32) -> Result<(), LogError> {
         if !self.files.is_empty() {
             self.sync()?;
         }
@@ -228,7 +245,8 @@ impl Files {
         self.files.insert(number, file);
         self.newest = number;
         self.synced = 0;
-        self.gathered.extend_from_slice(&format::encode_file_header(number));
+        self.features = features;
+        self.gathered.extend_from_slice(&format::encode_file_header(number, features));
         Ok(())
     }
 

@@ -14,8 +14,9 @@
 //! |     24 |     4 | features that a reader must have, a bit each           |
 //! |     28 |     4 | features that a reader may ignore                      |
 //!
-//! There are no features yet. A new kind of record is a feature that readers must support. Its
-//! writer starts a new file with that bit set, so an unknown kind in any other file is damage.
+//! A new kind of record is a feature that readers must support. Its writer starts a new file with
+//! that bit set, so an unknown kind in any other file is damage. The only feature is
+//! [`FEATURE_MEMBERS`].
 //!
 //! Record:
 //!
@@ -38,17 +39,30 @@
 //!
 //! Payload of a state: vote's term, vote, commit, eight bytes each.
 //!
+//! A record of members has the purged position, like a state. Its payload is the number of the
+//! log's own replica in eight bytes, and then the members:
+//!
+//! | bytes     | field                                                       |
+//! |----------:|-------------------------------------------------------------|
+//! |         8 | index of the entry that set them                            |
+//! |         8 | highest replica number so far                               |
+//! |         3 | how many voters, outgoing voters and learners follow        |
+//! | 16 each   | number of the replica, number of its node                   |
+//!
 //! Integers are little-endian. `synced` distinguishes a torn write from damage: a record that says
 //! "everything below X is durable" proves that a bad record below X was once good.
 
 use crate::checksum::checksum;
 use crate::fields::{get_u16, get_u32, get_u64, put_u32, put_u64, to_u64};
-use crate::log::{LogPosition, VoteState};
+use crate::log::{LogPosition, Member, Members, Membership, VoteState};
 use std::ops::Range;
-use vicinal_types::{GroupId, limits};
+use vicinal_types::{GroupId, NodeId, ReplicaId, limits};
 
 /// The version that this code writes and reads.
 pub(super) const VERSION: u32 = 1;
+
+/// The file may hold records of [`Kind::Members`].
+pub(super) const FEATURE_MEMBERS: u32 = 1;
 
 const MAGIC: [u8; 8] = *b"VICNLLOG";
 const FILE_MAGIC: Range<usize> = 0..8;
@@ -79,6 +93,15 @@ const VOTE: Range<usize> = VOTE_TERM.end..VOTE_TERM.end + 8;
 const COMMIT: Range<usize> = VOTE.end..VOTE.end + 8;
 const STATE_BYTES: usize = COMMIT.end;
 
+const OWN_REPLICA: Range<usize> = 0..8;
+const MEMBERS_INDEX: Range<usize> = 0..8;
+const REPLICA_MAX: Range<usize> = MEMBERS_INDEX.end..MEMBERS_INDEX.end + 8;
+const MEMBER_COUNTS: Range<usize> = REPLICA_MAX.end..REPLICA_MAX.end + 3;
+const MEMBER_REPLICA: Range<usize> = 0..8;
+const MEMBER_NODE: Range<usize> = MEMBER_REPLICA.end..MEMBER_REPLICA.end + 8;
+const MEMBER_BYTES: usize = MEMBER_NODE.end;
+const _: () = assert!(limits::NODES_MAX <= u8::MAX as usize, "a count has one byte");
+
 /// Bytes of one payload: a command and whatever wraps it.
 pub(super) const PAYLOAD_BYTES_MAX: usize = limits::MESSAGE_BYTES_MAX;
 const _: () = assert!(limits::COMMAND_BYTES_MAX < PAYLOAD_BYTES_MAX, "a command must fit");
@@ -98,11 +121,13 @@ pub(super) enum Kind {
     /// A copy of an entry from an older file, so that the older file can be removed. It replaces
     /// nothing.
     Moved = 4,
+    /// A group's members and purged position. A group that is this node alone has none.
+    Members = 5,
 }
 
 impl Kind {
     fn from_byte(byte: u8) -> Option<Self> {
-        [Self::Entry, Self::State, Self::Forget, Self::Moved]
+        [Self::Entry, Self::State, Self::Forget, Self::Moved, Self::Members]
             .into_iter()
             .find(|kind| *kind as u8 == byte)
     }
@@ -126,6 +151,7 @@ pub(super) enum Bad {
     Length { bytes: u32 },
     Kind { byte: u8 },
     Reserved,
+    Members,
     Index { index: u64 },
     Checksum { expected: u32, found: u32 },
 }
@@ -141,6 +167,7 @@ impl std::fmt::Display for Bad {
             }
             Self::Kind { byte } => write!(f, "{byte} is no record kind"),
             Self::Reserved => f.write_str("reserved bytes are not zero"),
+            Self::Members => f.write_str("the members cannot be read"),
             Self::Index { index } => write!(f, "index {index} is above the highest, {INDEX_MAX}"),
             Self::Checksum { expected, found } => {
                 write!(f, "the checksum is {found:08x}, the record says {expected:08x}")
@@ -215,6 +242,9 @@ pub(super) fn decode(bytes: &[u8], file: u32, offset: u64) -> Seen<'_> {
     if expected != found {
         return Seen::Bad(Bad::Checksum { expected, found });
     }
+    if kind == Kind::Members && decode_membership(&record[RECORD_HEADER_BYTES..]).is_none() {
+        return Seen::Bad(Bad::Members);
+    }
     Seen::Record { record: fields(kind, record), bytes: record.len() }
 }
 
@@ -260,7 +290,7 @@ pub(super) fn claim(bytes: &[u8]) -> Option<Claim> {
     let header = bytes.get(..RECORD_HEADER_BYTES)?;
     let is_entry = match Kind::from_byte(header[KIND])? {
         Kind::Entry | Kind::Moved => true,
-        Kind::State | Kind::Forget => false,
+        Kind::State | Kind::Forget | Kind::Members => false,
     };
     let payload_bytes = usize::try_from(get_u32(header, LEN)).ok()?;
     Some(Claim {
@@ -306,21 +336,78 @@ pub(super) fn decode_state(record: &Record<'_>) -> State {
     }
 }
 
+/// The stored form of members.
+///
+/// # Panics
+/// If a list has more than 255 members. Changes of members are checked against a lower limit.
+pub(super) fn encode_members(members: &Members) -> Vec<u8> {
+    let mut bytes = vec![0; MEMBER_COUNTS.end];
+    put_u64(&mut bytes, MEMBERS_INDEX, members.index);
+    put_u64(&mut bytes, REPLICA_MAX, members.replica_max.0);
+    let lists = [&members.voters, &members.outgoing, &members.learners];
+    let counts = lists.map(|list| u8::try_from(list.len()).expect("a group has few members"));
+    bytes[MEMBER_COUNTS].copy_from_slice(&counts);
+    for member in members.all() {
+        let mut one = [0; MEMBER_BYTES];
+        put_u64(&mut one, MEMBER_REPLICA, member.replica.0);
+        put_u64(&mut one, MEMBER_NODE, member.node.0);
+        bytes.extend_from_slice(&one);
+    }
+    bytes
+}
+
+/// The inverse of [`encode_members`].
+pub(super) fn decode_members(bytes: &[u8]) -> Option<Members> {
+    let (head, lists) = bytes.split_at_checked(MEMBER_COUNTS.end)?;
+    let counts = &head[MEMBER_COUNTS];
+    let count: usize = counts.iter().copied().map(usize::from).sum();
+    if lists.len() != count * MEMBER_BYTES {
+        return None;
+    }
+    let mut all = lists.chunks_exact(MEMBER_BYTES).map(|one| Member {
+        replica: ReplicaId(get_u64(one, MEMBER_REPLICA)),
+        node: NodeId(get_u64(one, MEMBER_NODE)),
+    });
+    let mut list = |at: usize| all.by_ref().take(usize::from(counts[at])).collect();
+    Some(Members {
+        index: get_u64(head, MEMBERS_INDEX),
+        replica_max: ReplicaId(get_u64(head, REPLICA_MAX)),
+        voters: list(0),
+        outgoing: list(1),
+        learners: list(2),
+    })
+}
+
+/// The payload of a record of members.
+pub(super) fn encode_membership(membership: &Membership) -> Vec<u8> {
+    let mut payload = vec![0; OWN_REPLICA.end];
+    put_u64(&mut payload, OWN_REPLICA, membership.own.0);
+    payload.extend(encode_members(&membership.members));
+    payload
+}
+
+/// The inverse of [`encode_membership`].
+pub(super) fn decode_membership(payload: &[u8]) -> Option<Membership> {
+    let members = decode_members(payload.get(OWN_REPLICA.end..)?)?;
+    Some(Membership { own: ReplicaId(get_u64(payload, OWN_REPLICA)), members })
+}
+
 /// The result of decoding a file header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SeenHeader {
-    Good,
+    Good { features: u32 },
     UnknownVersion { found: u32 },
     UnknownFeatures { mask: u32 },
     Bad,
 }
 
 /// The header of the file with that number.
-pub(super) fn encode_file_header(file: u32) -> [u8; FILE_HEADER_BYTES] {
+pub(super) fn encode_file_header(file: u32, features: u32) -> [u8; FILE_HEADER_BYTES] {
     let mut header = [0; FILE_HEADER_BYTES];
     header[FILE_MAGIC].copy_from_slice(&MAGIC);
     put_u32(&mut header, FILE_VERSION, VERSION);
     put_u64(&mut header, FILE_NUMBER, u64::from(file));
+    put_u32(&mut header, FILE_INCOMPATIBLE, features);
     let crc = checksum(u64::from(file), 0, &header[FILE_CRC.end..]);
     put_u32(&mut header, FILE_CRC, crc);
     header
@@ -344,8 +431,9 @@ pub(super) fn decode_file_header(bytes: &[u8], file: u32) -> SeenHeader {
     if number != u64::from(file) {
         return SeenHeader::Bad;
     }
-    match get_u32(header, FILE_INCOMPATIBLE) {
-        0 => SeenHeader::Good,
+    let features = get_u32(header, FILE_INCOMPATIBLE);
+    match features & !FEATURE_MEMBERS {
+        0 => SeenHeader::Good { features },
         mask => SeenHeader::UnknownFeatures { mask },
     }
 }
@@ -373,7 +461,7 @@ mod tests {
     #[test]
     fn a_file_with_later_features_is_read_or_refused_and_never_cut() {
         let open = |features: Range<usize>| {
-            let mut header = encode_file_header(1);
+            let mut header = encode_file_header(1, 0);
             put_u32(&mut header, features, 4);
             let crc = checksum(1, 0, &header[FILE_CRC.end..]);
             put_u32(&mut header, FILE_CRC, crc);

@@ -1,6 +1,6 @@
 //! One group's state in the log, and the locations of its entries.
 
-use super::{LogPosition, VoteState};
+use super::{LogPosition, Membership, VoteState};
 use crate::fields::to_u64;
 use std::collections::VecDeque;
 
@@ -20,6 +20,7 @@ pub(super) struct Slot {
 pub(super) struct GroupLog {
     pub(super) vote: Option<VoteState>,
     pub(super) purged: LogPosition,
+    pub(super) membership: Option<Membership>,
     /// The newest file with a state record; none if all is still default.
     pub(super) state_file: Option<u32>,
     first: u64,

@@ -22,25 +22,42 @@ impl Log {
     /// [`LogError::OutOfRange`] for an index above the maximum.
     pub fn purge(&mut self, group: GroupId, up_to: LogPosition) -> Result<u64, LogError> {
         self.check_alive()?;
-        if up_to.index > INDEX_MAX {
-            let index = up_to.index;
-            let last = self.last_index(group);
-            return Err(LogError::OutOfRange { group, index, last });
-        }
-        if up_to.index > self.purged(group).index {
-            let log = self.groups.entry(group).or_default();
-            log.purge(up_to);
-            // The unreadable entries may have been purged.
-            self.stuck.remove(&group);
-            let kept = if log.entry_count() == 0 { u64::MAX } else { up_to.index };
-            self.cache.purge(group, kept);
+        if self.drop_entries(group, up_to)? {
             let pushed = self.push_state(group);
             self.poisoning(pushed)?;
         }
         self.release()
     }
 
-    /// Drops a group permanently. Its number is never reused.
+    /// Moves the purged position in memory, and says whether it moved.
+    pub(super) fn drop_entries(
+        &mut self,
+        group: GroupId,
+        up_to: LogPosition,
+    ) -> Result<bool, LogError> {
+        if up_to.index > INDEX_MAX {
+            let index = up_to.index;
+            let last = self.last_index(group);
+            return Err(LogError::OutOfRange { group, index, last });
+        }
+        if up_to.index <= self.purged(group).index {
+            return Ok(false);
+        }
+        let log = self.groups.entry(group).or_default();
+        #[cfg(feature = "seeded-bugs")]
+        if self.files.has_bug(crate::Bug::SnapshotKeepsTail) {
+            log.purge(LogPosition { term: log.term(up_to.index).unwrap_or(up_to.term), ..up_to });
+            log.purged = up_to;
+        }
+        log.purge(up_to);
+        // The unreadable entries may have been purged.
+        self.stuck.remove(&group);
+        let kept = if log.entry_count() == 0 { u64::MAX } else { up_to.index };
+        self.cache.purge(group, kept);
+        Ok(true)
+    }
+
+    /// Drops a group with its vote and members. It may return later as another replica.
     ///
     /// # Errors
     /// As [`Log::purge`].

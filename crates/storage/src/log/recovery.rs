@@ -131,6 +131,7 @@ pub(super) fn recover(
         }
     }
     replay.check(&files)?;
+    files.found_features(replay.features);
     report.records = replay.records;
     report.groups = replay.groups.len();
     Ok(Recovered { files, groups: replay.groups, durable: replay.durable, report })
@@ -234,6 +235,8 @@ struct Replay {
     /// The largest `synced` in the file that was read last.
     durable: u64,
     records: u64,
+    /// The features that the files need.
+    features: u32,
     #[cfg(feature = "seeded-bugs")]
     is_unchecked: bool,
 }
@@ -249,7 +252,7 @@ impl Replay {
 
     fn scan(&mut self, bytes: &[u8], number: u32, path: &Path) -> Result<Scan, LogError> {
         match format::decode_file_header(bytes, number) {
-            SeenHeader::Good => {}
+            SeenHeader::Good { features } => self.features |= features,
             SeenHeader::UnknownFeatures { mask } => {
                 return Err(LogError::UnknownFeatures { path: path.to_owned(), mask });
             }
@@ -304,6 +307,11 @@ impl Replay {
             if state.is_empty {
                 group.clear();
             }
+            return Ok(());
+        }
+        if record.kind == Kind::Members {
+            group.membership = format::decode_membership(record.payload);
+            group.purge(record.position);
             return Ok(());
         }
         let position = record.position;

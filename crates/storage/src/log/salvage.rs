@@ -10,7 +10,7 @@ use super::files::Files;
 use super::format::{self, Kind, Record, Seen, SeenHeader};
 use super::group::{GroupLog, Slot};
 use super::recovery::{SEARCH_BYTES_MAX, cut, judge};
-use super::{Log, LogEntry, LogError, LogOptions, LogPosition, VoteState};
+use super::{Log, LogEntry, LogError, LogOptions, LogPosition, Membership, VoteState};
 use crate::disk::{Disk, parent_of, read_file};
 use crate::fields::to_u64;
 use bytes::Bytes;
@@ -49,6 +49,7 @@ pub struct LogDamage {
 struct Salvaged {
     vote: Option<VoteState>,
     purged: LogPosition,
+    membership: Option<Membership>,
     /// Terms and places by index.
     entries: BTreeMap<u64, (u64, Slot)>,
     /// Indexes that headers of damaged records name.
@@ -163,7 +164,10 @@ impl Salvage {
         let path = self.files.path(number);
         let bytes = read_file(&*self.disk, &path).map_err(LogError::io("read", &path))?;
         let mut at = match format::decode_file_header(&bytes, number) {
-            SeenHeader::Good => format::FILE_HEADER_BYTES,
+            SeenHeader::Good { features } => {
+                self.files.found_features(features);
+                format::FILE_HEADER_BYTES
+            }
             SeenHeader::Bad => 0,
             SeenHeader::UnknownFeatures { mask } => {
                 return Err(LogError::UnknownFeatures { path, mask });
@@ -221,6 +225,12 @@ impl Salvage {
                     group.entries.clear();
                 }
             }
+            Kind::Members => {
+                self.files.found_features(format::FEATURE_MEMBERS);
+                let group = self.groups.entry(record.group).or_default();
+                group.membership = format::decode_membership(record.payload);
+                group.purge(record.position);
+            }
             Kind::Entry => {
                 let group = self.groups.entry(record.group).or_default();
                 group.entries.split_off(&index);
@@ -255,6 +265,7 @@ impl Salvaged {
     fn fill(&self, group: GroupId, log: &mut Log) -> Result<GroupLog, LogError> {
         let mut whole = GroupLog::default();
         whole.purge(self.purged);
+        whole.membership.clone_from(&self.membership);
         let mut term = self.purged.term;
         for index in self.purged.index + 1..=self.last() {
             let slot = match self.entries.get(&index) {

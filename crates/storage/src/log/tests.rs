@@ -53,7 +53,7 @@ fn golden_file() -> Vec<u8> {
         other,
         forget,
     ];
-    let mut file = format::encode_file_header(1).to_vec();
+    let mut file = format::encode_file_header(1, 0).to_vec();
     for record in &records {
         let offset = crate::fields::to_u64(file.len());
         format::encode(record, 1, offset, &mut file);
@@ -95,7 +95,7 @@ fn file_of_another_version_is_refused_with_both_numbers() {
 
 #[test]
 fn missing_first_entries_are_damage() {
-    let mut file = format::encode_file_header(1).to_vec();
+    let mut file = format::encode_file_header(1, 0).to_vec();
     let offset = crate::fields::to_u64(file.len());
     format::encode(&record(Kind::Entry, 5, 1, b"x"), 1, offset, &mut file);
     let error = open(&disk_with(&[file])).unwrap_err().to_string();
@@ -150,7 +150,7 @@ proptest! {
     ) {
         let mut contents = Vec::new();
         for (number, records) in (1..).zip(&files) {
-            let mut file = format::encode_file_header(number).to_vec();
+            let mut file = format::encode_file_header(number, 0).to_vec();
             for (kind, detail, synced, group, position, payload, breaks) in records {
                 let record = Record {
                     kind: *kind,
