@@ -1,6 +1,6 @@
-//! Why a node did not start, a command was not applied, or a group is behind.
+//! Why a node did not start, a request has no outcome, a group is behind, or a frame is refused.
 
-use vicinal_types::{Error, GroupId};
+use vicinal_types::{Error, GroupId, NodeId};
 
 /// Why a node did not start.
 #[derive(Debug, thiserror::Error)]
@@ -24,7 +24,7 @@ pub enum StartError {
     },
 }
 
-/// Why a proposed command has no outcome.
+/// Why a command, a read or a change of members has no outcome.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
     /// Too many commands wait in the group.
@@ -83,11 +83,48 @@ pub enum ProposeError {
         /// Why the group stopped.
         reason: String,
     },
-    /// Another node leads the group, or it has no leader yet.
-    #[error("this node does not lead group {group}; retry")]
+    /// Another node leads the group, or it has no leader yet. Nothing was applied.
+    #[error(
+        "this node does not lead group {group}; {}",
+        leader.map_or("retry".to_owned(), |node| format!("ask node {node}"))
+    )]
     NotLeader {
         /// The group.
         group: GroupId,
+        /// The node that leads it, if that is known here.
+        leader: Option<NodeId>,
+    },
+    /// This node stopped leading while the request was in its log. The next leader may apply it.
+    #[error(
+        "this node stopped leading group {group}, so the outcome is unknown; retry with the same request id"
+    )]
+    Deposed {
+        /// The group.
+        group: GroupId,
+    },
+    /// Too many reads wait in the group.
+    #[error("{limit} reads wait for group {group}, which is the limit; retry later")]
+    ReadsFull {
+        /// The group.
+        group: GroupId,
+        /// The limit.
+        limit: usize,
+    },
+    /// The replica was not known to be fresh enough before the read's deadline.
+    #[error(
+        "this node's replica of group {group} is behind or reaches no majority; ask another node, or accept an older state"
+    )]
+    NotFresh {
+        /// The group.
+        group: GroupId,
+    },
+    /// A change of members breaks a rule, or cannot be made now. Nothing changed.
+    #[error("the members of group {group} cannot be changed: {reason}")]
+    ChangeRefused {
+        /// The group.
+        group: GroupId,
+        /// The rule or the obstacle.
+        reason: String,
     },
     /// The log could not be written or synced; the outcome is unknown.
     #[error("the log of this node failed and takes no writes until the node restarts: {reason}")]
@@ -129,17 +166,62 @@ pub enum CatchUpError {
     },
 }
 
+/// Why a frame from another node was dropped.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ReceiveError {
+    /// The bytes are no frame.
+    #[error("a frame is damaged: {reason}")]
+    Damaged {
+        /// The first thing that is wrong.
+        reason: &'static str,
+    },
+    /// The frame has a form that this program does not read.
+    #[error(
+        "a frame has version {found}, this program reads version {supported}; upgrade this node"
+    )]
+    UnknownVersion {
+        /// The version of the frame.
+        found: u16,
+        /// The version of this program.
+        supported: u16,
+    },
+    /// The sender is not one of this node's peers.
+    #[error("node {node} is no member of this cluster; let it join first")]
+    Stranger {
+        /// The sender.
+        node: NodeId,
+    },
+    /// The sender or this node has lost the data directory that it had under its number. It has
+    /// forgotten its votes and could give them twice.
+    #[error(
+        "node {node} has another data directory than the cluster knows; remove it and let it join under a new number"
+    )]
+    LostDisk {
+        /// The node that lost its directory.
+        node: NodeId,
+    },
+    /// Too many frames of this lane wait already.
+    #[error("this node is behind with its messages; they will be sent again")]
+    Full,
+}
+
 impl From<ProposeError> for Error {
     fn from(error: ProposeError) -> Self {
         let message = error.to_string();
         match error {
-            ProposeError::Full { .. } | ProposeError::FullBytes { .. } => Self::exhausted(message),
-            ProposeError::TooLarge { .. } => Self::invalid(message),
+            ProposeError::Full { .. }
+            | ProposeError::FullBytes { .. }
+            | ProposeError::ReadsFull { .. } => Self::exhausted(message),
+            ProposeError::TooLarge { .. } | ProposeError::ChangeRefused { .. } => {
+                Self::invalid(message)
+            }
             ProposeError::Empty { .. } => Self::internal(message),
             ProposeError::UnknownGroup { .. } => Self::not_found(message),
             ProposeError::GroupRemoved { .. }
             | ProposeError::GroupStopped { .. }
             | ProposeError::NotLeader { .. }
+            | ProposeError::Deposed { .. }
+            | ProposeError::NotFresh { .. }
             | ProposeError::LogFailed { .. }
             | ProposeError::Stopping => Self::unavailable(message),
         }

@@ -6,12 +6,16 @@
 //! them all durable. It is then committed, applied to the group's [`StateMachine`], and only then
 //! answered.
 //!
-//! This crate does not interpret commands and opens no sockets. A group's only voter is this node.
-//! Until there is a transport, messages for other nodes are reported and dropped.
+//! A group is this node alone, or has replicas on other nodes. Their messages leave through a
+//! [`Transport`] and come in by [`Node::receive`]. This crate does not interpret commands and opens
+//! no sockets.
 //!
 //! # Invariants
-//! * An answer `Ok` is given after the sync that covers the entry returned and
-//!   the entry was applied; nothing is applied before it is durable.
+//! * An answer `Ok` is given after a majority has synced the entry and this node has applied it.
+//!   Nothing is applied before it is durable here.
+//! * Members are durable before they count.
+//! * A replica's number is never given twice, and a message never makes a replica.
+//! * A group that is this node alone writes no members, so older releases can read its log.
 //! * A failed write or sync of the log stops all writing for good; it is never
 //!   retried. Reading what is applied goes on elsewhere.
 //! * A panic in a state machine stops its group and no other.
@@ -51,11 +55,18 @@
 
 mod conformance;
 mod error;
+mod member_change;
 mod node;
+mod planted;
 mod replica;
 mod state_machine;
+mod transport;
+mod wire;
 
-pub use conformance::check_state_machine;
-pub use error::{CatchUpError, ProposeError, StartError};
-pub use node::{GroupStatus, Node, NodeOptions};
-pub use state_machine::{Committed, Done, GroupStart, StateMachine};
+pub use conformance::{check_state_machine, check_transport};
+pub use error::{CatchUpError, ProposeError, ReceiveError, StartError};
+pub use member_change::MemberChange;
+pub use node::{Freshness, GroupStatus, Node, NodeOptions, NodeThread};
+pub use state_machine::{Committed, Done, GroupStart, Origin, Seed, Staging, StateMachine};
+pub use transport::{Incarnation, Lane, Peering, Transport};
+pub use wire::{Address, Ballot, Body, Frame, Message};

@@ -1,77 +1,38 @@
 //! This node's part of all groups: the handle and the two threads behind it.
 
+mod apply_queue;
 mod apply_thread;
 mod group;
 mod inbox;
 mod log_thread;
+mod options;
+mod peers;
+mod reads;
+mod reply;
+mod runner;
 mod shared;
 
+pub use options::NodeOptions;
+pub use reads::Freshness;
+pub use runner::NodeThread;
 pub use shared::GroupStatus;
 
-use crate::{CatchUpError, Done, GroupStart, ProposeError, StartError, StateMachine};
-use apply_thread::ApplyQueue;
+use crate::{CatchUpError, Done, GroupStart, Incarnation, MemberChange, ProposeError};
+use crate::{ReceiveError, StartError, StateMachine};
+use apply_queue::ApplyQueue;
+use apply_thread::ApplyThread;
 use bytes::Bytes;
-use inbox::{Command, Inbox};
-use parking_lot::Mutex;
-use shared::Shared;
+use inbox::{Command, Inbox, Proposal, Request};
+use log_thread::LogThread;
+use reads::Read;
+use reply::Reply;
+use runner::Runner;
+use shared::{Shared, Ticket};
+use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::thread::{self, JoinHandle, ThreadId};
 use std::time::Duration;
-use vicinal_storage::{Log, LogPosition, LogStats};
-use vicinal_types::{Clock, GroupId, NodeId, limits};
-
-/// How a node runs its groups.
-#[derive(Clone, Debug)]
-pub struct NodeOptions {
-    /// This node's number in the cluster; not 0.
-    pub node: NodeId,
-    /// The length of raft's logical tick; elections take 10 to 20 of them.
-    pub tick: Duration,
-    /// Seed for the random election timeouts.
-    pub seed: u64,
-    /// Maximum number of commands in flight per group.
-    pub proposals_waiting_max: usize,
-    /// Maximum bytes of commands in flight across all groups.
-    pub proposal_bytes_waiting_max: usize,
-    /// Maximum bytes of one group's committed entries that are read and applied at once. At least
-    /// one entry is always taken.
-    pub commit_bytes_max: usize,
-    /// Maximum bytes of commands that a round writes to the log before it syncs, split evenly among
-    /// the active groups. Each group can always write at least one command.
-    pub round_bytes_max: usize,
-}
-
-impl NodeOptions {
-    /// The options a server starts with.
-    pub fn new(node: NodeId) -> Self {
-        Self {
-            node,
-            tick: Duration::from_millis(100),
-            seed: 0,
-            proposals_waiting_max: limits::PROPOSALS_WAITING_MAX,
-            proposal_bytes_waiting_max: limits::PROPOSAL_BYTES_WAITING_MAX,
-            commit_bytes_max: 8 * 1024 * 1024,
-            round_bytes_max: 16 * 1024 * 1024,
-        }
-    }
-
-    fn check(&self) -> Result<(), StartError> {
-        let zeros = [
-            ("tick", self.tick.is_zero()),
-            ("proposals_waiting_max", self.proposals_waiting_max == 0),
-            ("proposal_bytes_waiting_max", self.proposal_bytes_waiting_max == 0),
-            ("commit_bytes_max", self.commit_bytes_max == 0),
-            ("round_bytes_max", self.round_bytes_max == 0),
-        ];
-        if self.node.0 == 0 {
-            return Err(StartError::NodeIdZero);
-        }
-        match zeros.iter().find(|(_, is_zero)| *is_zero) {
-            Some(&(option, _)) => Err(StartError::OptionZero { option }),
-            None => Ok(()),
-        }
-    }
-}
+use vicinal_storage::{Log, LogPosition, LogStats, Members};
+use vicinal_types::{Clock, GroupId, NodeId, ReplicaId, Threads};
 
 /// All groups of this node; clones are handles to the same node.
 ///
@@ -92,10 +53,7 @@ struct Inner<S: StateMachine> {
     shared: Arc<Shared>,
     inbox: Arc<Inbox<S>>,
     groups_in_log: Vec<GroupId>,
-    /// Guards the handles of the two threads. The caller that stops the node takes them. Rank: held
-    /// while joining, with no other lock.
-    threads: Mutex<Vec<JoinHandle<()>>>,
-    thread_ids: Vec<ThreadId>,
+    runner: Runner<S>,
 }
 
 impl<S: StateMachine> Node<S> {
@@ -110,27 +68,47 @@ impl<S: StateMachine> Node<S> {
     ) -> Result<Self, StartError> {
         options.check()?;
         let groups_in_log = log.groups();
-        let shared = Arc::new(Shared::new(&options, Arc::clone(&clock), log.stats()));
+        let shared = Arc::new(Shared::new(&options, clock, &log));
         let inbox = Arc::new(Inbox::new());
         let queue = Arc::new(ApplyQueue::new(options.commit_bytes_max));
-
-        let apply = {
-            let (queue, shared, inbox) =
-                (Arc::clone(&queue), Arc::clone(&shared), Arc::clone(&inbox));
-            spawn("apply", move || apply_thread::run(&queue, &shared, &inbox))?
+        let threads = options.threads;
+        let apply = ApplyThread::new(Arc::clone(&shared), Arc::clone(&inbox), Arc::clone(&queue));
+        let log = LogThread::new(options, log, Arc::clone(&shared), Arc::clone(&inbox), queue);
+        let runner = match threads {
+            Threads::Own => Runner::on_threads(log, apply)?,
+            Threads::ByHand => Runner::by_hand(log, apply),
         };
-        let raft_log = {
-            let (shared, inbox, to_apply) =
-                (Arc::clone(&shared), Arc::clone(&inbox), Arc::clone(&queue));
-            spawn("raft-log", move || {
-                log_thread::run(options, log, clock, &shared, &inbox, &to_apply)
-            })
-        };
-        let raft_log = raft_log.inspect_err(|_| queue.stop())?;
+        Ok(Self { inner: Arc::new(Inner { shared, inbox, groups_in_log, runner }) })
+    }
 
-        let thread_ids = vec![raft_log.thread().id(), apply.thread().id()];
-        let threads = Mutex::new(vec![raft_log, apply]);
-        Ok(Self { inner: Arc::new(Inner { shared, inbox, groups_in_log, threads, thread_ids }) })
+    /// Runs one step of a thread on the caller, if the node was started with [`Threads::ByHand`].
+    /// It never waits, and says whether anything happened. A step does nothing inside another step
+    /// of the same thread.
+    ///
+    /// A round of the log takes two steps if it has something to sync: one up to the sync, and one
+    /// from there on.
+    pub fn step(&self, thread: NodeThread) -> bool {
+        self.inner.runner.step(thread)
+    }
+
+    /// Whether the next [step](Self::step) of the log begins with a sync. A simulation lets time
+    /// pass there, or cuts the power.
+    pub fn awaits_sync(&self) -> bool {
+        self.inner.runner.awaits_sync()
+    }
+
+    /// Names the other nodes of the cluster. Frames go only to these, and come only from these.
+    pub fn set_peers(&self, peers: BTreeMap<NodeId, Incarnation>) {
+        self.inner.shared.peers.set(peers);
+    }
+
+    /// Takes a frame that another node's [`Transport`](crate::Transport) was given.
+    ///
+    /// # Errors
+    /// Why the frame was dropped. Raft repeats all that matters, so the error is only for people.
+    pub fn receive(&self, from: NodeId, frame: Bytes) -> Result<(), ReceiveError> {
+        let bytes = frame.len();
+        self.inner.inbox.push_frame(from, self.inner.shared.peers.open(from, frame)?, bytes)
     }
 
     /// Runs a group. Its log entries above [`GroupStart::applied`] are applied to the machine
@@ -143,11 +121,12 @@ impl<S: StateMachine> Node<S> {
     /// # Panics
     /// If the group is already running, which is a bug in the caller.
     pub fn add_group(&self, start: GroupStart, machine: S) {
-        let group = self.inner.shared.register(start);
-        self.inner.inbox.push(Command::Add { start, group, machine: Box::new(machine) });
+        let group = self.inner.shared.register(&start);
+        let (start, machine) = (Box::new(start), Box::new(machine));
+        self.inner.inbox.push(Command::Add { start, group, machine });
     }
 
-    /// Removes a group permanently. Waiting proposals fail, but committed entries are still
+    /// Removes this node's replica of a group. Waiting proposals fail, but committed entries are still
     /// applied. Then the state machine is dropped and the log forgets the group. This also removes
     /// a group that exists only in the log.
     pub fn remove_group(&self, group: GroupId) {
@@ -158,14 +137,39 @@ impl<S: StateMachine> Node<S> {
     /// Proposes a command. `done` gets the outcome once the command is durable and applied. If the
     /// command is refused, it gets the error at once.
     pub fn propose(&self, group: GroupId, data: Bytes, done: Done<S::Outcome>) {
-        match self.inner.shared.admit(group, data.len()) {
-            Ok(ticket) => self.inner.inbox.push(Command::propose(group, data, ticket, done)),
-            Err(error) => done(Err(error)),
-        }
+        let ticket = self.inner.shared.admit(group, data.len());
+        self.request(group, ticket, done, |reply| Request::Propose(Proposal { data, reply }));
+    }
+
+    /// Waits until this node's replica is fresh enough for a read, as leader or follower. `done`
+    /// gets the index that the state machine has applied. It runs on the `apply` thread, between
+    /// two calls of the state machine.
+    pub fn read(&self, group: GroupId, freshness: Freshness, timeout: Duration, done: Done<u64>) {
+        let (ticket, began) =
+            (self.inner.shared.admit_read(group), self.inner.shared.clock().now());
+        let request = |reply| Request::Read(Read { freshness, began, timeout, reply });
+        self.request(group, ticket, done, request);
+    }
+
+    /// Changes the members of a group that this node leads. `done` gets them once they are in force
+    /// here. A leader that removes itself hands over halfway, and answers
+    /// [`ProposeError::Deposed`]; its successor finishes the change.
+    ///
+    /// A new learner must be added on its node too, as an [`Origin::Joiner`](crate::Origin).
+    pub fn change_members(&self, group: GroupId, change: MemberChange, done: Done<Members>) {
+        let ticket = self.inner.shared.admit(group, size_of::<MemberChange>());
+        self.request(group, ticket, done, |reply| Request::Change(change, reply));
+    }
+
+    /// Asks a voter to take over a group that this node leads. Proposals wait meanwhile, for one
+    /// election timeout at most. [`status`](Self::status) shows whether it worked.
+    pub fn hand_over(&self, group: GroupId, to: ReplicaId) {
+        self.inner.inbox.push(Command::HandOver { group, to });
     }
 
     /// Lets the log drop the group's entries up to a position whose effects are durable elsewhere.
-    /// This happens in the background, once the entries are applied.
+    /// This happens in the background, once the entries are applied. A leader keeps those that its
+    /// followers need, within [`NodeOptions::follower_bytes_max`].
     pub fn purge(&self, group: GroupId, up_to: LogPosition) {
         self.inner.inbox.push(Command::Purge { group, up_to });
     }
@@ -177,20 +181,23 @@ impl<S: StateMachine> Node<S> {
         self.inner.inbox.push(Command::Shorten { kept });
     }
 
-    /// Whether the group has applied all entries that the log held when it was added.
+    /// Whether the group has applied all entries that were final when it was added. Alone, these
+    /// are all in the log. With other members, they end at the commit index in the log.
     pub fn caught_up(&self, group: GroupId) -> bool {
         self.inner.shared.group(group).is_some_and(|group| group.is_caught_up())
     }
 
-    /// Waits until the group is [caught up](Self::caught_up).
+    /// Waits until the group is [caught up](Self::caught_up). By hand, it steps both threads instead.
     ///
     /// # Errors
     /// [`CatchUpError`] if there is no such group, if it stopped, or after `timeout`.
     pub fn wait_caught_up(&self, group: GroupId, timeout: Duration) -> Result<(), CatchUpError> {
-        match self.inner.shared.group(group) {
-            Some(running) => running.wait_caught_up(timeout),
-            None => Err(CatchUpError::UnknownGroup { group }),
+        let running = self.inner.shared.group(group).ok_or(CatchUpError::UnknownGroup { group })?;
+        if matches!(self.inner.runner, Runner::Threads { .. }) {
+            return running.wait_caught_up(timeout);
         }
+        while !running.is_caught_up() && self.inner.runner.step_both() {}
+        running.wait_caught_up(Duration::ZERO)
     }
 
     /// The group's status, or `None` if it does not run here.
@@ -220,11 +227,28 @@ impl<S: StateMachine> Node<S> {
         self.inner.shared.failure()
     }
 
-    /// Refuses new proposals, finishes the waiting ones, syncs the log, drops the state machines
+    /// Refuses new proposals, finishes those that need no other node, syncs the log, drops the state machines
     /// and joins the threads. Later calls do nothing. A call from a state machine or a [`Done`]
     /// only starts the shutdown, because they run on the threads that would be joined.
     pub fn stop(&self) {
         self.inner.stop();
+    }
+
+    /// Queues a request that got a place, or else tells `done` why not.
+    fn request<O>(
+        &self,
+        group: GroupId,
+        ticket: Result<Ticket, ProposeError>,
+        done: Done<O>,
+        make: impl FnOnce(Reply<O>) -> Request<S::Outcome>,
+    ) {
+        match ticket {
+            Ok(ticket) => {
+                let request = make(Reply::new(done, ticket));
+                self.inner.inbox.push(Command::Request { group, request });
+            }
+            Err(error) => done(Err(error)),
+        }
     }
 }
 
@@ -232,16 +256,7 @@ impl<S: StateMachine> Inner<S> {
     fn stop(&self) {
         self.shared.refuse(&ProposeError::Stopping);
         self.inbox.push(Command::Stop);
-        if self.thread_ids.contains(&thread::current().id()) {
-            return;
-        }
-        let mut threads = self.threads.lock();
-        for thread in threads.drain(..) {
-            // Both threads catch panics and report them as the node's failure.
-            if thread.join().is_err() {
-                tracing::error!("a thread of the node ended with a panic");
-            }
-        }
+        self.runner.join();
     }
 }
 
@@ -249,12 +264,4 @@ impl<S: StateMachine> Drop for Inner<S> {
     fn drop(&mut self) {
         self.stop();
     }
-}
-
-fn spawn(
-    name: &'static str,
-    body: impl FnOnce() + Send + 'static,
-) -> Result<JoinHandle<()>, StartError> {
-    let builder = thread::Builder::new().name(name.to_owned());
-    builder.spawn(body).map_err(|source| StartError::Thread { name, source })
 }

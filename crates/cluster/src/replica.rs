@@ -1,56 +1,42 @@
 //! One replica of one group, without sockets, threads or a clock.
 //!
-//! A replica is deterministic. [`Replica::take_ready`] returns the data that must be made durable.
-//! After the sync has returned, the driver calls [`Replica::persisted`], which returns the newly
-//! committed entries. So an entry is never applied before it is on disk. This also holds for a
-//! single-voter group, where an entry is committed as soon as it is on the local disk.
+//! A replica is deterministic. Its driver feeds it ticks, messages and commands, and then runs a
+//! round: [`Replica::write`] gathers records in the log, the driver syncs the log, and
+//! [`Replica::synced`] goes on from there. Nothing may be fed in between. After each call the
+//! driver empties the replica's [`Output`].
 
+mod entries;
 mod log_view;
 mod logger;
+mod members;
+mod messages;
+mod round;
+mod seeding;
+mod staging;
+mod start;
 
+pub(crate) use entries::is_command;
 pub(crate) use log_view::SharedLog;
+pub(crate) use start::ReplicaOptions;
 
+use crate::planted::{Planted, is_planted};
+use crate::{Message, Seed};
 use bytes::Bytes;
-use log_view::{LogView, ReadFailure};
-use raft::prelude::{Config, Entry, EntryType, Message, MessageType, RawNode, Ready};
-use raft::{ReadOnlyOption, StateRole};
-use vicinal_storage::{LogEntry, LogPosition, VoteState};
-use vicinal_types::{GroupId, NodeId};
+use log_view::LogView;
+use raft::StateRole;
+use raft::prelude::{Entry, Message as RaftMessage, MessageType, RawNode, Ready};
+use std::collections::BTreeMap;
+use vicinal_storage::{LogEntry, LogError, LogPosition, Member, Members, VoteState};
+use vicinal_types::{GroupId, NodeId, ReplicaId};
 
 /// Minimum number of ticks without a heartbeat before a follower starts an election. The timeout is
 /// between one and two times this value.
-const ELECTION_TICKS: usize = 10;
+const ELECTION_TICKS: usize = 12;
 
-/// Ticks between two heartbeats of a leader.
-const HEARTBEAT_TICKS: usize = 2;
+/// The longest election timeout. A replica that was silent for longer counts as away.
+const SILENCE_TICKS: u64 = 2 * ELECTION_TICKS as u64;
 
-/// Bytes of entries in one message to a follower.
-const MESSAGE_ENTRY_BYTES_MAX: u64 = 1024 * 1024;
-
-/// Maximum number of messages in flight to one follower.
-const MESSAGES_IN_FLIGHT_MAX: usize = 256;
-
-/// Maximum bytes of proposed but uncommitted entries in one group. The node's own limit on waiting
-/// commands is reached first. One entry is always admitted.
-const UNCOMMITTED_BYTES_MAX: u64 = 64 * 1024 * 1024;
-
-const _: () = assert!(MESSAGE_ENTRY_BYTES_MAX <= UNCOMMITTED_BYTES_MAX, "raft checks it at start");
-
-/// Options for creating a replica.
-pub(crate) struct ReplicaOptions {
-    pub(crate) group: GroupId,
-    pub(crate) node: NodeId,
-    /// The voting nodes. A majority of them commits an entry.
-    pub(crate) voters: Vec<NodeId>,
-    /// Seed for the random election timeouts.
-    pub(crate) seed: u64,
-    /// Maximum bytes of committed entries returned at once. At least one entry is returned.
-    pub(crate) commit_bytes_max: u64,
-    /// The last position that the state machine holds.
-    pub(crate) applied: LogPosition,
-}
-
-/// Why a replica could not be created, or a call to it failed.
+/// Why a replica could not be created, or cannot go on.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReplicaError {
     /// The log has already purged entries that the state machine needs.
@@ -68,74 +54,128 @@ pub(crate) enum ReplicaError {
         "the state holds group {group} up to index {index} of term {applied_term}, the log has term {log_term:?} there; the log directory is not the one this state was made with"
     )]
     OtherHistory { group: GroupId, index: u64, applied_term: u64, log_term: Option<u64> },
-    /// Reading the log failed.
+    /// The members that the replica was given, or that its log holds, cannot be right.
+    #[error("the members of group {group} are wrong: {reason}")]
+    Members { group: GroupId, reason: String },
+    /// Reading the log failed. Other groups may be able to go on.
     #[error(transparent)]
-    Log(#[from] vicinal_storage::LogError),
+    Read(LogError),
+    /// Writing the log failed, which concerns all groups.
+    #[error(transparent)]
+    Write(#[from] LogError),
     /// Raft refused.
     #[error("raft refused: {0}")]
     Raft(#[from] raft::Error),
 }
 
-/// The data that one round must make durable, and the entries that earlier rounds committed.
-pub(crate) struct ToPersist {
-    /// The vote, if it must be durable before anything else happens.
-    pub(crate) vote: Option<VoteState>,
-    /// Entries to append. The first one replaces any entry at its index.
-    pub(crate) entries: Vec<LogEntry>,
-    /// Entries committed and durable already, in order.
+/// The things that a replica leaves to its driver.
+#[derive(Default)]
+pub(crate) struct Output {
+    /// The log has records that must be durable before the round goes on.
+    pub(crate) must_sync: bool,
+    /// Messages that may leave now.
+    pub(crate) messages: Vec<(NodeId, Message)>,
+    /// Requests to the state machine. They come before the committed entries.
+    pub(crate) tasks: Vec<SeedTask>,
+    /// Entries to apply, in order.
     pub(crate) committed: Vec<LogEntry>,
+    /// Answers to [`Replica::ask_read`].
+    pub(crate) reads: Vec<ReadIndex>,
+    /// The replica no longer belongs to its group, and the others can do without it.
+    pub(crate) is_removed: bool,
+}
+
+/// A request to the state machine that concerns a seed.
+pub(crate) enum SeedTask {
+    Make { index_min: u64 },
+    Stage(Seed),
+    Adopt(LogPosition),
+}
+
+/// How far the log must be applied for the strong reads of one request.
+#[derive(Clone, Copy)]
+pub(crate) struct ReadIndex {
+    pub(crate) id: u64,
+    pub(crate) index: u64,
+}
+
+/// Whether the state machine can take more entries. Without room they wait in the log.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ApplyRoom {
+    Free,
+    Full,
 }
 
 /// One group's Raft state on this node.
 pub(crate) struct Replica {
+    pub(crate) output: Output,
     raw: RawNode<LogView>,
+    log: SharedLog,
     group: GroupId,
-    seed: u64,
-    /// Taken by `take_ready`, given back by `persisted`.
+    own: Member,
+    options: ReplicaOptions,
+    planted: Planted,
+    /// The members in force. Empty until a joiner is seeded.
+    members: Members,
+    /// The log has no members, because the group has always been this replica alone.
+    is_alone: bool,
+    /// Ticks since the start.
+    ticks: u64,
+    /// Where and when other replicas were last heard. Some are not yet members as known here.
+    heard: BTreeMap<ReplicaId, Heard>,
+    leader_heard_tick: u64,
+    /// Counts the strong reads that this replica has confirmed as leader.
+    read_rounds: u64,
+
+    /// The vote and commit index that the log has.
+    written: VoteState,
+    /// Taken by `write`, given back by `synced`.
     ready: Option<Ready>,
-    read_failure: ReadFailure,
+    /// Messages that promise something which the next sync makes durable.
+    promises: Vec<RaftMessage>,
+    /// The last committed index that is in `held` or was handed out.
+    taken: u64,
+    /// Committed entries that wait for a sync, because one of them changes the members.
+    held: Vec<LogEntry>,
+
+    seeding: seeding::Seeding,
+    incoming: Option<staging::Incoming>,
+}
+
+#[derive(Clone, Copy)]
+struct Heard {
+    node: NodeId,
+    tick: u64,
 }
 
 impl Replica {
-    /// Creates the replica from the log. A group's only voter becomes its leader as soon as its
-    /// vote is durable.
-    pub(crate) fn new(options: &ReplicaOptions, log: SharedLog) -> Result<Self, ReplicaError> {
-        check_history(options, &log)?;
-        let is_sole_voter = options.voters == [options.node];
-        let voters = options.voters.iter().map(|node| node.0).collect();
-        let view = LogView::new(log, options.group, voters, options.applied.index);
-        let read_failure = view.failure();
-        let logger = slog::Logger::root(logger::TracingDrain, slog::o!());
-        let raw = RawNode::new(&config(options), view, &logger)?;
-        let mut replica =
-            Self { raw, group: options.group, seed: options.seed, ready: None, read_failure };
-        replica.seed_election_timeout();
-        if is_sole_voter {
-            replica.raw.campaign()?;
-            replica.seed_election_timeout();
-        }
-        Ok(replica)
-    }
-
     /// One tick of the logical clock.
     pub(crate) fn tick(&mut self) {
-        self.raw.tick();
-        self.seed_election_timeout();
-    }
-
-    /// Whether this node may propose.
-    pub(crate) fn is_leader(&self) -> bool {
-        self.raw.raft.state == StateRole::Leader
+        if self.is_alone {
+            return;
+        }
+        self.ticks += 1;
+        if self.is_leader() || self.released() >= self.commit() {
+            self.seed_election_timeout();
+            self.raw.tick();
+        } else {
+            // Before it stands, raft would read all entries that wait into memory. The time must
+            // pass anyway, or this replica would never vote for another.
+            self.raw.raft.election_elapsed += 1;
+        }
+        self.tick_members();
+        self.tick_seeding();
+        self.tick_staging();
     }
 
     /// Appends commands to the group's log, all or none, and returns the position of the first.
-    /// Appends none while too many bytes are uncommitted.
+    /// Appends none while too many bytes are uncommitted or the leadership is being handed over.
     pub(crate) fn propose(&mut self, commands: Vec<Bytes>) -> Option<LogPosition> {
-        let first = LogPosition {
-            index: self.raw.raft.raft_log.last_index() + 1,
-            term: self.raw.raft.term,
-        };
-        let mut message = Message::default();
+        if !self.is_leader() {
+            return None;
+        }
+        let first = self.next_position();
+        let mut message = RaftMessage::default();
         message.set_msg_type(MessageType::MsgPropose);
         message.from = self.raw.raft.id;
         let entries = commands.into_iter().map(|data| Entry { data, ..Entry::default() });
@@ -150,51 +190,50 @@ impl Replica {
         }
     }
 
-    /// Whether [`take_ready`](Self::take_ready) has something to give.
-    pub(crate) fn has_ready(&self) -> bool {
-        self.ready.is_none() && self.raw.has_ready()
-    }
-
-    /// Takes the data that must be persisted now.
-    ///
-    /// # Panics
-    /// If the previous result was not confirmed by [`persisted`](Self::persisted).
-    pub(crate) fn take_ready(&mut self) -> ToPersist {
-        assert!(self.ready.is_none(), "the last ready is still being persisted");
-        let mut ready = self.raw.ready();
-        self.drop_messages(&ready.take_messages());
-        self.drop_messages(&ready.take_persisted_messages());
-        let vote = ready.hs().filter(|_| ready.must_sync()).map(|state| VoteState {
-            term: state.term,
-            vote: state.vote,
-            commit: state.commit,
-        });
-        let taken = ToPersist {
-            vote,
-            entries: ready.take_entries().into_iter().map(to_log_entry).collect(),
-            committed: to_log_entries(ready.take_committed_entries()),
+    /// Asks how far the log is committed, with a majority's confirmation. The answer comes in
+    /// [`Output::reads`]. The request can get lost, and may be repeated with the same id.
+    pub(crate) fn ask_read(&mut self, id: u64) {
+        let is_unasked = match self.is_leader() {
+            true => is_planted!(self.planted, DeposedLeaderReads),
+            false => is_planted!(self.planted, ReadWithoutQuorum),
         };
-        self.ready = Some(ready);
-        taken
-    }
-
-    /// Confirms that the result of [`take_ready`](Self::take_ready) is on stable storage. Returns
-    /// the newly committed entries.
-    pub(crate) fn persisted(&mut self) -> Vec<LogEntry> {
-        let Some(ready) = self.ready.take() else {
-            return Vec::new();
-        };
-        let mut light = self.raw.advance_append(ready);
-        self.drop_messages(&light.take_messages());
-        self.seed_election_timeout();
-        to_log_entries(light.take_committed_entries())
-    }
-
-    /// Tells raft the last index that the state machine has applied.
-    pub(crate) fn applied_to(&mut self, index: u64) {
-        if index > self.raw.raft.raft_log.applied() {
-            self.raw.advance_apply_to(index);
+        if is_unasked {
+            return self.output.reads.push(ReadIndex { id, index: self.commit() });
         }
+        let request = self.read_request(id);
+        self.step(request);
+    }
+
+    /// Asks a voter to take over the leadership. Raft gives up after an election timeout.
+    pub(crate) fn hand_over(&mut self, to: ReplicaId) {
+        if self.is_leader() {
+            self.raw.transfer_leader(to.0);
+        }
+    }
+
+    /// This replica.
+    pub(crate) fn own(&self) -> Member {
+        self.own
+    }
+
+    /// The members in force.
+    pub(crate) fn members(&self) -> &Members {
+        &self.members
+    }
+
+    /// Whether the group has never had another member.
+    pub(crate) fn is_alone(&self) -> bool {
+        self.is_alone
+    }
+
+    /// Whether this node may propose.
+    pub(crate) fn is_leader(&self) -> bool {
+        self.raw.raft.state == StateRole::Leader
+    }
+
+    /// The node of the leader, if there is one that this replica knows.
+    pub(crate) fn leader(&self) -> Option<NodeId> {
+        self.node_of(ReplicaId(self.raw.raft.leader_id))
     }
 
     /// The current term.
@@ -207,112 +246,57 @@ impl Replica {
         self.raw.raft.raft_log.committed
     }
 
+    /// The last index that was handed out to be applied. Raft counts it as applied, because raft
+    /// only wants to know which changes of members are in force.
+    pub(crate) fn released(&self) -> u64 {
+        self.raw.raft.raft_log.applied
+    }
+
     /// Why the log could not be read, which makes raft panic.
     pub(crate) fn read_failure(&self) -> Option<String> {
-        self.read_failure.borrow().clone()
+        self.raw.store().failure()
+    }
+
+    fn next_position(&self) -> LogPosition {
+        LogPosition { index: self.raw.raft.raft_log.last_index() + 1, term: self.term() }
+    }
+
+    fn node_of(&self, replica: ReplicaId) -> Option<NodeId> {
+        let member = self.members.get(replica).map(|member| member.node);
+        member.or_else(|| self.heard.get(&replica).map(|heard| heard.node))
+    }
+
+    /// Whether a replica is this one, or sent a message within so many ticks.
+    fn was_heard(&self, replica: ReplicaId, ticks: u64) -> bool {
+        let is_recent = |heard: &Heard| self.ticks - heard.tick <= ticks;
+        replica == self.own.replica || self.heard.get(&replica).is_some_and(is_recent)
+    }
+
+    /// Up to which index a follower's log is known to equal this leader's.
+    fn matched(&self, replica: ReplicaId) -> Option<u64> {
+        self.raw.raft.prs().get(replica.0).map(|progress| progress.matched)
+    }
+
+    /// Raft refuses only messages that came too late, such as the answer of a removed replica.
+    fn step(&mut self, message: RaftMessage) {
+        if let Err(error) = self.raw.step(message) {
+            tracing::debug!(group = %self.group, %error, "a message was ignored");
+        }
     }
 
     /// Overrides the timeout that raft draws from the thread's random generator. The new timeout is
-    /// a function of seed, node, group and term.
+    /// a function of seed, replica, group and term.
     fn seed_election_timeout(&mut self) {
         let raft = &mut self.raw.raft;
-        let mixed = mix(self.seed ^ mix(raft.id) ^ mix(self.group.0).rotate_left(1) ^ raft.term);
-        let spread = mixed % ELECTION_TICKS as u64;
+        let own = mix(raft.id) ^ mix(self.group.0).rotate_left(1);
+        let spread = mix(self.options.seed ^ own ^ raft.term) % ELECTION_TICKS as u64;
         let spread = usize::try_from(spread).expect("a remainder of a usize is one");
         raft.set_randomized_election_timeout(ELECTION_TICKS + spread);
     }
-
-    fn drop_messages(&self, messages: &[Message]) {
-        for message in messages {
-            let (to, kind) = (message.to, message.get_msg_type());
-            let group = self.group;
-            tracing::error!(%group, to, ?kind, "message to another node dropped: groups have one voter, this node");
-        }
-    }
-}
-
-/// The raft settings. Raft's defaults leave pre-vote and check-quorum off.
-fn config(options: &ReplicaOptions) -> Config {
-    Config {
-        id: options.node.0,
-        election_tick: ELECTION_TICKS,
-        heartbeat_tick: HEARTBEAT_TICKS,
-        applied: options.applied.index,
-        max_size_per_msg: MESSAGE_ENTRY_BYTES_MAX,
-        max_inflight_msgs: MESSAGES_IN_FLIGHT_MAX,
-        check_quorum: true,
-        pre_vote: true,
-        read_only_option: ReadOnlyOption::Safe,
-        max_uncommitted_size: UNCOMMITTED_BYTES_MAX,
-        max_committed_size_per_ready: options.commit_bytes_max,
-        ..Config::default()
-    }
-}
-
-/// Checks that the state machine's position is an entry that the log knows.
-fn check_history(options: &ReplicaOptions, log: &SharedLog) -> Result<(), ReplicaError> {
-    let log = log.borrow();
-    let (group, applied) = (options.group, options.applied);
-    let (purged, last) = (log.purged(group).index, log.last_index(group));
-    if applied.index < purged {
-        return Err(ReplicaError::Gap { group, applied: applied.index, purged });
-    }
-    if applied.index > last {
-        return Err(ReplicaError::Ahead { group, applied: applied.index, last });
-    }
-    let log_term = match applied.index {
-        0 => Some(0),
-        index => log.term(group, index)?,
-    };
-    if log_term != Some(applied.term) {
-        let (index, applied_term) = (applied.index, applied.term);
-        return Err(ReplicaError::OtherHistory { group, index, applied_term, log_term });
-    }
-    Ok(())
-}
-
-fn to_log_entries(entries: Vec<Entry>) -> Vec<LogEntry> {
-    entries.into_iter().map(to_log_entry).collect()
-}
-
-/// The kinds of entries in the log's records; part of the format on disk.
-const KIND_NORMAL: u8 = 0;
-const KIND_CONF_CHANGE: u8 = 1;
-const KIND_CONF_CHANGE_V2: u8 = 2;
-
-/// The entry's context is raft's own scratch space for membership changes and
-/// stays empty in all entries that this crate makes.
-fn to_log_entry(entry: Entry) -> LogEntry {
-    let kind = match entry.get_entry_type() {
-        EntryType::EntryNormal => KIND_NORMAL,
-        EntryType::EntryConfChange => KIND_CONF_CHANGE,
-        EntryType::EntryConfChangeV2 => KIND_CONF_CHANGE_V2,
-    };
-    LogEntry { index: entry.index, term: entry.term, kind, data: entry.data }
-}
-
-/// The inverse of [`to_log_entry`]; `None` for a kind this version does not know.
-fn to_raft_entry(entry: LogEntry) -> Option<Entry> {
-    let kind = match entry.kind {
-        KIND_NORMAL => EntryType::EntryNormal,
-        KIND_CONF_CHANGE => EntryType::EntryConfChange,
-        KIND_CONF_CHANGE_V2 => EntryType::EntryConfChangeV2,
-        _ => return None,
-    };
-    let mut made =
-        Entry { index: entry.index, term: entry.term, data: entry.data, ..Entry::default() };
-    made.set_entry_type(kind);
-    Some(made)
-}
-
-/// Whether a committed entry carries a command for the state machine; a new
-/// leader's first entry and membership changes do not.
-pub(crate) fn is_command(entry: &LogEntry) -> bool {
-    entry.kind == KIND_NORMAL && !entry.data.is_empty()
 }
 
 /// SplitMix64's finaliser: every bit of the input moves every bit of the output.
-fn mix(value: u64) -> u64 {
+pub(crate) fn mix(value: u64) -> u64 {
     let value = value.wrapping_add(0x9E37_79B9_7F4A_7C15);
     let value = (value ^ (value >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
     let value = (value ^ (value >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);

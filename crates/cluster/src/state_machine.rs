@@ -2,8 +2,10 @@
 
 use crate::ProposeError;
 use bytes::Bytes;
-use vicinal_storage::LogPosition;
-use vicinal_types::GroupId;
+use std::any::Any;
+use std::sync::Arc;
+use vicinal_storage::{LogPosition, Member};
+use vicinal_types::{GroupId, ReplicaId};
 
 /// The state that a group's commands build, the same on every replica.
 ///
@@ -36,6 +38,58 @@ pub trait StateMachine: Send + 'static {
     /// Reports that all entries up to `position` are applied, including entries without a command.
     /// Called after [`apply`](Self::apply) and before the outcomes are sent. Positions only grow.
     fn applied(&mut self, position: LogPosition);
+
+    /// Describes the state at an applied position, at `index_min` or later, for a replica that
+    /// cannot follow the log. `None` means later, and the question is repeated. A group that is one
+    /// node alone is never asked.
+    fn seed(&mut self, _index_min: u64) -> Option<Seed> {
+        None
+    }
+
+    /// Puts another replica's seed on disk, beside the current state, which stays in use. After
+    /// [`Staging::Later`] the call is repeated each tick, so files can be fetched meanwhile.
+    ///
+    /// Only the last seed is kept. It may never be adopted, and is garbage once the state has passed
+    /// its position. A start reports it in [`GroupStart::staged`].
+    ///
+    /// # Errors
+    /// Why this replica can never take the seed. The group stops.
+    fn stage(&mut self, _seed: &Seed) -> Result<Staging, String> {
+        Err(NO_SEEDS.to_owned())
+    }
+
+    /// Replaces the state with the staged seed, whose position this is. On return the new state is
+    /// durable and visible to readers. The log has moved to that position before, so after a crash
+    /// the call is repeated.
+    ///
+    /// # Errors
+    /// Why it failed. The group stops, and the next start tries again.
+    fn adopt(&mut self, _position: LogPosition) -> Result<(), String> {
+        Err(NO_SEEDS.to_owned())
+    }
+}
+
+const NO_SEEDS: &str = "its state cannot be taken from another replica";
+
+/// A group's state at one position of its log.
+#[derive(Clone, Debug)]
+pub struct Seed {
+    /// The last entry that it holds.
+    pub position: LogPosition,
+    /// The state, or the list of the files that hold it. It is at most as large as a command.
+    pub data: Bytes,
+    /// Kept until no follower needs the seed any more, and then dropped. A state machine pins its
+    /// files with it. It stays on the node that made the seed.
+    pub pin: Option<Arc<dyn Any + Send + Sync>>,
+}
+
+/// How far a seed is on disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Staging {
+    /// Some of it is missing.
+    Later,
+    /// All of it is durable.
+    Done,
 }
 
 /// A command whose place in the group's history is final.
@@ -55,7 +109,7 @@ pub struct Committed {
 pub type Done<O> = Box<dyn FnOnce(Result<O, ProposeError>) + Send>;
 
 /// A group to run, and the position that its state machine has reached.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupStart {
     /// The group.
     pub group: GroupId,
@@ -66,11 +120,27 @@ pub struct GroupStart {
     /// that. A log that does not know the group treats it as the purged position. (0, 0) for a
     /// group that began empty.
     pub begins_at: LogPosition,
+    /// The position of the seed that the state machine has staged, if any.
+    pub staged: Option<LogPosition>,
+    /// How this replica came to be. It is the same at every start.
+    pub origin: Origin,
+}
+
+/// How a replica came to be. Later members come from its log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Origin {
+    /// It began as the group's only replica, number 1.
+    Alone,
+    /// It is one of these first voters, which all begin with the same list.
+    Founder(Vec<Member>),
+    /// It joined later, under this number. It knows no members until it is seeded.
+    Joiner(ReplicaId),
 }
 
 impl GroupStart {
-    /// A group whose state machine holds nothing yet.
+    /// A group of this node alone, whose state machine holds nothing yet.
     pub fn empty(group: GroupId) -> Self {
-        Self { group, applied: LogPosition::default(), begins_at: LogPosition::default() }
+        let (applied, begins_at) = Default::default();
+        Self { group, applied, begins_at, staged: None, origin: Origin::Alone }
     }
 }

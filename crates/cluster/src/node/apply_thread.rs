@@ -1,171 +1,23 @@
 //! The `apply` thread: owns all state machines.
 
-use super::inbox::{Command, Inbox, Reply};
-use super::shared::{GroupShared, Shared};
-use crate::replica::is_command;
+use super::apply_queue::{ApplyQueue, Entries, Task, ToApply, Work};
+use super::inbox::{Command, Inbox};
+use super::reply::Reply;
+use super::shared::{GroupShared, Shared, panic_text};
+use crate::replica::{SeedTask, is_command};
 use crate::{Committed, ProposeError, StateMachine};
-use parking_lot::{Condvar, Mutex};
-use std::any::Any;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use vicinal_storage::{LogEntry, LogPosition};
-use vicinal_types::GroupId;
+use vicinal_storage::LogPosition;
+use vicinal_types::{GroupId, ReplicaId, limits};
 
-/// How much may wait for the state machines before the `raft-log` thread pauses, as a multiple of
-/// [`NodeOptions::commit_bytes_max`](super::NodeOptions). This matters during log replay at start.
-/// Later, the limit on proposals is reached first.
-const QUEUE_BATCHES_MAX: usize = 4;
-
-/// Bytes counted for each queued log entry in addition to its data.
-const ENTRY_OVERHEAD_BYTES: usize = size_of::<LogEntry>();
-
-/// A committed entry and the reply to its proposer, if any.
-pub(super) struct ToApply<O> {
-    pub(super) entry: LogEntry,
-    pub(super) reply: Option<Reply<O>>,
-}
-
-impl<O> ToApply<O> {
-    fn bytes(&self) -> usize {
-        self.entry.data.len() + ENTRY_OVERHEAD_BYTES
-    }
-}
-
-/// Committed entries of one group, in order.
-pub(super) struct Entries<O> {
-    pub(super) group: GroupId,
-    pub(super) entries: Vec<ToApply<O>>,
-}
-
-enum Work<S: StateMachine> {
-    Add { group: GroupId, machine: S, shared: Arc<GroupShared> },
-    Entries(Entries<S::Outcome>),
-    Remove { group: GroupId },
-}
-
-/// The input queue of the `apply` thread. Pushing never blocks. Instead, the `raft-log` thread
-/// stops committing while the queue [is full](Self::is_full). This bounds the queue to a few
-/// batches of [`NodeOptions::commit_bytes_max`](super::NodeOptions), or to one round's commits if
-/// that is more.
-pub(super) struct ApplyQueue<S: StateMachine> {
-    batch_bytes_max: usize,
-    /// Guards the work. Rank: a leaf, nothing is called while it is held.
-    state: Mutex<State<S>>,
-    arrived: Condvar,
-}
-
-struct State<S: StateMachine> {
-    work: Vec<Work<S>>,
-    /// Bytes of entries not yet applied, including entries already taken from the queue.
-    bytes: usize,
-    is_stopped: bool,
-    is_closed: bool,
-}
-
-impl<S: StateMachine> ApplyQueue<S> {
-    pub(super) fn new(batch_bytes_max: usize) -> Self {
-        let state = State { work: Vec::new(), bytes: 0, is_stopped: false, is_closed: false };
-        Self { batch_bytes_max, state: Mutex::new(state), arrived: Condvar::new() }
-    }
-
-    pub(super) fn add(&self, group: GroupId, machine: S, shared: Arc<GroupShared>) {
-        self.push_work(Work::Add { group, machine, shared }, 0);
-    }
-
-    pub(super) fn remove(&self, group: GroupId) {
-        self.push_work(Work::Remove { group }, 0);
-    }
-
-    pub(super) fn push(&self, entries: Entries<S::Outcome>) {
-        let bytes = entries.entries.iter().map(ToApply::bytes).sum();
-        self.push_work(Work::Entries(entries), bytes);
-    }
-
-    fn push_work(&self, work: Work<S>, bytes: usize) {
-        let mut state = self.state.lock();
-        if state.is_closed {
-            drop(state);
-            drop(work);
-            return;
-        }
-        state.work.push(work);
-        state.bytes += bytes;
-        drop(state);
-        self.arrived.notify_one();
-    }
-
-    /// Whether the waiting entries exceed the queue's limit.
-    pub(super) fn is_full(&self) -> bool {
-        self.state.lock().bytes > self.full_bytes()
-    }
-
-    /// Ends the thread once the queue is empty.
-    pub(super) fn stop(&self) {
-        self.state.lock().is_stopped = true;
-        self.arrived.notify_one();
-    }
-
-    /// Closes the queue. Waiting and future work is dropped, which answers its proposers.
-    fn close(&self) {
-        let mut state = self.state.lock();
-        state.is_closed = true;
-        let work = std::mem::take(&mut state.work);
-        drop(state);
-        drop(work);
-    }
-
-    fn full_bytes(&self) -> usize {
-        self.batch_bytes_max.saturating_mul(QUEUE_BATCHES_MAX)
-    }
-
-    /// Waits for work; `None` at the end.
-    fn take(&self) -> Option<Vec<Work<S>>> {
-        let mut state = self.state.lock();
-        while state.work.is_empty() {
-            if state.is_stopped {
-                return None;
-            }
-            self.arrived.wait(&mut state);
-        }
-        Some(std::mem::take(&mut state.work))
-    }
-
-    /// Subtracts applied bytes. Returns whether the queue was full and no longer is.
-    fn applied(&self, bytes: usize) -> bool {
-        let mut state = self.state.lock();
-        let was_full = state.bytes > self.full_bytes();
-        state.bytes -= bytes;
-        was_full && state.bytes <= self.full_bytes()
-    }
-}
-
-/// Runs until the queue is stopped and empty, then drops the state machines.
-pub(super) fn run<S: StateMachine>(
-    queue: &Arc<ApplyQueue<S>>,
-    shared: &Arc<Shared>,
-    inbox: &Arc<Inbox<S>>,
-) {
-    let mut thread = ApplyThread { queue, inbox, machines: BTreeMap::new() };
-    let ended = catch_unwind(AssertUnwindSafe(|| thread.run()));
-    if let Err(panic) = ended {
-        let reason = format!("the apply thread panicked: {}", panic_text(&*panic));
-        tracing::error!(reason, "this node takes no writes until it restarts");
-        shared.refuse(&ProposeError::LogFailed { reason: reason.clone() });
-        shared.stop_groups(&reason);
-        inbox.nudge();
-    }
-    queue.close();
-    let machines = std::mem::take(&mut thread.machines);
-    for (group, machine) in machines {
-        drop_machine(group, machine);
-    }
-}
-
-struct ApplyThread<'a, S: StateMachine> {
-    queue: &'a ApplyQueue<S>,
-    inbox: &'a Inbox<S>,
+pub(super) struct ApplyThread<S: StateMachine> {
+    queue: Arc<ApplyQueue<S>>,
+    shared: Arc<Shared>,
+    inbox: Arc<Inbox<S>>,
     machines: BTreeMap<GroupId, Machine<S>>,
+    has_panicked: bool,
 }
 
 struct Machine<S> {
@@ -173,26 +25,106 @@ struct Machine<S> {
     shared: Arc<GroupShared>,
 }
 
-impl<S: StateMachine> ApplyThread<'_, S> {
-    fn run(&mut self) {
-        while let Some(work) = self.queue.take() {
-            let mut gathered = Gathered::default();
-            for work in work {
-                match work {
-                    Work::Entries(entries) => gathered.push(entries),
-                    Work::Add { group, machine, shared } => {
-                        self.apply_all(std::mem::take(&mut gathered));
-                        self.machines.insert(group, Machine { state: machine, shared });
-                    }
-                    Work::Remove { group } => {
-                        self.apply_all(std::mem::take(&mut gathered));
-                        if let Some(machine) = self.machines.remove(&group) {
-                            drop_machine(group, machine);
-                        }
+impl<S: StateMachine> ApplyThread<S> {
+    pub(super) fn new(
+        shared: Arc<Shared>,
+        inbox: Arc<Inbox<S>>,
+        queue: Arc<ApplyQueue<S>>,
+    ) -> Self {
+        Self { queue, shared, inbox, machines: BTreeMap::new(), has_panicked: false }
+    }
+
+    pub(super) fn queue(&self) -> Arc<ApplyQueue<S>> {
+        Arc::clone(&self.queue)
+    }
+
+    /// Waits for work, and says whether there is any. There is none at the end.
+    pub(super) fn wait(&self) -> bool {
+        !self.has_panicked && self.queue.wait()
+    }
+
+    pub(super) fn is_done(&self) -> bool {
+        self.has_panicked || self.queue.is_over()
+    }
+
+    /// Does all work that waits, and says whether there was any. A panic fails the node.
+    pub(super) fn step(&mut self) -> bool {
+        let work = self.queue.take();
+        let has_work = !work.is_empty();
+        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| self.work(work))) {
+            let reason = format!("the apply thread panicked: {}", panic_text(&*panic));
+            tracing::error!(reason, "this node takes no writes until it restarts");
+            self.shared.refuse(&ProposeError::LogFailed { reason: reason.clone() });
+            self.shared.stop_groups(&reason);
+            self.inbox.nudge();
+            self.has_panicked = true;
+        }
+        has_work
+    }
+
+    /// Drops the work that is left, and the state machines.
+    pub(super) fn close(self) {
+        self.queue.close();
+        self.machines.into_iter().for_each(|(group, machine)| drop_machine(group, machine));
+    }
+
+    fn work(&mut self, work: Vec<Work<S>>) {
+        let mut gathered = Gathered::default();
+        for work in work {
+            if !matches!(work, Work::Entries(_)) {
+                self.apply_all(std::mem::take(&mut gathered));
+            }
+            match work {
+                Work::Entries(entries) => gathered.push(entries),
+                Work::Add { group, machine, shared } => {
+                    self.machines.insert(group, Machine { state: machine, shared });
+                }
+                Work::Task { group, task: Task::Reads(replies) } => self.answer(group, replies),
+                Work::Task { group, task: Task::Seed(replica, task) } => {
+                    self.run_seed_task(group, replica, task);
+                }
+                Work::Remove { group } => {
+                    if let Some(machine) = self.machines.remove(&group) {
+                        drop_machine(group, machine);
                     }
                 }
             }
-            self.apply_all(gathered);
+        }
+        self.apply_all(gathered);
+    }
+
+    fn answer(&self, group: GroupId, reads: Vec<Reply<u64>>) {
+        let applied = self.machines.get(&group).map(|machine| machine.shared.applied());
+        let reason = || "it stopped before the read was answered".to_owned();
+        let outcome = applied.ok_or_else(|| ProposeError::GroupStopped { group, reason: reason() });
+        reads.into_iter().for_each(|reply| reply.send(outcome.clone()));
+    }
+
+    fn run_seed_task(&mut self, group: GroupId, replica: ReplicaId, task: SeedTask) {
+        let Some(Machine { state, shared }) = self.machines.get_mut(&group) else {
+            return;
+        };
+        let run = || match task {
+            SeedTask::Make { index_min } => {
+                let mut seed = state.seed(index_min);
+                let max = limits::COMMAND_BYTES_MAX;
+                if let Some(bytes) = seed.take_if(|it| it.data.len() > max).map(|it| it.data.len())
+                {
+                    tracing::error!(%group, bytes, max, "a seed is too large to be sent");
+                }
+                self.inbox.push(Command::SeedMade { group, replica, seed });
+                Ok(())
+            }
+            SeedTask::Stage(seed) => state
+                .stage(&seed)
+                .map(|staging| self.inbox.push(Command::SeedStaged { group, replica, staging })),
+            SeedTask::Adopt(position) => {
+                state.adopt(position).map(|()| shared.set_applied(position.index))
+            }
+        };
+        let outcome = catch_unwind(AssertUnwindSafe(run));
+        if let Err(reason) = outcome.unwrap_or_else(|panic| Err(panic_text(&*panic))) {
+            self.stop_group(group, format!("a seed failed: {reason}"), Vec::new());
         }
     }
 
@@ -261,9 +193,10 @@ impl<S: StateMachine> ApplyThread<'_, S> {
         tracing::error!(%group, reason, "a group stopped; it takes no writes until the node restarts");
         if let Some(machine) = self.machines.remove(&group) {
             machine.shared.stop(reason.clone());
+            let shared = Arc::clone(&machine.shared);
             drop_machine(group, machine);
+            self.inbox.push(Command::Halt { group, shared });
         }
-        self.inbox.push(Command::Halt { group });
         let error = ProposeError::GroupStopped { group, reason };
         for reply in replies.into_iter().flatten() {
             reply.send(Err(error.clone()));
@@ -313,17 +246,6 @@ fn drop_machine<S>(group: GroupId, machine: Machine<S>) {
     if let Err(panic) = dropped {
         let reason = panic_text(&*panic);
         tracing::error!(%group, reason, "a state machine panicked while it was dropped");
-    }
-}
-
-/// The message of a panic, if it has one.
-pub(super) fn panic_text(panic: &(dyn Any + Send)) -> String {
-    if let Some(text) = panic.downcast_ref::<&str>() {
-        (*text).to_owned()
-    } else if let Some(text) = panic.downcast_ref::<String>() {
-        text.clone()
-    } else {
-        "a panic without words".to_owned()
     }
 }
 

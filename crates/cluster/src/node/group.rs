@@ -1,30 +1,77 @@
-//! One group on the `raft-log` thread: its replica and its pending proposals.
+//! One group on the `raft-log` thread: its replica and the requests that wait for it.
 
-use super::inbox::{Proposal, Reply};
+use super::inbox::{Proposal, Request};
+use super::reads::Reads;
+use super::reply::Reply;
 use super::shared::GroupShared;
-use crate::ProposeError;
-use crate::replica::{Replica, ToPersist};
+use crate::replica::{ApplyRoom, Replica, ReplicaError};
+use crate::{MemberChange, ProposeError};
 use std::collections::VecDeque;
 use std::sync::Arc;
-use vicinal_storage::{LogEntry, LogPosition};
-use vicinal_types::GroupId;
+use std::time::Instant;
+use vicinal_storage::{LogEntry, LogPosition, Members};
+use vicinal_types::{GroupId, ReplicaId};
 
 /// This thread's state for one group.
 pub(super) struct Group<O> {
+    id: GroupId,
     pub(super) replica: Replica,
     pub(super) shared: Arc<GroupShared>,
     /// Not yet in the log, oldest first.
-    pub(super) waiting: VecDeque<Proposal<O>>,
+    waiting: VecDeque<Proposal<O>>,
     /// In the log, not yet committed, by position.
-    pub(super) proposed: VecDeque<(LogPosition, Reply<O>)>,
-    /// The position to purge up to, once the entries are applied.
+    proposed: VecDeque<(LogPosition, Reply<O>)>,
+    /// Changes of members that are not yet in the log.
+    changes: Vec<(MemberChange, Reply<Members>)>,
+    /// The change of members that is under way, and its first entry.
+    changing: Option<(LogPosition, Reply<Members>)>,
+    /// The voter that should take over the leadership.
+    pub(super) successor: Option<ReplicaId>,
+    pub(super) reads: Reads,
+    /// The position to purge up to, once the entries are applied and followers have them.
     pub(super) purge_later: Option<LogPosition>,
+    /// Bytes of entries that are kept only for followers.
+    pub(super) follower_bytes: u64,
+}
+
+/// The conditions of one round.
+#[derive(Clone, Copy)]
+pub(super) struct Turn {
+    pub(super) now: Instant,
+    pub(super) room: ApplyRoom,
+    /// The group's share of the round's commands.
+    pub(super) bytes_max: usize,
 }
 
 impl<O> Group<O> {
-    pub(super) fn new(replica: Replica, shared: Arc<GroupShared>) -> Self {
-        let (waiting, proposed) = (VecDeque::new(), VecDeque::new());
-        Self { replica, shared, waiting, proposed, purge_later: None }
+    pub(super) fn new(
+        id: GroupId,
+        replica: Replica,
+        shared: Arc<GroupShared>,
+        reads: Reads,
+    ) -> Self {
+        Self {
+            id,
+            replica,
+            shared,
+            waiting: VecDeque::new(),
+            proposed: VecDeque::new(),
+            changes: Vec::new(),
+            changing: None,
+            successor: None,
+            reads,
+            purge_later: None,
+            follower_bytes: 0,
+        }
+    }
+
+    /// Keeps a request for the next round.
+    pub(super) fn enqueue(&mut self, request: Request<O>) {
+        match request {
+            Request::Propose(proposal) => self.waiting.push_back(proposal),
+            Request::Read(read) => self.reads.add(read),
+            Request::Change(change, reply) => self.changes.push((change, reply)),
+        }
     }
 
     /// The deferred purge, if its entries are now applied.
@@ -32,16 +79,106 @@ impl<O> Group<O> {
         self.purge_later.filter(|up_to| up_to.index <= self.shared.applied())
     }
 
+    /// Whether a later round has something to do.
+    pub(super) fn has_work(&self) -> bool {
+        !self.waiting.is_empty() || self.reads.must_ask() || self.replica.has_work(ApplyRoom::Free)
+    }
+
+    /// The first half of a round. Returns how many commands it proposed, or `None` if it had
+    /// nothing to write.
+    pub(super) fn write(&mut self, turn: Turn) -> Result<Option<usize>, ReplicaError> {
+        self.propose_changes();
+        if let Some(successor) = self.successor.take() {
+            self.replica.hand_over(successor);
+        }
+        self.reads.ask(&mut self.replica, turn.now);
+        // Writes pause until the state machines have caught up. Messages go on.
+        let proposed = match turn.room {
+            ApplyRoom::Free => self.propose_waiting(turn.bytes_max),
+            ApplyRoom::Full if self.replica.is_alone() => return Ok(None),
+            ApplyRoom::Full => 0,
+        };
+        if proposed == 0 && !self.replica.has_work(turn.room) {
+            return Ok(None);
+        }
+        self.replica.write(turn.room).map(|()| Some(proposed))
+    }
+
+    /// The reply for this entry, if it was proposed on this node. Also answers proposals that
+    /// another leader's entry replaced.
+    pub(super) fn take_reply(&mut self, entry: &LogEntry) -> Option<Reply<O>> {
+        while let Some((position, reply)) =
+            self.proposed.pop_front_if(|(position, _)| position.index <= entry.index)
+        {
+            if position.index == entry.index && position.term == entry.term {
+                return Some(reply);
+            }
+            reply.send(Err(self.not_leader()));
+        }
+        None
+    }
+
+    /// Answers a change of members that is complete. A leader that stepped down answers its open
+    /// requests at once, since it may not hear from its successor for long.
+    pub(super) fn settle(&mut self) {
+        let led_term = self.replica.is_leader().then(|| self.replica.term());
+        let is_lost = |position: &LogPosition| Some(position.term) != led_term;
+        let deposed = ProposeError::Deposed { group: self.id };
+        while let Some((_, reply)) = self.proposed.pop_front_if(|(position, _)| is_lost(position)) {
+            reply.send(Err(deposed.clone()));
+        }
+        let members = self.replica.members();
+        let is_done =
+            |position: &LogPosition| members.index >= position.index && !members.is_joint();
+        if let Some((position, reply)) = self.changing.take_if(|(at, _)| is_lost(at) || is_done(at))
+        {
+            reply.send(if is_lost(&position) { Err(deposed) } else { Ok(members.clone()) });
+        }
+    }
+
+    pub(super) fn answer_all(mut self, error: &ProposeError) {
+        let proposed = self.proposed.into_iter().map(|(_, reply)| reply);
+        let waiting = self.waiting.into_iter().map(|proposal| proposal.reply);
+        proposed.chain(waiting).for_each(|reply| reply.send(Err(error.clone())));
+        let changing = self.changing.map(|(_, reply)| reply);
+        let changes = self.changes.into_iter().map(|(_, reply)| reply);
+        changes.chain(changing).for_each(|reply| reply.send(Err(error.clone())));
+        self.reads.answer_if(|_| true, error);
+    }
+
+    /// Whether the node may stop. It waits only for proposals that need no other node.
+    pub(super) fn is_quiet(&self) -> bool {
+        !self.replica.is_alone() || (self.waiting.is_empty() && self.proposed.is_empty())
+    }
+
+    fn not_leader(&self) -> ProposeError {
+        ProposeError::NotLeader { group: self.id, leader: self.replica.leader() }
+    }
+
+    fn propose_changes(&mut self) {
+        while let Some((change, reply)) = self.changes.pop() {
+            if !self.replica.is_leader() {
+                reply.send(Err(self.not_leader()));
+                continue;
+            }
+            match self.replica.propose_members(change) {
+                Ok(position) => self.changing = Some((position, reply)),
+                Err(reason) => {
+                    reply.send(Err(ProposeError::ChangeRefused { group: self.id, reason }))
+                }
+            }
+        }
+    }
+
     /// Moves waiting commands into the log and returns how many. Takes as many as the round and
     /// raft allow, but at least one.
-    pub(super) fn propose_waiting(&mut self, id: GroupId, bytes_max: usize) -> usize {
+    fn propose_waiting(&mut self, bytes_max: usize) -> usize {
         if self.waiting.is_empty() {
             return 0;
         }
         if !self.replica.is_leader() {
-            for proposal in self.waiting.drain(..) {
-                proposal.reply.send(Err(ProposeError::NotLeader { group: id }));
-            }
+            let error = self.not_leader();
+            self.waiting.drain(..).for_each(|proposal| proposal.reply.send(Err(error.clone())));
             return 0;
         }
         let (mut count, mut bytes) = (0, 0);
@@ -61,37 +198,5 @@ impl<O> Group<O> {
         let positions = (first.index..).map(|index| LogPosition { index, ..first });
         self.proposed.extend(positions.zip(replies));
         count
-    }
-
-    pub(super) fn take_ready(&mut self) -> Option<ToPersist> {
-        self.replica.has_ready().then(|| self.replica.take_ready())
-    }
-
-    /// The reply for this entry, if it was proposed on this node. Also answers proposals that
-    /// another leader's entry replaced.
-    pub(super) fn take_reply(&mut self, id: GroupId, entry: &LogEntry) -> Option<Reply<O>> {
-        while let Some((position, reply)) =
-            self.proposed.pop_front_if(|(position, _)| position.index <= entry.index)
-        {
-            if position.index == entry.index && position.term == entry.term {
-                return Some(reply);
-            }
-            reply.send(Err(ProposeError::NotLeader { group: id }));
-        }
-        None
-    }
-
-    pub(super) fn answer_all(self, error: impl Fn() -> ProposeError) {
-        for (_, reply) in self.proposed {
-            reply.send(Err(error()));
-        }
-        for proposal in self.waiting {
-            proposal.reply.send(Err(error()));
-        }
-    }
-
-    /// Whether the group has no pending proposals.
-    pub(super) fn is_quiet(&self) -> bool {
-        self.waiting.is_empty() && self.proposed.is_empty()
     }
 }

@@ -1,27 +1,48 @@
 //! Requests to the `raft-log` thread, in order of arrival.
 
-use super::shared::{GroupShared, Ticket};
-use crate::{Done, GroupStart, ProposeError, StateMachine};
+use super::reads::Read;
+use super::reply::Reply;
+use super::shared::GroupShared;
+use crate::{Frame, GroupStart, Lane, MemberChange, Message, ProposeError, ReceiveError};
+use crate::{Seed, Staging, StateMachine};
 use bytes::Bytes;
 use parking_lot::{Condvar, Mutex};
 use std::sync::Arc;
 use std::time::Duration;
-use vicinal_storage::LogPosition;
-use vicinal_types::GroupId;
+use vicinal_storage::{LogPosition, Members};
+use vicinal_types::{GroupId, NodeId, ReplicaId, limits};
 
 /// One request to the `raft-log` thread.
 pub(super) enum Command<S: StateMachine> {
     Add {
-        start: GroupStart,
+        start: Box<GroupStart>,
         group: Arc<GroupShared>,
         machine: Box<S>,
     },
     Remove {
         group: GroupId,
     },
-    Propose {
+    Request {
         group: GroupId,
-        proposal: Proposal<S::Outcome>,
+        request: Request<S::Outcome>,
+    },
+    Frame {
+        from: NodeId,
+        messages: Vec<Message>,
+    },
+    HandOver {
+        group: GroupId,
+        to: ReplicaId,
+    },
+    SeedMade {
+        group: GroupId,
+        replica: ReplicaId,
+        seed: Option<Seed>,
+    },
+    SeedStaged {
+        group: GroupId,
+        replica: ReplicaId,
+        staging: Staging,
     },
     Purge {
         group: GroupId,
@@ -31,11 +52,19 @@ pub(super) enum Command<S: StateMachine> {
     Shorten {
         kept: Vec<GroupId>,
     },
-    /// The group's state machine failed, so its pending proposals must be answered.
+    /// The group's state machine failed, so its pending requests must be answered.
     Halt {
         group: GroupId,
+        shared: Arc<GroupShared>,
     },
     Stop,
+}
+
+/// A request to a group that its caller waits for.
+pub(super) enum Request<O> {
+    Propose(Proposal<O>),
+    Read(Read),
+    Change(MemberChange, Reply<Members>),
 }
 
 /// A command and the reply to its proposer.
@@ -44,50 +73,28 @@ pub(super) struct Proposal<O> {
     pub(super) reply: Reply<O>,
 }
 
-/// Answers a proposal exactly once. Dropping an unsent reply answers with
-/// [`ProposeError::Stopping`].
-pub(super) struct Reply<O> {
-    done: Option<Done<O>>,
-    ticket: Option<Ticket>,
-}
-
 impl<S: StateMachine> Command<S> {
-    pub(super) fn propose(
-        group: GroupId,
-        data: Bytes,
-        ticket: Ticket,
-        done: Done<S::Outcome>,
-    ) -> Self {
-        let reply = Reply { done: Some(done), ticket: Some(ticket) };
-        Self::Propose { group, proposal: Proposal { data, reply } }
+    pub(super) fn is_frame(&self) -> bool {
+        matches!(self, Self::Frame { .. })
     }
 }
 
-impl<O> Reply<O> {
-    /// Frees the proposal's place in the queue, then tells its owner.
-    pub(super) fn send(mut self, outcome: Result<O, ProposeError>) {
-        self.answer(outcome);
-    }
-
-    fn answer(&mut self, outcome: Result<O, ProposeError>) {
-        drop(self.ticket.take());
-        let Some(done) = self.done.take() else {
-            return;
-        };
-        let call = std::panic::AssertUnwindSafe(move || done(outcome));
-        if std::panic::catch_unwind(call).is_err() {
-            tracing::error!("the receiver of a proposal's outcome panicked");
+impl<O> Request<O> {
+    pub(super) fn refuse(self, error: ProposeError) {
+        match self {
+            Self::Propose(proposal) => proposal.reply.send(Err(error)),
+            Self::Read(read) => read.reply.send(Err(error)),
+            Self::Change(_, reply) => reply.send(Err(error)),
         }
     }
 }
 
-impl<O> Drop for Reply<O> {
-    fn drop(&mut self) {
-        if self.done.is_some() {
-            self.answer(Err(ProposeError::Stopping));
-        }
-    }
-}
+/// Bytes of heartbeats that may wait: a full frame from every node.
+const BEAT_BYTES_MAX: usize = limits::NODES_MAX * limits::BEAT_FRAME_BYTES_MAX;
+
+/// Bytes of entries from other nodes that may wait, as many as of this node's own commands.
+const ENTRIES_BYTES_MAX: usize = limits::PROPOSAL_BYTES_WAITING_MAX;
+const _: () = assert!(limits::FRAME_BYTES_MAX <= ENTRIES_BYTES_MAX, "the largest frame must fit");
 
 /// A round with this many commands does not wait for more.
 const GATHERED_MAX: usize = 64;
@@ -101,8 +108,8 @@ pub(super) struct Returning {
     pub(super) grace: Duration,
 }
 
-/// The input queue of the `raft-log` thread. Proposals in it are bounded by their tickets. Other
-/// commands arrive only once per group and event.
+/// The input queue of the `raft-log` thread. Requests in it are bounded by their tickets, and
+/// frames by their bytes. Other commands arrive only once per group and event.
 pub(super) struct Inbox<S: StateMachine> {
     /// Guards the commands. Rank: a leaf, nothing is called while it is held.
     state: Mutex<State<S>>,
@@ -111,6 +118,8 @@ pub(super) struct Inbox<S: StateMachine> {
 
 struct State<S: StateMachine> {
     commands: Vec<Command<S>>,
+    /// Bytes of the frames among the commands, by lane.
+    frame_bytes: [usize; 2],
     is_nudged: bool,
     /// The reader is gone. Pushed commands are dropped, which answers them.
     is_closed: bool,
@@ -118,7 +127,8 @@ struct State<S: StateMachine> {
 
 impl<S: StateMachine> Inbox<S> {
     pub(super) fn new() -> Self {
-        let state = State { commands: Vec::new(), is_nudged: false, is_closed: false };
+        let state =
+            State { commands: Vec::new(), frame_bytes: [0; 2], is_nudged: false, is_closed: false };
         Self { state: Mutex::new(state), arrived: Condvar::new() }
     }
 
@@ -132,6 +142,29 @@ impl<S: StateMachine> Inbox<S> {
         state.commands.push(command);
         drop(state);
         self.arrived.notify_one();
+    }
+
+    /// Queues the messages of a frame that had so many bytes, if its lane has room.
+    pub(super) fn push_frame(
+        &self,
+        from: NodeId,
+        frame: Frame,
+        bytes: usize,
+    ) -> Result<(), ReceiveError> {
+        let Frame { address, messages } = frame;
+        let bytes_max = match address.lane {
+            Lane::Beat => BEAT_BYTES_MAX,
+            Lane::Entries => ENTRIES_BYTES_MAX,
+        };
+        let mut state = self.state.lock();
+        let waiting = &mut state.frame_bytes[address.lane as usize];
+        if *waiting + bytes > bytes_max {
+            return Err(ReceiveError::Full);
+        }
+        *waiting += bytes;
+        drop(state);
+        self.push(Command::Frame { from, messages });
+        Ok(())
     }
 
     /// Wakes the thread without a command.
@@ -155,6 +188,7 @@ impl<S: StateMachine> Inbox<S> {
             self.arrived.wait_while_for(&mut state, is_short, returning.grace);
         }
         state.is_nudged = false;
+        state.frame_bytes = [0; 2];
         std::mem::take(&mut state.commands)
     }
 

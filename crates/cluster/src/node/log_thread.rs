@@ -1,79 +1,50 @@
 //! The `raft-log` thread: owns the log and all replicas.
 //!
-//! A round takes the requests, proposes them, and appends the entries and votes of all groups to
-//! the log. It then syncs once, tells the replicas, and hands the newly committed entries to the
+//! A round takes the requests and messages, and appends the entries and votes of all groups to the
+//! log. It then syncs once, tells the replicas, and hands the newly committed entries to the
 //! `apply` thread. That thread applies the previous round while this one syncs.
+//!
+//! Heartbeats leave from this thread too. So a node whose disk hangs stops leading.
 
-use super::NodeOptions;
-use super::apply_thread::{ApplyQueue, Entries, ToApply, panic_text};
-use super::group::Group;
-use super::inbox::{Command, Inbox, Proposal, Returning};
-use super::shared::{GroupShared, LogSide, Shared};
-use crate::replica::{Replica, ReplicaOptions, SharedLog, ToPersist};
-use crate::{GroupStart, ProposeError, StateMachine};
-use std::cell::RefCell;
+mod commands;
+mod purges;
+
+use super::apply_queue::{ApplyQueue, Entries, Task, ToApply};
+use super::group::{Group, Turn};
+use super::inbox::{Inbox, Returning};
+use super::options::NodeOptions;
+use super::shared::{Shared, panic_text};
+use crate::replica::{ApplyRoom, ReplicaError, SharedLog};
+use crate::{Message, ProposeError, StateMachine};
+use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use vicinal_storage::{Log, LogEntry, LogError, LogPosition, VoteState};
-use vicinal_types::{Clock, GroupId};
+use vicinal_storage::{Log, LogError};
+use vicinal_types::{GroupId, NodeId, Threads};
 
 /// The longest time a round waits for returning callers, see [`Returning`].
 const GRACE_MAX: Duration = Duration::from_millis(1);
 
-/// Runs until stopped. All pending proposals are answered, however the thread ends.
-pub(super) fn run<S: StateMachine>(
-    options: NodeOptions,
-    log: Log,
-    clock: Arc<dyn Clock>,
-    shared: &Arc<Shared>,
-    inbox: &Arc<Inbox<S>>,
-    queue: &Arc<ApplyQueue<S>>,
-) {
-    let mut thread = LogThread {
-        next_tick: clock.now() + options.tick,
-        log: Rc::new(RefCell::new(log)),
-        groups: BTreeMap::new(),
-        active: BTreeSet::new(),
-        must_sync: false,
-        has_moved: false,
-        stuck_told: 0,
-        returning: Returning::default(),
-        is_stopping: false,
-        options,
-        clock,
-        shared: Arc::clone(shared),
-        inbox: Arc::clone(inbox),
-        queue: Arc::clone(queue),
-    };
-    let ended = catch_unwind(AssertUnwindSafe(|| thread.run()));
-    if let Err(panic) = ended {
-        let reason = format!("the raft-log thread panicked: {}", panic_text(&*panic));
-        thread.fail(&reason);
-    }
-    for command in inbox.close() {
-        thread.refuse(command);
-    }
-    shared.stop_groups(&ProposeError::Stopping.to_string());
-    queue.stop();
-    thread.close();
-}
-
 /// Pause between two attempts to write to a full disk.
 const ROOM_PAUSE: Duration = Duration::from_millis(50);
 
-struct LogThread<S: StateMachine> {
+pub(super) struct LogThread<S: StateMachine> {
     options: NodeOptions,
     log: SharedLog,
-    clock: Arc<dyn Clock>,
+    /// The time when the last round began.
+    now: Instant,
     next_tick: Instant,
     groups: BTreeMap<GroupId, Group<S::Outcome>>,
-    /// Groups that may have something to do in this round.
+    /// Groups that may have something to do in the next round.
     active: BTreeSet<GroupId>,
+    /// The round that waits for its sync.
+    round: Option<Round>,
     /// The log holds something that the last sync did not cover.
     must_sync: bool,
+    /// Messages that leave at the end of this half of the round.
+    outbox: Vec<(NodeId, Message)>,
     /// Whether the last round made progress. If not, the thread must wait for an event.
     has_moved: bool,
     /// Number of groups already reported as keeping the log long.
@@ -86,26 +57,79 @@ struct LogThread<S: StateMachine> {
     queue: Arc<ApplyQueue<S>>,
 }
 
+/// A round whose records are gathered.
+struct Round {
+    groups: BTreeSet<GroupId>,
+    /// Commands proposed in it.
+    proposed: usize,
+    /// The sync was tried, and the disk was full.
+    lacks_room: bool,
+}
+
 impl<S: StateMachine> LogThread<S> {
-    fn run(&mut self) {
-        while !self.is_done() {
-            let commands = self.inbox.take(self.patience(), self.returning);
-            for command in commands {
-                self.obey(command);
-            }
-            if let Err(error) = self.round() {
-                self.fail(&error.to_string());
-            }
+    pub(super) fn new(
+        options: NodeOptions,
+        log: Log,
+        shared: Arc<Shared>,
+        inbox: Arc<Inbox<S>>,
+        queue: Arc<ApplyQueue<S>>,
+    ) -> Self {
+        let now = shared.clock().now();
+        Self {
+            now,
+            next_tick: now + options.tick,
+            options,
+            log: Arc::new(Mutex::new(log)),
+            groups: BTreeMap::new(),
+            active: BTreeSet::new(),
+            round: None,
+            must_sync: false,
+            outbox: Vec::new(),
+            has_moved: false,
+            stuck_told: 0,
+            returning: Returning::default(),
+            is_stopping: false,
+            shared,
+            inbox,
+            queue,
         }
     }
 
-    /// Syncs the log and marks its end as complete.
-    fn close(mut self) {
+    /// Runs half a round: up to the sync, or from the sync on. A round without a sync is one step.
+    /// Says whether anything happened. A panic fails the node.
+    pub(super) fn step(&mut self) -> bool {
+        let stepped = catch_unwind(AssertUnwindSafe(|| match self.round.take() {
+            None => self.begin_round(),
+            Some(round) => self.end_round(round),
+        }));
+        stepped.unwrap_or_else(|panic| {
+            self.fail(&format!("the raft-log thread panicked: {}", panic_text(&*panic)));
+            true
+        })
+    }
+
+    /// Whether the next step begins with a sync.
+    pub(super) fn awaits_sync(&self) -> bool {
+        self.round.is_some()
+    }
+
+    pub(super) fn is_done(&self) -> bool {
+        let is_quiet = || self.round.is_none() && self.groups.values().all(Group::is_quiet);
+        self.is_stopping && (self.has_failed() || is_quiet())
+    }
+
+    /// Answers all pending requests, syncs the log and marks its end as complete.
+    pub(super) fn close(mut self) {
+        for command in self.inbox.close() {
+            self.refuse(command);
+        }
+        self.shared.stop_groups(&ProposeError::Stopping.to_string());
+        self.queue.stop();
         self.groups.clear();
         if self.has_failed() {
             return;
         }
-        let log = Rc::into_inner(self.log).expect("the replicas that shared it are gone");
+        let log = Arc::into_inner(self.log).expect("the replicas that shared it are gone");
         if let Err(error) = log.into_inner().close() {
             let reason = error.to_string();
             tracing::error!(
@@ -116,357 +140,199 @@ impl<S: StateMachine> LogThread<S> {
         }
     }
 
-    /// How long to wait for commands: not at all while there is work to do.
-    fn patience(&self) -> Option<Duration> {
-        let is_idle = self.active.is_empty() || !self.has_moved || self.queue.is_full();
-        is_idle.then_some(self.options.tick)
-    }
-
-    fn is_done(&self) -> bool {
-        self.is_stopping && (self.has_failed() || self.groups.values().all(Group::is_quiet))
-    }
-
     fn has_failed(&self) -> bool {
         self.shared.failure().is_some()
     }
 
-    fn obey(&mut self, command: Command<S>) {
-        if self.has_failed() {
-            return self.refuse(command);
-        }
-        match command {
-            Command::Add { start, group, machine } => self.add(start, group, *machine),
-            Command::Remove { group } => self.remove(group),
-            Command::Propose { group, proposal } => self.enqueue(group, proposal),
-            Command::Purge { group, up_to } => self.purge(group, up_to),
-            Command::Shorten { kept } => self.shorten(&kept),
-            Command::Halt { group } => self.halt(group),
-            Command::Stop => self.is_stopping = true,
-        }
+    fn room(&self) -> ApplyRoom {
+        if self.queue.is_full() { ApplyRoom::Full } else { ApplyRoom::Free }
     }
 
-    /// Answers a command that comes too late: after a failure or at the end.
-    fn refuse(&mut self, command: Command<S>) {
-        match command {
-            Command::Propose { proposal, .. } => {
-                let reason = self.shared.failure();
-                let error = reason
-                    .map_or(ProposeError::Stopping, |reason| ProposeError::LogFailed { reason });
-                proposal.reply.send(Err(error));
+    /// Takes the commands and says whether there were any. A thread waits for them until the next
+    /// tick, unless it has work to do.
+    fn obey_inbox(&mut self) -> bool {
+        let commands = match self.options.threads {
+            Threads::ByHand => self.inbox.take(None, Returning::default()),
+            Threads::Own => {
+                let is_idle = self.active.is_empty() || !self.has_moved;
+                let patience = self.next_tick.saturating_duration_since(self.now);
+                self.inbox.take(is_idle.then_some(patience), self.returning)
             }
-            Command::Add { group, .. } => {
-                group.stop(
-                    self.shared.failure().unwrap_or_else(|| ProposeError::Stopping.to_string()),
-                );
-            }
-            Command::Stop => self.is_stopping = true,
-            Command::Remove { group } => self.queue.remove(group),
-            Command::Purge { .. } | Command::Shorten { .. } | Command::Halt { .. } => {}
-        }
-    }
-
-    fn add(&mut self, start: GroupStart, shared: Arc<GroupShared>, machine: S) {
-        let options = ReplicaOptions {
-            group: start.group,
-            node: self.options.node,
-            voters: vec![self.options.node],
-            seed: self.options.seed,
-            commit_bytes_max: self.options.commit_bytes_max as u64,
-            applied: start.applied,
         };
-        if let Err(error) = self.begin(&start) {
-            self.fail(&error.to_string());
-        }
-        let log = Rc::clone(&self.log);
-        let last = log.borrow().last_index(start.group);
-        let made = catch_unwind(AssertUnwindSafe(|| Replica::new(&options, log)));
-        let reason = match made {
-            Ok(Ok(replica)) => {
-                self.queue.add(start.group, machine, Arc::clone(&shared));
-                shared.set_target(last);
-                let group = Group::new(replica, shared);
-                self.groups.insert(start.group, group);
-                self.active.insert(start.group);
-                return;
-            }
-            Ok(Err(error)) => error.to_string(),
-            Err(panic) => panic_text(&*panic),
-        };
-        tracing::error!(group = %start.group, reason, "a group did not start");
-        shared.stop(reason);
+        let has_commands = !commands.is_empty();
+        commands.into_iter().for_each(|command| self.obey(command));
+        has_commands
     }
 
-    /// Records the starting position of a group that began elsewhere. This happens once, before its
-    /// first entry.
-    fn begin(&mut self, start: &GroupStart) -> Result<(), LogError> {
-        let GroupStart { group, begins_at, .. } = *start;
-        let mut log = self.log.borrow_mut();
-        let is_known = log.state(group).is_some() || log.last_index(group) > 0;
-        if begins_at.index == 0 || is_known {
-            return Ok(());
-        }
-        log.purge(group, begins_at)?;
-        // Terms never decrease, so the group's leader starts in the next term.
-        let vote = VoteState { term: begins_at.term, vote: 0, commit: begins_at.index };
-        log.set_vote(group, vote)?;
-        self.must_sync = true;
-        Ok(())
-    }
-
-    fn remove(&mut self, id: GroupId) {
-        if let Some(group) = self.groups.remove(&id) {
-            group.answer_all(|| ProposeError::GroupRemoved { group: id });
-        }
-        self.queue.remove(id);
-        let forgotten = self.log.borrow_mut().forget(id);
-        match forgotten {
-            Ok(()) | Err(LogError::Full { .. }) => self.must_sync = true,
-            Err(error) => self.fail(&error.to_string()),
-        }
-    }
-
-    fn enqueue(&mut self, id: GroupId, proposal: Proposal<S::Outcome>) {
-        if let Some(group) = self.groups.get_mut(&id) {
-            group.waiting.push_back(proposal);
-            self.active.insert(id);
-            return;
-        }
-        // Admitted, and then the group stopped or was removed.
-        let stopped = self.shared.group(id).and_then(|group| group.stopped());
-        proposal.reply.send(Err(match stopped {
-            Some(reason) => ProposeError::GroupStopped { group: id, reason },
-            None => ProposeError::GroupRemoved { group: id },
-        }));
-    }
-
-    /// Purges applied entries. A state machine that asks while applying is ahead of the applied
-    /// index known here, so its purge is deferred to a later tick.
-    fn purge(&mut self, id: GroupId, up_to: LogPosition) {
-        let Some(group) = self.groups.get_mut(&id) else {
-            return;
-        };
-        if up_to.index > group.shared.applied() {
-            group.purge_later = group.purge_later.max(Some(up_to));
-            return;
-        }
-        group.purge_later.take_if(|later| later.index <= up_to.index);
-        let purged = self.log.borrow_mut().purge(id, up_to);
-        match purged {
-            Ok(bytes) => {
-                tracing::debug!(group = %id, up_to = up_to.index, bytes, "log purged");
-                self.must_sync = true;
-                self.active.insert(id);
-                self.tell_stuck();
-            }
-            // There is no room for the record that the log must write first. The next tick retries.
-            Err(LogError::Full { .. }) => group.purge_later = Some(up_to),
-            Err(error) => self.fail(&error.to_string()),
-        }
-    }
-
-    /// Reports once which groups keep the log long because their entries cannot be read.
-    fn tell_stuck(&mut self) {
-        let log = self.log.borrow();
-        let before = std::mem::replace(&mut self.stuck_told, log.stuck().len());
-        for (group, reason) in log.stuck().iter().filter(|_| log.stuck().len() > before) {
-            tracing::error!(%group, reason, "the log keeps old files: entries of a group cannot be read");
-        }
-    }
-
-    /// Writes wait while entries are copied, at most as long as it took to grow the log to this
-    /// size.
-    fn shorten(&mut self, kept: &[GroupId]) {
-        let shortened = self.log.borrow_mut().shorten(kept);
-        match shortened {
-            Ok(bytes) => {
-                tracing::debug!(?kept, bytes, "log shortened");
-                self.must_sync = true;
-                self.tell_stuck();
-            }
-            Err(LogError::Full { .. }) => self.must_sync = true,
-            Err(error) => self.fail(&error.to_string()),
-        }
-    }
-
-    /// Stops a group whose state machine is gone.
-    fn halt(&mut self, id: GroupId) {
-        let Some(group) = self.groups.remove(&id) else {
-            return;
-        };
-        let reason =
-            group.shared.stopped().unwrap_or_else(|| "its state machine failed".to_owned());
-        group.answer_all(|| ProposeError::GroupStopped { group: id, reason: reason.clone() });
-    }
-
-    fn round(&mut self) -> Result<(), LogError> {
+    fn begin_round(&mut self) -> bool {
+        let has_commands = self.obey_inbox();
+        self.now = self.shared.clock().now();
+        let has_ticked = self.tick_if_due();
         if let Some(reason) = self.shared.failure() {
             self.fail(&reason);
-            return Ok(());
+            return has_commands;
         }
-        self.tick_if_due();
-        // Pause until the state machines have caught up. The waiting proposals are bounded.
-        if self.queue.is_full() {
-            return self.sync();
-        }
-        let active = std::mem::take(&mut self.active);
-        let bytes_max = self.options.round_bytes_max / active.len().max(1);
+        let groups = std::mem::take(&mut self.active);
+        let bytes_max = self.options.round_bytes_max / groups.len().max(1);
+        let turn = Turn { now: self.now, room: self.room(), bytes_max };
         let mut proposed = 0;
-        for &id in &active {
-            let count = self.with_group(id, |group| group.propose_waiting(id, bytes_max));
-            proposed += count.unwrap_or_default();
-        }
-        let mut persisting = Vec::new();
-        for &id in &active {
-            if let Some(Some(ready)) = self.with_group(id, Group::take_ready) {
-                self.persist(id, ready)?;
-                persisting.push(id);
+        self.has_moved = false;
+        for &id in &groups {
+            if let Some(Some(count)) = self.drive(id, |group| group.write(turn)) {
+                proposed += count;
+                self.has_moved = true;
             }
         }
-        self.has_moved = !persisting.is_empty();
-        let synced = self.must_sync;
-        let begin = self.clock.now();
-        self.sync()?;
-        let sync_time = self.clock.now().saturating_duration_since(begin);
-        self.returning = Returning { count: proposed, grace: (sync_time / 4).min(GRACE_MAX) };
-        for &id in &persisting {
-            let committed = self.with_group(id, |group| group.replica.persisted());
-            self.hand_over(id, committed.unwrap_or_default());
+        self.send_outbox();
+        let round = Round { groups, proposed, lacks_room: false };
+        if self.must_sync {
+            self.round = Some(round);
+            return true;
         }
-        for &id in &active {
+        self.end_round(round);
+        has_commands || has_ticked || self.has_moved
+    }
+
+    /// Returns `false` if the disk has no room, and the round must wait.
+    fn end_round(&mut self, round: Round) -> bool {
+        if round.lacks_room {
+            self.wait_for_room();
+        }
+        self.returning = Returning::default();
+        if self.must_sync && !self.sync(&round) {
+            self.round = Some(Round { lacks_room: true, ..round });
+            return false;
+        }
+        let room = self.room();
+        for id in round.groups {
+            self.drive(id, |group| group.replica.synced(room));
             self.publish(id);
         }
-        if synced {
-            self.shared.set_log_stats(self.log.borrow().stats());
-        }
-        Ok(())
+        self.send_outbox();
+        true
     }
 
-    fn tick_if_due(&mut self) {
-        let now = self.clock.now();
+    /// Says whether the sync is over, well or badly. It is not while the disk is full.
+    fn sync(&mut self, round: &Round) -> bool {
+        let begin = self.shared.clock().now();
+        let synced = self.log.lock().sync();
+        match synced {
+            Err(LogError::Full { path, source }) if !self.is_stopping => {
+                if !round.lacks_room {
+                    let path = path.display();
+                    tracing::error!(
+                        "cannot write {path}: {source}; writes wait until there is room"
+                    );
+                }
+                return false;
+            }
+            Err(error) => self.fail(&error.to_string()),
+            Ok(()) if round.lacks_room => {
+                tracing::info!("the log has room again, and writes go on")
+            }
+            Ok(()) => {}
+        }
+        self.must_sync = false;
+        self.now = self.shared.clock().now();
+        let grace = (self.now.saturating_duration_since(begin) / 4).min(GRACE_MAX);
+        self.returning = Returning { count: round.proposed, grace };
+        self.shared.set_log_stats(self.log.lock().stats());
+        true
+    }
+
+    /// Keeps handling commands while it waits, because some of them free log space. Messages are
+    /// dropped, since replicas take none in the middle of a round.
+    fn wait_for_room(&mut self) {
+        if self.options.threads == Threads::Own {
+            std::thread::park_timeout(ROOM_PAUSE);
+        }
+        let commands = self.inbox.take(None, Returning::default()).into_iter();
+        commands.filter(|command| !command.is_frame()).for_each(|command| self.obey(command));
+    }
+
+    fn tick_if_due(&mut self) -> bool {
+        let (now, tick) = (self.now, self.options.tick);
         if now < self.next_tick {
-            return;
+            return false;
         }
         // After a pause, tick only once. Repeating the missed heartbeats would not help.
-        self.next_tick = now + self.options.tick;
-        let ids: Vec<_> = self.groups.keys().copied().collect();
-        for id in ids {
-            if let Some(up_to) = self.groups.get(&id).and_then(Group::due_purge) {
-                self.purge(id, up_to);
+        self.next_tick =
+            if now < self.next_tick + tick { self.next_tick + tick } else { now + tick };
+        let mut due = Vec::new();
+        for (&id, group) in &mut self.groups {
+            group.reads.tick(id, now);
+            if !group.replica.is_alone() || group.purge_later.is_some() || group.reads.must_ask() {
+                due.push((id, group.due_purge()));
             }
-            let has_ready = self.with_group(id, |group| {
+        }
+        for (id, purge) in due {
+            purge.into_iter().for_each(|up_to| self.purge(id, up_to));
+            self.drive(id, |group| {
                 group.replica.tick();
-                group.replica.has_ready()
+                Ok(())
             });
-            if has_ready == Some(true) {
-                self.active.insert(id);
-            }
+            self.active.insert(id);
         }
+        true
     }
 
-    /// Writes a ready to the log. Entries that earlier rounds made durable are applied without
-    /// waiting for this round's sync.
-    fn persist(&mut self, id: GroupId, ready: ToPersist) -> Result<(), LogError> {
-        {
-            let mut log = self.log.borrow_mut();
-            if let Some(vote) = ready.vote {
-                log.set_vote(id, vote)?;
-                self.must_sync = true;
+    /// Runs a step of one group and acts on its output. Raft panics when it cannot continue, for
+    /// example if an entry it needs is damaged. Such a panic stops only this group.
+    fn drive<T>(
+        &mut self,
+        id: GroupId,
+        step: impl FnOnce(&mut Group<S::Outcome>) -> Result<T, ReplicaError>,
+    ) -> Option<T> {
+        let group = self.groups.get_mut(&id)?;
+        let reason = match catch_unwind(AssertUnwindSafe(|| step(group))) {
+            Ok(Ok(_)) if group.replica.output.is_removed => {
+                tracing::info!(group = %id, "this node's replica was removed from its group");
+                group.shared.set_removed();
+                "this node's replica was removed from it".to_owned()
             }
-            if !ready.entries.is_empty() {
-                log.append(id, &ready.entries)?;
-                self.must_sync = true;
+            Ok(Ok(made)) => {
+                self.must_sync |= std::mem::take(&mut group.replica.output.must_sync);
+                self.outbox.append(&mut group.replica.output.messages);
+                hand_over(id, group, &self.queue);
+                return Some(made);
             }
-        }
-        self.hand_over(id, ready.committed);
-        Ok(())
-    }
-
-    fn sync(&mut self) -> Result<(), LogError> {
-        let mut is_told = false;
-        while self.must_sync {
-            let synced = self.log.borrow_mut().sync();
-            match synced {
-                Err(LogError::Full { path, source }) if !self.is_stopping => {
-                    if !std::mem::replace(&mut is_told, true) {
-                        tracing::error!(
-                            "cannot write {}: {source}; writes wait until there is room",
-                            path.display()
-                        );
-                    }
-                    self.wait_for_room();
-                }
-                outcome => {
-                    outcome?;
-                    self.must_sync = false;
-                }
+            Ok(Err(ReplicaError::Write(error))) => {
+                self.fail(&error.to_string());
+                return None;
             }
-        }
-        if is_told {
-            tracing::info!("the log has room again, and writes go on");
-        }
-        Ok(())
-    }
-
-    /// Keeps handling commands while it waits, because some of them free log space.
-    fn wait_for_room(&mut self) {
-        std::thread::park_timeout(ROOM_PAUSE);
-        for command in self.inbox.take(None, Returning::default()) {
-            self.obey(command);
-        }
-    }
-
-    fn hand_over(&mut self, id: GroupId, committed: Vec<LogEntry>) {
-        let Some(group) = self.groups.get_mut(&id) else {
-            return;
+            Ok(Err(error)) => error.to_string(),
+            Err(panic) => group.replica.read_failure().unwrap_or_else(|| panic_text(&*panic)),
         };
-        if committed.is_empty() {
+        if !group.replica.output.is_removed {
+            tracing::error!(group = %id, reason, "a group stopped");
+        }
+        group.shared.stop(reason);
+        self.queue.remove(id);
+        self.halt(id);
+        None
+    }
+
+    fn send_outbox(&mut self) {
+        if self.outbox.is_empty() {
             return;
         }
-        let entries = committed.into_iter().map(|entry| {
-            let reply = group.take_reply(id, &entry);
-            ToApply { entry, reply }
-        });
-        self.queue.push(Entries { group: id, entries: entries.collect() });
+        for (id, to) in self.shared.peers.send(&mut self.outbox) {
+            if let Some(group) = self.groups.get_mut(&id) {
+                group.replica.report_dropped(to);
+            }
+        }
     }
 
     /// Keeps the group active while it has work, and publishes its status.
     fn publish(&mut self, id: GroupId) {
-        let Some(group) = self.groups.get_mut(&id) else {
+        let Some(group) = self.groups.get(&id) else {
             return;
         };
-        group.replica.applied_to(group.shared.applied());
-        if !group.waiting.is_empty() || group.replica.has_ready() {
+        if group.has_work() {
             self.active.insert(id);
         }
-        let log = self.log.borrow();
-        group.shared.set_log_side(&LogSide {
-            term: group.replica.term(),
-            is_leader: group.replica.is_leader(),
-            commit: group.replica.commit(),
-            first: log.first_index(id),
-            last: log.last_index(id),
-        });
-    }
-
-    /// Runs a step of one group. Raft panics when it cannot continue, for example if an entry it
-    /// needs is damaged. Such a panic stops only this group.
-    fn with_group<T>(
-        &mut self,
-        id: GroupId,
-        step: impl FnOnce(&mut Group<S::Outcome>) -> T,
-    ) -> Option<T> {
-        let group = self.groups.get_mut(&id)?;
-        match catch_unwind(AssertUnwindSafe(|| step(group))) {
-            Ok(made) => Some(made),
-            Err(panic) => {
-                let reason = group.replica.read_failure().unwrap_or_else(|| panic_text(&*panic));
-                tracing::error!(group = %id, reason, "a group stopped");
-                group.shared.stop(reason);
-                self.queue.remove(id);
-                self.halt(id);
-                None
-            }
-        }
+        let log = self.log.lock();
+        group.shared.set_log_side(&group.replica, log.first_index(id)..=log.last_index(id));
     }
 
     /// Handles a log failure: stops all writing and reports the reason to all callers.
@@ -478,9 +344,30 @@ impl<S: StateMachine> LogThread<S> {
         self.shared.refuse(&error);
         self.shared.stop_groups(&error.to_string());
         for (_, group) in std::mem::take(&mut self.groups) {
-            group.answer_all(|| error.clone());
+            group.answer_all(&error);
         }
         self.active.clear();
+        self.outbox.clear();
         self.must_sync = false;
     }
+}
+
+/// Queues a replica's output for its state machine, and behind it the reads that waited for it.
+fn hand_over<S: StateMachine>(id: GroupId, group: &mut Group<S::Outcome>, queue: &ApplyQueue<S>) {
+    let (replica, output) = (group.replica.own().replica, &mut group.replica.output);
+    output.tasks.drain(..).for_each(|task| queue.push_task(id, Task::Seed(replica, task)));
+    output.reads.drain(..).for_each(|answer| group.reads.answered(answer));
+    let committed = std::mem::take(&mut output.committed);
+    if !committed.is_empty() {
+        let entries = committed.into_iter().map(|entry| {
+            let reply = group.take_reply(&entry);
+            ToApply { entry, reply }
+        });
+        queue.push(Entries { group: id, entries: entries.collect() });
+    }
+    let reads = group.reads.take_reached(group.replica.released());
+    if !reads.is_empty() {
+        queue.push_task(id, Task::Reads(reads));
+    }
+    group.settle();
 }

@@ -1,14 +1,19 @@
 //! State of the node and its groups, shared between callers and the two threads.
 
-use super::NodeOptions;
+use super::options::NodeOptions;
+use super::peers::Peers;
+use crate::planted::Planted;
+use crate::replica::Replica;
 use crate::{CatchUpError, GroupStart, ProposeError};
 use parking_lot::{Condvar, Mutex, RwLock};
+use std::any::Any;
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
-use vicinal_storage::LogStats;
-use vicinal_types::{Clock, GroupId};
+use vicinal_storage::{Log, LogStats, Members};
+use vicinal_types::{Clock, GroupId, NodeId, limits};
 
 /// The status of a group on this node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,6 +22,12 @@ pub struct GroupStatus {
     pub term: u64,
     /// Whether this node leads the group.
     pub is_leader: bool,
+    /// The node that leads it, as far as this one knows.
+    pub leader: Option<NodeId>,
+    /// The members in force. Empty before the group has read its log, and until a joiner is seeded.
+    pub members: Members,
+    /// Whether this replica was removed from its group. It has stopped, and its data can go.
+    pub is_removed: bool,
     /// The last committed index.
     pub commit: u64,
     /// The last index applied to the state machine.
@@ -31,6 +42,7 @@ pub struct GroupStatus {
 
 /// The node as its handle sees it.
 pub(super) struct Shared {
+    pub(super) peers: Peers,
     clock: Arc<dyn Clock>,
     proposals_waiting_max: usize,
     proposal_bytes_waiting_max: usize,
@@ -50,39 +62,48 @@ struct Waiting {
     bytes: AtomicUsize,
 }
 
-/// A place in the queue, given back when dropped.
+/// A place in a queue, given back when dropped.
 pub(super) struct Ticket {
-    node: Arc<Waiting>,
     group: Arc<GroupShared>,
-    bytes: usize,
+    /// The node's count of commands, and this one's bytes. A read has none.
+    command: Option<(Arc<Waiting>, usize)>,
 }
 
 impl Drop for Ticket {
     fn drop(&mut self) {
-        self.node.count.fetch_sub(1, Ordering::AcqRel);
-        self.node.bytes.fetch_sub(self.bytes, Ordering::AcqRel);
+        let Some((node, bytes)) = &self.command else {
+            self.group.reads_waiting.fetch_sub(1, Ordering::AcqRel);
+            return;
+        };
+        node.count.fetch_sub(1, Ordering::AcqRel);
+        node.bytes.fetch_sub(*bytes, Ordering::AcqRel);
         self.group.waiting.fetch_sub(1, Ordering::AcqRel);
     }
 }
 
 impl Shared {
-    pub(super) fn new(options: &NodeOptions, clock: Arc<dyn Clock>, log_stats: LogStats) -> Self {
+    pub(super) fn new(options: &NodeOptions, clock: Arc<dyn Clock>, log: &Log) -> Self {
         Self {
+            peers: Peers::new(options.node, options.peering.clone(), Planted::of(log)),
             clock,
             proposals_waiting_max: options.proposals_waiting_max,
             proposal_bytes_waiting_max: options.proposal_bytes_waiting_max,
             proposals_waiting: Arc::default(),
             groups: RwLock::default(),
             refusal: RwLock::default(),
-            log_stats: Mutex::new(log_stats),
+            log_stats: Mutex::new(log.stats()),
         }
+    }
+
+    pub(super) fn clock(&self) -> &dyn Clock {
+        &*self.clock
     }
 
     /// Registers a group.
     ///
     /// # Panics
     /// If the group is already registered.
-    pub(super) fn register(&self, start: GroupStart) -> Arc<GroupShared> {
+    pub(super) fn register(&self, start: &GroupStart) -> Arc<GroupShared> {
         let group = Arc::new(GroupShared::new(start, Arc::clone(&self.clock)));
         let before = self.groups.write().insert(start.group, Arc::clone(&group));
         assert!(before.is_none(), "group {} runs already", start.group);
@@ -102,19 +123,33 @@ impl Shared {
         self.groups.read().get(&id).cloned()
     }
 
-    /// Reserves a place in the queue for a command, or returns why it is refused.
-    pub(super) fn admit(&self, id: GroupId, bytes: usize) -> Result<Ticket, ProposeError> {
+    /// The group, or why it takes no requests.
+    fn running(&self, id: GroupId) -> Result<Arc<GroupShared>, ProposeError> {
         if let Some(refusal) = self.refusal.read().clone() {
             return Err(refusal);
         }
         let group = self.group(id).ok_or(ProposeError::UnknownGroup { group: id })?;
-        if let Some(reason) = group.stopped() {
-            return Err(ProposeError::GroupStopped { group: id, reason });
+        match group.stopped() {
+            Some(reason) => Err(ProposeError::GroupStopped { group: id, reason }),
+            None => Ok(group),
         }
+    }
+
+    /// Reserves a place for a read, or returns why it is refused.
+    pub(super) fn admit_read(&self, id: GroupId) -> Result<Ticket, ProposeError> {
+        let (group, limit) = (self.running(id)?, limits::READS_WAITING_MAX);
+        let waiting = group.reads_waiting.fetch_add(1, Ordering::AcqRel);
+        let ticket = Ticket { group, command: None };
+        if waiting < limit { Ok(ticket) } else { Err(ProposeError::ReadsFull { group: id, limit }) }
+    }
+
+    /// Reserves a place in the queue for a command, or returns why it is refused.
+    pub(super) fn admit(&self, id: GroupId, bytes: usize) -> Result<Ticket, ProposeError> {
+        let group = self.running(id)?;
         if bytes == 0 {
             return Err(ProposeError::Empty { group: id });
         }
-        let limit_bytes = vicinal_types::limits::COMMAND_BYTES_MAX;
+        let limit_bytes = limits::COMMAND_BYTES_MAX;
         if bytes > limit_bytes {
             return Err(ProposeError::TooLarge { bytes, limit_bytes });
         }
@@ -124,7 +159,7 @@ impl Shared {
         let waiting = group.waiting.fetch_add(1, Ordering::AcqRel);
         let waiting_bytes = node.bytes.fetch_add(bytes, Ordering::AcqRel);
         node.count.fetch_add(1, Ordering::AcqRel);
-        let ticket = Ticket { node: Arc::clone(node), group, bytes };
+        let ticket = Ticket { group, command: Some((Arc::clone(node), bytes)) };
         let (limit, limit_bytes) = (self.proposals_waiting_max, self.proposal_bytes_waiting_max);
         if waiting >= limit {
             return Err(ProposeError::Full { group: id, waiting, limit });
@@ -181,6 +216,7 @@ pub(super) struct GroupShared {
     clock: Arc<dyn Clock>,
     /// Commands in flight in this group.
     waiting: AtomicUsize,
+    reads_waiting: AtomicUsize,
     /// Guards status and target. Rank: 2, a leaf.
     state: Mutex<GroupState>,
     moved: Condvar,
@@ -188,8 +224,8 @@ pub(super) struct GroupShared {
 
 struct GroupState {
     status: GroupStatus,
-    /// The last index in the log when the group was added. Unknown until the `raft-log` thread has
-    /// read it.
+    /// The last index that was known to be final when the group was added. Unknown until the
+    /// `raft-log` thread has read the log.
     target: Option<u64>,
 }
 
@@ -199,20 +235,14 @@ impl GroupState {
     }
 }
 
-/// The part of a group's status that the `raft-log` thread knows.
-pub(super) struct LogSide {
-    pub(super) term: u64,
-    pub(super) is_leader: bool,
-    pub(super) commit: u64,
-    pub(super) first: u64,
-    pub(super) last: u64,
-}
-
 impl GroupShared {
-    fn new(start: GroupStart, clock: Arc<dyn Clock>) -> Self {
+    fn new(start: &GroupStart, clock: Arc<dyn Clock>) -> Self {
         let status = GroupStatus {
             term: 0,
             is_leader: false,
+            leader: None,
+            members: Members::default(),
+            is_removed: false,
             commit: start.applied.index,
             applied: start.applied.index,
             first: 0,
@@ -223,6 +253,7 @@ impl GroupShared {
             group: start.group,
             clock,
             waiting: AtomicUsize::new(0),
+            reads_waiting: AtomicUsize::new(0),
             state: Mutex::new(GroupState { status, target: None }),
             moved: Condvar::new(),
         }
@@ -279,18 +310,37 @@ impl GroupShared {
         }
     }
 
-    pub(super) fn set_log_side(&self, side: &LogSide) {
+    /// Publishes the part of the status that the `raft-log` thread knows.
+    pub(super) fn set_log_side(&self, replica: &Replica, entries: RangeInclusive<u64>) {
         let status = &mut self.state.lock().status;
-        status.term = side.term;
-        status.is_leader = side.is_leader;
-        status.commit = side.commit;
-        status.first = side.first;
-        status.last = side.last;
+        status.term = replica.term();
+        status.is_leader = replica.is_leader();
+        status.leader = replica.leader();
+        status.commit = replica.commit();
+        (status.first, status.last) = entries.into_inner();
+        if status.members.index != replica.members().index || status.members.voters.is_empty() {
+            status.members.clone_from(replica.members());
+        }
+    }
+
+    pub(super) fn set_removed(&self) {
+        self.state.lock().status.is_removed = true;
     }
 
     /// Marks the group as stopped. The first reason is kept.
     pub(super) fn stop(&self, reason: String) {
         self.state.lock().status.stopped.get_or_insert(reason);
         self.moved.notify_all();
+    }
+}
+
+/// The message of a panic, if it has one.
+pub(super) fn panic_text(panic: &(dyn Any + Send)) -> String {
+    if let Some(text) = panic.downcast_ref::<&str>() {
+        (*text).to_owned()
+    } else if let Some(text) = panic.downcast_ref::<String>() {
+        text.clone()
+    } else {
+        "a panic without words".to_owned()
     }
 }

@@ -1,64 +1,72 @@
 //! One group's part of the node's log, as raft reads it.
 
-use super::to_raft_entry;
-use raft::prelude::{ConfState, Entry, HardState, Snapshot};
+use super::entries::to_raft_entry;
+use parking_lot::Mutex;
+use raft::prelude::{ConfState, Entry, Snapshot};
 use raft::{Error, GetEntriesContext, RaftState, Result, Storage, StorageError};
-use std::cell::RefCell;
-use std::rc::Rc;
-use vicinal_storage::Log;
+use std::cell::{Cell, OnceCell};
+use std::sync::Arc;
+use vicinal_storage::{Log, LogPosition, Member, Members};
 use vicinal_types::GroupId;
 
-/// The log of the node, owned by the `raft-log` thread and shared with the
-/// replicas, which live there too: no lock is needed or held across IO.
-pub(crate) type SharedLog = Rc<RefCell<Log>>;
+/// The log of the node. Only the `raft-log` thread and its replicas use it, so the lock is never
+/// contended. It is there so that a test can step that thread from any other.
+pub(crate) type SharedLog = Arc<Mutex<Log>>;
 
 /// The implementation of raft's storage trait.
 pub(super) struct LogView {
     log: SharedLog,
     group: GroupId,
-    voters: Vec<u64>,
-    /// The last index that the state machine held at start.
-    applied: u64,
+    initial: RaftState,
+    /// The position of the seed that followers can get now.
+    pub(super) offer: Option<LogPosition>,
+    /// Raft asked for a seed while there was none.
+    pub(super) is_seed_wanted: Cell<bool>,
     /// Why the log could not be read. Raft's panic has only the debug form of the error.
-    failure: ReadFailure,
+    failure: OnceCell<String>,
 }
 
-/// The message of the first failure to read the log.
-pub(super) type ReadFailure = Rc<RefCell<Option<String>>>;
-
 impl LogView {
-    pub(super) fn new(log: SharedLog, group: GroupId, voters: Vec<u64>, applied: u64) -> Self {
-        Self { log, group, voters, applied, failure: ReadFailure::default() }
+    pub(super) fn new(log: SharedLog, group: GroupId, initial: RaftState) -> Self {
+        let (is_seed_wanted, failure) = Default::default();
+        Self { log, group, initial, offer: None, is_seed_wanted, failure }
     }
 
-    pub(super) fn failure(&self) -> ReadFailure {
-        Rc::clone(&self.failure)
+    /// The message of the first failure to read the log.
+    pub(super) fn failure(&self) -> Option<String> {
+        self.failure.get().cloned()
     }
 
     /// Records the message of a failure and converts it to a raft error.
     fn failed(&self, error: impl std::error::Error + Send + Sync + 'static) -> Error {
-        self.failure.borrow_mut().get_or_insert_with(|| error.to_string());
+        self.failure.get_or_init(|| error.to_string());
         Error::Store(StorageError::Other(Box::new(error)))
     }
 }
 
+/// Members in raft's form.
+pub(super) fn conf_state(members: &Members) -> ConfState {
+    let numbers = |list: &[Member]| list.iter().map(|member| member.replica.0).collect();
+    ConfState {
+        voters: numbers(&members.voters),
+        voters_outgoing: numbers(&members.outgoing),
+        learners: numbers(&members.learners),
+        ..ConfState::default()
+    }
+}
+
+/// A snapshot for raft, which needs only its position and members.
+pub(super) fn snapshot(position: LogPosition, members: &Members) -> Snapshot {
+    let mut snapshot = Snapshot::default();
+    let metadata = snapshot.mut_metadata();
+    (metadata.index, metadata.term) = (position.index, position.term);
+    metadata.set_conf_state(conf_state(members));
+    snapshot
+}
+
 impl Storage for LogView {
-    /// In a single-voter group, the commit index is reset to the applied index. Otherwise raft
-    /// would read all entries in between into memory before it campaigns. All durable entries are
-    /// committed again once this node leads.
     fn initial_state(&self) -> Result<RaftState> {
-        let log = self.log.borrow();
-        let mut hard_state = HardState::default();
-        if let Some(state) = log.state(self.group) {
-            hard_state.term = state.term;
-            hard_state.vote = state.vote;
-            hard_state.commit = match self.voters.len() {
-                0 | 1 => self.applied,
-                _ => state.commit.max(self.applied),
-            };
-        }
-        let conf_state = ConfState { voters: self.voters.clone(), ..ConfState::default() };
-        Ok(RaftState { hard_state, conf_state })
+        Ok(self.initial.clone())
     }
 
     fn entries(
@@ -68,7 +76,7 @@ impl Storage for LogView {
         max_size: impl Into<Option<u64>>,
         _: GetEntriesContext,
     ) -> Result<Vec<Entry>> {
-        let log = self.log.borrow();
+        let log = self.log.lock();
         if low < log.first_index(self.group) {
             return Err(Error::Store(StorageError::Compacted));
         }
@@ -87,7 +95,7 @@ impl Storage for LogView {
     }
 
     fn term(&self, index: u64) -> Result<u64> {
-        let log = self.log.borrow();
+        let log = self.log.lock();
         if index == 0 {
             return Ok(0);
         }
@@ -101,16 +109,19 @@ impl Storage for LogView {
     }
 
     fn first_index(&self) -> Result<u64> {
-        Ok(self.log.borrow().first_index(self.group))
+        Ok(self.log.lock().first_index(self.group))
     }
 
     fn last_index(&self) -> Result<u64> {
-        Ok(self.log.borrow().last_index(self.group))
+        Ok(self.log.lock().last_index(self.group))
     }
 
-    /// Never called in a single-voter group. With followers, this error makes raft try again later.
+    /// Without an offer, the error makes raft ask again at the follower's next answer. The members
+    /// and the data are added when the message leaves.
     fn snapshot(&self, _: u64, _: u64) -> Result<Snapshot> {
-        Err(Error::Store(StorageError::SnapshotTemporarilyUnavailable))
+        self.is_seed_wanted.set(self.offer.is_none());
+        let position = self.offer.ok_or(StorageError::SnapshotTemporarilyUnavailable)?;
+        Ok(snapshot(position, &Members::default()))
     }
 }
 

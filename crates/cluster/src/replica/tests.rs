@@ -1,11 +1,15 @@
 //! Tests of a single replica: what it asks to persist, and when it commits.
 
+use super::entries::{KIND_MEMBERS, KIND_NORMAL, to_log_entry, to_raft_entry};
+use super::start::config;
 use super::*;
-use std::cell::RefCell;
+use crate::{Body, GroupStart, MemberChange, Origin};
+use parking_lot::Mutex;
+use raft::ReadOnlyOption;
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
 use vicinal_storage::{Log, LogOptions, SimDisk};
 
 const GROUP: GroupId = GroupId(3);
@@ -13,35 +17,58 @@ const GROUP: GroupId = GroupId(3);
 fn log() -> SharedLog {
     let disk = Arc::new(SimDisk::new(1));
     let (log, _) = Log::open(disk, Path::new("log"), LogOptions::default()).expect("a new log");
-    Rc::new(RefCell::new(log))
+    Arc::new(Mutex::new(log))
 }
 
-fn options(voters: &[u64], seed: u64) -> ReplicaOptions {
+fn options(seed: u64) -> ReplicaOptions {
     ReplicaOptions {
-        group: GROUP,
         node: NodeId(1),
-        voters: voters.iter().copied().map(NodeId).collect(),
+        tick: Duration::from_millis(50),
         seed,
         commit_bytes_max: 1024,
-        applied: LogPosition::default(),
     }
 }
 
-/// One round of a driver: write, sync, confirm.
-fn round(replica: &mut Replica, log: &SharedLog) -> Vec<LogEntry> {
-    let ready = replica.take_ready();
-    assert!(ready.committed.is_empty(), "everything committed was handed out");
-    if let Some(vote) = ready.vote {
-        log.borrow_mut().set_vote(GROUP, vote).expect("a good disk");
+fn member(number: u64) -> Member {
+    Member { replica: ReplicaId(number), node: NodeId(number) }
+}
+
+fn alone(log: &SharedLog) -> Replica {
+    Replica::new(&GroupStart::empty(GROUP), options(1), Arc::clone(log)).expect("fits")
+}
+
+fn one_of_three(log: &SharedLog, seed: u64) -> Replica {
+    let origin = Origin::Founder((1..=3).map(member).collect());
+    let start = GroupStart { origin, ..GroupStart::empty(GROUP) };
+    Replica::new(&start, options(seed), Arc::clone(log)).expect("fits")
+}
+
+/// Half a round, and the entries that it hands out.
+fn write(replica: &mut Replica) -> Vec<LogEntry> {
+    replica.write(ApplyRoom::Free).expect("a good disk");
+    std::mem::take(&mut replica.output.committed)
+}
+
+/// The other half.
+fn sync(replica: &mut Replica) -> Vec<LogEntry> {
+    replica.log.lock().sync().expect("a good disk");
+    replica.synced(ApplyRoom::Free).expect("a good disk");
+    std::mem::take(&mut replica.output.committed)
+}
+
+/// Rounds until there is nothing to do.
+fn settle(replica: &mut Replica) -> Vec<LogEntry> {
+    let mut committed = Vec::new();
+    while replica.has_work(ApplyRoom::Free) {
+        committed.extend(write(replica));
+        committed.extend(sync(replica));
     }
-    log.borrow_mut().append(GROUP, &ready.entries).expect("a good disk");
-    log.borrow_mut().sync().expect("a good disk");
-    replica.persisted()
+    committed
 }
 
 #[test]
 fn raft_is_set_up_to_survive_partitions_and_floods() {
-    let config = config(&options(&[1], 1));
+    let config = config(ReplicaId(1), 0, &options(1));
     assert!(config.check_quorum && config.pre_vote, "both are off by default in raft");
     assert!(config.max_size_per_msg > 0 && config.max_size_per_msg < raft::NO_LIMIT);
     assert!(config.max_inflight_msgs > 0);
@@ -55,51 +82,87 @@ fn raft_is_set_up_to_survive_partitions_and_floods() {
 /// written.
 #[test]
 fn a_sole_voter_commits_nothing_before_it_is_persisted() {
-    let log = log();
-    let mut replica = Replica::new(&options(&[1], 1), Rc::clone(&log)).expect("fits");
+    let mut replica = alone(&log());
     assert!(replica.is_leader(), "nobody else could lead");
-    let committed = round(&mut replica, &log);
+    let committed = settle(&mut replica);
     assert_eq!(committed.len(), 1, "the leader's first entry");
     assert!(!is_command(&committed[0]));
 
     let first = replica.propose(vec!["a".into(), "b".into()]).expect("it leads");
     assert_eq!(first.index, 2);
-    let ready = replica.take_ready();
-    assert_eq!(ready.entries.len(), 2);
-    assert!(ready.committed.is_empty(), "not on disk yet");
-    assert_eq!(replica.commit(), 1);
-    assert!(!replica.has_ready(), "nothing more before the first is persisted");
+    assert!(write(&mut replica).is_empty(), "not on disk yet");
+    assert_eq!((replica.commit(), replica.log.lock().last_index(GROUP)), (1, 3));
 
-    log.borrow_mut().append(GROUP, &ready.entries).expect("a good disk");
-    log.borrow_mut().sync().expect("a good disk");
-    let committed = replica.persisted();
+    let committed = sync(&mut replica);
     assert_eq!(replica.commit(), 3);
     let commands: Vec<_> = committed.iter().map(|entry| entry.data.as_ref()).collect();
     assert_eq!(commands, [b"a", b"b"]);
     assert!(committed.iter().all(is_command));
+    assert_eq!(replica.log.lock().membership(GROUP), None, "alone, it writes no members");
 }
 
 #[test]
 fn a_voter_among_three_neither_leads_nor_commits_alone() {
-    let log = log();
-    let mut replica = Replica::new(&options(&[1, 2, 3], 1), Rc::clone(&log)).expect("fits");
+    let mut replica = one_of_three(&log(), 1);
     for _ in 0..4 * ELECTION_TICKS {
         replica.tick();
-        if replica.has_ready() {
-            assert!(round(&mut replica, &log).is_empty());
-        }
+        assert!(settle(&mut replica).is_empty());
         assert!(!replica.is_leader());
     }
     assert_eq!(replica.term(), 0, "pre-vote keeps the term while nobody answers");
     assert_eq!(replica.propose(vec!["a".into()]), None);
 }
 
+/// Raft lets a leader send before its sync, also one that has just elected itself.
+#[test]
+fn an_only_voter_sends_nothing_before_its_term_is_durable() {
+    let log = log();
+    let mut replica = alone(&log);
+    settle(&mut replica);
+    let change = MemberChange { after: 0, voters: vec![member(1)], learners: vec![member(2)] };
+    replica.propose_members(change).expect("a new learner");
+    let last = settle(&mut replica).pop().expect("the members");
+
+    let applied = LogPosition { index: last.index, term: last.term };
+    let start = GroupStart { applied, ..GroupStart::empty(GROUP) };
+    let mut replica = Replica::new(&start, options(1), log).expect("fits");
+    assert!(replica.is_leader());
+    write(&mut replica);
+    assert!(replica.output.messages.is_empty());
+    sync(&mut replica);
+    assert!(matches!(replica.output.messages[0].1.body, Body::Append { .. }));
+}
+
+/// A late answer to an earlier heartbeat says nothing about the present.
+#[test]
+fn a_repeated_read_request_needs_new_answers() {
+    let mut leader = one_of_three(&log(), 1);
+    leader.raw.raft.become_candidate();
+    leader.raw.raft.become_leader();
+    let hear = |leader: &mut Replica, body| {
+        let message = Message { group: GROUP, from: ReplicaId(2), to: ReplicaId(1), term: 1, body };
+        leader.receive(NodeId(2), message, ApplyRoom::Free);
+        settle(leader);
+        std::mem::take(&mut leader.output.messages).into_iter().map(|(_, message)| message.body)
+    };
+    settle(&mut leader);
+    drop(hear(&mut leader, Body::Appended { index: 1, commit: 0 }));
+    let Some(Body::Beat { read, .. }) = hear(&mut leader, Body::ReadRequest { id: 7 }).next()
+    else {
+        panic!("the leader asks its followers");
+    };
+    let confirm = |leader: &mut Replica| {
+        let mut sent = hear(leader, Body::BeatAnswer { commit: 1, read });
+        sent.any(|body| body == Body::ReadAnswer { id: 7, index: 1 })
+    };
+    assert!(confirm(&mut leader));
+    drop(hear(&mut leader, Body::ReadRequest { id: 7 }));
+    assert!(!confirm(&mut leader));
+}
+
 #[test]
 fn election_timeouts_repeat_with_the_seed_and_differ_between_seeds() {
-    let timeout = |seed| {
-        let replica = Replica::new(&options(&[1, 2, 3], seed), log()).expect("fits");
-        replica.raw.raft.randomized_election_timeout()
-    };
+    let timeout = |seed| one_of_three(&log(), seed).raw.raft.randomized_election_timeout();
     let drawn: Vec<_> = (0..64).map(timeout).collect();
     assert_eq!(drawn, (0..64).map(timeout).collect::<Vec<_>>());
     assert!(drawn.iter().all(|ticks| (ELECTION_TICKS..2 * ELECTION_TICKS).contains(ticks)));
@@ -108,15 +171,13 @@ fn election_timeouts_repeat_with_the_seed_and_differ_between_seeds() {
 
 #[test]
 fn committed_entries_are_handed_out_in_bounded_pieces() {
-    let log = log();
-    let mut replica = Replica::new(&options(&[1], 1), Rc::clone(&log)).expect("fits");
-    round(&mut replica, &log);
+    let mut replica = alone(&log());
+    settle(&mut replica);
     let command = Bytes::from(vec![7; 300]);
     replica.propose(vec![command; 10]).expect("it leads");
-    let mut pieces = vec![round(&mut replica, &log).len()];
-    while replica.has_ready() {
-        pieces.push(replica.take_ready().committed.len());
-        pieces.push(replica.persisted().len());
+    let mut pieces = Vec::new();
+    while replica.has_work(ApplyRoom::Free) {
+        pieces.extend([write(&mut replica).len(), sync(&mut replica).len()]);
     }
     assert_eq!(pieces.iter().sum::<usize>(), 10);
     assert!(pieces.iter().all(|&entries| entries <= 3), "3 × 300 bytes fit 1024: {pieces:?}");
@@ -124,7 +185,7 @@ fn committed_entries_are_handed_out_in_bounded_pieces() {
 
 #[test]
 fn kinds_of_entries_survive_the_log_and_unknown_ones_are_refused() {
-    for kind in [KIND_NORMAL, KIND_CONF_CHANGE, KIND_CONF_CHANGE_V2] {
+    for kind in [KIND_NORMAL, KIND_MEMBERS] {
         let entry = LogEntry { index: 5, term: 2, kind, data: "x".into() };
         let back = to_raft_entry(entry.clone()).map(to_log_entry);
         assert_eq!(back, Some(entry));
@@ -136,15 +197,15 @@ fn kinds_of_entries_survive_the_log_and_unknown_ones_are_refused() {
 #[test]
 fn a_state_that_does_not_fit_the_log_is_refused_with_the_reason() {
     let shared = log();
-    let mut replica = Replica::new(&options(&[1], 1), Rc::clone(&shared)).expect("fits");
-    round(&mut replica, &shared);
+    let mut replica = alone(&shared);
+    settle(&mut replica);
     replica.propose(vec!["a".into(), "b".into(), "c".into()]).expect("it leads");
-    round(&mut replica, &shared);
-    shared.borrow_mut().purge(GROUP, LogPosition { index: 2, term: 1 }).expect("a good disk");
+    settle(&mut replica);
+    shared.lock().purge(GROUP, LogPosition { index: 2, term: 1 }).expect("a good disk");
 
     let check = |index, term, expected: &str| {
-        let options = ReplicaOptions { applied: LogPosition { index, term }, ..options(&[1], 1) };
-        match Replica::new(&options, Rc::clone(&shared)) {
+        let start = GroupStart { applied: LogPosition { index, term }, ..GroupStart::empty(GROUP) };
+        match Replica::new(&start, options(1), Arc::clone(&shared)) {
             Ok(_) => assert_eq!(expected, "", "index {index} of term {term} was taken"),
             Err(error) => {
                 let text = error.to_string();

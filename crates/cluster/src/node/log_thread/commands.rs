@@ -1,0 +1,167 @@
+//! The commands that the `raft-log` thread takes from its inbox.
+
+use super::LogThread;
+use crate::node::group::Group;
+use crate::node::inbox::{Command, Request};
+use crate::node::reads::Reads;
+use crate::node::shared::{GroupShared, panic_text};
+use crate::replica::{Replica, ReplicaError, ReplicaOptions, mix};
+use crate::{GroupStart, Message, ProposeError, StateMachine};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use vicinal_storage::LogError;
+use vicinal_types::{GroupId, NodeId, ReplicaId};
+
+impl<S: StateMachine> LogThread<S> {
+    pub(super) fn obey(&mut self, command: Command<S>) {
+        if self.has_failed() {
+            return self.refuse(command);
+        }
+        match command {
+            Command::Add { start, group, machine } => self.add(&start, group, *machine),
+            Command::Remove { group } => self.remove(group),
+            Command::Request { group, request } => self.enqueue(group, request),
+            Command::Frame { from, messages } => self.deliver(from, messages),
+            Command::HandOver { group, to } => {
+                if let Some(group) = self.wake(group) {
+                    group.successor = Some(to);
+                }
+            }
+            Command::SeedMade { group, replica, seed } => {
+                if let Some(replica) = self.wake_replica(group, replica) {
+                    replica.seed_made(seed);
+                }
+            }
+            Command::SeedStaged { group, replica, staging } => {
+                if let Some(replica) = self.wake_replica(group, replica) {
+                    replica.seed_staged(staging);
+                }
+            }
+            Command::Purge { group, up_to } => self.purge(group, up_to),
+            Command::Shorten { kept } => self.shorten(&kept),
+            Command::Halt { group, shared } => {
+                // The group may have been removed and added again since.
+                if self.groups.get(&group).is_some_and(|it| Arc::ptr_eq(&it.shared, &shared)) {
+                    self.halt(group);
+                }
+            }
+            Command::Stop => self.is_stopping = true,
+        }
+    }
+
+    /// Answers a command that comes too late: after a failure or at the end.
+    pub(super) fn refuse(&mut self, command: Command<S>) {
+        match command {
+            Command::Request { request, .. } => {
+                let failed = self.shared.failure().map(|reason| ProposeError::LogFailed { reason });
+                request.refuse(failed.unwrap_or(ProposeError::Stopping));
+            }
+            Command::Add { group, .. } => {
+                group.stop(
+                    self.shared.failure().unwrap_or_else(|| ProposeError::Stopping.to_string()),
+                );
+            }
+            Command::Stop => self.is_stopping = true,
+            Command::Remove { group } => self.queue.remove(group),
+            Command::Frame { .. }
+            | Command::HandOver { .. }
+            | Command::SeedMade { .. }
+            | Command::SeedStaged { .. }
+            | Command::Purge { .. }
+            | Command::Shorten { .. }
+            | Command::Halt { .. } => {}
+        }
+    }
+
+    /// Stops a group whose state machine is gone.
+    pub(super) fn halt(&mut self, id: GroupId) {
+        let Some(group) = self.groups.remove(&id) else {
+            return;
+        };
+        let reason =
+            group.shared.stopped().unwrap_or_else(|| "its state machine failed".to_owned());
+        group.answer_all(&ProposeError::GroupStopped { group: id, reason });
+    }
+
+    fn add(&mut self, start: &GroupStart, shared: Arc<GroupShared>, machine: S) {
+        let id = start.group;
+        let options = ReplicaOptions {
+            node: self.options.node,
+            tick: self.options.tick,
+            seed: self.options.seed,
+            commit_bytes_max: self.options.commit_bytes_max as u64,
+        };
+        let log = Arc::clone(&self.log);
+        let reason = match catch_unwind(AssertUnwindSafe(|| Replica::new(start, options, log))) {
+            Ok(Ok(replica)) => {
+                self.queue.add(id, machine, Arc::clone(&shared));
+                // Later entries of a group with other members need a majority, which may need this
+                // node to be up.
+                let last = self.log.lock().last_index(id);
+                shared.set_target(if replica.is_alone() { last } else { replica.commit() });
+                let first_read = mix(self.options.seed ^ mix(self.shared.clock().unix_micros()));
+                self.groups.insert(id, Group::new(id, replica, shared, Reads::new(first_read)));
+                self.active.insert(id);
+                return;
+            }
+            Ok(Err(ReplicaError::Write(error))) if !matches!(error, LogError::Full { .. }) => {
+                self.fail(&error.to_string());
+                error.to_string()
+            }
+            Ok(Err(error)) => error.to_string(),
+            Err(panic) => panic_text(&*panic),
+        };
+        tracing::error!(group = %id, reason, "a group did not start");
+        shared.stop(reason);
+    }
+
+    fn remove(&mut self, id: GroupId) {
+        if let Some(group) = self.groups.remove(&id) {
+            group.answer_all(&ProposeError::GroupRemoved { group: id });
+        }
+        self.queue.remove(id);
+        let forgotten = self.log.lock().forget(id);
+        match forgotten {
+            Ok(()) | Err(LogError::Full { .. }) => self.must_sync = true,
+            Err(error) => self.fail(&error.to_string()),
+        }
+    }
+
+    fn enqueue(&mut self, id: GroupId, request: Request<S::Outcome>) {
+        if let Some(group) = self.wake(id) {
+            return group.enqueue(request);
+        }
+        // Admitted, and then the group stopped or was removed.
+        let stopped = self.shared.group(id).and_then(|group| group.stopped());
+        request.refuse(match stopped {
+            Some(reason) => ProposeError::GroupStopped { group: id, reason },
+            None => ProposeError::GroupRemoved { group: id },
+        });
+    }
+
+    /// A message for a group that does not run here is dropped. It never makes a replica.
+    fn deliver(&mut self, from: NodeId, messages: Vec<Message>) {
+        let room = self.room();
+        for message in messages {
+            let id = message.group;
+            if self.wake(id).is_some() {
+                self.drive(id, |group| {
+                    group.replica.receive(from, message, room);
+                    Ok(())
+                });
+            }
+        }
+    }
+
+    /// The group, which then takes part in the next round.
+    fn wake(&mut self, id: GroupId) -> Option<&mut Group<S::Outcome>> {
+        let group = self.groups.get_mut(&id)?;
+        self.active.insert(id);
+        Some(group)
+    }
+
+    fn wake_replica(&mut self, id: GroupId, number: ReplicaId) -> Option<&mut Replica> {
+        let replica = self.wake(id).map(|group| &mut group.replica);
+        replica.filter(|replica| replica.own().replica == number)
+    }
+}
