@@ -58,6 +58,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         ],
     ),
     // Tests of several crates, in folders of tests/.
+    ("cluster-tests", &["types"]),
     ("fuzz", &["types", "storage", "filter", "index", "scalar", "engine"]),
     ("kernels", &["types", "distance", "index", "gpu"]),
     ("recall", &["types", "index"]),
@@ -68,6 +69,8 @@ const TEST_LAYERS: &[(&str, &[&str])] = &[
     ("server", &["client"]),
     ("vicinal", &["api", "engine", "exec", "machine", "cluster"]),
     ("bench", &["kernels"]),
+    ("cluster-tests", &["storage", "cluster"]),
+    ("engine", &["cluster-tests"]),
 ];
 
 /// The package in tests/, which may use everything.

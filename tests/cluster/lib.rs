@@ -1,0 +1,17 @@
+//! Runs a simulation over a range of seeds. One seed decides everything in a run.
+//!
+//! | variable              | meaning                                            |
+//! |-----------------------|----------------------------------------------------|
+//! | `VICINAL_SIM_SEED`    | the first seed; 0 without it                       |
+//! | `VICINAL_SIM_SEEDS`   | how many seeds                                     |
+//! | `VICINAL_SIM_MINUTES` | no seed is begun after so many minutes             |
+//! | `VICINAL_SIM_TRACE`   | if set, every note of a run is printed             |
+//!
+//! The simulation of several nodes is the test `it` of this package. That of the engine is among
+//! the engine's tests.
+
+mod sweep;
+mod trace;
+
+pub use sweep::{check_repeats, first_finding, sweep};
+pub use trace::Trace;
