@@ -20,6 +20,8 @@ pub struct CollectionSpec {
     /// When rows expire. With `None` they stay until they are deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ttl: Option<Ttl>,
+    /// How many shards it is created with.
+    pub shards: u32,
 }
 
 /// Row expiry: each row expires at the time stored in one of its columns.
@@ -61,6 +63,7 @@ impl CollectionSpec {
             segments: SegmentLimits::default(),
             indexes: BTreeMap::new(),
             ttl: None,
+            shards: 1,
         }
     }
 
@@ -70,6 +73,10 @@ impl CollectionSpec {
     /// [`Invalid`](crate::ErrorKind::Invalid) naming the field and its limit.
     pub fn check(&self) -> Result<()> {
         check_name("collection", &self.name)?;
+        let (shards, max) = (self.shards, limits::SHARDS_MAX);
+        if shards == 0 || shards > max {
+            return Err(Error::invalid(format!("shards {shards} is not between 1 and {max}")));
+        }
         self.segments.check()?;
         for (column, index) in &self.indexes {
             let Some((_, vector)) = self.schema.vectors().find(|(known, _)| &known.name == column)

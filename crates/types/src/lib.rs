@@ -6,7 +6,8 @@
 //! # Glossary
 //! * **database**: a namespace of collections; `default` exists from the start.
 //! * **collection**: rows of one [`Schema`], cut into shards.
-//! * **shard**: a range of id-hash slots of a collection; one Raft group each.
+//! * **slot**: one of 16,384 equal parts of the id hash, see [`SlotRange`].
+//! * **shard**: the rows of a collection in one range of slots; one Raft group each.
 //! * **replica**: one node's copy of a Raft group. A *voter* counts for majorities, a *learner* only
 //!   follows.
 //! * **seed**: a group's state at one position of its log, from which another replica begins.
@@ -14,7 +15,7 @@
 //!   file that never changes.
 //! * **frozen**: a full segment in memory that waits for its file.
 //! * **retained**: a sealed segment that also stays in memory until its file has an index.
-//! * **view**: all segments of a shard at one moment. It never changes.
+//! * **view**: all segments of a shard, or of a collection, as a read finds them. It never changes.
 //! * **row**: a primary id, its vectors and its scalar columns.
 //! * **tombstone**: the mark that a row of a segment was deleted or replaced.
 //! * **version**: where a write stands in its shard's history, see [`Version`].
@@ -57,6 +58,7 @@ mod recall;
 mod rows;
 mod scalar;
 mod schema;
+mod slots;
 mod stopwatch;
 mod threads;
 mod vector;
@@ -84,6 +86,7 @@ pub use recall::{Among, RecallCurve, RecallTarget};
 pub use rows::{Ids, RowBatch, VectorInput};
 pub use scalar::{ArrayItem, ScalarType, ScalarValue, ValueError};
 pub use schema::{Column, ColumnType, IdType, Schema, VectorOptions};
+pub use slots::SlotRange;
 pub use stopwatch::{Phase, Stopwatch};
 pub use threads::Threads;
 pub use vector::{ElementType, Metric, VectorType};

@@ -38,6 +38,13 @@ pub const ARRAY_ITEMS_MAX: usize = 4_096;
 /// Collections of a node, over all databases.
 pub const COLLECTIONS_MAX: usize = 4_096;
 
+/// Shards of a collection. Each still has sixteen slots, so it can be halved four times.
+pub const SHARDS_MAX: u32 = 1_024;
+
+/// Shards of a node, over all collections. A shard costs as much as a collection of one shard: a
+/// Raft group, a folder and a growing segment.
+pub const NODE_SHARDS_MAX: usize = COLLECTIONS_MAX;
+
 /// Aliases of a node, over all databases.
 pub const ALIASES_MAX: usize = 16_384;
 

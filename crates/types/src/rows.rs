@@ -55,6 +55,19 @@ impl Ids {
         self.len() == 0
     }
 
+    /// The ids at some places, in the order of the places.
+    ///
+    /// # Panics
+    /// If a place is not below [`len`](Self::len).
+    #[must_use]
+    pub fn take(&self, places: &[u32]) -> Self {
+        let places = places.iter().map(|at| *at as usize);
+        match self {
+            Self::Int(ids) => Self::Int(places.map(|at| ids[at]).collect()),
+            Self::Str(ids) => Self::Str(places.map(|at| ids[at].clone()).collect()),
+        }
+    }
+
     /// The id at `at`.
     ///
     /// # Panics

@@ -178,7 +178,7 @@ impl<'de> Deserialize<'de> for StoredSpec {
             ttl.into_owned()
         });
         let (name, segments) = (name.into_owned(), segments.limits);
-        let spec = CollectionSpec { name, schema, segments, indexes: specs, ttl };
+        let spec = CollectionSpec { name, schema, segments, indexes: specs, ttl, shards: 1 };
         Ok(Self { spec, later: parts })
     }
 }

@@ -45,7 +45,7 @@ impl CatalogueCommand {
 }
 
 fn of_declaration(spec: &CollectionSpec) -> u32 {
-    let CollectionSpec { name: _, schema, segments, indexes, ttl } = spec;
+    let CollectionSpec { name: _, schema, segments, indexes, ttl, shards: _ } = spec;
     let SegmentLimits { max_rows: _, max_bytes: _, max_interval_s: _ } = segments;
     if let Some(Ttl { column: _ }) = ttl {}
     let columns = schema.columns().iter().map(of_column);

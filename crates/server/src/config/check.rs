@@ -170,6 +170,7 @@ impl Config {
             segments: self.segments,
             indexes: BTreeMap::from([(name, self.index)]),
             ttl: None,
+            shards: 1,
         };
         spec.check().map_err(wrong)
     }

@@ -52,6 +52,7 @@ pub(crate) fn spec_in(
         segments: segments_in(spec.segments.unwrap_or_default(), segments),
         indexes,
         ttl: spec.ttl.map(|v1::Ttl { column }| Ttl { column }),
+        shards: 1,
     };
     spec.check()?;
     Ok(spec)

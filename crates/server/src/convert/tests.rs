@@ -57,6 +57,7 @@ fn collection(id_type: IdType) -> Collection {
             segments: SegmentLimits::default(),
             indexes: BTreeMap::new(),
             ttl: None,
+            shards: 1,
         },
     }
 }

@@ -146,6 +146,7 @@ mod tests {
                 segments: SegmentLimits::default(),
                 indexes: std::collections::BTreeMap::new(),
                 ttl: None,
+                shards: 1,
             },
         }
     }
