@@ -8,10 +8,10 @@ mod access;
 pub(crate) mod declaration;
 mod engines;
 mod groups;
-mod level;
 mod names;
 mod reopen;
 mod schemas;
+mod shards;
 mod state;
 
 pub(crate) use access::AccessEdits;
@@ -22,6 +22,7 @@ pub(crate) use groups::{Group, Outcome};
 pub(crate) use names::LiveCollection;
 pub(crate) use reopen::Reopening;
 pub(crate) use schemas::{ColumnDrops, changes};
+pub(crate) use shards::{Member, Shards};
 pub(crate) use state::{CatalogueCommand, CatalogueOutcome, Restored, State};
 
 use crate::options::EngineOptions;
@@ -30,17 +31,18 @@ use arc_swap::ArcSwap;
 use groups::shard_log;
 use names::Names;
 use parking_lot::{Mutex, RwLock};
-use state::Entry;
+use shards::OpenedShard;
+use state::{Entry, Place, SharedEntry};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
 use vicinal_cluster::{Committed, GroupStart, Node};
-use vicinal_shard::command::{decode_text, format};
+use vicinal_shard::command::{Need, decode_text, format};
 use vicinal_shard::{Background, Settings, Shard, ShardOptions, install};
 use vicinal_storage::{Disk, LogPosition, ManifestStore};
 use vicinal_types::{
-    Clock, CollectionId, CollectionSpec, ColumnId, ErrorKind, GroupId, IndexSpec, Result,
+    Clock, CollectionId, CollectionSpec, ColumnId, ErrorKind, GroupId, IndexSpec, Result, SlotRange,
 };
 
 /// Documents up to this many bytes are rewritten on every change.
@@ -50,9 +52,6 @@ const SMALL_MAX: usize = 64 << 10;
 /// when the catalogue is idle. Otherwise the cost of a change would grow with the number of
 /// collections.
 const SAVED_PART: usize = 8;
-
-/// A shard, or why it could not be opened.
-pub(crate) type OpenedShard = Result<Arc<Shard>, (ErrorKind, String)>;
 
 /// The catalogue of a node.
 pub(crate) struct Catalogue {
@@ -73,6 +72,8 @@ pub(crate) struct Catalogue {
     /// its logged writes to an outdated schema.
     is_replayed: AtomicBool,
     names: ArcSwap<Names>,
+    /// The level in force, copied from the documents so that writes need no lock for it.
+    level: AtomicU32,
     /// Bytes of commands that are only in the log: now, and at the ticker's last check.
     unsaved: AtomicUsize,
     seen_unsaved: AtomicUsize,
@@ -120,6 +121,7 @@ impl Catalogue {
             background,
             node,
             manifest: Mutex::new(manifest),
+            level: AtomicU32::new(state.level_in_force()),
             state: RwLock::new(state),
             shards: RwLock::default(),
             is_replayed: AtomicBool::new(false),
@@ -148,6 +150,11 @@ impl Catalogue {
     /// The version of the published users, keys and roles.
     pub(crate) fn access_version(&self) -> u64 {
         self.names.load().access.version()
+    }
+
+    /// Refuses a shard's command that needs more than the level in force.
+    pub(crate) fn check_level(&self, command: &[u8]) -> Result<()> {
+        Need::of_rows(command).check(self.level.load(Ordering::Acquire))
     }
 
     /// All shards that are open.
@@ -185,8 +192,7 @@ impl Catalogue {
 
     /// The groups that should exist, including the catalogue's own.
     pub(crate) fn groups(&self) -> Vec<GroupId> {
-        let state = self.state.read();
-        state.collections().map(|(_, entry)| entry.group).chain([GroupId::CATALOGUE]).collect()
+        self.state.read().groups().chain([GroupId::CATALOGUE]).collect()
     }
 
     /// Reads the documents without waiting for pending changes.
@@ -212,6 +218,7 @@ impl Catalogue {
             Ok::<_, format::CommandError>((envelope, change))
         };
         let mut outcomes = Vec::with_capacity(commands.len());
+        let mut is_beyond_level = false;
         for command in commands {
             let (envelope, change) = decode(command).unwrap_or_else(|error| {
                 panic!("catalogue entry {} cannot be applied: {error}", command.index)
@@ -220,14 +227,17 @@ impl Catalogue {
             let mut state = self.state.write();
             state.applied_micros = state.applied_micros.max(envelope.time.order_micros);
             let outcome = state.apply(position, envelope.request, change);
+            self.level.store(state.level_in_force(), Ordering::Release);
+            is_beyond_level |= envelope.level > state.level_in_force();
             drop(state);
             outcomes.push(outcome.map_err(|error| (error.kind(), error.to_string())));
             self.reconcile();
         }
         let bytes: usize = commands.iter().map(|command| command.data.len()).sum();
         let unsaved = self.unsaved.fetch_add(bytes, Ordering::Relaxed) + bytes;
-        if unsaved >= self.saved.load(Ordering::Relaxed) / SAVED_PART {
-            self.save();
+        // A release of the held level must never have to replay a command beyond it.
+        if is_beyond_level || unsaved >= self.saved.load(Ordering::Relaxed) / SAVED_PART {
+            self.save_or_warn();
         }
         outcomes
     }
@@ -236,7 +246,7 @@ impl Catalogue {
     pub(crate) fn save_rest(&self) {
         let unsaved = self.unsaved.load(Ordering::Relaxed);
         if self.seen_unsaved.swap(unsaved, Ordering::Relaxed) == unsaved && unsaved > 0 {
-            self.save();
+            self.save_or_warn();
         }
     }
 
@@ -245,9 +255,15 @@ impl Catalogue {
         self.state.write().set_applied(position);
     }
 
-    /// Makes the documents durable and lets the log drop their commands. A failure only leaves the
-    /// log longer.
-    fn save(&self) {
+    /// A failure only leaves the log longer.
+    fn save_or_warn(&self) {
+        if let Err(error) = self.save() {
+            tracing::warn!("the catalogue stays in the log for now: {error}");
+        }
+    }
+
+    /// Makes the documents durable and lets the log drop their commands.
+    pub(crate) fn save(&self) -> Result<()> {
         // Lock first: another thread may be saving too, and the newest version must win.
         let mut manifest = self.manifest.lock();
         let (document, applied) = {
@@ -258,15 +274,13 @@ impl Catalogue {
         #[cfg(feature = "seeded-bugs")]
         if vicinal_storage::Bug::CatalogueUnsaved.is_on(&*self.disk) {
             self.node.purge(GroupId::CATALOGUE, applied);
-            return;
+            return Ok(());
         }
-        if let Err(error) = manifest.commit(&document) {
-            tracing::warn!("the catalogue stays in the log for now: {error}");
-            return;
-        }
+        manifest.commit(&document)?;
         drop(manifest);
         self.saved.store(document.len().saturating_sub(SMALL_MAX), Ordering::Relaxed);
         self.node.purge(GroupId::CATALOGUE, applied);
+        Ok(())
     }
 
     /// Opens all shards, now that the documents have caught up with the log.
@@ -284,7 +298,7 @@ impl Catalogue {
         }
         let state = self.state.read();
         let mut shards = self.shards.write();
-        let mut declared = self.groups_of(&state);
+        let mut declared: Vec<_> = state.groups().collect();
         declared.sort_unstable();
         let is_gone = |group: &GroupId| declared.binary_search(group).is_err();
         let gone: Vec<GroupId> = shards.keys().copied().filter(is_gone).collect();
@@ -297,37 +311,9 @@ impl Catalogue {
         let mut names = Names::clone(&self.names.load());
         names.remove(&gone);
         for (id, entry) in state.collections() {
-            let shard = shards.entry(entry.group).or_insert_with(|| {
-                self.open_shard(id, entry).inspect_err(|(_, reason)| {
-                    tracing::error!(
-                        collection = entry.spec.name,
-                        "the collection cannot be opened: {reason}"
-                    );
-                })
-            });
-            if names.numbered(id).is_some_and(|live| live.is(entry, shard)) {
-                continue;
+            if !names.numbered(id).is_some_and(|live| live.is(entry, &shards)) {
+                names.add(self.make_live(&state, (id, entry), &mut shards));
             }
-            let settings = settings_of(entry);
-            if let Ok(shard) = shard
-                && *shard.settings() != settings
-            {
-                shard.set_settings(settings);
-                shard.request_builds();
-            }
-            let collection = Collection {
-                id,
-                database: entry.database.clone(),
-                schema_version: entry.schema_version,
-                spec: CollectionSpec::clone(&entry.spec),
-            };
-            let live = LiveCollection {
-                info: Arc::new(collection),
-                database: state.database(&entry.database),
-                shard: shard.clone(),
-                entry: entry.clone(),
-            };
-            names.add(live);
         }
         names.access = state.access.clone();
         names.clear_aliases();
@@ -337,23 +323,58 @@ impl Catalogue {
         self.names.store(Arc::new(names));
     }
 
-    fn groups_of(&self, state: &State) -> Vec<GroupId> {
-        state.collections().map(|(_, entry)| entry.group).collect()
+    /// Opens the shards of a new collection, or passes on the settings of a changed one.
+    fn make_live(
+        &self,
+        state: &State,
+        (id, entry): (CollectionId, &SharedEntry),
+        shards: &mut BTreeMap<GroupId, OpenedShard>,
+    ) -> LiveCollection {
+        let member = |place: &Place| {
+            let opened = shards.entry(place.group).or_insert_with(|| {
+                self.open_shard(id, entry, place).inspect_err(|(_, reason)| {
+                    let (collection, shard) = (&entry.spec.name, place.group.0);
+                    tracing::error!(collection, shard, "the collection cannot be opened: {reason}");
+                })
+            });
+            let settings = settings_of(entry, place.slots);
+            if let Ok(shard) = opened
+                && *shard.settings() != settings
+            {
+                shard.set_settings(settings);
+                shard.request_builds();
+            }
+            Member { group: place.group, slots: place.slots, opened: opened.clone() }
+        };
+        let info = Arc::new(Collection {
+            id,
+            database: entry.database.clone(),
+            schema_version: entry.schema_version,
+            spec: CollectionSpec::clone(&entry.spec),
+        });
+        LiveCollection {
+            shards: Shards::new(Arc::clone(&info), entry.places.iter().map(member).collect()),
+            info,
+            database: state.database(&entry.database),
+            entry: entry.clone(),
+        }
     }
 
-    fn open_shard(&self, collection: CollectionId, entry: &Entry) -> OpenedShard {
-        let (group, dir) = (entry.group, self.dir.join(entry.group.to_string()));
+    fn open_shard(&self, collection: CollectionId, entry: &Entry, place: &Place) -> OpenedShard {
+        let (group, dir) = (place.group, self.dir.join(place.group.to_string()));
         let mut start = GroupStart::empty(group);
         if let Some(restored) = &entry.restored {
-            start.begins_at = restored.applied();
-            let staged = self.staging_dir().join(&restored.staged);
+            let origin = restored.shards().into_iter().find(|(slots, _)| *slots == place.slots);
+            let unknown = || (ErrorKind::Corrupt, "its snapshot had no such shard".to_owned());
+            start.begins_at = origin.ok_or_else(unknown)?.1;
+            let staged = self.staging_dir().join(restored.folder(place.slots));
             install(&self.disk, &staged, &dir, collection)
                 .map_err(|error| (error.kind(), error.to_string()))?;
         }
         let options = ShardOptions {
             group,
             collection,
-            settings: settings_of(entry),
+            settings: settings_of(entry, place.slots),
             disk: Arc::clone(&self.disk),
             dir,
             clock: Arc::clone(&self.clock),
@@ -380,18 +401,19 @@ impl Catalogue {
     pub(crate) fn remove_stray_stages(&self) -> Result<()> {
         let dir = self.staging_dir();
         let (state, shards) = (self.state.read(), self.shards.read());
-        let is_missing = |entry: &Entry| !matches!(shards.get(&entry.group), Some(Ok(_)));
-        let waiting: Vec<&str> = state
-            .collections()
-            .filter(|(_, entry)| is_missing(entry))
-            .filter_map(|(_, entry)| Some(entry.restored.as_ref()?.staged.as_str()))
-            .collect();
+        let mut waiting = Vec::new();
+        for (_, entry) in state.collections() {
+            let Some(restored) = &entry.restored else { continue };
+            let is_missing = |place: &&Place| !matches!(shards.get(&place.group), Some(Ok(_)));
+            let missing = entry.places.iter().filter(is_missing);
+            waiting.extend(missing.map(|place| restored.folder(place.slots)));
+        }
         let remove = || {
             if !self.disk.exists(&dir)? {
                 return Ok(());
             }
             for name in self.disk.list(&dir)? {
-                if !waiting.contains(&name.as_str()) {
+                if !waiting.contains(&name) {
                     self.disk.remove_dir_all(&dir.join(name))?;
                 }
             }
@@ -437,14 +459,14 @@ impl Catalogue {
     }
 }
 
-fn settings_of(Entry { spec, dropped, .. }: &Entry) -> Settings {
+fn settings_of(Entry { spec, dropped, .. }: &Entry, slots: SlotRange) -> Settings {
     let indexes: BTreeMap<ColumnId, IndexSpec> = spec
         .schema
         .vectors()
         .map(|(column, _)| (column.id, available(spec.index(&column.name))))
         .collect();
     let schema = Arc::new(spec.schema.clone());
-    Settings { schema, dropped: dropped.clone(), segments: spec.segments, indexes }
+    Settings { schema, dropped: dropped.clone(), segments: spec.segments, indexes, slots }
 }
 
 /// The database of requests that name none.

@@ -7,10 +7,10 @@ use crate::catalogue::{
 use crate::engine::Engine;
 use crate::request::{Applied, ApplyMode};
 use bytes::Bytes;
-use std::sync::mpsc;
+use std::sync::{Arc, mpsc};
 use vicinal_segment::SegmentView;
 use vicinal_shard::command::{self, Header};
-use vicinal_shard::params_of;
+use vicinal_shard::{Shard, params_of};
 use vicinal_types::{
     CollectionId, CollectionSpec, Column, ColumnId, DatabaseId, Error, GroupId, IndexSpec,
     RequestId, Result,
@@ -44,7 +44,7 @@ impl Engine {
         let CatalogueOutcome::Created(id) = outcome else { return Err(other_request(&outcome)) };
         // Not there if it was dropped meanwhile.
         let names = self.catalogue().names();
-        names.numbered(id).map_or(Ok(id), |live| live.shard().map(|_| id))
+        names.numbered(id).map_or(Ok(id), |live| live.shards.all().map(|_| id))
     }
 
     /// Makes a collection match a declaration, by creating it or by applying the allowed changes.
@@ -272,13 +272,12 @@ impl Engine {
             time: self.command_time(self.catalogue().applied_micros()),
         };
         let text = serde_json::to_string(command).expect("names and numbers are always JSON");
-        command::encode_text(&header, command.level(), text)
+        command::encode_text(&header, command.need().level, text)
     }
 }
 
 fn segments_to_reindex(live: &LiveCollection, spec: &CollectionSpec) -> Result<u64> {
-    let shard = live.shard()?;
-    let differs = |segment: &&SegmentView| {
+    let differs = |shard: &Shard, segment: &SegmentView| {
         let SegmentView::Sealed(sealed) = segment else {
             return false;
         };
@@ -303,7 +302,10 @@ fn segments_to_reindex(live: &LiveCollection, spec: &CollectionSpec) -> Result<u
             params_of(sealed.index(column.id)) != wanted
         })
     };
-    Ok(shard.view().segments.iter().filter(differs).count() as u64)
+    let of_shard = |shard: &Arc<Shard>| {
+        shard.view().segments.iter().filter(|segment| differs(shard, segment)).count() as u64
+    };
+    Ok(live.shards.all()?.map(of_shard).sum())
 }
 
 /// The error for a request id that was already used for another kind of change.

@@ -1,17 +1,18 @@
 //! Descriptions of collections and of the resources that they use.
 
-use crate::catalogue::{LiveCollection, available};
+use crate::catalogue::{LiveCollection, Member, available};
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use crate::request::{
     CollectionStats, Description, LogFigures, SegmentDescription, SegmentIndexDescription,
-    SegmentState, Stats, Summary, ValueSpread,
+    SegmentState, ShardDescription, Stats, Summary, ValueSpread,
 };
-use crate::upkeep::holding;
-use vicinal_planner::shortfall;
+use crate::upkeep::holding_of_shard;
+use std::sync::Arc;
+use vicinal_planner::{QueryMix, shortfall};
 use vicinal_scalar::{ScalarIndex, Spread};
 use vicinal_segment::{SealedView, SegmentView, View, columns};
-use vicinal_shard::{Shard, params_of};
+use vicinal_shard::{Shard, Space, params_of};
 use vicinal_types::{Column, ColumnIndex, Result, ScalarType, VectorType};
 
 impl CollectionHandle {
@@ -21,21 +22,25 @@ impl CollectionHandle {
     /// `NotFound` if it was dropped.
     pub fn describe(&self) -> Result<Description> {
         let live = self.live()?;
-        let shard = live.shard()?;
-        let view = shard.view();
-        let segments: Vec<_> = view
-            .segments
-            .iter()
-            .filter_map(|segment| describe_segment(&live, shard, segment))
-            .collect();
+        live.shards.check_any_open()?;
+        let (mut shards, mut segments) = (Vec::new(), Vec::new());
+        for member in live.shards.members() {
+            let open = member.opened.as_ref().ok().map(|shard| (&**shard, shard.view()));
+            if let Some((shard, view)) = &open {
+                let described = |segment| describe_segment(&live, shard, segment);
+                segments.extend(view.segments.iter().filter_map(described));
+            }
+            shards.push(describe_shard(&live, member, open));
+        }
         Ok(Description {
             collection: live.info.as_ref().clone(),
-            rows: view.live_count(),
+            rows: shards.iter().map(|shard| shard.rows).sum(),
             segments,
             aliases: self.engine.catalogue().names().aliases_of(live.info.id),
-            fully_indexed: is_fully_indexed(shard, &view),
-            log_bytes: shard.log_bytes(),
-            queries: shard.queries(),
+            fully_indexed: shards.iter().all(|shard| shard.fully_indexed),
+            log_bytes: shards.iter().map(|shard| shard.log_bytes).sum(),
+            queries: queries_of(&live),
+            shards,
         })
     }
 }
@@ -50,7 +55,7 @@ impl Engine {
         let summary = |live: &LiveCollection| Summary {
             name: live.info.spec.name.clone(),
             id: live.info.id,
-            rows: live.shard.as_ref().map_or(0, |shard| shard.live_count()),
+            rows: live.shards.open().map(|shard| shard.live_count()).sum(),
         };
         Ok(names.list(database).into_iter().map(|live| summary(live)).collect())
     }
@@ -236,10 +241,24 @@ fn collection_stats(live: &LiveCollection) -> CollectionStats {
         collection: live.info.spec.name.clone(),
         ..CollectionStats::default()
     };
-    let Ok(shard) = &live.shard else { return stats };
-    let view = shard.view();
-    stats.rows = view.live_count();
-    stats.memory_bytes = holding(live).memory_bytes;
+    for member in live.shards.members() {
+        let open = member.opened.as_ref().ok().map(|shard| (&**shard, shard.view()));
+        if let Some((shard, view)) = &open {
+            count_segments(&mut stats, shard, view);
+            stats.drifts.extend(shard.drifts());
+        }
+        let shard = describe_shard(live, member, open);
+        stats.rows += shard.rows;
+        stats.file_bytes += shard.file_bytes;
+        stats.memory_bytes += shard.memory_bytes;
+        stats.log_bytes += shard.log_bytes;
+        stats.shards.push(shard);
+    }
+    stats.space = Space::of(live.shards.open().map(Arc::as_ref));
+    stats
+}
+
+fn count_segments(stats: &mut CollectionStats, shard: &Shard, view: &View) {
     for segment in &view.segments {
         match segment {
             SegmentView::Memory(memory) if memory.is_frozen => stats.frozen_segments += 1,
@@ -247,15 +266,57 @@ fn collection_stats(live: &LiveCollection) -> CollectionStats {
             SegmentView::Sealed(sealed) => {
                 stats.sealed_segments += 1;
                 stats.indexed_segments += u64::from(shard.is_indexed(sealed));
-                stats.file_bytes += sealed.file_bytes();
                 stats.cold_bytes += sealed.cold_bytes();
             }
         }
     }
-    stats.log_bytes = shard.log_bytes();
-    stats.space = shard.space();
-    stats.drifts = shard.drifts();
-    stats
+}
+
+/// Describes a shard. If it is open, `open` has it and its view.
+fn describe_shard(
+    live: &LiveCollection,
+    member: &Member,
+    open: Option<(&Shard, Arc<View>)>,
+) -> ShardDescription {
+    let mut described = ShardDescription {
+        shard: member.group,
+        slots: member.slots,
+        rows: 0,
+        segments: 0,
+        file_bytes: 0,
+        memory_bytes: 0,
+        log_bytes: 0,
+        fully_indexed: false,
+        problem: live.shards.shard(member).err().map(|error| error.to_string()),
+    };
+    let Some((shard, view)) = open else { return described };
+    for segment in &view.segments {
+        match segment {
+            SegmentView::Memory(memory) => described.segments += u64::from(memory.row_count > 0),
+            SegmentView::Sealed(sealed) => {
+                described.segments += 1;
+                described.file_bytes += sealed.file_bytes();
+            }
+        }
+    }
+    ShardDescription {
+        rows: view.live_count(),
+        memory_bytes: holding_of_shard(shard).memory_bytes,
+        log_bytes: shard.log_bytes(),
+        fully_indexed: is_fully_indexed(shard, &view),
+        problem: view.damage(),
+        ..described
+    }
+}
+
+/// The query mix of a collection. Every shard counts all searches, but only its own writes.
+fn queries_of(live: &LiveCollection) -> QueryMix {
+    let mixes = || live.shards.open().map(|shard| shard.queries());
+    QueryMix {
+        written: mixes().map(|mix| mix.written).sum(),
+        replaced: mixes().map(|mix| mix.replaced).sum(),
+        ..mixes().max_by_key(|mix| mix.searches).unwrap_or_default()
+    }
 }
 
 fn is_fully_indexed(shard: &Shard, view: &View) -> bool {

@@ -28,7 +28,7 @@ pub struct Explanation {
     pub k: usize,
     /// The search effort.
     pub effort: Effort,
-    /// Its segments, oldest first.
+    /// Its segments, shard by shard, oldest first.
     pub segments: Vec<ExplainedSegment>,
     /// The total predicted cost of the chosen ways.
     pub predicted: Cost,

@@ -59,10 +59,11 @@ impl CollectionHandle {
         });
     }
 
-    /// A reading whose declaration and segments are of the same moment.
+    /// A reading whose declaration and shards are of the same moment.
     fn settled_reading(&self, rows: &Count, cancel: &Cancel) -> Result<Reading> {
         loop {
-            let reading = self.reading(rows.filter.as_ref(), rows.partial_ok)?;
+            let mut reading = self.reading(rows.filter.as_ref(), rows.partial_ok)?;
+            reading.view = reading.live.shards.view_at_once(rows.partial_ok)?;
             if Arc::ptr_eq(&reading.live, &self.live()?) {
                 return Ok(reading);
             }

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use vicinal_filter::RowFilter;
 use vicinal_segment::CompiledFilter;
-use vicinal_types::{Cancel, Error, Result};
+use vicinal_types::{Cancel, Error, Ids, Result, ShardId};
 
 /// A collection that was looked up by name. The handle keeps referring to this collection even if
 /// the name is reassigned. Once the collection is dropped, calls are refused.
@@ -124,6 +124,18 @@ impl CollectionHandle {
         self.terms.key.as_ref().map_or(self.engine.resources(), |key| &key.resources)
     }
 
+    /// The shard that owns each of the ids, whether or not it has a row.
+    ///
+    /// # Errors
+    /// `NotFound` if it was dropped.
+    pub fn shards_of(&self, ids: &Ids) -> Result<Vec<ShardId>> {
+        let mut owners = vec![ShardId::default(); ids.len()];
+        for (member, places) in self.live()?.shards.cut(ids) {
+            places.into_iter().for_each(|at| owners[at as usize] = member.group);
+        }
+        Ok(owners)
+    }
+
     /// Whether the collection still exists.
     pub fn is_there(&self) -> bool {
         self.live().is_ok()
@@ -155,9 +167,9 @@ impl CollectionHandle {
     /// faster than they are flushed, and keeps memory and disk from running out. Zero while there
     /// is room.
     pub fn write_delay(&self) -> Duration {
-        let live = self.live();
-        let shard = live.as_ref().ok().and_then(|live| live.shard().ok());
-        let of_shard = shard.map_or(Duration::ZERO, |shard| shard.write_delay());
+        let slowest =
+            |live: Arc<LiveCollection>| live.shards.open().map(|of| of.write_delay()).max();
+        let of_shard = self.live().ok().and_then(slowest).unwrap_or_default();
         let background = self.engine.background();
         of_shard.max(background.budget().write_delay()).max(background.disk_room().write_delay())
     }
@@ -167,16 +179,16 @@ impl CollectionHandle {
     /// # Errors
     /// `NotFound` if it was dropped.
     pub fn snapshot_number(&self) -> Result<u64> {
-        Ok(self.live()?.shard()?.view().number)
+        self.live()?.shards.view_number()
     }
 
     /// Describes the unreadable rows: the file, row count and id range of each damaged segment.
-    /// They stay unreadable until a restart.
+    /// They stay unreadable until a restart. Also names the shards that are not open.
     ///
     /// # Errors
     /// `NotFound` if it was dropped.
     pub fn missing_rows(&self) -> Result<Vec<String>> {
-        let damaged = self.live()?.shard()?.view().damaged.clone();
+        let damaged = self.live()?.shards.view(true)?.damaged.clone();
         if self.row_rule().is_some() && !damaged.is_empty() {
             // Counts and ids would tell of hidden rows.
             return Ok(vec!["a part of the collection is damaged; ask an admin".to_owned()]);

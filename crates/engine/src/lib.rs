@@ -1,6 +1,6 @@
 //! One node's database: collections, segments, writes and searches.
 //!
-//! A write is validated, put through its shard's Raft log, applied to the growing
+//! A write is validated, put through the Raft logs of its shards, applied to the growing
 //! segment and then acknowledged; a full segment is sealed into a file, and gets
 //! its index in the background. A search takes a snapshot of the segments, plans
 //! each, and merges what they find.
@@ -51,6 +51,7 @@ mod engine;
 mod explanation;
 mod export;
 mod handle;
+mod levels;
 mod opening;
 mod options;
 mod profile;
@@ -81,13 +82,14 @@ pub use explanation::{
 };
 pub use export::{Export, ExportPage, ExportPlace};
 pub use handle::CollectionHandle;
+pub use levels::Level;
 pub use options::{Compaction, EngineOptions};
 pub use profile::{calibrate, machine_figures};
 pub use request::{
     Applied, ApplyMode, Change, Collection, CollectionStats, Count, Description, Direction, Done,
     Get, GroupHits, HitGroup, LogFigures, OrderBy, Page, QueryHits, Scroll, Search, SearchAnswer,
-    SearchReport, SegmentDescription, SegmentIndexDescription, SegmentState, Stats, Summary,
-    ValueSpread,
+    SearchReport, SegmentDescription, SegmentIndexDescription, SegmentState, ShardDescription,
+    Stats, Summary, ValueSpread,
 };
 pub use snapshot::{Pinned, PinnedFile, RestoreAs, SnapshotCollection, StagedFile, Staging};
 pub use terms::{KeyQuota, Terms};
@@ -101,6 +103,7 @@ pub use vicinal_planner::{
     Candidate, Cost, Grounds, IndexForecast, Prediction, QueryMix, Recall, SearchPlan, Way,
 };
 pub use vicinal_segment::{AnswerMemory, MemoryOptions, Pressure};
+pub use vicinal_shard::command::format::FEATURE_LEVEL;
 pub use vicinal_shard::document::{Feature, check_document, encode_document};
 pub use vicinal_shard::{
     DeviceFigures, DeviceOptions, FileRole, Missing, RecallDrift, Selection, Space, Update,

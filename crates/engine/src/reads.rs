@@ -73,10 +73,7 @@ impl CollectionHandle {
         let quotas = Arc::clone(&self.resources().quotas);
         quotas.admit_cpu(&live.info)?;
         let filter = self.compile(&live, filter)?;
-        let view = live.shard()?.view();
-        if !partial_ok {
-            view.check_whole()?;
-        }
+        let view = live.shards.view(partial_ok)?;
         Ok(Reading { live, view, filter, quotas, stopwatch: self.terms.stopwatch.clone() })
     }
 }

@@ -8,7 +8,7 @@ use vicinal_segment::AnswerMemory;
 use vicinal_shard::{DeviceFigures, RecallDrift, Space};
 use vicinal_types::{
     CollectionId, CollectionSpec, Effort, Ids, Nearer, Result, RowBatch, ScalarValue, SegmentId,
-    ShardId, VectorInput, VectorProfile,
+    ShardId, SlotRange, VectorInput, VectorProfile,
 };
 
 /// Called once with the outcome, on whatever thread has it; must not block.
@@ -239,6 +239,8 @@ pub struct Description {
     pub collection: Collection,
     /// Rows that a search can find.
     pub rows: u64,
+    /// Its shards, in the order of their slots.
+    pub shards: Vec<ShardDescription>,
     /// Its segments, shard by shard, oldest first.
     pub segments: Vec<SegmentDescription>,
     /// Aliases that point at it.
@@ -250,6 +252,29 @@ pub struct Description {
     pub log_bytes: u64,
     /// The mix of queries that the collection has received, used to choose indexes.
     pub queries: QueryMix,
+}
+
+/// A shard's part of a collection.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShardDescription {
+    /// The shard.
+    pub shard: ShardId,
+    /// The slots of its ids.
+    pub slots: SlotRange,
+    /// Rows that a search can find.
+    pub rows: u64,
+    /// Its segments, without an empty growing one.
+    pub segments: u64,
+    /// Bytes of segment and index files.
+    pub file_bytes: u64,
+    /// Bytes of memory, counted as in [`CollectionStats`].
+    pub memory_bytes: u64,
+    /// Bytes of writes that only the log holds.
+    pub log_bytes: u64,
+    /// Whether all its rows are in files with the indexes that they should have.
+    pub fully_indexed: bool,
+    /// Why it is not open, or which of its segments are damaged. The figures lack those rows.
+    pub problem: Option<String>,
 }
 
 /// The stage of a segment's life cycle.
@@ -379,6 +404,8 @@ pub struct CollectionStats {
     pub space: Space,
     /// The recall drift of each index that has had enough queries.
     pub drifts: Vec<RecallDrift>,
+    /// Its shards, in the order of their slots.
+    pub shards: Vec<ShardDescription>,
 }
 
 /// The log's figures.

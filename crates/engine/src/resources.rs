@@ -74,9 +74,8 @@ impl Resources {
         filter: Option<&RowFilter>,
     ) -> Result<Option<CompiledFilter>> {
         let (now, info) = (self.clock.unix_micros(), &live.info);
-        let group = live.shard()?.group;
         let compile = |filter: &RowFilter| {
-            let asked = FilterKey::new(group, info.schema_version, filter, now);
+            let asked = FilterKey::new(info.schema_version, filter, now);
             let compiled = CompiledFilter::new(&info.spec.schema, filter, now)?;
             Ok::<_, Error>(compiled.cached(Arc::clone(&self.filter_cache), asked))
         };

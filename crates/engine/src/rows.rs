@@ -43,10 +43,7 @@ impl CollectionHandle {
         validate::id_list(schema, ids, limits::FETCH_ROWS_MAX, "a get")?;
         let wanted = Wanted::new(schema, columns)?;
         cancel.check()?;
-        let (view, places) = live.shard()?.locate(ids);
-        if !partial_ok {
-            view.check_whole()?;
-        }
+        let (view, places) = live.shards.locate(ids, *partial_ok)?;
         let sources = places.iter().map(|place| source(&view, place.segment, place.row));
         let mut sources: Vec<_> = sources.collect();
         if let Some(living) = self.compile(&live, None)? {

@@ -1,11 +1,13 @@
 //! Waiting until a collection's rows are in files, indexed and merged.
 
+use crate::catalogue::Shards;
 use crate::handle::CollectionHandle;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_planner::Writes;
 use vicinal_segment::SegmentView;
 use vicinal_shard::Shard;
+use vicinal_storage::LogPosition;
 use vicinal_types::{Cancel, Error, Result};
 
 /// The first and the longest pause when polling for a flush or a merge, which may take milliseconds
@@ -28,7 +30,7 @@ impl Pause {
 }
 
 impl CollectionHandle {
-    /// Seals the growing segment and waits until its rows are in files, and indexed if requested.
+    /// Seals the growing segments and waits until their rows are in files, and indexed if requested.
     /// Returns the number of sealed segments.
     ///
     /// # Errors
@@ -36,11 +38,22 @@ impl CollectionHandle {
     /// so, `Unavailable` if a flush fails.
     pub fn flush(&self, wait_indexed: bool, cancel: &Cancel) -> Result<u64> {
         let live = self.live()?;
-        let shard = live.shard()?;
-        shard.view().check_whole()?;
-        shard.freeze();
-        shard.forget_flush_failure();
-        shard.forget_choices_failure();
+        live.shards.view(false)?;
+        for shard in live.shards.open() {
+            shard.freeze();
+            shard.forget_flush_failure();
+            shard.forget_choices_failure();
+            if shard.has_frozen() {
+                shard.request_flush();
+            }
+        }
+        for shard in live.shards.open() {
+            self.wait_flushed(shard, wait_indexed, cancel)?;
+        }
+        Ok(sealed_count(&live.shards))
+    }
+
+    fn wait_flushed(&self, shard: &Arc<Shard>, wait_indexed: bool, cancel: &Cancel) -> Result<()> {
         let mut pause = Pause::new();
         loop {
             if self.engine.is_closed() {
@@ -57,7 +70,7 @@ impl CollectionHandle {
                     )));
                 }
             } else if !wait_indexed || is_indexed(shard) {
-                break;
+                return Ok(());
             } else {
                 shard.check_manifest()?; // builds that it cannot name never end
                 shard.check_choices()?;
@@ -66,7 +79,6 @@ impl CollectionHandle {
             cancel.check()?;
             pause.wait();
         }
-        Ok(shard.view().sealed_count() as u64)
     }
 
     /// Merges segments until no further merge pays off. Returns the resulting number of sealed
@@ -81,15 +93,12 @@ impl CollectionHandle {
         loop {
             self.flush(true, cancel)?;
             let live = self.live()?;
-            let shard = live.shard()?;
-            shard.request_merges(Writes::Quiet);
-            if !shard.has_merges()? {
-                return Ok(shard.view().sealed_count() as u64);
+            let mut has_merges = false;
+            for shard in live.shards.all()? {
+                has_merges |= go_on_merging(shard)?;
             }
-            if shard.is_merge_failing() {
-                return Err(Error::unavailable(
-                    "a merge failed, as the log says, and is tried again",
-                ));
+            if !has_merges {
+                return Ok(sealed_count(&live.shards));
             }
             cancel.check()?;
             pause.wait();
@@ -98,11 +107,24 @@ impl CollectionHandle {
 
     /// Waits until files hold everything written before the call. It does not wait for later
     /// writes, which could keep a snapshot from ever starting.
-    pub(crate) fn seal_all(&self, shard: &Arc<Shard>, cancel: &Cancel) -> Result<()> {
-        shard.forget_flush_failure();
-        let Some(position) = shard.freeze_up_to_now() else {
-            return Ok(());
-        };
+    pub(crate) fn seal_all(&self, shards: &Shards, cancel: &Cancel) -> Result<()> {
+        let mut frozen = Vec::new();
+        for shard in shards.all()? {
+            shard.forget_flush_failure();
+            if let Some(position) = shard.freeze_up_to_now() {
+                shard.request_flush();
+                frozen.push((shard, position));
+            }
+        }
+        frozen.into_iter().try_for_each(|(shard, at)| self.wait_durable(shard, at, cancel))
+    }
+
+    fn wait_durable(
+        &self,
+        shard: &Arc<Shard>,
+        position: LogPosition,
+        cancel: &Cancel,
+    ) -> Result<()> {
         let mut pause = Pause::new();
         while !shard.is_durable(position) {
             if self.engine.is_closed() {
@@ -120,6 +142,20 @@ impl CollectionHandle {
         }
         Ok(())
     }
+}
+
+/// Requests a shard's merges, and says whether any remain.
+fn go_on_merging(shard: &Arc<Shard>) -> Result<bool> {
+    shard.request_merges(Writes::Quiet);
+    let has_merges = shard.has_merges()?;
+    if has_merges && shard.is_merge_failing() {
+        return Err(Error::unavailable("a merge failed, as the log says, and is tried again"));
+    }
+    Ok(has_merges)
+}
+
+fn sealed_count(shards: &Shards) -> u64 {
+    shards.open().map(|shard| shard.view().sealed_count() as u64).sum()
 }
 
 fn is_indexed(shard: &Shard) -> bool {

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use vicinal_shard::document::Feature;
 use vicinal_storage::SectionFile;
-use vicinal_types::{Cancel, CollectionSpec, Error, Result};
+use vicinal_types::{Cancel, CollectionSpec, Error, Result, SlotRange};
 
 /// A snapshot's metadata about a collection.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,7 +29,19 @@ pub struct SnapshotCollection {
     pub rows: u64,
     schema_version: u32,
     next_column: u32,
-    /// The manifest of its shard.
+    /// The manifest of its shard, or null if it has several.
+    #[serde(default, skip_serializing_if = "serde_json::Value::is_null")]
+    state: serde_json::Value,
+    /// Its shards, if it has several.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    shards: Vec<SnapshotShard>,
+}
+
+/// One of several shards in a snapshot.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct SnapshotShard {
+    slots: SlotRange,
+    /// Its manifest.
     state: serde_json::Value,
 }
 
@@ -54,6 +66,19 @@ impl SnapshotCollection {
     pub fn needs(&self) -> Option<Feature> {
         declaration::needs(&self.spec)
     }
+
+    /// The slots and the manifest of each shard.
+    fn states(&self) -> Vec<(SlotRange, &serde_json::Value)> {
+        if self.shards.is_empty() {
+            return vec![(SlotRange::ALL, &self.state)];
+        }
+        self.shards.iter().map(|shard| (shard.slots, &shard.state)).collect()
+    }
+}
+
+/// The name of a shard's file within its collection. Shards number their files alike.
+fn file_name(slots: SlotRange, name: String) -> String {
+    if slots == SlotRange::ALL { name } else { format!("{}/{name}", slots.first()) }
 }
 
 impl PinnedFile {
@@ -73,31 +98,39 @@ impl PinnedFile {
 
 impl CollectionHandle {
     /// Pins the collection as it is now, including every write acknowledged before the call. Waits
-    /// until those writes are in files. New writes continue meanwhile.
+    /// until those writes are in files. New writes continue meanwhile, and each shard may have
+    /// more or fewer of them.
     ///
     /// # Errors
     /// `NotFound` if it was dropped, `Corrupt` if rows of it are damaged,
     /// `Deadline` or `Cancelled` when `cancel` says so.
     pub fn pin(&self, cancel: &Cancel) -> Result<Pinned> {
         let live = self.live()?;
-        let shard = live.shard()?;
-        shard.view().check_whole()?;
-        self.seal_all(shard, cancel)?;
-        let pinned = shard.pin()?;
+        live.shards.view(false)?;
+        self.seal_all(&live.shards, cancel)?;
+        let (mut rows, mut shards, mut files) = (0, Vec::new(), Vec::new());
+        for member in live.shards.members() {
+            let (slots, pinned) = (member.slots, live.shards.shard(member)?.pin()?);
+            rows += pinned.rows;
+            shards.push(SnapshotShard { slots, state: pinned.state });
+            let named = |(name, file)| PinnedFile { name: file_name(slots, name), file };
+            files.extend(pinned.files.into_iter().map(named));
+        }
+        let only = shards.pop_if(|shard| shard.slots == SlotRange::ALL);
         // Read the declaration after the files, so that it knows every column of their rows.
         let catalogue = self.engine.catalogue();
         let (spec, schema_version, next_column) =
             catalogue.read(|state| Ok::<_, Error>(state.entry(live.info.id)?.declaration()))?;
         let collection = SnapshotCollection {
             aliases: catalogue.names().aliases_of(live.info.id),
-            rows: pinned.rows,
-            state: pinned.state,
+            rows,
+            state: only.map(|only| only.state).unwrap_or_default(),
+            shards,
             database: live.info.database.clone(),
             spec,
             schema_version,
             next_column,
         };
-        let files = pinned.files.into_iter().map(|(name, file)| PinnedFile { name, file });
-        Ok(Pinned { collection, files: files.collect() })
+        Ok(Pinned { collection, files })
     }
 }

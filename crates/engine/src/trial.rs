@@ -15,11 +15,14 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use vicinal_index::Progress;
 use vicinal_planner::{Figures, Wishes};
-use vicinal_segment::SealedView;
+use vicinal_segment::{SealedView, SegmentView};
 use vicinal_shard::{Shadow, Shard, params_of};
 use vicinal_types::{
     Cancel, ColumnId, Error, IndexObjective, IndexParams, IndexSpec, Result, VectorType,
 };
+
+/// Maximum number of segments that an index is tried on.
+const SEGMENTS_MAX: usize = 4;
 
 /// The index to try, and the recall that it must reach.
 #[derive(Clone, Debug, PartialEq)]
@@ -38,8 +41,9 @@ pub struct Trial {
     collection: CollectionHandle,
     column: ColumnId,
     kind: VectorType,
-    shard: Arc<Shard>,
-    /// Cancelled when the shard stops, or on its own.
+    /// All shards of the collection. There is at least one.
+    shards: Vec<Arc<Shard>>,
+    /// Cancelled when the shards stop, or on its own.
     cancel: Cancel,
     /// Guards the results so far. Rank: a leaf.
     report: Mutex<TrialReport>,
@@ -139,9 +143,35 @@ impl Trial {
         change(&mut self.report.lock());
     }
 
+    fn shard_of(&self, segment: &SealedView) -> &Arc<Shard> {
+        let shard = self.shards.iter().find(|shard| shard.group == segment.file.shard);
+        shard.expect("the segments are those of the trial's shards")
+    }
+
+    /// The largest sealed segments that have the column, enough of them to cover half of all sealed
+    /// rows.
+    fn largest_segments(&self) -> Vec<SealedView> {
+        let views: Vec<_> = self.shards.iter().map(|shard| shard.view()).collect();
+        let segments = views.iter().flat_map(|view| &view.segments);
+        let sealed = segments.filter_map(|segment| match segment {
+            SegmentView::Sealed(sealed) => segment.has_vectors(self.column).then(|| sealed.clone()),
+            SegmentView::Memory(_) => None,
+        });
+        let mut sealed: Vec<_> = sealed.collect();
+        sealed.sort_by_key(|view| std::cmp::Reverse(view.live_count()));
+        let half = sealed.iter().map(SealedView::live_count).sum::<u64>().div_ceil(2);
+        let (mut count, mut rows) = (0, 0);
+        while rows < half && count < SEGMENTS_MAX.min(sealed.len()) {
+            rows += sealed[count].live_count();
+            count += 1;
+        }
+        sealed.truncate(count);
+        sealed
+    }
+
     /// The index that the segment would get.
     fn choice(&self, segment: &SealedView) -> IndexParams {
-        self.shard.would_have(segment, self.column, self.kind, &self.request.index)
+        self.shard_of(segment).would_have(segment, self.column, self.kind, &self.request.index)
     }
 
     /// Builds the new index of each segment, or `None` for a segment that would be scanned.
@@ -155,7 +185,7 @@ impl Trial {
             let shadow = if is_scanned {
                 None
             } else {
-                self.shard.build_shadow(
+                self.shard_of(segment).build_shadow(
                     segment,
                     self.column,
                     self.kind,
@@ -196,18 +226,18 @@ impl CollectionHandle {
                 "min_recall {recall} is not above 0, and at most 1"
             )));
         }
-        let shard = Arc::clone(live.shard()?);
+        let shards: Vec<_> = live.shards.all()?.cloned().collect();
         let trial = Trial {
             collection: self.clone(),
             column,
             kind,
-            cancel: shard.part_of_life(),
-            shard,
+            cancel: shards[0].part_of_life(),
+            shards,
             request,
             report: Mutex::default(),
             building: Mutex::default(),
         };
-        let segments = trial.shard.largest_segments(column);
+        let segments = trial.largest_segments();
         let is_new =
             |segment: &SealedView| trial.choice(segment) != params_of(segment.index(column));
         if !segments.iter().any(is_new) {
@@ -235,7 +265,7 @@ impl Engine {
     }
 
     fn try_index(&self, trial: &Trial) -> Result<TrialState> {
-        let segments = trial.shard.largest_segments(trial.column);
+        let segments = trial.largest_segments();
         let rows = segments.iter().map(SealedView::live_count).sum();
         trial.note(|report| {
             report.segments = u32::try_from(segments.len()).unwrap_or(u32::MAX);
@@ -244,7 +274,8 @@ impl Engine {
         let shadows = trial.build(&segments)?;
         trial.note(|report| report.state = TrialState::Replaying);
         let (column, kind, pool) = (trial.column, trial.kind, self.pools().build());
-        let queries = Queries::new(&trial.shard, column, kind, &segments, pool, &trial.cancel)?;
+        // Every shard records the same queries.
+        let queries = Queries::new(&trial.shards[0], column, kind, &segments, pool, &trial.cancel)?;
         trial.note(|report| {
             report.recorded_queries = queries.recorded;
             report.made_queries = queries.made;

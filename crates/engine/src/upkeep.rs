@@ -68,6 +68,7 @@ impl Upkeep {
     /// Recounts everything. If usage is too high, releases memory that can be spared.
     pub(crate) fn round(&self) {
         self.resources.filter_cache.tidy();
+        self.catalogue.names().all().for_each(|live| live.shards.tidy());
         self.catalogue.shards().iter().for_each(|shard| shard.tidy_partial_indexes());
         self.seal_for_the_disk();
         let used = self.components().into_iter().map(|(_, bytes)| bytes).sum();
@@ -115,7 +116,11 @@ fn seal_largest(shards: &[Arc<Shard>]) {
 
 /// The rows, memory and disk space that a collection holds.
 pub(crate) fn holding(live: &LiveCollection) -> Holding {
-    let Ok(shard) = &live.shard else { return Holding::default() };
+    live.shards.open().map(|shard| holding_of_shard(shard)).sum()
+}
+
+/// One shard's part of [`holding`].
+pub(crate) fn holding_of_shard(shard: &Shard) -> Holding {
     let view = shard.view();
     let (id_maps, history) = shard.map_bytes();
     let sealed = view.segments.iter().filter_map(|segment| match segment {

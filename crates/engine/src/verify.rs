@@ -55,27 +55,29 @@ pub fn verify(disk: &Arc<dyn Disk>, directory: &Path) -> Result<Verification> {
     if let Some(state) = check_catalogue(&mut findings, &own, log.as_ref())? {
         let (staging, mut awaited) = (directory.join("staging"), Vec::new());
         for (id, entry) in state.collections() {
-            let dir = groups.join(entry.group.to_string());
-            let files = ShardFiles {
-                group: entry.group,
-                collection: id,
-                dir: &dir,
-                schema: &entry.spec.schema,
-                log: log.as_ref(),
-            };
-            match &entry.restored {
-                Some(restored) if !findings.has_manifest(&dir)? => {
-                    files.verify_staged(&staging.join(&restored.staged), &mut findings)?;
-                    awaited.push(restored.staged.as_str());
+            for place in entry.places.iter() {
+                let dir = groups.join(place.group.to_string());
+                let files = ShardFiles {
+                    group: place.group,
+                    collection: id,
+                    dir: &dir,
+                    schema: &entry.spec.schema,
+                    log: log.as_ref(),
+                };
+                match &entry.restored {
+                    Some(restored) if !findings.has_manifest(&dir)? => {
+                        let folder = restored.folder(place.slots);
+                        files.verify_staged(&staging.join(&folder), &mut findings)?;
+                        awaited.push(folder);
+                    }
+                    Some(_) | None => files.verify(&mut findings)?,
                 }
-                Some(_) | None => files.verify(&mut findings)?,
             }
         }
-        let known = state.collections().map(|(_, entry)| entry.group);
-        let known: Vec<_> = known.chain([GroupId::CATALOGUE]).collect();
+        let known: Vec<_> = state.groups().chain([GroupId::CATALOGUE]).collect();
         let is_group = |name: &str| name.parse().is_ok_and(|group| known.contains(&GroupId(group)));
         findings.strays(&groups, is_group)?;
-        findings.strays(&staging, |name| awaited.contains(&name))?;
+        findings.strays(&staging, |name| awaited.iter().any(|folder| folder == name))?;
     }
     Ok(Verification { files: findings.files, later_release })
 }

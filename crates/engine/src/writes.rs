@@ -1,25 +1,46 @@
-//! Writes on their way to the log: checked, counted against quotas, proposed.
+//! Writes on their way to the log: checked, cut by shard, counted against quotas, proposed.
+//!
+//! Everything that can refuse a write as a whole comes before its first part is proposed.
 
-use crate::catalogue::{LiveCollection, Outcome};
+mod checked;
+mod outcomes;
+
+use crate::catalogue::{LiveCollection, Member, Outcome};
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use crate::quotas::{Coming, Holding, Replaced, Share};
 use crate::request::{Collection, Done};
-use crate::row_rule::RowRule;
 use crate::upkeep::{holding, purge_command};
 use bytes::Bytes;
-use std::sync::mpsc;
-use vicinal_shard::command::format::Kind;
-use vicinal_shard::command::{self, Header};
-use vicinal_shard::{Missing, UpsertCondition, Write, WriteOutcome, validate};
-use vicinal_types::{CollectionSpec, Error, GroupId, RequestId, Result, limits};
+use checked::Checked;
+use outcomes::{Outcomes, in_request};
+use std::sync::{Arc, mpsc};
+use vicinal_cluster::ProposeError;
+use vicinal_shard::command::Header;
+use vicinal_shard::{Missing, Shard, UpsertCondition, Write, WriteOutcome};
+use vicinal_types::{Error, GroupId, Ids, RequestId, Result, limits};
 
 /// A write that may be proposed.
 pub(crate) struct Proposal {
-    pub(crate) group: GroupId,
-    pub(crate) command: Bytes,
+    pub(crate) commands: Commands,
     /// The quota share reserved until the write has an outcome. `None` if no quota limits it.
-    pub(crate) share: Option<Share>,
+    share: Option<Share>,
+}
+
+/// The commands of a write.
+pub(crate) enum Commands {
+    /// For the only shard of a collection.
+    One(GroupId, Bytes),
+    /// For each shard that the write bears on, in the order of slots. There is at least one.
+    Cut(Vec<WritePart>),
+}
+
+/// The part of a write that goes to one shard.
+pub(crate) struct WritePart {
+    group: GroupId,
+    command: Bytes,
+    /// The places of its rows in the request. Empty for a write by filter.
+    places: Vec<u32>,
 }
 
 impl CollectionHandle {
@@ -50,35 +71,40 @@ impl CollectionHandle {
 
     pub(crate) fn proposal(&self, write: &Write, request: Option<RequestId>) -> Result<Proposal> {
         let live = self.live()?;
-        let shard = live.shard()?;
-        shard.check_writable()?;
+        let only = live.shards.only();
+        if let Some(only) = only {
+            live.shards.shard(only)?.check_writable()?;
+        }
         let makes_room = matches!(write, Write::Delete(_) | Write::DeleteWhere(_));
         let budget = self.engine.background().budget();
         if !makes_room {
             self.engine.background().disk_room().check_write()?;
             budget.check_write()?;
         }
+        // All parts get one time, so that `now()` and expiry are the same in every shard.
+        let applied_micros = live.shards.open().map(|shard| shard.applied_micros()).max();
         let header = Header {
             database: live.database,
             collection: live.info.id,
             schema_version: live.info.schema_version,
             request,
-            time: self.engine.command_time(shard.applied_micros()),
+            time: self.engine.command_time(applied_micros.unwrap_or_default()),
         };
         let rule = self.rule_for(&live)?;
         let ruled = rule.as_ref().map(|rule| rule.restrict(write.clone())).transpose()?;
         let write = ruled.as_ref().unwrap_or(write);
-        let (command, copied_bytes) = encode(&header, &live.info.spec, write, rule.as_ref())?;
-        let (len, max) = (command.len(), limits::COMMAND_BYTES_MAX);
-        if len > max {
-            return Err(Error::exhausted(format!(
-                "the write has {len} bytes, the limit is {max}; split the batch"
-            )));
-        }
-        let bytes = len as u64 + copied_bytes;
+        let checked = Checked::new(&header, &live.info.spec, write, rule.as_ref())?;
+        let copied_bytes = checked.copied_bytes();
+        let commands = match only {
+            Some(only) => {
+                Commands::One(only.group, checked.encode(&header, &live.info.spec.schema)?)
+            }
+            None => Commands::Cut(cut(&live, &header, checked)?),
+        };
+        let bytes = self.engine.check_commands(&commands)? as u64 + copied_bytes;
         let share = if makes_room { None } else { self.engine.share_of(&live, write, bytes)? };
         budget.add(bytes);
-        Ok(Proposal { group: shard.group, command, share })
+        Ok(Proposal { commands, share })
     }
 
     /// Deletes the rows that expired at least an hour ago, if the wall clock has not jumped since.
@@ -88,86 +114,141 @@ impl CollectionHandle {
     /// `NotFound` if the collection was dropped, and the errors of a write.
     pub fn purge_expired(&self) -> Result<u64> {
         let live = self.live()?;
-        let shard = live.shard()?;
-        shard.check_writable()?;
+        let mut parts = Vec::new();
         let upkeep = self.engine.upkeep();
-        let Some(long_past) = upkeep.long_past.look() else { return Ok(0) };
-        let command = purge_command(&live, long_past, &upkeep.times)?;
-        let Some(command) = command else { return Ok(0) };
+        let long_past = upkeep.long_past.look();
+        for member in live.shards.members() {
+            let shard = writable(&live, member)?;
+            let Some(long_past) = long_past else { continue };
+            let part = |command| WritePart { group: member.group, command, places: Vec::new() };
+            parts.extend(purge_command(&live, shard, long_past, upkeep)?.map(part));
+        }
+        let commands = match (live.shards.only(), parts.first()) {
+            (_, None) => return Ok(0),
+            (Some(_), Some(only)) => Commands::One(only.group, only.command.clone()),
+            (None, Some(_)) => Commands::Cut(parts),
+        };
         let (sender, receiver) = std::sync::mpsc::sync_channel(1);
         let done = move |outcome| {
             // The receiver is there until it has the outcome.
             let _ = sender.send(outcome);
         };
-        let proposal = Proposal { group: shard.group, command, share: None };
+        let proposal = Proposal { commands, share: None };
         self.engine.propose(proposal, Box::new(done));
         let stopped = || Error::unavailable("the node stopped before expired rows were deleted");
         Ok(receiver.recv().map_err(|_| stopped())??.deleted)
     }
 }
 
-/// Checks and encodes a write. Also returns the bytes that it copies from existing rows.
-fn encode(
-    header: &Header,
-    spec: &CollectionSpec,
-    write: &Write,
-    rule: Option<&RowRule<'_>>,
-) -> Result<(Bytes, u64)> {
-    let mut guard = command::living_parts(header, spec)?;
-    let schema = &spec.schema;
-    let checked = |rows| {
-        let rows = validate::rows(schema, rows)?;
-        rule.map_or(Ok(()), |rule| rule.check_new(&rows)).map(|()| rows)
+/// Makes a command for each shard that owns some of the ids, or for all if the write has a filter.
+fn cut(live: &LiveCollection, header: &Header, checked: Checked<'_>) -> Result<Vec<WritePart>> {
+    let schema = &live.info.spec.schema;
+    let part = |member: &Member, command, places| {
+        writable(live, member).map(|_| WritePart { group: member.group, command, places })
     };
-    let command = match write {
-        Write::Insert(rows) => {
-            let rows = checked(rows)?;
-            command::encode_rows(header, Kind::Insert, &rows, guard)
-        }
-        Write::Upsert(rows) => {
-            let rows = checked(rows)?;
-            command::encode_rows(header, Kind::Upsert, &rows, guard)
-        }
-        Write::UpsertIf(rows, condition) => {
-            let rows = checked(rows)?;
-            guard.extend(command::guard_parts(header, schema, condition)?);
-            command::encode_rows(header, Kind::Upsert, &rows, guard)
-        }
-        Write::Delete(ids) => {
-            validate::ids(schema, ids)?;
-            if let Some(rule) = rule {
-                guard.extend(command::guard_parts(header, schema, &rule.condition())?);
-            }
-            command::encode_delete(header, ids, guard)
-        }
-        Write::DeleteWhere(filter) => command::encode_delete_where(header, schema, filter, guard)?,
-        Write::Update(update) => {
-            let checked = validate::update(schema, update)?;
-            let command = command::encode_update(header, schema, &update.rows, &checked, guard)?;
-            return Ok((command, checked.copied_bytes));
-        }
+    let Some(ids) = checked.ids() else {
+        let command = checked.encode(header, schema)?;
+        return live
+            .shards
+            .members()
+            .iter()
+            .map(|of| part(of, command.clone(), Vec::new()))
+            .collect();
     };
-    Ok((command, 0))
+    let of_shard = |(member, places): (_, Vec<u32>)| {
+        part(member, checked.take(&places).encode(header, schema)?, places)
+    };
+    live.shards.cut(ids).into_iter().map(of_shard).collect()
+}
+
+/// The shard of a member, if it is open and takes writes.
+fn writable<'a>(live: &LiveCollection, member: &'a Member) -> Result<&'a Arc<Shard>> {
+    let shard = live.shards.shard(member)?;
+    match shard.check_writable() {
+        Err(error) if live.shards.only().is_none() => {
+            let reason =
+                format!("the whole write is refused, since shard {} says: {error}", member.group);
+            let named = Error::new(error.kind(), reason);
+            Err(error.retry_hint().into_iter().fold(named, Error::retry_after))
+        }
+        checked => checked.map(|()| shard),
+    }
+}
+
+/// The outcome of a shard's command.
+fn outcome_of(outcome: Result<Outcome, ProposeError>) -> Result<WriteOutcome> {
+    match outcome? {
+        Outcome::Shard(outcome) => outcome.map_err(|(kind, reason)| Error::new(kind, reason)),
+        Outcome::Catalogue(_) => Err(Error::internal("a shard answered as the catalogue")),
+    }
+}
+
+/// Counts the ids that have a row in their shard, with one entry for each shard.
+fn replaced(live: &LiveCollection, ids: &Ids) -> Result<Vec<Replaced>> {
+    let count = |member: &Member, places: &mut dyn Iterator<Item = usize>| {
+        let shard = live.shards.shard(member)?;
+        // With this order, a row that is deleted in between counts as gone.
+        let before = shard.deletions().count();
+        let there = shard.locate_among(ids, places).1.len() as u64;
+        Ok(Replaced::new(there, shard.deletions().clone(), before))
+    };
+    if let Some(only) = live.shards.only() {
+        return Ok(vec![count(only, &mut (0..ids.len()))?]);
+    }
+    let parts = live.shards.cut(ids).into_iter();
+    parts.map(|(member, places)| count(member, &mut places.iter().map(|at| *at as usize))).collect()
 }
 
 impl Engine {
-    /// Proposes a command to a shard.
-    pub(crate) fn propose(&self, proposal: Proposal, done: Done<WriteOutcome>) {
-        let Proposal { group, command, share } = proposal;
+    /// Proposes the commands of a write to their shards.
+    fn propose(&self, Proposal { commands, share }: Proposal, done: Done<WriteOutcome>) {
         let done = move |outcome| {
             // Release the share before the caller gets the outcome and sends its next write.
             drop(share);
-            done(match outcome {
-                Ok(Outcome::Shard(outcome)) => {
-                    outcome.map_err(|(kind, reason)| Error::new(kind, reason))
-                }
-                Ok(Outcome::Catalogue(_)) => {
-                    Err(Error::internal("a shard answered as the catalogue"))
-                }
-                Err(error) => Err(Error::from(error)),
-            });
+            done(outcome);
         };
-        self.node().propose(group, command, Box::new(done));
+        match commands {
+            Commands::One(group, command) => {
+                self.node().propose(group, command, Box::new(|outcome| done(outcome_of(outcome))));
+            }
+            Commands::Cut(parts) => {
+                let outcomes = Outcomes::new(parts.len(), Box::new(done));
+                for (at, WritePart { group, command, places }) in parts.into_iter().enumerate() {
+                    let outcomes = Arc::clone(&outcomes);
+                    let deliver = move |outcome| {
+                        let outcome = outcome_of(outcome).and_then(|of| in_request(of, &places));
+                        outcomes.deliver(at, group, outcome);
+                    };
+                    self.node().propose(group, command, Box::new(deliver));
+                }
+            }
+        }
+    }
+
+    /// Checks the sizes and the feature level of a write's commands. Returns their bytes.
+    fn check_commands(&self, commands: &Commands) -> Result<usize> {
+        let check = |command: &Bytes| {
+            let (len, max) = (command.len(), limits::COMMAND_BYTES_MAX);
+            if len > max {
+                return Err(Error::exhausted(format!(
+                    "the write has {len} bytes, the limit is {max}; split the batch"
+                )));
+            }
+            self.catalogue().check_level(command).map(|()| len)
+        };
+        let parts = match commands {
+            Commands::One(_, command) => return check(command),
+            Commands::Cut(parts) => parts,
+        };
+        let len = parts.iter().map(|part| check(&part.command)).sum::<Result<usize>>()?;
+        // Such a write could never be in the log's queue as a whole.
+        let (count, max) = (parts.len(), self.options().write_bytes_waiting_max);
+        if len > max {
+            return Err(Error::exhausted(format!(
+                "the write has {len} bytes for its {count} shards, and {max} may wait for the log; split the batch or shorten the filter"
+            )));
+        }
+        Ok(len)
     }
 
     /// Reserves a write of `bytes` bytes in the quotas of its collection and database. `None` if
@@ -177,18 +258,15 @@ impl Engine {
             return Ok(None);
         }
         let (rows, replaced) = match write {
-            Write::UpsertIf(_, UpsertCondition { missing: Missing::LeaveOut, .. }) => {
-                (0, Replaced::default())
-            }
+            Write::UpsertIf(_, UpsertCondition { missing: Missing::LeaveOut, .. })
+            | Write::Delete(_)
+            | Write::DeleteWhere(_)
+            | Write::Update(_) => (0, Vec::new()),
             Write::Insert(rows) | Write::Upsert(rows) | Write::UpsertIf(rows, _) => {
-                let shard = live.shard()?;
-                // With this order, a row that is deleted in between counts as gone.
-                let before = shard.deletions().count();
-                let there = shard.locate(&rows.ids).1.len() as u64;
-                let replaced = Replaced::new(there, shard.deletions().clone(), before);
+                let replaced = replaced(live, &rows.ids)?;
+                let there: u64 = replaced.iter().map(|of| of.rows).sum();
                 (rows.ids.len() as u64 - there, replaced)
             }
-            Write::Delete(_) | Write::DeleteWhere(_) | Write::Update(_) => (0, Replaced::default()),
         };
         let adds = Holding { rows, memory_bytes: bytes, disk_bytes: bytes };
         self.share(&live.info, Coming { adds, replaced }).map(Some)

@@ -134,7 +134,7 @@ impl CompiledFilter {
                 let rows = parts.map(|placed| u64::from(placed.chunk.len())).sum();
                 self.filter.nanos(rows, &|_| false)
             }
-            SegmentView::Sealed(sealed) if self.is_kept(Part::Sealed(sealed.file.id)) => 0,
+            SegmentView::Sealed(sealed) if self.is_kept(whole(sealed)) => 0,
             SegmentView::Sealed(sealed) => {
                 let rows = sealed.file.rows.len().into();
                 self.filter.nanos(rows, &|leaf| is_answered(sealed, leaf))
@@ -146,13 +146,13 @@ impl CompiledFilter {
 
     /// Whether the result for a sealed segment is cached.
     pub fn remembers(&self, sealed: &SealedView) -> bool {
-        self.is_kept(Part::Sealed(sealed.file.id))
+        self.is_kept(whole(sealed))
     }
 
     /// How many rows of a sealed segment pass, including deleted ones, if the result is cached.
     pub fn kept_count(&self, sealed: &SealedView) -> Option<u64> {
         let (cache, asked) = self.cached.as_ref().filter(|_| self.also.is_none())?;
-        cache.count(asked, Part::Sealed(sealed.file.id))
+        cache.count(asked, whole(sealed))
     }
 
     fn is_kept(&self, part: Part) -> bool {
@@ -233,7 +233,7 @@ impl CompiledFilter {
         let Some((cache, asked)) = &self.cached else {
             return Ok((Arc::new(evaluate(live, &mut Begun::default())?), None));
         };
-        let part = Part::Sealed(sealed.file.id);
+        let part = whole(sealed);
         let kept = cache.get(asked, part, cancel, |begun| evaluate(None, begun))?;
         let Kept { rows: mut passing, found } = kept;
         if let Some(live) = live {
@@ -378,5 +378,9 @@ fn unanswered(error: EvaluateError) -> Error {
 }
 
 fn part_of(memory: &MemoryView, placed: &PlacedChunk) -> Part {
-    Part::Chunk(memory.id, placed.first_row, placed.chunk.len())
+    Part::Chunk(memory.shard, memory.id, placed.first_row, placed.chunk.len())
+}
+
+fn whole(sealed: &SealedView) -> Part {
+    Part::Sealed(sealed.file.shard, sealed.file.id)
 }

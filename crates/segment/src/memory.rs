@@ -20,7 +20,7 @@ use hashbrown::HashTable;
 use std::ops::Range;
 use std::sync::Arc;
 use vicinal_storage::LogPosition;
-use vicinal_types::{Bitmap, ColumnId, SegmentId, Version};
+use vicinal_types::{Bitmap, ColumnId, SegmentId, ShardId, Version};
 
 /// Chunks above this many rows are no longer merged. The size is large enough to scan at memory
 /// speed, and small enough to copy between two writes.
@@ -29,6 +29,8 @@ const CHUNK_ROWS_MAX: u32 = 8_192;
 /// A search's view of a segment in memory.
 #[derive(Clone, Debug)]
 pub struct MemoryView {
+    /// The segment's shard.
+    pub shard: ShardId,
     /// The segment's number in its shard.
     pub id: SegmentId,
     /// Whether it has stopped taking rows.
@@ -143,8 +145,9 @@ impl MemoryView {
 
 impl MemorySegment {
     /// An empty growing segment.
-    pub fn new(id: SegmentId) -> Self {
+    pub fn new(shard: ShardId, id: SegmentId) -> Self {
         let view = MemoryView {
+            shard,
             id,
             is_frozen: false,
             is_sibling: false,

@@ -29,12 +29,15 @@ use vicinal_planner::{Hardness, IndexChoice};
 use vicinal_scalar::ScalarIndex;
 use vicinal_storage::{Disk, SectionFile};
 use vicinal_types::{
-    Bitmap, ColumnId, Error, IndexParams, IndexSpec, Result, Schema, SegmentId, VectorProfile,
+    Bitmap, ColumnId, Error, IndexParams, IndexSpec, Result, Schema, SegmentId, ShardId,
+    VectorProfile,
 };
 
 /// The rows of a sealed segment.
 #[derive(Debug)]
 pub struct SegmentFile {
+    /// The segment's shard.
+    pub shard: ShardId,
     /// The segment's number in its shard.
     pub id: SegmentId,
     /// The rows.
@@ -104,7 +107,7 @@ impl SegmentFile {
         disk: &dyn Disk,
         path: &Path,
         file: u64,
-        id: SegmentId,
+        (shard, id): (ShardId, SegmentId),
         schema: &Schema,
     ) -> Result<Self> {
         let file = SectionFile::open(disk, path, file).map_err(Error::from)?;
@@ -113,7 +116,7 @@ impl SegmentFile {
         let id_range = numbers.and_then(|ids| Some(*ids.iter().min()?..=*ids.iter().max()?));
         let (file_bytes, column_bytes) = (file.bytes_len(), format::column_bytes(&file));
         let (sizes, home) = (ColumnSizes::of(&rows), OnceLock::new());
-        Ok(Self { id, rows, ids, id_range, file_bytes, column_bytes, sizes, home })
+        Ok(Self { shard, id, rows, ids, id_range, file_bytes, column_bytes, sizes, home })
     }
 
     /// The NUMA node that holds and searches this segment. The first call picks the node that holds

@@ -184,8 +184,8 @@ fn go_on_without(error: SearchError, sealed: &SealedView, index: &Index) -> Resu
     match error {
         SearchError::Stopped(stopped) => Err(stopped),
         SearchError::Engine(error) => {
-            let (segment, params) = (sealed.file.id, index.params());
-            tracing::error!(%segment, %params, %error, "scanning instead of the index");
+            let (shard, segment, params) = (sealed.file.shard, sealed.file.id, index.params());
+            tracing::error!(%shard, %segment, %params, %error, "scanning instead of the index");
             metrics::counter!("vicinal_search_engine_failures_total").increment(1);
             Ok(())
         }

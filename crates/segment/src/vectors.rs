@@ -27,6 +27,31 @@ pub struct Encoded {
     pub nulls: Option<Bitmap>,
 }
 
+impl Encoded {
+    /// Some of the vectors, in the order given. There are `len` in all.
+    #[must_use]
+    pub fn take(&self, rows: &[u32], len: usize) -> Self {
+        let row_bytes = self.bytes.len() / len;
+        let mut bytes = Vec::with_capacity(rows.len() * row_bytes);
+        for &row in rows {
+            bytes.extend_from_slice(&self.bytes[row as usize * row_bytes..][..row_bytes]);
+        }
+        let norms = |all: &Vec<f32>| rows.iter().map(|row| all[*row as usize]).collect();
+        let nulls = |all: &Bitmap| {
+            let mut nulls = Bitmap::new(rows.len());
+            for (at, _) in (0..).zip(rows).filter(|(_, row)| all.contains(**row)) {
+                nulls.insert(at);
+            }
+            (nulls.count() > 0).then_some(nulls)
+        };
+        Self {
+            bytes: bytes.into(),
+            norms: self.norms.as_ref().map(norms),
+            nulls: self.nulls.as_ref().and_then(nulls),
+        }
+    }
+}
+
 /// Checks `rows` vectors and brings them into the column's form.
 ///
 /// # Errors

@@ -1,18 +1,19 @@
-//! A search's view: all segments of a shard at one moment.
+//! A search's view: all segments of a shard at one moment, or those of several shards.
 
 use crate::columns::id_ref;
 use crate::memory::MemoryView;
 use crate::rows::Rows;
 use crate::sealed::SealedView;
 use std::cmp::Ordering;
-use vicinal_types::{ColumnId, Error, Result, SegmentId};
+use vicinal_types::{ColumnId, Error, Result, SegmentId, ShardId};
 
 /// The advice given when a segment is damaged. Its files are left in place, so the next start tries
 /// them again, or a good copy that replaced them.
 pub const WAY_OUT: &str = "reads with partial_ok answer without these rows and name them; to have them back, put undamaged files in their place and restart, or restore a snapshot; to go on without them, stop the server and run `vicinal verify --give-up-damaged`";
 
-/// The segments of a shard after some write; it never changes.
-#[derive(Debug)]
+/// The segments of a shard after some write; it never changes. The view of a collection has those
+/// of all its shards, one shard after another.
+#[derive(Debug, Default)]
 pub struct View {
     /// Grows with every change.
     pub number: u64,
@@ -38,7 +39,7 @@ impl View {
         self.segments.iter().map(SegmentView::live_count).sum()
     }
 
-    /// The segments that take rows. There is one, unless rows differ in their vector columns.
+    /// The segments of a shard that take rows. There is one, unless rows differ in their vector columns.
     pub fn growing(&self) -> impl Iterator<Item = &MemoryView> {
         self.segments.iter().rev().map_while(|segment| match segment {
             SegmentView::Memory(memory) => (!memory.is_frozen).then_some(memory),
@@ -81,6 +82,14 @@ impl SegmentView {
         match self {
             Self::Memory(memory) => memory.has_vectors(column),
             Self::Sealed(sealed) => sealed.file.rows.vectors(column).is_some(),
+        }
+    }
+
+    /// The segment's shard.
+    pub fn shard(&self) -> ShardId {
+        match self {
+            Self::Memory(memory) => memory.shard,
+            Self::Sealed(sealed) => sealed.file.shard,
         }
     }
 

@@ -17,7 +17,7 @@ use vicinal_types::{Error, Result};
 pub const VERSION: u32 = 1;
 
 /// The document features that this program supports.
-const FEATURES: [Feature; 2] = [ACCESS, VECTOR_OPTIONS];
+const FEATURES: [Feature; 3] = [ACCESS, VECTOR_OPTIONS, SHARDS];
 
 /// An older program would ignore them and serve everybody.
 pub const ACCESS: Feature = Feature { feature: "users, keys and roles", since: "0.8.0" };
@@ -25,6 +25,9 @@ pub const ACCESS: Feature = Feature { feature: "users, keys and roles", since: "
 /// Vector columns that are nullable, or declared as the default.
 pub const VECTOR_OPTIONS: Feature =
     Feature { feature: "nullable and default vector columns", since: "0.8.0" };
+
+/// An older program knows one group for each collection.
+pub const SHARDS: Feature = Feature { feature: "collections with several shards", since: "0.9.0" };
 
 /// Something in a document that older programs must not ignore.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]

@@ -29,7 +29,7 @@ use vicinal_segment::{SegmentView, View, WAY_OUT};
 use vicinal_storage::{Disk, LogPosition};
 use vicinal_types::{
     Cancel, Clock, CollectionId, Column, ColumnId, ColumnType, Error, GroupId, IndexSpec, Result,
-    ScalarType, ScalarValue, Schema, SegmentLimits,
+    ScalarType, ScalarValue, Schema, SegmentLimits, SlotRange,
 };
 use write::State;
 
@@ -62,6 +62,8 @@ pub struct Settings {
     pub segments: SegmentLimits,
     /// The declared index of each vector column.
     pub indexes: BTreeMap<ColumnId, IndexSpec>,
+    /// The shard's slots. They decide its share of an index's memory budget.
+    pub slots: SlotRange,
 }
 
 impl Settings {
@@ -168,6 +170,19 @@ impl Shard {
     /// The current view for searches.
     pub fn view(&self) -> Arc<View> {
         self.view.load_full()
+    }
+
+    /// The number of the current view.
+    pub fn view_number(&self) -> u64 {
+        self.view.load().number
+    }
+
+    /// The views of several shards at one moment. It waits for writes that are being applied.
+    /// All callers must list shards in the same order.
+    pub fn views_at_once<'a>(shards: impl Iterator<Item = &'a Self>) -> Vec<Arc<View>> {
+        // A view is published under the write lock of its state.
+        let held: Vec<_> = shards.map(|shard| (shard, shard.state.read())).collect();
+        held.iter().map(|(shard, _)| shard.view()).collect()
     }
 
     /// The ordering timestamp of the last applied command.

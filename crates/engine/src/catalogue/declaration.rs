@@ -10,7 +10,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 use vicinal_segment::StoredIndex;
-use vicinal_shard::document::{Feature, Later, VECTOR_OPTIONS};
+use vicinal_shard::document::{Feature, Later, SHARDS, VECTOR_OPTIONS};
 use vicinal_types::{
     CollectionSpec, Column, ColumnId, IdType, IndexSpec, Schema, SegmentLimits, Ttl,
 };
@@ -58,6 +58,9 @@ struct Fields<'a> {
     indexes: BTreeMap<Cow<'a, str>, IndexFields<'a>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     ttl: Option<TtlFields<'a>>,
+    /// Left out for one shard.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    shards: Option<u32>,
     #[serde(flatten)]
     later: Cow<'a, Later>,
 }
@@ -100,8 +103,12 @@ struct TtlFields<'a> {
     later: Cow<'a, Later>,
 }
 
-/// The feature that a document with this declaration needs, if any.
+/// The latest feature that a document with this declaration needs, if any. A release that has it
+/// also has the earlier ones.
 pub(crate) fn needs(spec: &CollectionSpec) -> Option<Feature> {
+    if spec.shards > 1 {
+        return Some(SHARDS);
+    }
     spec.schema.columns().iter().any(|column| !column.vector.is_plain()).then_some(VECTOR_OPTIONS)
 }
 
@@ -143,6 +150,7 @@ fn fields<'a>(spec: &'a CollectionSpec, later: &'a LaterParts) -> Fields<'a> {
         indexes: indexes.collect(),
         ttl: ttl
             .map(|ttl| TtlFields { ttl: Cow::Borrowed(ttl), later: of(&later.ttl, &ttl.column) }),
+        shards: (spec.shards != 1).then_some(spec.shards),
         later: Cow::Borrowed(&later.own),
     }
 }
@@ -155,7 +163,7 @@ impl Serialize for StoredSpec {
 
 impl<'de> Deserialize<'de> for StoredSpec {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let Fields { name, schema, segments, indexes, ttl, later } =
+        let Fields { name, schema, segments, indexes, ttl, shards, later } =
             Fields::deserialize(deserializer)?;
         let mut parts = LaterParts {
             own: later.into_owned(),
@@ -178,7 +186,14 @@ impl<'de> Deserialize<'de> for StoredSpec {
             ttl.into_owned()
         });
         let (name, segments) = (name.into_owned(), segments.limits);
-        let spec = CollectionSpec { name, schema, segments, indexes: specs, ttl, shards: 1 };
+        let spec = CollectionSpec {
+            name,
+            schema,
+            segments,
+            indexes: specs,
+            ttl,
+            shards: shards.unwrap_or(1),
+        };
         Ok(Self { spec, later: parts })
     }
 }

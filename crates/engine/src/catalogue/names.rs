@@ -1,45 +1,32 @@
 //! Looks up collections by name and by number.
 
 use super::access::AccessRecords;
-use super::reopen::is_passing;
+use super::database_name;
+use super::shards::{OpenedShard, Shards};
 use super::state::SharedEntry;
-use super::{OpenedShard, database_name};
 use crate::request::Collection;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
-use vicinal_shard::Shard;
 use vicinal_types::{CollectionId, DatabaseId, Error, GroupId, Result};
 
 /// A collection, with the state that requests need.
-#[derive(Clone)]
 pub(crate) struct LiveCollection {
     pub(crate) info: Arc<Collection>,
     pub(crate) database: DatabaseId,
-    pub(crate) shard: OpenedShard,
+    pub(crate) shards: Shards,
     pub(super) entry: SharedEntry,
 }
 
 impl LiveCollection {
-    /// Whether this still matches the catalogue entry and has the same shard.
-    pub(super) fn is(&self, entry: &SharedEntry, shard: &OpenedShard) -> bool {
-        let is_same_shard = match (&self.shard, shard) {
-            (Ok(own), Ok(shard)) => Arc::ptr_eq(own, shard),
-            (Err(own), Err(reason)) => own == reason,
-            (Ok(_), Err(_)) | (Err(_), Ok(_)) => false,
-        };
-        is_same_shard && self.entry.is(entry)
-    }
-
-    /// Its shard.
-    ///
-    /// # Errors
-    /// Why it could not be opened.
-    pub(crate) fn shard(&self) -> Result<&Arc<Shard>> {
-        self.shard.as_ref().map_err(|(kind, reason)| {
-            let name = &self.info.spec.name;
-            let outlook = if is_passing(*kind) { "; this is tried again every second" } else { "" };
-            Error::new(*kind, format!("collection `{name}` could not be opened: {reason}{outlook}"))
-        })
+    /// Whether this still matches the catalogue entry and has the same shards.
+    pub(super) fn is(&self, entry: &SharedEntry, shards: &BTreeMap<GroupId, OpenedShard>) -> bool {
+        let mut members = self.shards.members().iter();
+        self.entry.is(entry)
+            && members.all(|member| match (&member.opened, shards.get(&member.group)) {
+                (Ok(own), Some(Ok(shard))) => Arc::ptr_eq(own, shard),
+                (Err(own), Some(Err(reason))) => own == reason,
+                (Ok(_) | Err(_), _) => false,
+            })
     }
 }
 
@@ -67,7 +54,9 @@ impl Names {
 
     /// Forgets the collections of some groups.
     pub(super) fn remove(&mut self, groups: &[GroupId]) {
-        let gone = self.collections.extract_if(.., |_, live| groups.contains(&live.entry.group));
+        let is_gone =
+            |live: &LiveCollection| live.entry.places.iter().any(|of| groups.contains(&of.group));
+        let gone = self.collections.extract_if(.., |_, live| is_gone(live));
         for (_, live) in gone {
             if let Some(database) = self.databases.get_mut(&live.info.database) {
                 database.collections.remove(live.info.spec.name.as_str());

@@ -4,12 +4,13 @@
 //! the background and applies its log. Only then does it replace the failure, so readers see every
 //! acknowledged write.
 
-use super::{Catalogue, OpenedShard};
+use super::Catalogue;
+use super::shards::{OpenedShard, is_passing};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use vicinal_shard::Shard;
-use vicinal_types::{CollectionId, ErrorKind, GroupId};
+use vicinal_types::{CollectionId, GroupId};
 
 /// Pause between two attempts to open a shard.
 const PERIOD: Duration = Duration::from_secs(1);
@@ -19,23 +20,6 @@ const PERIOD: Duration = Duration::from_secs(1);
 pub(crate) struct Reopening {
     applying: BTreeMap<GroupId, Arc<Shard>>,
     tried: BTreeMap<GroupId, Instant>,
-}
-
-/// Whether the error is temporary, so that opening may succeed without a restart.
-pub(super) fn is_passing(kind: ErrorKind) -> bool {
-    match kind {
-        ErrorKind::Unavailable | ErrorKind::Exhausted => true,
-        ErrorKind::Invalid
-        | ErrorKind::NotFound
-        | ErrorKind::AlreadyExists
-        | ErrorKind::Conflict
-        | ErrorKind::Deadline
-        | ErrorKind::Cancelled
-        | ErrorKind::Unauthenticated
-        | ErrorKind::Denied
-        | ErrorKind::Corrupt
-        | ErrorKind::Internal => false,
-    }
 }
 
 impl Catalogue {
@@ -80,15 +64,17 @@ impl Catalogue {
             Some(Err((kind, _))) => is_passing(*kind),
             Some(Ok(_)) | None => false,
         };
-        let entries = state.collections().map(|(id, entry)| (entry.group, id));
+        let entries = state
+            .collections()
+            .flat_map(|(id, entry)| entry.places.iter().map(move |place| (place.group, id)));
         entries.filter(|(group, _)| is_failed(group)).collect()
     }
 
     /// None if the collection was dropped.
     fn try_open(&self, collection: CollectionId, group: GroupId) -> Option<OpenedShard> {
         let entry = self.state.read().entry(collection).ok()?.clone();
-        debug_assert_eq!(entry.group, group);
-        Some(self.open_shard(collection, &entry))
+        let place = entry.places.iter().find(|place| place.group == group)?;
+        Some(self.open_shard(collection, &entry, place))
     }
 
     fn is_caught_up(&self, group: GroupId) -> bool {
@@ -106,7 +92,7 @@ impl Catalogue {
             };
             *place = Ok(Arc::clone(&shard));
         }
-        tracing::info!(%group, "a collection that could not be opened is open now");
+        tracing::info!(%group, "a shard that could not be opened is open now");
         self.reconcile();
         shard.request_flush();
         shard.request_builds();

@@ -2,14 +2,19 @@
 //!
 //! Kept as one JSON document in the manifest of group 0.
 
+mod level;
+mod needs;
+mod places;
 mod restore;
 
+pub(crate) use places::Place;
 pub(crate) use restore::Restored;
 
 use super::access::{AccessEdits, AccessRecords};
 use super::database_name;
 use super::declaration::{self, AddedIndex, StoredSpec};
 use super::schemas::{ColumnDrops, declared_schema, with_column, without_column};
+use places::Places;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -19,7 +24,7 @@ use vicinal_shard::document::{self, Later};
 use vicinal_storage::LogPosition;
 use vicinal_types::{
     CollectionId, CollectionSpec, Column, ColumnId, DatabaseId, Error, GroupId, RequestId, Result,
-    Schema, check_object_name, limits,
+    Schema, SlotRange, check_object_name, limits,
 };
 
 /// Number of requests whose outcomes are remembered. Retries come within seconds, and collections
@@ -76,6 +81,13 @@ pub(crate) enum CatalogueCommand {
     DropAlias { database: String, alias: String },
     /// Changes users, keys and roles, if they are still at that version.
     Access { version: u64, edits: AccessEdits },
+    /// Holds the feature level that may be written. It never has a request id, because earlier
+    /// releases could not read its remembered outcome.
+    HoldLevel {
+        level: u32,
+        /// The highest level of shards' commands in the program that proposed it.
+        of_rows: u32,
+    },
 }
 
 impl CatalogueCommand {
@@ -89,7 +101,8 @@ impl CatalogueCommand {
             | Self::Restore { .. }
             | Self::Alter { .. }
             | Self::AddColumn { .. }
-            | Self::SetAlias { .. } => false,
+            | Self::SetAlias { .. }
+            | Self::HoldLevel { .. } => false,
         }
     }
 }
@@ -107,6 +120,7 @@ pub(crate) enum CatalogueOutcome {
     AliasSet(Option<String>),
     AliasDropped,
     AccessChanged,
+    LevelHeld,
 }
 
 /// The documents.
@@ -129,6 +143,10 @@ pub(crate) struct State {
     aliases: BTreeMap<String, BTreeMap<String, String>>,
     #[serde(default, skip_serializing_if = "AccessRecords::was_never_changed")]
     pub(super) access: AccessRecords,
+    /// The feature level that may be written, if one is held. Releases before 0.9.0 keep the field
+    /// and write at their own level.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    level: Option<u32>,
     /// Oldest first.
     requests: Vec<(RequestId, CatalogueOutcome)>,
     #[serde(flatten)]
@@ -184,8 +202,9 @@ pub(crate) struct Entry {
     /// The data that the collection was restored from, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) restored: Option<Restored>,
-    /// The group of its shard, which owns all slots of the id hash.
-    pub(crate) group: GroupId,
+    /// Its shards.
+    #[serde(flatten)]
+    pub(crate) places: Places,
     #[serde(flatten)]
     later: Later,
 }
@@ -227,6 +246,7 @@ impl Default for State {
             collections: BTreeMap::new(),
             aliases: BTreeMap::new(),
             access: AccessRecords::default(),
+            level: None,
             requests: Vec::new(),
             later: Later::new(),
         }
@@ -265,6 +285,11 @@ impl State {
         self.collections.iter().map(|(id, entry)| (*id, entry))
     }
 
+    /// The groups of all shards.
+    pub(crate) fn groups(&self) -> impl Iterator<Item = GroupId> {
+        self.collections.values().flat_map(|entry| entry.places.iter().map(|place| place.group))
+    }
+
     pub(super) fn aliases(&self) -> impl Iterator<Item = (&str, &str, &str)> {
         self.aliases.iter().flat_map(|(database, aliases)| {
             aliases.iter().map(|(alias, name)| (database.as_str(), alias.as_str(), name.as_str()))
@@ -284,11 +309,21 @@ impl State {
         command: CatalogueCommand,
     ) -> Result<CatalogueOutcome> {
         self.set_applied(position);
-        let repeated = self.requests.iter().find(|(known, _)| Some(*known) == request);
-        if let Some((_, outcome)) = repeated {
+        if let Some(outcome) = self.outcome_of(request) {
             return Ok(outcome.clone());
         }
-        let outcome = match command {
+        self.check_level_again(&command)?;
+        let outcome = self.change(command)?;
+        if let Some(request) = request {
+            self.requests.push((request, outcome.clone()));
+            let beyond = self.requests.len().saturating_sub(REQUESTS_KEPT);
+            self.requests.drain(..beyond);
+        }
+        Ok(outcome)
+    }
+
+    fn change(&mut self, command: CatalogueCommand) -> Result<CatalogueOutcome> {
+        match command {
             CatalogueCommand::Create { database, spec } => self.create(database, spec),
             CatalogueCommand::Restore { database, spec, schema_version, next_column, restored } => {
                 self.restore(database, spec, schema_version, next_column, restored)
@@ -308,31 +343,45 @@ impl State {
             CatalogueCommand::Access { version, edits } => {
                 self.access.apply(version, edits).map(|()| CatalogueOutcome::AccessChanged)
             }
-        }?;
-        if let Some(request) = request {
-            self.requests.push((request, outcome.clone()));
-            let beyond = self.requests.len().saturating_sub(REQUESTS_KEPT);
-            self.requests.drain(..beyond);
+            CatalogueCommand::HoldLevel { level, of_rows } => self.hold_level(level, of_rows),
         }
-        Ok(outcome)
     }
 
-    /// Checks whether [`apply`](Self::apply) would refuse a command, before it is proposed.
+    /// Checks a command before it is proposed.
     ///
     /// # Errors
-    /// The same as applying it.
+    /// The same as applying it, and `Invalid` if it needs more than the level in force.
     pub(crate) fn check(
         &self,
         command: &CatalogueCommand,
         request: Option<RequestId>,
     ) -> Result<()> {
-        let mut copy = self.clone();
-        copy.apply(self.applied(), request, command.clone()).map(|_| ())
+        if self.outcome_of(request).is_none() {
+            self.clone().change(command.clone())?;
+        }
+        // Last, so that nobody raises the level for a change that is refused anyway.
+        self.check_level(command)
+    }
+
+    /// The outcome of the first attempt, if a request is repeated.
+    fn outcome_of(&self, request: Option<RequestId>) -> Option<&CatalogueOutcome> {
+        self.requests.iter().find(|(known, _)| Some(*known) == request).map(|(_, outcome)| outcome)
     }
 
     fn create(&mut self, database: String, spec: CollectionSpec) -> Result<CatalogueOutcome> {
-        check_object_name("database", &database)?;
         spec.check()?;
+        let slots = SlotRange::cut(spec.shards).collect();
+        self.create_with(database, spec, slots)
+    }
+
+    /// Creates a collection from a checked declaration, with a shard for each range of slots.
+    fn create_with(
+        &mut self,
+        database: String,
+        spec: CollectionSpec,
+        slots: Vec<SlotRange>,
+    ) -> Result<CatalogueOutcome> {
+        check_object_name("database", &database)?;
         let name = &spec.name;
         if self.find(&database, name).is_some() {
             return Err(Error::already_exists(format!(
@@ -350,10 +399,17 @@ impl State {
                 "the node has {max} collections, which is the limit; drop one first"
             )));
         }
+        let has: usize = self.collections.values().map(|entry| entry.places.len()).sum();
+        let (more, max) = (slots.len(), limits::NODE_SHARDS_MAX);
+        if has + more > max {
+            return Err(Error::exhausted(format!(
+                "the node has {has} shards and {more} would come, the limit is {max}; declare fewer or drop a collection first"
+            )));
+        }
+        let places = Places::new(self.next_group, slots)?;
+        self.next_group += places.len() as u64;
         let id = CollectionId(self.next_collection);
         self.next_collection += 1;
-        let group = GroupId(self.next_group);
-        self.next_group += 1;
         if !self.databases.contains_key(&database) {
             let unused = self.databases.values().map(|id| id.0 + 1).chain(self.next_database);
             let number = unused.max().unwrap_or(0);
@@ -367,7 +423,7 @@ impl State {
             next_column: 0,
             dropped: Vec::new(),
             restored: None,
-            group,
+            places,
             later: Later::new(),
         };
         self.collections.insert(id, SharedEntry(Arc::new(entry)));
@@ -382,6 +438,12 @@ impl State {
     ) -> Result<CatalogueOutcome> {
         spec.check()?;
         let entry = self.existing_entry(database, &spec.name)?;
+        if entry.spec.shards != spec.shards {
+            let (name, has, declared) = (&spec.name, entry.spec.shards, spec.shards);
+            return Err(Error::invalid(format!(
+                "shards of collection `{name}` cannot be changed from {has} to {declared}; declare `shards: {has}`, or export its rows into a new collection and point an alias at that"
+            )));
+        }
         let schema = declared_schema(&entry.spec, &spec, drops, entry.next_column())?;
         entry.set_schema(schema);
         entry.spec.segments = spec.segments;
@@ -489,105 +551,4 @@ impl State {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use vicinal_types::{
-        ElementType, IdType, IndexKind, IndexSpec, Metric, ScalarType, VectorType,
-    };
-
-    #[test]
-    fn declarations_of_the_first_version_are_read() {
-        const STORED: &str = r#"{"alter":{"database":"default","spec":{"name":"words","schema":{"id_type":"int64","columns":[{"id":1,"name":"v","kind":{"vector":{"dim":4,"element":"f16","metric":"cosine"}}}]},"segments":{"max_rows":9,"max_bytes":8,"max_interval_s":7},"indexes":{"v":{"kind":"HNSW","m":8,"ef_construction":64,"flat_below_rows":5}}}}}"#;
-        let command: CatalogueCommand = serde_json::from_str(STORED).expect("version 1");
-        let CatalogueCommand::Alter { spec, .. } = command else { panic!("{command:?}") };
-        let (m, ef_construction, flat_below_rows) = (8, 64, 5);
-        let kind = IndexKind::Hnsw;
-        let index = IndexSpec { kind, m, ef_construction, flat_below_rows, ..IndexSpec::default() };
-        assert_eq!(spec.index("v"), index);
-    }
-
-    fn spec() -> CollectionSpec {
-        let kind = VectorType::new(4, ElementType::F32, Metric::L2).expect("a right type");
-        let columns = vec![
-            Column::vector(ColumnId(1), "v", kind),
-            Column::scalar(ColumnId(2), "a", ScalarType::Int64, true),
-        ];
-        CollectionSpec::new("c", Schema::new(IdType::Int64, columns).expect("a right schema"))
-    }
-
-    /// Applies a command and returns the resulting column numbers.
-    fn apply(state: &mut State, command: CatalogueCommand) -> Result<Vec<u32>> {
-        state.apply(state.applied(), None, command)?;
-        let (_, entry) = state.collections().next().expect("a collection");
-        Ok(entry.spec.schema.columns().iter().map(|column| column.id.0).collect())
-    }
-
-    fn add(name: &str) -> CatalogueCommand {
-        let column = Column::scalar(ColumnId(0), name, ScalarType::Int8, true);
-        let (database, collection) = ("d".to_owned(), "c".to_owned());
-        CatalogueCommand::AddColumn { database, collection, column, index: None }
-    }
-
-    fn drop(name: &str) -> CatalogueCommand {
-        let (database, collection) = ("d".to_owned(), "c".to_owned());
-        CatalogueCommand::DropColumn { database, collection, column: name.to_owned() }
-    }
-
-    #[test]
-    fn numbers_of_columns_are_never_given_twice() {
-        let mut state = State::default();
-        let create = CatalogueCommand::Create { database: "d".into(), spec: spec() };
-        assert_eq!(apply(&mut state, create).expect("new"), [1, 2]);
-        assert_eq!(apply(&mut state, drop("a")).expect("there"), [1]);
-        assert_eq!(apply(&mut state, add("a")).expect("new again"), [1, 3]);
-        assert_eq!(apply(&mut state, drop("a")).expect("there"), [1]);
-        // The last number survives saving and loading the document.
-        let stored = state.encode();
-        let mut state = State::decode(&stored, Path::new("dir")).expect("ours");
-        assert_eq!(apply(&mut state, add("b")).expect("new"), [1, 4]);
-        // The last number also survives a declaration that drops and adds columns.
-        let alter = |columns, drops| {
-            let schema = Schema::new(IdType::Int64, columns).expect("a right schema");
-            let spec = CollectionSpec::new("c", schema);
-            CatalogueCommand::Alter { database: "d".into(), spec, drops }
-        };
-        let declared = vec![
-            spec().schema.columns()[0].clone(),
-            Column::scalar(ColumnId(2), "x", ScalarType::Bool, true),
-        ];
-        let refused = apply(&mut state, alter(declared.clone(), ColumnDrops::Refused));
-        let refused = refused.expect_err("`b` is missing").to_string();
-        assert!(refused.contains("column `b` of collection `c`"), "{refused}");
-        let dropped = apply(&mut state, alter(declared, ColumnDrops::Allowed));
-        assert_eq!(dropped.expect("`b` goes"), [1, 5]);
-        let (_, entry) = state.collections().next().expect("a collection");
-        assert_eq!(entry.schema_version, 6);
-    }
-
-    #[test]
-    fn changes_of_columns_that_cannot_be_are_refused() {
-        let mut state = State::default();
-        let create = CatalogueCommand::Create { database: "d".into(), spec: spec() };
-        apply(&mut state, create).expect("new");
-        let before = state.encode();
-        for (command, expected) in [
-            (add("a"), "there is a column `a` already"),
-            (drop("v"), "the last vector column"),
-            (drop("b"), "there is no column `b`"),
-        ] {
-            let error = apply(&mut state, command).expect_err("refused").to_string();
-            assert!(error.contains(expected), "{error}");
-        }
-        assert_eq!(state.encode(), before, "a refused change changes nothing");
-    }
-
-    #[test]
-    fn the_number_of_a_database_is_never_given_again() {
-        let mut state = State::default();
-        state.create("first".into(), spec()).expect("a collection");
-        state.databases.remove("first");
-        let mut state = State::decode(&state.encode(), Path::new("dir")).expect("its own");
-        state.create("second".into(), spec()).expect("a collection");
-        assert_eq!(state.database("second"), DatabaseId(2));
-    }
-}
+mod tests;

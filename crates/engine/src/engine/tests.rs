@@ -3,6 +3,7 @@
 use super::Engine;
 use crate::catalogue::{CatalogueCommand, ColumnDrops, Outcome, Restored};
 use crate::options::EngineOptions;
+use crate::writes::Commands;
 use arrow_array::cast::AsArray as _;
 use arrow_array::{ArrayRef, Int64Array, StringArray};
 use std::collections::BTreeMap;
@@ -16,7 +17,7 @@ use vicinal_storage::{Disk as _, FileDisk, LogPosition, SimDisk};
 use vicinal_types::{
     Cancel, Clock as _, CollectionSpec, Column, ColumnId, ElementType, GroupId, IdType, Ids,
     IndexKind, IndexSpec, Metric, RequestId, Result, RowBatch, ScalarType, ScalarValue, Schema,
-    TestClock, Ttl, VectorInput, VectorType,
+    SlotRange, TestClock, Ttl, VectorInput, VectorType,
 };
 
 const HOUR: i64 = 3_600_000_000;
@@ -104,7 +105,10 @@ fn restore() -> CatalogueCommand {
         spec: spec("back"),
         schema_version: 3,
         next_column: 9,
-        restored: Restored::new("0123".into(), LogPosition { index: 7, term: 2 }),
+        restored: Restored::new(
+            "0123".into(),
+            &[(SlotRange::ALL, LogPosition { index: 7, term: 2 })],
+        ),
     }
 }
 
@@ -183,7 +187,10 @@ fn encode(engine: &Engine, step: &Step) -> Vec<u8> {
         Step::Write(write) => {
             let request = matches!(write, Write::Upsert(_)).then_some(request);
             let proposal = engine.collection("d", "c").and_then(|of| of.proposal(write, request));
-            proposal.expect("a right write").command.to_vec()
+            let Commands::One(_, command) = proposal.expect("a right write").commands else {
+                panic!("the collection has one shard")
+            };
+            command.to_vec()
         }
     }
 }
@@ -194,7 +201,7 @@ fn propose(engine: &Engine, step: &Step, command: Vec<u8>) -> Result<Outcome, Pr
         Step::Change(_) => GroupId::CATALOGUE,
         Step::Write(_) => {
             let live = engine.collection("d", "c").and_then(|of| of.live());
-            live.expect("it was created").shard().expect("open").group
+            live.expect("it was created").shards.members()[0].group
         }
     };
     let (sender, receiver) = mpsc::sync_channel(1);
@@ -308,7 +315,7 @@ fn commands_after_a_start_are_later_than_those_before() {
     drop(engine);
     let engine = open(Arc::default());
     let live = engine.collection("", "c").and_then(|of| of.live()).expect("there");
-    let shard = live.shard().expect("open").applied_micros();
+    let shard = live.shards.open().next().expect("open").applied_micros();
     assert!(shard > then, "{shard}");
     assert!(engine.command_time(shard).order_micros > shard);
     let catalogue = engine.catalogue().applied_micros();

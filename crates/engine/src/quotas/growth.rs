@@ -15,14 +15,15 @@ const RETRY_AFTER: Duration = Duration::from_millis(50);
 pub(crate) struct Coming {
     /// Rows with new ids, and bytes.
     pub(crate) adds: Holding,
-    pub(crate) replaced: Replaced,
+    /// One for each shard that gets rows.
+    pub(crate) replaced: Vec<Replaced>,
 }
 
 /// Existing rows that a write finds when it is accepted. Any that are deleted before the write is
 /// applied become new rows.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Replaced {
-    rows: u64,
+    pub(crate) rows: u64,
     deletions: Deletions,
     /// The deletion count before the rows were looked up.
     before: u64,
@@ -49,7 +50,8 @@ impl Replaced {
 impl Coming {
     /// The growth if the write is applied next.
     fn most(&self) -> Holding {
-        Holding { rows: self.adds.rows + self.replaced.gone(), ..self.adds }
+        let gone: u64 = self.replaced.iter().map(Replaced::gone).sum();
+        Holding { rows: self.adds.rows + gone, ..self.adds }
     }
 }
 

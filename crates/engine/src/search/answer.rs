@@ -91,7 +91,10 @@ impl Plan {
         let (missed, count) = (self.shortfall.missed(), self.query_count());
         let line = |(at, queries): (&usize, &usize)| {
             let segment = &self.view.segments[*at];
-            let id = segment.id();
+            let id = match self.live.shards.only() {
+                Some(_) => segment.id().to_string(),
+                None => format!("{} of shard {}", segment.id(), segment.shard()),
+            };
             let rows = segment.live_count();
             let of = if count == 1 {
                 "the query".to_owned()

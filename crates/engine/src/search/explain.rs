@@ -19,7 +19,7 @@ use vicinal_index::Work;
 use vicinal_planner::Cost;
 use vicinal_segment::{Candidate, Portion, SegmentPlan, SegmentView, Worker};
 use vicinal_storage::pages_read_by_thread;
-use vicinal_types::{Clock, Error, Result, ShardId, Stopped};
+use vicinal_types::{Clock, Error, Result, Stopped};
 
 /// The settings for explaining a search.
 pub(super) struct Explaining {
@@ -103,9 +103,9 @@ impl Request {
             analysis.filter_nanos += nanos;
             let (ways, nanos) = explaining.timed(|| self.candidates(segment, &passing));
             analysis.plan_nanos += nanos;
-            let (shard, state, index) = self.named(segment)?;
+            let (state, index) = self.named(segment);
             segments.push(ExplainedSegment {
-                shard,
+                shard: segment.shard(),
                 segment: segment.id(),
                 state,
                 rows: segment.live_count(),
@@ -162,10 +162,9 @@ impl Request {
         }
     }
 
-    /// The shard, state and index name of a segment.
-    fn named(&self, segment: &SegmentView) -> Result<(ShardId, SegmentState, String)> {
-        let shard = self.live.shard()?.group;
-        let (state, index) = match segment {
+    /// The state and index name of a segment.
+    fn named(&self, segment: &SegmentView) -> (SegmentState, String) {
+        match segment {
             SegmentView::Memory(memory) => {
                 let has_graph = memory.graph(self.column).is_some();
                 let index = if has_graph { "HNSW in memory, as far as it is" } else { "FLAT" };
@@ -177,8 +176,7 @@ impl Request {
                 (SegmentState::Sealed, "HNSW in memory, until its own is built".to_owned())
             }
             SegmentView::Sealed(sealed) => (SegmentState::Sealed, sealed.index_name(self.column)),
-        };
-        Ok((shard, state, index))
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Telling the shard about a search, so that it learns recalls and builds partial indexes.
+//! Telling the shards about a search, so that they learn recalls and build partial indexes.
 
 use super::Request;
 use vicinal_planner::SearchPlan;
@@ -9,16 +9,14 @@ impl Request {
     /// Counts the search and occasionally keeps a query, to rerun it when there is time. Only
     /// unfiltered searches with a recall target are sampled.
     pub(super) fn keep_sample(&self) {
-        if let Ok(shard) = self.live.shard() {
-            let queries = self.query_count() as u64;
-            shard.count_queries(queries, self.k, self.search.effort, self.search.filter.is_some());
-        }
-        if self.filter.is_none()
-            && self.teaches_recall()
-            && let Ok(shard) = self.live.shard()
-        {
-            let asked = (self.column, self.k, None);
-            shard.record(asked, Worth::Sample, &self.queries, self.vector.row_bytes());
+        let (queries, is_filtered) = (self.query_count() as u64, self.search.filter.is_some());
+        let is_sample = self.filter.is_none() && self.teaches_recall();
+        for shard in self.live.shards.open() {
+            shard.count_queries(queries, self.k, self.search.effort, is_filtered);
+            if is_sample {
+                let asked = (self.column, self.k, None);
+                shard.record(asked, Worth::Sample, &self.queries, self.vector.row_bytes());
+            }
         }
     }
 
@@ -36,10 +34,11 @@ impl Request {
             && self.teaches_recall()
             && let Some(worth @ (Worth::Sample | Worth::Everything)) =
                 found.map(|found| found.count()).max()
-            && let Ok(shard) = self.live.shard()
         {
             let asked = (self.column, self.k, Some(filter));
-            shard.record(asked, worth, &self.queries, self.vector.row_bytes());
+            for shard in self.live.shards.open() {
+                shard.record(asked, worth, &self.queries, self.vector.row_bytes());
+            }
         }
     }
 
@@ -58,7 +57,8 @@ impl Request {
             if is_wanted
                 && let Some(spent) = found.spend(nanos)
                 && self.pays_partial_index(sealed, part, spent)
-                && let Ok(shard) = self.live.shard()
+                && let Some(shard) =
+                    self.live.shards.open().find(|of| of.group == sealed.file.shard)
             {
                 shard.request_partial_index(sealed, self.column, filter, found);
             }

@@ -32,10 +32,7 @@ impl Request {
             Grouping::new(schema, &search, || resources.group_texts(limits::MESSAGE_BYTES_MAX))?;
         let count = checked_query_count(&column.name, vector, &search)?;
         let queries = vectors::encode(&column.name, vector, count, &search.queries)?.bytes;
-        let view = live.shard()?.view();
-        if !search.partial_ok {
-            view.check_whole()?;
-        }
+        let view = live.shards.view(search.partial_ok)?;
         let filter = resources.compile(&live, search.filter.as_ref())?.map(Arc::new);
         let paging = Paging::new(&live.info, column.id, vector, &search, &queries)?;
         let kind = grouping.map(Kind::Groups).or(paging.map(Kind::Page)).unwrap_or(Kind::Nearest);

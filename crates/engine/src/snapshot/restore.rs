@@ -1,18 +1,18 @@
 //! Imports the files of a snapshot and turns them into a collection.
 
-use super::SnapshotCollection;
+use super::{SnapshotCollection, file_name};
 use crate::catalogue::{
     CatalogueCommand, CatalogueOutcome, Restored, check_engines, database_name,
 };
 use crate::engine::Engine;
 use crate::quotas::{Coming, Holding, Share};
 use crate::request::Collection;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use vicinal_shard::{check_staged, staged_names};
-use vicinal_storage::{Disk, DiskFile};
-use vicinal_types::{CollectionId, Error, ErrorKind, Result};
+use vicinal_storage::{Disk, DiskFile, LogPosition};
+use vicinal_types::{CollectionId, Error, ErrorKind, Result, SlotRange};
 
 /// The name that a restored collection gets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,8 +27,11 @@ pub struct RestoreAs {
 /// [`install`](Self::install) is called.
 pub struct Staging {
     engine: Engine,
-    dir: PathBuf,
+    /// A folder for each shard, in the order of their slots.
+    dirs: Vec<PathBuf>,
     names: BTreeSet<String>,
+    /// Where the file of each name goes.
+    paths: BTreeMap<String, PathBuf>,
     collection: SnapshotCollection,
     command: CatalogueCommand,
     /// The quota share reserved until the collection exists.
@@ -64,18 +67,16 @@ impl Engine {
         check_engines(&spec)?;
         let database = to.database.as_deref().unwrap_or(&collection.database);
         let root = self.catalogue().staging_dir();
-        let (names, applied) = staged_names(&collection.state, &root)?;
+        let (mut files, mut positions) = (Vec::new(), Vec::new());
+        for (slots, state) in collection.states() {
+            let (names, applied) = staged_names(state, &root)?;
+            files.push((slots, names));
+            positions.push((slots, applied));
+        }
         let disk = &self.options().disk;
         disk.create_dir_all(&root).map_err(|error| unusable(&root, error))?;
         self.check_room(&root, bytes)?;
-        let token = loop {
-            let token = format!("{:016x}", self.command_time(0).order_micros);
-            let is_taken = disk.exists(&root.join(&token));
-            if !is_taken.map_err(|error| unusable(&root, error))? {
-                break token;
-            }
-        };
-        let dir = root.join(&token);
+        let restored = self.unused_folders(&root, &positions)?;
         let newcomer = Collection {
             id: CollectionId(0),
             database: database_name(database).to_owned(),
@@ -87,14 +88,36 @@ impl Engine {
             spec,
             schema_version: collection.schema_version,
             next_column: collection.next_column,
-            restored: Restored::new(token, applied),
+            restored: restored.clone(),
         };
         self.catalogue().read(|state| state.check(&command, None))?;
         let brings = Holding { rows: collection.rows, memory_bytes: 0, disk_bytes: bytes };
         let share = self.share(&newcomer, Coming { adds: brings, ..Coming::default() })?;
-        disk.create_dir_all(&dir).map_err(|error| unusable(&dir, error))?;
-        let (engine, collection) = (self.clone(), collection.clone());
-        Ok(Staging { engine, dir, names, collection, command, _share: share, is_handed_on: false })
+        let mut staging = Staging {
+            engine: self.clone(),
+            dirs: Vec::new(),
+            names: BTreeSet::new(),
+            paths: BTreeMap::new(),
+            collection: collection.clone(),
+            command,
+            _share: share,
+            is_handed_on: false,
+        };
+        for (slots, names) in files {
+            staging.add_shard(root.join(restored.folder(slots)), slots, names)?;
+        }
+        Ok(staging)
+    }
+
+    /// Names folders for the files of some shards that do not exist yet.
+    fn unused_folders(&self, root: &Path, shards: &[(SlotRange, LogPosition)]) -> Result<Restored> {
+        let taken = self.options().disk.list(root).map_err(|error| unusable(root, error))?;
+        loop {
+            let token = format!("{:016x}", self.command_time(0).order_micros);
+            if !taken.iter().any(|name| name.starts_with(&token)) {
+                return Ok(Restored::new(token, shards));
+            }
+        }
     }
 
     /// Refuses files that would fill the disk, or the memory if files are read whole.
@@ -127,12 +150,11 @@ impl Staging {
     /// `Corrupt` if the collection has no file of that name, so only known names become paths.
     /// `Unavailable` if the disk refuses the file.
     pub fn create(&self, name: &str) -> Result<StagedFile> {
-        if !self.names.contains(name) {
+        let Some(path) = self.paths.get(name).cloned() else {
             return Err(Error::corrupt(format!(
                 "the snapshot brings a file {name:?}, which its collection does not have"
             )));
-        }
-        let path = self.dir.join(name);
+        };
         let file = self.disk().create_new(&path).map_err(|error| unusable(&path, error))?;
         Ok(StagedFile {
             file,
@@ -149,7 +171,9 @@ impl Staging {
     /// was taken meanwhile.
     pub fn install(mut self) -> Result<CollectionId> {
         let spec = &self.collection.spec;
-        check_staged(self.disk(), &self.dir, &spec.schema, &self.collection.state)?;
+        for (dir, (_, state)) in self.dirs.iter().zip(self.collection.states()) {
+            check_staged(self.disk(), dir, &spec.schema, state)?;
+        }
         let root = self.engine.catalogue().staging_dir();
         self.disk().sync_dir(&root).map_err(|error| unusable(&root, error))?;
         // From here on the command owns the files. If its outcome is unknown, the next start
@@ -164,9 +188,21 @@ impl Staging {
         };
         let live = self.engine.catalogue().names();
         if let Some(live) = live.numbered(id) {
-            live.shard()?.request_builds();
+            live.shards.all()?.for_each(|shard| shard.request_builds());
         }
         Ok(id)
+    }
+
+    /// Makes the folder for the files of one shard.
+    fn add_shard(&mut self, dir: PathBuf, slots: SlotRange, files: BTreeSet<String>) -> Result<()> {
+        self.disk().create_dir_all(&dir).map_err(|error| unusable(&dir, error))?;
+        for file in files {
+            let (path, name) = (dir.join(&file), file_name(slots, file));
+            self.names.insert(name.clone());
+            self.paths.insert(name, path);
+        }
+        self.dirs.push(dir);
+        Ok(())
     }
 
     fn disk(&self) -> &Arc<dyn Disk> {
@@ -179,9 +215,10 @@ impl Drop for Staging {
         if self.is_handed_on {
             return;
         }
-        if let Err(error) = self.disk().remove_dir_all(&self.dir) {
-            let dir = self.dir.display();
-            tracing::warn!("{dir} is left for the next start to remove: {error}");
+        for dir in &self.dirs {
+            if let Err(error) = self.disk().remove_dir_all(dir) {
+                tracing::warn!("{} is left for the next start to remove: {error}", dir.display());
+            }
         }
     }
 }

@@ -13,11 +13,12 @@ use super::Upkeep;
 use crate::catalogue::{LiveCollection, Outcome};
 use bytes::Bytes;
 use parking_lot::Mutex;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use vicinal_segment::CompiledFilter;
-use vicinal_shard::command::{self, CommandClock, Header, expired};
+use vicinal_shard::Shard;
+use vicinal_shard::command::{self, Header, expired};
 use vicinal_types::{Cancel, Clock, GroupId, Result};
 
 /// Pause between two checks for a collection's expired rows. Their space is freed a minute later,
@@ -68,18 +69,18 @@ fn micros(duration: Duration) -> u64 {
     u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
 }
 
-/// The command that deletes the rows that had expired at `long_past`. `None` if there are no such
+/// The command that deletes a shard's rows that had expired at `long_past`. `None` if there are no such
 /// rows, or if writes are currently refused.
 pub(crate) fn purge_command(
     live: &LiveCollection,
+    shard: &Shard,
     long_past: u64,
-    times: &CommandClock,
+    upkeep: &Upkeep,
 ) -> Result<Option<Bytes>> {
-    let Ok(shard) = live.shard() else { return Ok(None) };
     if shard.check_writable().is_err() {
         return Ok(None);
     }
-    let (spec, time) = (&live.info.spec, times.next(shard.applied_micros()));
+    let (spec, time) = (&live.info.spec, upkeep.times.next(shard.applied_micros()));
     let Some(expired) = expired(spec, long_past) else { return Ok(None) };
     let compiled = CompiledFilter::new(&spec.schema, &expired, time.wall_micros)?;
     if compiled.count(&shard.view(), &Cancel::never())? == 0 {
@@ -92,31 +93,32 @@ pub(crate) fn purge_command(
         request: None,
         time,
     };
-    command::encode_delete_where(&header, &spec.schema, &expired, Vec::new()).map(Some)
+    let command = command::encode_delete_where(&header, &spec.schema, &expired, Vec::new())?;
+    upkeep.catalogue.check_level(&command).map(|()| Some(command))
 }
 
-/// When each collection was last checked.
+/// When each shard was last checked.
 #[derive(Default)]
 pub(crate) struct Purges(BTreeMap<GroupId, Instant>);
 
 impl Purges {
-    /// Proposes deleting expired rows in each collection whose check is due. Does not wait.
+    /// Proposes deleting expired rows in each shard whose check is due. Does not wait.
     pub(crate) fn round(&mut self, now: Instant, upkeep: &Upkeep) {
         // In every round, so that no jump of the clock is missed.
         let Some(long_past) = upkeep.long_past.look() else { return };
         let names = upkeep.catalogue.names();
         let expiring = || names.all().filter(|live| live.info.spec.ttl.is_some());
-        let groups = || expiring().filter_map(|live| Some(live.shard.as_ref().ok()?.group));
-        self.0.retain(|group, _| groups().any(|known| known == *group));
-        for live in expiring() {
-            let Ok(shard) = &live.shard else { continue };
+        let shards = || expiring().flat_map(|live| live.shards.open().map(move |of| (live, of)));
+        let groups: BTreeSet<_> = shards().map(|(_, shard)| shard.group).collect();
+        self.0.retain(|group, _| groups.contains(group));
+        for (live, shard) in shards() {
             let last = self.0.entry(shard.group).or_insert(now);
             if now.saturating_duration_since(*last) < PURGE_PERIOD {
                 continue;
             }
             *last = now;
             let collection = live.info.spec.name.clone();
-            match purge_command(live, long_past, &upkeep.times) {
+            match purge_command(live, shard, long_past, upkeep) {
                 Ok(None) => {}
                 Ok(Some(command)) => {
                     let done = move |outcome| report(&collection, outcome);

@@ -54,19 +54,24 @@ fn give_up_collections(
         )));
     }
     for (id, entry) in state.iter().flat_map(State::collections) {
-        let name = &entry.spec.name;
-        if let Some(indexes) = entries.get(&entry.group) {
-            tell(format!(
-                "collection `{name}`: the writes of log entries {} are lost; later ones count as if these had never been made",
-                listed(indexes)
-            ));
-        }
-        let dir = groups.join(entry.group.to_string());
-        let (group, schema, log) = (entry.group, &entry.spec.schema, log.as_ref());
-        let files = ShardFiles { group, collection: id, dir: &dir, schema, log };
-        if findings.has_manifest(&dir)? {
-            let lost = files.give_up_damaged(disk, aside)?;
-            lost.into_iter().for_each(|line| tell(format!("collection `{name}`: {line}")));
+        for group in entry.places.iter().map(|place| place.group) {
+            let whose = match entry.places.len() {
+                1 => format!("collection `{}`", entry.spec.name),
+                _ => format!("collection `{}`, shard {group}", entry.spec.name),
+            };
+            if let Some(indexes) = entries.get(&group) {
+                tell(format!(
+                    "{whose}: the writes of log entries {} are lost; later ones count as if these had never been made",
+                    listed(indexes)
+                ));
+            }
+            let dir = groups.join(group.to_string());
+            let (schema, log) = (&entry.spec.schema, log.as_ref());
+            let files = ShardFiles { group, collection: id, dir: &dir, schema, log };
+            if findings.has_manifest(&dir)? {
+                let lost = files.give_up_damaged(disk, aside)?;
+                lost.into_iter().for_each(|line| tell(format!("{whose}: {line}")));
+            }
         }
     }
     Ok(())

@@ -3,7 +3,8 @@
 mod collections;
 pub(crate) mod columns;
 mod defaults;
-mod documents;
+pub(crate) mod documents;
+mod levels;
 mod names;
 mod reopening;
 mod vector_columns;

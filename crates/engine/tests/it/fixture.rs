@@ -72,6 +72,11 @@ pub(crate) fn spec(metric: Metric) -> CollectionSpec {
     spec
 }
 
+/// The collection with L2 distances and a number of shards.
+pub(crate) fn sharded(shards: u32) -> CollectionSpec {
+    CollectionSpec { shards, ..spec(Metric::L2) }
+}
+
 /// The vector and the other columns of an id in its n-th form.
 pub(crate) fn vector(id: i64, form: i64) -> [f32; DIM] {
     let mix = |salt: i64| {

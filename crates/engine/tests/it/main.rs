@@ -9,4 +9,5 @@ mod metamorphic;
 mod resources;
 mod searches;
 mod segments;
+mod shards;
 mod writes;

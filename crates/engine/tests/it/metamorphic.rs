@@ -1,6 +1,23 @@
 //! Relations between answers that hold for any rows. Instead of using an oracle, the tests check
 //! that two ways to an answer agree.
 
+/// Runs properties twice, with one and with three shards. They read the number from `SHARDS`.
+macro_rules! with_one_and_three_shards {
+    ($($properties:tt)*) => {
+        mod one_shard {
+            use super::*;
+            const SHARDS: u32 = 1;
+            proptest! { $($properties)* }
+        }
+
+        mod three_shards {
+            use super::*;
+            const SHARDS: u32 = 3;
+            proptest! { $($properties)* }
+        }
+    };
+}
+
 mod pages;
 mod relations;
 
@@ -181,10 +198,11 @@ fn ask(engine: &Engine, name: &str, questions: &Questions) -> Answers {
 }
 
 /// A collection on a disk of its own.
-fn fresh(metric: Metric, kind: IndexKind) -> (SimDisk, Engine) {
+fn fresh(shards: u32, metric: Metric, kind: IndexKind) -> (SimDisk, Engine) {
     let disk = SimDisk::new(1);
     let engine = open(&disk).expect("an empty disk");
     let mut spec = spec(metric);
+    spec.shards = shards;
     spec.segments.max_rows = 64;
     spec.indexes.insert("v".into(), IndexSpec { kind, ..IndexSpec::default() });
     engine.create_collection("", spec, None).expect("a right declaration");
@@ -209,8 +227,13 @@ fn put(engine: &Engine, rows: &[(i64, i64)]) {
 }
 
 /// A collection of rows in segments of at most `segment_rows` rows.
-fn sealed(metric: Metric, rows: &[(i64, i64)], segment_rows: usize) -> (SimDisk, Engine) {
-    let (disk, engine) = fresh(metric, IndexKind::Flat);
+fn sealed(
+    shards: u32,
+    metric: Metric,
+    rows: &[(i64, i64)],
+    segment_rows: usize,
+) -> (SimDisk, Engine) {
+    let (disk, engine) = fresh(shards, metric, IndexKind::Flat);
     for part in rows.chunks(segment_rows.max(1)) {
         put(&engine, part);
         flush(&engine);

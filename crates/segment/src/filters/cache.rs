@@ -8,7 +8,7 @@ use moka::sync::Cache;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_filter::{Begun, EvaluateError, RowFilter};
-use vicinal_types::{Bitmap, Cancel, GroupId, SegmentId};
+use vicinal_types::{Bitmap, Cancel, SegmentId, ShardId};
 
 /// An entry that is unused for this long is dropped, with its indexes.
 const IDLE_MAX: Duration = Duration::from_secs(600);
@@ -36,9 +36,9 @@ pub(super) struct Kept {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Part {
     /// All of a sealed segment.
-    Sealed(SegmentId),
+    Sealed(ShardId, SegmentId),
     /// A range of a segment in memory: first row and row count.
-    Chunk(SegmentId, u32, u32),
+    Chunk(ShardId, SegmentId, u32, u32),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -47,10 +47,9 @@ struct Key {
     part: Part,
 }
 
-/// Identifies a filter on the rows of a shard.
+/// Identifies a filter among those of one collection.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct FilterKey {
-    group: GroupId,
     /// In another schema version, the same names may mean other columns.
     schema_version: u32,
     /// The filter, plus the request's time if the filter depends on it.
@@ -59,12 +58,12 @@ pub struct FilterKey {
 
 impl FilterKey {
     /// The key of a filter evaluated at `now_micros`.
-    pub fn new(group: GroupId, schema_version: u32, filter: &RowFilter, now_micros: u64) -> Self {
+    pub fn new(schema_version: u32, filter: &RowFilter, now_micros: u64) -> Self {
         let mut text = filter.key();
         if filter.expression.uses_now() {
             text.push_str(&format!("\nnow() = {now_micros}"));
         }
-        Self { group, schema_version, filter: text.into() }
+        Self { schema_version, filter: text.into() }
     }
 }
 
@@ -163,8 +162,9 @@ mod tests {
     #[test]
     fn who_waits_for_another_that_stops_goes_on_by_himself() {
         let cache = FilterCache::new(limits::FILTER_BYTES_MAX as u64);
-        let asked = FilterKey { group: GroupId(1), schema_version: 1, filter: "a = 1".into() };
-        let (part, is_there) = (Part::Sealed(SegmentId(1)), AtomicBool::new(false));
+        let asked = FilterKey { schema_version: 1, filter: "a = 1".into() };
+        let (part, is_there) =
+            (Part::Sealed(ShardId::default(), SegmentId(1)), AtomicBool::new(false));
         let get = |cancel: &Cancel, evaluate: &dyn Fn() -> Result<Bitmap, EvaluateError>| {
             cache.get(&asked, part, cancel, |_| evaluate()).map(|kept| kept.rows.count())
         };

@@ -101,7 +101,7 @@ fn drifts(text: &mut Text, collections: &[CollectionStats]) {
         "Neighbours that users' queries of an index miss beyond what was measured, 0 to 1.",
     );
     for of in collections {
-        for RecallDrift { segment, column, drift } in &of.drifts {
+        for RecallDrift { segment, column, drift, .. } in &of.drifts {
             let (labels, column) = (labels(of), escape(column));
             text.sample(format_args!("{labels},segment=\"{segment}\",column=\"{column}\""), drift);
         }
@@ -245,6 +245,7 @@ mod tests {
     #[test]
     fn each_vector_column_of_a_segment_has_a_drift_of_its_own() {
         let drift = |column: &str, drift| RecallDrift {
+            shard: vicinal_types::GroupId(1),
             segment: SegmentId(7),
             column: column.to_owned(),
             drift,

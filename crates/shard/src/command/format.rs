@@ -47,12 +47,13 @@ use vicinal_types::{Bitmap, CollectionId, ColumnId, DatabaseId, RequestId};
 /// The version of this encoding.
 pub const VERSION: u16 = 1;
 
-/// The highest feature level that this node can apply.
-pub const FEATURE_LEVEL: u32 = 5;
+/// The highest feature level that this node can apply. The catalogue decides which may be written.
+pub const FEATURE_LEVEL: u32 = 6;
 
 /// The first Vicinal version that supports each feature level, starting at level 1. A new level
 /// gets the next release's version. Levels of the first release have zeros.
-const SINCE: [[u8; 3]; FEATURE_LEVEL as usize] = [[0; 3], [0; 3], [0; 3], [0; 3], [0, 8, 0]];
+const SINCE: [[u8; 3]; FEATURE_LEVEL as usize] =
+    [[0; 3], [0; 3], [0; 3], [0; 3], [0, 8, 0], [0, 9, 0]];
 
 const FORMAT: Range<usize> = 0..2;
 const KIND: usize = FORMAT.end;
@@ -287,6 +288,11 @@ pub(crate) fn encode(envelope: &Envelope, parts: &[Part]) -> Bytes {
         out.extend_from_slice(&part.bytes);
     }
     out.into()
+}
+
+/// The feature level of a command that this program has encoded.
+pub(super) fn level_of(command: &[u8]) -> u32 {
+    u32::from_le_bytes(field(command, LEVEL))
 }
 
 /// Checks that this program is able to apply a command.

@@ -35,7 +35,7 @@ impl Shard {
         let (applied, applied_micros) = (body.applied(), body.applied_micros);
         let mut manifest = Manifest { store, body };
         let counted = Counted::new(manifest.body.queries);
-        let state = open_state(&*disk, &dir, &settings.schema, &mut manifest.body);
+        let state = open_state(&*disk, (group, &dir), &settings.schema, &mut manifest.body);
         #[cfg(feature = "seeded-bugs")]
         let (state, applied_micros) = super::files::misopen(&*disk, state, applied_micros);
         let cancel = Cancel::new(Arc::clone(&clock), None);

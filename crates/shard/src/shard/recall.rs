@@ -22,7 +22,7 @@ use vicinal_planner::EffortUnit;
 use vicinal_segment::{
     BuiltIndex, FilterHistory, GrowingGraph, MemoryView, Recalls, SealedView, SegmentView, View,
 };
-use vicinal_types::{Bitmap, ColumnId, Error, Result, SegmentId};
+use vicinal_types::{Bitmap, ColumnId, Error, Result, SegmentId, ShardId};
 
 /// How long queries are rerun before other jobs may use the thread.
 const LEARN_FOR: Duration = Duration::from_millis(40);
@@ -280,7 +280,12 @@ impl Shard {
             let (column, _) = columns.find(|(column, _)| column.id == built.column)?;
             let target = f32::from(self.index_spec(built.column).min_recall);
             let drift = built.learned().drift(built.measured()?, target)?;
-            Some(RecallDrift { segment: sealed.file.id, column: column.name.clone(), drift })
+            Some(RecallDrift {
+                shard: self.group,
+                segment: sealed.file.id,
+                column: column.name.clone(),
+                drift,
+            })
         };
         sealed
             .flat_map(|sealed| sealed.indexes.iter().filter_map(move |built| drift(sealed, built)))
@@ -344,6 +349,8 @@ fn search_error(error: SearchError) -> Error {
 /// How much lower an index's recall is for users' queries than for the rows it was measured with.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RecallDrift {
+    /// The shard of the segment.
+    pub shard: ShardId,
     /// The segment.
     pub segment: SegmentId,
     /// The vector column.

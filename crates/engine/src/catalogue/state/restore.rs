@@ -4,26 +4,68 @@ use super::{CatalogueOutcome, Entry, SharedEntry, State};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use vicinal_storage::LogPosition;
-use vicinal_types::{CollectionId, CollectionSpec, Error, Result};
+use vicinal_types::{CollectionId, CollectionSpec, Error, Result, SlotRange};
 
 /// The data that a collection was restored from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Restored {
-    /// The folder below the staging directory that had its files.
-    pub(crate) staged: String,
+    /// The name of the folder below the staging directory that had its files. With several shards
+    /// each had a folder, and this begins their names.
+    staged: String,
+    #[serde(flatten)]
+    origin: Origin,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(untagged)]
+enum Origin {
+    Whole { applied_index: u64, applied_term: u64 },
+    Cut { shards: Vec<ShardOrigin> },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct ShardOrigin {
+    slots: SlotRange,
     applied_index: u64,
     applied_term: u64,
 }
 
 impl Restored {
-    /// Files in a folder that hold every write up to a position.
-    pub(crate) fn new(staged: String, applied: LogPosition) -> Self {
-        Self { staged, applied_index: applied.index, applied_term: applied.term }
+    /// The files of each shard hold every write to its slots up to a position.
+    pub(crate) fn new(staged: String, shards: &[(SlotRange, LogPosition)]) -> Self {
+        let of_shard = |&(slots, at): &(SlotRange, LogPosition)| ShardOrigin {
+            slots,
+            applied_index: at.index,
+            applied_term: at.term,
+        };
+        let origin = match shards {
+            [(SlotRange::ALL, at)] => {
+                Origin::Whole { applied_index: at.index, applied_term: at.term }
+            }
+            _ => Origin::Cut { shards: shards.iter().map(of_shard).collect() },
+        };
+        Self { staged, origin }
     }
 
-    /// The position after which the collection's own history begins.
-    pub(crate) fn applied(&self) -> LogPosition {
-        LogPosition { index: self.applied_index, term: self.applied_term }
+    /// The folder below the staging directory with the files of one shard.
+    pub(crate) fn folder(&self, slots: SlotRange) -> String {
+        match self.origin {
+            Origin::Whole { .. } => self.staged.clone(),
+            Origin::Cut { .. } => format!("{}-{}", self.staged, slots.first()),
+        }
+    }
+
+    /// The slots of each shard, and the position after which its own history begins.
+    pub(crate) fn shards(&self) -> Vec<(SlotRange, LogPosition)> {
+        let at = |index, term| LogPosition { index, term };
+        match &self.origin {
+            Origin::Whole { applied_index, applied_term } => {
+                vec![(SlotRange::ALL, at(*applied_index, *applied_term))]
+            }
+            Origin::Cut { shards } => {
+                shards.iter().map(|of| (of.slots, at(of.applied_index, of.applied_term))).collect()
+            }
+        }
     }
 }
 
@@ -54,7 +96,15 @@ impl State {
         next_column: u32,
         restored: Restored,
     ) -> Result<CatalogueOutcome> {
-        let outcome = self.create(database, spec)?;
+        spec.check()?;
+        let slots: Vec<_> = restored.shards().into_iter().map(|(slots, _)| slots).collect();
+        if slots.len() != spec.shards as usize {
+            let (declared, found) = (spec.shards, slots.len());
+            return Err(Error::corrupt(format!(
+                "the snapshot declares {declared} shards and has the files of {found}"
+            )));
+        }
+        let outcome = self.create_with(database, spec, slots)?;
         if let CatalogueOutcome::Created(id) = outcome
             && let Some(shared) = self.collections.get_mut(&id)
         {

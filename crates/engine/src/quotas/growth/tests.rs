@@ -55,7 +55,7 @@ fn what_is_on_its_way_counts_until_it_is_over() {
 fn a_write_adds_the_rows_that_it_would_have_replaced_and_that_are_gone() {
     let meter = limited(Quota { rows: Some(10), ..Quota::default() });
     let deletions = Deletions::default();
-    let replaced = Replaced::new(5, deletions.clone(), deletions.count());
+    let replaced = vec![Replaced::new(5, deletions.clone(), deletions.count())];
     let upsert = take(&meter, rows(10), Coming { replaced, ..Coming::default() });
     let upsert = upsert.expect("it replaces rows");
     (0..3).for_each(|_| deletions.count_one());

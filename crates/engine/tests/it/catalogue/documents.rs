@@ -19,12 +19,12 @@ fn dir(group: u32) -> PathBuf {
 }
 
 /// The document of a group: 0 is the catalogue, the others are shards.
-fn document(disk: &SimDisk, group: u32) -> Value {
+pub(crate) fn document(disk: &SimDisk, group: u32) -> Value {
     let (_, document) = ManifestStore::open(Arc::new(disk.clone()), &dir(group)).expect("there");
     serde_json::from_slice(&document.expect("it was written")).expect("JSON")
 }
 
-fn replace(disk: &SimDisk, group: u32, document: &Value) {
+pub(crate) fn replace(disk: &SimDisk, group: u32, document: &Value) {
     let (mut store, _) = ManifestStore::open(Arc::new(disk.clone()), &dir(group)).expect("there");
     store.commit(document.to_string().as_bytes()).expect("a disk that works");
 }
@@ -91,7 +91,7 @@ fn fields_of_a_later_version_are_kept_when_a_document_is_written_again() {
 }
 
 /// A document as a later version might write it, with other types for existing fields.
-fn newer(document: &Value) -> Value {
+pub(crate) fn newer(document: &Value) -> Value {
     let mut newer = document.clone();
     newer["version"] = 2.into();
     newer["needs"] = json!([{ "feature": "sparse vectors", "since": "0.3.0" }]);

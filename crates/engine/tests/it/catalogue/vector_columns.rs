@@ -49,7 +49,13 @@ fn declare(engine: &Engine, name: &str, options: VectorOptions) -> Result<()> {
 
 /// Some sealed rows, in a collection whose segments fill after a few writes.
 fn prepared() -> (SimDisk, Engine) {
-    let (disk, engine) = engine();
+    prepared_with(1)
+}
+
+fn prepared_with(shards: u32) -> (SimDisk, Engine) {
+    let disk = SimDisk::new(1);
+    let engine = open(&disk).expect("an empty disk");
+    engine.create_collection("", crate::fixture::sharded(shards), None).expect("a declaration");
     let mut spec = engine.collection("", NAME).expect("there").spec.clone();
     spec.segments.max_rows = 40;
     engine.apply_collection("", spec, ApplyMode::default(), None).expect("other limits");
@@ -60,9 +66,9 @@ fn prepared() -> (SimDisk, Engine) {
 
 #[test]
 fn random_histories_with_merges_crashes_and_snapshots_agree_with_the_model() {
-    for seed in 0..4 {
+    for (seed, shards) in (0..).zip([1, 1, 1, 1, 3, 3]) {
         println!("seed {seed}");
-        let (mut disk, mut engine) = prepared();
+        let (mut disk, mut engine) = prepared_with(shards);
         let (mut model, mut random) = (Model::read(&engine), SmallRng::seed_from_u64(seed));
         for step in 1..=80 {
             model.step(&engine, &mut random).expect("a step");

@@ -46,9 +46,13 @@ fn collection(disk: &SimDisk) -> Engine {
 }
 
 fn create(engine: &Engine, name: &str) {
-    let declared = CollectionSpec { name: name.into(), ..declared(IndexSpec::default()) };
+    create_as(engine, CollectionSpec { name: name.into(), ..declared(IndexSpec::default()) });
+}
+
+fn create_as(engine: &Engine, declared: CollectionSpec) {
+    let (name, rows) = (&declared.name.clone(), ROWS * i64::from(declared.shards));
     engine.create_collection("", declared, None).expect("a declaration");
-    let ids: Vec<_> = (0..ROWS).collect();
+    let ids: Vec<_> = (0..rows).collect();
     let floats = ids.iter().flat_map(|id| vector(*id)).collect();
     let vectors = vec![(ColumnId(1), VectorInput::Floats(floats))];
     let rows =
@@ -126,6 +130,22 @@ fn every_constraint_changes_what_live_segments_get() {
 
     let (named, _) = apply(&engine, IndexSpec { kind: IndexKind::IvfFlat, lists: 50, ..spec });
     assert_eq!((&*named.index, &*named.reason), ("IVF_FLAT lists=50", "IVF_FLAT is declared"));
+    engine.close();
+}
+
+#[test]
+fn the_shards_of_a_collection_share_the_memory_budget_of_its_index() {
+    let engine = open(&SimDisk::new(1)).expect("an empty disk");
+    let bytes_within = |memory_budget| {
+        let index = IndexSpec { memory_budget, ..IndexSpec::default() };
+        create_as(&engine, CollectionSpec { shards: 2, ..declared(index) });
+        let segments = describe(&engine).segments;
+        engine.drop_collection("", NAME, None).expect("it is there");
+        segments.iter().map(|of| of.indexes[0].forecasts[0].memory_bytes).sum::<u64>()
+    };
+    let budget = bytes_within(0) / 4 * 3;
+    let bytes = bytes_within(budget);
+    assert!(bytes <= budget, "{bytes} of {budget}");
     engine.close();
 }
 

@@ -95,6 +95,29 @@ fn an_index_that_is_clearly_better_takes_the_place() {
 }
 
 #[test]
+fn a_trial_takes_the_largest_segments_of_all_shards() {
+    let disk = SimDisk::new(1);
+    let engine = open(&disk).expect("an empty disk");
+    let mut spec = CollectionSpec { shards: 3, ..spec(Metric::L2) };
+    spec.indexes.insert("v".into(), graph(64));
+    engine.create_collection("", spec, None).expect("a right declaration");
+    insert(&engine, &range(0..ROWS), 0).expect("rows");
+    flush(&engine);
+    (0..100).for_each(|id| drop(nearest(&engine, id * 7, 3, 5)));
+    let report = tried(&engine, graph(4)).expect("it can be tried");
+    assert_eq!(report.state, TrialState::Won, "{report:?}");
+    assert_eq!((report.segments, report.built_segments, report.recorded_queries), (2, 2, 100));
+    flush(&engine);
+    let segments = engine.describe("", NAME).expect("it is there").segments;
+    let indexes: Vec<_> = segments.iter().map(|of| of.indexes[0].index.as_str()).collect();
+    assert_eq!(indexes, ["HNSW m=4 ef_construction=128"; 3]);
+    assert!((0..20).all(|id| nearest(&engine, id, 0, 1) == [id]));
+    engine.close();
+    drop(engine);
+    is_sound(&disk);
+}
+
+#[test]
 fn queries_by_usual_filters_are_asked_again_by_these() {
     let (_, engine) = indexed(graph(64));
     for id in 0..80 {

@@ -2,7 +2,7 @@
 //! many rows, so most rows tie with others.
 
 use super::relations::{Act, act};
-use super::{compact, condition, filter, passing, search};
+use super::{compact, condition, filter, kind, passing, search};
 use crate::fixture::{NAME, delete, flush, open, spec};
 use proptest::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
@@ -94,10 +94,16 @@ fn upsert(engine: &Engine, metric: Metric, rows: &[(i64, i64)]) {
 }
 
 /// A collection of rows written in parts, every second one sealed.
-fn collection(metric: Metric, kind: IndexKind, rows: &Rows, part: usize) -> (SimDisk, Engine) {
+fn collection(
+    shards: u32,
+    (metric, kind): (Metric, IndexKind),
+    rows: &Rows,
+    part: usize,
+) -> (SimDisk, Engine) {
     let disk = SimDisk::new(5);
     let engine = open(&disk).expect("an empty disk");
-    engine.create_collection("", declared(metric, kind), None).expect("a right declaration");
+    let declared = CollectionSpec { shards, ..declared(metric, kind) };
+    engine.create_collection("", declared, None).expect("a right declaration");
     let rows: Vec<_> = rows.iter().map(|(id, n)| (*id, *n)).collect();
     for (at, rows) in rows.chunks(part).enumerate() {
         upsert(&engine, metric, rows);
@@ -217,20 +223,20 @@ fn fits(metric: Metric, act: &Act) -> bool {
     !(is_binary(metric) && matches!(act, Act::Reindex(_)))
 }
 
-proptest! {
+with_one_and_three_shards! {
     #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
 
     #[test]
     fn pages_are_all_rows_by_score_and_id_whatever_becomes_of_the_files(
         rows in some_rows(),
-        (metric, kind) in (metrics(), super::kind()),
+        (metric, kind) in (metrics(), kind()),
         (part, page_rows) in (5..80_usize, 1..40_usize),
         query in 0..60_i64,
         condition in prop::option::of(condition()),
         bounds in (prop::option::of(0..150_usize), prop::option::of(0..150_usize)),
         acts in prop::collection::vec(act(), 0..6),
     ) {
-        let (disk, mut engine) = collection(metric, kind, &rows, part);
+        let (disk, mut engine) = collection(SHARDS, (metric, kind), &rows, part);
         let all = sorted(&engine, metric, query, &rows);
         let at = |rank: usize| all[rank % all.len()].1;
         let (mut inner, mut outer) = (bounds.0.map(at), bounds.1.map(at));
@@ -274,12 +280,12 @@ proptest! {
     #[test]
     fn rows_that_stay_come_once_whatever_is_written_between_pages(
         rows in some_rows(),
-        (metric, kind) in (metrics(), super::kind()),
+        (metric, kind) in (metrics(), kind()),
         (part, page_rows) in (5..80_usize, 1..12_usize),
         query in 0..60_i64,
         events in prop::collection::vec(event(), 1..30),
     ) {
-        let (disk, mut engine) = collection(metric, kind, &rows, part);
+        let (disk, mut engine) = collection(SHARDS, (metric, kind), &rows, part);
         let asked = asked(metric, query, page_rows);
         let stayed: BTreeSet<i64> = rows.keys().copied().collect();
         let mut world = World { metric, living: rows, stayed };

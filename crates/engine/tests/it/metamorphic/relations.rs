@@ -68,7 +68,7 @@ fn agree(ways: [(SimDisk, Engine); 2], questions: &Questions) -> Result<(), Test
     Ok(())
 }
 
-proptest! {
+with_one_and_three_shards! {
     #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
 
     #[test]
@@ -79,7 +79,7 @@ proptest! {
         acts in prop::collection::vec(act(), 1..8),
         questions in questions(),
     ) {
-        let (disk, mut engine) = fresh(metric, kind);
+        let (disk, mut engine) = fresh(SHARDS, metric, kind);
         for (at, part) in rows.chunks(part).enumerate() {
             put(&engine, part);
             delete(&engine, &[part[0].0]).expect("a delete");
@@ -99,13 +99,13 @@ proptest! {
     fn many_segments_answer_as_one_and_as_one_in_memory(
         rows in some_rows(), metric in metric(), part in 3..20_usize, questions in questions(),
     ) {
-        let one = sealed(metric, &rows, rows.len());
-        let growing = fresh(metric, IndexKind::Flat);
+        let one = sealed(1, metric, &rows, rows.len());
+        let growing = fresh(SHARDS, metric, IndexKind::Flat);
         put(&growing.1, &rows);
         let expected = ask(&growing.1, NAME, &questions);
         growing.1.close();
         prop_assert_eq!(ask(&one.1, NAME, &questions), expected);
-        agree([one, sealed(metric, &rows, part)], &questions)?;
+        agree([one, sealed(SHARDS, metric, &rows, part)], &questions)?;
     }
 
     #[test]
@@ -115,7 +115,8 @@ proptest! {
         parts in (3..60_usize, 3..60_usize),
         questions in questions(),
     ) {
-        agree([sealed(metric, &rows, parts.0), sealed(metric, &shuffled, parts.1)], &questions)?;
+        let in_order = sealed(SHARDS, metric, &rows, parts.0);
+        agree([in_order, sealed(SHARDS, metric, &shuffled, parts.1)], &questions)?;
     }
 
     #[test]
@@ -123,7 +124,7 @@ proptest! {
         all in some_rows(), part in 3..60_usize, questions in questions(),
     ) {
         let ways = [true, false].map(|is_upsert| {
-            let (disk, engine) = sealed(Metric::L2, &all, part);
+            let (disk, engine) = sealed(SHARDS, Metric::L2, &all, part);
             let ids: Vec<_> = all.iter().step_by(2).map(|row| row.0).collect();
             if is_upsert {
                 upsert(&engine, &ids, 4).expect("an upsert");
@@ -141,11 +142,11 @@ proptest! {
         rows in some_rows(), metric in metric(), part in 3..60_usize, questions in questions(),
     ) {
         let Questions { queries, k, condition } = &questions;
-        let (_disk, engine) = sealed(metric, &rows, part);
+        let (_disk, engine) = sealed(SHARDS, metric, &rows, part);
         let some = passing(&engine, NAME, Some(condition));
         prop_assert_eq!(count(&engine, condition), some.len() as u64);
         prop_assert_eq!(groups(&engine, NAME, condition).rows, some.len() as u64);
-        let (_disk, only) = sealed(metric, &some, part);
+        let (_disk, only) = sealed(SHARDS, metric, &some, part);
         for query in queries {
             let asked = nearest(*query, *k);
             let bare = search(&only, NAME, asked.clone());
@@ -162,7 +163,7 @@ proptest! {
     fn conditions_and_their_opposites_share_out_the_rows(
         rows in some_rows(), part in 3..60_usize, a in condition(), b in condition(),
     ) {
-        let (_disk, engine) = sealed(Metric::L2, &rows, part);
+        let (_disk, engine) = sealed(SHARDS, Metric::L2, &rows, part);
         let of = |condition: String| passing(&engine, NAME, Some(&condition));
         let (is_a, is_b) = (of(a.clone()), of(b.clone()));
         // Where no column is null every condition is true or false, else it may be neither.
@@ -190,7 +191,7 @@ proptest! {
         part in 3..60_usize,
         (query, k, more) in (0..IDS, 1..30_usize, 1..30_usize),
     ) {
-        let (_disk, engine) = sealed(metric, &rows, part);
+        let (_disk, engine) = sealed(SHARDS, metric, &rows, part);
         let all = search(&engine, NAME, nearest(query, k + more));
         prop_assert_eq!(all.len(), rows.len().min(k + more));
         prop_assert_eq!(&search(&engine, NAME, nearest(query, k))[..], &all[..k.min(all.len())]);
@@ -207,7 +208,7 @@ proptest! {
     fn what_is_not_found_does_not_matter(
         all in some_rows(), part in 3..60_usize, (query, k) in (0..IDS, 1..20_usize),
     ) {
-        let (_disk, engine) = sealed(Metric::L2, &all, part);
+        let (_disk, engine) = sealed(SHARDS, Metric::L2, &all, part);
         let asked = || search(&engine, NAME, nearest(query, k));
         let found = asked();
         let others: Vec<_> =
@@ -230,7 +231,7 @@ proptest! {
     fn scaled_vectors_have_the_same_cosines(
         all in some_rows(), part in 3..60_usize, power in -8..8_i32, questions in questions(),
     ) {
-        let (disk, engine) = sealed(Metric::Cosine, &all, part);
+        let (disk, engine) = sealed(SHARDS, Metric::Cosine, &all, part);
         let expected = ask(&engine, NAME, &questions).hits;
         // Powers of two scale every rounding on the way, too.
         let factor = 2.0_f32.powi(power);
@@ -261,7 +262,7 @@ proptest! {
         part in 3..60_usize,
         questions in questions(),
     ) {
-        let (_disk, engine) = fresh(metric, kind);
+        let (_disk, engine) = fresh(SHARDS, metric, kind);
         for part in rows.chunks(part) {
             put(&engine, part);
             flush(&engine);

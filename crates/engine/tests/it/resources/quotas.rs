@@ -1,21 +1,25 @@
 //! Storage quotas with many writes in flight at once.
 
-use crate::fixture::{NAME, contents, delete, insert, options, range, rows, spec, upsert};
+use crate::fixture::{NAME, contents, delete, insert, options, range, rows, sharded, upsert};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc};
 use vicinal_engine::{Engine, Write, WriteOutcome};
 use vicinal_storage::SimDisk;
-use vicinal_types::{ErrorKind, Ids, Metric, Quota, Quotas, Result};
+use vicinal_types::{ErrorKind, Ids, Quota, Quotas, Result};
 
 const ROWS_MAX: u64 = 100;
 
 /// An engine whose collection may have [`ROWS_MAX`] rows.
 fn limited() -> Engine {
+    limited_with(1)
+}
+
+fn limited_with(shards: u32) -> Engine {
     let quota = Quota { rows: Some(ROWS_MAX), ..Quota::default() };
     let mut options = options(Arc::new(SimDisk::new(1)));
     options.quotas = Quotas { collections: [(NAME.to_owned(), quota)].into(), ..Quotas::default() };
     let engine = Engine::open(options).expect("an empty disk");
-    engine.create_collection("", spec(Metric::L2), None).expect("a right declaration");
+    engine.create_collection("", sharded(shards), None).expect("a right declaration");
     engine
 }
 
@@ -44,7 +48,11 @@ fn at_once(engine: &Engine, writes: Vec<Write>) -> Vec<Result<WriteOutcome>> {
 
 #[test]
 fn writes_on_their_way_count_against_the_quota() {
-    let engine = limited();
+    [1, 3].into_iter().for_each(check_writes_on_their_way);
+}
+
+fn check_writes_on_their_way(shards: u32) {
+    let engine = limited_with(shards);
     insert(&engine, &range(0..60), 0).expect("below the quota");
     let batch = |at: i64| Write::Insert(rows(&range(100 + 15 * at..115 + 15 * at), 0));
     let outcomes = at_once(&engine, (0..5).map(batch).collect());
@@ -55,6 +63,7 @@ fn writes_on_their_way_count_against_the_quota() {
     }
     insert(&engine, &range(1_000..1_010), 0).expect("refused writes left their room");
     insert(&engine, &[2_000], 0).expect_err("there is no more");
+    upsert(&engine, &range(0..60), 1).expect("rows that replace others need no room");
     engine.close();
 }
 

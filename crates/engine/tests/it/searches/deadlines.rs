@@ -1,6 +1,6 @@
 //! Searches that run out of time, and searches that wait for others of their database.
 
-use crate::fixture::{NAME, flush, insert, options, range, rows, spec, vector};
+use crate::fixture::{NAME, flush, insert, options, range, rows, sharded, spec, vector};
 use parking_lot::{Condvar, Mutex};
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
@@ -272,8 +272,12 @@ fn a_flood_of_one_database_lets_the_search_of_another_pass() {
 
 #[test]
 fn scans_of_the_same_rows_that_wait_go_together_and_answer_as_alone() {
+    [1, 3].into_iter().for_each(check_shared_scans);
+}
+
+fn check_shared_scans(shards: u32) {
     let engine = Engine::open(options(Arc::new(SimDisk::new(5)))).expect("an empty disk");
-    engine.create_collection("", spec(Metric::L2), None).expect("a right declaration");
+    engine.create_collection("", sharded(shards), None).expect("a right declaration");
     insert(&engine, &range(0..30_000), 0).expect("an insert");
     flush(&engine);
     let (sender, receiver) = mpsc::channel();

@@ -218,6 +218,23 @@ fn soon(answer: &Receiver<Result<SearchAnswer>>) -> Result<SearchAnswer> {
 }
 
 #[test]
+fn a_device_searches_the_segments_of_all_shards() {
+    let device = Held::new(Faults { margin: 6, ..Faults::default() });
+    let engine = engine(&device, DeviceOptions::default());
+    let expected = found(&engine, &search(1, 7));
+    engine.drop_collection("", NAME, None).expect("it is there");
+    engine.create_collection("", fixture::sharded(3), None).expect("a right declaration");
+    insert(&engine, &range(0..ROWS), 0).expect("rows");
+    flush(&engine);
+    until("one search goes to the device with three segments", || {
+        device.batches.lock().clear();
+        assert_eq!(found(&engine, &search(1, 7)), expected);
+        device.batches() == [7; 3]
+    });
+    engine.close();
+}
+
+#[test]
 fn answers_are_the_same_whatever_the_device_does() {
     let (_disk, alone) = fixture::engine();
     insert(&alone, &range(0..ROWS), 0).expect("rows");

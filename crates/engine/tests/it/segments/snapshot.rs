@@ -21,7 +21,7 @@ type Files = Vec<(String, Bytes)>;
 
 /// A snapshot as it is kept elsewhere.
 pub(crate) struct Kept {
-    collection: SnapshotCollection,
+    pub(crate) collection: SnapshotCollection,
     files: Files,
 }
 

@@ -5,7 +5,9 @@ use crate::memory::{Chunk, MemorySegment};
 use crate::sealed::SegmentFile;
 use arrow_array::cast::AsArray as _;
 use vicinal_storage::FileDisk;
-use vicinal_types::{Column, ElementType, IdType, Metric, ScalarType, ScalarValue, SegmentId};
+use vicinal_types::{
+    Column, ElementType, GroupId, IdType, Metric, ScalarType, ScalarValue, SegmentId,
+};
 
 const ROWS: u32 = 300;
 
@@ -66,7 +68,7 @@ fn sealed_with(
     dropped: &[Column],
     opened: &Schema,
 ) -> SegmentFile {
-    let mut segment = MemorySegment::new(SegmentId(1));
+    let mut segment = MemorySegment::new(GroupId(1), SegmentId(1));
     for chunk in chunks {
         segment.push(chunk);
     }
@@ -75,7 +77,8 @@ fn sealed_with(
     let path = dir.join("1.rows");
     let parts = SegmentPart::of_memory(&segment.view, &kept);
     write_segment(&disk, &path, 9, &parts, written, Dropped::Kept(dropped)).expect("written");
-    SegmentFile::open(&*disk, &path, 9, SegmentId(1), opened).expect("what was written opens")
+    SegmentFile::open(&*disk, &path, 9, (GroupId(1), SegmentId(1)), opened)
+        .expect("what was written opens")
 }
 
 /// Where a file is mapped in this process.

@@ -60,7 +60,7 @@ impl ShardFiles<'_> {
     fn open_whole(&self, disk: &dyn Disk, entry: &mut SegmentEntry) -> Result<()> {
         let path = file_path(self.dir, FileKind::Rows, entry.file);
         SectionFile::open(disk, &path, entry.file).and_then(|file| file.verify_all())?;
-        open_segment(disk, self.dir, self.schema, entry).map(drop)
+        open_segment(disk, (self.group, self.dir), self.schema, entry).map(drop)
     }
 
     fn put_aside(&self, disk: &dyn Disk, files: &[PathBuf], aside: &Path) -> Result<()> {

@@ -237,7 +237,7 @@ impl Shard {
         let parts = SegmentPart::of_memory(view, kept);
         write_segment(&self.disk, &path, file, &parts, schema, dropped)?;
         let rows = u32::try_from(kept.len()).expect("rows have 32-bit offsets");
-        let sealed = SegmentFile::open(&*self.disk, &path, file, view.id, schema);
+        let sealed = SegmentFile::open(&*self.disk, &path, file, (self.group, view.id), schema);
         // The file is noted even if it cannot be opened, so that it is removed then.
         let ids = sealed.as_ref().ok().and_then(|sealed| IdRange::of(&sealed.rows.ids));
         written.segments.push(SegmentEntry { ids, ..SegmentEntry::new(view.id, file, rows) });

@@ -9,18 +9,18 @@ use vicinal_segment::{
     BuiltIndex, ScalarIndexes, SealedView, SegmentFile, VectorPart, read_tombstones,
 };
 use vicinal_storage::{Disk, SectionFile, advise_scattered};
-use vicinal_types::{Error, ErrorKind, Result};
+use vicinal_types::{Error, ErrorKind, Result, ShardId};
 
 pub(crate) fn open_state(
     disk: &dyn Disk,
-    dir: &Path,
+    (shard, dir): (ShardId, &Path),
     schema: &vicinal_types::Schema,
     body: &mut Body,
 ) -> State {
     let mut sealed = Vec::new();
     let mut damaged = Vec::new();
     for entry in &mut body.segments {
-        match open_segment(disk, dir, schema, entry) {
+        match open_segment(disk, (shard, dir), schema, entry) {
             Ok(segment) => sealed.push(segment),
             Err(error) => {
                 let reason = entry.loss(&error);
@@ -33,7 +33,7 @@ pub(crate) fn open_state(
         damaged.push(format!("the outcomes of recent requests are missing: {error}"));
         RequestWindow::default()
     });
-    State::new(sealed, damaged, requests, body.applied(), body.next_segment)
+    State::new(shard, sealed, damaged, requests, body.applied(), body.next_segment)
 }
 
 /// The outcomes of recent requests. Rows do not depend on them, so a damaged file is reported and
@@ -60,12 +60,12 @@ fn open_requests(disk: &dyn Disk, dir: &Path, body: &mut Body) -> Result<Request
 
 pub(crate) fn open_segment(
     disk: &dyn Disk,
-    dir: &Path,
+    (shard, dir): (ShardId, &Path),
     schema: &vicinal_types::Schema,
     entry: &mut SegmentEntry,
 ) -> Result<SealedState> {
     let path = file_path(dir, FileKind::Rows, entry.file);
-    let sealed = SegmentFile::open(disk, &path, entry.file, entry.id, schema)?;
+    let sealed = SegmentFile::open(disk, &path, entry.file, (shard, entry.id), schema)?;
     if sealed.rows.len() != entry.rows {
         let (found, expected) = (sealed.rows.len(), entry.rows);
         let path = path.display();

@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 use vicinal_storage::{Disk, LogPosition, ManifestStore};
-use vicinal_types::{CollectionId, Error, Result, Schema};
+use vicinal_types::{CollectionId, Error, Result, Schema, ShardId};
 
 /// The names of the files that a shard's state needs, and the position up to which they hold every
 /// write.
@@ -46,7 +46,8 @@ pub fn check_staged(
 ) -> Result<()> {
     let body = decode(state, dir)?;
     let mut opened = body.clone();
-    let damaged = open_state(&**disk, dir, schema, &mut opened).damaged;
+    // The files belong to no shard yet.
+    let damaged = open_state(&**disk, (ShardId::default(), dir), schema, &mut opened).damaged;
     if !damaged.is_empty() {
         return Err(Error::corrupt(damaged.join("; ")));
     }

@@ -49,38 +49,40 @@ impl Retired {
     }
 }
 
-impl Shard {
-    /// The current size of the shard's files, and how much will be reclaimed.
-    pub fn space(&self) -> Space {
-        let plan = self.merge_plan();
+impl Space {
+    /// The current size of the files of some shards, and how much will be reclaimed.
+    pub fn of<'a>(shards: impl Iterator<Item = &'a Shard>) -> Self {
         let is_in = |merges: &[Vec<SegmentId>], id| merges.iter().any(|of| of.contains(&id));
-        let mut space = Space {
-            removal_bytes: self.removal_bytes(),
-            merges_running: plan.running.len() as u64,
-            merges_queued: plan.queued.len() as u64,
-            ..Space::default()
-        };
-        let schema = &self.settings().schema;
+        let mut space = Self::default();
         let (mut now, mut next, mut later) = (0, 0, 0);
-        for segment in &self.view().segments {
-            let SegmentView::Sealed(view) = segment else { continue };
-            let (live, deleted) = shares(view, view.file.dropped_bytes(schema));
-            space.live_bytes += live;
-            space.deleted_bytes += deleted;
-            let id = view.file.id;
-            let when = if is_in(&plan.running, id) {
-                &mut now
-            } else if is_in(&plan.queued, id) {
-                &mut next
-            } else {
-                &mut later
-            };
-            *when += deleted;
+        for shard in shards {
+            let plan = shard.merge_plan();
+            space.removal_bytes += shard.removal_bytes();
+            space.merges_running += plan.running.len() as u64;
+            space.merges_queued += plan.queued.len() as u64;
+            let schema = &shard.settings().schema;
+            for segment in &shard.view().segments {
+                let SegmentView::Sealed(view) = segment else { continue };
+                let (live, deleted) = shares(view, view.file.dropped_bytes(schema));
+                space.live_bytes += live;
+                space.deleted_bytes += deleted;
+                let id = view.file.id;
+                let when = if is_in(&plan.running, id) {
+                    &mut now
+                } else if is_in(&plan.queued, id) {
+                    &mut next
+                } else {
+                    &mut later
+                };
+                *when += deleted;
+            }
         }
         space.outlook = outlook(now, next, later, space.removal_bytes);
         space
     }
+}
 
+impl Shard {
     fn removal_bytes(&self) -> u64 {
         let mut retired = self.retired.lock();
         retired.retain(Retired::is_held);

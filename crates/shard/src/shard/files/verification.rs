@@ -140,8 +140,14 @@ impl ShardFiles<'_> {
         let path = file_path(self.dir, FileKind::Rows, entry.file);
         let checked = check_sections(findings, &path, entry.file)
             .and_then(|()| {
-                SegmentFile::open(&*findings.disk, &path, entry.file, entry.id, self.schema)
-                    .map_err(|error| error.to_string())
+                SegmentFile::open(
+                    &*findings.disk,
+                    &path,
+                    entry.file,
+                    (self.group, entry.id),
+                    self.schema,
+                )
+                .map_err(|error| error.to_string())
             })
             .and_then(|sealed| check_ids(sealed, entry));
         let (sealed, problem) = match checked {

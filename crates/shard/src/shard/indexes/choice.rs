@@ -205,7 +205,7 @@ impl Shard {
 
     /// The part of a column's memory budget that its other segments' indexes leave. Without a
     /// budget, all indexes share a fixed part of the memory, because randomly accessed data must
-    /// stay in memory.
+    /// stay in memory. A declared budget is for all shards of the collection together.
     fn memory_left(
         &self,
         column: ColumnId,
@@ -224,7 +224,7 @@ impl Shard {
                 let all = background.budget().limit() / 100 * MEMORY_PERCENT;
                 all.saturating_sub(others)
             }
-            declared => declared,
+            declared => self.settings().slots.share_of(declared),
         };
         Some(budget.saturating_sub(taken(counts)))
     }

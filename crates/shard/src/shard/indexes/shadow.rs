@@ -6,11 +6,8 @@ use crate::shard::files::{FileKind, file_path};
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_index::Progress;
-use vicinal_segment::{BuiltIndex, SealedView, SegmentView};
+use vicinal_segment::{BuiltIndex, SealedView};
 use vicinal_types::{Cancel, ColumnId, IndexParams, Result, VectorType};
-
-/// Maximum number of segments that an index is tried on.
-const SEGMENTS_MAX: usize = 4;
 
 /// Pause between two checks for room for a build.
 const MEMORY_POLL: Duration = Duration::from_millis(50);
@@ -29,27 +26,6 @@ impl Shard {
     /// A cancel token for work that should end when the shard closes.
     pub fn part_of_life(&self) -> Cancel {
         self.cancel.part()
-    }
-
-    /// The largest sealed segments that have a column, enough of them to cover half of all sealed
-    /// rows.
-    pub fn largest_segments(&self, column: ColumnId) -> Vec<SealedView> {
-        let view = self.view();
-        let sealed = view.segments.iter().filter_map(|segment| match segment {
-            SegmentView::Sealed(sealed) => Some(sealed.clone()),
-            SegmentView::Memory(_) => None,
-        });
-        let mut sealed: Vec<_> =
-            sealed.filter(|view| view.file.rows.vectors(column).is_some()).collect();
-        sealed.sort_by_key(|view| std::cmp::Reverse(view.live_count()));
-        let half = sealed.iter().map(SealedView::live_count).sum::<u64>().div_ceil(2);
-        let (mut count, mut rows) = (0, 0);
-        while rows < half && count < SEGMENTS_MAX.min(sealed.len()) {
-            rows += sealed[count].live_count();
-            count += 1;
-        }
-        sealed.truncate(count);
-        sealed
     }
 
     /// Builds an index next to the live one, using the threads and memory budget of builds.

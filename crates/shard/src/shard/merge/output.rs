@@ -168,7 +168,7 @@ impl Shard {
         write_segment(&self.disk, &path, file, &parts, &schema, Dropped::Left)?;
         drop(parts);
         files.push(path.clone());
-        let sealed = SegmentFile::open(&*self.disk, &path, file, id, &schema)?;
+        let sealed = SegmentFile::open(&*self.disk, &path, file, (self.group, id), &schema)?;
         check_rows(inputs, &sealed.rows)?;
         let replaced: Vec<_> = inputs.iter().map(Input::id).collect();
         let choices = self.choose_indexes(&sealed, &replaced)?;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Counts the rows of a collection that were deleted and not replaced. A deletion is counted
+/// Counts the rows of a shard that were deleted and not replaced. A deletion is counted
 /// before the row is missing in a view.
 #[derive(Clone, Debug, Default)]
 pub struct Deletions(Arc<AtomicU64>);

@@ -14,23 +14,34 @@ pub struct RowPlace {
     pub segment: usize,
     /// The row's number in the segment.
     pub row: u32,
+    /// The place of its id among those that were asked for.
+    pub asked: usize,
 }
 
 impl Shard {
     /// Where the live rows of the ids are, in the order of the ids; ids that
     /// have none are left out.
     pub fn locate(&self, ids: &Ids) -> (Arc<View>, Vec<RowPlace>) {
+        self.locate_among(ids, 0..ids.len())
+    }
+
+    /// Like [`locate`](Self::locate), for the ids at some places.
+    pub fn locate_among(
+        &self,
+        ids: &Ids,
+        places: impl Iterator<Item = usize>,
+    ) -> (Arc<View>, Vec<RowPlace>) {
         let state = self.state.read();
         // Views are published under the state's write lock, so this one is of
         // the same moment.
         let view = self.view.load_full();
         let sealed = state.sealed.len();
-        let places = (0..ids.len()).filter_map(|at| {
-            let id = request_id(ids, at);
+        let places = places.filter_map(|asked| {
+            let id = request_id(ids, asked);
             let place = state.find(id.hash(), id)?;
             Some(match place {
-                LiveRow::Sealed(segment, row) => RowPlace { segment, row },
-                LiveRow::Memory(segment, row) => RowPlace { segment: sealed + segment, row },
+                LiveRow::Sealed(segment, row) => RowPlace { segment, row, asked },
+                LiveRow::Memory(segment, row) => RowPlace { segment: sealed + segment, row, asked },
             })
         });
         let places = places.collect();

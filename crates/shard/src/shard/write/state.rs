@@ -9,7 +9,7 @@ use vicinal_segment::{
     Chunk, CompiledFilter, MemorySegment, SealedView, SegmentView, Source, Tombstone, View,
 };
 use vicinal_storage::LogPosition;
-use vicinal_types::{ColumnId, Schema, SegmentId, Version};
+use vicinal_types::{ColumnId, Schema, SegmentId, ShardId, Version};
 
 /// The state built by all applied writes.
 #[derive(Debug)]
@@ -36,6 +36,7 @@ pub(crate) struct State {
     /// Views published so far.
     pub(crate) published: u64,
     next_segment: SegmentId,
+    shard: ShardId,
     /// The bug that a test planted.
     #[cfg(feature = "seeded-bugs")]
     pub(crate) bug: Option<vicinal_storage::Bug>,
@@ -69,6 +70,7 @@ impl SealedState {
 impl State {
     /// The state that a manifest describes; the log's tail is applied to it.
     pub(crate) fn new(
+        shard: ShardId,
         sealed: Vec<SealedState>,
         damaged: Vec<String>,
         requests: RequestWindow,
@@ -87,6 +89,7 @@ impl State {
             deletions: Deletions::default(),
             published: 0,
             next_segment,
+            shard,
             #[cfg(feature = "seeded-bugs")]
             bug: None,
         };
@@ -172,7 +175,7 @@ impl State {
 
     fn add_growing(&mut self) {
         let id = self.take_segment();
-        self.memory.push(MemorySegment::new(id));
+        self.memory.push(MemorySegment::new(self.shard, id));
     }
 
     /// A number for a new segment.

@@ -13,8 +13,8 @@ use vicinal_shard::command::{self, CommandTime, Header};
 use vicinal_shard::{Missing, Selection, Settings, Update, UpsertCondition, validate};
 use vicinal_types::{
     Bitmap, CollectionId, CollectionSpec, Column, ColumnId, ColumnIndex, DatabaseId, ElementType,
-    Ids, Metric, RequestId, RowBatch, ScalarType, ScalarValue, Schema, SegmentLimits, TestClock,
-    Ttl, VectorInput, VectorType,
+    Ids, Metric, RequestId, RowBatch, ScalarType, ScalarValue, Schema, SegmentLimits, SlotRange,
+    TestClock, Ttl, VectorInput, VectorType,
 };
 
 pub(super) const COLLECTION: CollectionId = CollectionId(1);
@@ -59,6 +59,7 @@ impl Declared {
                 .vectors()
                 .map(|(column, _)| (column.id, spec.index("v")))
                 .collect(),
+            slots: SlotRange::ALL,
         }
     }
 

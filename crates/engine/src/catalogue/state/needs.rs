@@ -4,8 +4,9 @@
 //! a feature level. Otherwise an older node would silently drop it, or fail to understand the
 //! command.
 
-use super::schemas::ColumnDrops;
-use super::state::CatalogueCommand;
+use super::CatalogueCommand;
+use crate::catalogue::schemas::ColumnDrops;
+use vicinal_shard::command::Need;
 use vicinal_types::{
     ArrayItem, CollectionSpec, Column, ColumnIndex, ColumnType, ElementType, IndexCodes,
     IndexEngine, IndexKind, IndexLayout, IndexObjective, IndexSpec, Metric, ScalarType,
@@ -13,17 +14,19 @@ use vicinal_types::{
 };
 
 /// The feature level that all versions support.
-const FIRST: u32 = 1;
+const FIRST: Need = Need { level: 1, feature: "collections" };
 
-/// Users, keys and roles.
-const ACCESS: u32 = 5;
+pub(super) const ACCESS: Need = Need { level: 5, feature: "users, keys and roles" };
 
-/// Nullable and default vector columns.
-const VECTOR_OPTIONS: u32 = 5;
+const VECTOR_OPTIONS: Need = Need { level: 5, feature: "nullable and default vector columns" };
+
+const SHARDS: Need = Need { level: 6, feature: "collections with several shards" };
+
+pub(super) const LEVELS: Need = Need { level: 6, feature: "held levels" };
 
 impl CatalogueCommand {
     /// The feature level that the command's contents require.
-    pub(crate) fn level(&self) -> u32 {
+    pub(crate) fn need(&self) -> Need {
         match self {
             Self::Create { database: _, spec }
             | Self::Restore { database: _, spec, schema_version: _, next_column: _, restored: _ }
@@ -40,19 +43,21 @@ impl CatalogueCommand {
             | Self::SetAlias { database: _, alias: _, collection: _ }
             | Self::DropAlias { database: _, alias: _ } => FIRST,
             Self::Access { version: _, edits: _ } => ACCESS,
+            Self::HoldLevel { level: _, of_rows: _ } => LEVELS,
         }
     }
 }
 
-fn of_declaration(spec: &CollectionSpec) -> u32 {
-    let CollectionSpec { name: _, schema, segments, indexes, ttl, shards: _ } = spec;
+pub(super) fn of_declaration(spec: &CollectionSpec) -> Need {
+    let CollectionSpec { name: _, schema, segments, indexes, ttl, shards } = spec;
     let SegmentLimits { max_rows: _, max_bytes: _, max_interval_s: _ } = segments;
     if let Some(Ttl { column: _ }) = ttl {}
     let columns = schema.columns().iter().map(of_column);
-    columns.chain(indexes.values().map(of_index)).fold(FIRST, u32::max)
+    let of_shards = if *shards > 1 { SHARDS } else { FIRST };
+    columns.chain(indexes.values().map(of_index)).fold(of_shards, Need::max)
 }
 
-fn of_column(Column { id: _, name: _, kind, default: _, index, vector }: &Column) -> u32 {
+fn of_column(Column { id: _, name: _, kind, default: _, index, vector }: &Column) -> Need {
     let VectorOptions { nullable, is_default } = *vector;
     let of_options = if nullable || is_default { VECTOR_OPTIONS } else { FIRST };
     let of_index = match index {
@@ -70,7 +75,7 @@ fn of_column(Column { id: _, name: _, kind, default: _, index, vector }: &Column
     of_index.max(of_kind).max(of_options)
 }
 
-fn of_element(element: ElementType) -> u32 {
+fn of_element(element: ElementType) -> Need {
     match element {
         ElementType::F32
         | ElementType::F16
@@ -81,7 +86,7 @@ fn of_element(element: ElementType) -> u32 {
     }
 }
 
-fn of_metric(metric: Metric) -> u32 {
+fn of_metric(metric: Metric) -> Need {
     match metric {
         Metric::L2 | Metric::InnerProduct | Metric::Cosine | Metric::Hamming | Metric::Jaccard => {
             FIRST
@@ -89,7 +94,7 @@ fn of_metric(metric: Metric) -> u32 {
     }
 }
 
-fn of_scalar(scalar: ScalarType) -> u32 {
+fn of_scalar(scalar: ScalarType) -> Need {
     match scalar {
         ScalarType::Bool
         | ScalarType::Int8
@@ -115,7 +120,7 @@ fn of_scalar(scalar: ScalarType) -> u32 {
     }
 }
 
-fn of_index(index: &IndexSpec) -> u32 {
+fn of_index(index: &IndexSpec) -> Need {
     let IndexSpec {
         kind,
         engine: IndexEngine::Native | IndexEngine::HnswRs | IndexEngine::Faiss,

@@ -1,0 +1,227 @@
+//! The shards of one collection, as requests use them.
+//!
+//! A read gets one view with the segments of all shards. Everything that merges segments then
+//! merges shards as well.
+
+use crate::request::Collection;
+use arc_swap::ArcSwapOption;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use vicinal_segment::View;
+use vicinal_segment::columns::request_id;
+use vicinal_shard::{RowPlace, Shard};
+use vicinal_types::{Error, ErrorKind, GroupId, Ids, Result, SlotRange};
+
+/// A shard, or why it could not be opened.
+pub(crate) type OpenedShard = Result<Arc<Shard>, (ErrorKind, String)>;
+
+/// One shard of a collection.
+pub(crate) struct Member {
+    pub(crate) group: GroupId,
+    pub(crate) slots: SlotRange,
+    pub(crate) opened: OpenedShard,
+}
+
+/// The shards of a collection.
+pub(crate) struct Shards {
+    collection: Arc<Collection>,
+    /// In the order of their slots. Every slot belongs to one of them.
+    members: Vec<Member>,
+    /// The last view over several shards. Reads share it until one of the shards changes.
+    joined: ArcSwapOption<Joined>,
+}
+
+struct Joined {
+    /// The number of each open shard's own view.
+    numbers: Vec<u64>,
+    view: Arc<View>,
+}
+
+/// Whether the error is temporary, so that opening may succeed without a restart.
+pub(super) fn is_passing(kind: ErrorKind) -> bool {
+    match kind {
+        ErrorKind::Unavailable | ErrorKind::Exhausted => true,
+        ErrorKind::Invalid
+        | ErrorKind::NotFound
+        | ErrorKind::AlreadyExists
+        | ErrorKind::Conflict
+        | ErrorKind::Deadline
+        | ErrorKind::Cancelled
+        | ErrorKind::Unauthenticated
+        | ErrorKind::Denied
+        | ErrorKind::Corrupt
+        | ErrorKind::Internal => false,
+    }
+}
+
+impl Shards {
+    pub(super) fn new(collection: Arc<Collection>, members: Vec<Member>) -> Self {
+        Self { collection, members, joined: ArcSwapOption::empty() }
+    }
+
+    /// All shards, open or not, in the order of their slots.
+    pub(crate) fn members(&self) -> &[Member] {
+        &self.members
+    }
+
+    /// The shard of a collection that has no other.
+    pub(crate) fn only(&self) -> Option<&Member> {
+        match &self.members[..] {
+            [only] => Some(only),
+            _ => None,
+        }
+    }
+
+    /// The shards that are open.
+    pub(crate) fn open(&self) -> impl Iterator<Item = &Arc<Shard>> + Clone {
+        self.members.iter().filter_map(|member| member.opened.as_ref().ok())
+    }
+
+    /// All shards.
+    ///
+    /// # Errors
+    /// Why one of them could not be opened.
+    pub(crate) fn all(&self) -> Result<impl Iterator<Item = &Arc<Shard>> + Clone> {
+        self.members.iter().try_for_each(|member| self.shard(member).map(drop))?;
+        Ok(self.open())
+    }
+
+    /// The shard of a member.
+    ///
+    /// # Errors
+    /// Why it could not be opened.
+    pub(crate) fn shard<'a>(&self, member: &'a Member) -> Result<&'a Arc<Shard>> {
+        member.opened.as_ref().map_err(|(kind, reason)| {
+            let (name, Member { group, slots, .. }) = (&self.collection.spec.name, member);
+            let what = match self.only() {
+                Some(_) => format!("collection `{name}`"),
+                None => format!("shard {group} of collection `{name}`, with slots {slots},"),
+            };
+            let outlook = if is_passing(*kind) { "; this is tried again every second" } else { "" };
+            Error::new(*kind, format!("{what} could not be opened: {reason}{outlook}"))
+        })
+    }
+
+    /// The shards that own some of the ids, each with the places of its ids in ascending order.
+    pub(crate) fn cut(&self, ids: &Ids) -> Vec<(&Member, Vec<u32>)> {
+        let mut places: BTreeMap<usize, Vec<u32>> = BTreeMap::new();
+        for at in (0_u32..).take(ids.len()) {
+            let slot = SlotRange::slot_of(request_id(ids, at as usize).hash());
+            let owner = self.members.partition_point(|member| member.slots.last() < slot);
+            places.entry(owner).or_default().push(at);
+        }
+        places.into_iter().map(|(owner, places)| (&self.members[owner], places)).collect()
+    }
+
+    /// The segments of all shards. The view has every write that was acknowledged before the call.
+    ///
+    /// # Errors
+    /// If no shard is open. Without `partial_ok`, also if one is not open or is damaged.
+    pub(crate) fn view(&self, partial_ok: bool) -> Result<Arc<View>> {
+        let view = match self.only() {
+            Some(only) => self.shard(only)?.view(),
+            None => self.shared_view(),
+        };
+        self.check(&view, partial_ok).map(|()| view)
+    }
+
+    /// Like [`view`](Self::view), and all shards are as they were at one moment.
+    pub(crate) fn view_at_once(&self, partial_ok: bool) -> Result<Arc<View>> {
+        if self.only().is_some() {
+            return self.view(partial_ok);
+        }
+        let view = self.join_all(&Shard::views_at_once(self.open().map(Arc::as_ref)));
+        self.check(&view, partial_ok).map(|()| view)
+    }
+
+    /// A number that changes whenever the view does.
+    ///
+    /// # Errors
+    /// If no shard is open.
+    pub(crate) fn view_number(&self) -> Result<u64> {
+        self.check_any_open()?;
+        // A shard that opens late changes the view, even if its own number is still zero.
+        Ok(self.open().map(|shard| shard.view_number() + 1).sum::<u64>() - 1)
+    }
+
+    /// Where the live rows of the ids are, in the order of the ids. The view has only their shards.
+    ///
+    /// # Errors
+    /// As [`view`](Self::view), for those shards.
+    pub(crate) fn locate(&self, ids: &Ids, partial_ok: bool) -> Result<(Arc<View>, Vec<RowPlace>)> {
+        let (view, places) = match self.only() {
+            Some(only) => self.shard(only)?.locate(ids),
+            None => self.locate_in_several(ids, partial_ok)?,
+        };
+        if !partial_ok {
+            view.check_whole()?;
+        }
+        Ok((view, places))
+    }
+
+    /// Fails if there is nothing to answer from.
+    pub(crate) fn check_any_open(&self) -> Result<()> {
+        if self.open().next().is_some() { Ok(()) } else { self.all().map(drop) }
+    }
+
+    /// Lets go of an outdated view, which would keep replaced segments. Call this periodically.
+    pub(crate) fn tidy(&self) {
+        if self.joined.load().as_ref().is_some_and(|joined| !self.is_current(joined)) {
+            self.joined.store(None);
+        }
+    }
+
+    fn check(&self, view: &View, partial_ok: bool) -> Result<()> {
+        if view.damaged.is_empty() {
+            return Ok(());
+        }
+        if partial_ok { self.check_any_open() } else { self.all().and_then(|_| view.check_whole()) }
+    }
+
+    fn is_current(&self, joined: &Joined) -> bool {
+        self.open().map(|shard| shard.view_number()).eq(joined.numbers.iter().copied())
+    }
+
+    fn shared_view(&self) -> Arc<View> {
+        if let Some(joined) = self.joined.load().as_ref().filter(|of| self.is_current(of)) {
+            return Arc::clone(&joined.view);
+        }
+        let views: Vec<_> = self.open().map(|shard| shard.view()).collect();
+        let (numbers, view) = (views.iter().map(|of| of.number).collect(), self.join_all(&views));
+        self.joined.store(Some(Arc::new(Joined { numbers, view: Arc::clone(&view) })));
+        view
+    }
+
+    /// Joins the views of the open shards. The others count as damaged.
+    fn join_all(&self, views: &[Arc<View>]) -> Arc<View> {
+        let mut all = View::default();
+        self.open().zip(views).for_each(|(shard, view)| append(&mut all, shard.group, view));
+        let failures = self.members.iter().filter_map(|member| self.shard(member).err());
+        all.damaged.extend(failures.map(|error| error.to_string()));
+        Arc::new(all)
+    }
+
+    fn locate_in_several(&self, ids: &Ids, partial_ok: bool) -> Result<(Arc<View>, Vec<RowPlace>)> {
+        self.check_any_open()?;
+        let (mut all, mut found) = (View::default(), Vec::new());
+        for (member, places) in self.cut(ids) {
+            if partial_ok && member.opened.is_err() {
+                continue;
+            }
+            let places = places.into_iter().map(|at| at as usize);
+            let (view, rows) = self.shard(member)?.locate_among(ids, places);
+            let before = all.segments.len();
+            found
+                .extend(rows.into_iter().map(|of| RowPlace { segment: before + of.segment, ..of }));
+            append(&mut all, member.group, &view);
+        }
+        found.sort_unstable_by_key(|place| place.asked);
+        Ok((Arc::new(all), found))
+    }
+}
+
+fn append(all: &mut View, group: GroupId, view: &View) {
+    all.number += view.number;
+    all.segments.extend_from_slice(&view.segments);
+    all.damaged.extend(view.damaged.iter().map(|reason| format!("shard {group}: {reason}")));
+}

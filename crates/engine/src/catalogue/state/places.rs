@@ -1,0 +1,79 @@
+//! The shards of a collection, as the catalogue stores them.
+//!
+//! A single shard is stored as the field `group`, which all releases read. Several are stored as the
+//! list `shards`. Its items are objects that keep unknown fields, so they can take more later.
+
+use serde::{Deserialize, Serialize};
+use std::ops::Deref;
+use vicinal_shard::document::Later;
+use vicinal_types::{Error, GroupId, Result, SlotRange};
+
+/// A shard: its Raft group and its slots.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Place {
+    pub(crate) group: GroupId,
+    pub(crate) slots: SlotRange,
+    #[serde(flatten)]
+    later: Later,
+}
+
+/// The shards of a collection in the order of their slots. Every slot belongs to one of them.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(try_from = "Stored", into = "Stored")]
+pub(crate) struct Places(Vec<Place>);
+
+#[derive(Serialize, Deserialize)]
+struct Stored {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    group: Option<GroupId>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    shards: Vec<Place>,
+}
+
+impl Places {
+    /// Gives the ranges of slots consecutive groups.
+    ///
+    /// # Errors
+    /// `Corrupt` unless the ranges cover all slots in order.
+    pub(super) fn new(first_group: u64, slots: Vec<SlotRange>) -> Result<Self> {
+        let place = |(group, slots)| Place { group: GroupId(group), slots, later: Later::new() };
+        Self::checked((first_group..).zip(slots).map(place).collect())
+    }
+
+    fn checked(places: Vec<Place>) -> Result<Self> {
+        if !SlotRange::cover_all(places.iter().map(|place| place.slots)) {
+            return Err(Error::corrupt("the shards of a collection do not have each slot once"));
+        }
+        Ok(Self(places))
+    }
+}
+
+impl Deref for Places {
+    type Target = [Place];
+
+    fn deref(&self) -> &[Place] {
+        &self.0
+    }
+}
+
+impl TryFrom<Stored> for Places {
+    type Error = Error;
+
+    fn try_from(Stored { group, mut shards }: Stored) -> Result<Self> {
+        shards.extend(group.map(|group| Place {
+            group,
+            slots: SlotRange::ALL,
+            later: Later::new(),
+        }));
+        Self::checked(shards)
+    }
+}
+
+impl From<Places> for Stored {
+    fn from(Places(shards): Places) -> Self {
+        match &shards[..] {
+            [only] if only.later.is_empty() => Self { group: Some(only.group), shards: Vec::new() },
+            _ => Self { group: None, shards },
+        }
+    }
+}
