@@ -45,7 +45,11 @@ struct Shared {
     state: Mutex<State>,
     /// Wakes the syncs that wait while [`State::syncs_held`].
     released: Condvar,
+    /// Guards the function that hears of each call. Rank: a leaf.
+    watcher: Mutex<Option<Watcher>>,
 }
+
+type Watcher = Arc<dyn Fn(DiskCall, &Path) + Send + Sync>;
 
 struct State {
     volume: Volume,
@@ -108,6 +112,7 @@ impl SimDisk {
                     bug: None,
                 }),
                 released: Condvar::new(),
+                watcher: Mutex::default(),
             }),
         }
     }
@@ -152,6 +157,12 @@ impl SimDisk {
     /// changing it.
     pub fn power_off(&self) {
         self.shared.state.lock().faults.power_off();
+    }
+
+    /// Whether the power is gone.
+    #[must_use]
+    pub fn is_off(&self) -> bool {
+        self.shared.state.lock().faults.is_down()
     }
 
     /// Brings the power back after [`SimDisk::crash_at`], with the losses of a
@@ -217,6 +228,12 @@ impl SimDisk {
     #[must_use]
     pub fn syncs_waiting(&self) -> usize {
         self.shared.state.lock().syncs_waiting
+    }
+
+    /// Calls `watcher` before each call, in place of any earlier watcher. No lock is held
+    /// meanwhile, so it may use the disk itself. Copies of the disk are not watched.
+    pub fn watch(&self, watcher: impl Fn(DiskCall, &Path) + Send + Sync + 'static) {
+        *self.shared.watcher.lock() = Some(Arc::new(watcher));
     }
 
     /// Calls so far, of every kind.
@@ -291,6 +308,13 @@ impl SimDisk {
         self.shared.state.lock().volume.set_contents(path, bytes);
     }
 
+    fn announce(&self, call: DiskCall, path: &Path) {
+        let watcher = self.shared.watcher.lock().clone();
+        if let Some(watcher) = watcher {
+            watcher(call, path);
+        }
+    }
+
     fn call<T>(
         &self,
         call: DiskCall,
@@ -298,6 +322,7 @@ impl SimDisk {
         epoch: Option<u64>,
         act: impl FnOnce(&mut State) -> io::Result<T>,
     ) -> io::Result<T> {
+        self.announce(call, path);
         let mut state = self.shared.state.lock();
         state.check_epoch(epoch)?;
         match state.next(call, path) {

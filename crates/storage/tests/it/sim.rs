@@ -207,3 +207,17 @@ fn one_seed_is_one_run() {
     assert_eq!(run(5), run(5));
     assert_ne!(run(5), run(6));
 }
+
+#[test]
+fn a_watcher_hears_of_every_call_before_it_is_made() {
+    let disk = SimDisk::new(1);
+    let (sender, receiver) = std::sync::mpsc::channel();
+    disk.watch(move |call, path| sender.send(format!("{call:?} {}", path.display())).unwrap());
+    disk.create_dir_all(Path::new(DIR)).unwrap();
+    let mut file = disk.create_new(&path("file")).unwrap();
+    file.append(b"bytes").unwrap();
+    disk.crash_at(1);
+    assert!(!disk.is_off() && file.sync().is_err() && disk.is_off());
+    let heard: Vec<_> = receiver.try_iter().collect();
+    assert_eq!(heard, ["CreateDir dir", "Create dir/file", "Append dir/file", "Sync dir/file"]);
+}

@@ -45,6 +45,7 @@ impl SimFile {
 
 impl DiskFile for SimFile {
     fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.disk.announce(DiskCall::Append, &self.path);
         let mut state = self.disk.shared.state.lock();
         state.check_epoch(Some(self.epoch))?;
         let verdict = state.next(DiskCall::Append, &self.path);
@@ -69,6 +70,7 @@ impl DiskFile for SimFile {
     }
 
     fn sync(&mut self) -> io::Result<()> {
+        self.disk.announce(DiskCall::Sync, &self.path);
         let shared = &*self.disk.shared;
         let mut state = shared.state.lock();
         state.syncs_waiting += 1;
