@@ -250,7 +250,7 @@ impl Engine {
         };
         self.node().propose(GroupId::CATALOGUE, data, Box::new(done));
         let stopped = || Error::unavailable("the node stopped before the change was done");
-        match receiver.recv().map_err(|_| stopped())?? {
+        match self.receive(&receiver).map_err(|_| stopped())?? {
             Outcome::Catalogue(outcome) => {
                 outcome.map_err(|(kind, reason)| Error::new(kind, reason))
             }

@@ -1,5 +1,9 @@
 //! The engine: opening, closing, and access to its parts.
 
+mod by_hand;
+
+pub use by_hand::EngineThread;
+
 use crate::catalogue::{Catalogue, Group, StoredCatalogue};
 use crate::opening::{self, GROUPS_DIRECTORY, replay, start_node, start_pools, take_directory};
 use crate::options::EngineOptions;
@@ -18,7 +22,7 @@ use vicinal_segment::Pressure;
 use vicinal_shard::command::{CommandClock, CommandTime};
 use vicinal_shard::{Background, Devices};
 use vicinal_storage::DirLock;
-use vicinal_types::Result;
+use vicinal_types::{Error, Result, Threads};
 
 /// One node's database. Clones are handles to the same database.
 #[derive(Clone)]
@@ -28,6 +32,7 @@ pub struct Engine {
 
 struct Inner {
     options: EngineOptions,
+    threads: Threads,
     node: Node<Group>,
     catalogue: Arc<Catalogue>,
     background: Arc<Background>,
@@ -50,22 +55,26 @@ impl Engine {
     /// `Unavailable` if the directory is in use or cannot be written, `Corrupt`
     /// if the log or the catalogue is damaged.
     pub fn open(options: EngineOptions) -> Result<Self> {
+        Self::open_with(options, Threads::Own)
+    }
+
+    fn open_with(options: EngineOptions, threads: Threads) -> Result<Self> {
         let (disk, directory) = (Arc::clone(&options.disk), options.directory.clone());
-        let engine =
-            Self::start(options).map_err(|error| release::explain(error, &*disk, &directory))?;
+        let engine = Self::start(options, threads)
+            .map_err(|error| release::explain(error, &*disk, &directory))?;
         release::note(&*disk, &directory);
         Ok(engine)
     }
 
-    fn start(options: EngineOptions) -> Result<Self> {
+    fn start(options: EngineOptions, threads: Threads) -> Result<Self> {
         let EngineOptions { disk, directory, clock, .. } = options.clone();
         let (lock, identity) = take_directory(&options)?;
-        let pools = Arc::new(start_pools(&options)?);
+        let pools = Arc::new(start_pools(&options, threads)?);
         let queues = Queues::new(Arc::clone(&pools), options.searches_waiting_max);
-        let background = opening::start_background(&options, &pools, &queues.searches)?;
+        let background = opening::start_background(&options, threads, &pools, &queues.searches)?;
         let resources = Arc::new(Resources::new(&options, &background));
         let (stored, node) = StoredCatalogue::read(disk, directory.join(GROUPS_DIRECTORY))
-            .and_then(|stored| Ok((stored, start_node(&options, identity.node_id)?)))
+            .and_then(|stored| Ok((stored, start_node(&options, threads, identity.node_id)?)))
             .inspect_err(|_| background.stop())?;
         let catalogue =
             Arc::new(Catalogue::new(stored, &options, node.clone(), Arc::clone(&background)));
@@ -79,10 +88,11 @@ impl Engine {
             long_past: LongPast::new(Arc::clone(&clock)),
         });
         let ticker = replay(&node, &catalogue)
-            .and_then(|()| Ticker::start(Arc::clone(&upkeep), &options))
+            .and_then(|()| Ticker::start(Arc::clone(&upkeep), &options, threads))
             .inspect_err(|_| stop(&catalogue, &node, &background))?;
         let inner = Inner {
             options,
+            threads,
             node,
             catalogue,
             background,
@@ -191,8 +201,13 @@ impl Engine {
     ///
     /// # Errors
     /// `Unavailable` if the figures cannot be read, `Exhausted` if the operating system cannot
-    /// start a thread. The engine goes on as before.
+    /// start a thread, `Invalid` for an engine opened by hand. The engine goes on as before.
     pub fn profile_machine(&self) -> Result<()> {
+        if self.inner.threads == Threads::ByHand {
+            return Err(Error::invalid(
+                "an engine opened by hand does not measure the machine, since runs would differ; set the option `machine`",
+            ));
+        }
         self.inner.resources.profiler.load_or_measure(self.options(), self.background())
     }
 

@@ -76,7 +76,7 @@ mod writes;
 
 pub use aggregate::{Aggregate, Aggregated, Figure, Function, Group, GroupColumn, GroupOrder};
 pub use catalogue::AccessRecords;
-pub use engine::Engine;
+pub use engine::{Engine, EngineThread};
 pub use explanation::{
     Analysis, Explain, ExplainedSegment, Explanation, Placement, SegmentAnalysis, WayRun,
 };
@@ -106,6 +106,6 @@ pub use vicinal_segment::{AnswerMemory, MemoryOptions, Pressure};
 pub use vicinal_shard::command::format::FEATURE_LEVEL;
 pub use vicinal_shard::document::{Feature, check_document, encode_document};
 pub use vicinal_shard::{
-    DeviceFigures, DeviceOptions, FileRole, Missing, RecallDrift, Selection, Space, Update,
-    UpsertCondition, VerifiedFile, Write, WriteOutcome,
+    DeviceFigures, DeviceOptions, FileRole, JobKind, Missing, RecallDrift, Selection, Space,
+    Update, UpsertCondition, VerifiedFile, Write, WriteOutcome,
 };

@@ -10,7 +10,7 @@ use vicinal_exec::{Admission, PoolOptions, Pools};
 use vicinal_segment::MemoryBudget;
 use vicinal_shard::{Background, BackgroundOptions, Devices, DiskRoom};
 use vicinal_storage::{DirLock, Identity, Log, LogOptions, startup_probe};
-use vicinal_types::{Error, GroupId, NodeId, Result};
+use vicinal_types::{Error, GroupId, NodeId, Result, Threads};
 
 /// How long the log of one group may take to be applied at start.
 const CATCH_UP_MAX: Duration = Duration::from_secs(3_600);
@@ -44,18 +44,26 @@ fn start_devices(options: &EngineOptions, admission: &Admission) -> Result<Optio
     options.accelerator.as_ref().map(start).transpose()
 }
 
-pub(crate) fn start_pools(options: &EngineOptions) -> Result<Pools> {
+pub(crate) fn start_pools(options: &EngineOptions, threads: Threads) -> Result<Pools> {
     let pool_options = PoolOptions {
         search_threads: options.search_threads,
         build_threads: options.build_threads,
         pin: options.pin_threads,
     };
-    Pools::new(&options.topology, &pool_options).map_err(|error| {
+    let pools = match threads {
+        Threads::Own => Pools::new(&options.topology, &pool_options),
+        Threads::ByHand => Pools::by_hand(),
+    };
+    pools.map_err(|error| {
         Error::exhausted("the worker threads could not be started").caused_by(error)
     })
 }
 
-pub(crate) fn start_node(options: &EngineOptions, node: NodeId) -> Result<Node<Group>> {
+pub(crate) fn start_node(
+    options: &EngineOptions,
+    threads: Threads,
+    node: NodeId,
+) -> Result<Node<Group>> {
     let log_options = LogOptions {
         file_bytes: options.log_file_bytes,
         cache_bytes: options.log_cache_bytes,
@@ -67,6 +75,7 @@ pub(crate) fn start_node(options: &EngineOptions, node: NodeId) -> Result<Node<G
         tracing::warn!("{torn}");
     }
     let node_options = NodeOptions {
+        threads,
         seed: options.seed,
         proposals_waiting_max: options.writes_waiting_max,
         proposal_bytes_waiting_max: options.write_bytes_waiting_max,
@@ -103,11 +112,7 @@ fn fresh_identity(options: &EngineOptions) -> Identity {
     let mix = |salt: u64| {
         let place = options.directory.display().to_string();
         let time = options.clock.unix_micros() ^ options.seed.rotate_left(32);
-        xxhash_rust::xxh3::xxh3_128_with_seed(
-            format!("{place} {}", std::process::id()).as_bytes(),
-            time ^ salt,
-        )
-        .to_le_bytes()
+        xxhash_rust::xxh3::xxh3_128_with_seed(place.as_bytes(), time ^ salt).to_le_bytes()
     };
     Identity { cluster_id: mix(1), node_id: NodeId(1), incarnation: mix(2) }
 }
@@ -115,6 +120,7 @@ fn fresh_identity(options: &EngineOptions) -> Identity {
 /// Starts the devices and the workers, with their budgets of memory and disk.
 pub(crate) fn start_background(
     options: &EngineOptions,
+    threads: Threads,
     pools: &Arc<Pools>,
     admission: &Admission,
 ) -> Result<Arc<Background>> {
@@ -126,6 +132,7 @@ pub(crate) fn start_background(
     let devices = start_devices(options, admission)?;
     let cores = options.topology.core_count();
     let background = Background::new(BackgroundOptions {
+        threads,
         flush_workers: options.flush_workers(cores),
         build_workers: options.build_workers(cores),
         jobs_waiting_max: options.jobs_waiting_max,

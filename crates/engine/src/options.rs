@@ -86,7 +86,8 @@ pub struct EngineOptions {
     /// What searches are planned with until
     /// [`profile_machine`](crate::engine::Engine::profile_machine) knows better.
     pub machine: MachineProfile,
-    /// Seed for election timeouts and for the ids of a new directory.
+    /// Seed for election timeouts and for the ids of a new directory. A server draws it from the
+    /// system, so that two nodes that start alike get different ids.
     pub seed: u64,
 }
 

@@ -1,6 +1,7 @@
 //! Waiting until a collection's rows are in files, indexed and merged.
 
 use crate::catalogue::Shards;
+use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,8 +24,8 @@ impl Pause {
         Self(PAUSE_MIN)
     }
 
-    fn wait(&mut self) {
-        std::thread::park_timeout(self.0);
+    fn wait(&mut self, engine: &Engine) {
+        engine.background().pause(self.0);
         self.0 = (2 * self.0).min(PAUSE_MAX);
     }
 }
@@ -77,7 +78,7 @@ impl CollectionHandle {
                 shard.request_builds();
             }
             cancel.check()?;
-            pause.wait();
+            pause.wait(&self.engine);
         }
     }
 
@@ -101,7 +102,7 @@ impl CollectionHandle {
                 return Ok(sealed_count(&live.shards));
             }
             cancel.check()?;
-            pause.wait();
+            pause.wait(&self.engine);
         }
     }
 
@@ -138,7 +139,7 @@ impl CollectionHandle {
             }
             shard.request_flush();
             cancel.check()?;
-            pause.wait();
+            pause.wait(&self.engine);
         }
         Ok(())
     }

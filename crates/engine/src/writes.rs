@@ -64,7 +64,7 @@ impl CollectionHandle {
             let _ = sender.send(outcome);
         };
         self.write(write, request, Box::new(done));
-        receiver.recv().unwrap_or_else(|_| {
+        self.engine.receive(&receiver).unwrap_or_else(|_| {
             Err(Error::unavailable("the node stopped before the write was done"))
         })
     }
@@ -136,7 +136,7 @@ impl CollectionHandle {
         let proposal = Proposal { commands, share: None };
         self.engine.propose(proposal, Box::new(done));
         let stopped = || Error::unavailable("the node stopped before expired rows were deleted");
-        Ok(receiver.recv().map_err(|_| stopped())??.deleted)
+        Ok(self.engine.receive(&receiver).map_err(|_| stopped())??.deleted)
     }
 }
 

@@ -10,6 +10,7 @@
 //! * Data has a home by load; units of work go to threads of their home node first, and
 //!   to those of others that have none left.
 //! * A panic in a task ends the task, is counted and logged; no thread dies of it.
+//! * Pools and workers made by hand run one task at a time, while their caller waits.
 //! * What waits is bounded: [`Admission`] for searches, [`Workers`] for jobs.
 //!
 //! # Example

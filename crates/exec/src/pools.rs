@@ -10,8 +10,10 @@ use rayon::{ThreadPool, ThreadPoolBuilder};
 use rustix::process::setpriority_process;
 use rustix::thread::gettid;
 use std::any::Any;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use vicinal_types::Threads;
 
 /// The nice value of threads that build interim structures. Their priority is below searches but
 /// above index builds, because every search reads more until they are done.
@@ -59,11 +61,12 @@ pub struct PoolError {
 /// A panic in a task given to `spawn` is counted and logged. A panic within `install` or `scope`
 /// propagates to the caller.
 pub struct Pools {
-    search: Vec<ThreadPool>,
-    read: ThreadPool,
-    grow: ThreadPool,
-    build: ThreadPool,
-    merge: ThreadPool,
+    search: Vec<Arc<ThreadPool>>,
+    read: Arc<ThreadPool>,
+    grow: Arc<ThreadPool>,
+    build: Arc<ThreadPool>,
+    merge: Arc<ThreadPool>,
+    threads: Threads,
     counters: Arc<Counters>,
     nodes: Arc<Nodes>,
     next_node: AtomicUsize,
@@ -109,7 +112,30 @@ impl Pools {
         let build = pool("build".into(), threads, |_| be_nice(BUILD_NICE), &counters)?;
         let merge = pool("merge".into(), threads, |_| be_nice(MERGE_NICE), &counters)?;
         let (nodes, next_node) = (Nodes::new(topology), AtomicUsize::new(0));
-        Ok(Self { search, read, grow, build, merge, counters, nodes, next_node })
+        let threads = Threads::Own;
+        Ok(Self { search, read, grow, build, merge, threads, counters, nodes, next_node })
+    }
+
+    /// Pools for simulations, which give the same results on every run and machine. All of them
+    /// share one thread, and a caller waits even for a task that it spawns. So two tasks never run
+    /// at once.
+    ///
+    /// # Errors
+    /// [`PoolError`] if the operating system cannot start the thread.
+    pub fn by_hand() -> Result<Self, PoolError> {
+        let counters = Arc::new(Counters::default());
+        let only = pool("by-hand".into(), 1, |_| (), &counters)?;
+        Ok(Self {
+            search: vec![Arc::clone(&only)],
+            read: Arc::clone(&only),
+            grow: Arc::clone(&only),
+            build: Arc::clone(&only),
+            merge: only,
+            threads: Threads::ByHand,
+            counters,
+            nodes: Nodes::new(&Topology::of(vec![NumaNode { number: 0, cores: vec![0] }])),
+            next_node: AtomicUsize::new(0),
+        })
     }
 
     /// NUMA nodes with a search pool.
@@ -127,7 +153,7 @@ impl Pools {
 
     /// Threads of all search pools.
     pub fn search_threads(&self) -> usize {
-        self.search.iter().map(ThreadPool::current_num_threads).sum()
+        self.search.iter().map(|pool| pool.current_num_threads()).sum()
     }
 
     /// The pool that builds the interim structures that searches use until an index is built. Its
@@ -146,7 +172,10 @@ impl Pools {
     ///
     /// # Errors
     /// [`PoolError`] if the operating system cannot start a thread.
-    pub fn another_build(&self) -> Result<ThreadPool, PoolError> {
+    pub fn another_build(&self) -> Result<Arc<ThreadPool>, PoolError> {
+        if self.threads == Threads::ByHand {
+            return Ok(Arc::clone(&self.build));
+        }
         let threads = self.build.current_num_threads();
         pool("build".into(), threads, |_| be_nice(BUILD_NICE), &self.counters)
     }
@@ -158,7 +187,7 @@ impl Pools {
 
     /// Gives a task to the search pools, node by node in turn.
     pub fn spawn_search(&self, task: impl FnOnce() + Send + 'static) {
-        self.search[self.next_node()].spawn(task);
+        self.spawn(&self.search[self.next_node()], task);
     }
 
     /// The next node in rotation, for a task that has no home.
@@ -171,13 +200,24 @@ impl Pools {
     /// # Panics
     /// As [`search`](Self::search).
     pub fn spawn_search_on(&self, node: usize, task: impl FnOnce() + Send + 'static) {
-        self.search[node].spawn(task);
+        self.spawn(&self.search[node], task);
     }
 
     /// Gives a task to the pool for reads other than searches. Such reads may take seconds. In a
     /// search pool, a search waiting for its parts could pick one up and be delayed.
     pub fn spawn_read(&self, task: impl FnOnce() + Send + 'static) {
-        self.read.spawn(task);
+        self.spawn(&self.read, task);
+    }
+
+    fn spawn(&self, pool: &ThreadPool, task: impl FnOnce() + Send + 'static) {
+        match self.threads {
+            Threads::Own => pool.spawn(task),
+            Threads::ByHand => {
+                if let Err(panic) = catch_unwind(AssertUnwindSafe(|| pool.install(task))) {
+                    self.counters.count_panic(&*panic);
+                }
+            }
+        }
     }
 
     /// Runs units of work on all search pools. Each thread takes its own node's units first. The
@@ -245,26 +285,30 @@ impl Pools {
     }
 }
 
+impl Counters {
+    fn count_panic(&self, panic: &(dyn Any + Send)) {
+        self.panics.fetch_add(1, Ordering::Relaxed);
+        tracing::error!(reason = panic_text(panic), "a task panicked");
+    }
+}
+
 fn pool(
     name: String,
     threads: usize,
     start: impl Fn(usize) + Send + Sync + 'static,
     counters: &Arc<Counters>,
-) -> Result<ThreadPool, PoolError> {
+) -> Result<Arc<ThreadPool>, PoolError> {
     let (thread_name, panics) = (name.clone(), Arc::clone(counters));
     let built = ThreadPoolBuilder::new()
         .num_threads(threads)
         .thread_name(move |thread| format!("{thread_name}-{thread}"))
         .start_handler(start)
-        .panic_handler(move |panic| {
-            panics.panics.fetch_add(1, Ordering::Relaxed);
-            tracing::error!(reason = panic_text(&*panic), "a task panicked");
-        })
+        .panic_handler(move |panic| panics.count_panic(&*panic))
         .build();
     let pool = built.map_err(|source| PoolError { name, threads, source })?;
     // Every thread answers, so every start handler has run when this returns.
     pool.broadcast(|_| ());
-    Ok(pool)
+    Ok(Arc::new(pool))
 }
 
 /// Distributes threads to nodes in proportion to their cores, at least one to each.

@@ -108,7 +108,6 @@ impl Topology {
     }
 
     /// Nodes as they are given.
-    #[cfg(test)]
     pub(crate) fn of(nodes: Vec<NumaNode>) -> Self {
         Self { nodes }
     }

@@ -12,6 +12,8 @@ type Job = Box<dyn FnOnce() + Send>;
 
 /// A few threads that take jobs in the order they were submitted.
 ///
+/// Workers made [by hand](Self::by_hand) have no threads, and their caller runs the jobs.
+///
 /// Dropping it stops it as [`stop`](Self::stop) does.
 pub struct Workers {
     shared: Arc<Shared>,
@@ -19,6 +21,8 @@ pub struct Workers {
     /// joining, with no other lock.
     threads: Mutex<Vec<JoinHandle<()>>>,
     thread_ids: Vec<ThreadId>,
+    /// Jobs that [`step`](Self::step) may have under way at once. Zero for workers with threads.
+    steps_max: usize,
 }
 
 /// Why a job was not taken; it was dropped.
@@ -79,16 +83,9 @@ impl Workers {
     /// As [`new`](Self::new).
     pub fn nice(name: &str, nice: i32, threads: usize, queue_max: usize) -> std::io::Result<Self> {
         assert!(threads > 0, "workers `{name}` need a thread");
-        let shared = Arc::new(Shared {
-            name: name.to_owned(),
-            queue_max,
-            state: Mutex::default(),
-            changed: Condvar::new(),
-        });
-        let mut workers =
-            Self { shared: Arc::clone(&shared), threads: Mutex::default(), thread_ids: Vec::new() };
+        let mut workers = Self::by_hand(name, 0, queue_max);
         for at in 0..threads {
-            let shared = Arc::clone(&shared);
+            let shared = Arc::clone(&workers.shared);
             let builder = thread::Builder::new().name(format!("{name}-{at}"));
             // On an error, dropping `workers` ends the threads started so far.
             let thread = builder.spawn(move || {
@@ -101,6 +98,28 @@ impl Workers {
             workers.threads.get_mut().push(thread);
         }
         Ok(workers)
+    }
+
+    /// Workers without threads, for simulations. Jobs wait until [`step`](Self::step) runs them.
+    /// `threads` is the number of threads that they stand for.
+    pub fn by_hand(name: &str, threads: usize, queue_max: usize) -> Self {
+        let shared = Arc::new(Shared {
+            name: name.to_owned(),
+            queue_max,
+            state: Mutex::default(),
+            changed: Condvar::new(),
+        });
+        Self { shared, threads: Mutex::default(), thread_ids: Vec::new(), steps_max: threads }
+    }
+
+    /// Runs the oldest job on the calling thread, and says whether it did. A job may call this too,
+    /// as long as one of the threads that these workers stand for would be free. Workers with
+    /// threads of their own never run a job here.
+    pub fn step(&self) -> bool {
+        let mut state = self.shared.state.lock();
+        let job = if state.running < self.steps_max { state.begin() } else { None };
+        drop(state);
+        job.map(|job| self.shared.run_job(job)).is_some()
     }
 
     /// Queues a job; never waits.
@@ -143,6 +162,7 @@ impl Workers {
     pub fn stop(&self) {
         self.shared.state.lock().is_stopping = true;
         self.shared.changed.notify_all();
+        while self.step() {}
         if self.thread_ids.contains(&thread::current().id()) {
             return;
         }
@@ -164,15 +184,19 @@ impl Drop for Workers {
 impl Shared {
     fn run(&self) {
         while let Some(job) = self.take() {
-            let ended = catch_unwind(AssertUnwindSafe(job));
-            let mut state = self.state.lock();
-            state.running -= 1;
-            if let Err(panic) = ended {
-                state.panics += 1;
-                drop(state);
-                let reason = panic_text(&*panic);
-                tracing::error!(workers = self.name, reason, "a job panicked");
-            }
+            self.run_job(job);
+        }
+    }
+
+    fn run_job(&self, job: Job) {
+        let ended = catch_unwind(AssertUnwindSafe(job));
+        let mut state = self.state.lock();
+        state.running -= 1;
+        if let Err(panic) = ended {
+            state.panics += 1;
+            drop(state);
+            let reason = panic_text(&*panic);
+            tracing::error!(workers = self.name, reason, "a job panicked");
         }
     }
 
@@ -180,8 +204,7 @@ impl Shared {
     fn take(&self) -> Option<Job> {
         let mut state = self.state.lock();
         loop {
-            if let Some(job) = state.queue.pop_front() {
-                state.running += 1;
+            if let Some(job) = state.begin() {
                 return Some(job);
             }
             if state.is_stopping {
@@ -189,6 +212,13 @@ impl Shared {
             }
             self.changed.wait(&mut state);
         }
+    }
+}
+
+impl State {
+    /// Takes the oldest job and counts it as running.
+    fn begin(&mut self) -> Option<Job> {
+        self.queue.pop_front().inspect(|_| self.running += 1)
     }
 }
 

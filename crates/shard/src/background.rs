@@ -4,18 +4,36 @@ use crate::devices::Devices;
 use crate::disk_room::{DiskRoom, DiskShare};
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 use vicinal_exec::{GROW_NICE, Pools, Workers};
 use vicinal_planner::{MachineProfile, estimate_build_bytes, estimate_file_bytes};
 use vicinal_segment::{HotMemory, MemoryBudget};
-use vicinal_types::{Error, IndexParams, Result, VectorType};
+use vicinal_types::{Error, IndexParams, Result, Threads, VectorType};
 
 /// Index builds and merges together take at most all memory divided by this number.
 const MEMORY_PART: u64 = 4;
 
 /// Number of collections that may build an index outside the queue at once.
 const SIDE_BUILDS: usize = 3;
+
+/// The kinds of background jobs. Each has workers of its own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum JobKind {
+    /// Writes the file of a frozen segment, or copies indexes to faster memory.
+    Flush,
+    /// Builds a vector index in queue order.
+    Build,
+    /// Builds a vector index while another shard occupies the queue.
+    SideBuild,
+    /// Merges segments.
+    Merge,
+    /// Builds the interim structures that searches use until there is an index.
+    Grow,
+    /// Builds the indexes of scalar columns.
+    ScalarBuild,
+}
 
 /// Where an index is built.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,6 +90,8 @@ pub struct WorkShare {
 
 /// The settings and shared resources of [`Background`].
 pub struct BackgroundOptions {
+    /// Whether the workers have threads, or [`Background::step`] runs their jobs.
+    pub threads: Threads,
     /// Threads that write segment files.
     pub flush_workers: usize,
     /// Index builds that run at once. As many merges may run.
@@ -102,6 +122,8 @@ pub struct Background {
     mergers: Workers,
     growers: Workers,
     scalar_builders: Workers,
+    /// Takes the place of every pause, if a simulation has set it.
+    on_pause: OnceLock<Box<dyn Fn() + Send + Sync>>,
     work: Arc<WorkBudget>,
     pools: Arc<Pools>,
     hot_memory: Arc<HotMemory>,
@@ -122,19 +144,23 @@ impl Background {
     /// # Errors
     /// `Exhausted` if the operating system cannot start a thread.
     pub fn new(options: BackgroundOptions) -> Result<Self> {
-        let failed = |error: std::io::Error| {
-            Error::exhausted("no thread could be started for maintenance").caused_by(error)
-        };
         let BackgroundOptions { pools, budget, .. } = options;
-        let (workers, heavy_workers) = (options.flush_workers, options.build_workers);
-        let queue_max = options.jobs_waiting_max;
+        let start = |name, nice, threads| match options.threads {
+            Threads::ByHand => Ok(Workers::by_hand(name, threads, options.jobs_waiting_max)),
+            Threads::Own => {
+                Workers::nice(name, nice, threads, options.jobs_waiting_max).map_err(|error| {
+                    Error::exhausted("no thread could be started for maintenance").caused_by(error)
+                })
+            }
+        };
         Ok(Self {
-            flushers: Workers::new("flush", workers, queue_max).map_err(failed)?,
-            builders: Workers::new("build", heavy_workers, queue_max).map_err(failed)?,
-            side_builders: Workers::new("beside", SIDE_BUILDS, queue_max).map_err(failed)?,
-            mergers: Workers::new("merge", heavy_workers, queue_max).map_err(failed)?,
-            growers: Workers::nice("grow", GROW_NICE, 1, queue_max).map_err(failed)?,
-            scalar_builders: Workers::new("scalar", 1, queue_max).map_err(failed)?,
+            flushers: start("flush", 0, options.flush_workers)?,
+            builders: start("build", 0, options.build_workers)?,
+            side_builders: start("beside", 0, SIDE_BUILDS)?,
+            mergers: start("merge", 0, options.build_workers)?,
+            growers: start("grow", GROW_NICE, 1)?,
+            scalar_builders: start("scalar", 0, 1)?,
+            on_pause: OnceLock::new(),
             work: WorkBudget::new(Arc::clone(&budget), options.disk_room),
             pools,
             hot_memory: HotMemory::new(options.hot_index_bytes, Arc::clone(&budget)),
@@ -144,6 +170,35 @@ impl Background {
             machine: ArcSwap::from_pointee(options.machine),
             devices: options.devices,
         })
+    }
+
+    /// Runs the oldest job of a kind, if the workers have no threads. Says whether it did.
+    pub fn step(&self, kind: JobKind) -> bool {
+        match kind {
+            JobKind::Flush => self.flushers.step(),
+            JobKind::Build => self.builders.step(),
+            JobKind::SideBuild => self.side_builders.step(),
+            JobKind::Merge => self.mergers.step(),
+            JobKind::Grow => self.growers.step(),
+            JobKind::ScalarBuild => self.scalar_builders.step(),
+        }
+    }
+
+    /// Lets other threads work for at most `time`. Every loop that polls for their results pauses
+    /// here, so that a simulation can take steps instead.
+    pub fn pause(&self, time: Duration) {
+        match self.on_pause.get() {
+            Some(take_steps) => take_steps(),
+            None => std::thread::park_timeout(time),
+        }
+    }
+
+    /// Makes every later [`pause`](Self::pause) call `take_steps`.
+    ///
+    /// # Panics
+    /// If it was called before.
+    pub fn on_pause(&self, take_steps: Box<dyn Fn() + Send + Sync>) {
+        assert!(self.on_pause.set(take_steps).is_ok(), "one simulation steps a node");
     }
 
     /// The devices that builds may ask, if there are any.
@@ -190,7 +245,7 @@ impl Background {
             let own = (lane == Lane::Side).then(|| pools.another_build()).transpose();
             let own =
                 own.inspect_err(|error| tracing::warn!("builds share their threads: {error}"));
-            build(own.ok().flatten().as_ref().unwrap_or(pools.build()));
+            build(own.ok().flatten().as_deref().unwrap_or(pools.build()));
             drop(share);
         };
         workers.submit(job).is_ok()

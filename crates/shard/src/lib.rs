@@ -21,7 +21,7 @@ mod shard;
 pub mod validate;
 mod write;
 
-pub use background::{Background, BackgroundOptions, WorkBudget, WorkBytes, WorkShare};
+pub use background::{Background, BackgroundOptions, JobKind, WorkBudget, WorkBytes, WorkShare};
 pub use devices::{Answer, DeviceFigures, DeviceOptions, Devices, Job, Offer, Probes};
 pub use disk_room::{DiskRoom, DiskShare};
 pub use findings::{FileRole, Findings, VerifiedFile, check_log_tail, unlisted};

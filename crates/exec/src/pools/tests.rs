@@ -218,3 +218,18 @@ fn a_node_without_work_takes_that_of_another() {
     });
     assert_eq!(done, [(0, "search-0-0".to_owned()), (1, "search-1-0".to_owned())]);
 }
+
+#[test]
+fn by_hand_a_spawned_task_has_ended_when_the_call_returns() {
+    let pools = Pools::by_hand().expect("a thread");
+    let (sender, receiver) = std::sync::mpsc::channel();
+    let task = |name: &'static str| {
+        let sender = sender.clone();
+        move || sender.send((name, rayon::current_num_threads())).expect("the test waits")
+    };
+    pools.spawn_read(task("read"));
+    pools.spawn_search(|| panic!("a poison task"));
+    pools.spawn_search_on(0, task("search"));
+    assert_eq!(receiver.try_iter().collect::<Vec<_>>(), [("read", 1), ("search", 1)]);
+    assert_eq!(pools.panics(), 1);
+}

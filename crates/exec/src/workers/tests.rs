@@ -68,3 +68,33 @@ fn a_job_may_stop_the_workers_it_runs_on() {
     receiver.recv().expect("no deadlock");
     workers.stop();
 }
+
+#[test]
+fn by_hand_a_step_runs_one_job_and_stop_runs_the_rest() {
+    let workers = Workers::by_hand("flush", 1, 10);
+    let (sender, receiver) = mpsc::channel();
+    workers.submit(|| panic!("a poison job")).expect("room");
+    for job in 0..3 {
+        let sender = sender.clone();
+        let send = move || sender.send((job, thread::current().id())).expect("the test waits");
+        workers.submit(send).expect("room");
+    }
+    let (here, ran) = (thread::current().id(), || receiver.try_iter().collect::<Vec<_>>());
+    assert!(workers.step() && workers.step());
+    assert_eq!((ran(), workers.panics(), workers.queued()), (vec![(0, here)], 1, 2));
+    workers.stop();
+    assert_eq!(ran(), [(1, here), (2, here)]);
+    assert!(!workers.step());
+}
+
+#[test]
+fn by_hand_no_more_jobs_are_under_way_than_there_would_be_threads() {
+    let workers = Arc::new(Workers::by_hand("merge", 2, 10));
+    let (sender, receiver) = mpsc::channel();
+    for job in 0..3 {
+        let (own, sender) = (Arc::clone(&workers), sender.clone());
+        workers.submit(move || sender.send((job, own.step())).expect("it waits")).expect("room");
+    }
+    while workers.step() {}
+    assert_eq!(receiver.try_iter().collect::<Vec<_>>(), [(1, false), (0, true), (2, false)]);
+}

@@ -4,6 +4,7 @@ use super::manifest::{Body, SegmentEntry};
 use crate::shard::Shard;
 use crate::shard::write::State;
 use std::path::PathBuf;
+use std::time::Duration;
 use vicinal_segment::{SealedView, Tombstone};
 use vicinal_storage::{Bug, Disk, LogPosition};
 use vicinal_types::SegmentId;
@@ -74,7 +75,7 @@ impl Shard {
         if bug == Some(Bug::PurgeBeforeManifest) {
             (self.log.on_durable)(at);
             while !(self.log.is_purged)(at) && self.cancel.check().is_ok() {
-                std::thread::yield_now();
+                self.background.upgrade().inspect(|workers| workers.pause(Duration::ZERO));
             }
         }
     }

@@ -50,7 +50,7 @@ impl Shard {
                 break share;
             }
             background.check_job(&format!("building {params}"), work)?;
-            std::thread::park_timeout(MEMORY_POLL);
+            background.pause(MEMORY_POLL);
         };
         let pool = background.pools().build();
         let built = self.write_index(&segment.file, (column, &[]), params, progress, cancel, pool);

@@ -159,6 +159,7 @@ impl Drop for Replica {
 fn background(disk_room: Arc<DiskRoom>) -> Arc<Background> {
     let threads = PoolOptions { search_threads: 1, build_threads: 1, pin: false };
     let background = Background::new(BackgroundOptions {
+        threads: vicinal_types::Threads::Own,
         flush_workers: 1,
         build_workers: 1,
         jobs_waiting_max: 64,
