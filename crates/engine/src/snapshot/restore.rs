@@ -113,7 +113,10 @@ impl Engine {
     fn unused_folders(&self, root: &Path, shards: &[(SlotRange, LogPosition)]) -> Result<Restored> {
         let taken = self.options().disk.list(root).map_err(|error| unusable(root, error))?;
         loop {
-            let token = format!("{:016x}", self.command_time(0).order_micros);
+            // Each start removes the folders of earlier restores, so a name must never come back.
+            // Their commands are later than their names, even if the wall clock was set back since.
+            let time = self.command_time(self.catalogue().applied_micros());
+            let token = format!("{:016x}", time.order_micros);
             if !taken.iter().any(|name| name.starts_with(&token)) {
                 return Ok(Restored::new(token, shards));
             }
