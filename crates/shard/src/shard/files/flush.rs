@@ -94,9 +94,10 @@ impl Shard {
             let now = self.clock.now();
             let seconds = now.saturating_duration_since(started).as_secs_f64();
             metrics::histogram!("vicinal_flush_seconds").record(seconds);
-            let failures = metrics::counter!("vicinal_flush_failures_total");
-            failures.increment(u64::from(outcome.is_err()));
-            if let Err(error) = &outcome {
+            // A dropped shard has lost its folder. That is no failure, and there is no next attempt.
+            let failure = outcome.as_ref().err().filter(|_| self.cancel.check().is_ok());
+            metrics::counter!("vicinal_flush_failures_total").increment(failure.is_some().into());
+            if let Some(error) = failure {
                 tracing::warn!(group = %self.group, "a flush failed and is tried again: {error}");
             }
             *self.flush_failure.lock() = outcome.err().map(|error| (now, error.to_string()));
