@@ -14,7 +14,7 @@ IMAGE      ?= vicinal
 CLIPPY := $(if $(RUSTC_WORKSPACE_WRAPPER),@: linted while compiling,cargo clippy)
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build test test-build test-features crash fuzz fuzz-check gpu-compile demo fmt lint lint-python test-python build-all wheel packages packages-check deny image image-gpu deploy-check check-moving clean
+.PHONY: help deps build test test-build test-features crash sim fuzz fuzz-check gpu-compile demo fmt lint lint-python test-python build-all wheel packages packages-check deny image image-gpu deploy-check check-moving clean
 
 help: ## Lists these commands
 	@echo 'Vicinal: a vector similarity search database server.'
@@ -34,20 +34,28 @@ test: deps ## Checks format and lints, runs all tests
 	$(CLIPPY) --workspace --all-targets --release --locked -- -D warnings
 	cargo test --workspace --release --locked --no-fail-fast
 
-FEATURED := -p vicinal-index -p vicinal-engine -p vicinal --features faiss,seeded-bugs
+FEATURED := -p vicinal-index -p vicinal-engine -p vicinal-cluster-tests -p vicinal --features faiss,seeded-bugs
 
 test-build: deps ## Compiles all tests without running them
 	cargo test --workspace --release --locked --no-run
 
-test-features: ## Tests what stands behind features: the engine faiss, crashes with planted bugs
+test-features: ## Tests what stands behind features: the engine faiss, planted bugs
 	@deploy/install-deps.sh --faiss
 	$(CLIPPY) $(FEATURED) --all-targets --release --locked -- -D warnings
 	cargo test $(FEATURED) --release --locked --no-fail-fast --test it \
-		-- conformance engines every_index crash::seeded
+		-- conformance engines every_index seeded
 
 crash: deps ## Crashes at every disk call, prints the counts, looks for bugs planted on purpose
 	cargo test -p vicinal-engine --features seeded-bugs --release --locked --test it \
 		-- crash::points crash::seeded
+
+SIMULATED := $(if $(filter engine,$(ONLY)),,-p vicinal-cluster-tests) $(if $(filter cluster,$(ONLY)),,-p vicinal-engine)
+
+sim: deps ## Simulates clusters and engines: SEED= SEEDS= MINUTES= ONLY=cluster|engine TRACE=1 BUGS=all
+	@case '$(ONLY)' in '' | cluster | engine) ;; *) echo 'ONLY is cluster or engine' >&2; exit 2 ;; esac
+	VICINAL_SIM_SEED=$(SEED) VICINAL_SIM_SEEDS=$(SEEDS) VICINAL_SIM_MINUTES=$(MINUTES) VICINAL_SIM_TRACE=$(TRACE) \
+		cargo test -p vicinal $(SIMULATED) $(if $(BUGS),--features seeded-bugs) --release --locked --test it \
+		-- --nocapture $(if $(BUGS),seeded,seeds_find_nothing)
 
 fuzz: deps ## Looks for stored bytes that break a decoder, FUZZ_SECONDS=60 for each target
 	tests/fuzz/run.sh $(or $(FUZZ_SECONDS),60)

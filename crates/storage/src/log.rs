@@ -28,6 +28,7 @@ mod format;
 mod group;
 mod inspect;
 mod members;
+mod membership;
 mod purge;
 mod read;
 mod recovery;

@@ -19,9 +19,10 @@ const HEARTBEAT_TICKS: usize = 2;
 /// Bytes of entries in one message to a follower.
 const MESSAGE_ENTRY_BYTES_MAX: u64 = 1024 * 1024;
 
-/// Maximum number of messages in flight to one follower. The transport's lanes bound the bytes for
-/// each node.
-const MESSAGES_IN_FLIGHT_MAX: usize = 256;
+/// Maximum number of messages in flight to one follower. A follower that catches up has as many MiB
+/// read for it in one round, so more would delay the heartbeats. The transport's lanes bound the
+/// bytes for each node.
+const MESSAGES_IN_FLIGHT_MAX: usize = 32;
 
 /// Maximum bytes of proposed but uncommitted entries in one group. The node's own limit on waiting
 /// commands is reached first. One entry is always admitted.

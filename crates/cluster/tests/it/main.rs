@@ -4,6 +4,7 @@ mod bounds;
 mod crash;
 mod failure;
 mod order;
+mod peers;
 mod restart;
 mod rig;
 mod throughput;

@@ -9,6 +9,7 @@ mod log;
 mod log_bounds;
 mod log_crash;
 mod log_damage;
+mod log_members;
 mod log_model;
 mod log_salvage;
 mod manifest;

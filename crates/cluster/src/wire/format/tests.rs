@@ -49,7 +49,11 @@ fn encode(frame: &Frame) -> Bytes {
 #[test]
 fn every_kind_of_message_comes_back_and_its_bytes_stay() {
     let bytes = encode(&frame());
-    assert_eq!((bytes.len(), crc32c::crc32c(&bytes)), (0, 0), "the bytes of version 1 have moved");
+    assert_eq!(
+        (bytes.len(), crc32c::crc32c(&bytes)),
+        (918, 3_534_294_362),
+        "the bytes of version 1 have moved"
+    );
     assert_eq!(decode(bytes), Ok(frame()));
 }
 

@@ -1,0 +1,148 @@
+//! Three nodes on threads of their own. The simulation in `tests/cluster` does the hard cases.
+
+use crate::rig::*;
+use bytes::Bytes;
+use parking_lot::RwLock;
+use std::collections::BTreeMap;
+use std::sync::{Arc, mpsc};
+use std::time::Duration;
+use vicinal_cluster::{
+    Freshness, GroupStart, Lane, MemberChange, Node, Origin, Peering, ProposeError, ReceiveError,
+    Transport,
+};
+use vicinal_storage::{Member, SimDisk};
+use vicinal_types::{NodeId, ReplicaId};
+
+type Nodes = Arc<RwLock<BTreeMap<NodeId, Node<Counter>>>>;
+
+/// Hands frames straight to the other node.
+struct Direct {
+    from: NodeId,
+    nodes: Nodes,
+}
+
+impl Transport for Direct {
+    fn send(&self, to: NodeId, _: Lane, frame: Bytes) -> bool {
+        self.nodes.read().get(&to).is_some_and(|node| node.receive(self.from, frame).is_ok())
+    }
+}
+
+struct Trio {
+    nodes: Nodes,
+    disks: BTreeMap<NodeId, SimDisk>,
+    journals: BTreeMap<NodeId, SharedJournal>,
+}
+
+fn member(number: u8) -> Member {
+    Member { replica: ReplicaId(number.into()), node: NodeId(number.into()) }
+}
+
+impl Trio {
+    fn start() -> Self {
+        let (nodes, disks, journals) = Default::default();
+        let mut trio = Self { nodes, disks, journals };
+        for number in 1..=3 {
+            let (id, disk) = (member(number).node, SimDisk::new(1));
+            let transport = Arc::new(Direct { from: id, nodes: Arc::clone(&trio.nodes) });
+            let peering = Peering { cluster: [9; 16], incarnation: [number; 16], transport };
+            let node =
+                start_with(&disk, |options| (options.node, options.peering) = (id, Some(peering)));
+            let node = node.expect("a good disk");
+            node.set_peers((1..=3).map(|number| (member(number).node, [number; 16])).collect());
+            let (counter, journal) = Counter::new();
+            let origin = Origin::Founder((1..=3).map(member).collect());
+            node.add_group(GroupStart { origin, ..GroupStart::empty(ONE) }, counter);
+            trio.nodes.write().insert(id, node);
+            trio.disks.insert(id, disk);
+            trio.journals.insert(id, journal);
+        }
+        trio
+    }
+
+    fn node(&self, id: NodeId) -> Node<Counter> {
+        self.nodes.read()[&id].clone()
+    }
+
+    /// Repeats a call on these nodes until one of them succeeds. Leaders change on a busy machine.
+    fn on_leader(&self, among: &[NodeId], succeeds: impl Fn(&Node<Counter>) -> bool) -> NodeId {
+        let mut leader = None;
+        until("a leader answers", || {
+            leader = among.iter().copied().find(|id| succeeds(&self.node(*id)));
+            leader.is_some()
+        });
+        leader.expect("it was found")
+    }
+}
+
+impl Drop for Trio {
+    fn drop(&mut self) {
+        let nodes = std::mem::take(&mut *self.nodes.write());
+        nodes.values().for_each(Node::stop);
+    }
+}
+
+fn read(node: &Node<Counter>, timeout: Duration) -> Result<u64, ProposeError> {
+    let (sender, receiver) = mpsc::channel();
+    node.read(ONE, Freshness::Latest, timeout, Box::new(move |index| drop(sender.send(index))));
+    receiver.recv_timeout(PATIENCE).expect("every read is answered")
+}
+
+#[test]
+fn a_leader_whose_disk_hangs_is_replaced_and_catches_up() {
+    let trio = Trio::start();
+    let all = [1, 2, 3].map(NodeId);
+    let first = trio.on_leader(&all, |node| put(node, ONE, "before").is_ok());
+
+    let held = hold_syncs(&trio.disks[&first]);
+    let stuck = propose(&trio.node(first), ONE, "stuck");
+    let others: Vec<_> = all.into_iter().filter(|id| *id != first).collect();
+    trio.on_leader(&others, |node| put(node, ONE, "after").is_ok());
+    drop(held);
+    drop(wait(&stuck));
+
+    for id in all {
+        read(&trio.node(id), PATIENCE).expect("a majority lives");
+        assert!(texts(&trio.journals[&id]).contains(&"after".to_owned()), "node {id}");
+    }
+}
+
+#[test]
+fn a_minority_refuses_strong_reads_and_stops_without_waiting() {
+    let trio = Trio::start();
+    let id = trio.on_leader(&[1, 2, 3].map(NodeId), |node| put(node, ONE, "c").is_ok());
+    let node = trio.node(id);
+    node.set_peers(BTreeMap::new());
+    let refused = node.receive(NodeId(id.0 % 3 + 1), Bytes::new());
+    assert!(matches!(refused, Err(ReceiveError::Stranger { .. })), "{refused:?}");
+    assert_eq!(read(&node, Duration::from_millis(100)), Err(ProposeError::NotFresh { group: ONE }));
+    let unanswered = propose(&node, ONE, "lost");
+    node.stop();
+    assert!(wait(&unanswered).is_err());
+    assert!(!texts(&trio.journals[&id]).contains(&"lost".to_owned()));
+}
+
+#[test]
+fn removed_voters_hear_of_it() {
+    let trio = Trio::start();
+    let all = [1, 2, 3].map(NodeId);
+    let kept = trio.on_leader(&all, |node| {
+        let Some(status) = node.status(ONE).filter(|status| status.is_leader) else {
+            return false;
+        };
+        let voters =
+            status.members.voters.iter().copied().filter(|it| Some(it.node) == status.leader);
+        let change = MemberChange {
+            after: status.members.index,
+            voters: voters.collect(),
+            learners: vec![],
+        };
+        let (sender, receiver) = mpsc::channel();
+        node.change_members(ONE, change, Box::new(move |members| drop(sender.send(members))));
+        let members = receiver.recv_timeout(PATIENCE).expect("every change is answered");
+        members.is_ok_and(|members| members.voters.len() == 1 && !members.is_joint())
+    });
+    for id in all.into_iter().filter(|id| *id != kept) {
+        until("it hears", || trio.node(id).status(ONE).is_some_and(|status| status.is_removed));
+    }
+    put(&trio.node(kept), ONE, "alone again").expect("one voter is a majority");
+}
