@@ -167,7 +167,7 @@ impl Catalogue {
         self.shards().iter().for_each(|shard| shard.look_for_pages());
     }
 
-    /// If the log is too long, freezes the segment that pins its oldest file. Later files can only
+    /// If the log is too long, freezes the segments that pin its oldest file. Later files can only
     /// be removed after that one. Collections that are damaged or not open cannot be flushed, so
     /// the log moves their entries to its end.
     pub(crate) fn shorten_log(&self, bytes_max: u64) {
@@ -186,7 +186,12 @@ impl Catalogue {
         if let Some((_, Ok(oldest))) = flushed.iter().find(|(group, _)| Some(*group) == log.oldest)
             && !oldest.has_frozen()
         {
-            oldest.freeze();
+            // Writes are spread over the shards of a collection, so the others pin that file too.
+            let names = self.names();
+            let has_it =
+                |live: &&Arc<LiveCollection>| live.shards.open().any(|of| of.group == oldest.group);
+            let shards = names.all().filter(has_it).flat_map(|live| live.shards.open());
+            shards.filter(|of| of.is_flushed() && !of.has_frozen()).for_each(|of| of.freeze());
         }
     }
 

@@ -16,8 +16,12 @@ use vicinal_segment::{MemoryBudget, Pressure, SegmentView, View};
 use vicinal_shard::command::CommandClock;
 use vicinal_shard::{Background, Shard};
 
-/// Growing segments below this size are not sealed early, which would create too many files.
+/// A collection's growing segments below this size together are not sealed early, which would
+/// create too many files.
 const SEALED_EARLY_MIN: u64 = 1 << 20;
+
+/// The same for one of many shards. The most shards then keep 64 MiB that cannot be sealed early.
+const SHARD_SEALED_EARLY_MIN: u64 = 64 << 10;
 
 /// All components that hold memory, and the budget that jobs request more from.
 pub(crate) struct Upkeep {
@@ -85,7 +89,7 @@ impl Upkeep {
         if !shards.iter().any(|shard| shard.give_back_copy()) {
             metrics::counter!("vicinal_memory_pressure_rounds_total").increment(1);
         }
-        seal_largest(&shards);
+        self.seal_largest();
     }
 
     /// Seals rows in memory when the disk has no room for writes. Their files are smaller than the
@@ -94,7 +98,18 @@ impl Upkeep {
         let (shards, room) = (self.catalogue.shards(), self.background.disk_room());
         room.set_unsealed(shards.iter().map(|shard| shard.unsealed_bytes()).sum());
         if room.check_write().is_err() {
-            seal_largest(&shards);
+            self.seal_largest();
+        }
+    }
+
+    /// Seals the growing segments of the collection that has the most bytes in them.
+    fn seal_largest(&self) {
+        let names = self.catalogue.names();
+        let bytes = |live| worth_sealing(live).map(|shard| shard.growing_bytes()).sum::<u64>();
+        let Some(largest) = names.all().max_by_key(|live| bytes(live)) else { return };
+        for shard in worth_sealing(largest) {
+            shard.freeze();
+            shard.request_flush();
         }
     }
 
@@ -104,14 +119,10 @@ impl Upkeep {
     }
 }
 
-/// Seals the largest growing segment, unless it is small.
-fn seal_largest(shards: &[Arc<Shard>]) {
-    let growing = |shard: &Arc<Shard>| shard.growing_bytes();
-    let largest = shards.iter().filter(|shard| !shard.has_frozen()).max_by_key(|of| growing(of));
-    if let Some(shard) = largest.filter(|shard| growing(shard) >= SEALED_EARLY_MIN) {
-        shard.freeze();
-        shard.request_flush();
-    }
+/// The shards of a collection whose growing segments are large enough to be sealed early.
+fn worth_sealing(live: &LiveCollection) -> impl Iterator<Item = &Arc<Shard>> {
+    let least = (SEALED_EARLY_MIN / live.shards.members().len() as u64).max(SHARD_SEALED_EARLY_MIN);
+    live.shards.open().filter(move |shard| !shard.has_frozen() && shard.growing_bytes() >= least)
 }
 
 /// The rows, memory and disk space that a collection holds.

@@ -48,6 +48,17 @@ fn until<T>(mut attempt: impl FnMut() -> Result<T, Error>) -> T {
 }
 
 #[test]
+fn a_full_memory_is_relieved_though_each_shard_has_little_of_it() {
+    let engine = limited(6 * MIB);
+    engine.drop_collection("", NAME, None).expect("it is there");
+    engine.create_collection("", crate::fixture::sharded(16), None).expect("a right declaration");
+    let fill = |first: i64| insert(&engine, &range(first..first + 5_000), 1);
+    let next = (0..1_000_000).step_by(5_000).find(|first| fill(*first).is_err());
+    until(|| fill(next.expect("the limit holds")));
+    engine.close();
+}
+
+#[test]
 fn a_full_memory_refuses_writes_and_nothing_else_until_there_is_room() {
     let engine = limited(6 * MIB);
     assert_eq!(engine.memory_pressure(), Pressure::Calm);

@@ -1,12 +1,15 @@
 //! The figures of a collection with several shards, and the work that goes on in the background.
 
 use super::{ids_of, three_shards};
-use crate::fixture::{NAME, delete, flush, insert, nearest, open, range, sharded, upsert};
+use crate::fixture::{NAME, delete, flush, insert, nearest, open, options, range, sharded, upsert};
 use crate::searches::explain::{explain, filtered};
+use std::sync::Arc;
 use std::time::Duration;
-use vicinal_engine::{ApplyMode, Engine, Way};
+use vicinal_engine::{ApplyMode, Compaction, Engine, EngineOptions, EngineThread, Search, Way};
 use vicinal_storage::SimDisk;
-use vicinal_types::{Cancel, Clock as _, IndexKind, IndexSpec, SlotRange, SystemClock};
+use vicinal_types::{
+    Cancel, Clock as _, IndexKind, IndexSpec, RowId, SlotRange, SystemClock, VectorInput,
+};
 
 fn until(what: &str, mut is_so: impl FnMut() -> bool) {
     let latest = SystemClock.now() + Duration::from_secs(120);
@@ -62,23 +65,54 @@ fn a_write_to_any_shard_changes_the_number_of_the_state() {
 }
 
 #[test]
-fn merges_reach_all_shards_and_the_last_read_does_not_keep_replaced_files() {
+fn merges_reach_all_shards() {
     let (_, engine) = three_shards();
     for form in 0..3 {
         upsert(&engine, &range(form * 50..form * 50 + 100), form).expect("rows");
         flush(&engine);
     }
     delete(&engine, &range(0..25)).expect("a delete");
-    nearest(&engine, 1, 0, 1);
     assert_eq!(engine.compact("", NAME, &Cancel::never()).expect("merges"), 3);
     let segments = engine.describe("", NAME).expect("there").segments;
     assert_eq!(segments.iter().map(|of| of.rows).sum::<u64>(), 175);
-    for _ in 0..2 {
-        delete(&engine, &range(0..150)).expect("a delete");
-        nearest(&engine, 1, 0, 1);
-        engine.compact("", NAME, &Cancel::never()).expect("merges");
+    engine.close();
+}
+
+#[test]
+fn the_view_of_the_last_read_does_not_keep_replaced_files() {
+    let options = options(Arc::new(SimDisk::new(1)));
+    let options = EngineOptions { compaction: Compaction::Automatic, ..options };
+    let engine = Engine::open(options).expect("an empty disk");
+    engine.create_collection("", sharded(3), None).expect("a right declaration");
+    insert(&engine, &range(0..300), 0).expect("rows");
+    flush(&engine);
+    delete(&engine, &range(0..200)).expect("a delete");
+    flush(&engine);
+    nearest(&engine, 1, 0, 1);
+    until("the space is free", || {
+        let space = engine.stats().collections.remove(0).space;
+        space.deleted_bytes + space.removal_bytes == 0
+    });
+    engine.close();
+}
+
+/// All shards keep the oldest file, so one shard in each round would take too long.
+#[test]
+fn a_long_log_freezes_all_shards_of_a_collection_in_one_round() {
+    let options = EngineOptions {
+        log_file_bytes: 32 * 1024,
+        log_max_bytes: 64 * 1024,
+        ..options(Arc::new(SimDisk::new(1)))
+    };
+    let write =
+        |engine: &Engine| _ = engine.step(EngineThread::Log) | engine.step(EngineThread::Apply);
+    let engine = Engine::open_by_hand(options, write).expect("an empty disk");
+    engine.create_collection("", sharded(8), None).expect("a right declaration");
+    for first in (0..4_000).step_by(200) {
+        insert(&engine, &range(first..first + 200), 0).expect("rows");
     }
-    until("the space is free", || engine.stats().collections[0].space.removal_bytes == 0);
+    engine.step(EngineThread::Ticker);
+    assert_eq!(engine.stats().collections[0].frozen_segments, 8);
     engine.close();
 }
 
@@ -114,8 +148,7 @@ fn a_usual_filter_gets_an_index_in_each_shard() {
     let engine = with_graphs(18_000);
     let search = || filtered(3, "id < 6000");
     let floats = (0..500).flat_map(|id| crate::fixture::vector(id, 1)).collect();
-    let batch =
-        vicinal_engine::Search { queries: vicinal_types::VectorInput::Floats(floats), ..search() };
+    let batch = Search { queries: VectorInput::Floats(floats), ..search() };
     until("each shard has a partial index", || {
         engine.search_blocking("", NAME, batch.clone(), Cancel::never()).expect("a search");
         let segments = explain(&engine, search(), false).segments;
@@ -124,7 +157,7 @@ fn a_usual_filter_gets_an_index_in_each_shard() {
     for id in 0..30 {
         let found = engine.search_blocking("", NAME, filtered(id, "id < 6000"), Cancel::never());
         let ids = found.expect("a search").results.remove(0).rows.ids;
-        assert_eq!(ids.get(0), vicinal_types::RowId::Int(id));
+        assert_eq!(ids.get(0), RowId::Int(id));
     }
     engine.close();
 }
