@@ -5,7 +5,8 @@ use crate::codec::DynamicCodec;
 use crate::error;
 use crate::message::{self, Answer};
 use crate::runtime::ProcessBound;
-use prost_reflect::{DescriptorPool, DynamicMessage, Kind, MethodDescriptor, Value};
+use crate::shape::{POOL, Shape};
+use prost_reflect::{DynamicMessage, Kind, MethodDescriptor, Value};
 use pyo3::prelude::*;
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock};
@@ -15,11 +16,10 @@ use vicinal_client::{Answers, Client, MethodError, Retry};
 
 /// The methods of the API, by names like `Rows/Count`.
 static ROUTES: LazyLock<HashMap<String, Route>> = LazyLock::new(|| {
-    let pool = DescriptorPool::decode(vicinal_api::DESCRIPTORS).expect("the build made them");
     let mut routes = HashMap::new();
-    for service in pool.services() {
+    for service in POOL.services() {
         for method in service.methods() {
-            routes.insert(format!("{}/{}", service.name(), method.name()), Route::new(method));
+            routes.insert(format!("{}/{}", service.name(), method.name()), Route::new(&method));
         }
     }
     routes
@@ -31,7 +31,10 @@ pub(crate) struct Connection(ProcessBound<Client>);
 
 /// The answers of a streaming call.
 #[pyclass(frozen, module = "vicinal._native")]
-pub(crate) struct Stream(ProcessBound<Arc<tokio::sync::Mutex<Answers<DynamicMessage>>>>);
+pub(crate) struct Stream {
+    shape: &'static Shape,
+    answers: ProcessBound<Arc<tokio::sync::Mutex<Answers<DynamicMessage>>>>,
+}
 
 /// The attributes of `vicinal._settings.Settings`.
 #[derive(FromPyObject)]
@@ -53,7 +56,9 @@ pub(crate) struct Settings {
 struct Secret(String);
 
 struct Route {
-    method: MethodDescriptor,
+    request: &'static Shape,
+    answer: &'static Shape,
+    is_stream: bool,
     path: PathAndQuery,
     is_write: bool,
 }
@@ -96,7 +101,7 @@ impl Connection {
         let client = self.0.get()?;
         let unknown = || error::invalid(request.py(), format!("there is no method `{method}`"));
         let route = ROUTES.get(method).ok_or_else(unknown)?;
-        let mut request = message::request(&route.method.input(), request)?;
+        let mut request = message::request(route.request, request)?;
         if route.is_write
             && let Some(Value::Message(options)) = request.get_field_by_name_mut("options")
         {
@@ -104,14 +109,17 @@ impl Connection {
             options.set_field_by_name("request_id", Value::Bytes(id.into()));
         }
         let request = Arc::new(request);
-        let codec = DynamicCodec { answer: route.method.output() };
+        let shape = route.answer;
+        let codec = DynamicCodec { answer: shape.of.clone() };
         let method = client.method(route.path.clone(), codec);
-        if !route.method.is_server_streaming() {
-            return Ok(Call::new(async move { method.send(request).await.map(Answer) }));
+        if !route.is_stream {
+            return Ok(Call::new(async move {
+                method.send(request).await.map(|answer| Answer(shape, answer))
+            }));
         }
         Ok(Call::new(async move {
             let answers = method.stream(request).await?;
-            Ok(Stream(ProcessBound::new(Arc::new(answers.into()))))
+            Ok(Stream { shape, answers: ProcessBound::new(Arc::new(answers.into())) })
         }))
     }
 }
@@ -120,16 +128,24 @@ impl Connection {
 impl Stream {
     /// Returns a call whose result is the next answer, or `None` after the last.
     fn next(&self) -> PyResult<Call> {
-        let answers = Arc::clone(self.0.get()?);
-        Ok(Call::new(async move { Ok(answers.lock().await.next_answer().await?.map(Answer)) }))
+        let (shape, answers) = (self.shape, Arc::clone(self.answers.get()?));
+        Ok(Call::new(async move {
+            Ok(answers.lock().await.next_answer().await?.map(|answer| Answer(shape, answer)))
+        }))
     }
 }
 
 impl Route {
-    fn new(method: MethodDescriptor) -> Self {
+    fn new(method: &MethodDescriptor) -> Self {
         let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
         let options = method.input().get_field_by_name("options").map(|field| field.kind());
         let is_write = matches!(options, Some(Kind::Message(of)) if of.name() == "WriteOptions");
-        Self { method, path: path.parse().expect("names in proto/ are ASCII"), is_write }
+        Self {
+            request: Shape::of(&method.input()),
+            answer: Shape::of(&method.output()),
+            is_stream: method.is_server_streaming(),
+            path: path.parse().expect("names in proto/ are ASCII"),
+            is_write,
+        }
     }
 }

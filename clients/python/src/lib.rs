@@ -15,6 +15,7 @@ mod connection;
 mod error;
 mod message;
 mod runtime;
+mod shape;
 
 #[pyo3::pymodule(gil_used = true)]
 mod _native {

@@ -108,8 +108,10 @@ def vectors_message(array: Array, column: Message) -> Message:
     elif element in ("i8", "u8"):
         array = _exactly(array, "int8" if element == "i8" else "uint8", column)
     elif element != "f16" or array.dtype != np.float16:
-        element, array = "f32", array.astype(np.float32, copy=False)
-    return {"packed": array.ravel().data.cast("B"), "element": element}
+        element, array = "f32", np.asarray(array, np.float32)
+    # One vector is copied sooner than a view of it is made.
+    packed = array.tobytes() if array.ndim == 1 else array.ravel().data.cast("B")
+    return {"packed": packed, "element": element}
 
 
 def _vector_column(values: Values, column: Message, place: Callable[[int], str]) -> Encoded:
