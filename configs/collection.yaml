@@ -13,6 +13,10 @@ database: default
 # The type of the primary ids: int64 (default) or string.
 id: int64
 
+# How many shards the rows are spread over, by the hash of their ids: 1 (default) to 1024.
+# Fixed once the collection exists. A write is atomic in each shard; see docs/shards.md.
+shards: 1
+
 # Vector columns, at least one.
 vectors:
   - name: vector
@@ -119,7 +123,7 @@ columns:
 ttl:
   column: expires_at
 
-# When a growing segment is sealed, whichever comes first; may change at any time.
+# When a shard's growing segment is sealed, whichever comes first; may change at any time.
 segments:
   # Rows, 1 to 16777216.
   max_rows: 262144

@@ -227,7 +227,7 @@ index:
 # Writes on their way through the Raft log, which has two threads: one that writes and
 # syncs the log for all collections, one that applies.
 raft:
-  # Writes of one collection that wait for the log; more get RESOURCE_EXHAUSTED.
+  # Writes of one shard that wait for the log; more get RESOURCE_EXHAUSTED.
   # 1 to 1,048,576.
   max_waiting: 4096
   # Bytes of writes that wait, of all collections. 50,331,649 to 64 GiB.

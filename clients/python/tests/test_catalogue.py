@@ -23,6 +23,23 @@ def test_apply_creates_and_then_changes(db: Database) -> None:
     assert db.list() == []
 
 
+def test_rows_are_spread_over_shards(db: Database) -> None:
+    spread = db.create("spread", vector=Vector(2, "l2"), shards=3)
+    spread.insert([[at, 0] for at in range(60)], ids=list(range(60)))
+    assert spread.insert([[0, 0], [60, 0], [7, 0]], ids=[0, 60, 7]).skipped == [0, 7]
+    assert spread.search([20.2, 0], k=3).ids.tolist() == [20, 21, 19]
+    description = spread.describe()
+    rows = [shard["rows"] for shard in description["shards"]]
+    assert description["spec"]["shards"] == len(rows) == 3
+    assert min(rows) > 0
+    assert sum(rows) == 61
+    assert db.apply("spread", vector=Vector(2, "l2"), shards=3)["changes"] == []
+    assert db.apply("spread", vector=Vector(2, "l2"))["changes"] == []
+    for wrong in (0, 2):
+        with pytest.raises(vicinal.InvalidArgument, match="shards"):
+            db.apply("spread", vector=Vector(2, "l2"), shards=wrong)
+
+
 def test_columns_come_and_go(line: Collection) -> None:
     line.add_column("sizes", Column("array<int16>", default=[1, 2]))
     line.drop_column("note")

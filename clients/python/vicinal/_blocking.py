@@ -96,6 +96,7 @@ class Database(DatabaseHandle):
         default_vector: the vector column of searches that name none.
         ttl: a timestamp column that says when each row expires.
         segments: when to seal a segment, by `max_rows`, `max_bytes` and `max_interval_s`.
+        shards: how many shards the rows are spread over. It cannot be changed later.
         """
         _run(catalogue.create(self, name, declared))
         return self.collection(name)

@@ -80,6 +80,7 @@ class Description(TypedDict):
     fully_indexed: bool
     log_bytes: int
     queries: Message | None
+    shards: list[Message]
 
 
 class Snapshot(TypedDict):

@@ -214,7 +214,7 @@ impl Collection {
         self.delete_rows(Some(convert::ids(ids.into())), None).await
     }
 
-    /// Atomically deletes all rows that pass the filter.
+    /// Deletes all rows that pass the filter, atomically in each shard.
     ///
     /// # Errors
     /// `INVALID_ARGUMENT` with the place in the filter that is wrong.

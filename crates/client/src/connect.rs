@@ -209,6 +209,13 @@ impl Client {
             .max_encoding_message_size(bytes)
     }
 
+    pub(crate) fn cluster_stub(&self) -> proto::cluster_client::ClusterClient<Channel> {
+        let bytes = self.shared.message_bytes;
+        proto::cluster_client::ClusterClient::new(self.shared.channel.clone())
+            .max_decoding_message_size(bytes)
+            .max_encoding_message_size(bytes)
+    }
+
     pub(crate) fn trials_stub(&self) -> proto::trials_client::TrialsClient<Channel> {
         let bytes = self.shared.message_bytes;
         proto::trials_client::TrialsClient::new(self.shared.channel.clone())

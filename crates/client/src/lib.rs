@@ -45,6 +45,7 @@ mod retry;
 
 mod access;
 mod aggregate;
+mod cluster;
 mod collection;
 mod export;
 mod filter;

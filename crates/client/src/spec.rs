@@ -106,6 +106,14 @@ impl CollectionSpec {
         self
     }
 
+    /// Spreads the rows over 1 to 1,024 shards. The number is fixed once the collection exists.
+    /// Without it, or with 0, a new collection has one shard and an existing one keeps its own.
+    #[must_use]
+    pub fn shards(mut self, count: u32) -> Self {
+        self.message.shards = count;
+        self
+    }
+
     /// The collection's name.
     pub fn name(&self) -> &str {
         &self.message.name

@@ -44,8 +44,8 @@ impl Collection {
         self.update_rows(ids, Some(filter.into().into_message()), columns).await
     }
 
-    /// Atomically sets columns of all rows that pass: `collection.update_where("stock =
-    /// 0").column("price", vec![0.0]).send()`.
+    /// Sets columns of all rows that pass, atomically in each shard:
+    /// `collection.update_where("stock = 0").column("price", vec![0.0]).send()`.
     pub fn update_where(&self, filter: impl Into<Filter>) -> UpdateWhere {
         let values = Rows::new(Ids::Int(vec![0]));
         UpdateWhere { collection: self.clone(), filter: filter.into(), values }

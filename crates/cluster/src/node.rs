@@ -50,6 +50,7 @@ impl<S: StateMachine> Clone for Node<S> {
 }
 
 struct Inner<S: StateMachine> {
+    id: NodeId,
     shared: Arc<Shared>,
     inbox: Arc<Inbox<S>>,
     groups_in_log: Vec<GroupId>,
@@ -71,14 +72,19 @@ impl<S: StateMachine> Node<S> {
         let shared = Arc::new(Shared::new(&options, clock, &log));
         let inbox = Arc::new(Inbox::new());
         let queue = Arc::new(ApplyQueue::new(options.commit_bytes_max));
-        let threads = options.threads;
+        let (id, threads) = (options.node, options.threads);
         let apply = ApplyThread::new(Arc::clone(&shared), Arc::clone(&inbox), Arc::clone(&queue));
         let log = LogThread::new(options, log, Arc::clone(&shared), Arc::clone(&inbox), queue);
         let runner = match threads {
             Threads::Own => Runner::on_threads(log, apply)?,
             Threads::ByHand => Runner::by_hand(log, apply),
         };
-        Ok(Self { inner: Arc::new(Inner { shared, inbox, groups_in_log, runner }) })
+        Ok(Self { inner: Arc::new(Inner { id, shared, inbox, groups_in_log, runner }) })
+    }
+
+    /// This node's number within its cluster.
+    pub fn id(&self) -> NodeId {
+        self.inner.id
     }
 
     /// Runs one step of a thread on the caller, if the node was started with [`Threads::ByHand`].

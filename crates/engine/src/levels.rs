@@ -4,7 +4,7 @@ use crate::catalogue::CatalogueCommand;
 use crate::engine::Engine;
 use vicinal_shard::command::Need;
 use vicinal_shard::command::format::FEATURE_LEVEL;
-use vicinal_types::{Error, Result};
+use vicinal_types::{Error, NodeId, Result};
 
 /// The feature level that may be written, and where it comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,6 +18,11 @@ pub struct Level {
 }
 
 impl Engine {
+    /// Returns this node's number within its cluster.
+    pub fn node_id(&self) -> NodeId {
+        self.node().id()
+    }
+
     /// Returns the feature level that may be written.
     pub fn level(&self) -> Level {
         self.catalogue().read(|state| Level {

@@ -2,9 +2,9 @@
 
 use crate::commands::access::{audit, keys, roles, users, whoami};
 use crate::commands::{
-    aggregate, apply, calibrate, count, delete, demo, describe, drop, explain, export, flush, get,
-    health, import, inspect, list, machine, scroll, search, serve, snapshot, stats, tune, update,
-    verify,
+    aggregate, apply, calibrate, cluster, count, delete, demo, describe, drop, explain, export,
+    flush, get, health, import, inspect, list, machine, scroll, search, serve, snapshot, stats,
+    tune, update, verify,
 };
 use crate::failure::Failure;
 
@@ -82,7 +82,7 @@ enum Command {
     #[command(after_help = delete::EXAMPLES)]
     Delete(delete::Args),
 
-    /// Show a collection: columns, segments, indexes, calibration.
+    /// Show a collection: columns, shards, segments, indexes, calibration.
     #[command(after_help = describe::EXAMPLES)]
     Describe(describe::Args),
 
@@ -109,6 +109,10 @@ enum Command {
     /// Back up collections to a directory or a bucket, and restore them.
     #[command(after_help = snapshot::EXAMPLES)]
     Snapshot(snapshot::Args),
+
+    /// Show the nodes, and hold or raise the feature level.
+    #[command(subcommand, after_help = cluster::EXAMPLES)]
+    Cluster(cluster::Command),
 
     /// Add, change and list users.
     #[command(subcommand, after_help = users::EXAMPLES)]
@@ -181,6 +185,7 @@ impl Cli {
             Command::Audit(args) => audit::run(&args),
             Command::Verify(args) => verify::run(&args),
             Command::Snapshot(args) => snapshot::run(&args),
+            Command::Cluster(args) => cluster::run(&args),
             Command::Machine(args) => machine::run(&args),
             Command::Calibrate(args) => calibrate::run(&args),
             Command::Tune(args) => tune::run(&args),

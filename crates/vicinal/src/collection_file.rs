@@ -12,6 +12,7 @@ use vicinal_client::{
 };
 use vicinal_files::moment;
 use vicinal_server::{parse_yaml, yaml_text};
+use vicinal_types::limits::SHARDS_MAX;
 
 /// A declared collection; configs/collection.yaml shows every key.
 #[derive(Debug, PartialEq, Deserialize)]
@@ -22,6 +23,9 @@ pub(crate) struct CollectionFile {
     pub(crate) database: Option<String>,
     #[serde(default = "int64")]
     id: IdType,
+    /// `None` gives a new collection one shard, and leaves an existing one as it is.
+    #[serde(default)]
+    shards: Option<u32>,
     vectors: Vec<VectorEntry>,
     /// The column of searches that name none.
     #[serde(default)]
@@ -115,6 +119,14 @@ impl CollectionFile {
     /// The declaration as the client sends it.
     pub(crate) fn spec(&self) -> Result<CollectionSpec, Failure> {
         let mut spec = CollectionSpec::new(&self.collection).id(self.id);
+        if let Some(shards) = self.shards {
+            if !(1..=SHARDS_MAX).contains(&shards) {
+                return Err(Failure::new(format!(
+                    "shards: {shards} is not between 1 and {SHARDS_MAX}"
+                )));
+            }
+            spec = spec.shards(shards);
+        }
         if let Some(segments) = self.segments {
             spec = spec.segments(segments);
         }
@@ -207,7 +219,7 @@ vectors:
         assert_eq!(file.vectors[0].index, Some(IndexSpec::default()));
         let parameters = IndexSpec::default().fields().map(|(name, _)| format!("{name}:"));
         let keys = ["database:", "id:", "element:", "nullable:", "default:", "max_interval_s:"];
-        let keys = keys.into_iter().chain(["ttl:"]);
+        let keys = keys.into_iter().chain(["ttl:", "shards:"]);
         for key in keys.map(str::to_owned).chain(parameters) {
             assert!(text.contains(&key), "{key} is not shown");
         }
@@ -253,6 +265,22 @@ vectors:
         assert!(wrong.to_string().contains(expected), "{wrong}");
         let wrong = columns("type: int8, index: btree").expect_err("there is none");
         assert!(wrong.contains("there is no column index \"btree\""), "{wrong}");
+    }
+
+    #[test]
+    fn shards_are_between_one_and_their_limit() {
+        let of = |shards: u32| {
+            CollectionFile::parse(&format!("{WORDS}shards: {shards}\n")).expect("it parses").spec()
+        };
+        let without = CollectionFile::parse(WORDS).expect("it parses").spec().expect("right");
+        assert_eq!(of(3).expect("right"), without.shards(3));
+        for wrong in [0, SHARDS_MAX + 1] {
+            let error = of(wrong).expect_err("out of range").to_string();
+            assert!(
+                error.contains(&format!("shards: {wrong} is not between 1 and 1024")),
+                "{error}"
+            );
+        }
     }
 
     #[test]

@@ -4,6 +4,7 @@ pub(crate) mod access;
 pub(crate) mod aggregate;
 pub(crate) mod apply;
 pub(crate) mod calibrate;
+pub(crate) mod cluster;
 pub(crate) mod count;
 pub(crate) mod delete;
 pub(crate) mod demo;

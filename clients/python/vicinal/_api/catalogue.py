@@ -65,7 +65,7 @@ async def drop_alias(self: DatabaseHandle, alias: str) -> None:
 
 
 async def describe(self: CollectionHandle) -> Description:
-    """Returns the declaration, the number of rows, and the segments with their indexes."""
+    """Returns the declaration, the number of rows, the shards, and the segments and indexes."""
     description: Description = await remote_of(self).call("Collections/DescribeCollection", {})
     return description
 

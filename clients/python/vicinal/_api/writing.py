@@ -63,7 +63,7 @@ async def update_where(
     *,
     parameters: Parameters | None = None,
 ) -> int:
-    """Gives all rows that pass the same values, at once. Returns their number."""
+    """Gives all rows that pass the same values, at once in each shard. Returns their number."""
     remote, passing = remote_of(self), filter_message(filter, parameters)
 
     async def attempt(schema: Schema) -> int:

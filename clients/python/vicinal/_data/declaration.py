@@ -81,6 +81,7 @@ class Declaration(TypedDict, total=False):
     default_vector: str
     ttl: str
     segments: Mapping[str, int]
+    shards: int
 
 
 def collection_message(name: str, declared: Declaration) -> Message:
@@ -91,6 +92,8 @@ def collection_message(name: str, declared: Declaration) -> Message:
     vectors = [vector_message(key, of) for key, of in columns if isinstance(of, Vector)]
     if not vectors:
         raise InvalidArgument('a collection needs vectors: vector=vicinal.Vector(384, "cosine")')
+    if declared.get("shards") == 0:
+        raise InvalidArgument("`shards` cannot be 0; a collection has at least one")
     id_type = declared.get("id", int)
     return {
         "name": name,
@@ -100,6 +103,7 @@ def collection_message(name: str, declared: Declaration) -> Message:
         "default_vector": declared.get("default_vector"),
         "ttl": {"column": declared["ttl"]} if "ttl" in declared else None,
         "segments": dict(declared.get("segments", {})) or None,
+        "shards": declared.get("shards"),
     }
 
 

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use vicinal_api::v1;
 use vicinal_engine::{
     Applied, Change, CollectionStats, Description, DeviceFigures, LogFigures, NodeStats,
-    SegmentDescription, SegmentIndexDescription, SegmentState, Space, Summary, ValueSpread,
+    SegmentDescription, SegmentIndexDescription, SegmentState, ShardDescription, Space, Summary,
+    ValueSpread,
 };
 use vicinal_types::{
     CollectionSpec, Column, ColumnId, ElementType, Error, IdType, IndexSpec, Result, Schema,
@@ -52,7 +53,7 @@ pub(crate) fn spec_in(
         segments: segments_in(spec.segments.unwrap_or_default(), segments),
         indexes,
         ttl: spec.ttl.map(|v1::Ttl { column }| Ttl { column }),
-        shards: 1,
+        shards: spec.shards.max(1),
     };
     spec.check()?;
     Ok(spec)
@@ -119,6 +120,7 @@ pub(crate) fn spec_out(spec: &CollectionSpec) -> v1::CollectionSpec {
         }),
         ttl: spec.ttl.as_ref().map(|ttl| v1::Ttl { column: ttl.column.clone() }),
         default_vector: default_vector.unwrap_or_default(),
+        shards: spec.shards,
     }
 }
 
@@ -166,6 +168,22 @@ pub(crate) fn description_out(description: Description) -> v1::DescribeCollectio
         fully_indexed: description.fully_indexed,
         log_bytes: description.log_bytes,
         queries: Some(queries_out(&description.queries)),
+        shards: description.shards.into_iter().map(shard_out).collect(),
+    }
+}
+
+fn shard_out(shard: ShardDescription) -> v1::ShardDescription {
+    v1::ShardDescription {
+        shard: shard.shard.0,
+        first_slot: shard.slots.first().into(),
+        last_slot: shard.slots.last().into(),
+        rows: shard.rows,
+        segments: shard.segments,
+        file_bytes: shard.file_bytes,
+        memory_bytes: shard.memory_bytes,
+        log_bytes: shard.log_bytes,
+        fully_indexed: shard.fully_indexed,
+        problem: shard.problem.unwrap_or_default(),
     }
 }
 
@@ -248,6 +266,7 @@ pub(crate) fn stats_out(
         memory_bytes: stats.memory_bytes,
         log_bytes: stats.log_bytes,
         space: Some(space_out(stats.space)),
+        shards: stats.shards.into_iter().map(shard_out).collect(),
     };
     let log = v1::LogStats {
         files: log.files,

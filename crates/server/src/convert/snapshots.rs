@@ -92,6 +92,7 @@ fn snapshot_out(manifest: Manifest) -> v1::Snapshot {
         collection: of.collection.spec.name,
         rows: of.collection.rows,
         aliases: of.collection.aliases,
+        shards: of.collection.spec.shards,
     };
     v1::Snapshot {
         id: manifest.id.to_string(),

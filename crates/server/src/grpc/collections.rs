@@ -46,9 +46,14 @@ impl Api {
         request: Request<v1::ApplyCollectionRequest>,
     ) -> Result<v1::ApplyCollectionResponse> {
         let (call, request) = Call::open(request)?;
-        let spec = convert::spec_in(request.spec, self.0.segments, self.0.index)?;
+        let names_shards = request.spec.as_ref().is_some_and(|spec| spec.shards > 0);
+        let mut spec = convert::spec_in(request.spec, self.0.segments, self.0.index)?;
         let database = request.database;
         call.require(Object::Collection(&database, &spec.name))?;
+        // The number cannot change, and clients of earlier releases have no way to name it.
+        if !names_shards && let Ok(existing) = self.0.engine.collection(&database, &spec.name) {
+            spec.shards = existing.spec.shards;
+        }
         let mode = ApplyMode { dry_run: request.dry_run, drop_columns: request.drop_columns };
         let applied = self
             .change(&call, request.options.as_ref(), move |engine, request_id| {

@@ -11,6 +11,7 @@ use tonic_reflection::server::v1::{ServerReflection, ServerReflectionServer};
 use tonic_reflection::server::v1alpha;
 use vicinal_api::v1::access_server::AccessServer;
 use vicinal_api::v1::admin_server::AdminServer;
+use vicinal_api::v1::cluster_server::ClusterServer;
 use vicinal_api::v1::collections_server::CollectionsServer;
 use vicinal_api::v1::rows_server::RowsServer;
 use vicinal_api::v1::search_server::SearchServer;
@@ -32,12 +33,13 @@ pub(crate) struct Dispatch {
     admin: AdminServer<Api>,
     snapshots: SnapshotsServer<Api>,
     trials: TrialsServer<Api>,
+    cluster: ClusterServer<Api>,
     /// Health and reflection, by service name.
     others: Vec<(&'static str, Handler)>,
 }
 
 /// The names under which health is reported, besides the empty one.
-pub(crate) const SERVICES: [&str; 7] = [
+pub(crate) const SERVICES: [&str; 8] = [
     AccessServer::<Api>::NAME,
     SearchServer::<Api>::NAME,
     RowsServer::<Api>::NAME,
@@ -45,6 +47,7 @@ pub(crate) const SERVICES: [&str; 7] = [
     AdminServer::<Api>::NAME,
     SnapshotsServer::<Api>::NAME,
     TrialsServer::<Api>::NAME,
+    ClusterServer::<Api>::NAME,
 ];
 
 impl Dispatch {
@@ -65,6 +68,7 @@ impl Dispatch {
             admin: capped!(AdminServer),
             snapshots: capped!(SnapshotsServer),
             trials: capped!(TrialsServer),
+            cluster: capped!(ClusterServer),
             others: Vec::new(),
         }
     }
@@ -102,6 +106,7 @@ impl Dispatch {
             AdminServer::<Api>::NAME => run(self.admin.clone(), request),
             SnapshotsServer::<Api>::NAME => run(self.snapshots.clone(), request),
             TrialsServer::<Api>::NAME => run(self.trials.clone(), request),
+            ClusterServer::<Api>::NAME => run(self.cluster.clone(), request),
             _ => match self.others.iter().find(|(name, _)| *name == service) {
                 Some((_, handler)) => handler(request),
                 None => Box::pin(async {

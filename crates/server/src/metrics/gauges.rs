@@ -41,6 +41,8 @@ pub(crate) fn gauges(node: &Node) -> Result<String> {
     text.one("vicinal_connections", "Open gRPC connections.", node.connections.open());
     let uptime = node.clock.now().saturating_duration_since(node.started);
     text.one("vicinal_uptime_seconds", "Seconds since the server started.", uptime.as_secs());
+    let level = node.engine.level().in_force;
+    text.one("vicinal_feature_level", "The highest feature level that may be written.", level);
     text.family("vicinal_info", "The server's version and instruction set.");
     let (version, isa) = (env!("CARGO_PKG_VERSION"), process::isa());
     text.sample(format_args!("version=\"{version}\",isa=\"{isa}\""), 1);
@@ -65,7 +67,8 @@ fn collections(text: &mut Text, collections: &[CollectionStats]) {
         }
     }
     type Value = fn(&CollectionStats) -> u64;
-    let families: [(&'static str, &str, Value); 6] = [
+    let families: [(&'static str, &str, Value); 7] = [
+        ("vicinal_shards", "Shards that the rows are spread over.", |of| of.shards.len() as u64),
         ("vicinal_segment_file_bytes", "Bytes of segment and index files.", |of| of.file_bytes),
         (
             "vicinal_cold_bytes",
@@ -101,8 +104,12 @@ fn drifts(text: &mut Text, collections: &[CollectionStats]) {
         "Neighbours that users' queries of an index miss beyond what was measured, 0 to 1.",
     );
     for of in collections {
-        for RecallDrift { segment, column, drift, .. } in &of.drifts {
-            let (labels, column) = (labels(of), escape(column));
+        for RecallDrift { shard, segment, column, drift } in &of.drifts {
+            let (mut labels, column) = (labels(of), escape(column));
+            // Each shard numbers its own segments.
+            if of.shards.len() > 1 {
+                labels += &format!(",shard=\"{shard}\"");
+            }
             text.sample(format_args!("{labels},segment=\"{segment}\",column=\"{column}\""), drift);
         }
     }
@@ -240,12 +247,13 @@ fn escape(value: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use vicinal_types::SegmentId;
+    use vicinal_engine::ShardDescription;
+    use vicinal_types::{GroupId, SegmentId, SlotRange};
 
     #[test]
     fn each_vector_column_of_a_segment_has_a_drift_of_its_own() {
         let drift = |column: &str, drift| RecallDrift {
-            shard: vicinal_types::GroupId(1),
+            shard: GroupId(1),
             segment: SegmentId(7),
             column: column.to_owned(),
             drift,
@@ -261,6 +269,39 @@ mod tests {
         let place = "vicinal_recall_drift{database=\"default\",collection=\"words\",segment=\"7\"";
         for sample in ["column=\"title\"} 0.25\n", "column=\"body\"} -0.5\n"] {
             assert!(text.text.contains(&format!("{place},{sample}")), "{}", text.text);
+        }
+    }
+
+    #[test]
+    fn segments_of_one_number_differ_by_their_shard() {
+        let shard = |(shard, slots)| ShardDescription {
+            shard: GroupId(shard),
+            slots,
+            rows: 0,
+            segments: 1,
+            file_bytes: 0,
+            memory_bytes: 0,
+            log_bytes: 0,
+            fully_indexed: true,
+            problem: None,
+        };
+        let shards: Vec<_> = (4..).zip(SlotRange::cut(2)).map(shard).collect();
+        let drift = |of: &ShardDescription| RecallDrift {
+            shard: of.shard,
+            segment: SegmentId(7),
+            column: "v".to_owned(),
+            drift: 0.25,
+        };
+        let of = CollectionStats {
+            drifts: shards.iter().map(drift).collect(),
+            shards,
+            ..CollectionStats::default()
+        };
+        let mut text = Text::default();
+        drifts(&mut text, &[of]);
+        for shard in [4, 5] {
+            let sample = format!(",shard=\"{shard}\",segment=\"7\",column=\"v\"}} 0.25\n");
+            assert!(text.text.contains(&sample), "{}", text.text);
         }
     }
 }

@@ -52,6 +52,7 @@ async fn reflection_lists_every_service() {
         "grpc.health.v1.Health",
         "grpc.reflection.v1.ServerReflection",
         "vicinal.v1.Admin",
+        "vicinal.v1.Cluster",
         "vicinal.v1.Collections",
         "vicinal.v1.Rows",
         "vicinal.v1.Search",

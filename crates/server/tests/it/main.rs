@@ -10,6 +10,7 @@ mod limits;
 mod rows;
 mod search;
 mod serving;
+mod shards;
 mod stopping;
 mod ttl;
 mod updates;

@@ -152,6 +152,7 @@ pub(crate) fn docs(name: &str) -> v1::CollectionSpec {
         segments: None,
         ttl: None,
         default_vector: String::new(),
+        shards: 0,
     }
 }
 

@@ -9,7 +9,12 @@ use vicinal_filter::print_timestamp;
 /// Prints every setting, so that the defaults of another server change nothing.
 pub(crate) fn yaml(spec: &proto::CollectionSpec) -> Result<String, Failure> {
     let id = if spec.id_type() == proto::IdType::String { "string" } else { "int64" };
-    let mut text = format!("collection: {}\nid: {id}\nvectors:\n", quoted(&spec.name));
+    let mut text = format!("collection: {}\nid: {id}\n", quoted(&spec.name));
+    // Earlier releases do not know the key, and can read the declaration without it.
+    if spec.shards > 1 {
+        text += &format!("shards: {}\n", spec.shards);
+    }
+    text += "vectors:\n";
     for column in &spec.vectors {
         text += &vector_entry(column)?;
     }

@@ -1,7 +1,10 @@
 //! `vicinal describe`.
 
 mod choices;
+mod shards;
 mod values;
+
+pub(crate) use shards::shards_json;
 
 use crate::connection::{Target, block_on};
 use crate::failure::Failure;
@@ -123,6 +126,7 @@ fn print_json(
         "vectors": vectors.collect::<Vec<_>>(),
         "columns": columns.collect::<Vec<_>>(),
         "ttl": spec.ttl.as_ref().map(|ttl| json!({ "column": ttl.column })),
+        "shards": shards_json(&described.shards),
         "segments": segments.collect::<Vec<_>>(),
     }))
 }
@@ -169,6 +173,7 @@ fn print_tables(described: &DescribeCollectionResponse) -> Result<(), Failure> {
     }
     output::line("")?;
     print_columns(&spec)?;
+    shards::print(&described.shards)?;
     if described.segments.is_empty() {
         return Ok(());
     }

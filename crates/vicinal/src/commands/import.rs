@@ -23,11 +23,13 @@ use crate::output;
 use options::{Mode, Numbering};
 use serde_json::json;
 use std::path::PathBuf;
+use vicinal_types::limits::SHARDS_MAX;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   vicinal import -c words --metric cosine words.parquet
-  vicinal import -c words shards/ 'more/*.jsonl.gz'
+  vicinal import -c words parts/ 'more/*.jsonl.gz'
+  vicinal import -c words --metric cosine --shards 4 words.parquet
   vicinal import -c shop --id sku --vector embedding --type zip=string products.csv
   vicinal import -c shop --skip-bad --bad-rows bad.jsonl products.csv
   vicinal import -c words --metric cosine --columns rows.csv vectors.npy
@@ -48,6 +50,10 @@ pub(crate) struct Args {
 
     #[command(flatten)]
     files: FileArgs,
+
+    /// Shards of a new collection [default: 1, or as many as an exported collection had].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(SHARDS_MAX)))]
+    shards: Option<u32>,
 
     /// Number rows without ids behind the greatest id of the collection, instead of from 0.
     #[arg(long, conflicts_with_all = ["id", "first_id", "overwriting"])]
@@ -111,6 +117,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
         },
         condition: args.condition.filter()?,
         choices: args.files.choices(),
+        shards: args.shards,
         numbering: args.first_id.map(Numbering::From).or(args.append.then_some(Numbering::Append)),
         on_bad_row: if args.skip_bad {
             OnBadRow::Skip { report: args.bad_rows.clone() }

@@ -1,5 +1,6 @@
 //! `vicinal stats`.
 
+use super::describe::shards_json;
 use crate::connection::{Connection, block_on};
 use crate::failure::Failure;
 use crate::output::{self, Align, Grid};
@@ -45,7 +46,7 @@ fn print_json(stats: &StatsResponse) -> Result<(), Failure> {
             "growing_segments": of.growing_segments, "frozen_segments": of.frozen_segments,
             "sealed_segments": of.sealed_segments, "indexed_segments": of.indexed_segments,
             "file_bytes": of.file_bytes, "memory_bytes": of.memory_bytes,
-            "log_bytes": of.log_bytes, "space": space_json(of),
+            "log_bytes": of.log_bytes, "space": space_json(of), "shards": shards_json(&of.shards),
         })
     });
     output::json(&json!({
@@ -228,8 +229,12 @@ fn print_collections(collections: &[CollectionStats]) -> Result<(), Failure> {
         ("to come back", Align::Left),
     ]);
     for of in collections {
+        let shards = match of.shards.len() {
+            0 | 1 => String::new(),
+            count => format!(" ({count} shards)"),
+        };
         grid.row([
-            format!("{}/{}", of.database, of.collection),
+            format!("{}/{}{shards}", of.database, of.collection),
             output::count(of.rows),
             of.growing_segments.to_string(),
             of.frozen_segments.to_string(),

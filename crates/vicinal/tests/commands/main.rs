@@ -17,7 +17,7 @@ fn text(bytes: &[u8]) -> &str {
 }
 
 /// The commands to run, as typed after `vicinal`.
-const COMMANDS: [&str; 22] = [
+const COMMANDS: [&str; 24] = [
     "",
     "serve",
     "demo",
@@ -32,6 +32,8 @@ const COMMANDS: [&str; 22] = [
     "drop",
     "flush",
     "stats",
+    "cluster",
+    "cluster hold",
     "users create",
     "keys create",
     "roles grant",

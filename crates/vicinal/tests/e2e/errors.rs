@@ -38,6 +38,7 @@ fn spec(name: &str) -> proto::CollectionSpec {
         segments: Some(proto::SegmentLimits { max_rows: 8, ..Default::default() }),
         ttl: None,
         default_vector: String::new(),
+        shards: 0,
     }
 }
 

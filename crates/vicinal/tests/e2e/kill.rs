@@ -85,6 +85,7 @@ fn spec(name: &str) -> proto::CollectionSpec {
         }),
         ttl: None,
         default_vector: String::new(),
+        shards: 1,
     }
 }
 

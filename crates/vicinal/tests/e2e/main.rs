@@ -15,6 +15,7 @@ mod machine;
 mod reads;
 mod released;
 mod serve;
+mod shards;
 mod shell;
 mod snapshots;
 mod tune;

@@ -62,6 +62,21 @@ async fn changes_refusals_and_chosen_collections_are_on_disk_before_a_change_is_
 }
 
 #[tokio::test]
+async fn changes_of_the_level_are_logged() {
+    let it = Guarded::start(Arc::new(SystemClock), |_| {}).await;
+    it.admin.hold_level(Some(1)).await.unwrap_err();
+    it.admin.hold_level(Some(5)).await.unwrap();
+    it.admin.cluster_status().await.unwrap();
+    it.admin.upgrade_cluster().await.unwrap();
+    let expected = [
+        "key:root Cluster.HoldLevel INVALID_ARGUMENT level 1".to_owned(),
+        "key:root Cluster.HoldLevel OK level 5".to_owned(),
+        format!("key:root Cluster.Upgrade OK level 5 to {}", vicinal_engine::FEATURE_LEVEL),
+    ];
+    assert_eq!(lines(&it.server.directory.path().join("data/audit"))[1..], expected);
+}
+
+#[tokio::test]
 async fn a_log_that_cannot_be_written_stops_no_admin_and_says_later_what_it_lost() {
     let it = Guarded::start(Arc::new(SystemClock), |config| {
         FileDisk.create_dir_all(&config.storage.directory).unwrap();

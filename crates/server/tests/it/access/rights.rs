@@ -19,7 +19,7 @@ const LISTS: [&str; 4] = ["ListCollections", "ListAliases", "ListSnapshots", "St
 fn needed(service: &str, method: &str) -> Right {
     match (service, method) {
         ("Access", "WhoAmI" | "ChangePassword") => Right::Unspecified,
-        ("Access", _) => Right::Admin,
+        ("Access" | "Cluster", _) => Right::Admin,
         (_, "Search" | "SearchBatch" | "Explain" | "Get" | "Count" | "Scroll" | "Aggregate")
         | (_, "Export" | "DescribeCollection" | "ListCollections" | "ListAliases") => Right::Read,
         (_, "Insert" | "Upsert" | "Update" | "Delete" | "Flush") => Right::Write,
@@ -167,7 +167,7 @@ async fn every_rpc_refuses_nobody_a_lower_right_and_the_right_elsewhere() {
             walked += 1;
         }
     }
-    assert!(walked >= 47, "{walked}");
+    assert!(walked >= 50, "{walked}");
 }
 
 #[tokio::test]

@@ -3,7 +3,7 @@
 use super::bad_rows::BadRows;
 use super::ids::Existing;
 use super::options::{CHUNK, Mode, Options};
-use super::preparation::{existing, lay_out};
+use super::preparation::{create, existing, lay_out};
 use super::writing::{Destination, Loaded, Writing};
 use crate::failure::Failure;
 use crate::{indexing, output};
@@ -53,7 +53,7 @@ pub(crate) async fn load(
     }
     notes.iter().chain(&layout.notes).for_each(output::note);
     if existing.is_none() {
-        client.create(layout.spec(name)).await?;
+        create(client, layout.spec(name), options).await?;
     }
     let (collection, rows) =
         (client.collection(name), existing.as_ref().map_or(0, |existing| existing.rows));

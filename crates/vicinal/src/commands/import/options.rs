@@ -16,6 +16,8 @@ pub(crate) struct Options {
     /// An existing row must pass this to be replaced or updated.
     pub(crate) condition: Option<Filter>,
     pub(crate) choices: Choices,
+    /// The shards of a new collection. An existing one must have as many.
+    pub(crate) shards: Option<u32>,
     /// None: from 0.
     pub(crate) numbering: Option<Numbering>,
     pub(crate) on_bad_row: OnBadRow,
@@ -59,6 +61,7 @@ impl Default for Options {
             mode: Mode::Insert,
             condition: None,
             choices: Choices::default(),
+            shards: None,
             numbering: None,
             on_bad_row: OnBadRow::Stop,
             batch_rows: None,

@@ -21,17 +21,38 @@ pub(super) async fn existing(
     let described = match collection.describe().await {
         Err(error) if error.code() == Code::NotFound && options.mode != Mode::Update => {
             let Some(spec) = declared(name, source, &options.choices)? else { return Ok(None) };
-            client.create(spec).await?;
-            output::note(format_args!("collection `{name}` is created as the file declares it"));
+            create(client, spec, options).await?;
+            let but =
+                options.shards.map_or(String::new(), |count| format!(", with shards: {count}"));
+            output::note(format_args!(
+                "collection `{name}` is created as the file declares it{but}"
+            ));
             collection.describe().await?
         }
         described => described?,
     };
-    Ok(Some(Existing {
-        collection,
-        spec: described.spec.unwrap_or_default(),
-        rows: described.rows,
-    }))
+    let spec = described.spec.unwrap_or_default();
+    // Servers of earlier releases name no number.
+    let has = spec.shards.max(1);
+    if let Some(wanted) = options.shards.filter(|wanted| *wanted != has) {
+        return Err(Failure::new(format!(
+            "collection `{name}` exists with shards: {has}, which cannot be changed to {wanted}; leave out --shards, or import into a new collection"
+        )));
+    }
+    Ok(Some(Existing { collection, spec, rows: described.rows }))
+}
+
+/// Creates the collection, with the shards that the options ask for.
+pub(super) async fn create(
+    client: &Client,
+    mut spec: CollectionSpec,
+    options: &Options,
+) -> Result<(), Failure> {
+    if let Some(shards) = options.shards {
+        spec = spec.shards(shards);
+    }
+    client.create(spec).await?;
+    Ok(())
 }
 
 /// The declaration that an export carries, unless the flags ask for another collection.
@@ -60,7 +81,7 @@ fn declared(
         && types.is_empty();
     if !has_same_vectors || !has_same_columns || source.is_reshaped() {
         output::note(
-            "the flags change the columns, so the file's declaration is not used, nor its metrics, indexes and ttl",
+            "the flags change the columns, so the file's declaration is not used, nor its metrics, indexes, shards and ttl",
         );
         return Ok(None);
     }

@@ -71,7 +71,7 @@ pub(super) fn json_of(snapshot: &Snapshot) -> Value {
     let collections = snapshot.collections.iter().map(|of| {
         json!({
             "database": of.database, "collection": of.collection, "rows": of.rows,
-            "files": of.files, "bytes": of.bytes, "aliases": of.aliases,
+            "files": of.files, "bytes": of.bytes, "aliases": of.aliases, "shards": of.shards,
         })
     });
     json!({
