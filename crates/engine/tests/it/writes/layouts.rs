@@ -99,6 +99,7 @@ impl Twins {
                     self.replicas[which].flush();
                     self.restart(which)?;
                 }
+                6..=9 => self.replicas[which].work(),
                 _ => {}
             }
         }

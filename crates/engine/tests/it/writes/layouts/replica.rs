@@ -13,10 +13,19 @@ use vicinal_planner::{MachineProfile, Writes};
 use vicinal_segment::{MemoryBudget, MemoryOptions, SegmentView, Wanted, fetch, source};
 use vicinal_shard::command::{CommandClock, CommandTime};
 use vicinal_shard::{
-    Applied, Background, BackgroundOptions, DiskRoom, Shard, ShardLog, ShardOptions,
+    Applied, Background, BackgroundOptions, DiskRoom, JobKind, Shard, ShardLog, ShardOptions,
 };
 use vicinal_storage::{Disk, SimDisk};
-use vicinal_types::{Clock as _, GroupId, Ids, RowBatch, SystemClock, TestClock, Version};
+use vicinal_types::{GroupId, Ids, RowBatch, TestClock, Threads, Version};
+
+const JOBS: [JobKind; 6] = [
+    JobKind::Flush,
+    JobKind::Build,
+    JobKind::SideBuild,
+    JobKind::Merge,
+    JobKind::Grow,
+    JobKind::ScalarBuild,
+];
 
 /// A command of the log, with the outcome that it had at first.
 pub(super) struct Entry {
@@ -24,7 +33,7 @@ pub(super) struct Entry {
     pub(super) outcome: Applied,
 }
 
-/// A shard with its own disk, workers and clock.
+/// A shard with its own disk and clock. Its background jobs run only when the test says so.
 pub(super) struct Replica {
     disk: SimDisk,
     max_rows: u64,
@@ -93,9 +102,18 @@ impl Replica {
         Ok(())
     }
 
-    /// Freezes the growing segment. Its flush begins only after the next command.
+    /// Freezes the growing segment, without writing its file.
     pub(super) fn freeze(&self) {
         self.shard.freeze();
+    }
+
+    /// Runs one waiting job of each kind, and queues the merges that are due. So later commands
+    /// meet flushes and merges that are half done.
+    pub(super) fn work(&self) {
+        for kind in JOBS {
+            self.background.step(kind);
+        }
+        self.shard.request_merges(Writes::Quiet);
     }
 
     /// Puts all rows into files, with their indexes.
@@ -137,11 +155,15 @@ impl Replica {
     }
 
     fn work_until(&self, is_done: impl Fn(&Arc<Shard>) -> bool) {
-        let end = SystemClock.now() + Duration::from_secs(60);
-        while !is_done(&self.shard) {
-            assert!(SystemClock.now() < end, "the workers did not finish");
-            std::thread::park_timeout(Duration::from_micros(200));
+        for _ in 0..1_000 {
+            if is_done(&self.shard) {
+                return;
+            }
+            for kind in JOBS {
+                self.background.step(kind);
+            }
         }
+        panic!("the jobs do not end");
     }
 
     fn stop(&self) {
@@ -159,7 +181,7 @@ impl Drop for Replica {
 fn background(disk_room: Arc<DiskRoom>) -> Arc<Background> {
     let threads = PoolOptions { search_threads: 1, build_threads: 1, pin: false };
     let background = Background::new(BackgroundOptions {
-        threads: vicinal_types::Threads::Own,
+        threads: Threads::ByHand,
         flush_workers: 1,
         build_workers: 1,
         jobs_waiting_max: 64,
