@@ -287,7 +287,10 @@ impl Shard {
     /// Removes files that the manifest no longer names. If that fails, the next start removes them.
     pub(crate) fn remove_files(&self, paths: &[PathBuf]) {
         for path in paths {
-            if let Err(error) = self.disk.remove(path) {
+            // The files of a dropped shard are gone already.
+            if let Err(error) = self.disk.remove(path)
+                && error.kind() != std::io::ErrorKind::NotFound
+            {
                 tracing::warn!("{} is left for the next start to remove: {error}", path.display());
             }
         }

@@ -53,7 +53,7 @@ pub fn check_staged(
     }
     if opened != body {
         return Err(Error::corrupt(
-            "an index of the snapshot, or its outcomes of requests, is not what its manifest says",
+            "an index of the snapshot, or its outcomes of requests, is not what its manifest says or could not be read; the server's log names the file and the cause",
         ));
     }
     disk.sync_dir(dir).map_err(|error| unusable(dir, error))?;
