@@ -5,21 +5,25 @@
 //! image of the disk before each call. [`points`] drops the unsynced data from each image, opens
 //! the rest and compares it with the model. [`failures`] makes each call fail instead, and
 //! [`flips`] flips bits in durable data. Deliberate bugs (`seeded`, with the feature `seeded-bugs`)
-//! show that the harness detects them.
+//! show that the harness detects them. The [`driver`] gives an engine its threads, or a
+//! [`scheduler`] that stands in for them.
 //!
 //! `VICINAL_CRASH_SEEDS` is the number of torn disks for each call,
 //! `VICINAL_CRASH_EVERY=1` lets every call fail instead of every fifth.
 
-mod check;
-mod failures;
+pub(crate) mod change;
+pub(crate) mod check;
+pub(crate) mod driver;
+pub(crate) mod failures;
 mod flips;
-mod points;
-mod script;
+pub(crate) mod points;
+pub(crate) mod scheduler;
+pub(crate) mod script;
 #[cfg(feature = "seeded-bugs")]
 mod seeded;
-mod snapshots;
-mod step;
-mod world;
+pub(crate) mod snapshots;
+pub(crate) mod step;
+pub(crate) mod world;
 
 use crate::fixture::{
     NAME, contents, delete, engine, flush, forms, insert, open, options, range, spec, upsert,
@@ -38,7 +42,7 @@ use vicinal_types::{Cancel, Clock as _, Error, ErrorKind, Ids, Metric, SystemClo
 
 /// Prints a script's result even if its test passes. The test harness only captures output from the
 /// print macros.
-fn say(line: &str) {
+pub(crate) fn say(line: &str) {
     writeln!(std::io::stderr(), "{line}").expect("somebody reads the standard error");
 }
 

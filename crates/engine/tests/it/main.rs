@@ -10,4 +10,5 @@ mod resources;
 mod searches;
 mod segments;
 mod shards;
+mod sim;
 mod writes;

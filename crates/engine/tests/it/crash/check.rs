@@ -1,8 +1,10 @@
 //! The checks that must pass after a crash at any point.
 
+use super::change::Change;
+use super::driver::Driver;
 use super::script::Script;
-use super::step::{Change, Step, open};
-use super::world::World;
+use super::step::Step;
+use super::world::{World, counts};
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
@@ -19,6 +21,8 @@ pub(crate) struct Expected<'a> {
     pub(crate) under_way: Option<(&'a Step, &'a World)>,
     /// The completed steps, all acknowledged.
     pub(crate) done: &'a [Step],
+    /// Opens the disk again.
+    driver: &'a Driver,
 }
 
 impl<'a> Expected<'a> {
@@ -26,7 +30,8 @@ impl<'a> Expected<'a> {
     pub(crate) fn at(script: &'a Script, worlds: &'a [World], counter: u64) -> Self {
         let done = usize::try_from(counter / 2).expect("a number of steps");
         let under_way = (counter % 2 == 1).then(|| (&script.steps[done], &worlds[done + 1]));
-        Self { acknowledged: &worlds[done], under_way, done: &script.steps[..done] }
+        let Script { steps, driver, .. } = script;
+        Self { acknowledged: &worlds[done], under_way, done: &steps[..done], driver }
     }
 }
 
@@ -39,7 +44,7 @@ pub(crate) fn check(disk: &SimDisk, expected: &Expected<'_>) -> Result<(), Strin
 }
 
 fn check_all(disk: &SimDisk, expected: &Expected<'_>) -> Result<(), String> {
-    let engine = open(disk).map_err(said("it does not open"))?;
+    let engine = expected.driver.open(disk).map_err(said("it does not open"))?;
     let checked = check_open(&engine, expected);
     // Everything that was visible must survive another crash.
     disk.power_off();
@@ -47,7 +52,7 @@ fn check_all(disk: &SimDisk, expected: &Expected<'_>) -> Result<(), String> {
     drop(engine);
     disk.crash_leaving(Survivors::Nothing);
     let shown = checked?;
-    let engine = open(disk).map_err(said("it does not open twice"))?;
+    let engine = expected.driver.open(disk).map_err(said("it does not open twice"))?;
     let again = World::read(&engine).map_err(said("it cannot be read twice"))?;
     engine.close();
     drop(engine);
@@ -90,7 +95,7 @@ fn repeat(engine: &Engine, expected: &Expected<'_>, found: &World) -> Result<(),
 }
 
 /// Every checksum and invariant holds, and files that no manifest names are gone.
-fn is_sound(disk: &SimDisk) -> Result<(), String> {
+pub(crate) fn is_sound(disk: &SimDisk) -> Result<(), String> {
     let disk: Arc<dyn Disk> = Arc::new(disk.clone());
     let found = verify(&disk, Path::new("data")).map_err(said("it cannot be verified"))?;
     let is_bad = |file: &&VerifiedFile| file.problem.is_some() || file.kind == FileRole::Leftover;
@@ -115,12 +120,7 @@ fn retry(engine: &Engine, expected: &Expected<'_>, found: World) -> Result<World
     if found != *after {
         return Err(differs(&format!("{step:?} was handed in again"), &found, &[after]));
     }
-    let ids = |ids: &Vec<i64>| ids.len() as u64;
-    let is_right = match change {
-        Change::Insert(inserted, _) => outcome.inserted == ids(inserted),
-        Change::Upsert(upserted, _) => outcome.inserted + outcome.replaced == ids(upserted),
-        Change::Delete(deleted) => outcome.deleted == ids(deleted),
-    };
+    let is_right = expected.acknowledged.collections[*to].clone().apply(change) == counts(&outcome);
     if is_right { Ok(found) } else { Err(format!("the retry of {step:?} came to {outcome:?}")) }
 }
 
@@ -146,7 +146,7 @@ fn said(what: &str) -> impl FnOnce(Error) -> String {
 }
 
 /// Where two worlds differ, in few words.
-fn differs(what: &str, found: &World, allowed: &[&World]) -> String {
+pub(crate) fn differs(what: &str, found: &World, allowed: &[&World]) -> String {
     let mut text = format!("{what}:");
     for (at, allowed) in allowed.iter().enumerate() {
         text += &format!(" [against allowed world {at}]");

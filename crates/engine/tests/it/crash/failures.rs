@@ -1,11 +1,11 @@
 //! Makes a disk call fail at every point of every script. The failure is reported, reads continue,
 //! and nothing acknowledged is lost.
 
+use super::change::Change;
 use super::check::{Expected, check};
 use super::points::Caught;
 use super::say;
 use super::script::{Played, Script};
-use super::step::Change;
 use super::world::World;
 use std::collections::BTreeMap;
 use std::panic::resume_unwind;

@@ -1,10 +1,10 @@
 //! Flips bits in durable data. Verification names the file. A server reports the missing rows,
 //! serves the rest, and never returns wrong rows.
 
+use super::driver::Driver;
 use super::points::record;
 use super::say;
 use super::script::Script;
-use super::step::open;
 use super::world::{Collection, World};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -33,7 +33,7 @@ fn flip(good: &SimDisk, world: &World, path: &Path, at: u64) -> Result<Verificat
     disk.flip(path, at, 1 << (at % 8)).map_err(|error| error.to_string())?;
     let found = verified(&disk);
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let engine = match open(&disk) {
+    let engine = match Driver::default().open(&disk) {
         Ok(engine) => engine,
         Err(error) if error.to_string().contains(&name) => return Ok(found),
         Err(error) => return Err(format!("the error does not name the file: {error}")),

@@ -1,7 +1,9 @@
 //! The scripts. Each is a run of the database that stresses one of its parts.
 
+use super::change::Change;
+use super::driver::Driver;
 use super::snapshots::Snapshots;
-use super::step::{Change, Step, Stop};
+use super::step::{Step, Stop};
 use super::world::World;
 use crate::fixture::range;
 use std::collections::BTreeMap;
@@ -9,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use vicinal_engine::Engine;
 use vicinal_storage::{SimDisk, Survivors};
-use vicinal_types::IndexKind;
+use vicinal_types::{IndexKind, Result};
 
 /// Disk calls that a script makes at least.
 pub(crate) const CALLS_MIN: u64 = 300;
@@ -18,6 +20,7 @@ pub(crate) const CALLS_MIN: u64 = 300;
 pub(crate) struct Script {
     pub(crate) name: &'static str,
     pub(crate) steps: Vec<Step>,
+    pub(crate) driver: Driver,
 }
 
 /// How far a script came.
@@ -33,6 +36,10 @@ pub(crate) struct Played {
 }
 
 impl Script {
+    pub(crate) fn new(name: &'static str, steps: Vec<Step>) -> Self {
+        Self { name, steps, driver: Driver::default() }
+    }
+
     pub(crate) fn all() -> Vec<Self> {
         vec![
             Self::log(),
@@ -69,7 +76,7 @@ impl Script {
         let mut played = Played { engine, snapshots, done: 0, failed: None, said: Vec::new() };
         // After a failure at start the disk is good again.
         for _ in 0..2 {
-            match super::step::open(disk) {
+            match self.driver.open(disk) {
                 Ok(engine) => played.engine = Some(engine),
                 Err(error) => played.said.push(error.to_string()),
             }
@@ -79,13 +86,13 @@ impl Script {
         }
         for step in &self.steps {
             counter.fetch_add(1, Ordering::SeqCst);
-            let mut outcome = step.run(disk, &mut played.engine, &mut played.snapshots);
+            let mut outcome = self.run(step, disk, &mut played);
             if let Err(error) = &outcome
                 && !step.is_needed()
             {
                 played.said.push(error.to_string());
                 if played.engine.is_none() {
-                    outcome = super::step::open(disk).map(|engine| played.engine = Some(engine));
+                    outcome = self.driver.open(disk).map(|engine| played.engine = Some(engine));
                 } else {
                     outcome = Ok(());
                 }
@@ -98,6 +105,17 @@ impl Script {
             counter.fetch_add(1, Ordering::SeqCst);
         }
         played
+    }
+
+    /// Does a step. A restart that fails leaves no engine.
+    fn run(&self, step: &Step, disk: &SimDisk, played: &mut Played) -> Result<()> {
+        if let Step::Restart(stop) = step {
+            stop.end(disk, played.engine.take());
+            played.engine = Some(self.driver.open(disk)?);
+            return Ok(());
+        }
+        let engine = played.engine.as_ref().expect("scripts go on with an engine");
+        step.run(&self.driver, engine, &mut played.snapshots)
     }
 }
 
@@ -135,7 +153,7 @@ impl Script {
                 steps.push(Step::Flush("often"));
             }
         }
-        Self { name: "log: append, rotate, move, purge", steps }
+        Self::new("log: append, rotate, move, purge", steps)
     }
 
     /// Segments: sealed while rows are replaced and deleted, in files and in memory.
@@ -154,7 +172,7 @@ impl Script {
         steps.push(Step::Restart(Stop::Clean));
         steps.push(delete("points", &range(0..40)));
         steps.push(Step::Flush("points"));
-        Self { name: "seal: rows, tombstones, manifest", steps }
+        Self::new("seal: rows, tombstones, manifest", steps)
     }
 
     /// Indexes: built, replaced by others, taken away.
@@ -169,7 +187,7 @@ impl Script {
             steps.push(upsert("points", &[base + 2], 5));
             steps.push(Step::Reindex("points", kind));
         }
-        Self { name: "index: build, replace, manifest", steps }
+        Self::new("index: build, replace, manifest", steps)
     }
 
     /// Merges of small segments, of segments with many deleted rows, and of almost empty ones.
@@ -192,7 +210,7 @@ impl Script {
         steps.push(Step::Restart(Stop::Kill));
         steps.push(delete("points", &range(0..200)));
         steps.push(Step::Compact("points"));
-        Self { name: "compaction: merge, replace, remove", steps }
+        Self::new("compaction: merge, replace, remove", steps)
     }
 
     /// The catalogue: collections, columns and aliases come and go.
@@ -220,7 +238,7 @@ impl Script {
         }
         steps.push(Step::SetAlias("more", "stays"));
         steps.push(Step::DropAlias("alias"));
-        Self { name: "catalogue: columns, aliases, drop", steps }
+        Self::new("catalogue: columns, aliases, drop", steps)
     }
 
     /// Restarts after every kind of stop, with writes in between. This covers the disk calls of
@@ -250,7 +268,7 @@ impl Script {
             steps.push(upsert("points", &[base + 1], round + 30));
             steps.push(Step::Restart(stop));
         }
-        Self { name: "recovery: opening after every end", steps }
+        Self::new("recovery: opening after every end", steps)
     }
 
     /// Writes with request ids, each resubmitted later.
@@ -275,7 +293,7 @@ impl Script {
                 _ => {}
             }
         }
-        Self { name: "requests: exactly once", steps }
+        Self::new("requests: exactly once", steps)
     }
 
     /// Holds snapshots while their files are merged away, their collection is dropped and the node
@@ -313,6 +331,6 @@ impl Script {
         steps.push(Step::Restore("last", "points"));
         steps.push(insert("points", 600..605, 0));
         steps.push(Step::Flush("points"));
-        Self { name: "snapshot: hold, merge, drop, restore", steps }
+        Self::new("snapshot: hold, merge, drop, restore", steps)
     }
 }

@@ -1,22 +1,14 @@
 //! The steps of a script, and how the engine does them.
 
+use super::change::{Change, EXTRA};
+use super::driver::Driver;
 use super::snapshots::Snapshots;
-use super::world::extra_value;
-use crate::fixture::{options, rows, spec};
-use std::sync::Arc;
-use std::time::{Duration, Instant};
-use vicinal_engine::{ApplyMode, Compaction, Engine, EngineOptions, Write};
+use vicinal_engine::{ApplyMode, Engine, Write};
 use vicinal_storage::{SimDisk, Survivors};
 use vicinal_types::{
-    Cancel, Clock, Column, ColumnId, ColumnIndex, IndexKind, IndexSpec, Metric, RequestId, Result,
-    ScalarType, ScalarValue, Schema, SystemClock,
+    CollectionSpec, Column, ColumnIndex, IndexKind, IndexSpec, RequestId, Result, ScalarType,
+    ScalarValue, Schema,
 };
-
-/// Bytes of a log file in scripts: it rotates every few writes.
-const LOG_FILE_BYTES: u64 = 4 * 1024;
-
-/// Added columns begin here; the declared ones come before.
-const EXTRA: ColumnId = ColumnId(4);
 
 #[derive(Clone, Debug)]
 pub(crate) enum Step {
@@ -49,14 +41,6 @@ pub(crate) enum Step {
     Restart(Stop),
 }
 
-/// Ids and the form of their values.
-#[derive(Clone, Debug)]
-pub(crate) enum Change {
-    Insert(Vec<i64>, i64),
-    Upsert(Vec<i64>, i64),
-    Delete(Vec<i64>),
-}
-
 /// How the node ended before a restart.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Stop {
@@ -74,25 +58,18 @@ impl Step {
         !matches!(self, Self::Flush(_) | Self::Compact(_) | Self::Reindex(..) | Self::Restart(_))
     }
 
-    /// Does the step; a restart leaves no engine if it fails.
+    /// Does any step except a restart.
     pub(crate) fn run(
         &self,
-        disk: &SimDisk,
-        engine: &mut Option<Engine>,
+        driver: &Driver,
+        engine: &Engine,
         snapshots: &mut Snapshots,
     ) -> Result<()> {
-        if let Self::Restart(stop) = self {
-            restart(disk, engine, *stop);
-            *engine = Some(open(disk)?);
-            return Ok(());
-        }
-        let engine = engine.as_ref().expect("scripts go on with an engine");
+        let cancel = driver.begin_call();
+        let flush = |name| engine.flush("", name, true, &cancel).map(|_| ());
         match self {
             Self::Create(name) => {
-                let mut spec = spec(Metric::L2);
-                (*name).clone_into(&mut spec.name);
-                spec.segments.max_rows = 40;
-                spec.segments.max_interval_s = 1_000_000;
+                let spec = CollectionSpec { name: (*name).to_owned(), ..driver.spec.clone() };
                 engine.create_collection("", spec, None).map(|_| ())
             }
             Self::Drop(name) => engine.drop_collection("", name, None),
@@ -108,8 +85,8 @@ impl Step {
                 let request = request.map(|number| RequestId([number; 16]));
                 engine.write_blocking("", to, change.write(engine, to)?, request).map(|_| ())
             }
-            Self::Flush(name) => flush(engine, name),
-            Self::Compact(name) => engine.compact("", name, &a_minute()).map(|_| ()),
+            Self::Flush(name) => flush(name),
+            Self::Compact(name) => engine.compact("", name, &cancel).map(|_| ()),
             Self::Reindex(name, kind) => {
                 let mut spec = engine.collection("", name)?.spec.clone();
                 spec.indexes.insert("v".into(), IndexSpec { kind: *kind, ..IndexSpec::default() });
@@ -121,88 +98,38 @@ impl Step {
                 });
                 spec.schema = Schema::new(spec.schema.id_type(), sorted.collect())?;
                 engine.apply_collection("", spec, ApplyMode::default(), None)?;
-                flush(engine, name)
+                flush(name)
             }
-            Self::Pin(of, name) => snapshots.pin(engine, of, name, &a_minute()),
+            Self::Pin(of, name) => snapshots.pin(engine, of, name, &cancel),
             Self::Keep(name) => snapshots.keep(name),
             Self::Restore(name, to) => snapshots.restore(engine, name, to),
-            Self::Restart(_) => Ok(()),
+            Self::Restart(_) => panic!("a restart replaces the engine"),
         }
     }
 }
 
-impl Change {
-    pub(crate) fn write(&self, engine: &Engine, to: &str) -> Result<Write> {
-        let info = engine.collection("", to)?;
-        let batch = |ids: &[i64], form: i64| {
-            let mut batch = rows(ids, form);
-            let added = info.spec.schema.scalars().filter(|(column, ..)| column.id >= EXTRA);
-            for (column, ..) in added {
-                let values: Vec<_> = ids.iter().map(|id| extra_value(*id, form)).collect();
-                batch.scalars.push((column.id, Arc::new(arrow_array::Int64Array::from(values))));
+impl Stop {
+    /// Ends the node, and leaves the disk ready for the next start.
+    pub(crate) fn end(self, disk: &SimDisk, engine: Option<Engine>) {
+        match self {
+            Self::Clean => {}
+            Self::Kill | Self::Power(_) => disk.power_off(),
+            Self::MidWrite => {
+                disk.crash_at(1);
+                let engine = engine.as_ref().expect("scripts go on with an engine");
+                let delete = Write::Delete(vicinal_types::Ids::Int(vec![-1]));
+                let outcome = engine.write_blocking("", "points", delete, None);
+                assert!(outcome.is_err(), "the power went before its sync");
             }
-            batch
-        };
-        Ok(match self {
-            Self::Insert(ids, form) => Write::Insert(batch(ids, *form)),
-            Self::Upsert(ids, form) => Write::Upsert(batch(ids, *form)),
-            Self::Delete(ids) => Write::Delete(vicinal_types::Ids::Int(ids.clone())),
-        })
-    }
-}
-
-/// A clock whose second lasts ten milliseconds, so that retry pauses are short.
-struct FastClock {
-    start: Instant,
-}
-
-impl Clock for FastClock {
-    fn now(&self) -> Instant {
-        self.start + (SystemClock.now() - self.start) * 100
-    }
-
-    fn unix_micros(&self) -> u64 {
-        SystemClock.unix_micros()
-    }
-}
-
-pub(crate) fn open(disk: &SimDisk) -> Result<Engine> {
-    Engine::open(EngineOptions {
-        log_file_bytes: LOG_FILE_BYTES,
-        compaction: Compaction::OnRequest,
-        clock: Arc::new(FastClock { start: SystemClock.now() }),
-        ..options(Arc::new(disk.clone()))
-    })
-}
-
-fn flush(engine: &Engine, name: &str) -> Result<()> {
-    engine.flush("", name, true, &a_minute()).map(|_| ())
-}
-
-fn a_minute() -> Cancel {
-    let timeout = SystemClock.now() + Duration::from_secs(60);
-    Cancel::new(Arc::new(SystemClock), Some(timeout))
-}
-
-fn restart(disk: &SimDisk, engine: &mut Option<Engine>, stop: Stop) {
-    match stop {
-        Stop::Clean => {}
-        Stop::Kill | Stop::Power(_) => disk.power_off(),
-        Stop::MidWrite => {
-            disk.crash_at(1);
-            let engine = engine.as_ref().expect("scripts go on with an engine");
-            let delete = Write::Delete(vicinal_types::Ids::Int(vec![-1]));
-            let outcome = engine.write_blocking("", "points", delete, None);
-            assert!(outcome.is_err(), "the power went before its sync");
         }
-    }
-    if let Some(engine) = engine.take() {
-        engine.close();
-    }
-    match stop {
-        Stop::Clean => {}
-        Stop::Kill => disk.kill(),
-        Stop::Power(survivors) => disk.crash_leaving(survivors),
-        Stop::MidWrite => disk.crash(),
+        if let Some(engine) = engine {
+            engine.close();
+        }
+        match self {
+            Self::Clean => {}
+            Self::Kill => disk.kill(),
+            Self::Power(survivors) => disk.crash_leaving(survivors),
+            Self::MidWrite => disk.crash(),
+        }
     }
 }

@@ -1,12 +1,13 @@
 //! The model of the database's contents, which every crash is compared with.
 
-use super::step::{Change, Step};
+use super::change::{Change, Filter, extra_value};
+use super::step::Step;
 use crate::fixture::{DIM, vector};
 use arrow_array::Array as _;
 use arrow_array::cast::AsArray as _;
 use arrow_array::types::Int64Type;
 use std::collections::BTreeMap;
-use vicinal_engine::Engine;
+use vicinal_engine::{Engine, Missing, WriteOutcome};
 use vicinal_types::{Cancel, Ids, Result, RowBatch, Schema, VectorInput};
 
 /// Collections and aliases, with every value of every row.
@@ -30,9 +31,9 @@ pub(crate) struct Row {
     pub(crate) extras: BTreeMap<String, i64>,
 }
 
-/// The value that a write puts into an added column.
-pub(crate) fn extra_value(id: i64, form: i64) -> i64 {
-    id * 7 + form + 1_000
+/// An outcome without its positions, which the model does not know.
+pub(crate) fn counts(outcome: &WriteOutcome) -> WriteOutcome {
+    WriteOutcome { positions: Vec::new(), ..outcome.clone() }
 }
 
 impl World {
@@ -70,7 +71,7 @@ impl World {
             Step::DropAlias(alias) => {
                 self.aliases.remove(*alias);
             }
-            Step::Write { to, change, .. } => self.collection(to).apply(change),
+            Step::Write { to, change, .. } => drop(self.collection(to).apply(change)),
             Step::Pin(of, name) => {
                 snapshots.insert(name, self.collection(of).clone());
             }
@@ -85,7 +86,7 @@ impl World {
         }
     }
 
-    fn collection(&mut self, name: &str) -> &mut Collection {
+    pub(crate) fn collection(&mut self, name: &str) -> &mut Collection {
         self.collections.get_mut(name).expect("scripts use collections that are there")
     }
 
@@ -102,24 +103,67 @@ impl World {
 }
 
 impl Collection {
-    pub(crate) fn apply(&mut self, change: &Change) {
-        let extras = |id: i64, form: i64| -> BTreeMap<String, i64> {
-            self.extras.keys().map(|name| (name.clone(), extra_value(id, form))).collect()
-        };
+    /// Applies a write, and returns the outcome that the engine must give.
+    pub(crate) fn apply(&mut self, change: &Change) -> WriteOutcome {
+        let (before, mut outcome) = (self.rows.len() as u64, WriteOutcome::default());
         match change {
-            Change::Insert(ids, form) => {
-                for &id in ids {
-                    let row = Row { form: *form, extras: extras(id, *form) };
-                    self.rows.entry(id).or_insert(row);
+            Change::Insert(ids, form) => return self.put(ids, *form, |_, old| old.is_none()),
+            Change::Upsert(ids, form) => return self.put(ids, *form, |_, _| true),
+            Change::UpsertIf(ids, form, filter, missing) => {
+                return self.put(ids, *form, |id, old| {
+                    old.map_or(*missing == Missing::Insert, |old| filter.passes(id, old.form))
+                });
+            }
+            Change::Delete(ids) => ids.iter().for_each(|id| drop(self.rows.remove(id))),
+            Change::DeleteWhere(filter) => {
+                self.rows.retain(|id, row| !filter.passes(*id, row.form))
+            }
+            Change::Update(ids, form, filter) => return self.update(ids, *form, filter.as_ref()),
+            Change::UpdateWhere(filter, column, value) => {
+                let rows = self.rows.range_mut(filter.ids.clone());
+                for (_, row) in rows.filter(|(id, row)| filter.passes(**id, row.form)) {
+                    row.extras.insert(column.clone(), *value);
+                    outcome.replaced += 1;
                 }
             }
-            Change::Upsert(ids, form) => {
-                for &id in ids {
-                    self.rows.insert(id, Row { form: *form, extras: extras(id, *form) });
-                }
-            }
-            Change::Delete(ids) => self.rows.retain(|id, _| !ids.contains(id)),
         }
+        WriteOutcome { deleted: before - self.rows.len() as u64, ..outcome }
+    }
+
+    /// Writes whole rows. `is_written` gets each id and its present row.
+    fn put(
+        &mut self,
+        ids: &[i64],
+        form: i64,
+        is_written: impl Fn(i64, Option<&Row>) -> bool,
+    ) -> WriteOutcome {
+        let mut outcome = WriteOutcome::default();
+        for (place, &id) in (0..).zip(ids) {
+            if !is_written(id, self.rows.get(&id)) {
+                outcome.left_out.push(place);
+                continue;
+            }
+            let extras = self.extras.keys().map(|name| (name.clone(), extra_value(id, form)));
+            match self.rows.insert(id, Row { form, extras: extras.collect() }) {
+                Some(_) => outcome.replaced += 1,
+                None => outcome.inserted += 1,
+            }
+        }
+        outcome
+    }
+
+    fn update(&mut self, ids: &[i64], form: i64, filter: Option<&Filter>) -> WriteOutcome {
+        let mut outcome = WriteOutcome::default();
+        for (place, id) in (0..).zip(ids) {
+            match self.rows.get_mut(id) {
+                Some(row) if filter.is_none_or(|filter| filter.passes(*id, row.form)) => {
+                    row.form = form;
+                    outcome.replaced += 1;
+                }
+                Some(_) | None => outcome.left_out.push(place),
+            }
+        }
+        outcome
     }
 
     pub(crate) fn read(engine: &Engine, name: &str) -> Result<Self> {
@@ -157,7 +201,7 @@ impl Collection {
 }
 
 /// The rows of a page. A row whose columns are of different forms is torn.
-fn rows_of(page: &RowBatch, schema: &Schema) -> Vec<(i64, Row)> {
+pub(crate) fn rows_of(page: &RowBatch, schema: &Schema) -> Vec<(i64, Row)> {
     let Ids::Int(ids) = &page.ids else { panic!("integer ids") };
     let VectorInput::Packed { bytes, .. } = &page.vectors[0].1 else { panic!("packed vectors") };
     let floats: Vec<f32> = bytes.as_chunks().0.iter().map(|x| f32::from_le_bytes(*x)).collect();

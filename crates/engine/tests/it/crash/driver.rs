@@ -1,0 +1,71 @@
+//! How the engines of a run are set up and how their threads run.
+
+use super::scheduler::Scheduler;
+use crate::fixture::{options, spec};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use vicinal_engine::{Engine, EngineOptions};
+use vicinal_storage::SimDisk;
+use vicinal_types::{Cancel, Clock, CollectionSpec, Metric, Result, SystemClock};
+
+/// Bytes of a log file in scripts: it rotates every few writes.
+const LOG_FILE_BYTES: u64 = 4 * 1024;
+
+pub(crate) struct Driver {
+    /// The options of every start, except for the disk.
+    pub(crate) options: EngineOptions,
+    /// The declaration of every collection, except for the name.
+    pub(crate) spec: CollectionSpec,
+    /// Takes the steps of the engine. Without it, the engine has threads.
+    pub(crate) scheduler: Option<Arc<Scheduler>>,
+}
+
+impl Default for Driver {
+    fn default() -> Self {
+        let options = EngineOptions {
+            log_file_bytes: LOG_FILE_BYTES,
+            clock: Arc::new(FastClock { start: SystemClock.now() }),
+            ..options(Arc::new(SimDisk::new(0)))
+        };
+        let mut spec = spec(Metric::L2);
+        spec.segments.max_rows = 40;
+        spec.segments.max_interval_s = 1_000_000;
+        Self { options, spec, scheduler: None }
+    }
+}
+
+impl Driver {
+    pub(crate) fn open(&self, disk: &SimDisk) -> Result<Engine> {
+        let options = EngineOptions { disk: Arc::new(disk.clone()), ..self.options.clone() };
+        match &self.scheduler {
+            Some(scheduler) => scheduler.open(disk, options),
+            None => Engine::open(options),
+        }
+    }
+
+    /// Begins a call that may wait, and returns the token that ends the wait.
+    pub(crate) fn begin_call(&self) -> Cancel {
+        match &self.scheduler {
+            Some(scheduler) => scheduler.begin_call(),
+            None => {
+                let timeout = SystemClock.now() + Duration::from_secs(60);
+                Cancel::new(Arc::new(SystemClock), Some(timeout))
+            }
+        }
+    }
+}
+
+/// A clock whose second lasts ten milliseconds, so that retry pauses are short.
+struct FastClock {
+    start: Instant,
+}
+
+impl Clock for FastClock {
+    fn now(&self) -> Instant {
+        self.start + (SystemClock.now() - self.start) * 100
+    }
+
+    fn unix_micros(&self) -> u64 {
+        SystemClock.unix_micros()
+    }
+}

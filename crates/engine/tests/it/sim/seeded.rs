@@ -1,0 +1,34 @@
+//! The simulator finds bugs that are planted on purpose.
+
+use super::run::Run;
+use crate::crash::say;
+use vicinal_cluster_tests::first_finding;
+use vicinal_storage::{Bug, SimDisk};
+
+/// Seeds that may pass before a bug counts as missed.
+const SEEDS: u64 = 100;
+
+/// Bugs that show only after a crash at one of very few calls. A seed seldom hits those, so they are
+/// left to the crash harness, which tries every call.
+const RARE: [Bug; 5] = [
+    Bug::TornTailAccepted,
+    Bug::FileNameNotSynced,
+    Bug::RemoveBeforeManifest,
+    Bug::MovesNotSynced,
+    Bug::StageRemovedEarly,
+];
+
+#[test]
+fn the_simulator_finds_seeded_bugs() {
+    let is_missed = |bug: &Bug| {
+        let found = first_finding(0..SEEDS, |seed, trace| {
+            let disk = SimDisk::new(seed);
+            disk.plant(Some(*bug));
+            Run::new(seed, disk, trace).play();
+        });
+        found.inspect(|(seed, how)| say(&format!("{bug:?}, seed {seed}: {how:.100}"))).is_none()
+    };
+    let missed: Vec<_> =
+        Bug::ALL.into_iter().filter(|bug| !RARE.contains(bug)).filter(is_missed).collect();
+    assert_eq!(missed, [], "bugs that the simulator does not find");
+}
