@@ -72,6 +72,11 @@ async fn describe(client: &Client, name: &str, text: &mut String) {
     let described = collection.describe().await.expect("a description");
     let spec = described.spec.unwrap_or_default();
     declaration(&spec, text);
+    // Releases before 0.9.0 had no line for their only shard.
+    for shard in described.shards.iter().filter(|_| spec.shards > 1) {
+        let (number, first, last) = (shard.shard, shard.first_slot, shard.last_slot);
+        writeln!(text, "shard {number}: slots {first} to {last}").expect("a text");
+    }
     let count = collection.count().await.expect("a count");
     let rows = rows(&collection).await;
     writeln!(text, "{count} rows").expect("a text");

@@ -218,6 +218,15 @@ async fn models(server: &Server, client: &Client, directory: &Path) {
     models.insert(both(8..12)).await.expect("rows for the log");
 }
 
+/// A collection of three shards, with rows in files, in the log and in the snapshot that follows.
+async fn pieces(server: &Server, tenant: &Client, directory: &Path) {
+    declare(server, directory, "tenant", &NOTES.replace("notes", "pieces\nshards: 3"));
+    let pieces = tenant.collection("pieces");
+    pieces.insert(notes(0..30)).await.expect("rows for files");
+    pieces.flush(FlushUntil::Sealed).await.expect("a segment in each shard");
+    pieces.insert(notes(30..40)).await.expect("rows");
+}
+
 /// Declares a collection by the command line, as users do.
 fn declare(server: &Server, directory: &Path, database: &str, yaml: &str) {
     let file = directory.join("collection.yaml");
@@ -238,9 +247,14 @@ pub(crate) async fn live(server: &Server, data: &Path, directory: &Path) {
     let all = tenant.collection("notes");
     all.insert(notes(0..30)).await.expect("rows");
     tenant.set_alias("memos", "notes").await.expect("an alias");
+    pieces(server, &tenant, directory).await;
     let request = proto::CreateSnapshotRequest { label: "golden".into(), ..Default::default() };
     let snapshot = tenant.create_snapshot(request, |_| ()).await.expect("a snapshot").id;
-    restore(&tenant, &snapshot, "restored").await;
+    restore(&tenant, &snapshot, "notes", "restored").await;
+    restore(&tenant, &snapshot, "pieces", "restored_pieces").await;
+    tenant.collection("pieces").upsert(notes(38..46)).await.expect("rows for the log");
+    tenant.collection("pieces").delete_where("text like '%5'").await.expect("rows of all shards");
+    server.run(&["cluster", "hold"]);
     all.insert(notes(30..40)).await.expect("rows");
     declare(server, directory, "tenant", &NOTES.replace("max_rows: 1000", "max_rows: 2000"));
     declare(server, directory, "tenant", &NOTES.replace("notes", "empty"));
@@ -340,11 +354,11 @@ async fn requests(server: &Server, client: &Client, directory: &Path) {
     insert_once(server, 2, 3..5).await;
 }
 
-/// Restores the notes from a snapshot into a new collection.
-async fn restore(tenant: &Client, snapshot: &str, name: &str) {
+/// Restores a collection from a snapshot under a new name.
+async fn restore(tenant: &Client, snapshot: &str, collection: &str, name: &str) {
     let request = proto::RestoreSnapshotRequest {
         snapshot: snapshot.to_owned(),
-        collection: "notes".into(),
+        collection: collection.to_owned(),
         into_collection: name.to_owned(),
         ..Default::default()
     };
@@ -356,12 +370,19 @@ pub(crate) async fn check_snapshot(server: &Server) {
     let tenant = server.client().await.with_database("tenant");
     let snapshots = tenant.list_snapshots("").await.expect("a list");
     let [snapshot] = &snapshots[..] else { panic!("one snapshot: {snapshots:?}") };
-    restore(&tenant, &snapshot.id, "again").await;
     let rows = async |name| tenant.collection(name).scroll().columns(["**"]).next_page().await;
-    let [before, again] =
-        [rows("restored").await, rows("again").await].map(|page| page.expect("a page"));
-    assert_eq!(again, before);
-    assert_eq!(again.map(|rows| rows.len()), Some(20), "those that have not expired");
+    // The numbers are of the rows that have not expired.
+    let restores =
+        [("notes", "restored", "again", 20), ("pieces", "restored_pieces", "more_pieces", 27)];
+    let has_shards = tenant.collection("pieces").describe().await.is_ok();
+    for (collection, before, again, count) in restores.into_iter().take(1 + usize::from(has_shards))
+    {
+        restore(&tenant, &snapshot.id, collection, again).await;
+        let [before, again] =
+            [rows(before).await, rows(again).await].map(|page| page.expect("a page"));
+        assert_eq!(again, before);
+        assert_eq!(again.map(|rows| rows.len()), Some(count), "{collection}");
+    }
 }
 
 /// Writes to every collection, so that as much as possible is rewritten.
