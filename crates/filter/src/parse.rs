@@ -384,6 +384,13 @@ impl<'a> Parser<'a> {
             let wants = self.open(Operator::List, ")", span)?;
             return Ok(if wants { Next::Operand } else { Next::Operator });
         }
+        // Such an operand would be printed in parentheses, which mean a list here.
+        let is_not = matches!(self.peek(), Token::Symbol("not"))
+            || matches!(self.peek(), Token::Word(word) if keyword(word) == Some("not"));
+        if operator == Operator::In && is_not {
+            let (_, span) = self.next();
+            return self.fail(span, "a list is expected here; for its opposite write `not in`");
+        }
         Ok(Next::Operand)
     }
 

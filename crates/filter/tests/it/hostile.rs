@@ -109,6 +109,14 @@ proptest! {
     }
 }
 
+/// This used to be read, and was then printed as `id in (not 1)`, which is another filter.
+#[test]
+fn a_not_behind_in_is_refused_with_the_way_out() {
+    for text in ["id in not 1", "id IN NOT [1]", "id not in !1"] {
+        refused(text, "write `not in`");
+    }
+}
+
 #[test]
 fn limits_are_named() {
     let deep = limits::FILTER_DEPTH_MAX + 1;
