@@ -63,7 +63,7 @@ impl Replica {
             let promises = std::mem::take(&mut self.promises);
             self.send_all(promises);
             self.send_all(light.take_messages());
-            self.ask_for_seed();
+            self.tend_seeds();
             self.adopt_seed();
             self.write_commit(self.commit())?;
             self.release_held()?;

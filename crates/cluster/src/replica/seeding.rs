@@ -72,9 +72,13 @@ impl Replica {
         }
     }
 
-    /// Asks the state machine for a seed, if raft wanted one.
-    pub(super) fn ask_for_seed(&mut self) {
-        if self.raw.store().is_seed_wanted.take() && !self.seeding.is_asked {
+    /// Asks the state machine for a seed, if raft wanted one. A replica that no longer leads drops
+    /// its seeds in the same round. It could adopt a newer one and lead again before the next tick.
+    pub(super) fn tend_seeds(&mut self) {
+        if !self.is_leader() {
+            self.withdraw_offer();
+            self.seeding.transfers.clear();
+        } else if self.raw.store().is_seed_wanted.take() && !self.seeding.is_asked {
             self.seeding.is_asked = true;
             self.output.tasks.push(SeedTask::Make { index_min: self.seed_index_min() });
         }
@@ -117,10 +121,10 @@ impl Replica {
     }
 
     pub(super) fn tick_seeding(&mut self) {
-        self.ask_for_seed();
+        self.tend_seeds();
         for (to, mut transfer) in std::mem::take(&mut self.seeding.transfers) {
             let has_arrived = |matched| matched >= transfer.seed.position.index;
-            if !self.is_leader() || self.matched(to).is_none_or(has_arrived) {
+            if self.matched(to).is_none_or(has_arrived) {
                 self.raw.report_snapshot(to.0, SnapshotStatus::Finish);
                 continue;
             }
@@ -140,7 +144,7 @@ impl Replica {
         }
         let Seeding { offer, transfers, .. } = &self.seeding;
         let is_old = offer.as_ref().is_some_and(|(_, tick)| self.ticks - tick > SILENCE_TICKS);
-        if !self.is_leader() || (is_old && transfers.is_empty()) {
+        if is_old && transfers.is_empty() {
             self.withdraw_offer();
         }
     }

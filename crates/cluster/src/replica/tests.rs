@@ -160,6 +160,24 @@ fn a_repeated_read_request_needs_new_answers() {
     assert!(!confirm(&mut leader));
 }
 
+/// A seed that outlived the leadership could later be sent with newer members.
+#[test]
+fn a_deposed_leader_drops_its_seeds_before_the_next_tick() {
+    let mut leader = one_of_three(&log(), 1);
+    leader.raw.raft.become_candidate();
+    leader.raw.raft.become_leader();
+    settle(&mut leader);
+    let (position, pin) = (LogPosition { index: 1, term: 1 }, Arc::new(()));
+    leader.seed_made(Some(Seed { position, data: Bytes::new(), pin: Some(pin.clone()) }));
+    assert_eq!(Arc::strong_count(&pin), 2);
+
+    let body = Body::Beat { commit: 0, read: 0 };
+    let beat = Message { group: GROUP, from: ReplicaId(2), to: ReplicaId(1), term: 2, body };
+    leader.receive(NodeId(2), beat, ApplyRoom::Free);
+    settle(&mut leader);
+    assert_eq!(Arc::strong_count(&pin), 1);
+}
+
 #[test]
 fn election_timeouts_repeat_with_the_seed_and_differ_between_seeds() {
     let timeout = |seed| one_of_three(&log(), seed).raw.raft.randomized_election_timeout();

@@ -163,7 +163,9 @@ impl World<'_> {
         let host = &mut self.hosts[place(node)];
         let process = host.process.as_mut().unwrap();
         let syncs = process.node.log_stats().syncs;
-        if std::mem::replace(&mut process.syncs, syncs) < syncs {
+        // After a failed sync, the count may have grown by earlier ones.
+        if std::mem::replace(&mut process.syncs, syncs) < syncs && process.node.failure().is_none()
+        {
             host.promises.values_mut().for_each(|promises| promises.synced());
         }
         let (mut is_delicate, mut removed) = (false, Vec::new());
