@@ -146,7 +146,7 @@ impl World<'_> {
     fn strike(&mut self, fault: Fault, node: NodeId) {
         let lasts = millis(&mut self.rng, 200..3_000);
         let (until, calls) = (self.agenda.now + lasts, self.rng.random_range(1..12));
-        let (life, host) = (self.host(node).life, self.host_mut(node));
+        let host = self.host_mut(node);
         match fault {
             Fault::Isolate | Fault::Split | Fault::OneWay | Fault::Bridge | Fault::Flap => {
                 self.part(fault, node);
@@ -160,7 +160,7 @@ impl World<'_> {
                     true => host.disk.fail_sync(calls),
                     false => host.disk.crash_at(calls),
                 }
-                self.agenda.after(500 * MILLI, Event::PowerLoss { node, life });
+                self.agenda.after(500 * MILLI, Event::PowerLoss { node });
             }
             Fault::Kill => self.kill(node),
             Fault::Stop => self.end_process(node),

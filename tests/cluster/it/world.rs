@@ -53,9 +53,9 @@ pub(crate) enum Event {
     },
     Steward,
     Fault,
+    /// Ends a planted fault of the disk. That outlasts a clean stop, so any later process is hit.
     PowerLoss {
         node: NodeId,
-        life: u64,
     },
     /// A partition ends.
     Reunion,
@@ -215,12 +215,11 @@ impl<'a> World<'a> {
             Event::Start { node, life }
             | Event::Step { node, life, .. }
             | Event::Timer { node, life }
-            | Event::PowerLoss { node, life }
                 if life != self.host(node).life => {}
             Event::Start { node, .. } => self.start(node),
             Event::Step { node, thread, .. } => self.step(node, thread),
             Event::Timer { node, .. } => self.timer(node),
-            Event::PowerLoss { node, .. } => self.cut_power(node),
+            Event::PowerLoss { node } => self.cut_power(node),
             Event::Arrival(way, frame) => self.arrive(way, frame),
             Event::Client { at, turn } => self.client_turn(at, turn),
             Event::Steward => self.steward_turn(),
