@@ -29,6 +29,10 @@ const FAULTY: Micros = 20 * SECOND;
 /// How long the cluster may take to be whole again afterwards.
 const HEALING_MAX: Micros = 30 * SECOND;
 
+/// How long a seed may stay pinned. A leader waits 30 s for a lost follower, by a clock that may be
+/// slow.
+const PINNED_MAX: Micros = 40 * SECOND;
+
 const CLIENTS_PER_GROUP: usize = 3;
 
 pub(crate) enum Event {
@@ -237,11 +241,19 @@ impl<'a> World<'a> {
         let is_waiting = self.clients.iter().any(|client| client.writing.is_some());
         let flaw = flaws.next().or(is_waiting.then(|| "a write has no answer".to_owned()));
         let is_late = self.agenda.now > FAULTY + HEALING_MAX;
-        flaw.inspect(|flaw| assert!(!is_late, "the cluster does not heal: {flaw}")).is_none()
+        if let Some(flaw) = flaw {
+            assert!(!is_late, "the cluster does not heal: {flaw}");
+            return false;
+        }
+        let processes = self.hosts.iter().filter_map(|host| host.process.as_ref());
+        let mut replicas = processes.flat_map(|process| process.replicas.values());
+        let is_pinned = replicas.any(|replica| !replica.shown.lock().pins.is_empty());
+        assert!(!is_pinned || self.agenda.now <= FAULTY + PINNED_MAX, "a seed stays pinned");
+        !is_pinned
     }
 
     /// A group is whole when it has a leader, no change is half done, all its members have applied
-    /// everything, no other replica is left, and no seed is pinned.
+    /// everything, and no other replica is left.
     fn flaw(&self, id: GroupId, group: &Group) -> Option<String> {
         let (members, mut has_leader) = (group.ledger.members(), false);
         for host in self.hosts.iter().filter(|host| !host.is_lost) {
@@ -250,12 +262,11 @@ impl<'a> World<'a> {
                 return Some(format!("node {} does not start", host.id));
             };
             let (running, status) = (process.replicas.get(&id), process.node.status(id));
-            let is_pinned = running.is_some_and(|it| !it.shown.lock().pins.is_empty());
             let is_level = status.as_ref().is_none_or(|status| {
                 (status.applied, status.last) == (group.ledger.applied, group.ledger.applied)
                     && status.members == *members
             });
-            if running.map(|running| running.own) != member || is_pinned || !is_level {
+            if running.map(|running| running.own) != member || !is_level {
                 let (node, applied) = (host.id, group.ledger.applied);
                 return Some(format!(
                     "group {id} is at {applied} with {members:?}, node {node} has {status:?}"
