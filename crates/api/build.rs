@@ -17,7 +17,8 @@ const PROTOS: [&str; 9] = [
 
 #[expect(clippy::disallowed_methods, reason = "a build script writes generated files")]
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../proto");
+    // Read at run time: another checkout that shares the target directory may have compiled this.
+    let root = Path::new(&std::env::var("CARGO_MANIFEST_DIR")?).join("../../proto");
     println!("cargo::rerun-if-changed={}", root.display());
     let descriptors = protox::compile(PROTOS, [&root])?;
     let out = std::path::PathBuf::from(std::env::var("OUT_DIR")?);
