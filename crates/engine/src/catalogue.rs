@@ -385,6 +385,7 @@ impl Catalogue {
             clock: Arc::clone(&self.clock),
             background: Arc::downgrade(&self.background),
             log: shard_log(self.node.clone(), group),
+            replicas: None,
         };
         let opened = Shard::open(options).map_err(|error| (error.kind(), error.to_string()));
         let (shard, applied) = opened?;

@@ -17,7 +17,7 @@ use vicinal_types::{Error, Result};
 pub const VERSION: u32 = 1;
 
 /// The document features that this program supports.
-const FEATURES: [Feature; 3] = [ACCESS, VECTOR_OPTIONS, SHARDS];
+const FEATURES: [Feature; 4] = [ACCESS, VECTOR_OPTIONS, SHARDS, CLUSTER];
 
 /// An older program would ignore them and serve everybody.
 pub const ACCESS: Feature = Feature { feature: "users, keys and roles", since: "0.8.0" };
@@ -28,6 +28,9 @@ pub const VECTOR_OPTIONS: Feature =
 
 /// An older program knows one group for each collection.
 pub const SHARDS: Feature = Feature { feature: "collections with several shards", since: "0.9.0" };
+
+/// An older program would take this node's replicas for the only ones.
+pub const CLUSTER: Feature = Feature { feature: "nodes and replicas", since: "0.10.0" };
 
 /// Something in a document that older programs must not ignore.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]

@@ -26,8 +26,8 @@ pub use devices::{Answer, DeviceFigures, DeviceOptions, Devices, Job, Offer, Pro
 pub use disk_room::{DiskRoom, DiskShare};
 pub use findings::{FileRole, Findings, VerifiedFile, check_log_tail, unlisted};
 pub use shard::{
-    Applied, AskedFor, Build, Deletions, PinnedShard, RecallDrift, RecordedQuery, RowPlace,
-    Settings, Shadow, Shard, ShardFiles, ShardLog, ShardOptions, Space, applied, check_staged,
-    install, params_of, staged_names,
+    Applied, AskedFor, Build, Deletions, PinnedShard, RecallDrift, RecordedQuery, Replicas, Reply,
+    RowPlace, Settings, Shadow, Shard, ShardFiles, ShardLog, ShardOptions, Space, applied,
+    check_staged, install, params_of, staged_names,
 };
 pub use write::{Missing, Selection, Update, UpsertCondition, Write, WriteOutcome};

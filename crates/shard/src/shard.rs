@@ -9,11 +9,13 @@ mod indexes;
 mod merge;
 mod open;
 mod recall;
+mod replica;
 mod write;
 
 pub use files::{PinnedShard, ShardFiles, Space, applied, check_staged, install, staged_names};
 pub use indexes::{Build, Shadow, params_of};
 pub use recall::{AskedFor, RecallDrift, RecordedQuery};
+pub use replica::{Replicas, Reply};
 pub use write::{Applied, Deletions, RowPlace};
 
 use crate::background::Background;
@@ -110,6 +112,8 @@ pub struct ShardOptions {
     pub background: Weak<Background>,
     /// Hears how far the shard is durable.
     pub log: ShardLog,
+    /// The other replicas. None on a node without a peer port.
+    pub replicas: Option<Arc<dyn Replicas>>,
 }
 
 /// A shard of a collection on this node.
@@ -123,6 +127,7 @@ pub struct Shard {
     clock: Arc<dyn Clock>,
     background: Weak<Background>,
     log: ShardLog,
+    replicas: Option<Arc<dyn Replicas>>,
     /// Held while the set of sealed segments changes, rank 0. A flush holds it from reading the
     /// state until it updates the state, because its tombstones refer to the segments that it saw.
     /// A merge holds it while it swaps in its segment.

@@ -22,6 +22,12 @@ pub struct CollectionSpec {
     pub ttl: Option<Ttl>,
     /// How many shards it is created with.
     pub shards: u32,
+    /// How many copies of each shard vote. With `None` there are as many as nodes, at most three.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replicas: Option<u32>,
+    /// How many more copies of each shard only answer reads.
+    #[serde(default)]
+    pub readers: u32,
 }
 
 /// Row expiry: each row expires at the time stored in one of its columns.
@@ -64,6 +70,8 @@ impl CollectionSpec {
             indexes: BTreeMap::new(),
             ttl: None,
             shards: 1,
+            replicas: None,
+            readers: 0,
         }
     }
 
@@ -77,6 +85,7 @@ impl CollectionSpec {
         if shards == 0 || shards > max {
             return Err(Error::invalid(format!("shards {shards} is not between 1 and {max}")));
         }
+        self.check_copies()?;
         self.segments.check()?;
         for (column, index) in &self.indexes {
             let Some((_, vector)) = self.schema.vectors().find(|(known, _)| &known.name == column)
@@ -90,6 +99,21 @@ impl CollectionSpec {
                 .map_err(|error| Error::invalid(format!("index of `{column}`: {error}")))?;
         }
         self.check_ttl()
+    }
+
+    fn check_copies(&self) -> Result<()> {
+        let is_wrong =
+            |count: &u32| count.is_multiple_of(2) || *count as usize > limits::VOTERS_MAX;
+        if let Some(replicas) = self.replicas.filter(is_wrong) {
+            return Err(Error::invalid(format!(
+                "replicas {replicas} is not 1, 3, 5 or 7, and an even number survives no more failures than the one below; declare `readers` for copies that only answer reads"
+            )));
+        }
+        let (readers, max) = (self.readers, limits::NODES_MAX - 1);
+        if readers as usize > max {
+            return Err(Error::invalid(format!("readers {readers} is not between 0 and {max}")));
+        }
+        Ok(())
     }
 
     fn check_ttl(&self) -> Result<()> {

@@ -1,11 +1,13 @@
 //! The error type shared by the upper crates: a kind for programs and a message for people.
 
+use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::time::Duration;
 
 /// What the caller should do next. Failures that call for the same reaction
 /// share a kind; the message tells them apart.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum ErrorKind {
     /// Correct the request; repeating it cannot succeed.
     Invalid,

@@ -61,6 +61,11 @@ struct Fields<'a> {
     /// Left out for one shard.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     shards: Option<u32>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    replicas: Option<u32>,
+    /// Left out for none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    readers: Option<u32>,
     #[serde(flatten)]
     later: Cow<'a, Later>,
 }
@@ -151,6 +156,8 @@ fn fields<'a>(spec: &'a CollectionSpec, later: &'a LaterParts) -> Fields<'a> {
         ttl: ttl
             .map(|ttl| TtlFields { ttl: Cow::Borrowed(ttl), later: of(&later.ttl, &ttl.column) }),
         shards: (spec.shards != 1).then_some(spec.shards),
+        replicas: spec.replicas,
+        readers: (spec.readers > 0).then_some(spec.readers),
         later: Cow::Borrowed(&later.own),
     }
 }
@@ -163,7 +170,7 @@ impl Serialize for StoredSpec {
 
 impl<'de> Deserialize<'de> for StoredSpec {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let Fields { name, schema, segments, indexes, ttl, shards, later } =
+        let Fields { name, schema, segments, indexes, ttl, shards, replicas, readers, later } =
             Fields::deserialize(deserializer)?;
         let mut parts = LaterParts {
             own: later.into_owned(),
@@ -193,6 +200,8 @@ impl<'de> Deserialize<'de> for StoredSpec {
             indexes: specs,
             ttl,
             shards: shards.unwrap_or(1),
+            replicas,
+            readers: readers.unwrap_or(0),
         };
         Ok(Self { spec, later: parts })
     }

@@ -153,6 +153,9 @@ pub(crate) fn changes(from: &CollectionSpec, to: &CollectionSpec) -> Vec<Change>
         spec.schema.declared_default().map_or_else(none, |(column, _)| format!("`{}`", column.name))
     };
     compare("default_vector".to_owned(), default(from), default(to));
+    let replicas = |spec: &CollectionSpec| spec.replicas.map_or("auto".into(), |n| n.to_string());
+    compare("replicas".to_owned(), replicas(from), replicas(to));
+    compare("readers".to_owned(), from.readers.to_string(), to.readers.to_string());
     let (a, b) = (from.segments, to.segments);
     for (field, from, to) in [
         ("max_rows", a.max_rows, b.max_rows),

@@ -449,6 +449,7 @@ impl State {
         entry.spec.segments = spec.segments;
         entry.spec.indexes = spec.indexes;
         entry.spec.ttl = spec.ttl;
+        (entry.spec.replicas, entry.spec.readers) = (spec.replicas, spec.readers);
         Ok(CatalogueOutcome::Altered)
     }
 

@@ -171,6 +171,8 @@ impl Config {
             indexes: BTreeMap::from([(name, self.index)]),
             ttl: None,
             shards: 1,
+            replicas: None,
+            readers: 0,
         };
         spec.check().map_err(wrong)
     }

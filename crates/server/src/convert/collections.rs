@@ -54,6 +54,8 @@ pub(crate) fn spec_in(
         indexes,
         ttl: spec.ttl.map(|v1::Ttl { column }| Ttl { column }),
         shards: spec.shards.max(1),
+        replicas: None,
+        readers: 0,
     };
     spec.check()?;
     Ok(spec)

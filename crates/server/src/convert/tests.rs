@@ -58,6 +58,8 @@ fn collection(id_type: IdType) -> Collection {
             indexes: BTreeMap::new(),
             ttl: None,
             shards: 1,
+            replicas: None,
+            readers: 0,
         },
     }
 }

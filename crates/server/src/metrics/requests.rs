@@ -147,6 +147,8 @@ mod tests {
                 indexes: std::collections::BTreeMap::new(),
                 ttl: None,
                 shards: 1,
+                replicas: None,
+                readers: 0,
             },
         }
     }

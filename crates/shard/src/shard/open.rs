@@ -18,8 +18,17 @@ impl Shard {
     /// If the manifest cannot be read. A damaged segment is not an error here. The other segments
     /// still serve, and reads report the missing rows.
     pub fn open(options: ShardOptions) -> Result<(Arc<Self>, LogPosition)> {
-        let ShardOptions { group, collection, settings, disk, dir, clock, background, log } =
-            options;
+        let ShardOptions {
+            group,
+            collection,
+            settings,
+            disk,
+            dir,
+            clock,
+            background,
+            log,
+            replicas,
+        } = options;
         let (store, document) = ManifestStore::open(Arc::clone(&disk), &dir)?;
         let body = match document {
             Some(document) => Body::decode(&document, &dir)?,
@@ -48,6 +57,7 @@ impl Shard {
             clock,
             background,
             log,
+            replicas,
             sealing: Mutex::default(),
             manifest: Mutex::new(manifest),
             view: ArcSwap::from_pointee(state.view()),

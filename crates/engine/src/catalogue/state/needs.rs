@@ -22,6 +22,8 @@ const VECTOR_OPTIONS: Need = Need { level: 5, feature: "nullable and default vec
 
 const SHARDS: Need = Need { level: 6, feature: "collections with several shards" };
 
+pub(super) const CLUSTER: Need = Need { level: 7, feature: "nodes, replicas and readers" };
+
 pub(super) const LEVELS: Need = Need { level: 6, feature: "held levels" };
 
 impl CatalogueCommand {
@@ -49,12 +51,14 @@ impl CatalogueCommand {
 }
 
 pub(super) fn of_declaration(spec: &CollectionSpec) -> Need {
-    let CollectionSpec { name: _, schema, segments, indexes, ttl, shards } = spec;
+    let CollectionSpec { name: _, schema, segments, indexes, ttl, shards, replicas, readers } =
+        spec;
     let SegmentLimits { max_rows: _, max_bytes: _, max_interval_s: _ } = segments;
     if let Some(Ttl { column: _ }) = ttl {}
     let columns = schema.columns().iter().map(of_column);
     let of_shards = if *shards > 1 { SHARDS } else { FIRST };
-    columns.chain(indexes.values().map(of_index)).fold(of_shards, Need::max)
+    let of_copies = if replicas.is_some() || *readers > 0 { CLUSTER } else { FIRST };
+    columns.chain(indexes.values().map(of_index)).fold(of_shards.max(of_copies), Need::max)
 }
 
 fn of_column(Column { id: _, name: _, kind, default: _, index, vector }: &Column) -> Need {

@@ -52,6 +52,7 @@ impl Replica {
         let background = background(DiskRoom::new(Arc::clone(&files), dir.clone(), 0));
         let clock = Arc::new(TestClock::default());
         let options = ShardOptions {
+            replicas: None,
             group: GroupId(1),
             collection: COLLECTION,
             settings: declared.settings(max_rows),
