@@ -214,6 +214,11 @@ impl ManifestStore {
         Ok(sequence)
     }
 
+    /// Refuses all later commits, because another store takes over the directory.
+    pub fn close(&mut self, reason: &str) {
+        self.poisoned.get_or_insert_with(|| reason.to_owned());
+    }
+
     /// The failure that blocks all commits until a restart; `None` if there is none.
     #[must_use]
     pub fn failure(&self) -> Option<&str> {

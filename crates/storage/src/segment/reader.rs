@@ -125,6 +125,23 @@ impl SectionFile {
         self.map.clone()
     }
 
+    /// The table and the trailer. They hold the checksum of every section, so they stand for the
+    /// whole file.
+    #[must_use]
+    pub fn footer(&self) -> &[u8] {
+        &self.map[self.map.len().saturating_sub(format::footer_bytes(&self.map))..]
+    }
+
+    /// A part of the file, unchecked, for a copy that is checked where it arrives.
+    ///
+    /// # Errors
+    /// [`SegmentError::Io`] if the part is not in the file, or the disk does not give it.
+    pub fn part(&self, range: Range<usize>) -> Result<&[u8], SegmentError> {
+        let part = self.map.get(range).ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof));
+        let part = part.and_then(|part| fetch(part).map(|()| part));
+        part.map_err(SegmentError::io("read", &self.path))
+    }
+
     /// The name the file was opened by.
     #[must_use]
     pub fn path(&self) -> &Path {
