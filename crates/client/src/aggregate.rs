@@ -118,7 +118,7 @@ impl Aggregate {
                 async move { stub.aggregate(request).await }
             })
             .await?;
-        let proto::AggregateResponse { rows, group_count, groups, missing_rows } = answer;
+        let proto::AggregateResponse { rows, group_count, groups, missing_rows, .. } = answer;
         let group = |proto::Group { keys, rows, values }| Group { keys, rows, values };
         let groups = groups.into_iter().map(group).collect();
         Ok(Groups { rows, group_count, groups, missing_rows })

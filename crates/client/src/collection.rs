@@ -435,6 +435,7 @@ impl Collection {
         let message = proto::DescribeCollectionRequest {
             database: self.client.database(),
             collection: self.name.clone(),
+            local: false,
         };
         self.client
             .call(message, |request| {

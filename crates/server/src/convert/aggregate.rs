@@ -77,7 +77,7 @@ fn figure_in(figure: v1::Figure) -> Result<Figure> {
 pub(crate) fn aggregated_out(answer: Aggregated) -> v1::AggregateResponse {
     let Aggregated { rows, group_count, groups } = answer;
     let groups = groups.into_iter().map(group_out).collect();
-    v1::AggregateResponse { rows, group_count, groups, missing_rows: Vec::new() }
+    v1::AggregateResponse { rows, group_count, groups, ..Default::default() }
 }
 
 fn group_out(group: Group) -> v1::Group {

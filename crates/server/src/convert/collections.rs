@@ -123,6 +123,8 @@ pub(crate) fn spec_out(spec: &CollectionSpec) -> v1::CollectionSpec {
         ttl: spec.ttl.as_ref().map(|ttl| v1::Ttl { column: ttl.column.clone() }),
         default_vector: default_vector.unwrap_or_default(),
         shards: spec.shards,
+        replicas: 0,
+        readers: 0,
     }
 }
 
@@ -186,6 +188,7 @@ fn shard_out(shard: ShardDescription) -> v1::ShardDescription {
         log_bytes: shard.log_bytes,
         fully_indexed: shard.fully_indexed,
         problem: shard.problem.unwrap_or_default(),
+        node_id: 0,
     }
 }
 
@@ -206,6 +209,7 @@ fn segment_out(segment: SegmentDescription) -> v1::SegmentDescription {
         deleted_rows: segment.deleted_rows,
         bytes: segment.bytes,
         indexes: segment.indexes.into_iter().map(segment_index_out).collect(),
+        digest: String::new(),
     }
 }
 

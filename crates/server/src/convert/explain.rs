@@ -41,6 +41,8 @@ pub(crate) fn explanation_out(explanation: Explanation) -> v1::ExplainResponse {
         analysis: analysis.map(analysis_out),
         missing_rows: Vec::new(),
         recall: recall.map(recall_out),
+        nodes: Vec::new(),
+        predicted_network_us: 0.0,
     }
 }
 

@@ -156,8 +156,8 @@ pub(crate) fn single_out(
 ) -> Result<v1::SearchResponse> {
     let [hits] = <[v1::Hits; 1]>::try_from(batch.results)
         .map_err(|results| Error::internal(format!("one query got {} answers", results.len())))?;
-    let v1::SearchBatchResponse { nearer, report, missing_rows, .. } = batch;
-    Ok(v1::SearchResponse { hits: Some(hits), nearer, report, next, missing_rows })
+    let v1::SearchBatchResponse { nearer, report, missing_rows, read_at, .. } = batch;
+    Ok(v1::SearchResponse { hits: Some(hits), nearer, report, next, missing_rows, read_at })
 }
 
 /// Turns the answers to many queries into their message.
@@ -174,6 +174,7 @@ pub(crate) fn batch_out(
         nearer: nearer_out(nearer).into(),
         report: Some(report_out(report, engine_time)),
         missing_rows: missing,
+        read_at: Vec::new(),
     })
 }
 
@@ -205,6 +206,8 @@ fn report_out(report: SearchReport, engine_time: Duration) -> v1::SearchReport {
         engine_us: u64::try_from(engine_time.as_micros()).unwrap_or(u64::MAX),
         passing_rows: report.passing_rows,
         recall: report.recall.map(recall_out),
+        nodes: Vec::new(),
+        wait_us: 0,
     }
 }
 

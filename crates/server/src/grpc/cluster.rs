@@ -13,8 +13,13 @@ impl Node {
     fn status(&self) -> v1::StatusResponse {
         let (node_id, level) = (self.engine.node_id().0, self.engine.level());
         let version = env!("CARGO_PKG_VERSION").to_owned();
-        let nodes = vec![v1::ClusterNode { node_id, version, program_level: level.program }];
-        v1::StatusResponse { node_id, nodes, level: Some(level_out(level)) }
+        let nodes = vec![v1::ClusterNode {
+            node_id,
+            version,
+            program_level: level.program,
+            ..Default::default()
+        }];
+        v1::StatusResponse { node_id, nodes, level: Some(level_out(level)), ..Default::default() }
     }
 
     async fn hold(&self, request: Request<v1::HoldLevelRequest>) -> Result<v1::HoldLevelResponse> {
@@ -52,6 +57,55 @@ impl Cluster for Api {
         request: Request<v1::StatusRequest>,
     ) -> Result<Response<v1::StatusResponse>, Status> {
         Call::open(request).map(|_| Response::new(self.0.status())).map_err(|error| status(&error))
+    }
+
+    async fn route(
+        &self,
+        _: Request<v1::RouteRequest>,
+    ) -> Result<Response<v1::RouteResponse>, Status> {
+        Err(Status::unimplemented("this server has no peers"))
+    }
+
+    async fn init(
+        &self,
+        _: Request<v1::InitRequest>,
+    ) -> Result<Response<v1::InitResponse>, Status> {
+        Err(Status::unimplemented("this server has no peers"))
+    }
+
+    async fn invite(
+        &self,
+        _: Request<v1::InviteRequest>,
+    ) -> Result<Response<v1::InviteResponse>, Status> {
+        Err(Status::unimplemented("this server has no peers"))
+    }
+
+    async fn drain(
+        &self,
+        _: Request<v1::DrainRequest>,
+    ) -> Result<Response<v1::DrainResponse>, Status> {
+        Err(Status::unimplemented("this server has no peers"))
+    }
+
+    async fn remove(
+        &self,
+        _: Request<v1::RemoveRequest>,
+    ) -> Result<Response<v1::RemoveResponse>, Status> {
+        Err(Status::unimplemented("this server has no peers"))
+    }
+
+    async fn r#move(
+        &self,
+        _: Request<v1::MoveRequest>,
+    ) -> Result<Response<v1::MoveResponse>, Status> {
+        Err(Status::unimplemented("this server has no peers"))
+    }
+
+    async fn restart_check(
+        &self,
+        _: Request<v1::RestartCheckRequest>,
+    ) -> Result<Response<v1::RestartCheckResponse>, Status> {
+        Err(Status::unimplemented("this server has no peers"))
     }
 
     async fn hold_level(

@@ -69,8 +69,12 @@ impl Api {
         let export: Export = export.await?;
         call.note_rows(export.row_count());
         let spec = Some(convert::spec_out(&export.collection().spec));
-        let head =
-            v1::ExportResponse { spec, row_count: export.row_count(), missing_rows, rows: None };
+        let head = v1::ExportResponse {
+            spec,
+            row_count: export.row_count(),
+            missing_rows,
+            ..Default::default()
+        };
         let sending = Sending { api: self.clone(), call, cancel, export, _permit: permit };
         let (sender, receiver) = mpsc::channel(1);
         let pages = tokio::spawn(sending.send_all(head, sender.clone()).in_current_span());

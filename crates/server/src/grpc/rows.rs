@@ -132,7 +132,7 @@ impl Api {
         call.note_rows(found.rows.ids.len() as u64);
         let missing_rows = missing_rows(&collection, options)?;
         let rows = Some(convert::rows_out(&collection, found.rows)?);
-        self.0.fits(v1::GetResponse { rows, missing_rows })
+        self.0.fits(v1::GetResponse { rows, missing_rows, read_at: Vec::new() })
     }
 
     async fn count_rows(&self, request: Request<v1::CountRequest>) -> Result<v1::CountResponse> {
@@ -149,7 +149,7 @@ impl Api {
             collection.count(&asked, cancel.cancel().clone(), done);
         });
         let rows = count.await?;
-        Ok(v1::CountResponse { rows, missing_rows })
+        Ok(v1::CountResponse { rows, missing_rows, read_at: Vec::new() })
     }
 
     async fn scroll_rows(&self, request: Request<v1::ScrollRequest>) -> Result<v1::ScrollResponse> {
@@ -182,7 +182,12 @@ impl Api {
         call.keep(page.memory);
         call.note_rows(page.rows.ids.len() as u64);
         let rows = Some(convert::rows_out(&collection, page.rows)?);
-        self.0.fits(v1::ScrollResponse { rows, next: page.next.unwrap_or_default(), missing_rows })
+        self.0.fits(v1::ScrollResponse {
+            rows,
+            next: page.next.unwrap_or_default(),
+            missing_rows,
+            read_at: Vec::new(),
+        })
     }
 
     async fn aggregate_rows(

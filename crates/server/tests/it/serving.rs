@@ -153,6 +153,8 @@ pub(crate) fn docs(name: &str) -> v1::CollectionSpec {
         ttl: None,
         default_vector: String::new(),
         shards: 0,
+        replicas: 0,
+        readers: 0,
     }
 }
 

@@ -111,8 +111,10 @@ async fn a_held_level_refuses_shards_until_it_is_raised() {
     let hold = async |level| cluster().hold_level(v1::HoldLevelRequest { level }).await;
     let status = cluster().status(v1::StatusRequest {}).await.expect("a status").into_inner();
     let version = env!("CARGO_PKG_VERSION").to_owned();
-    let node = v1::ClusterNode { node_id: status.node_id, version, program_level: FEATURE_LEVEL };
-    assert_eq!((status.nodes, status.level), (vec![node], level(FEATURE_LEVEL, false)));
+    let nodes =
+        status.nodes.into_iter().map(|node| (node.node_id, node.version, node.program_level));
+    assert_eq!(nodes.collect::<Vec<_>>(), [(status.node_id, version, FEATURE_LEVEL)]);
+    assert_eq!(status.level, level(FEATURE_LEVEL, false));
     refused(hold(FEATURE_LEVEL + 1).await, Code::InvalidArgument, "level");
     assert_eq!(hold(5).await.expect("held").into_inner().level, level(5, true));
     assert_eq!(hold(0).await.expect("held where it is").into_inner().level, level(5, true));

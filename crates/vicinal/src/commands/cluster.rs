@@ -80,7 +80,7 @@ pub(crate) fn run(command: &Command) -> Result<(), Failure> {
 }
 
 async fn status(client: &Client, args: &Args) -> Result<(), Failure> {
-    let StatusResponse { node_id, nodes, level } = client.cluster_status().await?;
+    let StatusResponse { node_id, nodes, level, .. } = client.cluster_status().await?;
     let FeatureLevel { in_force, is_held } = level.unwrap_or_default();
     if args.json {
         let nodes = nodes.iter().map(|node| {

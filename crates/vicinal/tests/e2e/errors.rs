@@ -39,6 +39,8 @@ fn spec(name: &str) -> proto::CollectionSpec {
         ttl: None,
         default_vector: String::new(),
         shards: 0,
+        replicas: 0,
+        readers: 0,
     }
 }
 

@@ -86,6 +86,8 @@ fn spec(name: &str) -> proto::CollectionSpec {
         ttl: None,
         default_vector: String::new(),
         shards: 1,
+        replicas: 0,
+        readers: 0,
     }
 }
 

@@ -181,6 +181,7 @@ fn an_answer_leaves_whole() {
             grounds: v1::RecallGrounds::Rows.into(),
             queries: 9,
         }),
+        ..Default::default()
     };
     assert_eq!(message.report, Some(report));
 }

@@ -19,6 +19,7 @@ const LISTS: [&str; 4] = ["ListCollections", "ListAliases", "ListSnapshots", "St
 fn needed(service: &str, method: &str) -> Right {
     match (service, method) {
         ("Access", "WhoAmI" | "ChangePassword") => Right::Unspecified,
+        ("Cluster", "Route") => Right::Read,
         ("Access" | "Cluster", _) => Right::Admin,
         (_, "Search" | "SearchBatch" | "Explain" | "Get" | "Count" | "Scroll" | "Aggregate")
         | (_, "Export" | "DescribeCollection" | "ListCollections" | "ListAliases") => Right::Read,
