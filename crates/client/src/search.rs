@@ -310,6 +310,7 @@ impl Search<One> {
             group_by: self.bounds.group_by,
             group_size: self.bounds.group_size,
             cursor,
+            only_groups: None,
         }
     }
 }
@@ -337,6 +338,7 @@ impl Search<Many> {
             offset: self.bounds.offset,
             group_by: self.bounds.group_by,
             group_size: self.bounds.group_size,
+            only_groups: Vec::new(),
         };
         let answer = client
             .call(message, |request| {

@@ -81,7 +81,6 @@ const TABLE: &[Row] = &[
     unary("Trials.CancelTrial", OnObject(Manage), Manages),
     unary("Cluster.Status", OnEverything(Admin), Reads),
     unary("Cluster.Route", OnObject(Read), Reads),
-    unary("Cluster.Init", OnEverything(Admin), Manages),
     unary("Cluster.Invite", OnEverything(Admin), ChangesAccess),
     unary("Cluster.Drain", OnEverything(Admin), Manages),
     unary("Cluster.Remove", OnEverything(Admin), Manages),

@@ -66,13 +66,6 @@ impl Cluster for Api {
         Err(Status::unimplemented("this server has no peers"))
     }
 
-    async fn init(
-        &self,
-        _: Request<v1::InitRequest>,
-    ) -> Result<Response<v1::InitResponse>, Status> {
-        Err(Status::unimplemented("this server has no peers"))
-    }
-
     async fn invite(
         &self,
         _: Request<v1::InviteRequest>,
