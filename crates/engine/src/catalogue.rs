@@ -344,7 +344,7 @@ impl Catalogue {
             });
             let settings = settings_of(entry, place.slots);
             if let Ok(shard) = opened
-                && *shard.settings() != settings
+                && *shard.declared() != settings
             {
                 shard.set_settings(settings);
                 shard.request_builds();
@@ -465,14 +465,21 @@ impl Catalogue {
     }
 }
 
-fn settings_of(Entry { spec, dropped, .. }: &Entry, slots: SlotRange) -> Settings {
+fn settings_of(Entry { spec, dropped, schema_version, .. }: &Entry, slots: SlotRange) -> Settings {
     let indexes: BTreeMap<ColumnId, IndexSpec> = spec
         .schema
         .vectors()
         .map(|(column, _)| (column.id, available(spec.index(&column.name))))
         .collect();
     let schema = Arc::new(spec.schema.clone());
-    Settings { schema, dropped: dropped.clone(), segments: spec.segments, indexes, slots }
+    Settings {
+        schema,
+        schema_version: *schema_version,
+        dropped: dropped.clone(),
+        segments: spec.segments,
+        indexes,
+        slots,
+    }
 }
 
 /// The database of requests that name none.

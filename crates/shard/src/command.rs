@@ -120,13 +120,19 @@ pub fn encode_text(header: &Header, level: u32, text: String) -> Bytes {
     format::encode(&Envelope { level, ..header.envelope(Kind::Catalogue, 0) }, &[part])
 }
 
+/// Encodes a fence or a layout.
+pub(crate) fn encode_own(header: &Header, kind: Kind, text: String) -> Bytes {
+    let part = Part { kind: PartKind::Text, column: ColumnId(0), bytes: text.into() };
+    format::encode(&header.envelope(kind, 0), &[part])
+}
+
 fn part(kind: PartKind, column: ColumnId, array: &ArrayRef) -> Part {
     let mut bytes = Vec::new();
     columns::format::encode(array, &mut bytes);
     Part { kind, column, bytes: bytes.into() }
 }
 
-/// The text of a catalogue command.
+/// The text of a fence, a layout or a catalogue command.
 pub fn decode_text(parts: &[Part]) -> Result<&[u8], CommandError> {
     let [part] = parts else {
         return Err(CommandError::Wrong("list of parts"));

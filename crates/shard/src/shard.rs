@@ -4,6 +4,7 @@
 //! a search takes the view that is there and needs no lock. Files are written
 //! and read outside of the state lock.
 
+mod fences;
 mod files;
 mod indexes;
 mod merge;
@@ -20,6 +21,7 @@ pub use write::{Applied, Deletions, RowPlace};
 
 use crate::background::Background;
 use arc_swap::ArcSwap;
+use fences::{Fence, Fences};
 use files::Manifest;
 use parking_lot::{Mutex, RwLock};
 use std::collections::BTreeMap;
@@ -55,9 +57,11 @@ const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// The parts of a collection's declaration that can change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// At least as new as that of any write that is applied, see
-    /// `Catalogue::reconcile`.
+    /// At least as new as that of any write that is applied. A shard that is alone has the
+    /// catalogue's, see `Catalogue::reconcile`. A replicated one has that of its last fence.
     pub schema: Arc<Schema>,
+    /// The version of the schema.
+    pub schema_version: u32,
     /// Scalar columns that were dropped from the schema.
     pub dropped: Vec<Column>,
     /// When segments are sealed and merged.
@@ -122,6 +126,10 @@ pub struct Shard {
     pub group: GroupId,
     collection: CollectionId,
     settings: ArcSwap<Settings>,
+    /// Guards the sources of the settings. Rank: a leaf.
+    fences: Mutex<Fences>,
+    /// Set under the state's lock, and never cleared.
+    is_replicated: AtomicBool,
     disk: Arc<dyn Disk>,
     dir: PathBuf,
     clock: Arc<dyn Clock>,
@@ -208,11 +216,6 @@ impl Shard {
     /// The settings in force.
     pub fn settings(&self) -> Arc<Settings> {
         self.settings.load_full()
-    }
-
-    /// Takes new settings; the next maintenance round builds what they ask for.
-    pub fn set_settings(&self, settings: Settings) {
-        self.settings.store(Arc::new(settings));
     }
 
     /// Cancels builds because the shard is closing.

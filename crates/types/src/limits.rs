@@ -195,3 +195,7 @@ pub const AUDIT_LINES_WAITING_MAX: usize = 8_192;
 /// Audit lines of refused requests in a second. Further ones are only counted, so that a flood
 /// cannot quickly push older files out.
 pub const AUDIT_REFUSALS_PER_S_MAX: u32 = 100;
+
+/// How far the clock of the node that takes a write may be ahead of the leader's, if rows expire.
+/// The write counts rows as expired by its own clock. Synchronised clocks differ by far less.
+pub const CLOCK_AHEAD_MAX: std::time::Duration = std::time::Duration::from_secs(5);

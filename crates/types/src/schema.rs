@@ -192,6 +192,17 @@ impl Schema {
         Ok(schema)
     }
 
+    /// The same columns, for rows that may lack any of their vectors. It is not for declarations,
+    /// which have a limit on nullable vector columns.
+    #[must_use]
+    pub fn with_nullable_vectors(&self) -> Self {
+        let mut schema = self.clone();
+        for column in &mut schema.columns {
+            column.vector.nullable = matches!(column.kind, ColumnType::Vector(_));
+        }
+        schema
+    }
+
     fn check_vector_options(&self) -> Result<()> {
         if let Some((column, ..)) = self.scalars().find(|(column, ..)| !column.vector.is_plain()) {
             let name = &column.name;

@@ -4,19 +4,19 @@
 //! |-------:|------:|---------------------------------------------------------|
 //! |      0 |     2 | format version, 1                                       |
 //! |      2 |     1 | kind: 1 insert, 2 upsert, 3 delete, 4 delete by filter, |
-//! |        |       | 5 update, 16 catalogue                                  |
+//! |        |       | 5 update, 6 fence, 7 layout, 16 catalogue               |
 //! |      3 |     1 | 1 if a request id is given                              |
 //! |      4 |     4 | feature level that a node needs to apply it: 5 if it    |
 //! |        |       | has a part of kind 10, 4 if it                          |
 //! |        |       | has parts 7 to 9,    3 for an update, 2 for a delete by |
-//! |        |       | filter, else 1; more if the content of its parts needs  |
-//! |        |       | more                                                    |
+//! |        |       | filter, 7 for a fence or layout, else 1; more if the    |
+//! |        |       | content of its parts needs more                         |
 //! |      8 |     4 | database                                                |
 //! |     12 |     4 | collection                                              |
 //! |     16 |     4 | schema version of the rows                              |
 //! |     20 |     4 | rows; of an update by filter: how many it may be of     |
 //! |     24 |    16 | request id, or zero                                     |
-//! |     40 |     8 | the leader's wall clock, microseconds since 1970 UTC    |
+//! |     40 |     8 | its maker's wall clock, microseconds since 1970 UTC     |
 //! |     48 |     4 | number of parts                                         |
 //! |     52 |     8 | the time that orders commands, or zero if it is the     |
 //! |        |       | wall clock's; programs that do not know it pass it over |
@@ -27,7 +27,7 @@
 //! |      … |     … | the parts' bytes, each starting at a multiple of 64     |
 //!
 //! Parts: 1 ids (a column), 2 vectors (rows × row bytes), 3 norms (rows × f32),
-//! 4 scalars (a column), 5 text (JSON of a catalogue command), 6 filter (JSON of its
+//! 4 scalars (a column), 5 text (JSON of a fence, a layout or a catalogue command), 6 filter (JSON of its
 //! text, its parameters and the columns that it names), 7 condition (a filter that the
 //! live rows of the ids must pass), 8 existing only (empty: ids without a live row are
 //! left out), 9 living (a filter that rows pass which have not expired). An update has ids or a filter, and the columns that it sets, in the latter
@@ -86,6 +86,10 @@ pub enum Kind {
     DeleteWhere,
     /// Sets columns of existing rows.
     Update,
+    /// Gives a replicated shard its schema.
+    Fence,
+    /// Changes the segments of a replicated shard.
+    Layout,
     /// Changes the catalogue.
     Catalogue,
 }
@@ -111,6 +115,14 @@ pub struct Envelope {
     pub level: u32,
 }
 
+/// The fields by which a leader judges a write before it proposes it.
+pub(crate) struct Stamp {
+    pub(crate) schema_version: u32,
+    pub(crate) wall_micros: u64,
+    /// Whether rows that have expired by that time count as absent.
+    pub(crate) has_expiry: bool,
+}
+
 /// The kind of data in a part of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PartKind {
@@ -122,7 +134,7 @@ pub enum PartKind {
     Norms,
     /// One scalar column.
     Scalars,
-    /// A change of the catalogue, as JSON.
+    /// A fence, a layout or a change of the catalogue, as JSON.
     Text,
     /// The filter that selects the rows.
     Filter,
@@ -180,6 +192,8 @@ impl Kind {
             Self::Delete => 3,
             Self::DeleteWhere => 4,
             Self::Update => 5,
+            Self::Fence => 6,
+            Self::Layout => 7,
             Self::Catalogue => 16,
         }
     }
@@ -190,6 +204,7 @@ impl Kind {
             Self::Insert | Self::Upsert | Self::Delete | Self::Catalogue => 1,
             Self::DeleteWhere => 2,
             Self::Update => 3,
+            Self::Fence | Self::Layout => 7,
         }
     }
 
@@ -200,6 +215,8 @@ impl Kind {
             Self::Delete,
             Self::DeleteWhere,
             Self::Update,
+            Self::Fence,
+            Self::Layout,
             Self::Catalogue,
         ];
         all.into_iter().find(|kind| kind.code() == code)
@@ -293,6 +310,23 @@ pub(crate) fn encode(envelope: &Envelope, parts: &[Part]) -> Bytes {
 /// The feature level of a command that this program has encoded.
 pub(super) fn level_of(command: &[u8]) -> u32 {
     u32::from_le_bytes(field(command, LEVEL))
+}
+
+/// Whether a command is a fence.
+pub(crate) fn is_fence(command: &[u8]) -> bool {
+    command.get(KIND) == Some(&Kind::Fence.code())
+}
+
+/// Reads the stamp of a command.
+pub(crate) fn stamp_of(command: &[u8]) -> Result<Stamp, CommandError> {
+    let header = check(command)?;
+    let count = u32::from_le_bytes(field(header, PARTS)) as usize;
+    let mut table = command[HEADER_BYTES..].as_chunks::<PART_BYTES>().0.iter().take(count);
+    Ok(Stamp {
+        schema_version: u32::from_le_bytes(field(header, SCHEMA)),
+        wall_micros: u64::from_le_bytes(field(header, TIME)),
+        has_expiry: table.any(|entry| entry[..4] == PartKind::Living.code().to_le_bytes()),
+    })
 }
 
 /// Checks that this program is able to apply a command.

@@ -37,6 +37,8 @@ pub(crate) struct Updated {
     /// Includes columns dropped since, because the filter of a later write in the log may read
     /// them.
     pub(crate) scalars: Vec<(ColumnId, ArrayRef)>,
+    /// Whether the rows keep their values in dropped columns. Behind a fence no write reads those.
+    pub(crate) copies_dropped: bool,
 }
 
 /// Which rows are updated.
@@ -49,6 +51,12 @@ pub(crate) enum UpdatedRows {
 }
 
 impl Updated {
+    /// Whether the rows keep the values that they have in a scalar column.
+    pub(crate) fn copies(&self, column: ColumnId) -> bool {
+        self.scalars(column).is_none()
+            && (self.copies_dropped || self.schema.columns().iter().any(|of| of.id == column))
+    }
+
     /// New values of a vector column.
     pub(crate) fn vectors(&self, column: ColumnId) -> Option<&VectorPart> {
         self.vectors.iter().find(|(id, _)| *id == column).map(|(_, part)| part)
@@ -114,6 +122,7 @@ pub(crate) fn decode_update(
     let scalars = scalars.chain(given.dropped(schema));
     Ok(Updated {
         rows,
+        copies_dropped: true,
         schema: Arc::clone(schema),
         nulls: NullVectors::decode(parts, schema, len)?,
         vectors: vectors.collect::<Result<_, _>>()?,

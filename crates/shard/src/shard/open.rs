@@ -2,7 +2,7 @@
 
 use super::files::{Body, Manifest, open_state, remove_leftovers};
 use super::indexes::{Choosing, Counted, build};
-use super::{Shard, ShardOptions};
+use super::{Fences, Shard, ShardOptions};
 use arc_swap::ArcSwap;
 use parking_lot::{Mutex, RwLock};
 use std::sync::Arc;
@@ -44,14 +44,19 @@ impl Shard {
         let (applied, applied_micros) = (body.applied(), body.applied_micros);
         let mut manifest = Manifest { store, body };
         let counted = Counted::new(manifest.body.queries);
-        let state = open_state(&*disk, (group, &dir), &settings.schema, &mut manifest.body);
+        let schema = manifest.body.schema_or(&settings.schema);
+        let state = open_state(&*disk, (group, &dir), &schema, &mut manifest.body);
+        let fence = manifest.body.fence.clone();
+        let began_shared = replicas.as_ref().is_some_and(|replicas| replicas.began_shared());
         #[cfg(feature = "seeded-bugs")]
         let (state, applied_micros) = super::files::misopen(&*disk, state, applied_micros);
         let cancel = Cancel::new(Arc::clone(&clock), None);
         let shard = Self {
             group,
             collection,
-            settings: ArcSwap::from_pointee(settings),
+            settings: ArcSwap::from_pointee(settings.clone()),
+            is_replicated: AtomicBool::new(began_shared || fence.is_some()),
+            fences: Mutex::new(Fences::new(settings, fence)),
             disk,
             dir,
             clock,
@@ -79,6 +84,7 @@ impl Shard {
             scalar_builds: Mutex::default(),
             cancel,
         };
+        shard.put_in_force(&shard.fences.lock());
         Ok((Arc::new(shard), applied))
     }
 }

@@ -49,14 +49,6 @@ impl Shard {
 
     /// Does the periodic work of a replica. Call it about every 100 ms.
     pub fn tend(self: &Arc<Self>) {
-        let _replicas = self.replicas.as_ref();
-    }
-
-    /// Readies the leader for a write that is about to be proposed.
-    ///
-    /// # Errors
-    /// `Unavailable` if the write should be repeated shortly.
-    pub fn prepare(self: &Arc<Self>, _command: &[u8]) -> Result<()> {
-        Ok(())
+        self.tend_fence();
     }
 }

@@ -76,6 +76,10 @@ pub enum Bug {
     VersionsByLayout,
     /// A command's time may lie before that of the command applied before it.
     TimeGoesBack,
+    /// A replica applies commands with the schema of its own node's catalogue.
+    SchemaNotAwaited,
+    /// Updates of a replicated shard count and copy dropped columns until a merge removes them.
+    DroppedColumnCounts,
 }
 
 impl Bug {

@@ -14,7 +14,7 @@
 use super::id_range::IdRange;
 use super::manifest::{Body, FileKind, SegmentEntry, TombstonesEntry, file_path};
 use crate::shard::write::{Remembered, SealedState};
-use crate::shard::{RETRY_PAUSE, Shard};
+use crate::shard::{RETRY_PAUSE, Settings, Shard};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -167,6 +167,7 @@ impl Shard {
         let next = batch.segments.iter().map(|frozen| SegmentId(frozen.view.id.0 + 1));
         body.next_segment = next.fold(body.next_segment, SegmentId::max);
         body.queries = self.queries();
+        body.fence = self.fence_at(batch.at.index);
         written.enter(&mut body);
         #[cfg(feature = "seeded-bugs")]
         self.misname(&mut body, &manifest.body);
@@ -198,7 +199,10 @@ impl Shard {
     ) -> Result<(Vec<Option<SegmentFile>>, Vec<PathBuf>)> {
         let mut obsolete = Vec::new();
         let before = self.manifest.lock().body.clone();
-        let sealed = batch.segments.iter().map(|frozen| self.write_rows(frozen, written));
+        // Read the settings after the batch, so that they know every column of its rows.
+        let settings = self.settings_at(batch.at.index);
+        let sealed =
+            batch.segments.iter().map(|frozen| self.write_rows(frozen, &settings, written));
         let sealed = sealed.collect::<Result<_>>()?;
         for (segment, tombstones) in &batch.tombstones {
             let entry = before.segments.iter().find(|entry| entry.id == *segment);
@@ -225,15 +229,18 @@ impl Shard {
     }
 
     /// Writes the file of a segment, unless all its rows are deleted.
-    fn write_rows(&self, frozen: &Frozen, written: &mut Written) -> Result<Option<SegmentFile>> {
+    fn write_rows(
+        &self,
+        frozen: &Frozen,
+        settings: &Settings,
+        written: &mut Written,
+    ) -> Result<Option<SegmentFile>> {
         let Frozen { view, kept } = frozen;
         if kept.is_empty() {
             return Ok(None);
         }
         let file = self.take_file();
         let path = file_path(&self.dir, FileKind::Rows, file);
-        // Read the settings after the batch, so that they know every column of its rows.
-        let settings = self.settings();
         let (schema, dropped) = (&settings.schema, Dropped::Kept(&settings.dropped));
         let parts = SegmentPart::of_memory(view, kept);
         write_segment(&self.disk, &path, file, &parts, schema, dropped)?;

@@ -5,6 +5,7 @@
 
 use super::id_range::IdRange;
 use crate::document::{self, Later};
+use crate::shard::Fence;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;
@@ -12,7 +13,7 @@ use std::path::{Path, PathBuf};
 use vicinal_planner::{Learned, QueryMix};
 use vicinal_segment::ColumnChoice;
 use vicinal_storage::{LogPosition, ManifestStore};
-use vicinal_types::{Among, CollectionId, ColumnId, Error, RecallCurve, Result, SegmentId};
+use vicinal_types::{Among, CollectionId, ColumnId, Error, RecallCurve, Result, Schema, SegmentId};
 
 /// The current manifest, and the store that the next one is written to.
 #[derive(Debug)]
@@ -40,6 +41,9 @@ pub(crate) struct Body {
     /// The shard's mix of queries and writes.
     #[serde(default, skip_serializing_if = "is_nothing")]
     pub(crate) queries: QueryMix,
+    /// The last fence up to the applied position. Only replicated shards have one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) fence: Option<Fence>,
     #[serde(flatten)]
     later: Later,
 }
@@ -164,6 +168,7 @@ impl Body {
             segments: Vec::new(),
             requests_file: None,
             queries: QueryMix::default(),
+            fence: None,
             later: Later::new(),
         }
     }
@@ -184,6 +189,11 @@ impl Body {
     /// Everything written up to here is in the named files.
     pub(crate) fn applied(&self) -> LogPosition {
         LogPosition { index: self.applied_index, term: self.applied_term }
+    }
+
+    /// The schema to open the files with: that of the fence, or else the declared one.
+    pub(crate) fn schema_or(&self, declared: &Schema) -> Schema {
+        self.fence.as_ref().map_or_else(|| declared.clone(), Fence::schema)
     }
 
     /// Moves the position up to which everything is in the named files.

@@ -63,7 +63,7 @@ impl ShardFiles<'_> {
         {
             findings.problem(&path, FileRole::Manifest, error);
         }
-        self.segments(findings, &body);
+        ShardFiles { schema: &body.schema_or(self.schema), ..*self }.segments(findings, &body);
         if let Some(file) = body.requests_file {
             let path = file_path(self.dir, FileKind::Requests, file);
             let problem = RequestWindow::read(&*findings.disk, &path, file).err();

@@ -151,7 +151,7 @@ impl Shard {
             return Ok(None);
         }
         // Read the schema after the inputs, so that it knows every column of their rows.
-        let schema = Arc::clone(&self.settings().schema);
+        let schema = Arc::clone(&self.durable_settings().schema);
         let parts: Vec<_> = inputs_with_rows()
             .map(|input| SegmentPart {
                 rows: &input.view.file.rows,

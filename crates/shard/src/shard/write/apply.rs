@@ -6,10 +6,11 @@ use super::update::apply_update;
 use crate::command::format::{self, Envelope, Kind, Part};
 use crate::command::{
     Guard, NullVectors, Updated, UpdatedRows, decode_filter, decode_guard, decode_ids, decode_rows,
-    decode_update,
+    decode_text, decode_update,
 };
-use crate::shard::{Settings, Shard};
+use crate::shard::{Fence, Settings, Shard};
 use crate::write::WriteOutcome;
+use bytes::Bytes;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use vicinal_cluster::Committed;
@@ -17,7 +18,7 @@ use vicinal_segment::columns::{id_ref, request_id};
 use vicinal_segment::{Chunk, ColumnSizes, CompiledFilter, MemorySegment};
 use vicinal_storage::LogPosition;
 use vicinal_types::limits::{COLUMN_BYTES_MAX, UPDATED_BYTES_MAX};
-use vicinal_types::{Ids, Version};
+use vicinal_types::{ErrorKind, Ids, Schema, Version};
 
 /// A command, decoded before the state is locked.
 enum Write {
@@ -25,6 +26,24 @@ enum Write {
     Delete { ids: Ids, guard: Guard },
     DeleteWhere(Box<CompiledFilter>),
     Update(Box<Updated>),
+    Fence(Box<Fence>),
+    Layout(Bytes),
+}
+
+impl Write {
+    /// The filters that decide which rows it changes.
+    fn filters(&self) -> impl Iterator<Item = &CompiledFilter> {
+        let (guard, filter) = match self {
+            Self::Rows { guard, .. } | Self::Delete { guard, .. } => (Some(guard), None),
+            Self::DeleteWhere(filter) => (None, Some(&**filter)),
+            Self::Update(update) => match &update.rows {
+                UpdatedRows::Ids { guard, .. } => (Some(guard), None),
+                UpdatedRows::Where { filter, .. } => (None, Some(&**filter)),
+            },
+            Self::Fence(_) | Self::Layout(_) => (None, None),
+        };
+        guard.into_iter().flat_map(Guard::filters).chain(filter)
+    }
 }
 
 impl Shard {
@@ -34,6 +53,15 @@ impl Shard {
     /// If an entry is not a command of this shard, which means a bug or another program's log. The
     /// group stops and reports it.
     pub fn apply(self: &Arc<Self>, commands: &[Committed]) -> Vec<Applied> {
+        let is_fence = |command: &Committed| format::is_fence(&command.data);
+        if !commands.iter().any(is_fence) {
+            return self.apply_run(commands);
+        }
+        commands.split_inclusive(is_fence).flat_map(|run| self.apply_run(run)).collect()
+    }
+
+    /// Applies commands that have one schema: only the last one may be a fence.
+    fn apply_run(self: &Arc<Self>, commands: &[Committed]) -> Vec<Applied> {
         let decoded: Vec<_> = commands.iter().map(|command| self.decode(command)).collect();
         let settings = self.settings();
         let limits = settings.segments;
@@ -43,8 +71,9 @@ impl Shard {
             if state.all_growing().any(|growing| is_too_much(growing, &write, &settings)) {
                 state.freeze();
             }
-            outcomes.push(self.apply_one(&mut state, command.index, &envelope, write, &settings));
-            state.applied = LogPosition { index: command.index, term: command.term };
+            let position = LogPosition { index: command.index, term: command.term };
+            outcomes.push(self.apply_one(&mut state, position, &envelope, write, &settings));
+            state.applied = position;
             self.applied_micros.fetch_max(envelope.time.order_micros, Ordering::AcqRel);
             state.growing().command_bytes += command.data.len() as u64;
             state.first_change.get_or_insert_with(|| self.clock.now());
@@ -113,7 +142,18 @@ impl Shard {
             Kind::DeleteWhere => {
                 Ok(Write::DeleteWhere(Box::new(decode_filter(envelope, parts, schema)?)))
             }
-            Kind::Update => Ok(Write::Update(Box::new(decode_update(envelope, parts, schema)?))),
+            Kind::Update => {
+                let update = decode_update(envelope, parts, schema)?;
+                let copies_dropped = !self.is_replicated();
+                #[cfg(feature = "seeded-bugs")]
+                let copies_dropped =
+                    copies_dropped || vicinal_storage::Bug::DroppedColumnCounts.is_on(&*self.disk);
+                Ok(Write::Update(Box::new(Updated { copies_dropped, ..update })))
+            }
+            Kind::Fence => serde_json::from_slice(decode_text(parts)?)
+                .map(Write::Fence)
+                .map_err(|_| format::CommandError::Wrong("schema")),
+            Kind::Layout => Ok(Write::Layout(Bytes::copy_from_slice(decode_text(parts)?))),
             Kind::Catalogue => Err(format::CommandError::Wrong("kind, which is the catalogue's,")),
         }
     }
@@ -121,20 +161,23 @@ impl Shard {
     fn apply_one(
         &self,
         state: &mut State,
-        index: u64,
+        position: LogPosition,
         envelope: &Envelope,
         write: Write,
         settings: &Settings,
     ) -> Applied {
-        let schema = &*settings.schema;
+        let (schema, index) = (&*settings.schema, position.index);
         let repeated = envelope.request.and_then(|request| state.requests.get(request, index));
         if let Some((first, mut outcome)) = repeated {
             outcome.positions = vec![(self.group, first)];
             return Ok(outcome);
         }
+        if self.is_replicated() && !matches!(write, Write::Fence(_) | Write::Layout(_)) {
+            self.check_schema(envelope, &write, schema)?;
+        }
+        state.filtered(index, write.filters());
         let mut outcome = match write {
             Write::Rows { kind, chunk, nulls, guard } => {
-                state.filtered(index, guard.filters());
                 let (outcome, kept) = apply_rows(state, index, kind, &chunk, &guard);
                 if kept.len() == chunk.len() as usize && nulls.is_empty() {
                     state.append(chunk, schema);
@@ -145,23 +188,14 @@ impl Shard {
                 }
                 outcome
             }
-            Write::Delete { ids, guard } => {
-                state.filtered(index, guard.filters());
-                apply_delete(state, index, &ids, &guard)
+            Write::Delete { ids, guard } => apply_delete(state, index, &ids, &guard),
+            Write::DeleteWhere(filter) => apply_delete_where(state, index, &filter),
+            Write::Update(update) => apply_update(state, index, &update, settings)?,
+            Write::Fence(fence) => {
+                self.apply_fence(state, index, *fence);
+                WriteOutcome::default()
             }
-            Write::DeleteWhere(filter) => {
-                state.filtered(index, std::iter::once(&*filter));
-                apply_delete_where(state, index, &filter)
-            }
-            Write::Update(update) => {
-                match &update.rows {
-                    UpdatedRows::Ids { guard, .. } => state.filtered(index, guard.filters()),
-                    UpdatedRows::Where { filter, .. } => {
-                        state.filtered(index, std::iter::once(&**filter));
-                    }
-                }
-                apply_update(state, index, &update, settings)?
-            }
+            Write::Layout(text) => self.apply_layout(state, position, &text)?,
         };
         if let Some(request) = envelope.request {
             state.requests.forget(state.durable);
@@ -169,6 +203,32 @@ impl Shard {
         }
         outcome.positions = vec![(self.group, index)];
         Ok(outcome)
+    }
+
+    /// Refuses a write that does not fit the schema of the last fence.
+    fn check_schema(
+        &self,
+        envelope: &Envelope,
+        write: &Write,
+        schema: &Schema,
+    ) -> Result<(), (ErrorKind, String)> {
+        let (shard, version) = (self.group, envelope.schema_version);
+        if version > self.fence_version() {
+            let reason = format!("shard {shard} does not have version {version} of the schema yet");
+            return Err((ErrorKind::Unavailable, format!("{reason}; retry")));
+        }
+        // Some replicas may still have the column's values, and others not.
+        let mut read = write.filters().flat_map(CompiledFilter::reads);
+        if read.any(|id| schema.columns().iter().all(|column| column.id != id)) {
+            let reason = "the filter of the write reads a column that was dropped meanwhile";
+            return Err((ErrorKind::Conflict, format!("{reason}; nothing was changed")));
+        }
+        Ok(())
+    }
+
+    fn apply_layout(&self, _: &mut State, position: LogPosition, _: &[u8]) -> Applied {
+        let (shard, index) = (self.group, position.index);
+        Err((ErrorKind::Invalid, format!("entry {index} of shard {shard} is an unknown layout")))
     }
 }
 
@@ -179,7 +239,9 @@ fn is_too_much(growing: &MemorySegment, write: &Write, settings: &Settings) -> b
         Write::Rows { chunk, .. } => (ColumnSizes::of(&chunk.rows), 0),
         // The defaults and the other values that an update copies have a limit each.
         Write::Update(_) => (ColumnSizes::default(), 2 * UPDATED_BYTES_MAX as u64),
-        Write::Delete { .. } | Write::DeleteWhere(_) => return false,
+        Write::Delete { .. } | Write::DeleteWhere(_) | Write::Fence(_) | Write::Layout(_) => {
+            return false;
+        }
     };
     let largest = ColumnSizes::largest(&[&growing.sizes, &brought], settings.scalars());
     growing.view.row_count > 0 && largest.saturating_add(copied) > COLUMN_BYTES_MAX as u64
@@ -208,10 +270,9 @@ fn apply_rows(
                 outcome.replaced += 1;
             }
             (
-                Existing::Passing(_),
-                Kind::Insert | Kind::Delete | Kind::DeleteWhere | Kind::Update | Kind::Catalogue,
-            )
-            | (Existing::None | Existing::Refused | Existing::Expired(_), _) => {
+                Existing::Passing(_) | Existing::None | Existing::Refused | Existing::Expired(_),
+                _,
+            ) => {
                 outcome.left_out.push(row);
                 continue;
             }

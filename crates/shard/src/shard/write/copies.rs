@@ -4,9 +4,9 @@
 //! there. Both forms must count the same, so a value that equals its column's default counts
 //! nothing. Defaults have their own bound: validation limits the rows of an update by their size.
 //!
-//! A dropped column still counts for as long as a segment holds it, and each shard decides for
-//! itself when a merge removes it. A replay is safe, because a refusal keeps those columns until it
-//! is durable. Replicas could disagree, unless their log says from where on a column is gone.
+//! In a shard that is alone, a dropped column counts for as long as a segment holds it. A replay is
+//! safe, because a refusal keeps those columns until it is durable. Replicas merge at different
+//! times, so for them a column stops counting at its fence.
 
 use super::state::{LiveRow, State};
 use crate::command::Updated;
@@ -60,7 +60,7 @@ impl Copies<'_> {
     ) -> impl Iterator<Item = (ColumnId, &'s ArrayRef, usize)> {
         self.places.iter().flat_map(move |place| {
             let (rows, row) = state.source(*place);
-            let kept = rows.scalars.iter().filter(|(id, _)| self.update.scalars(*id).is_none());
+            let kept = rows.scalars.iter().filter(|(id, _)| self.update.copies(*id));
             kept.map(move |(id, array)| (*id, array, row as usize))
         })
     }

@@ -108,8 +108,11 @@ fn write_anew(state: &State, index: u64, update: &Updated, targets: &Targets) ->
     rows.collect()
 }
 
-/// Scalar columns of rows that the schema does not have any more.
+/// Scalar columns of rows that are copied although the schema does not have them any more.
 fn dropped_columns(rows: &Rows, update: &Updated) -> Vec<ColumnId> {
+    if !update.copies_dropped {
+        return Vec::new();
+    }
     let is_dropped = |id: &ColumnId| update.schema.scalars().all(|(column, ..)| column.id != *id);
     let mut dropped: Vec<_> = rows.scalars.iter().map(|(id, _)| *id).filter(is_dropped).collect();
     dropped.sort_unstable();

@@ -52,6 +52,7 @@ impl Declared {
         let Self { spec, dropped, .. } = self;
         Settings {
             schema: Arc::new(spec.schema.clone()),
+            schema_version: 1,
             dropped: dropped.clone(),
             segments: SegmentLimits { max_rows, ..SegmentLimits::default() },
             indexes: spec
