@@ -7,7 +7,10 @@ use vicinal_types::limits;
 /// The members that a group should have.
 ///
 /// A replica begins as a learner, with a higher number than any before it. It may then become a
-/// voter, and it may be left out. It never goes back, and never moves to another node.
+/// voter, a learner again, and it may be left out. It never comes back, and never moves to another node.
+///
+/// A node runs one replica of a group. A new learner may still share the node of a voter that is
+/// broken and no longer runs, to take its place.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MemberChange {
     /// The [index](Members::index) of the members that this change is based on. It is refused if
@@ -37,7 +40,7 @@ impl MemberChange {
             ));
         }
         for learner @ Member { replica, .. } in &self.learners {
-            if !now.learners.contains(learner) && *replica <= now.replica_max {
+            if !is_member(learner) && *replica <= now.replica_max {
                 let max = now.replica_max;
                 return Err(format!(
                     "replica {replica} cannot become a learner; give it a number above {max}"
@@ -68,11 +71,13 @@ pub(crate) fn check_shape(voters: &[Member], learners: &[Member]) -> Result<(), 
         return Err(format!("{count} replicas are more than the limit of {max}"));
     }
     let (mut replicas, mut nodes) = (BTreeSet::new(), BTreeSet::new());
-    for Member { replica, node } in voters.iter().chain(learners) {
+    for member @ Member { replica, node } in voters.iter().chain(learners) {
         if replica.0 == 0 || !replicas.insert(replica) {
             return Err(format!("the replica number {replica} is zero or comes twice"));
         }
-        if !nodes.insert(node) {
+        let succeeds = |voter: &Member| voter.node == *node && voter.replica < *replica;
+        let is_successor = learners.contains(member) && voters.iter().any(succeeds);
+        if !nodes.insert((node, is_successor)) {
             return Err(format!("node {node} would hold two replicas; choose another node"));
         }
     }
@@ -105,13 +110,16 @@ mod tests {
         refused(next(9, &three[..2], &[]), "2 voters");
         refused(next(9, &[(1, 1), (2, 2), (6, 5)], &[]), "as a learner first");
         refused(next(9, &[(1, 1), (2, 2), (5, 5)], &[]), "replica 5 on node 5 is no member");
-        refused(next(9, &[(1, 1)], &[(2, 2)]), "a number above 5");
+        refused(next(9, &[(1, 1)], &[(2, 4)]), "a number above 5");
         refused(next(9, &three, &[(4, 6)]), "a number above 5");
-        refused(next(9, &three, &[(6, 3)]), "node 3 would hold two");
+        refused(next(9, &three, &[(5, 4), (6, 4)]), "node 4 would hold two");
+        refused(next(9, &three, &[(6, 3), (7, 3)]), "node 3 would hold two");
         refused(next(9, &three, &[(6, 5), (6, 6)]), "comes twice");
 
         let added = next(9, &[(3, 3), (2, 2), (1, 1)], &[(5, 4), (7, 5)]).expect("a new learner");
         assert_eq!((added.is_joint(), added.replica_max), (false, ReplicaId(7)));
+        next(9, &three, &[(6, 3)]).expect("the successor of a broken voter");
+        assert!(next(9, &[(1, 1)], &[(2, 2)]).expect("a voter steps back").is_joint());
         let replaced = next(9, &[(1, 1), (2, 2), (5, 4)], &[]).expect("a replacement");
         assert_eq!(replaced.outgoing, now.voters);
     }

@@ -223,6 +223,11 @@ impl<S: StateMachine> Node<S> {
         self.inner.shared.log_stats()
     }
 
+    /// Counts the rounds of the log. There is one at least every tick, unless the disk holds it up.
+    pub fn rounds(&self) -> u64 {
+        self.inner.shared.rounds.load(std::sync::atomic::Ordering::Relaxed)
+    }
+
     /// The number of commands in flight in all groups, and their size in bytes.
     pub fn waiting(&self) -> (usize, usize) {
         self.inner.shared.waiting()

@@ -31,7 +31,7 @@ use vicinal_types::{GroupId, NodeId, ReplicaId};
 
 /// Minimum number of ticks without a heartbeat before a follower starts an election. The timeout is
 /// between one and two times this value.
-const ELECTION_TICKS: usize = 12;
+pub(crate) const ELECTION_TICKS: usize = 12;
 
 /// The longest election timeout. A replica that was silent for longer counts as away.
 const SILENCE_TICKS: u64 = 2 * ELECTION_TICKS as u64;
@@ -163,6 +163,7 @@ impl Replica {
             // pass anyway, or this replica would never vote for another.
             self.raw.raft.election_elapsed += 1;
         }
+        self.stand_as_first_founder();
         self.tick_members();
         self.tick_seeding();
         self.tick_staging();

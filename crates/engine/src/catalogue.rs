@@ -8,9 +8,12 @@ mod access;
 pub(crate) mod declaration;
 mod engines;
 mod groups;
+mod hosting;
 mod names;
 mod reopen;
+mod replicas;
 mod schemas;
+mod seed;
 mod shards;
 mod state;
 
@@ -19,31 +22,30 @@ pub use access::AccessRecords;
 pub(crate) use declaration::AddedIndex;
 pub(crate) use engines::{available, check_engines, check_some_engines};
 pub(crate) use groups::{Group, Outcome};
+pub(crate) use hosting::{Hosted, folder_of};
 pub(crate) use names::LiveCollection;
 pub(crate) use reopen::Reopening;
 pub(crate) use schemas::{ColumnDrops, changes};
 pub(crate) use shards::{Member, Shards};
-pub(crate) use state::{CatalogueCommand, CatalogueOutcome, Restored, State};
+pub(crate) use state::{
+    CatalogueCommand, CatalogueOutcome, ClusterCommand, Copies, CopiesChange, Duty, FIRST_NODE,
+    Place, ReplicaEntry, Restored, ShardChange, State,
+};
 
 use crate::options::EngineOptions;
-use crate::request::Collection;
+use crate::peers::Peers;
 use arc_swap::ArcSwap;
-use groups::shard_log;
+use hosting::AllHosted;
 use names::Names;
 use parking_lot::{Mutex, RwLock};
-use shards::OpenedShard;
-use state::{Entry, Place, SharedEntry};
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
-use vicinal_cluster::{Committed, GroupStart, Node};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering};
+use vicinal_cluster::{Committed, GroupStart, Node, Origin};
 use vicinal_shard::command::{Need, decode_text, format};
-use vicinal_shard::{Background, Settings, Shard, ShardOptions, install};
+use vicinal_shard::{Background, Shard};
 use vicinal_storage::{Disk, LogPosition, ManifestStore};
-use vicinal_types::{
-    Clock, CollectionId, CollectionSpec, ColumnId, ErrorKind, GroupId, IndexSpec, Result, SlotRange,
-};
+use vicinal_types::{Clock, ErrorKind, GroupId, ReplicaId, Result};
 
 /// Documents up to this many bytes are rewritten on every change.
 const SMALL_MAX: usize = 64 << 10;
@@ -61,13 +63,16 @@ pub(crate) struct Catalogue {
     clock: Arc<dyn Clock>,
     background: Arc<Background>,
     node: Node<Group>,
+    peers: Arc<Peers>,
     /// Guards the manifests of group 0, rank 1.
     manifest: Mutex<ManifestStore>,
     /// Guards the documents, rank 2. Written by the apply thread only.
     state: RwLock<State>,
     /// Guards the open shards, rank 3. Written by the apply thread, and by the ticker when it
     /// reopens a failed shard.
-    shards: RwLock<BTreeMap<GroupId, OpenedShard>>,
+    shards: RwLock<AllHosted>,
+    /// A copy of them for threads that must not wait for the disk. Only with a peer port.
+    hosted: ArcSwap<AllHosted>,
     /// Set once the log's tail is applied. No shard is opened before that, because it would apply
     /// its logged writes to an outdated schema.
     is_replayed: AtomicBool,
@@ -79,6 +84,13 @@ pub(crate) struct Catalogue {
     seen_unsaved: AtomicUsize,
     /// Bytes of the documents beyond [`SMALL_MAX`] when they were saved last.
     saved: AtomicUsize,
+    /// The index of the last change in a cluster, and the index that is saved.
+    changed_at: AtomicU64,
+    saved_at: AtomicU64,
+    /// Copied from the documents, like the level.
+    applied_micros: AtomicU64,
+    /// The position of the seed that was staged when the node started.
+    staged: Option<LogPosition>,
 }
 
 /// The catalogue's files. They are read before the log is opened, so that the directory of a
@@ -87,6 +99,7 @@ pub(crate) struct StoredCatalogue {
     dir: PathBuf,
     manifest: ManifestStore,
     state: State,
+    staged: Option<LogPosition>,
 }
 
 impl StoredCatalogue {
@@ -96,12 +109,18 @@ impl StoredCatalogue {
     /// If the manifest of group 0 cannot be read.
     pub(crate) fn read(disk: Arc<dyn Disk>, dir: PathBuf) -> Result<Self> {
         let own_dir = dir.join(GroupId::CATALOGUE.to_string());
-        let (manifest, document) = ManifestStore::open(disk, &own_dir)?;
+        let (manifest, document) = ManifestStore::open(Arc::clone(&disk), &own_dir)?;
         let state = match document {
             Some(document) => State::decode(&document, &own_dir)?,
             None => State::default(),
         };
-        Ok(Self { dir, manifest, state })
+        let staged = seed::staged(&disk, &dir)?.map(|state| state.applied());
+        Ok(Self { dir, manifest, state, staged })
+    }
+
+    /// Whether the documents name any nodes.
+    pub(crate) fn is_of_cluster(&self) -> bool {
+        !self.state.roster.is_empty()
     }
 }
 
@@ -110,16 +129,23 @@ impl Catalogue {
     pub(crate) fn new(
         stored: StoredCatalogue,
         options: &EngineOptions,
-        node: Node<Group>,
+        (node, peers): (Node<Group>, Arc<Peers>),
         background: Arc<Background>,
     ) -> Self {
-        let StoredCatalogue { dir, manifest, state } = stored;
+        let StoredCatalogue { dir, manifest, state, staged } = stored;
+        peers.learn(&state.roster);
         Self {
             disk: Arc::clone(&options.disk),
             dir,
             clock: Arc::clone(&options.clock),
             background,
             node,
+            peers,
+            hosted: ArcSwap::default(),
+            changed_at: AtomicU64::new(0),
+            saved_at: AtomicU64::new(0),
+            applied_micros: AtomicU64::new(state.applied_micros),
+            staged,
             manifest: Mutex::new(manifest),
             level: AtomicU32::new(state.level_in_force()),
             state: RwLock::new(state),
@@ -132,14 +158,23 @@ impl Catalogue {
         }
     }
 
-    /// The position up to which the catalogue is durable without the log.
-    pub(crate) fn durable(&self) -> LogPosition {
-        self.state.read().applied()
+    /// How this node's replica of the catalogue starts. It has the node's number.
+    pub(crate) fn start(&self) -> GroupStart {
+        let origin = match self.peers.own() {
+            FIRST_NODE => Origin::Alone,
+            node => Origin::Joiner(ReplicaId(node.0)),
+        };
+        let (applied, staged) = (self.state.read().applied(), self.staged);
+        GroupStart { applied, staged, origin, ..GroupStart::empty(GroupId::CATALOGUE) }
+    }
+
+    pub(crate) fn peers(&self) -> &Arc<Peers> {
+        &self.peers
     }
 
     /// The ordering timestamp of the last applied command.
     pub(crate) fn applied_micros(&self) -> u64 {
-        self.state.read().applied_micros
+        self.applied_micros.load(Ordering::Acquire)
     }
 
     /// The names as they resolve now.
@@ -159,7 +194,7 @@ impl Catalogue {
 
     /// All shards that are open.
     pub(crate) fn shards(&self) -> Vec<Arc<Shard>> {
-        self.shards.read().values().filter_map(|shard| shard.as_ref().ok().cloned()).collect()
+        self.shards.read().values().filter_map(|it| it.opened.as_ref().ok().cloned()).collect()
     }
 
     /// Samples how much of each segment's files is in memory.
@@ -176,9 +211,9 @@ impl Catalogue {
             return;
         }
         let shards = self.shards.read().clone();
-        let is_flushed = |shard: &OpenedShard| shard.as_ref().is_ok_and(|of| of.is_flushed());
+        let shards = shards.into_iter().map(|(group, hosted)| (group, hosted.opened));
         let (flushed, kept): (Vec<_>, Vec<_>) =
-            shards.into_iter().partition(|(_, shard)| is_flushed(shard));
+            shards.partition(|(_, shard)| shard.as_ref().is_ok_and(|of| of.is_flushed()));
         // Up to half of the log is copied before any space is freed.
         let has_room = self.background.disk_room().has_room(log.bytes / 2, log.bytes);
         let kept = kept.into_iter().filter(|_| has_room).map(|(group, _)| group).collect();
@@ -193,11 +228,6 @@ impl Catalogue {
             let shards = names.all().filter(has_it).flat_map(|live| live.shards.open());
             shards.filter(|of| of.is_flushed() && !of.has_frozen()).for_each(|of| of.freeze());
         }
-    }
-
-    /// The groups that should exist, including the catalogue's own.
-    pub(crate) fn groups(&self) -> Vec<GroupId> {
-        self.state.read().groups().chain([GroupId::CATALOGUE]).collect()
     }
 
     /// Reads the documents without waiting for pending changes.
@@ -232,23 +262,44 @@ impl Catalogue {
             let mut state = self.state.write();
             state.applied_micros = state.applied_micros.max(envelope.time.order_micros);
             let outcome = state.apply(position, envelope.request, change);
-            self.level.store(state.level_in_force(), Ordering::Release);
+            self.note_change(&state);
             is_beyond_level |= envelope.level > state.level_in_force();
             drop(state);
             outcomes.push(outcome.map_err(|error| (error.kind(), error.to_string())));
+            if !self.is_settled() {
+                self.save_or_warn();
+            }
             self.reconcile();
         }
         let bytes: usize = commands.iter().map(|command| command.data.len()).sum();
         let unsaved = self.unsaved.fetch_add(bytes, Ordering::Relaxed) + bytes;
         // A release of the held level must never have to replay a command beyond it.
-        if is_beyond_level || unsaved >= self.saved.load(Ordering::Relaxed) / SAVED_PART {
+        let is_due = is_beyond_level || unsaved >= self.saved.load(Ordering::Relaxed) / SAVED_PART;
+        if is_due && self.changed_at.load(Ordering::Acquire) == 0 {
             self.save_or_warn();
         }
         outcomes
     }
 
+    /// Copies the figures that are read without a lock. Call it with the documents locked.
+    fn note_change(&self, state: &State) {
+        self.level.store(state.level_in_force(), Ordering::Release);
+        self.applied_micros.store(state.applied_micros, Ordering::Release);
+        if !state.roster.is_empty() {
+            self.changed_at.store(state.applied().index, Ordering::Release);
+        }
+    }
+
+    /// Whether replicas may be made and dropped. In a cluster the documents must be saved first.
+    fn is_settled(&self) -> bool {
+        self.saved_at.load(Ordering::Acquire) >= self.changed_at.load(Ordering::Acquire)
+    }
+
     /// Saves unsaved changes if there were no new ones since the last call. Call this periodically.
     pub(crate) fn save_rest(&self) {
+        if !self.is_settled() && self.save().is_ok() {
+            self.reconcile();
+        }
         let unsaved = self.unsaved.load(Ordering::Relaxed);
         if self.seen_unsaved.swap(unsaved, Ordering::Relaxed) == unsaved && unsaved > 0 {
             self.save_or_warn();
@@ -282,6 +333,7 @@ impl Catalogue {
             return Ok(());
         }
         manifest.commit(&document)?;
+        self.saved_at.store(applied.index, Ordering::Release);
         drop(manifest);
         self.saved.store(document.len().saturating_sub(SMALL_MAX), Ordering::Relaxed);
         self.node.purge(GroupId::CATALOGUE, applied);
@@ -292,193 +344,6 @@ impl Catalogue {
     pub(crate) fn replayed(&self) {
         self.is_replayed.store(true, Ordering::Release);
         self.reconcile();
-    }
-
-    /// Opens declared shards, drops undeclared ones, passes on settings, and publishes the names.
-    /// The order matters: writes are checked against the published columns, so the shard must know
-    /// them first.
-    fn reconcile(&self) {
-        if !self.is_replayed.load(Ordering::Acquire) {
-            return;
-        }
-        let state = self.state.read();
-        let mut shards = self.shards.write();
-        let mut declared: Vec<_> = state.groups().collect();
-        declared.sort_unstable();
-        let is_gone = |group: &GroupId| declared.binary_search(group).is_err();
-        let gone: Vec<GroupId> = shards.keys().copied().filter(is_gone).collect();
-        for group in &gone {
-            if let Some(shard) = shards.remove(group) {
-                self.close(*group, shard);
-            }
-        }
-        // There are many collections and few changes, so unchanged entries are reused.
-        let mut names = Names::clone(&self.names.load());
-        names.remove(&gone);
-        for (id, entry) in state.collections() {
-            if !names.numbered(id).is_some_and(|live| live.is(entry, &shards)) {
-                names.add(self.make_live(&state, (id, entry), &mut shards));
-            }
-        }
-        names.access = state.access.clone();
-        names.clear_aliases();
-        for (database, alias, collection) in state.aliases() {
-            names.add_alias(database, alias, collection);
-        }
-        self.names.store(Arc::new(names));
-    }
-
-    /// Opens the shards of a new collection, or passes on the settings of a changed one.
-    fn make_live(
-        &self,
-        state: &State,
-        (id, entry): (CollectionId, &SharedEntry),
-        shards: &mut BTreeMap<GroupId, OpenedShard>,
-    ) -> LiveCollection {
-        let member = |place: &Place| {
-            let opened = shards.entry(place.group).or_insert_with(|| {
-                self.open_shard(id, entry, place).inspect_err(|(_, reason)| {
-                    let (collection, shard) = (&entry.spec.name, place.group.0);
-                    tracing::error!(collection, shard, "the collection cannot be opened: {reason}");
-                })
-            });
-            let settings = settings_of(entry, place.slots);
-            if let Ok(shard) = opened
-                && *shard.declared() != settings
-            {
-                shard.set_settings(settings);
-                shard.request_builds();
-            }
-            Member { group: place.group, slots: place.slots, opened: opened.clone() }
-        };
-        let info = Arc::new(Collection {
-            id,
-            database: entry.database.clone(),
-            schema_version: entry.schema_version,
-            spec: CollectionSpec::clone(&entry.spec),
-        });
-        LiveCollection {
-            shards: Shards::new(Arc::clone(&info), entry.places.iter().map(member).collect()),
-            info,
-            database: state.database(&entry.database),
-            entry: entry.clone(),
-        }
-    }
-
-    fn open_shard(&self, collection: CollectionId, entry: &Entry, place: &Place) -> OpenedShard {
-        let (group, dir) = (place.group, self.dir.join(place.group.to_string()));
-        let mut start = GroupStart::empty(group);
-        if let Some(restored) = &entry.restored {
-            let origin = restored.shards().into_iter().find(|(slots, _)| *slots == place.slots);
-            let unknown = || (ErrorKind::Corrupt, "its snapshot had no such shard".to_owned());
-            start.begins_at = origin.ok_or_else(unknown)?.1;
-            let staged = self.staging_dir().join(restored.folder(place.slots));
-            install(&self.disk, &staged, &dir, collection)
-                .map_err(|error| (error.kind(), error.to_string()))?;
-        }
-        let options = ShardOptions {
-            group,
-            collection,
-            settings: settings_of(entry, place.slots),
-            disk: Arc::clone(&self.disk),
-            dir,
-            clock: Arc::clone(&self.clock),
-            background: Arc::downgrade(&self.background),
-            log: shard_log(self.node.clone(), group),
-            replicas: None,
-        };
-        let opened = Shard::open(options).map_err(|error| (error.kind(), error.to_string()));
-        let (shard, applied) = opened?;
-        start.applied = applied;
-        self.node.add_group(start, Group::Shard(Arc::clone(&shard)));
-        Ok(shard)
-    }
-
-    /// The directory that holds files until a command turns them into a collection.
-    pub(crate) fn staging_dir(&self) -> PathBuf {
-        self.dir.with_file_name("staging")
-    }
-
-    /// Removes staged files that no collection needs. They remain if the node stopped before they
-    /// were complete, or before all were moved away.
-    ///
-    /// # Errors
-    /// `Unavailable` if they cannot be removed.
-    pub(crate) fn remove_stray_stages(&self) -> Result<()> {
-        let dir = self.staging_dir();
-        let (state, shards) = (self.state.read(), self.shards.read());
-        let mut waiting = Vec::new();
-        for (_, entry) in state.collections() {
-            let Some(restored) = &entry.restored else { continue };
-            let is_missing = |place: &&Place| !matches!(shards.get(&place.group), Some(Ok(_)));
-            let missing = entry.places.iter().filter(is_missing);
-            waiting.extend(missing.map(|place| restored.folder(place.slots)));
-        }
-        let remove = || {
-            if !self.disk.exists(&dir)? {
-                return Ok(());
-            }
-            for name in self.disk.list(&dir)? {
-                if !waiting.contains(&name) {
-                    self.disk.remove_dir_all(&dir.join(name))?;
-                }
-            }
-            self.disk.sync_dir(&dir)
-        };
-        remove().map_err(|error: std::io::Error| {
-            let dir = dir.display();
-            vicinal_types::Error::unavailable(format!("leftovers in {dir} cannot be removed"))
-                .caused_by(error)
-        })
-    }
-
-    fn close(&self, group: GroupId, shard: OpenedShard) {
-        self.node.remove_group(group);
-        if let Ok(shard) = &shard {
-            shard.stop();
-        }
-        self.remove_group_dir(group);
-    }
-
-    /// Removes the directory of a dropped group. If that fails, the next start removes it.
-    pub(crate) fn remove_group_dir(&self, group: GroupId) {
-        let dir = self.dir.join(group.to_string());
-        let removed = self
-            .disk
-            .exists(&dir)
-            .and_then(|exists| if exists { self.disk.remove_dir_all(&dir) } else { Ok(()) });
-        if let Err(error) = removed.and_then(|()| self.disk.sync_dir(&self.dir)) {
-            tracing::warn!("{} is left for the next start to remove: {error}", dir.display());
-        }
-    }
-
-    /// Groups that have a directory but no collection, because it was dropped just before the node
-    /// stopped.
-    pub(crate) fn stray_groups(&self) -> Result<Vec<GroupId>> {
-        let names = self.disk.list(&self.dir).map_err(|error| {
-            let dir = self.dir.display();
-            vicinal_types::Error::unavailable(format!("{dir} cannot be listed")).caused_by(error)
-        })?;
-        let groups = self.groups();
-        let numbers = names.iter().filter_map(|name| name.parse().ok().map(GroupId));
-        Ok(numbers.filter(|group| !groups.contains(group)).collect())
-    }
-}
-
-fn settings_of(Entry { spec, dropped, schema_version, .. }: &Entry, slots: SlotRange) -> Settings {
-    let indexes: BTreeMap<ColumnId, IndexSpec> = spec
-        .schema
-        .vectors()
-        .map(|(column, _)| (column.id, available(spec.index(&column.name))))
-        .collect();
-    let schema = Arc::new(spec.schema.clone());
-    Settings {
-        schema,
-        schema_version: *schema_version,
-        dropped: dropped.clone(),
-        segments: spec.segments,
-        indexes,
-        slots,
     }
 }
 

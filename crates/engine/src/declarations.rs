@@ -1,19 +1,16 @@
 //! Changes of the catalogue: collections and aliases.
 
 use crate::catalogue::{
-    AddedIndex, CatalogueCommand, CatalogueOutcome, ColumnDrops, LiveCollection, Outcome,
-    available, changes, check_engines, check_some_engines, database_name,
+    AddedIndex, CatalogueCommand, CatalogueOutcome, ColumnDrops, LiveCollection, available,
+    changes, check_engines, check_some_engines, database_name,
 };
 use crate::engine::Engine;
 use crate::request::{Applied, ApplyMode};
-use bytes::Bytes;
-use std::sync::{Arc, mpsc};
+use std::sync::Arc;
 use vicinal_segment::SegmentView;
-use vicinal_shard::command::{self, Header};
 use vicinal_shard::{Shard, params_of};
 use vicinal_types::{
-    CollectionId, CollectionSpec, Column, ColumnId, DatabaseId, Error, GroupId, IndexSpec,
-    RequestId, Result,
+    CollectionId, CollectionSpec, Column, ColumnId, Error, IndexSpec, RequestId, Result,
 };
 
 impl Engine {
@@ -44,7 +41,9 @@ impl Engine {
         let CatalogueOutcome::Created(id) = outcome else { return Err(other_request(&outcome)) };
         // Not there if it was dropped meanwhile.
         let names = self.catalogue().names();
-        names.numbered(id).map_or(Ok(id), |live| live.shards.all().map(|_| id))
+        // In a cluster the shard's other replicas serve it meanwhile.
+        let live = names.numbered(id).filter(|_| !self.cluster().peers.is_in_cluster());
+        live.map_or(Ok(id), |live| live.shards.all().map(|_| id))
     }
 
     /// Makes a collection match a declaration, by creating it or by applying the allowed changes.
@@ -60,6 +59,7 @@ impl Engine {
         request: Option<RequestId>,
     ) -> Result<Applied> {
         spec.check()?;
+        self.catch_up()?;
         let database = database_name(database).to_owned();
         let names = self.catalogue().names();
         let there = names.get(&database, &spec.name);
@@ -88,7 +88,10 @@ impl Engine {
             )));
         }
         let changes = changes(is, &spec);
-        let segments_to_reindex = segments_to_reindex(live, &spec)?;
+        let segments_to_reindex = segments_to_reindex(live, &spec);
+        if !self.cluster().peers.is_in_cluster() {
+            live.shards.all().map(drop)?;
+        }
         // A dry run should show which columns would be dropped.
         let drops = if mode.drop_columns || mode.dry_run {
             ColumnDrops::Allowed
@@ -232,51 +235,10 @@ impl Engine {
             Err(other_request(&outcome))
         }
     }
-
-    pub(crate) fn change(
-        &self,
-        command: CatalogueCommand,
-        request: Option<RequestId>,
-    ) -> Result<CatalogueOutcome> {
-        if !command.makes_room() {
-            self.background().disk_room().check_write()?;
-        }
-        self.catalogue().read(|state| state.check(&command, request))?;
-        let data = self.encode_change(&command, request);
-        let (sender, receiver) = mpsc::sync_channel(1);
-        let done = move |outcome| {
-            // The receiver is there until it has the outcome.
-            let _ = sender.send(outcome);
-        };
-        self.node().propose(GroupId::CATALOGUE, data, Box::new(done));
-        let stopped = || Error::unavailable("the node stopped before the change was done");
-        match self.receive(&receiver).map_err(|_| stopped())?? {
-            Outcome::Catalogue(outcome) => {
-                outcome.map_err(|(kind, reason)| Error::new(kind, reason))
-            }
-            Outcome::Shard(_) => Err(Error::internal("the catalogue answered as a shard")),
-        }
-    }
-
-    /// Encodes a change for proposing.
-    pub(crate) fn encode_change(
-        &self,
-        command: &CatalogueCommand,
-        request: Option<RequestId>,
-    ) -> Bytes {
-        let header = Header {
-            database: DatabaseId::default(),
-            collection: CollectionId::default(),
-            schema_version: 0,
-            request,
-            time: self.command_time(self.catalogue().applied_micros()),
-        };
-        let text = serde_json::to_string(command).expect("names and numbers are always JSON");
-        command::encode_text(&header, command.need().level, text)
-    }
 }
 
-fn segments_to_reindex(live: &LiveCollection, spec: &CollectionSpec) -> Result<u64> {
+/// Counts in this node's replicas.
+fn segments_to_reindex(live: &LiveCollection, spec: &CollectionSpec) -> u64 {
     let differs = |shard: &Shard, segment: &SegmentView| {
         let SegmentView::Sealed(sealed) = segment else {
             return false;
@@ -305,7 +267,7 @@ fn segments_to_reindex(live: &LiveCollection, spec: &CollectionSpec) -> Result<u
     let of_shard = |shard: &Arc<Shard>| {
         shard.view().segments.iter().filter(|segment| differs(shard, segment)).count() as u64
     };
-    Ok(live.shards.all()?.map(of_shard).sum())
+    live.shards.open().map(of_shard).sum()
 }
 
 /// The error for a request id that was already used for another kind of change.

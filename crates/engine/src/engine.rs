@@ -5,14 +5,16 @@ mod by_hand;
 pub use by_hand::EngineThread;
 
 use crate::catalogue::{Catalogue, Group, StoredCatalogue};
+use crate::cluster::{Cluster, Keeper};
 use crate::opening::{self, GROUPS_DIRECTORY, replay, start_node, start_pools, take_directory};
 use crate::options::EngineOptions;
+use crate::periodic::Periodic;
 use crate::queues::Queues;
 use crate::quotas::QuotaBook;
 use crate::release;
 use crate::resources::Resources;
 use crate::search::{Dispatcher, WaitingScans};
-use crate::upkeep::{LongPast, Ticker, Upkeep};
+use crate::upkeep::{LongPast, Upkeep, start_ticker};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use vicinal_cluster::Node;
@@ -40,7 +42,10 @@ struct Inner {
     queues: Queues,
     waiting_scans: Arc<WaitingScans>,
 
-    ticker: Ticker,
+    cluster: Arc<Cluster>,
+    /// None without a peer port.
+    keeper: Option<Keeper>,
+    ticker: Periodic,
     upkeep: Arc<Upkeep>,
 
     is_closed: AtomicBool,
@@ -73,11 +78,17 @@ impl Engine {
         let queues = Queues::new(Arc::clone(&pools), options.searches_waiting_max);
         let background = opening::start_background(&options, threads, &pools, &queues.searches)?;
         let resources = Arc::new(Resources::new(&options, &background));
-        let (stored, node) = StoredCatalogue::read(disk, directory.join(GROUPS_DIRECTORY))
-            .and_then(|stored| Ok((stored, start_node(&options, threads, identity.node_id)?)))
+        let (stored, (node, peers)) = StoredCatalogue::read(disk, directory.join(GROUPS_DIRECTORY))
+            .and_then(|stored| {
+                start_node(&options, threads, identity, &stored).map(|it| (stored, it))
+            })
             .inspect_err(|_| background.stop())?;
         let catalogue =
-            Arc::new(Catalogue::new(stored, &options, node.clone(), Arc::clone(&background)));
+            Catalogue::new(stored, &options, (node.clone(), peers), Arc::clone(&background));
+        let catalogue = Arc::new(catalogue);
+        let cluster =
+            Cluster::new(&options, Arc::clone(&catalogue), node.clone(), Arc::clone(&background));
+        let cluster = Arc::new(cluster);
         let upkeep = Arc::new(Upkeep {
             catalogue: Arc::clone(&catalogue),
             node: node.clone(),
@@ -88,9 +99,16 @@ impl Engine {
             long_past: LongPast::new(Arc::clone(&clock)),
         });
         let ticker = replay(&node, &catalogue)
-            .and_then(|()| Ticker::start(Arc::clone(&upkeep), &options, threads))
+            .and_then(|()| start_ticker(Arc::clone(&upkeep), &options, threads))
             .inspect_err(|_| stop(&catalogue, &node, &background))?;
+        let keeper = options.cluster.as_ref().map(|_| Keeper::start(&cluster, threads)).transpose();
+        let keeper = keeper.inspect_err(|_| {
+            ticker.stop();
+            stop(&catalogue, &node, &background);
+        })?;
         let inner = Inner {
+            cluster,
+            keeper,
             options,
             threads,
             node,
@@ -147,6 +165,10 @@ impl Engine {
 
     pub(crate) fn catalogue(&self) -> &Catalogue {
         &self.inner.catalogue
+    }
+
+    pub(crate) fn cluster(&self) -> &Arc<Cluster> {
+        &self.inner.cluster
     }
 
     pub(crate) fn upkeep(&self) -> &Upkeep {
@@ -223,6 +245,7 @@ impl Inner {
             return;
         }
         self.resources.profiler.stop();
+        self.keeper.iter().for_each(Keeper::stop);
         self.ticker.stop();
         if let Some(devices) = self.background.devices() {
             devices.stop();

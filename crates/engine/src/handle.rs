@@ -170,6 +170,10 @@ impl CollectionHandle {
         let slowest =
             |live: Arc<LiveCollection>| live.shards.open().map(|of| of.write_delay()).max();
         let of_shard = self.live().ok().and_then(slowest).unwrap_or_default();
+        if self.engine.cluster().peers.is_in_cluster() {
+            // The write goes to its leaders, and a node that is short of room stops leading.
+            return of_shard;
+        }
         let background = self.engine.background();
         of_shard.max(background.budget().write_delay()).max(background.disk_room().write_delay())
     }

@@ -70,8 +70,9 @@ impl Engine {
         if level.held.is_some_and(|held| held < max) { self.hold_level(max) } else { Ok(level) }
     }
 
-    /// The highest level that every node can apply. This node is the only one.
+    /// The highest level that every node can apply.
     fn level_of_nodes(&self) -> u32 {
-        FEATURE_LEVEL
+        let roster = self.cluster().peers.roster();
+        roster.nodes.values().map(|entry| entry.applicant.level).fold(FEATURE_LEVEL, u32::min)
     }
 }

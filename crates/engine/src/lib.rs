@@ -5,7 +5,7 @@
 //! its index in the background. A search takes a snapshot of the segments, plans
 //! each, and merges what they find.
 //!
-//! It is not a server: it knows no network and no protobuf, and nothing in it is
+//! It is not a server: it knows no sockets and no protobuf, and nothing in it is
 //! async. Answers that take time come through a callback.
 //!
 //! The crate `vicinal_shard` applies the writes and owns the files. The crate `vicinal_segment`
@@ -44,6 +44,9 @@ mod access;
 mod aggregate;
 mod blocking;
 mod catalogue;
+mod changes;
+mod cluster;
+mod cluster_status;
 mod cursor;
 mod declarations;
 mod descriptions;
@@ -51,9 +54,13 @@ mod engine;
 mod explanation;
 mod export;
 mod handle;
+mod joining;
 mod levels;
+mod membership;
 mod opening;
 mod options;
+mod peers;
+mod periodic;
 mod profile;
 mod queues;
 mod quotas;
@@ -61,6 +68,7 @@ mod reads;
 mod release;
 mod request;
 mod resources;
+mod routes;
 mod row_rule;
 mod rows;
 mod scalar_column;
@@ -76,14 +84,21 @@ mod writes;
 
 pub use aggregate::{Aggregate, Aggregated, Figure, Function, Group, GroupColumn, GroupOrder};
 pub use catalogue::AccessRecords;
+pub use cluster_status::{
+    ClusterStatus, MoveStatus, NodeState, NodeStatus, ReplicaRole, ReplicaStatus, ShardStatus,
+};
 pub use engine::{Engine, EngineThread};
 pub use explanation::{
     Analysis, Explain, ExplainedSegment, Explanation, Placement, SegmentAnalysis, WayRun,
 };
 pub use export::{Export, ExportPage, ExportPlace};
 pub use handle::CollectionHandle;
+pub use joining::{identity_of, join};
 pub use levels::Level;
 pub use options::{Compaction, EngineOptions};
+pub use peers::{
+    Applicant, CallLane, Calls, ClusterOptions, Contact, KnownNode, Standing, Welcome,
+};
 pub use profile::{calibrate, machine_figures};
 pub use request::{
     Applied, ApplyMode, Change, Collection, CollectionStats, Count, Description, Direction, Done,
@@ -91,10 +106,12 @@ pub use request::{
     SearchReport, SegmentDescription, SegmentIndexDescription, SegmentState, ShardDescription,
     Stats, Summary, ValueSpread,
 };
+pub use routes::{Consistency, ShardRoute};
 pub use snapshot::{Pinned, PinnedFile, RestoreAs, SnapshotCollection, StagedFile, Staging};
 pub use terms::{KeyQuota, Terms};
 pub use trial::{Trial, TrialFigures, TrialReport, TrialRequest, TrialState};
 pub use verify::{Verification, give_up_damaged, verify};
+pub use vicinal_cluster::{Incarnation, Lane, Transport};
 pub use vicinal_exec::{AdmissionStats, NodeStats, Topology};
 pub use vicinal_filter::RowFilter;
 pub use vicinal_index::{DeviceState, Work};

@@ -1,19 +1,24 @@
 //! Starts the parts of an engine and replays its log.
 
-use crate::catalogue::{Catalogue, Group};
+use crate::catalogue::{Catalogue, FIRST_NODE, Group, StoredCatalogue};
+use crate::joining::welcome_of;
 use crate::options::EngineOptions;
+use crate::peers::Peers;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
-use vicinal_cluster::{GroupStart, Node, NodeOptions};
+use vicinal_cluster::{Node, NodeOptions, Peering};
 use vicinal_exec::{Admission, PoolOptions, Pools};
 use vicinal_segment::MemoryBudget;
 use vicinal_shard::{Background, BackgroundOptions, Devices, DiskRoom};
 use vicinal_storage::{DirLock, Identity, Log, LogOptions, startup_probe};
-use vicinal_types::{Error, GroupId, NodeId, Result, Threads};
+use vicinal_types::{Error, GroupId, Result, Threads};
 
 /// How long the log of one group may take to be applied at start.
 const CATCH_UP_MAX: Duration = Duration::from_secs(3_600);
+
+/// A leader keeps this part of the longest log for followers that are behind.
+const FOLLOWERS_PART: u64 = 4;
 
 /// The folder in the data directory that holds the files of all replica groups.
 pub(crate) const GROUPS_DIRECTORY: &str = "groups";
@@ -62,8 +67,18 @@ pub(crate) fn start_pools(options: &EngineOptions, threads: Threads) -> Result<P
 pub(crate) fn start_node(
     options: &EngineOptions,
     threads: Threads,
-    node: NodeId,
-) -> Result<Node<Group>> {
+    identity: Identity,
+    stored: &StoredCatalogue,
+) -> Result<(Node<Group>, Arc<Peers>)> {
+    let has_joined = identity.node_id != FIRST_NODE;
+    if options.cluster.is_none() && (has_joined || stored.is_of_cluster()) {
+        let (directory, node) = (options.directory.display(), identity.node_id);
+        return Err(Error::invalid(format!(
+            "{directory} belongs to node {node} of a cluster, which needs a peer port; set cluster.address"
+        )));
+    }
+    let is_joining = has_joined && !stored.is_of_cluster();
+    let welcome = is_joining.then(|| welcome_of(&*options.disk, &options.directory)).transpose()?;
     let log_options = LogOptions {
         file_bytes: options.log_file_bytes,
         cache_bytes: options.log_cache_bytes,
@@ -74,34 +89,41 @@ pub(crate) fn start_node(
     if let Some(torn) = &report.torn {
         tracing::warn!("{torn}");
     }
-    let node_options = NodeOptions {
+    let mut node_options = NodeOptions {
         threads,
         seed: options.seed,
         proposals_waiting_max: options.writes_waiting_max,
         proposal_bytes_waiting_max: options.write_bytes_waiting_max,
-        ..NodeOptions::new(node)
+        follower_bytes_max: options.log_max_bytes / FOLLOWERS_PART,
+        ..NodeOptions::new(identity.node_id)
     };
-    Node::start(node_options, log, Arc::clone(&options.clock))
-        .map_err(|error| Error::unavailable("the node could not be started").caused_by(error))
+    if let Some(cluster) = &options.cluster {
+        let (incarnation, transport) = (identity.incarnation, Arc::clone(&cluster.transport));
+        node_options.peering =
+            Some(Peering { cluster: identity.cluster_id, incarnation, transport });
+        node_options.tick = NodeOptions::tick_for(cluster.election);
+    }
+    let node = Node::start(node_options, log, Arc::clone(&options.clock))
+        .map_err(|error| Error::unavailable("the node could not be started").caused_by(error))?;
+    let (told, clock) = (node.clone(), Arc::clone(&options.clock));
+    let on_roster = Box::new(move |peers| told.set_peers(peers));
+    let peers = Peers::new(identity, options.cluster.clone(), clock, on_roster);
+    welcome.inspect(|welcome| peers.learn(&welcome.roster));
+    Ok((node, Arc::new(peers)))
 }
 
 /// Replays the log, starting with the catalogue, which opens the shards.
 pub(crate) fn replay(node: &Node<Group>, catalogue: &Arc<Catalogue>) -> Result<()> {
-    let start =
-        GroupStart { applied: catalogue.durable(), ..GroupStart::empty(GroupId::CATALOGUE) };
-    node.add_group(start, Group::Catalogue(Arc::clone(catalogue)));
+    node.add_group(catalogue.start(), Group::Catalogue(Arc::clone(catalogue)));
     node.wait_caught_up(GroupId::CATALOGUE, CATCH_UP_MAX)?;
     catalogue.replayed();
-    let groups = catalogue.groups();
-    for group in node.groups_in_log().iter().filter(|group| !groups.contains(group)) {
-        node.remove_group(*group);
-    }
-    for group in catalogue.stray_groups()? {
-        catalogue.remove_group_dir(group);
-    }
-    catalogue.remove_stray_stages()?;
+    catalogue.remove_strays()?;
     for shard in catalogue.shards() {
-        node.wait_caught_up(shard.group, CATCH_UP_MAX)?;
+        match node.wait_caught_up(shard.group, CATCH_UP_MAX) {
+            // Other replicas serve the shard, and the steward replaces this one.
+            Err(error) if catalogue.peers().is_in_cluster() => tracing::error!("{error}"),
+            caught_up => caught_up?,
+        }
         shard.request_flush();
         shard.request_builds();
     }
@@ -110,11 +132,11 @@ pub(crate) fn replay(node: &Node<Group>, catalogue: &Arc<Catalogue>) -> Result<(
 
 fn fresh_identity(options: &EngineOptions) -> Identity {
     let mix = |salt: u64| {
-        let place = options.directory.display().to_string();
+        let place = [options.directory.as_os_str().as_encoded_bytes(), &options.entropy].concat();
         let time = options.clock.unix_micros() ^ options.seed.rotate_left(32);
-        xxhash_rust::xxh3::xxh3_128_with_seed(place.as_bytes(), time ^ salt).to_le_bytes()
+        xxhash_rust::xxh3::xxh3_128_with_seed(&place, time ^ salt).to_le_bytes()
     };
-    Identity { cluster_id: mix(1), node_id: NodeId(1), incarnation: mix(2) }
+    Identity { cluster_id: mix(1), node_id: FIRST_NODE, incarnation: mix(2) }
 }
 
 /// Starts the devices and the workers, with their budgets of memory and disk.

@@ -1,5 +1,6 @@
 //! How an engine is set up.
 
+use crate::peers::ClusterOptions;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -89,6 +90,10 @@ pub struct EngineOptions {
     /// Seed for election timeouts and for the ids of a new directory. A server draws it from the
     /// system, so that two nodes that start alike get different ids.
     pub seed: u64,
+    /// Random bytes from the system, for the ids of a new directory and of requests.
+    pub entropy: [u8; 16],
+    /// The ways to other nodes. Without them the node stays alone.
+    pub cluster: Option<ClusterOptions>,
 }
 
 /// When sealed segments are merged.
@@ -135,6 +140,8 @@ impl EngineOptions {
             quotas: Quotas::default(),
             machine: MachineProfile::TYPICAL,
             seed: 0,
+            entropy: [0; 16],
+            cluster: None,
         }
     }
 

@@ -4,7 +4,7 @@ mod expiry;
 mod ticker;
 
 pub(crate) use expiry::{LongPast, purge_command};
-pub(crate) use ticker::Ticker;
+pub(crate) use ticker::start_ticker;
 
 use crate::catalogue::{Catalogue, Group, LiveCollection};
 use crate::quotas::Holding;

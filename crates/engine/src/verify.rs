@@ -5,7 +5,7 @@ mod damage;
 
 pub use damage::give_up_damaged;
 
-use crate::catalogue::{CatalogueCommand, State};
+use crate::catalogue::{CatalogueCommand, FIRST_NODE, State, folder_of};
 use crate::opening::GROUPS_DIRECTORY;
 use crate::release;
 use std::path::Path;
@@ -14,7 +14,7 @@ use vicinal_machine::{Loaded, MACHINE_FILE, Machine, load};
 use vicinal_shard::command::{decode_text, format};
 use vicinal_shard::{FileRole, Findings, ShardFiles, VerifiedFile, check_log_tail, unlisted};
 use vicinal_storage::{Disk, IDENTITY_FILE, Identity, LogInspection, LogPosition};
-use vicinal_types::{Error, GroupId, Result};
+use vicinal_types::{Error, GroupId, ReplicaId, Result};
 
 /// The result of checking a data directory.
 #[derive(Clone, Debug, Default)]
@@ -42,7 +42,9 @@ pub fn verify(disk: &Arc<dyn Disk>, directory: &Path) -> Result<Verification> {
     let _lock = disk.lock(directory)?;
     let mut findings = Findings { disk: Arc::clone(disk), files: Vec::new() };
     let later_release = release::later(&**disk, directory);
-    let identity = Identity::read(&**disk, directory).err().map(|error| error.to_string());
+    let identity = Identity::read(&**disk, directory);
+    let node = identity.as_ref().map_or(FIRST_NODE, |identity| identity.node_id);
+    let identity = identity.err().map(|error| error.to_string());
     findings.file(directory.join(IDENTITY_FILE), FileRole::Identity, identity);
     check_machine(&mut findings, directory)?;
     let (log, groups) = (directory.join("log"), directory.join(GROUPS_DIRECTORY));
@@ -56,7 +58,8 @@ pub fn verify(disk: &Arc<dyn Disk>, directory: &Path) -> Result<Verification> {
         let (staging, mut awaited) = (directory.join("staging"), Vec::new());
         for (id, entry) in state.collections() {
             for place in entry.places.iter() {
-                let dir = groups.join(place.group.to_string());
+                let Some(own) = place.copies.on(node) else { continue };
+                let dir = groups.join(folder_of(place.group, own.replica));
                 let files = ShardFiles {
                     group: place.group,
                     collection: id,
@@ -65,7 +68,9 @@ pub fn verify(disk: &Arc<dyn Disk>, directory: &Path) -> Result<Verification> {
                     log: log.as_ref(),
                 };
                 match &entry.restored {
-                    Some(restored) if !findings.has_manifest(&dir)? => {
+                    Some(restored)
+                        if own.replica == ReplicaId::FIRST && !findings.has_manifest(&dir)? =>
+                    {
                         let folder = restored.folder(place.slots);
                         files.verify_staged(&staging.join(&folder), &mut findings)?;
                         awaited.push(folder);
@@ -74,9 +79,9 @@ pub fn verify(disk: &Arc<dyn Disk>, directory: &Path) -> Result<Verification> {
                 }
             }
         }
-        let known: Vec<_> = state.groups().chain([GroupId::CATALOGUE]).collect();
-        let is_group = |name: &str| name.parse().is_ok_and(|group| known.contains(&GroupId(group)));
-        findings.strays(&groups, is_group)?;
+        let known = state.replicas_on(node).chain([(GroupId::CATALOGUE, ReplicaId::FIRST)]);
+        let known: Vec<_> = known.map(|(group, replica)| folder_of(group, replica)).collect();
+        findings.strays(&groups, |name| known.iter().any(|folder| folder == name))?;
         findings.strays(&staging, |name| awaited.iter().any(|folder| folder == name))?;
     }
     Ok(Verification { files: findings.files, later_release })

@@ -6,6 +6,7 @@ mod checked;
 mod outcomes;
 
 use crate::catalogue::{LiveCollection, Member, Outcome};
+use crate::cluster::Applied;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use crate::quotas::{Coming, Holding, Replaced, Share};
@@ -18,13 +19,15 @@ use std::sync::{Arc, mpsc};
 use vicinal_cluster::ProposeError;
 use vicinal_shard::command::Header;
 use vicinal_shard::{Missing, Shard, UpsertCondition, Write, WriteOutcome};
-use vicinal_types::{Error, GroupId, Ids, RequestId, Result, limits};
+use vicinal_types::{CollectionId, Error, GroupId, Ids, RequestId, Result, limits};
 
 /// A write that may be proposed.
 pub(crate) struct Proposal {
     pub(crate) commands: Commands,
     /// The quota share reserved until the write has an outcome. `None` if no quota limits it.
     share: Option<Share>,
+    /// The collection, if the commands go to their leaders on any node.
+    forwarded: Option<CollectionId>,
 }
 
 /// The commands of a write.
@@ -72,12 +75,17 @@ impl CollectionHandle {
     pub(crate) fn proposal(&self, write: &Write, request: Option<RequestId>) -> Result<Proposal> {
         let live = self.live()?;
         let only = live.shards.only();
-        if let Some(only) = only {
+        // In a cluster each leader checks its shard and its own room.
+        let cluster = self.engine.cluster();
+        let forwarded = cluster.peers.is_in_cluster().then_some(live.info.id);
+        let is_local = forwarded.is_none();
+        let request = request.or_else(|| forwarded.map(|_| cluster.new_request_id()));
+        if let Some(only) = only.filter(|_| is_local) {
             live.shards.shard(only)?.check_writable()?;
         }
         let makes_room = matches!(write, Write::Delete(_) | Write::DeleteWhere(_));
         let budget = self.engine.background().budget();
-        if !makes_room {
+        if !makes_room && is_local {
             self.engine.background().disk_room().check_write()?;
             budget.check_write()?;
         }
@@ -99,16 +107,20 @@ impl CollectionHandle {
             Some(only) => {
                 Commands::One(only.group, checked.encode(&header, &live.info.spec.schema)?)
             }
-            None => Commands::Cut(cut(&live, &header, checked)?),
+            None => {
+                let check =
+                    |of: &Member| if is_local { writable(&live, of).map(drop) } else { Ok(()) };
+                Commands::Cut(cut(&live, &header, checked, check)?)
+            }
         };
         let bytes = self.engine.check_commands(&commands)? as u64 + copied_bytes;
         let share = if makes_room { None } else { self.engine.share_of(&live, write, bytes)? };
-        budget.add(bytes);
-        Ok(Proposal { commands, share })
+        budget.add(if is_local { bytes } else { copied_bytes });
+        Ok(Proposal { commands, share, forwarded })
     }
 
     /// Deletes the rows that expired at least an hour ago, if the wall clock has not jumped since.
-    /// Returns how many. This also runs automatically once a minute.
+    /// Returns how many. In a cluster it takes the shards that this node leads. This also runs automatically once a minute.
     ///
     /// # Errors
     /// `NotFound` if the collection was dropped, and the errors of a write.
@@ -117,7 +129,8 @@ impl CollectionHandle {
         let mut parts = Vec::new();
         let upkeep = self.engine.upkeep();
         let long_past = upkeep.long_past.look();
-        for member in live.shards.members() {
+        let is_local = !self.engine.cluster().peers.is_in_cluster();
+        for member in live.shards.members().iter().filter(|of| is_local || of.opened.is_ok()) {
             let shard = writable(&live, member)?;
             let Some(long_past) = long_past else { continue };
             let part = |command| WritePart { group: member.group, command, places: Vec::new() };
@@ -133,7 +146,7 @@ impl CollectionHandle {
             // The receiver is there until it has the outcome.
             let _ = sender.send(outcome);
         };
-        let proposal = Proposal { commands, share: None };
+        let proposal = Proposal { commands, share: None, forwarded: None };
         self.engine.propose(proposal, Box::new(done));
         let stopped = || Error::unavailable("the node stopped before expired rows were deleted");
         Ok(self.engine.receive(&receiver).map_err(|_| stopped())??.deleted)
@@ -141,10 +154,15 @@ impl CollectionHandle {
 }
 
 /// Makes a command for each shard that owns some of the ids, or for all if the write has a filter.
-fn cut(live: &LiveCollection, header: &Header, checked: Checked<'_>) -> Result<Vec<WritePart>> {
+fn cut(
+    live: &LiveCollection,
+    header: &Header,
+    checked: Checked<'_>,
+    check: impl Fn(&Member) -> Result<()>,
+) -> Result<Vec<WritePart>> {
     let schema = &live.info.spec.schema;
     let part = |member: &Member, command, places| {
-        writable(live, member).map(|_| WritePart { group: member.group, command, places })
+        check(member).map(|()| WritePart { group: member.group, command, places })
     };
     let Some(ids) = checked.ids() else {
         let command = checked.encode(header, schema)?;
@@ -183,46 +201,89 @@ fn outcome_of(outcome: Result<Outcome, ProposeError>) -> Result<WriteOutcome> {
     }
 }
 
-/// Counts the ids that have a row in their shard, with one entry for each shard.
-fn replaced(live: &LiveCollection, ids: &Ids) -> Result<Vec<Replaced>> {
+/// Counts the ids that have a row in their shard, with one entry for each shard on this node.
+fn replaced(live: &LiveCollection, ids: &Ids) -> Vec<Replaced> {
     let count = |member: &Member, places: &mut dyn Iterator<Item = usize>| {
-        let shard = live.shards.shard(member)?;
+        let shard = member.opened.as_ref().ok()?;
         // With this order, a row that is deleted in between counts as gone.
         let before = shard.deletions().count();
         let there = shard.locate_among(ids, places).1.len() as u64;
-        Ok(Replaced::new(there, shard.deletions().clone(), before))
+        Some(Replaced::new(there, shard.deletions().clone(), before))
     };
     if let Some(only) = live.shards.only() {
-        return Ok(vec![count(only, &mut (0..ids.len()))?]);
+        return count(only, &mut (0..ids.len())).into_iter().collect();
     }
     let parts = live.shards.cut(ids).into_iter();
-    parts.map(|(member, places)| count(member, &mut places.iter().map(|at| *at as usize))).collect()
+    parts
+        .filter_map(|(member, places)| count(member, &mut places.iter().map(|at| *at as usize)))
+        .collect()
 }
 
 impl Engine {
     /// Proposes the commands of a write to their shards.
-    fn propose(&self, Proposal { commands, share }: Proposal, done: Done<WriteOutcome>) {
+    fn propose(&self, Proposal { commands, share, forwarded }: Proposal, done: Done<WriteOutcome>) {
         let done = move |outcome| {
             // Release the share before the caller gets the outcome and sends its next write.
             drop(share);
             done(outcome);
         };
         match commands {
-            Commands::One(group, command) => {
-                self.node().propose(group, command, Box::new(|outcome| done(outcome_of(outcome))));
-            }
+            Commands::One(group, command) => self.send(forwarded, group, command, done),
             Commands::Cut(parts) => {
                 let outcomes = Outcomes::new(parts.len(), Box::new(done));
                 for (at, WritePart { group, command, places }) in parts.into_iter().enumerate() {
                     let outcomes = Arc::clone(&outcomes);
-                    let deliver = move |outcome| {
-                        let outcome = outcome_of(outcome).and_then(|of| in_request(of, &places));
+                    let deliver = move |outcome: Result<WriteOutcome>| {
+                        let outcome = outcome.and_then(|of| in_request(of, &places));
                         outcomes.deliver(at, group, outcome);
                     };
-                    self.node().propose(group, command, Box::new(deliver));
+                    self.send(forwarded, group, command, deliver);
                 }
             }
         }
+    }
+
+    /// Proposes a command here, or has it taken to its leader.
+    fn send(
+        &self,
+        forwarded: Option<CollectionId>,
+        group: GroupId,
+        command: Bytes,
+        done: impl FnOnce(Result<WriteOutcome>) + Send + 'static,
+    ) {
+        let Some(collection) = forwarded else {
+            return self.node().propose(
+                group,
+                command,
+                Box::new(|outcome| done(outcome_of(outcome))),
+            );
+        };
+        let reply = |applied: Result<Applied>| {
+            done(applied.and_then(|applied| match applied {
+                Applied::Shard(outcome) => Ok(outcome),
+                Applied::Catalogue(..) => Err(Error::internal("a shard answered as the catalogue")),
+            }));
+        };
+        self.cluster().submit((collection, group), command, Box::new(reply));
+    }
+
+    /// The collection's rows and bytes. Shards on other nodes count as they were last reported.
+    fn holding_anywhere(&self, live: &LiveCollection) -> Holding {
+        let places = live.shards.members().iter().zip(live.places());
+        let elsewhere =
+            places.filter(|(member, _)| member.opened.is_err()).filter_map(|(_, place)| {
+                let reports = place
+                    .copies
+                    .running()
+                    .filter_map(|it| self.cluster().report_of(place.group, it));
+                let it = reports.max_by_key(|report| report.applied)?;
+                Some(Holding {
+                    rows: it.rows,
+                    memory_bytes: it.memory_bytes,
+                    disk_bytes: it.disk_bytes,
+                })
+            });
+        elsewhere.chain([holding(live)]).sum()
     }
 
     /// Checks the sizes and the feature level of a write's commands. Returns their bytes.
@@ -263,7 +324,7 @@ impl Engine {
             | Write::DeleteWhere(_)
             | Write::Update(_) => (0, Vec::new()),
             Write::Insert(rows) | Write::Upsert(rows) | Write::UpsertIf(rows, _) => {
-                let replaced = replaced(live, &rows.ids)?;
+                let replaced = replaced(live, &rows.ids);
                 let there: u64 = replaced.iter().map(|of| of.rows).sum();
                 (rows.ids.len() as u64 - there, replaced)
             }
@@ -281,12 +342,16 @@ impl Engine {
         let (quotas, names) = (self.quotas(), || self.catalogue().names());
         let mut share = Share::new(coming);
         if let Some(meter) = quotas.own(collection) {
-            let own = || names().numbered(collection.id).map(|live| holding(live));
+            let own = || names().numbered(collection.id).map(|live| self.holding_anywhere(live));
             share.take(meter, || own().unwrap_or_default())?;
         }
         if let Some(meter) = quotas.database(collection) {
             share.take(meter, || {
-                names().list(&collection.database).into_iter().map(|live| holding(live)).sum()
+                names()
+                    .list(&collection.database)
+                    .into_iter()
+                    .map(|live| self.holding_anywhere(live))
+                    .sum()
             })?;
         }
         Ok(share)

@@ -1,5 +1,5 @@
 //! Pure functions from statistics to plans: which index a segment gets, how a search
-//! goes through it, which segments are merged, and which parameters are tried next.
+//! goes through it, which segments are merged, where replicas lie, and which parameters are tried next.
 //!
 //! The crate does no IO, keeps no state and starts no work. The engine calls it and acts on the
 //! answer.
@@ -35,6 +35,7 @@ mod figures;
 mod index;
 mod machine;
 mod merge;
+mod placement;
 mod search;
 mod tuner;
 
@@ -56,6 +57,7 @@ pub use merge::{
     DELETED_ONE_IN, DROPPED_ONE_IN, Merge, MergeReason, SegmentFigures, SegmentTarget, Writes,
     choose_merge,
 };
+pub use placement::{Health, NodeFacts, Placement, ShardFacts, Wish, catalogue_voters};
 pub use search::calibration::Calibration;
 pub use search::cost::{Cost, estimate_build_bytes};
 pub use search::effort::Indexed;

@@ -150,6 +150,8 @@ pub struct Shard {
     deletions: Deletions,
     /// The ordering timestamp of the last applied command.
     applied_micros: AtomicU64,
+    /// The last command that is applied, or is being applied.
+    applied_index: AtomicU64,
     /// A flush of this shard is queued or runs; there is one at a time.
     is_flushing: AtomicBool,
     /// Whether a job that copies indexes is queued or running.
@@ -201,6 +203,11 @@ impl Shard {
     /// The ordering timestamp of the last applied command.
     pub fn applied_micros(&self) -> u64 {
         self.applied_micros.load(Ordering::Acquire)
+    }
+
+    /// An index at or after every write that a view has shown.
+    pub fn applied_index(&self) -> u64 {
+        self.applied_index.load(Ordering::Acquire)
     }
 
     /// Rows that are not deleted.

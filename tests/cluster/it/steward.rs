@@ -11,6 +11,7 @@ use vicinal_types::{GroupId, NodeId, ReplicaId};
 pub(crate) const EVENTS: &[&str] = &[
     "leader: asked to hand over",
     "members: the leader is asked to leave",
+    "members: voters are asked to become learners",
     "replica: removed by the catalogue",
     "replica: returns to a node",
 ];
@@ -108,7 +109,13 @@ impl World<'_> {
             (0..6, _) if learner_count >= 1 && !is_growing => {
                 voters[voter_count - 1] = learners.remove(0)
             }
-            (6, _) | (0..6, None) if voter_count >= 3 => voters.truncate(voter_count - 2),
+            (6, _) | (0..6, None) if voter_count >= 3 => {
+                let gone = voters.split_off(voter_count - 2);
+                if self.rng.random_bool(0.5) {
+                    self.trace.count("members: voters are asked to become learners");
+                    learners.extend(gone.into_iter().filter(|it| !self.host(it.node).is_lost));
+                }
+            }
             (7, _) | (_, None) => drop(learners.pop()),
             (_, Some(node)) => {
                 let last = &mut self.groups.get_mut(&group).unwrap().last_replica;

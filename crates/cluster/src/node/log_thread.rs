@@ -209,6 +209,7 @@ impl<S: StateMachine> LogThread<S> {
             self.publish(id);
         }
         self.send_outbox();
+        self.shared.rounds.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
         true
     }
 

@@ -50,6 +50,11 @@ impl NodeOptions {
         }
     }
 
+    /// The tick with which elections begin after one to two times this long.
+    pub fn tick_for(election: Duration) -> Duration {
+        election / u32::try_from(crate::replica::ELECTION_TICKS).expect("it is small")
+    }
+
     pub(super) fn check(&self) -> Result<(), StartError> {
         let zeros = [
             ("tick", self.tick.is_zero()),

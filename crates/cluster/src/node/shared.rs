@@ -10,7 +10,7 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 use vicinal_storage::{Log, LogStats, Members};
 use vicinal_types::{Clock, GroupId, NodeId, limits};
@@ -43,6 +43,8 @@ pub struct GroupStatus {
 /// The node as its handle sees it.
 pub(super) struct Shared {
     pub(super) peers: Peers,
+    /// Rounds of the log that have ended.
+    pub(super) rounds: AtomicU64,
     clock: Arc<dyn Clock>,
     proposals_waiting_max: usize,
     proposal_bytes_waiting_max: usize,
@@ -85,6 +87,7 @@ impl Shared {
     pub(super) fn new(options: &NodeOptions, clock: Arc<dyn Clock>, log: &Log) -> Self {
         Self {
             peers: Peers::new(options.node, options.peering.clone(), Planted::of(log)),
+            rounds: AtomicU64::new(0),
             clock,
             proposals_waiting_max: options.proposals_waiting_max,
             proposal_bytes_waiting_max: options.proposal_bytes_waiting_max,

@@ -47,10 +47,14 @@ impl LogView {
 /// Members in raft's form.
 pub(super) fn conf_state(members: &Members) -> ConfState {
     let numbers = |list: &[Member]| list.iter().map(|member| member.replica.0).collect();
+    // A voter that becomes a learner still votes while the members are joint.
+    let (learners_next, learners): (Vec<_>, Vec<_>) =
+        members.learners.iter().partition(|learner| members.outgoing.contains(learner));
     ConfState {
+        learners_next: numbers(&learners_next),
         voters: numbers(&members.voters),
         voters_outgoing: numbers(&members.outgoing),
-        learners: numbers(&members.learners),
+        learners: numbers(&learners),
         ..ConfState::default()
     }
 }

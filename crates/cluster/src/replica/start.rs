@@ -106,6 +106,18 @@ impl Replica {
         Ok(replica)
     }
 
+    /// A new group need not wait for a timeout: its first founder asks for votes in every tick,
+    /// until the others have started too. Pre-votes disturb nobody.
+    pub(super) fn stand_as_first_founder(&mut self) {
+        let is_new = self.term() == 0 && self.ticks < ELECTION_TICKS as u64;
+        if is_new
+            && self.members.voters.first() == Some(&self.own)
+            && let Err(error) = self.raw.campaign()
+        {
+            tracing::debug!(group = %self.group, %error, "the first founder could not stand");
+        }
+    }
+
     fn take_first_step(&mut self) -> Result<(), ReplicaError> {
         let is_only_voter = self.members.voters == [self.own] && !self.members.is_joint();
         if self.members.voters.is_empty() {

@@ -3,7 +3,7 @@
 use super::Catalogue;
 use super::state::CatalogueOutcome;
 use std::sync::Arc;
-use vicinal_cluster::{Committed, Node, StateMachine};
+use vicinal_cluster::{Committed, Node, Seed, Staging, StateMachine};
 use vicinal_shard::command::format;
 use vicinal_shard::{Shard, ShardLog, WriteOutcome};
 use vicinal_storage::LogPosition;
@@ -41,6 +41,29 @@ impl StateMachine for Group {
         match self {
             Self::Catalogue(catalogue) => catalogue.applied(position),
             Self::Shard(shard) => shard.applied(position),
+        }
+    }
+
+    fn seed(&mut self, index_min: u64) -> Option<Seed> {
+        match self {
+            Self::Catalogue(catalogue) => catalogue.seed(index_min),
+            Self::Shard(_) => None,
+        }
+    }
+
+    fn stage(&mut self, seed: &Seed) -> Result<Staging, String> {
+        match self {
+            Self::Catalogue(catalogue) => catalogue.stage(seed).map_err(|error| error.to_string()),
+            Self::Shard(_) => Err("shards take no seeds".to_owned()),
+        }
+    }
+
+    fn adopt(&mut self, position: LogPosition) -> Result<(), String> {
+        match self {
+            Self::Catalogue(catalogue) => {
+                catalogue.adopt(position).map_err(|error| error.to_string())
+            }
+            Self::Shard(_) => Err("shards take no seeds".to_owned()),
         }
     }
 }

@@ -2,12 +2,12 @@
 
 use super::access::AccessRecords;
 use super::database_name;
-use super::shards::{OpenedShard, Shards};
-use super::state::SharedEntry;
+use super::shards::Shards;
+use super::state::{Place, Secrets, SharedEntry};
 use crate::request::Collection;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
-use vicinal_types::{CollectionId, DatabaseId, Error, GroupId, Result};
+use vicinal_types::{CollectionId, DatabaseId, Error, Result};
 
 /// A collection, with the state that requests need.
 pub(crate) struct LiveCollection {
@@ -18,15 +18,9 @@ pub(crate) struct LiveCollection {
 }
 
 impl LiveCollection {
-    /// Whether this still matches the catalogue entry and has the same shards.
-    pub(super) fn is(&self, entry: &SharedEntry, shards: &BTreeMap<GroupId, OpenedShard>) -> bool {
-        let mut members = self.shards.members().iter();
-        self.entry.is(entry)
-            && members.all(|member| match (&member.opened, shards.get(&member.group)) {
-                (Ok(own), Some(Ok(shard))) => Arc::ptr_eq(own, shard),
-                (Err(own), Some(Err(reason))) => own == reason,
-                (Ok(_) | Err(_), _) => false,
-            })
+    /// Its shards with their replicas, in the order of slots.
+    pub(crate) fn places(&self) -> &[Place] {
+        &self.entry.places
     }
 }
 
@@ -36,6 +30,7 @@ pub(crate) struct Names {
     collections: BTreeMap<CollectionId, Arc<LiveCollection>>,
     databases: HashMap<String, Database>,
     pub(crate) access: AccessRecords,
+    pub(crate) secrets: Secrets,
 }
 
 #[derive(Clone, Default)]
@@ -52,11 +47,9 @@ impl Names {
         self.collections.insert(live.info.id, live);
     }
 
-    /// Forgets the collections of some groups.
-    pub(super) fn remove(&mut self, groups: &[GroupId]) {
-        let is_gone =
-            |live: &LiveCollection| live.entry.places.iter().any(|of| groups.contains(&of.group));
-        let gone = self.collections.extract_if(.., |_, live| is_gone(live));
+    /// Forgets the collections that do not stay.
+    pub(super) fn retain(&mut self, stays: impl Fn(CollectionId) -> bool) {
+        let gone = self.collections.extract_if(.., |id, _| !stays(*id));
         for (_, live) in gone {
             if let Some(database) = self.databases.get_mut(&live.info.database) {
                 database.collections.remove(live.info.spec.name.as_str());

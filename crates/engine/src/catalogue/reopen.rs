@@ -5,12 +5,13 @@
 //! acknowledged write.
 
 use super::Catalogue;
-use super::shards::{OpenedShard, is_passing};
+use super::hosting::Hosted;
+use super::shards::is_passing;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use vicinal_shard::Shard;
-use vicinal_types::{CollectionId, GroupId};
+use vicinal_types::GroupId;
 
 /// Pause between two attempts to open a shard.
 const PERIOD: Duration = Duration::from_secs(1);
@@ -18,7 +19,7 @@ const PERIOD: Duration = Duration::from_secs(1);
 /// The shards that are catching up, and the time of each last attempt.
 #[derive(Default)]
 pub(crate) struct Reopening {
-    applying: BTreeMap<GroupId, Arc<Shard>>,
+    applying: BTreeMap<GroupId, (Hosted, Arc<Shard>)>,
     tried: BTreeMap<GroupId, Instant>,
 }
 
@@ -27,22 +28,20 @@ impl Catalogue {
     /// concurrently.
     pub(crate) fn reopen(&self, reopening: &mut Reopening, now: Instant) {
         let failed = self.failed();
-        let is_failed = |group: &GroupId| failed.iter().any(|(of, _)| of == group);
-        reopening.tried.retain(|group, _| is_failed(group));
-        // If the collection was dropped meanwhile, the drop has already ended its group.
-        reopening.applying.retain(|group, shard| {
-            let stays = is_failed(group);
+        reopening.tried.retain(|group, _| failed.contains_key(group));
+        // The replica was dropped meanwhile, which has ended its group, or it has adopted a seed.
+        reopening.applying.retain(|group, (hosted, shard)| {
+            let stays = failed.get(group).is_some_and(|it| is_same(it, hosted));
             if !stays {
-                self.close(*group, Ok(Arc::clone(shard)));
+                shard.stop();
             }
             stays
         });
-        for (group, collection) in failed {
-            if let Some(shard) = reopening.applying.get(&group) {
-                if self.is_caught_up(group) {
-                    let shard = Arc::clone(shard);
+        for (group, hosted) in failed {
+            if let Some((_, shard)) = reopening.applying.get(&group) {
+                if self.node.wait_caught_up(group, Duration::ZERO).is_ok() {
+                    self.show(&hosted, shard);
                     reopening.applying.remove(&group);
-                    self.show(group, shard);
                 }
                 continue;
             }
@@ -51,50 +50,43 @@ impl Catalogue {
                 continue;
             }
             reopening.tried.insert(group, now);
-            if let Some(Ok(shard)) = self.try_open(collection, group) {
-                reopening.applying.insert(group, shard);
+            if let Some(shard) = self.try_open(group, &hosted) {
+                reopening.applying.insert(group, (hosted, shard));
             }
         }
     }
 
     /// The shards that could not be opened because of a temporary error.
-    fn failed(&self) -> Vec<(GroupId, CollectionId)> {
-        let (state, shards) = (self.state.read(), self.shards.read());
-        let is_failed = |group: &GroupId| match shards.get(group) {
-            Some(Err((kind, _))) => is_passing(*kind),
-            Some(Ok(_)) | None => false,
-        };
-        let entries = state
-            .collections()
-            .flat_map(|(id, entry)| entry.places.iter().map(move |place| (place.group, id)));
-        entries.filter(|(group, _)| is_failed(group)).collect()
+    fn failed(&self) -> BTreeMap<GroupId, Hosted> {
+        let is_failed = |it: &Hosted| it.opened.as_ref().is_err_and(|(kind, _)| is_passing(*kind));
+        let shards = self.shards.read();
+        shards.iter().filter(|(_, it)| is_failed(it)).map(|(of, it)| (*of, it.clone())).collect()
     }
 
-    /// None if the collection was dropped.
-    fn try_open(&self, collection: CollectionId, group: GroupId) -> Option<OpenedShard> {
-        let entry = self.state.read().entry(collection).ok()?.clone();
+    /// The documents stay locked, so that the replica is not dropped while it is being opened.
+    fn try_open(&self, group: GroupId, hosted: &Hosted) -> Option<Arc<Shard>> {
+        let state = self.state.read();
+        let entry = state.entry(hosted.collection).ok()?;
         let place = entry.places.iter().find(|place| place.group == group)?;
-        Some(self.open_shard(collection, &entry, place))
+        place.copies.on(self.peers.own()).filter(|own| own.replica == hosted.fellows.replica)?;
+        self.open_shard(hosted, entry, place).ok()
     }
 
-    fn is_caught_up(&self, group: GroupId) -> bool {
-        self.node.wait_caught_up(group, Duration::ZERO).is_ok()
-    }
-
-    /// Replaces the failure with the shard, if its collection still exists.
-    fn show(&self, group: GroupId, shard: Arc<Shard>) {
-        {
-            let mut shards = self.shards.write();
-            let Some(place) = shards.get_mut(&group) else {
-                drop(shards);
-                self.close(group, Ok(shard));
-                return;
-            };
-            *place = Ok(Arc::clone(&shard));
+    /// Replaces the failure with the shard, if its replica still exists.
+    fn show(&self, hosted: &Hosted, shard: &Arc<Shard>) {
+        match self.shards.write().get_mut(&shard.group) {
+            Some(it) if is_same(it, hosted) && it.opened.is_err() => {
+                it.opened = Ok(Arc::clone(shard))
+            }
+            Some(_) | None => return shard.stop(),
         }
-        tracing::info!(%group, "a shard that could not be opened is open now");
+        tracing::info!(group = %shard.group, "a shard that could not be opened is open now");
         self.reconcile();
         shard.request_flush();
         shard.request_builds();
     }
+}
+
+fn is_same(a: &Hosted, b: &Hosted) -> bool {
+    Arc::ptr_eq(&a.fellows, &b.fellows)
 }

@@ -2,11 +2,15 @@
 //!
 //! Kept as one JSON document in the manifest of group 0.
 
+mod copies;
 mod level;
 mod needs;
+mod nodes;
 mod places;
 mod restore;
 
+pub(crate) use copies::{Copies, CopiesChange, Duty, FIRST_NODE, ReplicaEntry};
+pub(crate) use nodes::{ClusterCommand, Secrets, ShardChange};
 pub(crate) use places::Place;
 pub(crate) use restore::Restored;
 
@@ -14,6 +18,7 @@ use super::access::{AccessEdits, AccessRecords};
 use super::database_name;
 use super::declaration::{self, AddedIndex, StoredSpec};
 use super::schemas::{ColumnDrops, declared_schema, with_column, without_column};
+use crate::peers::Roster;
 use places::Places;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;
@@ -23,8 +28,8 @@ use std::sync::Arc;
 use vicinal_shard::document::{self, Later};
 use vicinal_storage::LogPosition;
 use vicinal_types::{
-    CollectionId, CollectionSpec, Column, ColumnId, DatabaseId, Error, GroupId, RequestId, Result,
-    Schema, SlotRange, check_object_name, limits,
+    CollectionId, CollectionSpec, Column, ColumnId, DatabaseId, Error, GroupId, NodeId, ReplicaId,
+    RequestId, Result, Schema, SlotRange, check_object_name, limits,
 };
 
 /// Number of requests whose outcomes are remembered. Retries come within seconds, and collections
@@ -88,6 +93,8 @@ pub(crate) enum CatalogueCommand {
         /// The highest level of shards' commands in the program that proposed it.
         of_rows: u32,
     },
+    /// Changes the nodes, or the places of replicas.
+    Cluster(ClusterCommand),
 }
 
 impl CatalogueCommand {
@@ -102,7 +109,8 @@ impl CatalogueCommand {
             | Self::Alter { .. }
             | Self::AddColumn { .. }
             | Self::SetAlias { .. }
-            | Self::HoldLevel { .. } => false,
+            | Self::HoldLevel { .. }
+            | Self::Cluster(_) => false,
         }
     }
 }
@@ -121,6 +129,8 @@ pub(crate) enum CatalogueOutcome {
     AliasDropped,
     AccessChanged,
     LevelHeld,
+    Admitted(NodeId),
+    ClusterChanged,
 }
 
 /// The documents.
@@ -147,6 +157,10 @@ pub(crate) struct State {
     /// and write at their own level.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     level: Option<u32>,
+    #[serde(default, skip_serializing_if = "Roster::is_empty")]
+    pub(crate) roster: Roster,
+    #[serde(default, skip_serializing_if = "Secrets::is_unset")]
+    pub(super) secrets: Secrets,
     /// Oldest first.
     requests: Vec<(RequestId, CatalogueOutcome)>,
     #[serde(flatten)]
@@ -247,6 +261,8 @@ impl Default for State {
             aliases: BTreeMap::new(),
             access: AccessRecords::default(),
             level: None,
+            roster: Roster::default(),
+            secrets: Secrets::default(),
             requests: Vec::new(),
             later: Later::new(),
         }
@@ -269,7 +285,8 @@ impl State {
     pub(super) fn encode(&self) -> Vec<u8> {
         let access = (!self.access.is_empty()).then_some(document::ACCESS);
         let needs = self.collections.values().filter_map(|entry| declaration::needs(&entry.spec));
-        document::encode_document(self, needs.chain(access)).into_bytes()
+        let cluster = (!self.roster.is_empty()).then_some(document::CLUSTER);
+        document::encode_document(self, needs.chain(access).chain(cluster)).into_bytes()
     }
 
     pub(crate) fn applied(&self) -> LogPosition {
@@ -285,9 +302,10 @@ impl State {
         self.collections.iter().map(|(id, entry)| (*id, entry))
     }
 
-    /// The groups of all shards.
-    pub(crate) fn groups(&self) -> impl Iterator<Item = GroupId> {
-        self.collections.values().flat_map(|entry| entry.places.iter().map(|place| place.group))
+    /// The replicas of shards that a node should run.
+    pub(crate) fn replicas_on(&self, node: NodeId) -> impl Iterator<Item = (GroupId, ReplicaId)> {
+        let places = self.collections.values().flat_map(|entry| entry.places.iter());
+        places.filter_map(move |place| Some((place.group, place.copies.on(node)?.replica)))
     }
 
     pub(super) fn aliases(&self) -> impl Iterator<Item = (&str, &str, &str)> {
@@ -344,6 +362,7 @@ impl State {
                 self.access.apply(version, edits).map(|()| CatalogueOutcome::AccessChanged)
             }
             CatalogueCommand::HoldLevel { level, of_rows } => self.hold_level(level, of_rows),
+            CatalogueCommand::Cluster(command) => self.change_cluster(command),
         }
     }
 

@@ -21,6 +21,8 @@ pub enum EngineThread {
     Apply,
     /// Does the periodic work, such as freezing segments and queueing jobs.
     Ticker,
+    /// Does the periodic work of a node with a peer port, such as reports and retries.
+    Keeper,
     /// Runs background jobs of one kind.
     Job(JobKind),
 }
@@ -65,6 +67,7 @@ impl Engine {
             EngineThread::Log => self.node().step(NodeThread::Log),
             EngineThread::Apply => self.node().step(NodeThread::Apply),
             EngineThread::Ticker => self.inner.ticker.step(),
+            EngineThread::Keeper => self.inner.keeper.as_ref().is_some_and(|it| it.step()),
             EngineThread::Job(kind) => self.background().step(kind),
         }
     }

@@ -183,7 +183,7 @@ fn open(disk: &SimDisk, clock: &Arc<TestClock>) -> Result<Engine> {
 fn encode(engine: &Engine, step: &Step) -> Vec<u8> {
     let request = RequestId([5; 16]);
     match step {
-        Step::Change(change) => engine.encode_change(change, None).to_vec(),
+        Step::Change(change) => engine.cluster().encode(change, None).to_vec(),
         Step::Write(write) => {
             let request = matches!(write, Write::Upsert(_)).then_some(request);
             let proposal = engine.collection("d", "c").and_then(|of| of.proposal(write, request));

@@ -70,14 +70,15 @@ fn micros(duration: Duration) -> u64 {
 }
 
 /// The command that deletes a shard's rows that had expired at `long_past`. `None` if there are no such
-/// rows, or if writes are currently refused.
+/// rows, if another node leads the shard, or if writes are currently refused.
 pub(crate) fn purge_command(
     live: &LiveCollection,
-    shard: &Shard,
+    shard: &Arc<Shard>,
     long_past: u64,
     upkeep: &Upkeep,
 ) -> Result<Option<Bytes>> {
-    if shard.check_writable().is_err() {
+    let leads = upkeep.node.status(shard.group).is_some_and(|status| status.is_leader);
+    if !leads || shard.check_writable().is_err() {
         return Ok(None);
     }
     let (spec, time) = (&live.info.spec, upkeep.times.next(shard.applied_micros()));
@@ -94,7 +95,8 @@ pub(crate) fn purge_command(
         time,
     };
     let command = command::encode_delete_where(&header, &spec.schema, &expired, Vec::new())?;
-    upkeep.catalogue.check_level(&command).map(|()| Some(command))
+    upkeep.catalogue.check_level(&command)?;
+    shard.prepare(&command).map(|()| Some(command))
 }
 
 /// When each shard was last checked.

@@ -5,11 +5,10 @@ use super::Upkeep;
 use super::expiry::Purges;
 use crate::catalogue::Reopening;
 use crate::options::{Compaction, EngineOptions};
-use parking_lot::{Condvar, Mutex, MutexGuard};
+use crate::periodic::Periodic;
 use std::sync::Arc;
-use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
-use vicinal_types::{Error, Result, Threads};
+use vicinal_types::{Result, Threads};
 
 /// Pause between two rounds. Segment intervals are whole seconds.
 const PERIOD: Duration = Duration::from_millis(250);
@@ -23,20 +22,6 @@ const LOOKS_APART_MAX: Duration = Duration::from_secs(10);
 /// Within its bounds, a pause lasts this many times as long as the sample before it.
 const LOOK_ONE_IN: u32 = 100;
 
-/// The thread, or the rounds that a simulation runs in its place.
-pub(crate) struct Ticker {
-    shared: Arc<Shared>,
-    thread: Mutex<Option<JoinHandle<()>>>,
-}
-
-struct Shared {
-    /// Guards the stop flag. Rank: a leaf.
-    is_stopping: Mutex<bool>,
-    changed: Condvar,
-    /// Held during a round, and never waited for.
-    rounds: Mutex<Rounds>,
-}
-
 /// The state that one round leaves to the next.
 struct Rounds {
     upkeep: Arc<Upkeep>,
@@ -46,68 +31,25 @@ struct Rounds {
     next_look: Instant,
 }
 
-impl Ticker {
-    /// Starts the thread, unless the rounds are run by hand.
-    ///
-    /// # Errors
-    /// `Exhausted` if the operating system cannot start a thread.
-    pub(crate) fn start(
-        upkeep: Arc<Upkeep>,
-        options: &EngineOptions,
-        threads: Threads,
-    ) -> Result<Self> {
-        upkeep.background.disk_room().look();
-        upkeep.catalogue.look_for_pages();
-        let rounds = Mutex::new(Rounds {
-            upkeep,
-            options: options.clone(),
-            purges: Purges::default(),
-            reopening: Reopening::default(),
-            next_look: options.clock.now() + LOOKS_APART,
-        });
-        let shared =
-            Arc::new(Shared { is_stopping: Mutex::new(false), changed: Condvar::new(), rounds });
-        let spawn = || {
-            let shared = Arc::clone(&shared);
-            std::thread::Builder::new().name("ticker".into()).spawn(move || shared.run())
-        };
-        let thread = (threads == Threads::Own).then(spawn).transpose().map_err(|error| {
-            Error::exhausted("no thread could be started for the ticker").caused_by(error)
-        })?;
-        Ok(Self { shared, thread: Mutex::new(thread) })
-    }
-
-    /// Runs a round on the calling thread, unless one is under way. Says whether it did.
-    pub(crate) fn step(&self) -> bool {
-        self.shared.step()
-    }
-
-    /// Ends the thread.
-    pub(crate) fn stop(&self) {
-        *self.shared.is_stopping.lock() = true;
-        self.shared.changed.notify_all();
-        if let Some(thread) = self.thread.lock().take()
-            && thread.join().is_err()
-        {
-            tracing::error!("the ticker ended with a panic");
-        }
-    }
-}
-
-impl Shared {
-    fn run(&self) {
-        let mut is_stopping = self.is_stopping.lock();
-        // Check before the first wait too, because the stop may come before the thread starts.
-        while !*is_stopping {
-            if self.changed.wait_for(&mut is_stopping, PERIOD).timed_out() {
-                MutexGuard::unlocked(&mut is_stopping, || self.step());
-            }
-        }
-    }
-
-    fn step(&self) -> bool {
-        self.rounds.try_lock().map(|mut rounds| rounds.round()).is_some()
-    }
+/// Starts the thread, unless the rounds are run by hand.
+///
+/// # Errors
+/// `Exhausted` if the operating system cannot start a thread.
+pub(crate) fn start_ticker(
+    upkeep: Arc<Upkeep>,
+    options: &EngineOptions,
+    threads: Threads,
+) -> Result<Periodic> {
+    upkeep.background.disk_room().look();
+    upkeep.catalogue.look_for_pages();
+    let mut rounds = Rounds {
+        upkeep,
+        options: options.clone(),
+        purges: Purges::default(),
+        reopening: Reopening::default(),
+        next_look: options.clock.now() + LOOKS_APART,
+    };
+    Periodic::start("ticker", PERIOD, threads, move || rounds.round())
 }
 
 impl Rounds {

@@ -69,6 +69,7 @@ impl Shard {
             deletions: state.deletions.clone(),
             state: RwLock::new(state),
             applied_micros: AtomicU64::new(applied_micros),
+            applied_index: AtomicU64::new(applied.index),
             is_flushing: AtomicBool::new(false),
             is_copying: AtomicBool::new(false),
             recorded: super::recall::Recorded::default(),

@@ -4,7 +4,7 @@
 //! a feature level. Otherwise an older node would silently drop it, or fail to understand the
 //! command.
 
-use super::CatalogueCommand;
+use super::{CatalogueCommand, ClusterCommand};
 use crate::catalogue::schemas::ColumnDrops;
 use vicinal_shard::command::Need;
 use vicinal_types::{
@@ -22,7 +22,7 @@ const VECTOR_OPTIONS: Need = Need { level: 5, feature: "nullable and default vec
 
 const SHARDS: Need = Need { level: 6, feature: "collections with several shards" };
 
-pub(super) const CLUSTER: Need = Need { level: 7, feature: "nodes, replicas and readers" };
+const CLUSTER: Need = Need { level: 7, feature: "nodes, replicas and readers" };
 
 pub(super) const LEVELS: Need = Need { level: 6, feature: "held levels" };
 
@@ -46,6 +46,17 @@ impl CatalogueCommand {
             | Self::DropAlias { database: _, alias: _ } => FIRST,
             Self::Access { version: _, edits: _ } => ACCESS,
             Self::HoldLevel { level: _, of_rows: _ } => LEVELS,
+            Self::Cluster(ClusterCommand::Placed { founders: _, command }) => {
+                command.need().max(CLUSTER)
+            }
+            Self::Cluster(
+                ClusterCommand::Admit(_)
+                | ClusterCommand::Describe { node: _, applicant: _ }
+                | ClusterCommand::Drain { node: _, is_draining: _ }
+                | ClusterCommand::Remove { node: _ }
+                | ClusterCommand::Secrets { version: _, text: _ }
+                | ClusterCommand::Replicas(_),
+            ) => CLUSTER,
         }
     }
 }

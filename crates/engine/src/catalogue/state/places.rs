@@ -1,18 +1,21 @@
 //! The shards of a collection, as the catalogue stores them.
 //!
-//! A single shard is stored as the field `group`, which all releases read. Several are stored as the
-//! list `shards`. Its items are objects that keep unknown fields, so they can take more later.
+//! A single shard without replicas is stored as the field `group`, which all releases read. Others
+//! are stored as the list `shards`. Its items are objects that keep unknown fields, so they can take more later.
 
+use super::copies::Copies;
 use serde::{Deserialize, Serialize};
 use std::ops::Deref;
 use vicinal_shard::document::Later;
 use vicinal_types::{Error, GroupId, Result, SlotRange};
 
-/// A shard: its Raft group and its slots.
+/// A shard: its Raft group, its slots and its replicas.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Place {
     pub(crate) group: GroupId,
     pub(crate) slots: SlotRange,
+    #[serde(default, skip_serializing_if = "Copies::is_default")]
+    pub(crate) copies: Copies,
     #[serde(flatten)]
     later: Later,
 }
@@ -36,8 +39,17 @@ impl Places {
     /// # Errors
     /// `Corrupt` unless the ranges cover all slots in order.
     pub(super) fn new(first_group: u64, slots: Vec<SlotRange>) -> Result<Self> {
-        let place = |(group, slots)| Place { group: GroupId(group), slots, later: Later::new() };
+        let place = |(group, slots)| Place {
+            group: GroupId(group),
+            slots,
+            copies: Copies::default(),
+            later: Later::new(),
+        };
         Self::checked((first_group..).zip(slots).map(place).collect())
+    }
+
+    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Place> {
+        self.0.iter_mut()
     }
 
     fn checked(places: Vec<Place>) -> Result<Self> {
@@ -63,6 +75,7 @@ impl TryFrom<Stored> for Places {
         shards.extend(group.map(|group| Place {
             group,
             slots: SlotRange::ALL,
+            copies: Copies::default(),
             later: Later::new(),
         }));
         Self::checked(shards)
@@ -72,7 +85,9 @@ impl TryFrom<Stored> for Places {
 impl From<Places> for Stored {
     fn from(Places(shards): Places) -> Self {
         match &shards[..] {
-            [only] if only.later.is_empty() => Self { group: Some(only.group), shards: Vec::new() },
+            [only] if only.later.is_empty() && only.copies.is_default() => {
+                Self { group: Some(only.group), shards: Vec::new() }
+            }
             _ => Self { group: None, shards },
         }
     }

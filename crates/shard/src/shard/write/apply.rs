@@ -74,6 +74,7 @@ impl Shard {
             let position = LogPosition { index: command.index, term: command.term };
             outcomes.push(self.apply_one(&mut state, position, &envelope, write, &settings));
             state.applied = position;
+            self.applied_index.store(command.index, Ordering::Release);
             self.applied_micros.fetch_max(envelope.time.order_micros, Ordering::AcqRel);
             state.growing().command_bytes += command.data.len() as u64;
             state.first_change.get_or_insert_with(|| self.clock.now());

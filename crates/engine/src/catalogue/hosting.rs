@@ -1,0 +1,326 @@
+//! Opens and closes this node's replicas to match the documents.
+//!
+//! In a cluster a start replays only the commands that this node knew to be committed, so its
+//! documents could go back. A replica that was dropped would then begin again under its number, and
+//! vote twice. Therefore a replica is made or dropped only once the documents that say so are saved.
+
+use super::groups::{Group, shard_log};
+use super::names::{LiveCollection, Names};
+use super::replicas::Fellows;
+use super::shards::{Member, OpenedShard, Shards};
+use super::state::{Entry, Place, SharedEntry, State};
+use super::{Catalogue, available};
+use crate::request::Collection;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use vicinal_cluster::{GroupStart, Origin};
+use vicinal_shard::{Replicas, Settings, Shard, ShardOptions, install};
+use vicinal_types::{
+    CollectionId, CollectionSpec, ColumnId, Error, ErrorKind, GroupId, IndexSpec, ReplicaId,
+    Result, SlotRange,
+};
+
+/// A replica on this node.
+#[derive(Clone)]
+pub(crate) struct Hosted {
+    pub(crate) collection: CollectionId,
+    pub(crate) fellows: Arc<Fellows>,
+    pub(crate) opened: OpenedShard,
+}
+
+pub(crate) type AllHosted = BTreeMap<GroupId, Hosted>;
+
+impl Hosted {
+    /// Its shard, if that holds the group's state.
+    pub(crate) fn seeded(&self) -> Option<&Arc<Shard>> {
+        self.opened.as_ref().ok().filter(|_| !self.fellows.awaits_seed.load(Ordering::Acquire))
+    }
+
+    /// The shard as requests see it.
+    fn shown(&self) -> OpenedShard {
+        let waits =
+            || (ErrorKind::Unavailable, "its replica here is still being copied".to_owned());
+        self.opened.clone().and_then(|_| self.seeded().cloned().ok_or_else(waits))
+    }
+}
+
+/// The name of a replica's folder. A shard may leave a node and return as another replica.
+pub(crate) fn folder_of(group: GroupId, replica: ReplicaId) -> String {
+    if replica == ReplicaId::FIRST { group.to_string() } else { format!("{group}.{replica}") }
+}
+
+impl Catalogue {
+    /// Opens declared shards, drops undeclared ones, passes on settings, and publishes the names.
+    /// The order matters: writes are checked against the published columns, so the shard must know
+    /// them first.
+    pub(super) fn reconcile(&self) {
+        if !self.is_replayed.load(Ordering::Acquire) {
+            return;
+        }
+        let state = self.state.read();
+        let mut hosted = self.shards.write();
+        let declared: BTreeMap<_, _> = state.replicas_on(self.peers.own()).collect();
+        let is_gone = |group: &GroupId, it: &mut Hosted| {
+            let has_moved = declared.get(group) != Some(&it.fellows.replica);
+            state.entry(it.collection).is_err() || (has_moved && self.is_settled())
+        };
+        hosted.extract_if(.., is_gone).for_each(|(_, gone)| self.close(&gone));
+        // There are many collections and few changes, so unchanged entries are reused.
+        let mut names = Names::clone(&self.names.load());
+        names.retain(|id| state.entry(id).is_ok());
+        for (id, entry) in state.collections() {
+            let is_shown = |member: &Member| match (&member.opened, hosted.get(&member.group)) {
+                (Ok(own), Some(it)) => it.seeded().is_some_and(|shard| Arc::ptr_eq(own, shard)),
+                (Err(own), Some(it)) => it.shown().is_err_and(|reason| *own == reason),
+                (own, None) => own.is_err() && !declared.contains_key(&member.group),
+            };
+            let is_current = |live: &Arc<LiveCollection>| {
+                live.entry.is(entry) && live.shards.members().iter().all(is_shown)
+            };
+            if !names.numbered(id).is_some_and(is_current) {
+                names.add(self.make_live(&state, (id, entry), &mut hosted));
+            }
+        }
+        names.access = state.access.clone();
+        names.secrets = state.secrets.clone();
+        names.clear_aliases();
+        for (database, alias, collection) in state.aliases() {
+            names.add_alias(database, alias, collection);
+        }
+        if self.peers.options.is_some() {
+            self.hosted.store(Arc::new(hosted.clone()));
+        }
+        self.names.store(Arc::new(names));
+        // Last, because the server begins to answer once the node is a member.
+        self.peers.follow_catalogue(&state.roster);
+    }
+
+    /// This node's replicas. It takes no lock on a node with a peer port.
+    pub(crate) fn hosted(&self) -> Arc<AllHosted> {
+        match self.peers.options {
+            Some(_) => self.hosted.load_full(),
+            None => Arc::new(self.shards.read().clone()),
+        }
+    }
+
+    /// The options with which a local shard would be opened now. None if it is gone.
+    pub(crate) fn shard_options(&self, group: GroupId) -> Option<ShardOptions> {
+        let (state, hosted) = (self.state.read(), self.shards.read().get(&group)?.clone());
+        let entry = state.entry(hosted.collection).ok()?;
+        let place = entry.places.iter().find(|place| place.group == group)?;
+        Some(self.options_of(&hosted, entry, place))
+    }
+
+    /// Shows a shard that was opened anew from a seed. It is stopped if its replica is gone.
+    pub(crate) fn replace_shard(&self, group: GroupId, shard: Arc<Shard>) {
+        let settings = self.shard_options(group).map(|options| options.settings);
+        match (self.shards.write().get_mut(&group), settings) {
+            (Some(hosted), Some(settings)) => {
+                shard.set_settings(settings);
+                hosted.opened = Ok(shard);
+                hosted.fellows.awaits_seed.store(false, Ordering::Release);
+            }
+            (None, _) | (_, None) => shard.stop(),
+        }
+        self.reconcile();
+    }
+
+    /// Opens the shards of a new collection, or passes on the settings of a changed one.
+    fn make_live(
+        &self,
+        state: &State,
+        (id, entry): (CollectionId, &SharedEntry),
+        all: &mut AllHosted,
+    ) -> LiveCollection {
+        let member = |place: &Place| {
+            let Place { group, slots, .. } = *place;
+            let Some(own) = place.copies.on(self.peers.own()) else {
+                let reason = "it has no replica on this node".to_owned();
+                return Member { group, slots, opened: Err((ErrorKind::Unavailable, reason)) };
+            };
+            let hosted =
+                all.entry(group).or_insert_with(|| self.host(id, entry, place, own.replica));
+            hosted.fellows.is_shared.store(place.copies.all.len() > 1, Ordering::Release);
+            let settings = settings_of(entry, slots);
+            if let Ok(shard) = &hosted.opened
+                && *shard.declared() != settings
+            {
+                shard.set_settings(settings);
+                shard.request_builds();
+            }
+            Member { group, slots, opened: hosted.shown() }
+        };
+        let info = Arc::new(Collection {
+            id,
+            database: entry.database.clone(),
+            schema_version: entry.schema_version,
+            spec: CollectionSpec::clone(&entry.spec),
+        });
+        LiveCollection {
+            shards: Shards::new(Arc::clone(&info), entry.places.iter().map(member).collect()),
+            info,
+            database: state.database(&entry.database),
+            entry: entry.clone(),
+        }
+    }
+
+    fn host(&self, id: CollectionId, entry: &Entry, place: &Place, replica: ReplicaId) -> Hosted {
+        let fellows = Arc::new(Fellows {
+            group: place.group,
+            replica,
+            began_shared: place.copies.origin(replica) != Origin::Alone,
+            is_shared: AtomicBool::new(place.copies.all.len() > 1),
+            awaits_seed: AtomicBool::new(false),
+            node: self.node.clone(),
+            peers: Arc::clone(&self.peers),
+        });
+        let unopened = Err((ErrorKind::Unavailable, String::new()));
+        let mut hosted = Hosted { collection: id, fellows, opened: unopened };
+        hosted.opened = self.open_shard(&hosted, entry, place).inspect_err(|(_, reason)| {
+            let (collection, shard) = (&entry.spec.name, place.group.0);
+            tracing::error!(collection, shard, "the collection cannot be opened: {reason}");
+        });
+        hosted
+    }
+
+    pub(super) fn open_shard(&self, hosted: &Hosted, entry: &Entry, place: &Place) -> OpenedShard {
+        if !self.is_settled() {
+            return Err((ErrorKind::Unavailable, "the catalogue is not saved yet".to_owned()));
+        }
+        let options = self.options_of(hosted, entry, place);
+        let origin = place.copies.origin(hosted.fellows.replica);
+        let mut start = GroupStart { origin, ..GroupStart::empty(place.group) };
+        if let Some(restored) = entry.restored.as_ref().filter(|_| start.origin == Origin::Alone) {
+            let origin = restored.shards().into_iter().find(|(slots, _)| *slots == place.slots);
+            let unknown = || (ErrorKind::Corrupt, "its snapshot had no such shard".to_owned());
+            start.begins_at = origin.ok_or_else(unknown)?.1;
+            let staged = self.staging_dir().join(restored.folder(place.slots));
+            install(&self.disk, &staged, &options.dir, hosted.collection)
+                .map_err(|error| (error.kind(), error.to_string()))?;
+        }
+        let opened = Shard::open(options).map_err(|error| (error.kind(), error.to_string()));
+        let (shard, applied) = opened?;
+        start.applied = applied;
+        let awaits_seed = matches!(start.origin, Origin::Joiner(_)) && applied.index == 0;
+        hosted.fellows.awaits_seed.store(awaits_seed, Ordering::Release);
+        self.node.add_group(start, Group::Shard(Arc::clone(&shard)));
+        Ok(shard)
+    }
+
+    fn options_of(&self, hosted: &Hosted, entry: &Entry, place: &Place) -> ShardOptions {
+        let replicas = || Arc::clone(&hosted.fellows) as Arc<dyn Replicas>;
+        ShardOptions {
+            group: place.group,
+            collection: hosted.collection,
+            settings: settings_of(entry, place.slots),
+            disk: Arc::clone(&self.disk),
+            dir: self.dir.join(folder_of(place.group, hosted.fellows.replica)),
+            clock: Arc::clone(&self.clock),
+            background: Arc::downgrade(&self.background),
+            log: shard_log(self.node.clone(), place.group),
+            replicas: self.peers.options.is_some().then(replicas),
+        }
+    }
+
+    /// The directory that holds files until a command turns them into a collection.
+    pub(crate) fn staging_dir(&self) -> PathBuf {
+        self.dir.with_file_name("staging")
+    }
+
+    /// Removes the remains of replicas that were dropped just before the node stopped, and staged
+    /// files that no collection needs.
+    ///
+    /// # Errors
+    /// `Unavailable` if they cannot be listed or removed.
+    pub(crate) fn remove_strays(&self) -> Result<()> {
+        let hosted = self.shards.read().clone();
+        let in_log = self.node.groups_in_log().iter().filter(|it| **it != GroupId::CATALOGUE);
+        // Unsaved documents may not name a replica that the saved ones do.
+        if self.is_settled() {
+            in_log.filter(|it| !hosted.contains_key(it)).for_each(|it| self.node.remove_group(*it));
+            let names = self.disk.list(&self.dir).map_err(|error| {
+                let dir = self.dir.display();
+                Error::unavailable(format!("{dir} cannot be listed")).caused_by(error)
+            })?;
+            for name in names {
+                let group = name.split('.').next().and_then(|group| group.parse().ok());
+                let Some(group) = group.map(GroupId).filter(|it| *it != GroupId::CATALOGUE) else {
+                    continue;
+                };
+                if hosted.get(&group).is_none_or(|it| folder_of(group, it.fellows.replica) != name)
+                {
+                    self.remove_folder(&name);
+                }
+            }
+        }
+        self.remove_stray_stages(&hosted)
+    }
+
+    /// Staged files remain if the node stopped before they were complete, or before all were moved
+    /// away.
+    fn remove_stray_stages(&self, hosted: &AllHosted) -> Result<()> {
+        let dir = self.staging_dir();
+        let mut waiting = Vec::new();
+        for (_, entry) in self.state.read().collections() {
+            let Some(restored) = &entry.restored else { continue };
+            let is_missing =
+                |place: &&Place| hosted.get(&place.group).is_some_and(|it| it.opened.is_err());
+            let missing = entry.places.iter().filter(is_missing);
+            waiting.extend(missing.map(|place| restored.folder(place.slots)));
+        }
+        let remove = || {
+            if !self.disk.exists(&dir)? {
+                return Ok(());
+            }
+            for name in self.disk.list(&dir)? {
+                if !waiting.contains(&name) {
+                    self.disk.remove_dir_all(&dir.join(name))?;
+                }
+            }
+            self.disk.sync_dir(&dir)
+        };
+        remove().map_err(|error: std::io::Error| {
+            let dir = dir.display();
+            Error::unavailable(format!("leftovers in {dir} cannot be removed")).caused_by(error)
+        })
+    }
+
+    pub(super) fn close(&self, Hosted { fellows, opened, .. }: &Hosted) {
+        self.node.remove_group(fellows.group);
+        if let Ok(shard) = opened {
+            shard.stop();
+        }
+        self.remove_folder(&folder_of(fellows.group, fellows.replica));
+    }
+
+    /// Removes the folder of a dropped replica. If that fails, the next start removes it.
+    fn remove_folder(&self, name: &str) {
+        let dir = self.dir.join(name);
+        let removed = self
+            .disk
+            .exists(&dir)
+            .and_then(|exists| if exists { self.disk.remove_dir_all(&dir) } else { Ok(()) });
+        if let Err(error) = removed.and_then(|()| self.disk.sync_dir(&self.dir)) {
+            tracing::warn!("{} is left for the next start to remove: {error}", dir.display());
+        }
+    }
+}
+
+fn settings_of(Entry { spec, dropped, schema_version, .. }: &Entry, slots: SlotRange) -> Settings {
+    let indexes: BTreeMap<ColumnId, IndexSpec> = spec
+        .schema
+        .vectors()
+        .map(|(column, _)| (column.id, available(spec.index(&column.name))))
+        .collect();
+    let schema = Arc::new(spec.schema.clone());
+    Settings {
+        schema,
+        schema_version: *schema_version,
+        dropped: dropped.clone(),
+        segments: spec.segments,
+        indexes,
+        slots,
+    }
+}

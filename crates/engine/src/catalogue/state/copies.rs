@@ -1,0 +1,139 @@
+//! The replicas that a shard should have.
+//!
+//! This is a wish and a directory. A node makes and drops its replicas by it, and a shard's leader
+//! changes its members to match it. Only the group's own log says who votes.
+
+use serde::{Deserialize, Serialize};
+use vicinal_cluster::Origin;
+use vicinal_planner::Wish;
+use vicinal_storage::Member;
+use vicinal_types::{NodeId, ReplicaId};
+
+/// The first node of every cluster.
+pub(crate) const FIRST_NODE: NodeId = NodeId(1);
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Copies {
+    /// Counts the changes. A change names the version that it was planned for.
+    pub(crate) version: u64,
+    /// The nodes of the first voters, whose numbers count from 1.
+    founders: Vec<NodeId>,
+    /// The highest number that was given.
+    pub(crate) last: ReplicaId,
+    /// In the order of their numbers.
+    pub(crate) all: Vec<ReplicaEntry>,
+    /// Why the last change was made.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) reason: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ReplicaEntry {
+    pub(crate) replica: ReplicaId,
+    pub(crate) node: NodeId,
+    pub(crate) duty: Duty,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Duty {
+    Votes,
+    Reads,
+    /// It goes on until the group has done without it.
+    Leaves,
+}
+
+/// A change of one shard's replicas.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum CopiesChange {
+    /// Wishes for replicas on these nodes. Those on other nodes leave, and so do the renewed ones.
+    Wish { voters: Vec<NodeId>, readers: Vec<NodeId>, renewed: Vec<NodeId>, reason: String },
+    /// Drops leaving replicas that are no members any more.
+    Forget(Vec<ReplicaId>),
+}
+
+impl From<Wish> for CopiesChange {
+    fn from(Wish { voters, readers, renewed, reason }: Wish) -> Self {
+        Self::Wish { voters, readers, renewed, reason }
+    }
+}
+
+impl ReplicaEntry {
+    pub(crate) fn member(&self) -> Member {
+        Member { replica: self.replica, node: self.node }
+    }
+}
+
+/// The only replica of a shard that was made without a cluster.
+impl Default for Copies {
+    fn default() -> Self {
+        Self::founded(vec![FIRST_NODE])
+    }
+}
+
+impl Copies {
+    pub(super) fn founded(founders: Vec<NodeId>) -> Self {
+        let entry = |(number, node): (u64, &NodeId)| ReplicaEntry {
+            replica: ReplicaId(number),
+            node: *node,
+            duty: Duty::Votes,
+        };
+        let (all, last) = ((1..).zip(&founders).map(entry).collect(), founders.len() as u64);
+        Self { version: 0, founders, last: ReplicaId(last), all, reason: String::new() }
+    }
+
+    pub(super) fn is_default(&self) -> bool {
+        self.version == 0 && self.founders == [FIRST_NODE]
+    }
+
+    /// The replica that a node runs. While a broken one is renewed, that is the later of two.
+    pub(crate) fn on(&self, node: NodeId) -> Option<&ReplicaEntry> {
+        self.all.iter().rfind(|entry| entry.node == node)
+    }
+
+    /// The replicas that their nodes run.
+    pub(crate) fn running(&self) -> impl Iterator<Item = &ReplicaEntry> {
+        self.all.iter().filter(|entry| self.on(entry.node) == Some(entry))
+    }
+
+    pub(crate) fn nodes(&self) -> Vec<NodeId> {
+        self.running().map(|entry| entry.node).collect()
+    }
+
+    pub(crate) fn origin(&self, replica: ReplicaId) -> Origin {
+        let member =
+            |(number, node): (u64, &NodeId)| Member { replica: ReplicaId(number), node: *node };
+        match self.founders.len() as u64 {
+            count if replica.0 > count => Origin::Joiner(replica),
+            1 => Origin::Alone,
+            _ => Origin::Founder((1..).zip(&self.founders).map(member).collect()),
+        }
+    }
+
+    pub(super) fn change(&mut self, change: CopiesChange) {
+        self.version += 1;
+        let (voters, readers, renewed) = match change {
+            CopiesChange::Forget(replicas) => {
+                return self
+                    .all
+                    .retain(|it| it.duty != Duty::Leaves || !replicas.contains(&it.replica));
+            }
+            CopiesChange::Wish { voters, readers, renewed, reason } => {
+                self.reason = reason;
+                (voters, readers, renewed)
+            }
+        };
+        self.all.iter_mut().for_each(|entry| entry.duty = Duty::Leaves);
+        let voters = voters.into_iter().map(|node| (node, Duty::Votes));
+        for (node, duty) in voters.chain(readers.into_iter().map(|node| (node, Duty::Reads))) {
+            let there = self.all.iter_mut().rfind(|entry| entry.node == node);
+            if let Some(entry) = there.filter(|_| !renewed.contains(&node)) {
+                entry.duty = duty;
+                continue;
+            }
+            self.last = ReplicaId(self.last.0 + 1);
+            self.all.push(ReplicaEntry { replica: self.last, node, duty });
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! Takes a change to the catalogue's log, on a node alone or on any node of a cluster.
+
+use crate::catalogue::{CatalogueCommand, CatalogueOutcome, ClusterCommand, Outcome};
+use crate::cluster::Applied;
+use crate::engine::Engine;
+use crate::peers::Standing;
+use crate::peers::format::Call;
+use crate::request::Done;
+use std::sync::mpsc;
+use std::time::Duration;
+use vicinal_cluster::Freshness;
+use vicinal_planner::Placement;
+use vicinal_types::{CollectionId, Error, GroupId, RequestId, Result};
+
+impl Engine {
+    /// Waits until this node's catalogue has every change that was acknowledged before the call.
+    /// `done` may run on the `apply` thread, so it should only pass the result on.
+    pub fn fresh_catalogue(&self, timeout: Duration, done: Done<()>) {
+        let groups =
+            self.cluster().peers.is_in_cluster().then_some((GroupId::CATALOGUE, Freshness::Latest));
+        self.cluster().await_fresh(groups.into_iter().collect(), timeout, done);
+    }
+
+    /// Like [`fresh_catalogue`](Self::fresh_catalogue), and blocks.
+    pub(crate) fn catch_up(&self) -> Result<()> {
+        self.wait_for(|done| self.fresh_catalogue(self.cluster().patience(), done))
+    }
+
+    /// Changes the catalogue, and waits until that is durable.
+    pub(crate) fn change(
+        &self,
+        command: CatalogueCommand,
+        request: Option<RequestId>,
+    ) -> Result<CatalogueOutcome> {
+        if self.cluster().peers.is_in_cluster() {
+            return self.change_everywhere(command, request);
+        }
+        if !command.makes_room() {
+            self.background().disk_room().check_write()?;
+        }
+        self.catalogue().read(|state| state.check(&command, request))?;
+        let data = self.cluster().encode(&command, request);
+        let outcome = self.wait_for(|done| {
+            let reply = |outcome: Result<_, _>| done(outcome.map_err(Error::from));
+            self.node().propose(GroupId::CATALOGUE, data, Box::new(reply));
+        });
+        match outcome? {
+            Outcome::Catalogue(outcome) => {
+                outcome.map_err(|(kind, reason)| Error::new(kind, reason))
+            }
+            Outcome::Shard(_) => Err(Error::internal("the catalogue answered as a shard")),
+        }
+    }
+
+    /// Starts work that calls back, and waits for it.
+    pub(crate) fn wait_for<T: Send + 'static>(&self, start: impl FnOnce(Done<T>)) -> Result<T> {
+        let (sender, receiver) = mpsc::sync_channel(1);
+        start(Box::new(move |outcome| {
+            // The receiver is there until it has the outcome.
+            let _ = sender.send(outcome);
+        }));
+        let stopped = |_| Error::unavailable("the node stopped before the change was done");
+        self.receive(&receiver).map_err(stopped)?
+    }
+
+    fn change_everywhere(
+        &self,
+        command: CatalogueCommand,
+        request: Option<RequestId>,
+    ) -> Result<CatalogueOutcome> {
+        self.catch_up()?;
+        let cluster = self.cluster();
+        let is_hold = matches!(command, CatalogueCommand::HoldLevel { .. });
+        let request = request.or_else(|| (!is_hold).then(|| cluster.new_request_id()));
+        let command = self.placed(command);
+        self.catalogue().read(|state| state.check(&command, request))?;
+        let (to, data) =
+            ((CollectionId::default(), GroupId::CATALOGUE), cluster.encode(&command, request));
+        match self.wait_for(|done| cluster.submit(to, data, done))? {
+            Applied::Catalogue(outcome, index) => self.await_nodes(index).map(|()| outcome),
+            Applied::Shard(_) => Err(Error::internal("the catalogue answered as a shard")),
+        }
+    }
+
+    /// Chooses the first voters of a new collection. A restore's files are on this node.
+    fn placed(&self, command: CatalogueCommand) -> CatalogueCommand {
+        let founders = if let CatalogueCommand::Create { spec, .. } = &command {
+            let overview = self.cluster().overview();
+            let shards = overview.shard_facts();
+            let mut placement = Placement::new(&overview.nodes, &shards);
+            let count = spec.shards.min(vicinal_types::limits::SHARDS_MAX);
+            let or_here =
+                |nodes: Vec<_>| if nodes.is_empty() { vec![self.node_id()] } else { nodes };
+            (0..count).map(|_| or_here(placement.found(spec.replicas))).collect()
+        } else if let CatalogueCommand::Restore { restored, .. } = &command {
+            vec![vec![self.node_id()]; restored.shards().len()]
+        } else {
+            return command;
+        };
+        CatalogueCommand::Cluster(ClusterCommand::Placed { founders, command: Box::new(command) })
+    }
+
+    /// Waits until every living node has applied a change, so that the caller's next request finds
+    /// it anywhere. Only this node must succeed. Strong reads on the others catch up by themselves.
+    fn await_nodes(&self, index: u64) -> Result<()> {
+        let cluster = self.cluster();
+        let (sender, receiver) = mpsc::channel();
+        let (peers, timeout) = (&cluster.peers, 2 * cluster.setting(|options| options.election));
+        let is_awaited = |node: &_| {
+            let report = peers.board.live_report(*node).filter(|_| *node != peers.own());
+            report.is_some_and(|it| !it.is_out_of_service && it.serves_catalogue())
+        };
+        for node in peers.roster().nodes.keys().copied().filter(is_awaited) {
+            let sender = mpsc::Sender::<()>::clone(&sender);
+            peers.call(node, &Call::AwaitCatalogue { index }, timeout, Box::new(|_| drop(sender)));
+        }
+        drop(sender);
+        let groups = vec![(GroupId::CATALOGUE, Freshness::After(index))];
+        let here = self.wait_for(|done| cluster.await_fresh(groups, cluster.patience(), done));
+        // It returns when the last call has dropped its sender.
+        while self.receive(&receiver).is_ok() {}
+        // A node that has removed itself gets no more entries.
+        let behind = "the change was made, but this node has not applied it yet";
+        match here {
+            Err(error) if self.standing() != Standing::Removed => {
+                Err(Error::unavailable(behind).caused_by(error))
+            }
+            Ok(()) | Err(_) => Ok(()),
+        }
+    }
+}

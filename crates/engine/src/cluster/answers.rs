@@ -1,0 +1,45 @@
+//! Answers the calls of other nodes.
+
+use super::Cluster;
+use crate::peers::format::{Call, decode_call, to_json};
+use bytes::Bytes;
+use std::sync::Arc;
+use vicinal_cluster::Freshness;
+use vicinal_shard::Reply;
+use vicinal_types::{Error, GroupId, NodeId};
+
+impl Cluster {
+    pub(crate) fn answer(self: &Arc<Self>, from: NodeId, request: Bytes, done: Reply<Bytes>) {
+        if self.peers.roster().was_removed(from) {
+            return done(Err(self.peers.removed(from)));
+        }
+        match decode_call(request) {
+            Err(error) => done(Err(error)),
+            Ok(Call::Report(report)) => {
+                self.peers.hear(from, *report);
+                done(Ok(Bytes::new()));
+            }
+            Ok(Call::Propose { group, command }) => {
+                self.lead(group, command, |verdict| done(Ok(to_json(&verdict))));
+            }
+            Ok(Call::AwaitCatalogue { index }) => {
+                let groups = vec![(GroupId::CATALOGUE, Freshness::After(index))];
+                let reply = |read: Result<(), Error>| done(read.map(|()| Bytes::new()));
+                self.await_fresh(groups, self.patience(), Box::new(reply));
+            }
+            Ok(Call::HandOver { group, to }) => {
+                self.hand_over_to(group, to);
+                done(Ok(Bytes::new()));
+            }
+            Ok(Call::Shard { group, request, .. }) => {
+                match self.catalogue.hosted().get(&group).and_then(|hosted| hosted.seeded()) {
+                    Some(shard) => shard.answer(from, request, done),
+                    None => done(Err(Error::unavailable(format!(
+                        "node {} has no replica of shard {group} that could answer; ask another node",
+                        self.peers.own()
+                    )))),
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,237 @@
+//! Takes a command to its group's leader, and to the next leader if that one fails.
+//!
+//! The command has a request id, so it does one thing however often it arrives. It is sent again as
+//! soon as another node leads, because a leader whose disk hangs never answers.
+
+use super::leading::{Applied, Verdict};
+use super::{Cluster, named, title};
+use crate::peers::format::{Call, from_json};
+use bytes::Bytes;
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use vicinal_shard::Reply;
+use vicinal_types::{CollectionId, Error, GroupId, NodeId, Result};
+
+/// A living leader gets this long to apply a command. A delete by filter may read a large shard.
+const ANSWER_MAX: Duration = Duration::from_secs(120);
+
+/// A command follows this many hints at once. After that it waits for the keeper's next round.
+const HINTS_MAX: usize = 3;
+
+/// The commands on their way.
+pub(super) struct Forwarded {
+    bytes_max: usize,
+    /// Rank: a leaf.
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    last: u64,
+    bytes: usize,
+    all: BTreeMap<u64, Pending>,
+    is_closed: bool,
+}
+
+struct Pending {
+    collection: CollectionId,
+    group: GroupId,
+    command: Bytes,
+    done: Reply<Applied>,
+    began: Instant,
+    attempts: usize,
+    /// The node of the last attempt, until it answers.
+    asked: Option<NodeId>,
+    /// Attempts that may be applied, though they have given no outcome.
+    unknown: usize,
+    last_failure: Option<Error>,
+}
+
+impl Forwarded {
+    pub(super) fn new(bytes_max: usize) -> Self {
+        Self { bytes_max, state: Mutex::default() }
+    }
+
+    fn add(&self, pending: Pending) -> Option<u64> {
+        let mut state = self.state.lock();
+        let (bytes, max) = (state.bytes, self.bytes_max);
+        let refusal = if state.is_closed {
+            Error::unavailable("this node is stopping; ask another one")
+        } else if bytes > 0 && bytes + pending.command.len() > max {
+            Error::exhausted(format!(
+                "{bytes} bytes of writes wait for their leaders in this node, the limit is {max}; retry later"
+            ))
+        } else {
+            (state.last, state.bytes) = (state.last + 1, bytes + pending.command.len());
+            let id = state.last;
+            state.all.insert(id, pending);
+            return Some(id);
+        };
+        drop(state);
+        (pending.done)(Err(refusal));
+        None
+    }
+
+    fn take(&self, id: u64) -> Option<Pending> {
+        let mut state = self.state.lock();
+        let pending = state.all.remove(&id)?;
+        state.bytes -= pending.command.len();
+        Some(pending)
+    }
+
+    fn with<T>(&self, id: u64, work: impl FnOnce(&mut Pending) -> T) -> Option<T> {
+        self.state.lock().all.get_mut(&id).map(work)
+    }
+
+    /// Ends all commands, and takes no more.
+    pub(super) fn close(&self) {
+        let closed = State { is_closed: true, ..State::default() };
+        let before = std::mem::replace(&mut *self.state.lock(), closed);
+        for pending in before.all.into_values() {
+            pending.fail(Error::unavailable("this node stopped before the write was done"));
+        }
+    }
+}
+
+impl Pending {
+    fn fail(self, error: Error) {
+        (self.done)(Err(match self.unknown {
+            0 => error,
+            _ => Error::unavailable(format!(
+                "{error}; the write may still happen, so repeat it with the same request id"
+            )),
+        }));
+    }
+}
+
+impl Cluster {
+    /// Has a command applied by its group's leader, wherever that is. The catalogue's commands name
+    /// the default collection.
+    pub(crate) fn submit(
+        self: &Arc<Self>,
+        (collection, group): (CollectionId, GroupId),
+        command: Bytes,
+        done: Reply<Applied>,
+    ) {
+        let pending = Pending {
+            collection,
+            group,
+            command,
+            done,
+            began: self.clock.now(),
+            attempts: 0,
+            asked: None,
+            unknown: 0,
+            last_failure: None,
+        };
+        if let Some(id) = self.forwarded.add(pending) {
+            self.push_on(id, None);
+        }
+    }
+
+    /// Repeats or ends the commands that are waiting. Call this every few tens of milliseconds.
+    pub(super) fn forward_again(self: &Arc<Self>) {
+        let ids: Vec<_> = self.forwarded.state.lock().all.keys().copied().collect();
+        ids.into_iter().for_each(|id| self.push_on(id, None));
+    }
+
+    /// The nodes that have a replica of a group. None if its collection was dropped.
+    fn nodes_of(&self, collection: CollectionId, group: GroupId) -> Option<Vec<NodeId>> {
+        if group == GroupId::CATALOGUE {
+            return Some(self.peers.roster().nodes.keys().copied().collect());
+        }
+        let names = self.catalogue.names();
+        let place = names.numbered(collection)?.places().iter().find(|it| it.group == group)?;
+        Some(place.copies.nodes())
+    }
+
+    fn push_on(self: &Arc<Self>, id: u64, hint: Option<NodeId>) {
+        let facts = |it: &mut Pending| (it.collection, it.group, it.began, it.attempts, it.asked);
+        let Some((collection, group, began, attempts, asked)) = self.forwarded.with(id, facts)
+        else {
+            return;
+        };
+        let Some(nodes) = self.nodes_of(collection, group) else {
+            let dropped = Error::not_found("the collection was dropped before the write was done");
+            return self.forwarded.take(id).map_or((), |it| (it.done)(Err(dropped)));
+        };
+        let leader = hint.or_else(|| self.leader_of(group, &nodes));
+        let waited = self.clock.now().saturating_duration_since(began);
+        let is_with_leader = asked.is_some() && asked == leader;
+        let limit = if is_with_leader { ANSWER_MAX } else { self.patience() };
+        if waited >= limit {
+            return self.give_up(id, &nodes);
+        }
+        // Without a known leader the replicas are asked in turn. They may know it.
+        let any = || nodes.get(attempts % nodes.len().max(1)).copied().filter(|_| asked.is_none());
+        if let Some(to) = leader.or_else(any).filter(|_| !is_with_leader) {
+            self.attempt(id, attempts, to);
+        }
+    }
+
+    fn attempt(self: &Arc<Self>, id: u64, attempts: usize, to: NodeId) {
+        let begin = |it: &mut Pending| {
+            // Another thread may have made this attempt meanwhile.
+            (it.attempts == attempts).then(|| {
+                (it.attempts, it.asked, it.unknown) = (attempts + 1, Some(to), it.unknown + 1);
+                (it.group, it.command.clone())
+            })
+        };
+        let Some((group, command)) = self.forwarded.with(id, begin).flatten() else { return };
+        let cluster = Arc::clone(self);
+        let settle = move |verdict| cluster.settle(id, attempts + 1, verdict);
+        if to == self.peers.own() {
+            return self.lead(group, command, settle);
+        }
+        metrics::counter!("vicinal_writes_forwarded_total").increment(1);
+        let reply = move |answer: Result<Bytes>| {
+            let verdict = answer.and_then(|bytes| from_json(&bytes));
+            settle(verdict.unwrap_or_else(|error| Verdict::Unknown(error.into())));
+        };
+        self.peers.call(to, &Call::Propose { group, command }, ANSWER_MAX, Box::new(reply));
+    }
+
+    fn settle(self: &Arc<Self>, id: u64, attempt: usize, verdict: Verdict) {
+        if !matches!(verdict, Verdict::Unknown(_)) {
+            self.forwarded.with(id, |it| it.unknown -= 1);
+        }
+        let take = || self.forwarded.take(id);
+        let (failure, hint) = match verdict {
+            Verdict::Applied(applied) => return take().map_or((), |it| (it.done)(Ok(applied))),
+            Verdict::Failed(failure) => {
+                return take().map_or((), |it| (it.done)(Err(failure.into())));
+            }
+            Verdict::Refused(failure) => return take().map_or((), |it| it.fail(failure.into())),
+            Verdict::Later(failure, hint) => (failure, hint),
+            Verdict::Unknown(failure) => (failure, None),
+        };
+        let note = |it: &mut Pending| {
+            it.last_failure = Some(failure.into());
+            it.asked.take_if(|_| it.attempts == attempt).is_some()
+        };
+        let was_last = self.forwarded.with(id, note) == Some(true);
+        if was_last && hint.is_some() && attempt <= HINTS_MAX {
+            self.push_on(id, hint);
+        }
+    }
+
+    fn give_up(&self, id: u64, nodes: &[NodeId]) {
+        let Some(mut pending) = self.forwarded.take(id) else { return };
+        let away: Vec<_> =
+            nodes.iter().copied().filter(|it| !self.peers.board.is_alive(*it)).collect();
+        let (title, own) = (title(pending.group), self.peers.own());
+        let error = match (pending.last_failure.take(), self.leader_of(pending.group, nodes)) {
+            (Some(error), Some(leader)) if !away.contains(&leader) => error,
+            _ if away.is_empty() => {
+                Error::unavailable(format!("{title} has no leader that answers; retry"))
+            }
+            _ => Error::unavailable(format!(
+                "{title} has no leader that node {own} can reach, and it hears nothing from {}; bring a majority back, or ask a node that reaches one",
+                named(&away)
+            )),
+        };
+        pending.fail(error);
+    }
+}

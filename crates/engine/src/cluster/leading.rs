@@ -1,0 +1,139 @@
+//! The leader's side of a command: the checks that only it can make, and the proposal.
+
+use super::{Cluster, title};
+use crate::catalogue::{CatalogueOutcome, Outcome};
+use crate::peers::format::Failure;
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use vicinal_cluster::{GroupStatus, ProposeError};
+use vicinal_shard::WriteOutcome;
+use vicinal_shard::command::format::{self, Kind};
+use vicinal_types::{Error, ErrorKind, GroupId, NodeId, Result, ShardId};
+
+/// The outcome of a command that was applied.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Applied {
+    /// With an index at or after the command's.
+    Catalogue(CatalogueOutcome, u64),
+    Shard(#[serde(with = "SentOutcome")] WriteOutcome),
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "WriteOutcome")]
+struct SentOutcome {
+    inserted: u64,
+    replaced: u64,
+    deleted: u64,
+    left_out: Vec<u32>,
+    positions: Vec<(ShardId, u64)>,
+}
+
+/// A node's answer to a command.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Verdict {
+    Applied(Applied),
+    /// The group's state machine refused it. Another leader would do the same.
+    Failed(Failure),
+    /// It did not get into the log, and its caller has to wait or ask for less.
+    Refused(Failure),
+    /// It did not get into the log, but may shortly. The node names the leader if it knows one.
+    Later(Failure, Option<NodeId>),
+    /// It may be applied or not.
+    Unknown(Failure),
+}
+
+impl Cluster {
+    /// Proposes a command if this node leads its group.
+    pub(super) fn lead(
+        self: &Arc<Self>,
+        group: GroupId,
+        command: Bytes,
+        done: impl FnOnce(Verdict) + Send + 'static,
+    ) {
+        let status = self.node.status(group).filter(|status| status.stopped.is_none());
+        let Some(status) = status.as_ref().filter(|status| status.is_leader) else {
+            let leader = status.and_then(|status| status.leader);
+            return done(verdict_of(ProposeError::NotLeader { group, leader }));
+        };
+        if let Err(error) = self.admit(group, &command) {
+            let is_passing =
+                error.kind() == ErrorKind::Unavailable || self.will_hand_over(group, status);
+            let failure = error.into();
+            return done(if is_passing {
+                Verdict::Later(failure, None)
+            } else {
+                Verdict::Refused(failure)
+            });
+        }
+        let node = self.node.clone();
+        let reply = move |outcome| {
+            done(match outcome {
+                Ok(Outcome::Shard(Ok(outcome))) => Verdict::Applied(Applied::Shard(outcome)),
+                Ok(Outcome::Catalogue(Ok(outcome))) => {
+                    let applied = node.status(group).map_or(0, |status| status.applied);
+                    Verdict::Applied(Applied::Catalogue(outcome, applied))
+                }
+                Ok(Outcome::Shard(Err((kind, why))) | Outcome::Catalogue(Err((kind, why)))) => {
+                    Verdict::Failed(Error::new(kind, why).into())
+                }
+                Err(error) => verdict_of(error),
+            });
+        };
+        self.node.propose(group, command, Box::new(reply));
+    }
+
+    /// A command that this program cannot apply would stop the group on every replica.
+    fn admit(&self, group: GroupId, command: &Bytes) -> Result<()> {
+        let (envelope, _) = format::decode(command).map_err(|error| {
+            Error::invalid(format!("a command for {} cannot be read", title(group)))
+                .caused_by(error)
+        })?;
+        if group == GroupId::CATALOGUE {
+            return Ok(());
+        }
+        let (hosted, names) = (self.catalogue.hosted(), self.catalogue.names());
+        let shard = hosted.get(&group).and_then(|hosted| hosted.seeded());
+        let known = names.numbered(envelope.collection).map(|live| live.info.schema_version);
+        let Some(shard) = shard.filter(|_| known >= Some(envelope.schema_version)) else {
+            let own = self.peers.own();
+            return Err(Error::unavailable(format!(
+                "node {own} leads shard {group} and does not know its latest declaration yet; retry"
+            )));
+        };
+        shard.check_writable()?;
+        if !matches!(envelope.kind, Kind::Delete | Kind::DeleteWhere) {
+            self.background.disk_room().check_write()?;
+            self.background.budget().check_write()?;
+        }
+        shard.prepare(command)?;
+        self.background.budget().add(command.len() as u64);
+        Ok(())
+    }
+
+    fn will_hand_over(&self, group: GroupId, status: &GroupStatus) -> bool {
+        self.should_not_lead(group) && self.successor(group, status).is_some()
+    }
+}
+
+fn verdict_of(error: ProposeError) -> Verdict {
+    let failure = Error::from(error.clone()).into();
+    match error {
+        ProposeError::NotLeader { leader, .. } => Verdict::Later(failure, leader),
+        ProposeError::Deposed { .. }
+        | ProposeError::UnknownGroup { .. }
+        | ProposeError::GroupRemoved { .. }
+        | ProposeError::GroupStopped { .. }
+        | ProposeError::LogFailed { .. }
+        | ProposeError::Stopping => Verdict::Unknown(failure),
+        ProposeError::Full { .. }
+        | ProposeError::FullBytes { .. }
+        | ProposeError::TooLarge { .. }
+        | ProposeError::Empty { .. }
+        | ProposeError::ReadsFull { .. }
+        | ProposeError::NotFresh { .. }
+        | ProposeError::ChangeRefused { .. } => Verdict::Refused(failure),
+    }
+}

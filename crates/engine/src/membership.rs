@@ -1,0 +1,248 @@
+//! The engine's part in a cluster: the calls of other nodes, and changes of the list of nodes.
+
+use crate::catalogue::{CatalogueCommand, CatalogueOutcome, ClusterCommand, Duty};
+use crate::cluster::{ShardOverview, title};
+use crate::cluster_status::{NodeState, ReplicaRole, ShardStatus};
+use crate::engine::Engine;
+use crate::peers::format::{Call, encode_answer};
+use crate::peers::{Applicant, KnownNode, Standing, Welcome};
+use crate::request::Done;
+use bytes::Bytes;
+use std::sync::Arc;
+use std::time::Duration;
+use vicinal_storage::Identity;
+use vicinal_types::{Error, GroupId, NodeId, Result, ShardId};
+
+/// Pause between two looks at the leaderships that are being handed over.
+const HAND_OVER_PAUSE: Duration = Duration::from_millis(20);
+
+/// A voter that lacks more entries would hold up writes if they needed it.
+const LAG_MAX: u64 = 1_000;
+
+impl Engine {
+    /// The cluster and node that the data directory belongs to.
+    pub fn identity(&self) -> Identity {
+        self.cluster().peers.identity
+    }
+
+    /// This node's relation to a cluster. It takes no lock.
+    pub fn standing(&self) -> Standing {
+        self.cluster().peers.standing()
+    }
+
+    /// All nodes by number, with this one. Their addresses are those that they last reported.
+    pub fn known_nodes(&self) -> Arc<[KnownNode]> {
+        self.cluster().peers.known()
+    }
+
+    /// Whether a node was removed. An unknown node that was not may have joined a moment ago.
+    pub fn was_removed(&self, node: NodeId) -> bool {
+        self.cluster().peers.roster().was_removed(node)
+    }
+
+    /// Takes a frame that another node's [`Transport`](crate::Transport) was given.
+    ///
+    /// # Errors
+    /// Why it was dropped. Raft repeats all that matters, so the error is only for people.
+    pub fn receive_frame(&self, from: NodeId, frame: Bytes) -> Result<()> {
+        self.node().receive(from, frame).map_err(|error| Error::unavailable(error.to_string()))
+    }
+
+    /// Answers a request that another node's [`Calls`](crate::Calls) was given. It never waits.
+    /// Errors travel inside the answer.
+    pub fn answer(&self, from: NodeId, request: Bytes, done: Done<Bytes>) {
+        self.cluster().answer(from, request, Box::new(|answer| done(Ok(encode_answer(answer)))));
+    }
+
+    /// Sends a request to a shard's replica on another node.
+    pub fn ask_shard(
+        &self,
+        to: NodeId,
+        group: GroupId,
+        is_bulk: bool,
+        request: Bytes,
+        done: Done<Bytes>,
+    ) {
+        self.cluster().peers.ask(to, &Call::Shard { group, is_bulk, request }, done);
+    }
+
+    /// Gives a node its number, or the same one again. The node passes the answer to
+    /// [`join`](crate::join).
+    ///
+    /// # Errors
+    /// `Invalid` if its release is too old, `Exhausted` if the cluster is full, and those of a write.
+    pub fn admit(&self, applicant: Applicant) -> Result<Welcome> {
+        self.found()?;
+        let incarnation = applicant.incarnation;
+        let outcome = self.change_cluster(ClusterCommand::Admit(applicant))?;
+        let roster = self.catalogue().read(|state| state.roster.clone());
+        let CatalogueOutcome::Admitted(node) = outcome else {
+            return Err(Error::internal(format!("an admission came to {outcome:?}")));
+        };
+        let (cluster, nodes) = (self.identity().cluster_id, self.known_nodes().to_vec());
+        Ok(Welcome { cluster, node, incarnation, nodes, roster })
+    }
+
+    /// The server's secrets, and their version. The engine only keeps them on all nodes.
+    pub fn cluster_secrets(&self) -> (u64, String) {
+        let secrets = &self.catalogue().names().secrets;
+        (secrets.version, secrets.text.clone())
+    }
+
+    /// Replaces the server's secrets.
+    ///
+    /// # Errors
+    /// `Conflict` if they are no longer at `version`, and those of a write.
+    pub fn set_cluster_secrets(&self, version: u64, text: String) -> Result<()> {
+        self.found()?;
+        self.change_cluster(ClusterCommand::Secrets { version, text }).map(drop)
+    }
+
+    /// Has a node's replicas moved to other nodes, or ends that.
+    ///
+    /// # Errors
+    /// `NotFound` for the node, `Invalid` if its replicas have nowhere to go, and those of a write.
+    pub fn drain(&self, node: NodeId, is_draining: bool) -> Result<()> {
+        self.catch_up()?;
+        self.check_node(node)?;
+        let overview = self.cluster().overview();
+        let others = overview.nodes.iter().filter(|it| it.node != node && !it.is_draining).count();
+        let is_stuck = |shard: &&ShardOverview| {
+            let voters = shard.facts().voters;
+            voters.contains(&node) && voters.len() > others
+        };
+        if is_draining && others == 0 {
+            return Err(Error::invalid(format!(
+                "node {node} is the last one; let another join first"
+            )));
+        }
+        if let Some(shard) = overview.shards.iter().find(is_stuck).filter(|_| is_draining) {
+            let (name, count) = (&shard.live.info.spec.name, shard.facts().voters.len());
+            return Err(Error::invalid(format!(
+                "collection `{name}` has {count} voting replicas, and {others} nodes would stay; let another node join first, or declare fewer `replicas`"
+            )));
+        }
+        self.change_cluster(ClusterCommand::Drain { node, is_draining }).map(drop)
+    }
+
+    /// Removes a node for good. Without `force` it must be drained or away.
+    ///
+    /// # Errors
+    /// `NotFound` for the node, `Invalid` if a group would be left without a majority, and those of a
+    /// write.
+    pub fn remove_node(&self, node: NodeId, force: bool) -> Result<()> {
+        self.catch_up()?;
+        self.check_node(node)?;
+        let status = self.cluster_status();
+        let state = status.nodes.iter().find(|it| it.node == node).map(|it| it.state);
+        if !force && matches!(state, Some(NodeState::Up | NodeState::Draining)) {
+            return Err(Error::invalid(format!(
+                "node {node} is running and has replicas; run `vicinal cluster drain {node} --wait` first, or remove it with --force"
+            )));
+        }
+        if let Some(obstacle) = self.restart_check(node)?.first() {
+            return Err(Error::invalid(format!(
+                "node {node} cannot be removed: {obstacle}; bring the nodes back, drop that collection, or see `vicinal cluster recover`"
+            )));
+        }
+        self.change_cluster(ClusterCommand::Remove { node }).map(drop)
+    }
+
+    /// Moves a shard's replica from one node to another. It returns when the move has begun.
+    ///
+    /// # Errors
+    /// `NotFound` for the shard or a node, `Invalid` if the move is impossible, and those of a write.
+    pub fn move_replica(&self, shard: ShardId, from: NodeId, to: NodeId) -> Result<()> {
+        self.catch_up()?;
+        self.check_node(to)?;
+        let overview = self.cluster().overview();
+        let found = overview.shards.iter().find(|it| it.place.group == shard).ok_or_else(|| {
+            Error::not_found(format!(
+                "there is no shard {shard}; `vicinal cluster status` lists them"
+            ))
+        })?;
+        let has = |node| found.place.copies.on(node).is_some_and(|it| it.duty != Duty::Leaves);
+        let obstacle = if !has(from) {
+            format!("node {from} has no replica of it")
+        } else if has(to) {
+            format!("node {to} has a replica of it already")
+        } else if !self.cluster().peers.board.is_alive(to) {
+            format!("node {to} is away")
+        } else if self.cluster().peers.roster().is_draining(to) {
+            format!("node {to} is draining")
+        } else {
+            let wish = found.facts().moved(from, to, "an admin asked for it".to_owned());
+            let changes = vec![found.change(wish.into())];
+            return self.change_cluster(ClusterCommand::Replicas(changes)).map(drop);
+        };
+        Err(Error::invalid(format!("shard {shard} cannot be moved: {obstacle}; name other nodes")))
+    }
+
+    /// Why a node should not be stopped now. Without any reason, every group keeps a majority.
+    ///
+    /// # Errors
+    /// `NotFound` for the node.
+    pub fn restart_check(&self, node: NodeId) -> Result<Vec<String>> {
+        self.check_node(node)?;
+        let of_group = |shard: &ShardStatus| {
+            let voters = || shard.replicas.iter().filter(|it| it.votes);
+            let sound = voters().filter(|it| it.problem.is_none() && it.lag <= LAG_MAX);
+            let (all, others) = (voters().count(), sound.filter(|it| it.node != node).count());
+            let is_needed = voters().any(|it| it.node == node) && 2 * others <= all;
+            let is_only =
+                shard.replicas.iter().all(|it| it.node == node && it.role == ReplicaRole::Voter);
+            let name = match shard.collection.as_str() {
+                "" => title(shard.shard),
+                collection => format!("shard {} of collection `{collection}`", shard.shard),
+            };
+            match all {
+                _ if !is_needed && !is_only => None,
+                0 | 1 => Some(format!("node {node} has the only voter of {name}")),
+                _ => {
+                    Some(format!("only {others} of the {all} voters of {name} would be up to date"))
+                }
+            }
+        };
+        Ok(self.cluster_status().shards.iter().filter_map(of_group).collect())
+    }
+
+    /// Gives away every leadership that another node can take, before a stop.
+    pub fn hand_over_all(&self, within: Duration) {
+        if self.standing() == Standing::Alone {
+            return;
+        }
+        let (cluster, clock) = (self.cluster(), &self.options().clock);
+        cluster.begin_to_stop();
+        let until = clock.now() + within;
+        while cluster.hand_over_all() && clock.now() < until {
+            self.background().pause(HAND_OVER_PAUSE);
+        }
+    }
+
+    /// Makes a node that is alone the first node of a cluster.
+    fn found(&self) -> Result<()> {
+        let peers = &self.cluster().peers;
+        if peers.options.is_none() {
+            return Err(Error::invalid(
+                "this node has no peer port, so no other can join it; set cluster.address and restart it",
+            ));
+        }
+        if !peers.is_in_cluster() {
+            self.change_cluster(ClusterCommand::Admit(peers.applicant()))?;
+        }
+        Ok(())
+    }
+
+    fn check_node(&self, node: NodeId) -> Result<()> {
+        if self.known_nodes().iter().any(|known| known.node == node) {
+            return Ok(());
+        }
+        Err(Error::not_found(format!(
+            "the cluster has no node {node}; `vicinal cluster status` lists its nodes"
+        )))
+    }
+
+    fn change_cluster(&self, command: ClusterCommand) -> Result<CatalogueOutcome> {
+        self.change(CatalogueCommand::Cluster(command), None)
+    }
+}

@@ -1,0 +1,157 @@
+//! The bytes of calls between nodes, and of their answers.
+//!
+//! | offset | bytes | field                                 |
+//! |-------:|------:|---------------------------------------|
+//! |      0 |     4 | length n of the head, little-endian   |
+//! |      4 |     n | the head, as JSON                     |
+//! |  4 + n |     … | the payload: a command, or any answer |
+//!
+//! The head of a call names its kind. The head of an answer is `null`, or an error. Unknown fields
+//! are ignored, so a later release may add some. TLS keeps the bytes whole.
+
+use super::{CallLane, Report};
+use bytes::{BufMut as _, Bytes, BytesMut};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+use vicinal_types::{Error, ErrorKind, GroupId, NodeId, Result, limits};
+
+const LENGTH_BYTES: usize = 4;
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Call {
+    Report(Box<Report>),
+    /// Asks a leader to propose a command.
+    Propose {
+        group: GroupId,
+        #[serde(skip)]
+        command: Bytes,
+    },
+    /// Is answered when the node's catalogue has applied an entry.
+    AwaitCatalogue {
+        index: u64,
+    },
+    /// Asks a leader to hand over to the voter on a node.
+    HandOver {
+        group: GroupId,
+        to: NodeId,
+    },
+    /// Is answered by the node's replica of a shard.
+    Shard {
+        group: GroupId,
+        is_bulk: bool,
+        #[serde(skip)]
+        request: Bytes,
+    },
+}
+
+/// An error on its way to another node.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Failure {
+    kind: ErrorKind,
+    message: String,
+    retry_after: Option<Duration>,
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        Self { kind: error.kind(), message: error.to_string(), retry_after: error.retry_hint() }
+    }
+}
+
+impl From<Failure> for Error {
+    fn from(Failure { kind, message, retry_after }: Failure) -> Self {
+        retry_after.into_iter().fold(Self::new(kind, message), Self::retry_after)
+    }
+}
+
+pub(super) fn encode_call(call: &Call) -> (CallLane, Bytes) {
+    let (lane, payload): (_, &[u8]) = match call {
+        Call::Propose { command, .. } => (CallLane::Entries, command),
+        Call::Shard { is_bulk: true, request, .. } => (CallLane::Files, request),
+        Call::Shard { is_bulk: false, request, .. } => (CallLane::Beat, request),
+        Call::Report(_) | Call::AwaitCatalogue { .. } | Call::HandOver { .. } => {
+            (CallLane::Beat, &[])
+        }
+    };
+    let bytes = encode(call, payload);
+    let is_large = lane == CallLane::Beat && bytes.len() > limits::BEAT_FRAME_BYTES_MAX;
+    (if is_large { CallLane::Entries } else { lane }, bytes)
+}
+
+pub(crate) fn decode_call(bytes: Bytes) -> Result<Call> {
+    let (mut call, payload) = decode(bytes)?;
+    if let Call::Propose { command: place, .. } | Call::Shard { request: place, .. } = &mut call {
+        *place = payload;
+    }
+    Ok(call)
+}
+
+pub(crate) fn encode_answer(answer: Result<Bytes>) -> Bytes {
+    match answer {
+        Ok(payload) => encode(&None::<Failure>, &payload),
+        Err(error) => encode(&Some(Failure::from(error)), &[]),
+    }
+}
+
+pub(super) fn decode_answer(bytes: Bytes) -> Result<Bytes> {
+    let (failure, payload) = decode::<Option<Failure>>(bytes)?;
+    failure.map_or(Ok(payload), |failure| Err(failure.into()))
+}
+
+pub(crate) fn to_json(value: &impl Serialize) -> Bytes {
+    serde_json::to_vec(value).expect("names, numbers and lists are always JSON").into()
+}
+
+pub(crate) fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T> {
+    serde_json::from_slice(bytes).map_err(|error| unreadable().caused_by(error))
+}
+
+fn encode(head: &impl Serialize, payload: &[u8]) -> Bytes {
+    let head = to_json(head);
+    let mut bytes = BytesMut::with_capacity(LENGTH_BYTES + head.len() + payload.len());
+    bytes.put_u32_le(u32::try_from(head.len()).expect("a head is far below 4 GiB"));
+    bytes.put_slice(&head);
+    bytes.put_slice(payload);
+    bytes.freeze()
+}
+
+fn decode<T: DeserializeOwned>(bytes: Bytes) -> Result<(T, Bytes)> {
+    let (length, rest) = bytes.split_first_chunk::<LENGTH_BYTES>().ok_or_else(unreadable)?;
+    let head = rest.get(..u32::from_le_bytes(*length) as usize).ok_or_else(unreadable)?;
+    Ok((from_json(head)?, bytes.slice(LENGTH_BYTES + head.len()..)))
+}
+
+fn unreadable() -> Error {
+    Error::invalid("a message of another node cannot be read; run the same release on all nodes")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_call_keeps_its_form_and_a_cut_one_is_refused() {
+        let call = Call::Propose { group: GroupId(7), command: "rows".into() };
+        let (lane, bytes) = encode_call(&call);
+        assert_eq!(lane, CallLane::Entries);
+        assert_eq!(&bytes[..], b"\x17\0\0\0{\"propose\":{\"group\":7}}rows");
+        let decoded = decode_call(bytes.clone()).expect("a whole call");
+        assert!(
+            matches!(decoded, Call::Propose { group: GroupId(7), command } if command == "rows")
+        );
+        for len in 0..bytes.len() - "rows".len() {
+            assert!(decode_call(bytes.slice(..len)).is_err(), "{len} bytes");
+        }
+    }
+
+    #[test]
+    fn an_error_arrives_with_its_kind_and_hint() {
+        let wait = Duration::from_secs(2);
+        let sent = encode_answer(Err(Error::exhausted("full").retry_after(wait)));
+        let error = decode_answer(sent).expect_err("an error");
+        assert_eq!((error.kind(), error.retry_hint()), (ErrorKind::Exhausted, Some(wait)));
+        assert_eq!(error.to_string(), "full");
+    }
+}

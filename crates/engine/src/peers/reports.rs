@@ -1,0 +1,170 @@
+//! Reports, in which every node tells all others of its state a few times a second.
+//!
+//! They guide routing, placement and the status. Nothing that is stored depends on their being
+//! right, and they never count as heartbeats.
+
+use super::{Applicant, Roster};
+use parking_lot::RwLock;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use vicinal_storage::{Member, Members};
+use vicinal_types::{Clock, GroupId, NodeId, ReplicaId};
+
+/// A node that has been silent for this long is away. It is three times the longest pause between
+/// two reports.
+const AWAY_AFTER: Duration = Duration::from_secs(3);
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Report {
+    pub(crate) applicant: Applicant,
+    pub(crate) roster_version: u64,
+    /// Sent along to a node that may have an older one.
+    pub(crate) roster: Option<Roster>,
+    /// Its disk or memory is too full for writes.
+    pub(crate) is_short_of_room: bool,
+    /// Its disk has been slow lately.
+    pub(crate) is_slow: bool,
+    /// Its log makes no progress, or it is about to stop.
+    pub(crate) is_out_of_service: bool,
+    pub(crate) index_builds: u64,
+    pub(crate) build_cpu: Duration,
+    pub(crate) indexes_fetched: u64,
+    pub(crate) replicas: BTreeMap<GroupId, ReplicaReport>,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct ReplicaReport {
+    pub(crate) replica: ReplicaId,
+    pub(crate) term: u64,
+    pub(crate) is_leader: bool,
+    /// It has its group's state and answers reads.
+    pub(crate) is_serving: bool,
+    pub(crate) applied: u64,
+    pub(crate) members: MembersReport,
+    pub(crate) rows: u64,
+    pub(crate) memory_bytes: u64,
+    pub(crate) disk_bytes: u64,
+    /// Why it cannot go on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) problem: Option<String>,
+}
+
+/// The members that a replica has in force.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct MembersReport {
+    pub(crate) index: u64,
+    pub(crate) replica_max: ReplicaId,
+    pub(crate) voters: Vec<ReplicaId>,
+    pub(crate) outgoing: Vec<ReplicaId>,
+    pub(crate) learners: Vec<ReplicaId>,
+}
+
+impl MembersReport {
+    pub(crate) fn of(members: &Members) -> Self {
+        let numbers = |list: &[Member]| list.iter().map(|member| member.replica).collect();
+        Self {
+            index: members.index,
+            replica_max: members.replica_max,
+            voters: numbers(&members.voters),
+            outgoing: numbers(&members.outgoing),
+            learners: numbers(&members.learners),
+        }
+    }
+
+    pub(crate) fn votes(&self, replica: ReplicaId) -> bool {
+        self.voters.contains(&replica) || self.outgoing.contains(&replica)
+    }
+
+    pub(crate) fn has(&self, replica: ReplicaId) -> bool {
+        self.votes(replica) || self.learners.contains(&replica)
+    }
+}
+
+impl Report {
+    /// Whether the node should be given leaderships.
+    pub(crate) fn is_fit(&self) -> bool {
+        !self.is_short_of_room && !self.is_slow && !self.is_out_of_service
+    }
+
+    /// Whether the node has finished joining.
+    pub(crate) fn serves_catalogue(&self) -> bool {
+        self.replicas.get(&GroupId::CATALOGUE).is_some_and(|it| it.is_serving)
+    }
+}
+
+/// The latest report of each node, with this node's own.
+pub(crate) struct Board {
+    own: NodeId,
+    clock: Arc<dyn Clock>,
+    /// A node that has never reported has been silent since then.
+    opened: Instant,
+    /// Rank: a leaf.
+    posts: RwLock<BTreeMap<NodeId, Post>>,
+}
+
+#[derive(Clone)]
+struct Post {
+    report: Option<Arc<Report>>,
+    at: Instant,
+    /// The last call to it failed. A killed process is noticed this way at once.
+    is_unreachable: bool,
+}
+
+impl Board {
+    pub(super) fn new(own: NodeId, clock: Arc<dyn Clock>) -> Self {
+        Self { own, opened: clock.now(), clock, posts: RwLock::default() }
+    }
+
+    pub(crate) fn post(&self, node: NodeId, report: Report) {
+        let (report, at) = (Some(Arc::new(report)), self.clock.now());
+        let mut posts = self.posts.write();
+        let is_unreachable = posts.get(&node).is_some_and(|post| post.is_unreachable);
+        posts.insert(node, Post { report, at, is_unreachable });
+    }
+
+    /// Notes whether a call reached a node. The first one begins the count of its silence.
+    pub(crate) fn note_call(&self, node: NodeId, was_answered: bool) {
+        let first = Post { report: None, at: self.clock.now(), is_unreachable: false };
+        self.posts.write().entry(node).or_insert(first).is_unreachable = !was_answered;
+    }
+
+    pub(super) fn keep_only(&self, stays: impl Fn(NodeId) -> bool) {
+        self.posts.write().retain(|node, _| stays(*node));
+    }
+
+    /// A node's latest report, however old.
+    pub(crate) fn report(&self, node: NodeId) -> Option<Arc<Report>> {
+        self.posts.read().get(&node)?.report.clone()
+    }
+
+    /// A node's latest report, unless the node is away.
+    pub(crate) fn live_report(&self, node: NodeId) -> Option<Arc<Report>> {
+        let post = self.posts.read().get(&node)?.clone();
+        let is_recent = || self.clock.now().saturating_duration_since(post.at) < AWAY_AFTER;
+        post.report.filter(|_| node == self.own || (!post.is_unreachable && is_recent()))
+    }
+
+    pub(crate) fn is_alive(&self, node: NodeId) -> bool {
+        node == self.own || self.live_report(node).is_some()
+    }
+
+    pub(crate) fn silence(&self, node: NodeId) -> Duration {
+        let at = self.posts.read().get(&node).map_or(self.opened, |post| post.at);
+        if node == self.own {
+            Duration::ZERO
+        } else {
+            self.clock.now().saturating_duration_since(at)
+        }
+    }
+
+    /// The living node that claims to lead a group in the highest term, and that term.
+    pub(crate) fn leader(&self, group: GroupId, among: &[NodeId]) -> Option<(u64, NodeId)> {
+        let claim = |node: &NodeId| {
+            let report = self.live_report(*node)?;
+            report.replicas.get(&group).filter(|it| it.is_leader).map(|it| (it.term, *node))
+        };
+        among.iter().filter_map(claim).max()
+    }
+}

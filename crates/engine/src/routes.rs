@@ -1,0 +1,144 @@
+//! Where a collection's shards can be read, and how fresh this node's replicas are.
+
+use crate::catalogue::{Duty, Place};
+use crate::engine::Engine;
+use crate::handle::CollectionHandle;
+use crate::request::Done;
+use std::time::Duration;
+use vicinal_cluster::Freshness;
+use vicinal_types::{Error, GroupId, NodeId, Result, ShardId, SlotRange};
+
+/// How fresh the state of a read must be.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Consistency {
+    /// It has every write that was acknowledged before the read began.
+    Strong,
+    /// It has the writes at these positions.
+    Session(Vec<(ShardId, u64)>),
+    /// It has every write that was acknowledged longer ago than the cluster's bound.
+    Bounded,
+    /// It is whatever the replica has.
+    Eventual,
+}
+
+/// The nodes that can answer for a shard.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShardRoute {
+    /// The shard.
+    pub shard: ShardId,
+    /// Its slots.
+    pub slots: SlotRange,
+    /// Its leader, as far as this node knows.
+    pub leader: Option<NodeId>,
+    /// The nodes whose replicas can answer. This node may be one of them.
+    pub nodes: Vec<NodeId>,
+    /// The nodes whose replicas cannot.
+    pub away: Vec<NodeId>,
+    /// Its rows, as last reported.
+    pub rows: u64,
+}
+
+impl CollectionHandle {
+    /// The route to each shard, in the order of slots. It asks no other node.
+    ///
+    /// # Errors
+    /// `NotFound` if the collection was dropped.
+    pub fn routes(&self) -> Result<Vec<ShardRoute>> {
+        Ok(self.live()?.places().iter().map(|place| self.engine.route(place)).collect())
+    }
+
+    /// Waits until this node's replicas of some shards are fresh enough. A strong read also waits
+    /// for the catalogue. `done` gets a position of each shard that is at or after everything
+    /// visible now. It may run on the `apply` thread, so it should only pass the result on.
+    pub fn fresh(
+        &self,
+        shards: &[ShardId],
+        consistency: Consistency,
+        timeout: Duration,
+        done: Done<Vec<(ShardId, u64)>>,
+    ) {
+        let (engine, cluster) = (self.engine.clone(), self.engine.cluster());
+        if let Err(error) = engine.positions(shards) {
+            return done(Err(error));
+        }
+        let of_shard = |shard: &ShardId| match &consistency {
+            _ if !cluster.peers.is_in_cluster() => None,
+            Consistency::Strong => Some((*shard, Freshness::Latest)),
+            Consistency::Session(positions) => {
+                let own = positions.iter().filter(|(of, _)| of == shard);
+                let index = own.map(|(_, index)| *index).max()?;
+                let applied = engine.node().status(*shard).map_or(0, |status| status.applied);
+                (index > applied).then_some((*shard, Freshness::After(index)))
+            }
+            Consistency::Bounded => {
+                Some((*shard, Freshness::Within(cluster.setting(|it| it.bounded))))
+            }
+            Consistency::Eventual => None,
+        };
+        let mut groups: Vec<_> = shards.iter().filter_map(of_shard).collect();
+        if consistency == Consistency::Strong && cluster.peers.is_in_cluster() {
+            groups.push((GroupId::CATALOGUE, Freshness::Latest));
+        }
+        let shards = shards.to_vec();
+        let reply = move |fresh: Result<()>| done(fresh.and_then(|()| engine.positions(&shards)));
+        cluster.await_fresh(groups, timeout, Box::new(reply));
+    }
+}
+
+impl Engine {
+    fn route(&self, Place { group, slots, copies, .. }: &Place) -> ShardRoute {
+        let (cluster, peers) = (self.cluster(), &self.cluster().peers);
+        let leader = cluster.leader_of(*group, &copies.nodes());
+        let mut route = ShardRoute {
+            shard: *group,
+            slots: *slots,
+            leader,
+            nodes: vec![],
+            away: vec![],
+            rows: 0,
+        };
+        let mut doubtful = Vec::new();
+        for entry in copies.running() {
+            let report = peers.board.report(entry.node);
+            let of_group = report.as_ref().and_then(|it| it.replicas.get(group));
+            let of_group = of_group.filter(|it| it.replica == entry.replica);
+            route.rows = route.rows.max(of_group.map_or(0, |it| it.rows));
+            let can_answer = if entry.node == peers.own() {
+                self.positions(&[*group]).is_ok()
+            } else {
+                // A founder serves from the start, before it has reported the new shard.
+                let is_serving = of_group.map_or(copies.version == 0, |it| it.is_serving);
+                is_serving && peers.board.is_alive(entry.node)
+            };
+            let is_out_of_service = report.is_some_and(|it| it.is_out_of_service);
+            match can_answer {
+                true if is_out_of_service || entry.duty == Duty::Leaves => {
+                    doubtful.push(entry.node)
+                }
+                true => route.nodes.push(entry.node),
+                false => route.away.push(entry.node),
+            }
+        }
+        // These may be behind or about to go, so they are asked only if there are no others.
+        if route.nodes.is_empty() { &mut route.nodes } else { &mut route.away }.extend(doubtful);
+        route
+    }
+
+    /// The position of each local replica.
+    fn positions(&self, shards: &[ShardId]) -> Result<Vec<(ShardId, u64)>> {
+        let hosted = self.catalogue().hosted();
+        let of_shard = |group: &ShardId| {
+            let unusable = |why: &str| {
+                let node = self.node_id();
+                Error::unavailable(format!("shard {group} {why} on node {node}; ask another node"))
+            };
+            let hosted = hosted.get(group).ok_or_else(|| unusable("has no replica"))?;
+            let shard = hosted.seeded().ok_or_else(|| unusable("is not open yet"))?;
+            match self.cluster().peers.why_given_up(*group, hosted.fellows.replica) {
+                Some(_) => Err(unusable("is being replaced")),
+                None => Ok((*group, shard.applied_index())),
+            }
+        };
+        shards.iter().map(of_shard).collect()
+    }
+}
