@@ -2,6 +2,7 @@
 
 use crate::devices::Devices;
 use crate::disk_room::{DiskRoom, DiskShare};
+use crate::transfers::{self, Transfers};
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -33,6 +34,8 @@ pub enum JobKind {
     Grow,
     /// Builds the indexes of scalar columns.
     ScalarBuild,
+    /// Fetches files from other nodes, answers their requests, or makes and stages a seed.
+    Transfer,
 }
 
 /// Where an index is built.
@@ -122,6 +125,7 @@ pub struct Background {
     mergers: Workers,
     growers: Workers,
     scalar_builders: Workers,
+    transfers: Arc<Transfers>,
     /// Takes the place of every pause, if a simulation has set it.
     on_pause: OnceLock<Box<dyn Fn() + Send + Sync>>,
     work: Arc<WorkBudget>,
@@ -145,14 +149,14 @@ impl Background {
     /// `Exhausted` if the operating system cannot start a thread.
     pub fn new(options: BackgroundOptions) -> Result<Self> {
         let BackgroundOptions { pools, budget, .. } = options;
-        let start = |name, nice, threads| match options.threads {
-            Threads::ByHand => Ok(Workers::by_hand(name, threads, options.jobs_waiting_max)),
-            Threads::Own => {
-                Workers::nice(name, nice, threads, options.jobs_waiting_max).map_err(|error| {
-                    Error::exhausted("no thread could be started for maintenance").caused_by(error)
-                })
-            }
+        let start_with = |name, nice, threads, jobs_max| match options.threads {
+            Threads::ByHand => Ok(Workers::by_hand(name, threads, jobs_max)),
+            Threads::Own => Workers::nice(name, nice, threads, jobs_max).map_err(|error| {
+                Error::exhausted("no thread could be started for maintenance").caused_by(error)
+            }),
         };
+        let start = |name, nice, threads| start_with(name, nice, threads, options.jobs_waiting_max);
+        let carriers = start_with("transfer", 0, transfers::THREADS, transfers::JOBS_MAX)?;
         Ok(Self {
             flushers: start("flush", 0, options.flush_workers)?,
             builders: start("build", 0, options.build_workers)?,
@@ -160,6 +164,7 @@ impl Background {
             mergers: start("merge", 0, options.build_workers)?,
             growers: start("grow", GROW_NICE, 1)?,
             scalar_builders: start("scalar", 0, 1)?,
+            transfers: Transfers::new(carriers, Arc::clone(&options.disk_room)),
             on_pause: OnceLock::new(),
             work: WorkBudget::new(Arc::clone(&budget), options.disk_room),
             pools,
@@ -181,6 +186,7 @@ impl Background {
             JobKind::Merge => self.mergers.step(),
             JobKind::Grow => self.growers.step(),
             JobKind::ScalarBuild => self.scalar_builders.step(),
+            JobKind::Transfer => self.transfers.step(),
         }
     }
 
@@ -267,6 +273,11 @@ impl Background {
         &self.scalar_builders
     }
 
+    /// The files on their way from other nodes.
+    pub fn transfers(&self) -> &Arc<Transfers> {
+        &self.transfers
+    }
+
     /// The budget that index builds and merges share.
     pub fn work(&self) -> &Arc<WorkBudget> {
         &self.work
@@ -339,6 +350,7 @@ impl Background {
     /// Ends the workers after the jobs they have begun.
     pub fn stop(&self) {
         self.devices.iter().for_each(|devices| devices.stop());
+        self.transfers.stop();
         self.flushers.stop();
         self.builders.stop();
         self.side_builders.stop();

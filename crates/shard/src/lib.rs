@@ -18,6 +18,7 @@ mod disk_room;
 pub mod document;
 mod findings;
 mod shard;
+mod transfers;
 pub mod validate;
 mod write;
 
@@ -26,8 +27,9 @@ pub use devices::{Answer, DeviceFigures, DeviceOptions, Devices, Job, Offer, Pro
 pub use disk_room::{DiskRoom, DiskShare};
 pub use findings::{FileRole, Findings, VerifiedFile, check_log_tail, unlisted};
 pub use shard::{
-    Applied, AskedFor, Build, Deletions, PinnedShard, RecallDrift, RecordedQuery, Replicas, Reply,
-    RowPlace, Settings, Shadow, Shard, ShardFiles, ShardLog, ShardOptions, Space, applied,
-    check_staged, install, params_of, staged_names,
+    Applied, AskedFor, Build, Deletions, PinnedShard, RecallDrift, RecordedQuery, RemotePin,
+    RemoteShard, Replicas, Reply, RowPlace, Settings, Shadow, Shard, ShardFiles, ShardLog,
+    ShardOptions, Space, applied, check_staged, install, params_of, staged_names,
 };
+pub use transfers::{FileInfo, Transfers};
 pub use write::{Missing, Selection, Update, UpsertCondition, Write, WriteOutcome};

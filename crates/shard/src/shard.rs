@@ -4,6 +4,7 @@
 //! a search takes the view that is there and needs no lock. Files are written
 //! and read outside of the state lock.
 
+mod asking;
 mod fences;
 mod files;
 mod indexes;
@@ -11,9 +12,13 @@ mod merge;
 mod open;
 mod recall;
 mod replica;
+mod seeds;
 mod write;
 
-pub use files::{PinnedShard, ShardFiles, Space, applied, check_staged, install, staged_names};
+pub use files::{
+    PinnedShard, RemotePin, RemoteShard, ShardFiles, Space, applied, check_staged, install,
+    staged_names,
+};
 pub use indexes::{Build, Shadow, params_of};
 pub use recall::{AskedFor, RecallDrift, RecordedQuery};
 pub use replica::{Replicas, Reply};
@@ -21,10 +26,11 @@ pub use write::{Applied, Deletions, RowPlace};
 
 use crate::background::Background;
 use arc_swap::ArcSwap;
+use asking::Request;
 use fences::{Fence, Fences};
 use files::Manifest;
 use parking_lot::{Mutex, RwLock};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
@@ -177,6 +183,15 @@ pub struct Shard {
     retired: Mutex<Vec<files::Retired>>,
     /// Segments whose scalar indexes are queued or being built. Rank: a leaf.
     scalar_builds: Mutex<indexes::ScalarBuilds>,
+    /// Whether the file with the outcomes of recent requests was damaged at the start.
+    has_lost_requests: bool,
+    /// Seeds on their way to this replica or from it.
+    seeds: seeds::Seeds,
+    /// Files that other nodes may fetch. Rank: a leaf.
+    lent: Mutex<files::Lent>,
+    /// Files that a seed needs, whatever the manifest says. Held while files are removed. Rank: a
+    /// leaf.
+    spared: Mutex<BTreeSet<PathBuf>>,
     /// Set when the shard is dropped or the node stops: builds end early.
     cancel: Cancel,
 }

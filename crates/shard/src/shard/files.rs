@@ -2,23 +2,31 @@
 
 mod damage;
 mod flush;
+mod folder;
 mod id_range;
+mod lending;
 mod load;
 mod manifest;
 mod pins;
+mod remote;
 mod restore;
 #[cfg(feature = "seeded-bugs")]
 mod seeded_bugs;
 mod space;
 mod verification;
 
+pub(crate) use folder::{SEED_DIRECTORY, remove_folder};
 pub(crate) use id_range::IdRange;
+pub(crate) use lending::{Described, Lent};
 pub(crate) use load::{open_index, open_state, remove_leftovers};
 pub use manifest::applied;
 pub(crate) use manifest::{
-    Body, FileKind, IndexEntry, Manifest, SegmentEntry, TombstonesEntry, file_path,
+    Body, COUNTER_BITS, FileKind, IndexEntry, Manifest, SegmentEntry, TombstonesEntry, file_path,
+    is_index,
 };
 pub use pins::PinnedShard;
+pub use remote::{RemotePin, RemoteShard};
+pub(crate) use restore::decode_state;
 pub use restore::{check_staged, install, staged_names};
 #[cfg(feature = "seeded-bugs")]
 pub(crate) use seeded_bugs::misopen;

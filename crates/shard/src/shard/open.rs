@@ -2,6 +2,8 @@
 
 use super::files::{Body, Manifest, open_state, remove_leftovers};
 use super::indexes::{Choosing, Counted, build};
+use super::seeds::Seeds;
+use super::write::State;
 use super::{Fences, Shard, ShardOptions};
 use arc_swap::ArcSwap;
 use parking_lot::{Mutex, RwLock};
@@ -18,34 +20,22 @@ impl Shard {
     /// If the manifest cannot be read. A damaged segment is not an error here. The other segments
     /// still serve, and reads report the missing rows.
     pub fn open(options: ShardOptions) -> Result<(Arc<Self>, LogPosition)> {
-        let ShardOptions {
-            group,
-            collection,
-            settings,
-            disk,
-            dir,
-            clock,
-            background,
-            log,
-            replicas,
-        } = options;
-        let (store, document) = ManifestStore::open(Arc::clone(&disk), &dir)?;
-        let body = match document {
-            Some(document) => Body::decode(&document, &dir)?,
-            None => Body::empty(collection),
-        };
-        if body.collection != collection {
-            let (dir, found) = (dir.display(), body.collection);
-            return Err(Error::corrupt(format!(
-                "directory {dir} holds collection {found} instead of {collection}; restore it from a copy"
-            )));
-        }
-        remove_leftovers(&*disk, &dir, &body);
-        let (applied, applied_micros) = (body.applied(), body.applied_micros);
-        let mut manifest = Manifest { store, body };
+        Self::open_with(options, None)
+    }
+
+    /// Like [`open`](Self::open). `state` holds the manifest's files, if they are open already.
+    pub(super) fn open_with(
+        options: ShardOptions,
+        state: Option<State>,
+    ) -> Result<(Arc<Self>, LogPosition)> {
+        let (mut manifest, seeds) = open_folder(&options)?;
+        let ShardOptions { group, settings, disk, dir, clock, replicas, .. } = options;
+        let (applied, applied_micros) = (manifest.body.applied(), manifest.body.applied_micros);
         let counted = Counted::new(manifest.body.queries);
-        let schema = manifest.body.schema_or(&settings.schema);
-        let state = open_state(&*disk, (group, &dir), &schema, &mut manifest.body);
+        let (schema, requests) =
+            (manifest.body.schema_or(&settings.schema), manifest.body.requests_file);
+        let state =
+            state.unwrap_or_else(|| open_state(&*disk, (group, &dir), &schema, &mut manifest.body));
         let fence = manifest.body.fence.clone();
         let began_shared = replicas.as_ref().is_some_and(|replicas| replicas.began_shared());
         #[cfg(feature = "seeded-bugs")]
@@ -53,15 +43,19 @@ impl Shard {
         let cancel = Cancel::new(Arc::clone(&clock), None);
         let shard = Self {
             group,
-            collection,
+            collection: options.collection,
+            has_lost_requests: requests != manifest.body.requests_file,
+            spared: Mutex::new(seeds.staged_names().iter().map(|name| dir.join(name)).collect()),
+            seeds,
+            lent: Mutex::default(),
             settings: ArcSwap::from_pointee(settings.clone()),
             is_replicated: AtomicBool::new(began_shared || fence.is_some()),
             fences: Mutex::new(Fences::new(settings, fence)),
             disk,
             dir,
             clock,
-            background,
-            log,
+            background: options.background,
+            log: options.log,
             replicas,
             sealing: Mutex::default(),
             manifest: Mutex::new(manifest),
@@ -88,4 +82,23 @@ impl Shard {
         shard.put_in_force(&shard.fences.lock());
         Ok((Arc::new(shard), applied))
     }
+}
+
+/// Reads the manifest and that of a staged seed, and removes the files that neither names.
+fn open_folder(options: &ShardOptions) -> Result<(Manifest, Seeds)> {
+    let ShardOptions { collection, disk, dir, .. } = options;
+    let (store, document) = ManifestStore::open(Arc::clone(disk), dir)?;
+    let body = match document {
+        Some(document) => Body::decode(&document, dir)?,
+        None => Body::empty(*collection),
+    };
+    if body.collection != *collection {
+        let (dir, found) = (dir.display(), body.collection);
+        return Err(Error::corrupt(format!(
+            "directory {dir} holds collection {found} instead of {collection}; restore it from a copy"
+        )));
+    }
+    let seeds = Seeds::open(options, body.applied())?;
+    remove_leftovers(&**disk, dir, &[body.file_names(), seeds.staged_names()].concat());
+    Ok((Manifest { store, body }, seeds))
 }

@@ -29,6 +29,9 @@ pub trait Replicas: Send + Sync {
     /// The voters and learners by the log, and whether the node of each is alive.
     fn members(&self) -> Vec<(Member, bool)>;
 
+    /// Whether a replica on another node votes, and so can lead without this one.
+    fn has_other_voter(&self) -> bool;
+
     /// Proposes a command. It fails unless this replica leads.
     fn propose(&self, command: Bytes, done: Reply<()>);
 
@@ -42,13 +45,41 @@ pub trait Replicas: Send + Sync {
 }
 
 impl Shard {
-    /// Answers the request of another replica. It never waits for the disk.
-    pub fn answer(self: &Arc<Self>, from: NodeId, _request: Bytes, done: Reply<Bytes>) {
-        done(Err(Error::invalid(format!("the request of node {from} is unknown here"))));
-    }
-
     /// Does the periodic work of a replica. Call it about every 100 ms.
     pub fn tend(self: &Arc<Self>) {
+        if self.check_replica().is_err() {
+            return;
+        }
         self.tend_fence();
+        self.tend_seeds();
+    }
+
+    /// Gives this replica up if it is damaged and others can take its place. It would otherwise
+    /// apply commands to other rows than they do.
+    ///
+    /// # Errors
+    /// `Corrupt` if it must apply no further command.
+    pub fn check_replica(&self) -> Result<()> {
+        if !self.is_replicated() {
+            return Ok(());
+        }
+        let lost = || "the outcomes of recent requests are missing".to_owned();
+        match self.view.load().damage().or_else(|| self.has_lost_requests.then(lost)) {
+            Some(reason) if self.give_up_if_replaceable(&reason) => Err(Error::corrupt(reason)),
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    /// Says whether it gave up. An only voter goes on like a shard without replicas, since no other
+    /// could lead.
+    pub(crate) fn give_up_if_replaceable(&self, reason: &str) -> bool {
+        let Some(replicas) = self.replicas.as_ref().filter(|all| all.has_other_voter()) else {
+            return false;
+        };
+        if self.cancel.check().is_ok() {
+            self.stop();
+            replicas.give_up(reason.to_owned());
+        }
+        true
     }
 }

@@ -22,9 +22,11 @@ impl ShardFiles<'_> {
         let Some(document) = document else { return Ok(Vec::new()) };
         let mut body = Body::decode(&document, self.dir)?;
         let (mut lost, mut files) = (Vec::new(), Vec::new());
+        let schema = body.schema_or(self.schema);
+        let files_of = ShardFiles { schema: &schema, ..*self };
         let segments = std::mem::take(&mut body.segments);
         for mut entry in segments {
-            match self.open_whole(&**disk, &mut entry) {
+            match files_of.open_whole(&**disk, &mut entry) {
                 Ok(()) => body.segments.push(entry),
                 Err(error) => {
                     let rows = [(FileKind::Rows, entry.file)].into_iter();

@@ -286,22 +286,6 @@ impl Shard {
         }
         self.publish(&mut state);
     }
-
-    pub(crate) fn take_file(&self) -> u64 {
-        self.manifest.lock().body.take_file()
-    }
-
-    /// Removes files that the manifest no longer names. If that fails, the next start removes them.
-    pub(crate) fn remove_files(&self, paths: &[PathBuf]) {
-        for path in paths {
-            // The files of a dropped shard are gone already.
-            if let Err(error) = self.disk.remove(path)
-                && error.kind() != std::io::ErrorKind::NotFound
-            {
-                tracing::warn!("{} is left for the next start to remove: {error}", path.display());
-            }
-        }
-    }
 }
 
 /// Files that are durable but not yet in the manifest.

@@ -1,5 +1,6 @@
 //! Loading the files that a manifest names, and removing the others.
 
+use super::folder::{INCOMING_DIRECTORY, SEED_DIRECTORY, remove_folder};
 use super::manifest::{Body, FileKind, SegmentEntry, file_path};
 use crate::shard::write::{RequestWindow, SealedState, State};
 use std::path::{Path, PathBuf};
@@ -174,18 +175,20 @@ pub(crate) fn open_index(
 /// Removes files that no manifest names. A crash leaves them between writing and naming a file, or
 /// between replacing and removing it. A failure to remove one is harmless, and the next start tries
 /// again.
-pub(crate) fn remove_leftovers(disk: &dyn Disk, dir: &Path, body: &Body) {
+pub(crate) fn remove_leftovers(disk: &dyn Disk, dir: &Path, named: &[String]) {
     #[cfg(feature = "seeded-bugs")]
     if vicinal_storage::Bug::LeftoversKept.is_on(disk) {
         return;
     }
-    let named = body.file_names();
     let names = disk.list(dir).unwrap_or_else(|error| {
         tracing::warn!("leftovers in {} are not looked for: {error}", dir.display());
         Vec::new()
     });
     for name in names {
-        if !name.starts_with("MANIFEST") && !named.contains(&name) {
+        if name == INCOMING_DIRECTORY {
+            remove_folder(disk, &dir.join(name));
+        } else if !name.starts_with("MANIFEST") && name != SEED_DIRECTORY && !named.contains(&name)
+        {
             let path = dir.join(name);
             if let Err(error) = disk.remove(&path) {
                 tracing::warn!("leftover {} stays for now: {error}", path.display());

@@ -15,6 +15,10 @@ use vicinal_segment::ColumnChoice;
 use vicinal_storage::{LogPosition, ManifestStore};
 use vicinal_types::{Among, CollectionId, ColumnId, Error, RecallCurve, Result, Schema, SegmentId};
 
+/// The lower bits of a file's number, which count the shard's files. The upper ones are the number
+/// of the replica that wrote it, less one.
+pub(crate) const COUNTER_BITS: u32 = 40;
+
 /// The current manifest, and the store that the next one is written to.
 #[derive(Debug)]
 pub(crate) struct Manifest {
@@ -32,6 +36,7 @@ pub(crate) struct Body {
     /// An upper bound on the ordering timestamps of all commands up to the applied position.
     #[serde(default, skip_serializing_if = "document::is_zero")]
     pub(crate) applied_micros: u64,
+    /// Beyond the counter in the number of every file, whichever replica wrote it.
     pub(crate) next_file: u64,
     pub(crate) next_segment: SegmentId,
     /// Sealed segments, oldest first.
@@ -202,7 +207,7 @@ impl Body {
         self.applied_term = position.term;
     }
 
-    /// A number for a new file, never given twice.
+    /// The counter for a new file's number, never given twice.
     pub(crate) fn take_file(&mut self) -> u64 {
         let file = self.next_file;
         self.next_file += 1;
@@ -246,12 +251,13 @@ impl Body {
     /// # Errors
     /// `Corrupt` naming the number.
     pub(crate) fn check_numbers(&self) -> Result<()> {
-        let files = self.files().into_iter().map(|(_, file)| ("file", file, self.next_file));
-        let segments =
-            self.segments.iter().map(|entry| ("segment", entry.id.0, self.next_segment.0));
+        let files = self.files().into_iter();
+        let files = files.map(|(_, file)| ("file", file, counter_of(file), self.next_file));
+        let segments = self.segments.iter();
+        let segments = segments.map(|of| ("segment", of.id.0, of.id.0, self.next_segment.0));
         let mut seen = BTreeSet::new();
-        for (what, number, next) in files.chain(segments) {
-            if number >= next || !seen.insert((what, number)) {
+        for (what, number, counter, next) in files.chain(segments) {
+            if counter >= next || !seen.insert((what, number)) {
                 return Err(Error::corrupt(format!(
                     "{what} number {number} stands twice in a manifest, or is not below its next number {next}"
                 )));
@@ -398,6 +404,16 @@ pub(crate) fn file_name(kind: FileKind, file: u64) -> String {
         FileKind::Requests => "requests",
     };
     format!("{file:08}.{ending}")
+}
+
+/// Whether a file holds only indexes, which can be built again.
+pub(crate) fn is_index(name: &str) -> bool {
+    name.ends_with(".index") || name.ends_with(".scalars")
+}
+
+/// The part of a file's number that lies below the manifest's `next_file`.
+pub(crate) fn counter_of(number: u64) -> u64 {
+    number & ((1 << COUNTER_BITS) - 1)
 }
 
 /// The path of a shard's file.

@@ -1,6 +1,7 @@
 //! Keeps a shard's durable files readable while they are copied.
 
 use crate::shard::Shard;
+use std::sync::Arc;
 use vicinal_storage::{LogPosition, SectionFile};
 use vicinal_types::{Error, Result};
 
@@ -12,6 +13,8 @@ pub struct PinnedShard {
     pub files: Vec<(String, SectionFile)>,
     /// Rows in the files that are not deleted.
     pub rows: u64,
+    /// The files hold every write up to here.
+    pub position: LogPosition,
 }
 
 impl Shard {
@@ -43,6 +46,46 @@ impl Shard {
         }
         let state = serde_json::to_value(&manifest.body);
         let state = state.expect("numbers and lists are always JSON");
-        Ok(PinnedShard { state, files, rows: manifest.body.live_count() })
+        let (rows, position) = (manifest.body.live_count(), manifest.body.applied());
+        Ok(PinnedShard { state, files, rows, position })
+    }
+
+    /// Pins the files if they hold the log up to an index. Otherwise it sees to it that they will,
+    /// and the caller asks again.
+    ///
+    /// # Errors
+    /// As [`pin`](Self::pin), and `Unavailable` if the last flush failed.
+    pub fn pin_from(self: &Arc<Self>, index_min: u64) -> Result<Option<PinnedShard>> {
+        if self.manifest.lock().body.applied().index >= index_min {
+            return self.pin().map(Some);
+        }
+        if self.state.read().applied.index >= index_min {
+            self.seal_for_pin()?;
+        }
+        Ok(None)
+    }
+
+    /// Lets the manifest reach the position that is applied now, even if nothing was written since
+    /// the last flush. It never waits.
+    pub fn seal_soon(self: &Arc<Self>) {
+        let mut state = self.state.write();
+        state.freeze();
+        self.publish(&mut state);
+        drop(state);
+        self.request_flush();
+    }
+
+    /// Moves the manifest on. A flush that is under way may be enough, so a caller that keeps asking
+    /// does not make many small segments.
+    pub(crate) fn seal_for_pin(self: &Arc<Self>) -> Result<()> {
+        self.view().check_whole()?;
+        if !self.has_frozen() {
+            self.seal_soon();
+            return Ok(());
+        }
+        self.request_flush();
+        self.flush_failure().map_or(Ok(()), |failure| {
+            Err(Error::unavailable(format!("shard {} cannot be sealed: {failure}", self.group)))
+        })
     }
 }

@@ -14,6 +14,7 @@
 
 use super::load::open_state;
 use super::manifest::Body;
+use crate::transfers::unusable;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
@@ -29,7 +30,7 @@ pub fn staged_names(
     state: &serde_json::Value,
     dir: &Path,
 ) -> Result<(BTreeSet<String>, LogPosition)> {
-    let body = decode(state, dir)?;
+    let body = decode_state(state, dir)?;
     body.check_numbers()?;
     Ok((body.file_names().into_iter().collect(), body.applied()))
 }
@@ -44,7 +45,7 @@ pub fn check_staged(
     schema: &Schema,
     state: &serde_json::Value,
 ) -> Result<()> {
-    let body = decode(state, dir)?;
+    let body = decode_state(state, dir)?.without_replicas();
     let mut opened = body.clone();
     // The files belong to no shard yet.
     let damaged = open_state(&**disk, (ShardId::default(), dir), schema, &mut opened).damaged;
@@ -91,6 +92,14 @@ pub fn install(
     Ok(())
 }
 
+impl Body {
+    /// The manifest for a restored shard, which begins alone whatever its origin was.
+    fn without_replicas(mut self) -> Self {
+        self.fence = None;
+        self
+    }
+}
+
 fn move_files(disk: &dyn Disk, staged: &Path, dir: &Path, body: &Body) -> Result<()> {
     for name in body.file_names() {
         let (from, to) = (staged.join(&name), dir.join(&name));
@@ -128,11 +137,7 @@ fn staged_body(disk: &Arc<dyn Disk>, staged: &Path) -> Result<Body> {
     Body::decode(&document.ok_or_else(gone)?, staged)
 }
 
-fn decode(state: &serde_json::Value, dir: &Path) -> Result<Body> {
+pub(crate) fn decode_state(state: &serde_json::Value, dir: &Path) -> Result<Body> {
     let document = serde_json::to_vec(state).expect("a value of JSON is JSON");
     Body::decode(&document, dir)
-}
-
-fn unusable(path: &Path, error: std::io::Error) -> Error {
-    Error::unavailable(format!("{} cannot be used", path.display())).caused_by(error)
 }

@@ -1,5 +1,6 @@
 //! Checking the files of a shard without a server.
 
+use super::folder::SEED_DIRECTORY;
 use super::load::open_index;
 use super::manifest::{Body, FileKind, SegmentEntry, file_path};
 use crate::findings::{FileRole, Findings, check_command, check_log_tail};
@@ -69,7 +70,7 @@ impl ShardFiles<'_> {
             let problem = RequestWindow::read(&*findings.disk, &path, file).err();
             findings.file(path, FileRole::Requests, problem.map(|error| error.to_string()));
         }
-        let named = body.file_names();
+        let named = [body.file_names(), vec![SEED_DIRECTORY.to_owned()]].concat();
         for name in findings.names(self.dir)? {
             let is_known =
                 named.contains(&name) || (name.starts_with("MANIFEST-") && !name.ends_with(".tmp"));

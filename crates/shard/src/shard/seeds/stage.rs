@@ -1,0 +1,246 @@
+//! Puts another replica's seed on disk, beside the shard's own state.
+//!
+//! 1. The files that this replica has already are spared from removal.
+//! 2. The others are fetched into the folder `seed`, where they outlast a restart.
+//! 3. They move into the shard's folder. All files are opened, as a start would open them.
+//! 4. The seed's manifest is written into `seed`. From now on a start keeps the files it names.
+//!
+//! The shard's own manifest does not change, so a crash leaves only garbage.
+
+use super::Offer;
+use super::adopt::Staged;
+use crate::shard::Shard;
+use crate::shard::files::{
+    Body, SEED_DIRECTORY, decode_state, is_index, open_state, remove_folder,
+};
+use crate::transfers::{self, Fetch, FileInfo, unusable};
+use bytes::Bytes;
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use vicinal_cluster::{Seed, Staging};
+use vicinal_storage::{LogPosition, ManifestStore};
+use vicinal_types::{Cancel, Error, ErrorKind, NodeId, Result};
+
+/// The pause after a failed attempt. The next one goes on where it ended.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+
+/// An attempt ends when raft has not asked for so long, because no leader offers the seed.
+const UNWANTED: Duration = Duration::from_secs(30);
+
+/// Fetched files wait this long for the next seed, which most likely names them too.
+const ABANDONED: Duration = Duration::from_secs(600);
+
+/// How far a replica is with a seed.
+pub(super) struct Incoming {
+    pub(super) staged: Option<Staged>,
+    /// The seed's data and the way to stop the work on it. One job at a time uses the folder.
+    running: Option<(Bytes, Cancel)>,
+    has_folder: bool,
+    asked_at: Instant,
+    failed_at: Option<Instant>,
+    /// Set once a seed did not open. A file of this replica may be the cause.
+    keeps_nothing: bool,
+}
+
+/// One attempt to stage a seed.
+struct Attempt {
+    shard: Arc<Shard>,
+    from: NodeId,
+    body: Body,
+    /// The files to fetch. Those before `fetched` are there.
+    missing: Vec<FileInfo>,
+    fetched: usize,
+    cancel: Cancel,
+    done: transfers::Reply<Staged>,
+}
+
+impl Incoming {
+    pub(super) fn new(staged: Option<Staged>, has_folder: bool, asked_at: Instant) -> Self {
+        Self { staged, running: None, has_folder, asked_at, failed_at: None, keeps_nothing: false }
+    }
+}
+
+impl Shard {
+    /// Begins to stage a seed, or says how far that is. Failures are logged and tried again.
+    ///
+    /// # Errors
+    /// If the seed cannot be read, or is not of this shard.
+    pub fn stage(self: &Arc<Self>, seed: &Seed) -> Result<Staging> {
+        let (now, mut incoming) = (self.clock.now(), self.seeds.incoming.lock());
+        incoming.asked_at = now;
+        if incoming.staged.as_ref().is_some_and(|staged| staged.body.applied() == seed.position) {
+            return Ok(Staging::Done);
+        }
+        if let Some((data, cancel)) = &incoming.running {
+            if *data != seed.data {
+                cancel.cancel();
+            }
+            return Ok(Staging::Later);
+        }
+        if incoming.failed_at.is_some_and(|at| now.saturating_duration_since(at) < RETRY_PAUSE) {
+            return Ok(Staging::Later);
+        }
+        let (offer, body) = self.read_seed(seed)?;
+        let (cancel, keeps_nothing) = (self.cancel.part(), incoming.keeps_nothing);
+        incoming.running = Some((seed.data.clone(), cancel.clone()));
+        (incoming.staged, incoming.has_folder) = (None, true);
+        drop(incoming);
+        let shard = Arc::clone(self);
+        let done = transfers::Reply::new(move |outcome| shard.end_attempt(outcome));
+        let (shard, from, missing) = (Arc::clone(self), offer.node, offer.shard.files);
+        let attempt = Attempt { shard, from, body, missing, fetched: 0, cancel, done };
+        self.on_worker(move || attempt.begin(keeps_nothing));
+        Ok(Staging::Later)
+    }
+
+    /// The position of the seed that is staged, if there is one.
+    pub fn staged_seed(&self) -> Option<LogPosition> {
+        self.seeds.incoming.lock().staged.as_ref().map(|staged| staged.body.applied())
+    }
+
+    /// Stops the work on a seed that nobody offers, and removes one that is of no use any more.
+    pub(super) fn tend_staging(self: &Arc<Self>, now: Instant) {
+        if !self.seeds.incoming.lock().has_folder {
+            return;
+        }
+        let applied = self.state.read().applied.index;
+        let mut incoming = self.seeds.incoming.lock();
+        let idle = now.saturating_duration_since(incoming.asked_at);
+        if let Some((_, cancel)) = &incoming.running {
+            if idle > UNWANTED {
+                cancel.cancel();
+            }
+            return;
+        }
+        // The log may have moved to a staged seed, so that one stays until the state has passed it.
+        let is_garbage = match &incoming.staged {
+            Some(staged) => staged.body.applied().index <= applied,
+            None => idle > ABANDONED,
+        };
+        let shard = Arc::clone(self);
+        if is_garbage && self.cancel.check().is_ok() && self.on_worker(move || shard.discard_seed())
+        {
+            (incoming.staged, incoming.running) = (None, Some((Bytes::new(), Cancel::never())));
+        }
+    }
+
+    fn discard_seed(&self) {
+        remove_folder(&*self.disk, &self.dir.join(SEED_DIRECTORY));
+        self.spare_only(BTreeSet::new());
+        let mut incoming = self.seeds.incoming.lock();
+        (incoming.running, incoming.has_folder) = (None, false);
+    }
+
+    /// Spares these files from removal. Those that were spared only for an earlier seed go.
+    fn spare_only(&self, paths: BTreeSet<PathBuf>) {
+        let mut earlier = std::mem::replace(&mut *self.spared.lock(), paths);
+        for name in self.manifest.lock().body.file_names() {
+            earlier.remove(&self.dir.join(name));
+        }
+        self.remove_files(&Vec::from_iter(earlier));
+    }
+
+    fn read_seed(&self, seed: &Seed) -> Result<(Offer, Body)> {
+        let offer: Offer = transfers::decode("a shard's seed", &seed.data)?;
+        let body = decode_state(&offer.shard.manifest, &self.dir)?;
+        let listed = offer.shard.files.iter().map(|file| (file.name.clone(), file.number));
+        let is_right = body.collection == self.collection && body.applied() == seed.position;
+        if !is_right || !listed.eq(body.files()) {
+            let (node, group) = (offer.node, self.group);
+            return Err(Error::corrupt(format!("node {node} sent a wrong seed of shard {group}")));
+        }
+        Ok((offer, body))
+    }
+
+    fn end_attempt(&self, outcome: Result<Staged>) {
+        let failure = outcome.as_ref().err().filter(|error| error.kind() != ErrorKind::Cancelled);
+        if let Some(error) = failure {
+            tracing::warn!(group = %self.group, "a seed is not here yet, and is tried again: {error}");
+        }
+        let mut incoming = self.seeds.incoming.lock();
+        incoming.failed_at = failure.map(|_| self.clock.now());
+        (incoming.running, incoming.staged) = (None, outcome.ok());
+    }
+}
+
+impl Attempt {
+    fn begin(mut self, keeps_nothing: bool) {
+        match self.plan(keeps_nothing) {
+            Ok(()) => self.go_on(),
+            Err(error) => self.done.send(Err(error)),
+        }
+    }
+
+    /// Finds out which files are missing, and removes those of an earlier seed.
+    fn plan(&mut self, keeps_nothing: bool) -> Result<()> {
+        self.cancel.check()?;
+        let (shard, dir) = (&*self.shard, self.dir());
+        let is_wanted = |name: &str| {
+            self.missing.iter().any(|file| file.name == name.trim_end_matches(".part"))
+        };
+        let tidy = || {
+            shard.disk.create_dir_all(&dir)?;
+            let names = shard.disk.list(&dir)?;
+            let mut unwanted = names.iter().filter(|name| !is_wanted(name));
+            unwanted.try_for_each(|name| shard.disk.remove(&dir.join(name)))?;
+            // The earlier manifest must be gone for good before its files are.
+            shard.disk.sync_dir(&dir)
+        };
+        tidy().map_err(|error| unusable(&dir, error))?;
+        shard.spare_only(self.body.file_names().iter().map(|name| shard.dir.join(name)).collect());
+        self.missing.retain(|file| keeps_nothing || !file.is_in(&*shard.disk, &shard.dir));
+        Ok(())
+    }
+
+    fn go_on(self) {
+        let Some(file) = self.missing.get(self.fetched).cloned() else {
+            let staged = self.finish();
+            return self.done.send(staged);
+        };
+        let (shard, dir, cancel) = (Arc::clone(&self.shard), self.dir(), self.cancel.clone());
+        let (ask, Some(background)) = (shard.files_of(self.from), shard.background.upgrade())
+        else {
+            return;
+        };
+        let (disk, clock) = (Arc::clone(&shard.disk), Arc::clone(&shard.clock));
+        let done = transfers::Reply::new(move |outcome| self.take(outcome));
+        background.transfers().fetch(Fetch { file, ask, disk, dir, clock, cancel, done });
+    }
+
+    fn take(mut self, outcome: Result<()>) {
+        let name = &self.missing[self.fetched].name;
+        match outcome {
+            Ok(()) => self.fetched += 1,
+            // The seed opens without it, and the index is then built again.
+            Err(error) if error.kind() == ErrorKind::Corrupt && is_index(name) => {
+                self.missing.remove(self.fetched);
+            }
+            Err(error) => return self.done.send(Err(error)),
+        }
+        self.go_on();
+    }
+
+    fn finish(&self) -> Result<Staged> {
+        self.cancel.check()?;
+        let (shard, dir, mut body) = (&*self.shard, self.dir(), self.body.clone());
+        let bring =
+            |file: &FileInfo| shard.disk.rename(&dir.join(&file.name), &shard.dir.join(&file.name));
+        let moved = self.missing.iter().try_for_each(bring);
+        moved.and_then(|()| shard.disk.sync_dir(&shard.dir)).map_err(|e| unusable(&dir, e))?;
+        let schema = body.schema_or(&shard.declared().schema);
+        let state = open_state(&*shard.disk, (shard.group, &shard.dir), &schema, &mut body);
+        if !state.damaged.is_empty() || body.requests_file != self.body.requests_file {
+            shard.seeds.incoming.lock().keeps_nothing = true;
+            return Err(Error::corrupt("its files cannot be opened, as the lines before say"));
+        }
+        let (mut store, _) = ManifestStore::open(Arc::clone(&shard.disk), &dir)?;
+        store.commit(&body.encode())?;
+        Ok(Staged { body, state: Some(state) })
+    }
+
+    fn dir(&self) -> PathBuf {
+        self.shard.dir.join(SEED_DIRECTORY)
+    }
+}
