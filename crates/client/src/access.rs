@@ -3,8 +3,8 @@
 //! Changes are sent once. A repetition could not tell whether the first attempt had worked.
 
 use crate::connect::Client;
-use crate::error::{Error, Result};
-use tonic::{Response, Status};
+use crate::error::Result;
+use crate::link::Link;
 use vicinal_api::v1 as proto;
 
 impl Client {
@@ -13,7 +13,7 @@ impl Client {
     /// # Errors
     /// `UNAUTHENTICATED` if the credentials are missing or wrong.
     pub async fn who_am_i(&self) -> Result<proto::WhoAmIResponse> {
-        let send = |request| async { self.access_stub().who_am_i(request).await };
+        let send = |link: Link, request| async move { link.access().who_am_i(request).await };
         self.call(proto::WhoAmIRequest {}, send).await
     }
 
@@ -22,7 +22,7 @@ impl Client {
     /// # Errors
     /// `PERMISSION_DENIED` unless the caller is an admin.
     pub async fn users(&self) -> Result<Vec<proto::User>> {
-        let send = |request| async { self.access_stub().list_users(request).await };
+        let send = |link: Link, request| async move { link.access().list_users(request).await };
         Ok(self.call(proto::ListUsersRequest {}, send).await?.users)
     }
 
@@ -31,7 +31,7 @@ impl Client {
     /// # Errors
     /// `PERMISSION_DENIED` unless the caller is an admin.
     pub async fn keys(&self) -> Result<Vec<proto::Key>> {
-        let send = |request| async { self.access_stub().list_keys(request).await };
+        let send = |link: Link, request| async move { link.access().list_keys(request).await };
         Ok(self.call(proto::ListKeysRequest {}, send).await?.keys)
     }
 
@@ -40,7 +40,7 @@ impl Client {
     /// # Errors
     /// `PERMISSION_DENIED` unless the caller is an admin.
     pub async fn roles(&self) -> Result<Vec<proto::Role>> {
-        let send = |request| async { self.access_stub().list_roles(request).await };
+        let send = |link: Link, request| async move { link.access().list_roles(request).await };
         Ok(self.call(proto::ListRolesRequest {}, send).await?.roles)
     }
 
@@ -50,7 +50,8 @@ impl Client {
     /// `INVALID_ARGUMENT` if it is too short, or if the client uses no password.
     pub async fn change_password(&self, password: &str) -> Result<()> {
         let request = proto::ChangePasswordRequest { password: password.to_owned() };
-        self.answer(self.access_stub().change_password(self.request(request)).await).map(drop)
+        self.answer(self.live_link().await?.access().change_password(self.request(request)).await)
+            .map(drop)
     }
 
     /// Adds a user. The first user or key must be an admin.
@@ -58,7 +59,8 @@ impl Client {
     /// # Errors
     /// `ALREADY_EXISTS` for the name, `NOT_FOUND` for a role.
     pub async fn create_user(&self, request: proto::CreateUserRequest) -> Result<()> {
-        self.answer(self.access_stub().create_user(self.request(request)).await).map(drop)
+        self.answer(self.live_link().await?.access().create_user(self.request(request)).await)
+            .map(drop)
     }
 
     /// Changes the given fields of a user.
@@ -66,7 +68,8 @@ impl Client {
     /// # Errors
     /// `NOT_FOUND`, or `INVALID_ARGUMENT` if no admin would be left.
     pub async fn update_user(&self, request: proto::UpdateUserRequest) -> Result<()> {
-        self.answer(self.access_stub().update_user(self.request(request)).await).map(drop)
+        self.answer(self.live_link().await?.access().update_user(self.request(request)).await)
+            .map(drop)
     }
 
     /// Removes a user.
@@ -75,7 +78,8 @@ impl Client {
     /// `NOT_FOUND`, or `INVALID_ARGUMENT` if no admin would be left.
     pub async fn drop_user(&self, name: &str) -> Result<()> {
         let request = proto::DropUserRequest { name: name.to_owned() };
-        self.answer(self.access_stub().drop_user(self.request(request)).await).map(drop)
+        self.answer(self.live_link().await?.access().drop_user(self.request(request)).await)
+            .map(drop)
     }
 
     /// Makes a key and returns it. The server cannot show it again.
@@ -83,7 +87,7 @@ impl Client {
     /// # Errors
     /// `ALREADY_EXISTS` for the name, `NOT_FOUND` for a role.
     pub async fn create_key(&self, request: proto::CreateKeyRequest) -> Result<String> {
-        self.answer(self.access_stub().create_key(self.request(request)).await)
+        self.answer(self.live_link().await?.access().create_key(self.request(request)).await)
             .map(|key| key.secret)
     }
 
@@ -92,7 +96,8 @@ impl Client {
     /// # Errors
     /// `NOT_FOUND`, or `INVALID_ARGUMENT` if no admin would be left.
     pub async fn update_key(&self, request: proto::UpdateKeyRequest) -> Result<()> {
-        self.answer(self.access_stub().update_key(self.request(request)).await).map(drop)
+        self.answer(self.live_link().await?.access().update_key(self.request(request)).await)
+            .map(drop)
     }
 
     /// Gives a key a new secret and returns the new key.
@@ -100,7 +105,7 @@ impl Client {
     /// # Errors
     /// `NOT_FOUND` for the name.
     pub async fn rotate_key(&self, request: proto::RotateKeyRequest) -> Result<String> {
-        self.answer(self.access_stub().rotate_key(self.request(request)).await)
+        self.answer(self.live_link().await?.access().rotate_key(self.request(request)).await)
             .map(|key| key.secret)
     }
 
@@ -110,7 +115,8 @@ impl Client {
     /// `NOT_FOUND`, or `INVALID_ARGUMENT` if no admin would be left.
     pub async fn drop_key(&self, name: &str) -> Result<()> {
         let request = proto::DropKeyRequest { name: name.to_owned() };
-        self.answer(self.access_stub().drop_key(self.request(request)).await).map(drop)
+        self.answer(self.live_link().await?.access().drop_key(self.request(request)).await)
+            .map(drop)
     }
 
     /// Gives a role a right. A new role is created.
@@ -118,7 +124,8 @@ impl Client {
     /// # Errors
     /// `INVALID_ARGUMENT` for the scope, the row rule, or a built-in role.
     pub async fn grant(&self, request: proto::GrantRightRequest) -> Result<()> {
-        self.answer(self.access_stub().grant_right(self.request(request)).await).map(drop)
+        self.answer(self.live_link().await?.access().grant_right(self.request(request)).await)
+            .map(drop)
     }
 
     /// Takes a grant from a role.
@@ -126,7 +133,8 @@ impl Client {
     /// # Errors
     /// `NOT_FOUND`, or `INVALID_ARGUMENT` if no admin would be left.
     pub async fn revoke(&self, request: proto::RevokeRightRequest) -> Result<()> {
-        self.answer(self.access_stub().revoke_right(self.request(request)).await).map(drop)
+        self.answer(self.live_link().await?.access().revoke_right(self.request(request)).await)
+            .map(drop)
     }
 
     /// Removes a role.
@@ -135,12 +143,7 @@ impl Client {
     /// `NOT_FOUND`, or `INVALID_ARGUMENT` if a user or key has it.
     pub async fn drop_role(&self, name: &str) -> Result<()> {
         let request = proto::DropRoleRequest { name: name.to_owned() };
-        self.answer(self.access_stub().drop_role(self.request(request)).await).map(drop)
-    }
-
-    fn answer<A>(&self, outcome: Result<Response<A>, Status>) -> Result<A> {
-        outcome
-            .map(Response::into_inner)
-            .map_err(|status| Error::from_status(&status, self.address()))
+        self.answer(self.live_link().await?.access().drop_role(self.request(request)).await)
+            .map(drop)
     }
 }

@@ -3,6 +3,7 @@
 use crate::collection::Collection;
 use crate::error::Result;
 use crate::filter::Filter;
+use crate::link::Link;
 use crate::rows::Value;
 use vicinal_api::v1 as proto;
 
@@ -106,18 +107,16 @@ impl Aggregate {
     /// groups.
     pub async fn send(self) -> Result<Groups> {
         let client = self.collection.client();
-        let message = proto::AggregateRequest {
+        let mut message = proto::AggregateRequest {
             database: client.database(),
             collection: self.collection.name().to_owned(),
             filter: self.filter.map(Filter::into_message),
             ..self.message
         };
-        let answer = client
-            .call(message, |request| {
-                let mut stub = client.rows_stub();
-                async move { stub.aggregate(request).await }
-            })
-            .await?;
+        let options = message.options.get_or_insert_default();
+        let aim = client.aim_read(&message.collection, options, message.filter.as_ref());
+        let send = |link: Link, request| async move { link.rows().aggregate(request).await };
+        let answer = client.call_aimed((aim, message), send, |answer| &answer.read_at).await?;
         let proto::AggregateResponse { rows, group_count, groups, missing_rows, .. } = answer;
         let group = |proto::Group { keys, rows, values }| Group { keys, rows, values };
         let groups = groups.into_iter().map(group).collect();

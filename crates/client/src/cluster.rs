@@ -1,17 +1,83 @@
-//! The nodes of the cluster, and its feature level.
+//! The nodes of the cluster, the places of its shards, and its feature level.
 
+use crate::collection::Collection;
 use crate::connect::Client;
 use crate::error::Result;
+use crate::link::Link;
 use vicinal_api::v1 as proto;
 
+/// Whether a node that still has replicas may be removed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Removal {
+    /// Only after it has been drained.
+    Drained,
+    /// Also with replicas. They are made anew from the other replicas.
+    Forced,
+}
+
 impl Client {
-    /// Describes the nodes and the feature level. A server without peers is a cluster of one node.
+    /// Describes the nodes, the shards, the moves under way and the feature level. A server without
+    /// peers is a cluster of one node.
     ///
     /// # Errors
     /// `PERMISSION_DENIED` unless the caller is an admin.
     pub async fn cluster_status(&self) -> Result<proto::StatusResponse> {
-        let send = |request| async { self.cluster_stub().status(request).await };
+        let send = |link: Link, request| async move { link.cluster().status(request).await };
         self.call(proto::StatusRequest {}, send).await
+    }
+
+    /// Makes a token with which one node can join.
+    ///
+    /// # Errors
+    /// A refusal if the node has no peer port. `PERMISSION_DENIED` unless the caller is an admin.
+    pub async fn invite(&self) -> Result<proto::InviteResponse> {
+        let send = |link: Link, request| async move { link.cluster().invite(request).await };
+        self.call(proto::InviteRequest {}, send).await
+    }
+
+    /// Begins to move all replicas off a node.
+    ///
+    /// # Errors
+    /// `NOT_FOUND` for the node. `PERMISSION_DENIED` unless the caller is an admin.
+    pub async fn drain(&self, node_id: u64) -> Result<()> {
+        let send = |link: Link, request| async move { link.cluster().drain(request).await };
+        self.call(proto::DrainRequest { node_id, undo: false }, send).await.map(drop)
+    }
+
+    /// Lets a drained node hold replicas again.
+    ///
+    /// # Errors
+    /// As [`drain`](Self::drain).
+    pub async fn undrain(&self, node_id: u64) -> Result<()> {
+        let send = |link: Link, request| async move { link.cluster().drain(request).await };
+        self.call(proto::DrainRequest { node_id, undo: true }, send).await.map(drop)
+    }
+
+    /// Takes a node out of the cluster for good. The call is sent once.
+    ///
+    /// # Errors
+    /// As [`drain`](Self::drain), and a refusal if a shard would lose its majority.
+    pub async fn remove_node(&self, node_id: u64, removal: Removal) -> Result<()> {
+        let request = proto::RemoveRequest { node_id, force: removal == Removal::Forced };
+        self.answer(self.live_link().await?.cluster().remove(self.request(request)).await).map(drop)
+    }
+
+    /// Begins to move a shard's replica to another node. The call is sent once.
+    ///
+    /// # Errors
+    /// A refusal that names the shard or node that does not fit. `PERMISSION_DENIED` unless the
+    /// caller is an admin.
+    pub async fn move_replica(&self, request: proto::MoveRequest) -> Result<()> {
+        self.answer(self.live_link().await?.cluster().r#move(self.request(request)).await).map(drop)
+    }
+
+    /// Lists the reasons why a node should not stop now. `None` checks the node that answers.
+    ///
+    /// # Errors
+    /// As [`drain`](Self::drain).
+    pub async fn restart_check(&self, node_id: Option<u64>) -> Result<proto::RestartCheckResponse> {
+        let send = |link: Link, request| async move { link.cluster().restart_check(request).await };
+        self.call(proto::RestartCheckRequest { node_id: node_id.unwrap_or(0) }, send).await
     }
 
     /// Holds the feature level, so that a release with that level can still open the data. `None`
@@ -21,7 +87,7 @@ impl Client {
     /// `INVALID_ARGUMENT` if the data may need a higher level already, or if a node does not have
     /// this one. `PERMISSION_DENIED` unless the caller is an admin.
     pub async fn hold_level(&self, level: Option<u32>) -> Result<proto::FeatureLevel> {
-        let send = |request| async { self.cluster_stub().hold_level(request).await };
+        let send = |link: Link, request| async move { link.cluster().hold_level(request).await };
         let held = self.call(proto::HoldLevelRequest { level: level.unwrap_or(0) }, send).await?;
         held.level.ok_or_else(|| self.answer_error("it has no level"))
     }
@@ -31,7 +97,18 @@ impl Client {
     /// # Errors
     /// `PERMISSION_DENIED` unless the caller is an admin.
     pub async fn upgrade_cluster(&self) -> Result<proto::UpgradeResponse> {
-        let send = |request| async { self.cluster_stub().upgrade(request).await };
+        let send = |link: Link, request| async move { link.cluster().upgrade(request).await };
         self.call(proto::UpgradeRequest {}, send).await
+    }
+}
+
+impl Collection {
+    /// Says which nodes have the collection's shards, and which lead them.
+    ///
+    /// # Errors
+    /// `NOT_FOUND` if there is no such collection.
+    pub async fn route(&self) -> Result<proto::RouteResponse> {
+        let send = |link: Link, request| async move { link.cluster().route(request).await };
+        self.client().call(self.client().route_request(self.name()), send).await
     }
 }

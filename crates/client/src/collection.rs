@@ -4,6 +4,7 @@ use crate::connect::Client;
 use crate::convert;
 use crate::error::Result;
 use crate::filter::Filter;
+use crate::link::Link;
 use crate::rows::Rows;
 use crate::spec::{CollectionSpec, ColumnSpec, VectorSpec};
 use vicinal_api::v1 as proto;
@@ -28,12 +29,12 @@ pub enum Apply {
     DryRun,
 }
 
-/// An answer that may lack the rows of damaged segments.
+/// An answer that may lack the rows of damaged segments, or of shards that did not answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Partial<T> {
     /// The answer from the readable segments.
     pub value: T,
-    /// The missing rows, with one line per damaged segment. Empty if the answer is complete.
+    /// The missing rows, with one line per segment or shard. Empty if the answer is complete.
     pub missing_rows: Vec<String>,
 }
 
@@ -63,12 +64,10 @@ impl Client {
             spec: Some(spec.into_message()),
             options: self.write_options(),
         };
-        let answer = self
-            .call(message, |request| {
-                let mut stub = self.collections_stub();
-                async move { stub.create_collection(request).await }
-            })
-            .await?;
+        let send = |link: Link, request| async move {
+            link.collections().create_collection(request).await
+        };
+        let answer = self.call(message, send).await?;
         Ok(answer.collection_id)
     }
 
@@ -88,11 +87,9 @@ impl Client {
             options: self.write_options(),
             drop_columns: apply == Apply::DroppingColumns,
         };
-        self.call(message, |request| {
-            let mut stub = self.collections_stub();
-            async move { stub.apply_collection(request).await }
-        })
-        .await
+        let send =
+            |link: Link, request| async move { link.collections().apply_collection(request).await };
+        self.call(message, send).await
     }
 
     /// Lists the collections of the database, by name.
@@ -101,12 +98,9 @@ impl Client {
     /// Only the errors common to all calls.
     pub async fn list(&self) -> Result<Vec<proto::CollectionSummary>> {
         let message = proto::ListCollectionsRequest { database: self.database() };
-        let answer = self
-            .call(message, |request| {
-                let mut stub = self.collections_stub();
-                async move { stub.list_collections(request).await }
-            })
-            .await?;
+        let send =
+            |link: Link, request| async move { link.collections().list_collections(request).await };
+        let answer = self.call(message, send).await?;
         Ok(answer.collections)
     }
 
@@ -121,12 +115,8 @@ impl Client {
             collection: collection.to_owned(),
             options: self.write_options(),
         };
-        let answer = self
-            .call(message, |request| {
-                let mut stub = self.collections_stub();
-                async move { stub.set_alias(request).await }
-            })
-            .await?;
+        let send = |link: Link, request| async move { link.collections().set_alias(request).await };
+        let answer = self.call(message, send).await?;
         Ok(Some(answer.previous).filter(|previous| !previous.is_empty()))
     }
 
@@ -140,11 +130,9 @@ impl Client {
             alias: alias.to_owned(),
             options: self.write_options(),
         };
-        self.call(message, |request| {
-            let mut stub = self.collections_stub();
-            async move { stub.drop_alias(request).await }
-        })
-        .await?;
+        let send =
+            |link: Link, request| async move { link.collections().drop_alias(request).await };
+        self.call(message, send).await?;
         Ok(())
     }
 
@@ -154,12 +142,9 @@ impl Client {
     /// Only the errors common to all calls.
     pub async fn aliases(&self) -> Result<Vec<proto::Alias>> {
         let message = proto::ListAliasesRequest { database: self.database() };
-        let answer = self
-            .call(message, |request| {
-                let mut stub = self.collections_stub();
-                async move { stub.list_aliases(request).await }
-            })
-            .await?;
+        let send =
+            |link: Link, request| async move { link.collections().list_aliases(request).await };
+        let answer = self.call(message, send).await?;
         Ok(answer.aliases)
     }
 
@@ -168,9 +153,8 @@ impl Client {
     /// # Errors
     /// Only the errors common to all calls.
     pub async fn stats(&self) -> Result<proto::StatsResponse> {
-        self.call(proto::StatsRequest {}, |request| {
-            let mut stub = self.admin_stub();
-            async move { stub.stats(request).await }
+        self.call(proto::StatsRequest {}, |link: Link, request| async move {
+            link.admin().stats(request).await
         })
         .await
     }
@@ -198,12 +182,12 @@ impl Collection {
             rows: Some(rows.into_message()),
             options: self.client.write_options(),
         };
-        self.client
-            .call(message, |request| {
-                let mut stub = self.client.rows_stub();
-                async move { stub.insert(request).await }
-            })
-            .await
+        let aim = self.client.aim_write(
+            &message.collection,
+            message.rows.as_ref().and_then(|rows| rows.ids.as_ref()),
+        );
+        let send = |link: Link, request| async move { link.rows().insert(request).await };
+        self.client.call_aimed((aim, message), send, |answer| &answer.positions).await
     }
 
     /// Deletes rows by id. Ids that do not exist are ignored.
@@ -234,12 +218,9 @@ impl Collection {
             options: self.client.write_options(),
             filter,
         };
-        self.client
-            .call(message, |request| {
-                let mut stub = self.client.rows_stub();
-                async move { stub.delete(request).await }
-            })
-            .await
+        let aim = self.client.aim_write(&message.collection, message.ids.as_ref());
+        let send = |link: Link, request| async move { link.rows().delete(request).await };
+        self.client.call_aimed((aim, message), send, |answer| &answer.positions).await
     }
 
     /// Reads rows by id, in the order asked for; ids that do not exist are left
@@ -276,20 +257,17 @@ impl Collection {
         columns: &[&str],
         options: proto::ReadOptions,
     ) -> Result<Partial<Rows>> {
-        let message = proto::GetRequest {
+        let mut message = proto::GetRequest {
             database: self.client.database(),
             collection: self.name.clone(),
             ids: Some(convert::ids(ids.into())),
             columns: columns.iter().map(ToString::to_string).collect(),
             options: Some(options),
         };
-        let answer = self
-            .client
-            .call(message, |request| {
-                let mut stub = self.client.rows_stub();
-                async move { stub.get(request).await }
-            })
-            .await?;
+        let options = message.options.get_or_insert_default();
+        let aim = self.client.aim_read(&message.collection, options, None);
+        let send = |link: Link, request| async move { link.rows().get(request).await };
+        let answer = self.client.call_aimed((aim, message), send, |answer| &answer.read_at).await?;
         let rows = answer.rows.unwrap_or_default();
         let value = Rows::from_parts(rows.ids, rows.columns)
             .map_err(|reason| self.client.answer_error(reason))?;
@@ -332,19 +310,16 @@ impl Collection {
         filter: Option<Filter>,
         options: proto::ReadOptions,
     ) -> Result<Partial<u64>> {
-        let message = proto::CountRequest {
+        let mut message = proto::CountRequest {
             database: self.client.database(),
             collection: self.name.clone(),
             options: Some(options),
             filter: filter.map(Filter::into_message),
         };
-        let answer = self
-            .client
-            .call(message, |request| {
-                let mut stub = self.client.rows_stub();
-                async move { stub.count(request).await }
-            })
-            .await?;
+        let options = message.options.get_or_insert_default();
+        let aim = self.client.aim_read(&message.collection, options, message.filter.as_ref());
+        let send = |link: Link, request| async move { link.rows().count(request).await };
+        let answer = self.client.call_aimed((aim, message), send, |answer| &answer.read_at).await?;
         Ok(Partial { value: answer.rows, missing_rows: answer.missing_rows })
     }
 
@@ -359,12 +334,8 @@ impl Collection {
             wait_indexed: until == FlushUntil::Indexed,
         };
         let client = self.client.clone().with_timeout(None);
-        let answer = client
-            .call(message, |request| {
-                let mut stub = client.rows_stub();
-                async move { stub.flush(request).await }
-            })
-            .await?;
+        let send = |link: Link, request| async move { link.rows().flush(request).await };
+        let answer = client.call(message, send).await?;
         Ok(answer.sealed_segments)
     }
 
@@ -398,12 +369,9 @@ impl Collection {
             vector,
             options: self.client.write_options(),
         };
-        self.client
-            .call(message, |request| {
-                let mut stub = self.client.collections_stub();
-                async move { stub.add_column(request).await }
-            })
-            .await?;
+        let send =
+            |link: Link, request| async move { link.collections().add_column(request).await };
+        self.client.call(message, send).await?;
         Ok(())
     }
 
@@ -418,12 +386,9 @@ impl Collection {
             column: column.to_owned(),
             options: self.client.write_options(),
         };
-        self.client
-            .call(message, |request| {
-                let mut stub = self.client.collections_stub();
-                async move { stub.drop_column(request).await }
-            })
-            .await?;
+        let send =
+            |link: Link, request| async move { link.collections().drop_column(request).await };
+        self.client.call(message, send).await?;
         Ok(())
     }
 
@@ -432,17 +397,27 @@ impl Collection {
     /// # Errors
     /// `NOT_FOUND` if there is no such collection.
     pub async fn describe(&self) -> Result<proto::DescribeCollectionResponse> {
+        self.description(false).await
+    }
+
+    /// Describes only the replicas on the node that answers. Connect to one address to choose it.
+    ///
+    /// # Errors
+    /// `NOT_FOUND` if there is no such collection.
+    pub async fn describe_local(&self) -> Result<proto::DescribeCollectionResponse> {
+        self.description(true).await
+    }
+
+    async fn description(&self, local: bool) -> Result<proto::DescribeCollectionResponse> {
         let message = proto::DescribeCollectionRequest {
             database: self.client.database(),
             collection: self.name.clone(),
-            local: false,
+            local,
         };
-        self.client
-            .call(message, |request| {
-                let mut stub = self.client.collections_stub();
-                async move { stub.describe_collection(request).await }
-            })
-            .await
+        let send = |link: Link, request| async move {
+            link.collections().describe_collection(request).await
+        };
+        self.client.call(message, send).await
     }
 
     /// Drops the collection with its rows, files and aliases.
@@ -455,12 +430,9 @@ impl Collection {
             collection: self.name.clone(),
             options: self.client.write_options(),
         };
-        self.client
-            .call(message, |request| {
-                let mut stub = self.client.collections_stub();
-                async move { stub.drop_collection(request).await }
-            })
-            .await?;
+        let send =
+            |link: Link, request| async move { link.collections().drop_collection(request).await };
+        self.client.call(message, send).await?;
         Ok(())
     }
 }

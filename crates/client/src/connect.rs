@@ -1,45 +1,46 @@
-//! The connection: one per [`Client`], shared by its clones.
+//! The client, its settings, and the repetition of failed calls.
 
-use crate::credentials::{Authorization, Credentials};
-use crate::error::{Error, Result, root, with_tls_hint};
-use crate::retry::{Retry, retry_hint};
+use crate::credentials::Credentials;
+use crate::error::{Error, Result};
+use crate::link::{Link, LinkOptions};
+use crate::retry::{Failed, Retry};
+use crate::route::{Attempts, Nodes, Routing, Target};
+use crate::session::Session;
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
-use tonic::service::interceptor::InterceptedService;
-use tonic::transport::{Certificate, Endpoint, Identity};
+use tonic::transport::{Certificate, Identity};
 use tonic::{Code, Request, Response, Status};
 use vicinal_api::v1 as proto;
 use vicinal_types::{RequestId, limits};
 
-/// Bytes in flight on a stream before the receiver has to confirm: a batch of
-/// rows or hits fits, so no transfer waits for a round trip in the middle.
-const STREAM_WINDOW_BYTES: u32 = 4 << 20;
-
-/// Bytes in flight on all streams of a connection together.
-const CONNECTION_WINDOW_BYTES: u32 = 16 << 20;
-
-/// A connection whose requests all carry the credentials.
-type Channel = InterceptedService<tonic::transport::Channel, Authorization>;
-
-/// A connection to a server. Clones are cheap and share the connection. It reconnects automatically
-/// when it breaks.
+/// A connection to a server, or to the nodes of a cluster. Clones are cheap, and share the
+/// connections and the session. A connection is made again when it breaks.
 #[derive(Clone)]
 pub struct Client {
     shared: Arc<Shared>,
     database: String,
     timeout: Option<Duration>,
+    pub(crate) consistency: proto::Consistency,
+    pub(crate) balance: proto::Balance,
 }
 
 struct Shared {
-    channel: Channel,
+    servers: Servers,
     address: String,
     message_bytes: usize,
     retry: Retry,
     /// This lock guards only the generator, and is held for one draw.
     random: Mutex<SmallRng>,
+    /// This lock guards only the positions.
+    session: Mutex<Session>,
+}
+
+enum Servers {
+    One(Link),
+    Several(Arc<Nodes>),
 }
 
 /// How to connect; made by [`Client::builder`].
@@ -47,14 +48,15 @@ struct Shared {
 pub struct ClientBuilder {
     database: String,
     timeout: Option<Duration>,
-    connect_timeout: Duration,
-    message_bytes: usize,
     retry: Retry,
-    credentials: Credentials,
+    link: LinkOptions,
+    routing: Routing,
+    consistency: proto::Consistency,
+    balance: proto::Balance,
 }
 
 impl Client {
-    /// Connects with default settings to `host:port`.
+    /// Connects with default settings to `host:port`, or to a cluster at `a:port,b:port,c:port`.
     ///
     /// # Errors
     /// [`Error::Address`] or [`Error::Unreachable`].
@@ -67,10 +69,15 @@ impl Client {
         ClientBuilder {
             database: String::new(),
             timeout: Some(Duration::from_secs(30)),
-            connect_timeout: Duration::from_secs(5),
-            message_bytes: limits::MESSAGE_BYTES_MAX,
             retry: Retry::default(),
-            credentials: Credentials::default(),
+            link: LinkOptions {
+                connect_timeout: Duration::from_secs(5),
+                message_bytes: limits::MESSAGE_BYTES_MAX,
+                credentials: Credentials::default(),
+            },
+            routing: Routing::default(),
+            consistency: proto::Consistency::Unspecified,
+            balance: proto::Balance::Unspecified,
         }
     }
 
@@ -93,7 +100,14 @@ impl Client {
         self
     }
 
-    /// Where the server is.
+    /// Uses another consistency for reads that name none. The session stays the same.
+    #[must_use]
+    pub fn with_consistency(mut self, consistency: proto::Consistency) -> Self {
+        self.consistency = consistency;
+        self
+    }
+
+    /// The address or addresses as they were given.
     pub fn address(&self) -> &str {
         &self.shared.address
     }
@@ -117,39 +131,93 @@ impl Client {
         from(&mut self.shared.random.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Sends a message, retrying while the server is unavailable or gives a retry delay. The
+    /// The nodes, if the client routes its requests.
+    pub(crate) fn nodes(&self) -> Option<&Nodes> {
+        match &self.shared.servers {
+            Servers::One(_) => None,
+            Servers::Several(nodes) => Some(nodes),
+        }
+    }
+
+    pub(crate) fn session(&self) -> MutexGuard<'_, Session> {
+        self.shared.session.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Sends a message to any node, retrying while it is unavailable or gives a retry delay. The
     /// message must be safe to repeat: a read, or a write with a request id.
     pub(crate) async fn call<Q, A, S, F>(&self, message: Q, send: S) -> Result<A>
     where
         Q: Clone,
-        S: Fn(Request<Q>) -> F,
+        S: Fn(Link, Request<Q>) -> F,
         F: Future<Output = Result<Response<A>, Status>>,
     {
-        let retries = self.shared.retry.retries;
-        let start = Instant::now();
-        // Only an attempt that may be repeated pays for a copy.
+        Ok(self.call_at(None, message, send).await?)
+    }
+
+    /// Like [`call`](Self::call), but prefers the nodes that suit the target.
+    pub(crate) async fn call_at<Q, A, S, F>(
+        &self,
+        target: Option<&Target>,
+        message: Q,
+        send: S,
+    ) -> Result<A, Failed>
+    where
+        Q: Clone,
+        S: Fn(Link, Request<Q>) -> F,
+        F: Future<Output = Result<Response<A>, Status>>,
+    {
+        let (retries, start) = (self.shared.retry.retries, Instant::now());
         let mut message = Some(message);
-        for attempt in 0..=retries {
-            let copy = if attempt == retries { message.take() } else { message.clone() };
-            let Some(copy) = copy else { break };
-            let status = match send(self.request(copy)).await {
-                Ok(answer) => return Ok(answer.into_inner()),
-                Err(status) => status,
+        let mut attempt = 0;
+        loop {
+            let outcome = match &self.shared.servers {
+                Servers::One(link) => {
+                    // Only an attempt that may be repeated pays for a copy.
+                    let copy = if attempt == retries { message.take() } else { message.clone() };
+                    let request = self.request(copy.expect("only the last attempt takes it"));
+                    let outcome = send(link.clone(), request).await;
+                    outcome.map_err(|status| Failed::new(&status, self.address()))
+                }
+                Servers::Several(nodes) => {
+                    let message = message.as_ref().expect("nothing takes it");
+                    let send = |link| send(link, self.request(message.clone()));
+                    Box::pin(Attempts::new(nodes, target, retries > 0).run(send)).await
+                }
             };
-            let error = Error::from_status(&status, self.address());
-            let hint = retry_hint(&status);
-            if attempt == retries || error.code() != Code::Unavailable && hint.is_none() {
-                return Err(error);
-            }
-            let jitter = self.draw(|random| random.random());
-            let wait = self.shared.retry.wait(attempt, hint, jitter);
-            let is_late = |timeout: Duration| start.elapsed().saturating_add(wait) > timeout;
-            if hint.is_some() && self.timeout.is_some_and(is_late) {
-                return Err(error);
-            }
+            let failure = match outcome {
+                Ok(answer) => return Ok(answer.into_inner()),
+                Err(failure) => failure,
+            };
+            let Some(wait) = self.retry_wait(attempt, &failure, start) else { return Err(failure) };
             tokio::time::sleep(wait).await;
+            attempt += 1;
         }
-        unreachable!("the last attempt returns")
+    }
+
+    /// The wait before the next attempt, or none if the failure is final.
+    fn retry_wait(&self, attempt: u32, failure: &Failed, start: Instant) -> Option<Duration> {
+        let (retry, hint) = (self.shared.retry, failure.retry_after);
+        if attempt == retry.retries || failure.error.code() != Code::Unavailable && hint.is_none() {
+            return None;
+        }
+        let wait = retry.wait(attempt, hint, self.draw(|random| random.random()));
+        let is_late =
+            self.timeout.is_some_and(|limit| start.elapsed().saturating_add(wait) > limit);
+        // A node of a cluster has waited for a leader itself before it refuses.
+        let has_waited = self.nodes().is_some() && matches!(failure.error, Error::Refused { .. });
+        (!is_late || hint.is_none() && !has_waited).then_some(wait)
+    }
+
+    /// Returns the link for a call that must be sent only once. Of several nodes, it takes one
+    /// that has just answered.
+    pub(crate) async fn live_link(&self) -> Result<Link> {
+        if let Servers::One(link) = &self.shared.servers {
+            return Ok(link.clone());
+        }
+        let check = |link: Link, _| async move {
+            link.clone().check_health().await.map(|()| Response::new(link))
+        };
+        self.call((), check).await
     }
 
     /// Wraps a message with the time limit of one attempt.
@@ -161,73 +229,15 @@ impl Client {
         request
     }
 
+    /// Unwraps the outcome of a call that was sent once.
+    pub(crate) fn answer<A>(&self, outcome: Result<Response<A>, Status>) -> Result<A> {
+        outcome
+            .map(Response::into_inner)
+            .map_err(|status| Error::from_status(&status, self.address()))
+    }
+
     pub(crate) fn answer_error(&self, reason: impl Into<String>) -> Error {
         Error::Answer { address: self.address().to_owned(), reason: reason.into() }
-    }
-
-    pub(crate) async fn dynamic_stub(&self) -> Result<tonic::client::Grpc<Channel>, Status> {
-        let bytes = self.shared.message_bytes;
-        let mut stub = tonic::client::Grpc::new(self.shared.channel.clone())
-            .max_decoding_message_size(bytes)
-            .max_encoding_message_size(bytes);
-        stub.ready().await.map_err(|error| Status::from_error(error.into()))?;
-        Ok(stub)
-    }
-
-    pub(crate) fn collections_stub(&self) -> proto::collections_client::CollectionsClient<Channel> {
-        let bytes = self.shared.message_bytes;
-        proto::collections_client::CollectionsClient::new(self.shared.channel.clone())
-            .max_decoding_message_size(bytes)
-            .max_encoding_message_size(bytes)
-    }
-
-    pub(crate) fn rows_stub(&self) -> proto::rows_client::RowsClient<Channel> {
-        let bytes = self.shared.message_bytes;
-        proto::rows_client::RowsClient::new(self.shared.channel.clone())
-            .max_decoding_message_size(bytes)
-            .max_encoding_message_size(bytes)
-    }
-
-    pub(crate) fn search_stub(&self) -> proto::search_client::SearchClient<Channel> {
-        let bytes = self.shared.message_bytes;
-        proto::search_client::SearchClient::new(self.shared.channel.clone())
-            .max_decoding_message_size(bytes)
-            .max_encoding_message_size(bytes)
-    }
-
-    pub(crate) fn access_stub(&self) -> proto::access_client::AccessClient<Channel> {
-        let bytes = self.shared.message_bytes;
-        proto::access_client::AccessClient::new(self.shared.channel.clone())
-            .max_decoding_message_size(bytes)
-            .max_encoding_message_size(bytes)
-    }
-
-    pub(crate) fn admin_stub(&self) -> proto::admin_client::AdminClient<Channel> {
-        let bytes = self.shared.message_bytes;
-        proto::admin_client::AdminClient::new(self.shared.channel.clone())
-            .max_decoding_message_size(bytes)
-            .max_encoding_message_size(bytes)
-    }
-
-    pub(crate) fn cluster_stub(&self) -> proto::cluster_client::ClusterClient<Channel> {
-        let bytes = self.shared.message_bytes;
-        proto::cluster_client::ClusterClient::new(self.shared.channel.clone())
-            .max_decoding_message_size(bytes)
-            .max_encoding_message_size(bytes)
-    }
-
-    pub(crate) fn trials_stub(&self) -> proto::trials_client::TrialsClient<Channel> {
-        let bytes = self.shared.message_bytes;
-        proto::trials_client::TrialsClient::new(self.shared.channel.clone())
-            .max_decoding_message_size(bytes)
-            .max_encoding_message_size(bytes)
-    }
-
-    pub(crate) fn snapshots_stub(&self) -> proto::snapshots_client::SnapshotsClient<Channel> {
-        let bytes = self.shared.message_bytes;
-        proto::snapshots_client::SnapshotsClient::new(self.shared.channel.clone())
-            .max_decoding_message_size(bytes)
-            .max_encoding_message_size(bytes)
     }
 }
 
@@ -250,7 +260,7 @@ impl ClientBuilder {
     /// Sets the time limit for making a connection. Default: 5 s.
     #[must_use]
     pub fn connect_timeout(mut self, timeout: Duration) -> Self {
-        self.connect_timeout = timeout;
+        self.link.connect_timeout = timeout;
         self
     }
 
@@ -258,7 +268,7 @@ impl ClientBuilder {
     /// [`limits::MESSAGE_BYTES_MAX`].
     #[must_use]
     pub fn message_bytes(mut self, bytes: usize) -> Self {
-        self.message_bytes = bytes;
+        self.link.message_bytes = bytes;
         self
     }
 
@@ -272,14 +282,14 @@ impl ClientBuilder {
     /// Signs in with a key or a JWT.
     #[must_use]
     pub fn key(mut self, key: impl AsRef<str>) -> Self {
-        self.credentials.set_key(key.as_ref());
+        self.link.credentials.set_key(key.as_ref());
         self
     }
 
     /// Signs in as a user.
     #[must_use]
     pub fn password(mut self, user: impl AsRef<str>, password: impl AsRef<str>) -> Self {
-        self.credentials.set_password(user.as_ref(), password.as_ref());
+        self.link.credentials.set_password(user.as_ref(), password.as_ref());
         self
     }
 
@@ -287,14 +297,14 @@ impl ClientBuilder {
     /// address trusts those of the system.
     #[must_use]
     pub fn ca(mut self, pem: impl AsRef<[u8]>) -> Self {
-        self.credentials.authority = Some(Certificate::from_pem(pem));
+        self.link.credentials.authority = Some(Certificate::from_pem(pem));
         self
     }
 
     /// Uses TLS and shows a client certificate. Both are PEM texts.
     #[must_use]
     pub fn certificate(mut self, chain: impl AsRef<[u8]>, private_key: impl AsRef<[u8]>) -> Self {
-        self.credentials.identity = Some(Identity::from_pem(chain, private_key));
+        self.link.credentials.identity = Some(Identity::from_pem(chain, private_key));
         self
     }
 
@@ -302,52 +312,67 @@ impl ClientBuilder {
     /// itself encrypts, as a service mesh does.
     #[must_use]
     pub fn allow_plaintext(mut self) -> Self {
-        self.credentials.allows_plaintext = true;
+        self.link.credentials.allows_plaintext = true;
+        self
+    }
+
+    /// Sets the consistency of reads that name none. Default: `Strong`. For `Session`, the client
+    /// keeps the positions of its writes and reads.
+    #[must_use]
+    pub fn consistency(mut self, consistency: proto::Consistency) -> Self {
+        self.consistency = consistency;
+        self
+    }
+
+    /// Sets how reads that name no policy choose among replicas. Default: the cluster's
+    /// `cluster.balance`.
+    #[must_use]
+    pub fn balance(mut self, balance: proto::Balance) -> Self {
+        self.balance = balance;
+        self
+    }
+
+    /// Sets how many of 100 searches may also be sent to a second replica when they are slow.
+    /// Default: the cluster's `cluster.hedge_percent`.
+    #[must_use]
+    pub fn hedge_percent(mut self, percent: u32) -> Self {
+        self.routing.hedge_percent = Some(percent);
+        self
+    }
+
+    /// Sets whether the client also uses the addresses that the nodes advertise. By default it does
+    /// if it is given several addresses. With one it talks to that address alone, which may be a
+    /// load balancer.
+    #[must_use]
+    pub fn discover(mut self, discovers: bool) -> Self {
+        self.routing.discovers = Some(discovers);
         self
     }
 
     /// Connects to `host:port` or `https://host:port`. It makes one attempt, so that a wrong
     /// address shows at once.
     ///
+    /// Several addresses of one cluster are separated by commas. It is enough that one answers.
+    ///
     /// # Errors
     /// [`Error::Address`], [`Error::Unreachable`], or [`Error::Invalid`] for the credentials.
     pub async fn connect(self, address: &str) -> Result<Client> {
-        let endpoint = self.credentials.secure(self.endpoint(address)?, self.connect_timeout)?;
-        let authorization = self.credentials.authorization(endpoint.uri())?;
-        let channel = endpoint.connect().await.map_err(|error| Error::Unreachable {
+        let servers = if address.contains(',') || self.routing.discovers == Some(true) {
+            let addresses: Vec<_> = address.split(',').map(str::trim).collect();
+            Servers::Several(Nodes::connect(&addresses, self.link.clone(), self.routing).await?)
+        } else {
+            Servers::One(self.link.connect(address).await?)
+        };
+        let shared = Arc::new(Shared {
+            servers,
             address: address.to_owned(),
-            reason: with_tls_hint(root(&error)),
-        })?;
-        let shared = Shared {
-            channel: InterceptedService::new(channel, authorization),
-            address: address.to_owned(),
-            message_bytes: self.message_bytes,
+            message_bytes: self.link.message_bytes,
             retry: self.retry,
             random: Mutex::new(SmallRng::from_os_rng()),
-        };
-        Ok(Client { shared: Arc::new(shared), database: self.database, timeout: self.timeout })
-    }
-
-    fn endpoint(&self, address: &str) -> Result<Endpoint> {
-        let wrong = |reason: String| Error::Address { address: address.to_owned(), reason };
-        let url = match address.split_once("://") {
-            Some(("http", _)) if self.credentials.needs_tls() => {
-                return Err(wrong("an authority or a certificate needs `https://`".to_owned()));
-            }
-            Some(("http" | "https", _)) => address.to_owned(),
-            None if self.credentials.needs_tls() => format!("https://{address}"),
-            Some((scheme, _)) => return Err(wrong(format!("`{scheme}://` is not spoken here"))),
-            None => format!("http://{address}"),
-        };
-        let endpoint = Endpoint::from_shared(url).map_err(|error| wrong(root(&error)))?;
-        if endpoint.uri().port().is_none() {
-            return Err(wrong("it names no port".to_owned()));
-        }
-        Ok(endpoint
-            .connect_timeout(self.connect_timeout)
-            .tcp_nodelay(true)
-            .initial_stream_window_size(STREAM_WINDOW_BYTES)
-            .initial_connection_window_size(CONNECTION_WINDOW_BYTES))
+            session: Mutex::default(),
+        });
+        let Self { database, timeout, consistency, balance, .. } = self;
+        Ok(Client { shared, database, timeout, consistency, balance })
     }
 }
 

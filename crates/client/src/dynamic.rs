@@ -2,14 +2,14 @@
 //!
 //! They share the connection, the credentials and the retries of the typed calls.
 
+use crate::aim::Aim;
 use crate::connect::Client;
 use crate::error::Error;
-use crate::retry::retry_hint;
-use std::sync::{Mutex, PoisonError};
+use crate::link::Link;
+use crate::retry::Failed;
 use std::time::Duration;
 use tonic::codec::{Codec, Streaming};
 use tonic::codegen::http::uri::PathAndQuery;
-use tonic::{Request, Response, Status};
 
 /// A method of the API with the codec of its messages; made by [`Client::method`].
 ///
@@ -19,6 +19,7 @@ pub struct Method<C> {
     client: Client,
     path: PathAndQuery,
     codec: C,
+    aim: Aim,
 }
 
 /// The failure of a [`Method`].
@@ -41,21 +42,26 @@ pub struct Answers<T> {
 impl Client {
     /// Names a method by its path, such as `/vicinal.v1.Rows/Count`.
     pub fn method<C>(&self, path: PathAndQuery, codec: C) -> Method<C> {
-        Method { client: self.clone(), path, codec }
+        Method { client: self.clone(), path, codec, aim: Aim::default() }
     }
 }
 
 impl<C: Codec<Encode: Clone + Sync, Decode: Sync> + Clone> Method<C> {
+    /// Prefers the nodes that suit this aim.
+    #[must_use]
+    pub fn aimed(self, aim: Aim) -> Self {
+        Self { aim, ..self }
+    }
+
     /// Calls a method that has one answer.
     ///
     /// # Errors
     /// Those of the method.
     pub async fn send(&self, message: C::Encode) -> Result<C::Decode, MethodError> {
-        self.repeat(message, |request| async move {
-            let mut stub = self.client.dynamic_stub().await?;
-            stub.unary(request, self.path.clone(), self.codec.clone()).await
-        })
-        .await
+        let send = |link: Link, request| async move {
+            link.dynamic().await?.unary(request, self.path.clone(), self.codec.clone()).await
+        };
+        Ok(self.client.call_at(self.aim.0.as_ref(), message, send).await?)
     }
 
     /// Calls a method that streams its answers.
@@ -63,24 +69,18 @@ impl<C: Codec<Encode: Clone + Sync, Decode: Sync> + Clone> Method<C> {
     /// # Errors
     /// Those of the method.
     pub async fn stream(&self, message: C::Encode) -> Result<Answers<C::Decode>, MethodError> {
-        let stream = self.repeat(message, |request| async move {
-            let mut stub = self.client.dynamic_stub().await?;
+        let send = |link: Link, request| async move {
+            let mut stub = link.dynamic().await?;
             stub.server_streaming(request, self.path.clone(), self.codec.clone()).await
-        });
-        Ok(Answers { stream: stream.await?, client: self.client.clone() })
+        };
+        let stream = self.client.call_at(self.aim.0.as_ref(), message, send).await?;
+        Ok(Answers { stream, client: self.client.clone() })
     }
+}
 
-    async fn repeat<A, F: Future<Output = Result<Response<A>, Status>>>(
-        &self,
-        message: C::Encode,
-        send: impl Fn(Request<C::Encode>) -> F,
-    ) -> Result<A, MethodError> {
-        let last_hint = Mutex::new(None);
-        let hint = || last_hint.lock().unwrap_or_else(PoisonError::into_inner);
-        let answer = self.client.call(message, |request| async {
-            send(request).await.inspect_err(|status| *hint() = retry_hint(status))
-        });
-        answer.await.map_err(|error| MethodError { error, retry_after: *hint() })
+impl From<Failed> for MethodError {
+    fn from(Failed { error, retry_after }: Failed) -> Self {
+        Self { error, retry_after }
     }
 }
 
@@ -90,9 +90,7 @@ impl<T> Answers<T> {
     /// # Errors
     /// Those of the method. The stream cannot be continued after an error.
     pub async fn next_answer(&mut self) -> Result<Option<T>, MethodError> {
-        self.stream.message().await.map_err(|status| MethodError {
-            error: Error::from_status(&status, self.client.address()),
-            retry_after: retry_hint(&status),
-        })
+        let answer = self.stream.message().await;
+        answer.map_err(|status| Failed::new(&status, self.client.address()).into())
     }
 }

@@ -1,9 +1,11 @@
 //! Reading a whole collection as it was at one moment.
 
+use crate::aim::Aim;
 use crate::collection::Collection;
 use crate::connect::Client;
 use crate::error::{Error, Result};
 use crate::filter::Filter;
+use crate::link::Link;
 use crate::rows::Rows;
 use tonic::codec::Streaming;
 use vicinal_api::v1 as proto;
@@ -47,27 +49,28 @@ impl Collection {
     pub async fn export_with(
         &self,
         filter: Option<Filter>,
-        options: proto::ReadOptions,
+        mut options: proto::ReadOptions,
     ) -> Result<Export> {
         let client = self.client().clone().with_timeout(None);
+        let filter = filter.map(Filter::into_message);
+        let Aim(target) = client.aim_read(self.name(), &mut options, filter.as_ref());
         let message = proto::ExportRequest {
             database: client.database(),
             collection: self.name().to_owned(),
-            filter: filter.map(Filter::into_message),
+            filter,
             options: Some(options),
         };
-        let mut answers = client
-            .call(message, |request| {
-                let mut stub = client.rows_stub();
-                async move { stub.export(request).await }
-            })
-            .await?;
+        let send = |link: Link, request| async move { link.rows().export(request).await };
+        let mut answers = client.call_at(target.as_ref(), message, send).await?;
         let head = answers.message().await;
         let head = head.map_err(|status| Error::from_status(&status, client.address()))?;
-        let Some(proto::ExportResponse { spec: Some(spec), row_count, missing_rows, .. }) = head
+        let Some(proto::ExportResponse {
+            spec: Some(spec), row_count, missing_rows, read_at, ..
+        }) = head
         else {
             return Err(client.answer_error("an export begins without its declaration"));
         };
+        client.advance_session(&read_at);
         Ok(Export { client, answers, spec, row_count, received_count: 0, missing_rows })
     }
 }

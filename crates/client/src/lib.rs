@@ -1,7 +1,8 @@
 //! The Rust client of Vicinal: connect, declare, write in batches, search.
 //!
-//! It talks to a server over the gRPC API in proto/. It caches nothing, embeds no database and
-//! knows nothing of how the server stores rows.
+//! It talks to a server over the gRPC API in proto/. It caches no rows, embeds no database and
+//! knows nothing of how the server stores rows. Given several addresses of a cluster, it sends
+//! writes to leaders, spreads reads over replicas, and passes over nodes that fail.
 //!
 //! # Invariants
 //! * Only `UNAVAILABLE`, broken connections and refusals that say when to come again are
@@ -37,11 +38,15 @@
 //! }
 //! ```
 
+mod aim;
 mod connect;
 mod credentials;
 mod dynamic;
 mod error;
+mod link;
 mod retry;
+mod route;
+mod session;
 
 mod access;
 mod aggregate;
@@ -62,6 +67,8 @@ mod writer;
 mod convert;
 
 pub use aggregate::{Aggregate, Group, Groups};
+pub use aim::Aim;
+pub use cluster::Removal;
 pub use collection::{Apply, Collection, FlushUntil, Partial};
 pub use connect::{Client, ClientBuilder};
 pub use dynamic::{Answers, Method, MethodError};

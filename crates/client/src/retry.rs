@@ -1,5 +1,6 @@
 //! When a call is retried, and after what delay.
 
+use crate::error::Error;
 use std::time::Duration;
 use tonic::Status;
 use tonic_types::StatusExt as _;
@@ -9,6 +10,8 @@ use tonic_types::StatusExt as _;
 /// A call is retried after `UNAVAILABLE`, a broken connection, or a refusal with a retry delay
 /// (`google.rpc.RetryInfo`, sent for full memory or a quota). Writes carry a request id, so a
 /// retried write applies only once.
+///
+/// With several addresses, an attempt tries each live node before it counts as failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Retry {
     /// Retries after the first attempt; 0 for none.
@@ -18,6 +21,14 @@ pub struct Retry {
     /// The longest wait, unless the server asks for more. If that wait would end after the timeout
     /// of the call, the refusal is reported at once.
     pub wait_max: Duration,
+}
+
+/// The failure of an attempt.
+#[derive(Debug)]
+pub(crate) struct Failed {
+    pub(crate) error: Error,
+    /// When the call may succeed, if the server said so.
+    pub(crate) retry_after: Option<Duration>,
 }
 
 impl Retry {
@@ -35,9 +46,17 @@ impl Retry {
     }
 }
 
-/// The retry delay suggested by the server.
-pub(crate) fn retry_hint(status: &Status) -> Option<Duration> {
-    status.get_details_retry_info()?.retry_delay
+impl Failed {
+    pub(crate) fn new(status: &Status, address: &str) -> Self {
+        let retry_after = status.get_details_retry_info().and_then(|info| info.retry_delay);
+        Self { error: Error::from_status(status, address), retry_after }
+    }
+}
+
+impl From<Failed> for Error {
+    fn from(failure: Failed) -> Self {
+        failure.error
+    }
 }
 
 impl Default for Retry {

@@ -3,6 +3,7 @@
 use crate::collection::Collection;
 use crate::error::Result;
 use crate::filter::Filter;
+use crate::link::Link;
 use crate::rows::Rows;
 use vicinal_api::v1 as proto;
 
@@ -106,7 +107,7 @@ impl Scroll {
             return Ok(None);
         };
         let client = self.collection.client();
-        let message = proto::ScrollRequest {
+        let mut message = proto::ScrollRequest {
             database: client.database(),
             collection: self.collection.name().to_owned(),
             limit: self.page_rows,
@@ -117,12 +118,10 @@ impl Scroll {
             order_by: self.order_by.clone(),
             page_bytes: client.message_bytes(),
         };
-        let answer = client
-            .call(message, |request| {
-                let mut stub = client.rows_stub();
-                async move { stub.scroll(request).await }
-            })
-            .await?;
+        let options = message.options.get_or_insert_default();
+        let aim = client.aim_read(&message.collection, options, message.filter.as_ref());
+        let send = |link: Link, request| async move { link.rows().scroll(request).await };
+        let answer = client.call_aimed((aim, message), send, |answer| &answer.read_at).await?;
         self.missing_rows = answer.missing_rows;
         let rows = answer.rows.unwrap_or_default();
         let rows = Rows::from_parts(rows.ids, rows.columns)

@@ -4,10 +4,12 @@ mod pages;
 
 pub use pages::SearchPages;
 
+use crate::aim::Aim;
 use crate::collection::Collection;
 use crate::convert;
 use crate::error::Result;
 use crate::filter::Filter;
+use crate::link::Link;
 use crate::rows::{Rows, Value, Vectors};
 use std::marker::PhantomData;
 use std::ops::Range;
@@ -96,7 +98,7 @@ pub struct Found<H> {
     pub nearer: Nearer,
     /// Statistics of the search.
     pub report: proto::SearchReport,
-    /// The rows missing from a partial answer, with one line per damaged segment.
+    /// The rows missing from a partial answer, with one line per damaged segment or silent shard.
     pub missing_rows: Vec<String>,
 }
 
@@ -262,27 +264,25 @@ impl Search<One> {
             Explain::Analyze => (true, 0, 0),
             Explain::Compare(rounds) => (true, rounds, 0),
         };
-        let search = Some(self.into_message(None));
+        let mut search = self.into_message(None);
+        let options = search.options.get_or_insert_default();
+        let Aim(target) = client.aim_read(&search.collection, options, search.filter.as_ref());
+        let search = Some(search);
         let message = proto::ExplainRequest { search, analyze, compare_rounds, batch_queries };
-        client
-            .call(message, |request| {
-                let mut stub = client.search_stub();
-                async move { stub.explain(request).await }
-            })
-            .await
+        let send = |link: Link, request| async move { link.search().explain(request).await };
+        Ok(client.call_at(target.as_ref(), message, send).await?)
     }
 
     /// Sends the search. For a paged search, also returns the cursor of the next page.
     async fn ask(self, cursor: Option<Vec<u8>>) -> Result<(Found<Hits>, Vec<u8>)> {
         let collection = self.collection.clone();
         let client = collection.client();
-        let message = self.into_message(cursor);
-        let answer = client
-            .call(message, |request| {
-                let mut stub = client.search_stub();
-                async move { stub.search(request).await }
-            })
-            .await?;
+        let mut message = self.into_message(cursor);
+        let options = message.options.get_or_insert_default();
+        let aim = client.aim_read(&message.collection, options, message.filter.as_ref()).hedged();
+        let send = |link: Link, request| async move { link.search().search(request).await };
+        let answer = client.call_aimed((aim, message), send, |answer| &answer.read_at).await?;
+        answer.report.iter().for_each(|report| client.note_report(report));
         let nearer = convert::nearer_back(answer.nearer());
         let found = nearer.ok_or_else(no_direction).and_then(|nearer| {
             let hits = hits(answer.hits.unwrap_or_default())?;
@@ -323,7 +323,7 @@ impl Search<Many> {
     /// many queries at once.
     pub async fn send(self) -> Result<Found<Vec<Hits>>> {
         let client = self.collection.client();
-        let message = proto::SearchBatchRequest {
+        let mut message = proto::SearchBatchRequest {
             database: client.database(),
             collection: self.collection.name().to_owned(),
             vector_column: self.vector_column,
@@ -340,12 +340,11 @@ impl Search<Many> {
             group_size: self.bounds.group_size,
             only_groups: Vec::new(),
         };
-        let answer = client
-            .call(message, |request| {
-                let mut stub = client.search_stub();
-                async move { stub.search_batch(request).await }
-            })
-            .await?;
+        let options = message.options.get_or_insert_default();
+        let aim = client.aim_read(&message.collection, options, message.filter.as_ref());
+        let send = |link: Link, request| async move { link.search().search_batch(request).await };
+        let answer = client.call_aimed((aim, message), send, |answer| &answer.read_at).await?;
+        answer.report.iter().for_each(|report| client.note_report(report));
         let nearer = convert::nearer_back(answer.nearer());
         let found = nearer.ok_or_else(no_direction).and_then(|nearer| {
             Ok(Found {

@@ -2,6 +2,7 @@
 
 use crate::connect::Client;
 use crate::error::{Error, Result};
+use crate::link::Link;
 use tonic::codec::Streaming;
 use tonic::{Request, Response, Status};
 use vicinal_api::v1 as proto;
@@ -27,7 +28,8 @@ impl Client {
         if request.database.is_empty() {
             request.database = self.database();
         }
-        let answers = self.snapshots_stub().create_snapshot(Request::new(request)).await;
+        let answers =
+            self.live_link().await?.snapshots().create_snapshot(Request::new(request)).await;
         let step = |answer: proto::CreateSnapshotResponse| step(answer.snapshot, answer.progress);
         self.last(answers, step, progress).await
     }
@@ -39,12 +41,9 @@ impl Client {
     /// `UNAVAILABLE` with the store's error.
     pub async fn list_snapshots(&self, store: &str) -> Result<Vec<proto::Snapshot>> {
         let message = proto::ListSnapshotsRequest { store: store.to_owned() };
-        let answer = self
-            .call(message, |request| {
-                let mut stub = self.snapshots_stub();
-                async move { stub.list_snapshots(request).await }
-            })
-            .await?;
+        let send =
+            |link: Link, request| async move { link.snapshots().list_snapshots(request).await };
+        let answer = self.call(message, send).await?;
         Ok(answer.snapshots)
     }
 
@@ -57,7 +56,8 @@ impl Client {
         request: proto::RestoreSnapshotRequest,
         progress: impl FnMut(&proto::SnapshotProgress),
     ) -> Result<Vec<proto::RestoredCollection>> {
-        let answers = self.snapshots_stub().restore_snapshot(Request::new(request)).await;
+        let answers =
+            self.live_link().await?.snapshots().restore_snapshot(Request::new(request)).await;
         let step = |answer: proto::RestoreSnapshotResponse| step(answer.restored, answer.progress);
         Ok(self.last(answers, step, progress).await?.collections)
     }
@@ -74,7 +74,7 @@ impl Client {
     ) -> Result<proto::VerifiedSnapshot> {
         let (store, snapshot) = (store.to_owned(), snapshot.to_owned());
         let request = Request::new(proto::VerifySnapshotRequest { store, snapshot });
-        let answers = self.snapshots_stub().verify_snapshot(request).await;
+        let answers = self.live_link().await?.snapshots().verify_snapshot(request).await;
         let step = |answer: proto::VerifySnapshotResponse| step(answer.verified, answer.progress);
         self.last(answers, step, progress).await
     }
@@ -91,7 +91,7 @@ impl Client {
         let (store, snapshot) = (store.to_owned(), snapshot.to_owned());
         // No retries: a second attempt would report that the snapshot does not exist.
         let request = Request::new(proto::DeleteSnapshotRequest { store, snapshot });
-        let answer = self.snapshots_stub().delete_snapshot(request).await;
+        let answer = self.live_link().await?.snapshots().delete_snapshot(request).await;
         let answer = answer.map_err(|status| Error::from_status(&status, self.address()))?;
         Ok(answer.into_inner())
     }

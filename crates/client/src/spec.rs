@@ -114,6 +114,22 @@ impl CollectionSpec {
         self
     }
 
+    /// Keeps 1, 3, 5 or 7 voting copies of each shard. It can be changed later. Without it, or with
+    /// 0, there are as many as the cluster has nodes, at most 3.
+    #[must_use]
+    pub fn replicas(mut self, count: u32) -> Self {
+        self.message.replicas = count;
+        self
+    }
+
+    /// Keeps this many more copies of each shard, which answer reads and do not vote. It can be
+    /// changed later.
+    #[must_use]
+    pub fn readers(mut self, count: u32) -> Self {
+        self.message.readers = count;
+        self
+    }
+
     /// The collection's name.
     pub fn name(&self) -> &str {
         &self.message.name

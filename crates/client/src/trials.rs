@@ -3,6 +3,7 @@
 use crate::collection::Collection;
 use crate::convert;
 use crate::error::Result;
+use crate::link::Link;
 use vicinal_api::v1 as proto;
 use vicinal_types::IndexSpec;
 
@@ -22,10 +23,7 @@ impl Collection {
             index: Some(convert::index(index)),
             min_recall,
         };
-        let start = |request| {
-            let mut stub = client.trials_stub();
-            async move { stub.start_trial(request).await }
-        };
+        let start = |link: Link, request| async move { link.trials().start_trial(request).await };
         client.call(message, start).await.map(drop)
     }
 
@@ -39,10 +37,7 @@ impl Collection {
             database: client.database(),
             collection: self.name().to_owned(),
         };
-        let get = |request| {
-            let mut stub = client.trials_stub();
-            async move { stub.get_trial(request).await }
-        };
+        let get = |link: Link, request| async move { link.trials().get_trial(request).await };
         let trial = client.call(message, get).await?.trial;
         trial.ok_or_else(|| client.answer_error("it has no trial"))
     }
@@ -57,10 +52,7 @@ impl Collection {
             database: client.database(),
             collection: self.name().to_owned(),
         };
-        let cancel = |request| {
-            let mut stub = client.trials_stub();
-            async move { stub.cancel_trial(request).await }
-        };
+        let cancel = |link: Link, request| async move { link.trials().cancel_trial(request).await };
         client.call(message, cancel).await.map(drop)
     }
 }

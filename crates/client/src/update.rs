@@ -3,6 +3,7 @@
 use crate::collection::Collection;
 use crate::error::Result;
 use crate::filter::Filter;
+use crate::link::Link;
 use crate::rows::{Rows, Scalars, Vectors};
 use vicinal_api::v1 as proto;
 use vicinal_types::Ids;
@@ -65,12 +66,9 @@ impl Collection {
             columns,
             options: self.client().write_options(),
         };
-        self.client()
-            .call(message, |request| {
-                let mut stub = self.client().rows_stub();
-                async move { stub.update(request).await }
-            })
-            .await
+        let aim = self.client().aim_write(&message.collection, message.ids.as_ref());
+        let send = |link: Link, request| async move { link.rows().update(request).await };
+        self.client().call_aimed((aim, message), send, |answer| &answer.positions).await
     }
 }
 

@@ -3,6 +3,7 @@
 use crate::collection::Collection;
 use crate::error::Result;
 use crate::filter::Filter;
+use crate::link::Link;
 use crate::rows::Rows;
 use vicinal_api::v1 as proto;
 
@@ -56,12 +57,12 @@ impl Collection {
             condition: condition.map(Filter::into_message),
             existing_only: new_ids == NewIds::LeftOut,
         };
-        self.client()
-            .call(message, |request| {
-                let mut stub = self.client().rows_stub();
-                async move { stub.upsert(request).await }
-            })
-            .await
+        let aim = self.client().aim_write(
+            &message.collection,
+            message.rows.as_ref().and_then(|rows| rows.ids.as_ref()),
+        );
+        let send = |link: Link, request| async move { link.rows().upsert(request).await };
+        self.client().call_aimed((aim, message), send, |answer| &answer.positions).await
     }
 }
 

@@ -1,5 +1,6 @@
 //! The client against a small server that misbehaves on demand.
 
+mod cluster;
 mod server;
 
 use server::Script;

@@ -23,6 +23,12 @@ pub(crate) struct Script {
     pub(crate) flying_max: AtomicUsize,
     inserts: Mutex<Vec<proto::InsertRequest>>,
     searches: Mutex<Vec<proto::SearchRequest>>,
+    /// Its answer to `Cluster.Route`. Without one it is a server of an earlier release.
+    pub(crate) route: Mutex<Option<proto::RouteResponse>>,
+    /// It answers nothing at all.
+    pub(crate) is_hanging: AtomicBool,
+    /// It answers no write and no search.
+    pub(crate) is_stuck: AtomicBool,
 }
 
 impl Script {
@@ -32,6 +38,12 @@ impl Script {
 
     pub(crate) fn late(delay: Duration) -> Self {
         Self { delay, ..Default::default() }
+    }
+
+    async fn unless_stuck(&self) {
+        if self.is_stuck.load(Ordering::SeqCst) {
+            std::future::pending().await
+        }
     }
 
     fn next_failure(&self) -> Option<Status> {
@@ -77,7 +89,8 @@ pub(crate) async fn start(script: Script) -> Server {
     let scripted = Scripted(script.clone());
     let services = Services {
         rows: proto::rows_server::RowsServer::new(scripted.clone()),
-        search: proto::search_server::SearchServer::new(scripted),
+        search: proto::search_server::SearchServer::new(scripted.clone()),
+        scripted,
     };
     let incoming = TcpListenerStream::new(listener);
     tokio::spawn(tonic::transport::Server::builder().serve_with_incoming(services, incoming));
@@ -90,6 +103,7 @@ pub(crate) async fn start(script: Script) -> Server {
 struct Services {
     rows: proto::rows_server::RowsServer<Scripted>,
     search: proto::search_server::SearchServer<Scripted>,
+    scripted: Scripted,
 }
 
 impl Service<http::Request<Body>> for Services {
@@ -102,7 +116,13 @@ impl Service<http::Request<Body>> for Services {
     }
 
     fn call(&mut self, request: http::Request<Body>) -> Self::Future {
-        if request.uri().path().starts_with("/vicinal.v1.Rows/") {
+        if self.scripted.0.is_hanging.load(Ordering::SeqCst) {
+            Box::pin(std::future::pending())
+        } else if request.uri().path() == "/vicinal.v1.Cluster/Route" {
+            let mut grpc = tonic::server::Grpc::new(vicinal_api::SizedCodec::default());
+            let scripted = self.scripted.clone();
+            Box::pin(async move { Ok(grpc.unary(scripted, request).await) })
+        } else if request.uri().path().starts_with("/vicinal.v1.Rows/") {
             self.rows.call(request)
         } else {
             self.search.call(request)
@@ -157,6 +177,16 @@ struct Scripted(Arc<Script>);
 
 type Answer<T> = Result<Response<T>, Status>;
 
+impl tonic::server::UnaryService<proto::RouteRequest> for Scripted {
+    type Response = proto::RouteResponse;
+    type Future = std::future::Ready<Answer<Self::Response>>;
+
+    fn call(&mut self, _: Request<proto::RouteRequest>) -> Self::Future {
+        let route = self.0.route.lock().expect("no panic while locked").clone();
+        std::future::ready(route.map(Response::new).ok_or_else(|| Status::unimplemented("old")))
+    }
+}
+
 #[tonic::async_trait]
 impl proto::rows_server::Rows for Scripted {
     type ExportStream = tokio_stream::Once<Result<proto::ExportResponse, Status>>;
@@ -181,11 +211,16 @@ impl proto::rows_server::Rows for Scripted {
         if let Some(status) = self.0.next_failure() {
             return Err(status);
         }
+        self.0.unless_stuck().await;
         let flying = self.0.flying.fetch_add(1, Ordering::SeqCst) + 1;
         self.0.flying_max.fetch_max(flying, Ordering::SeqCst);
         tokio::time::sleep(self.0.delay).await;
         self.0.flying.fetch_sub(1, Ordering::SeqCst);
-        Ok(Response::new(proto::InsertResponse { inserted, ..Default::default() }))
+        Ok(Response::new(proto::InsertResponse {
+            inserted,
+            positions: vec![proto::Position { shard: 1, index: inserted }],
+            ..Default::default()
+        }))
     }
 
     async fn scroll(
@@ -242,6 +277,7 @@ impl proto::search_server::Search for Scripted {
         // One page follows the first.
         let next = if request.cursor == Some(Vec::new()) { vec![1] } else { Vec::new() };
         self.0.searches.lock().expect("no panic while locked").push(request);
+        self.0.unless_stuck().await;
         let rows = words(0..2);
         let scores = vec![0.25, 0.5];
         let word = proto::value::Kind::StringValue("w".into());
@@ -251,7 +287,7 @@ impl proto::search_server::Search for Scripted {
         Ok(Response::new(proto::SearchResponse {
             hits: Some(hits),
             nearer: proto::Nearer::Lower.into(),
-            report: None,
+            read_at: vec![proto::Position { shard: 2, index: 9 }],
             next,
             ..Default::default()
         }))
