@@ -4,6 +4,7 @@ use crate::call::Call;
 use crate::codec::DynamicCodec;
 use crate::error;
 use crate::message::{self, Answer};
+use crate::routing;
 use crate::runtime::ProcessBound;
 use crate::shape::{POOL, Shape};
 use prost_reflect::{DynamicMessage, Kind, MethodDescriptor, Value};
@@ -12,7 +13,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 use tonic::codegen::http::uri::PathAndQuery;
-use vicinal_client::{Answers, Client, MethodError, Retry};
+use vicinal_client::{Aim, Answers, Client, ClientBuilder, MethodError, Retry, proto};
 
 /// The methods of the API, by names like `Rows/Count`.
 static ROUTES: LazyLock<HashMap<String, Route>> = LazyLock::new(|| {
@@ -25,7 +26,7 @@ static ROUTES: LazyLock<HashMap<String, Route>> = LazyLock::new(|| {
     routes
 });
 
-/// A connection to a server. It is made again when it breaks.
+/// A connection to a server or a cluster. It is made again when it breaks.
 #[pyclass(frozen, module = "vicinal._native")]
 pub(crate) struct Connection(ProcessBound<Client>);
 
@@ -40,6 +41,7 @@ pub(crate) struct Stream {
 #[derive(FromPyObject)]
 pub(crate) struct Settings {
     address: String,
+    database: String,
     timeout: Option<f64>,
     retries: u32,
     key: Option<Secret>,
@@ -49,6 +51,10 @@ pub(crate) struct Settings {
     certificate: Option<String>,
     certificate_key: Option<Secret>,
     allow_plaintext: bool,
+    consistency: Option<String>,
+    balance: Option<String>,
+    hedge_percent: Option<u32>,
+    discover: Option<bool>,
 }
 
 /// A text without `Debug`, so that it cannot be printed by accident.
@@ -60,7 +66,16 @@ struct Route {
     answer: &'static Shape,
     is_stream: bool,
     path: PathAndQuery,
-    is_write: bool,
+    purpose: Purpose,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    Write,
+    Read,
+    /// A single search, which may be hedged.
+    Search,
+    Other,
 }
 
 /// Returns a call whose result is a connection.
@@ -69,7 +84,8 @@ pub(crate) fn connect(py: Python<'_>, settings: Settings) -> PyResult<Call> {
     let timeout = settings.timeout.map(Duration::try_from_secs_f64).transpose();
     let timeout = timeout.map_err(|error| error::invalid(py, format!("`timeout`: {error}")))?;
     let retry = Retry { retries: settings.retries, ..Retry::default() };
-    let mut builder = Client::builder().timeout(timeout).retry(retry);
+    let builder = Client::builder().database(&settings.database).timeout(timeout).retry(retry);
+    let mut builder = for_cluster(builder, &settings);
     if let Some(Secret(key)) = settings.key {
         builder = builder.key(key);
     }
@@ -94,6 +110,25 @@ pub(crate) fn connect(py: Python<'_>, settings: Settings) -> PyResult<Call> {
     }))
 }
 
+/// Adds the settings for a cluster. Python has checked their names.
+fn for_cluster(mut builder: ClientBuilder, settings: &Settings) -> ClientBuilder {
+    let name =
+        |prefix, name: &Option<String>| Some(format!("{prefix}_{}", name.as_ref()?.to_uppercase()));
+    if let Some(name) = name("CONSISTENCY", &settings.consistency) {
+        builder = builder.consistency(proto::Consistency::from_str_name(&name).expect("a level"));
+    }
+    if let Some(name) = name("BALANCE", &settings.balance) {
+        builder = builder.balance(proto::Balance::from_str_name(&name).expect("a policy"));
+    }
+    if let Some(percent) = settings.hedge_percent {
+        builder = builder.hedge_percent(percent);
+    }
+    if let Some(discovers) = settings.discover {
+        builder = builder.discover(discovers);
+    }
+    builder
+}
+
 #[pymethods]
 impl Connection {
     /// Returns a call whose result is the answer, or a stream of answers.
@@ -102,19 +137,28 @@ impl Connection {
         let unknown = || error::invalid(request.py(), format!("there is no method `{method}`"));
         let route = ROUTES.get(method).ok_or_else(unknown)?;
         let mut request = message::request(route.request, request)?;
-        if route.is_write
+        if route.purpose == Purpose::Write
             && let Some(Value::Message(options)) = request.get_field_by_name_mut("options")
         {
             let id = client.request_id().0.to_vec();
             options.set_field_by_name("request_id", Value::Bytes(id.into()));
         }
+        let aim = match route.purpose {
+            Purpose::Write => routing::aim_write(client, &request),
+            Purpose::Read => routing::aim_read(client, &mut request),
+            Purpose::Search => routing::aim_read(client, &mut request).hedged(),
+            Purpose::Other => Aim::default(),
+        };
         let request = Arc::new(request);
         let shape = route.answer;
         let codec = DynamicCodec { answer: shape.of.clone() };
-        let method = client.method(route.path.clone(), codec);
+        let method = client.method(route.path.clone(), codec).aimed(aim);
         if !route.is_stream {
+            let client = client.clone();
             return Ok(Call::new(async move {
-                method.send(request).await.map(|answer| Answer(shape, answer))
+                let answer = method.send(request).await?;
+                routing::learn(&client, &answer);
+                Ok(Answer(shape, answer))
             }));
         }
         Ok(Call::new(async move {
@@ -139,13 +183,20 @@ impl Route {
     fn new(method: &MethodDescriptor) -> Self {
         let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
         let options = method.input().get_field_by_name("options").map(|field| field.kind());
-        let is_write = matches!(options, Some(Kind::Message(of)) if of.name() == "WriteOptions");
+        let takes = |name| matches!(&options, Some(Kind::Message(of)) if of.name() == name);
+        let purpose = match method.name() {
+            "Search" => Purpose::Search,
+            "Explain" => Purpose::Read,
+            _ if takes("ReadOptions") => Purpose::Read,
+            _ if takes("WriteOptions") => Purpose::Write,
+            _ => Purpose::Other,
+        };
         Self {
             request: Shape::of(&method.input()),
             answer: Shape::of(&method.output()),
             is_stream: method.is_server_streaming(),
             path: path.parse().expect("names in proto/ are ASCII"),
-            is_write,
+            purpose,
         }
     }
 }

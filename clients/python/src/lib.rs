@@ -14,6 +14,7 @@ mod codec;
 mod connection;
 mod error;
 mod message;
+mod routing;
 mod runtime;
 mod shape;
 

@@ -1,7 +1,7 @@
 """The asyncio client."""
 
 import os
-from collections.abc import Generator
+from collections.abc import Generator, Sequence
 from typing import Any, Self, Unpack
 
 from ._api import backups, catalogue, reading, searching, writing
@@ -80,6 +80,8 @@ class AsyncDatabase(DatabaseHandle):
         await self.close()
 
 
-def connect_async(address: str | None = None, **options: Unpack[ConnectOptions]) -> AsyncDatabase:
+def connect_async(
+    address: str | Sequence[str] | None = None, **options: Unpack[ConnectOptions]
+) -> AsyncDatabase:
     """Like `connect`, for asyncio. It connects on `await`, on `async with`, or at first use."""
     return AsyncDatabase(AsyncChannel(resolve(address, options, os.environ)))

@@ -3,7 +3,7 @@
 import functools
 import os
 import sys
-from collections.abc import AsyncGenerator, Callable, Coroutine, Generator
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Sequence
 from typing import Any, ParamSpec, Self, TypeVar, Unpack
 
 from ._api import backups, catalogue, reading, searching, writing
@@ -97,6 +97,8 @@ class Database(DatabaseHandle):
         ttl: a timestamp column that says when each row expires.
         segments: when to seal a segment, by `max_rows`, `max_bytes` and `max_interval_s`.
         shards: how many shards the rows are spread over. It cannot be changed later.
+        replicas: the voting copies of each shard in a cluster: 1, 3, 5 or 7. By default at most 3.
+        readers: further copies that only answer reads.
         """
         _run(catalogue.create(self, name, declared))
         return self.collection(name)
@@ -134,7 +136,9 @@ class Database(DatabaseHandle):
         self.close()
 
 
-def connect(address: str | None = None, **options: Unpack[ConnectOptions]) -> Database:
+def connect(
+    address: str | Sequence[str] | None = None, **options: Unpack[ConnectOptions]
+) -> Database:
     """Connects to `host:port` or `https://host:port`, by default VICINAL_ADDRESS or 127.0.0.1:7878.
 
     key, or user and password: the credentials.
@@ -143,6 +147,13 @@ def connect(address: str | None = None, **options: Unpack[ConnectOptions]) -> Da
     database: the database, by default "default".
     timeout: seconds for each attempt, by default 30. None is no limit.
     retries: how often to repeat a call while the server is unavailable, by default 5.
+
+    For a cluster, give a list of addresses, or separate them by commas.
+
+    consistency: how fresh reads are: "strong" (the default), "session", "bounded" or "eventual".
+    balance: how reads choose a replica: "least", "round_robin" or "hash".
+    hedge_percent: how many of 100 searches may go to a second replica when they are slow.
+    discover: also use the addresses that nodes advertise. It is the default with several addresses.
     """
     channel = Channel(resolve(address, options, os.environ))
     _run(channel.connection())

@@ -59,7 +59,11 @@ class Channel:
         A stream that is not read fills the connection's window, which would stall other calls.
         """
         retries = self.settings.retries if retries is None else retries
-        channel = type(self)(self.settings._replace(timeout=None, retries=retries))
+        settings = self.settings._replace(timeout=None, retries=retries)
+        if settings.consistency == "session":
+            # The new connection does not know this one's positions.
+            settings = settings._replace(consistency="strong")
+        channel = type(self)(settings)
         channel._is_closed = self._is_closed
         return channel
 

@@ -1,12 +1,12 @@
 """The settings of a connection, from arguments and the environment."""
 
 import os
-from collections.abc import Mapping
-from typing import NamedTuple
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple, get_args
 
 from ._names import check_keywords
 from .errors import InvalidArgument
-from .types import ConnectOptions, FilePath
+from .types import Balance, ConnectOptions, Consistency, FilePath
 
 # A gRPC timeout has eight digits.
 _TIMEOUT_S_MAX = 99_999_999
@@ -26,6 +26,10 @@ class Settings(NamedTuple):
     certificate: str | None
     certificate_key: str | None
     allow_plaintext: bool
+    consistency: str | None
+    balance: str | None
+    hedge_percent: int | None
+    discover: bool | None
 
     def __repr__(self) -> str:
         """Leaves out the secrets."""
@@ -33,7 +37,7 @@ class Settings(NamedTuple):
 
 
 def resolve(
-    address: str | None, options: ConnectOptions, environment: Mapping[str, str]
+    address: str | Sequence[str] | None, options: ConnectOptions, environment: Mapping[str, str]
 ) -> Settings:
     """Fills in missing arguments from the variables that the command line reads."""
     check_keywords(options, ConnectOptions.__annotations__)
@@ -59,6 +63,13 @@ def resolve(
         raise InvalidArgument(f"`timeout` cannot be {timeout}; give seconds, or None for no limit")
     if retries < 0:
         raise InvalidArgument(f"`retries` cannot be {retries}; give 0 or more")
+    hedge_percent = options.get("hedge_percent")
+    if hedge_percent is not None and not 0 <= hedge_percent <= 100:
+        raise InvalidArgument(f"`hedge_percent` cannot be {hedge_percent}; give 0 to 100")
+    if address is not None and not isinstance(address, str):
+        if not address:
+            raise InvalidArgument("the list of addresses is empty; give at least one")
+        address = ",".join(address)
     return Settings(
         address=(address or variable("ADDRESS") or "127.0.0.1:7878").strip(),
         database=options.get("database") or variable("DATABASE") or "",
@@ -71,7 +82,17 @@ def resolve(
         certificate=_pem(options.get("certificate") or variable("CERTIFICATE")),
         certificate_key=_pem(options.get("certificate_key") or variable("CERTIFICATE_KEY")),
         allow_plaintext=options.get("allow_plaintext", False),
+        consistency=_one_of("consistency", options.get("consistency"), get_args(Consistency)),
+        balance=_one_of("balance", options.get("balance"), get_args(Balance)),
+        hedge_percent=hedge_percent,
+        discover=options.get("discover"),
     )
+
+
+def _one_of(name: str, given: str | None, choices: Sequence[str]) -> str | None:
+    if given is not None and given not in choices:
+        raise InvalidArgument(f"`{name}` cannot be {given!r}; choose from {', '.join(choices)}")
+    return given
 
 
 def _pem(source: FilePath | None) -> str | None:

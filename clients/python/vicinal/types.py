@@ -7,6 +7,8 @@ from typing import Any, Literal, NamedTuple, TypeAlias, TypedDict
 Message: TypeAlias = dict[str, Any]
 Metric: TypeAlias = Literal["l2", "ip", "cosine", "hamming", "jaccard"]
 Element: TypeAlias = Literal["f32", "f16", "bf16", "i8", "u8", "binary"]
+Consistency: TypeAlias = Literal["strong", "session", "bounded", "eventual"]
+Balance: TypeAlias = Literal["least", "round_robin", "hash"]
 FilePath: TypeAlias = str | os.PathLike[str]
 Names: TypeAlias = str | Sequence[str]
 Parameters: TypeAlias = Mapping[str, object]
@@ -30,6 +32,10 @@ class ConnectOptions(TypedDict, total=False):
     certificate: FilePath | None
     certificate_key: FilePath | None
     allow_plaintext: bool
+    consistency: Consistency | None
+    balance: Balance | None
+    hedge_percent: int | None
+    discover: bool | None
 
 
 class SearchOptions(TypedDict, total=False):
@@ -49,6 +55,8 @@ class SearchOptions(TypedDict, total=False):
     group_size: int
     allow_cached: bool
     partial_ok: bool
+    consistency: Consistency | None
+    balance: Balance | None
 
 
 class Written(NamedTuple):

@@ -12,7 +12,7 @@ from .._data.values import filter_message, from_message, is_many
 from .._names import listed
 from .._progress import Meter
 from ..errors import Internal, InvalidArgument
-from ..types import Message, Names, Parameters, Progress
+from ..types import Consistency, Message, Names, Parameters, Progress
 from .handles import CollectionHandle, remote_of
 
 # The server refuses an aggregation with more groups, so this limit never cuts an answer short.
@@ -20,11 +20,17 @@ _GROUPS_MAX = 65_536
 
 
 async def get(
-    self: CollectionHandle, ids: object, *, columns: Names = "*", partial_ok: bool = False
+    self: CollectionHandle,
+    ids: object,
+    *,
+    columns: Names = "*",
+    partial_ok: bool = False,
+    consistency: Consistency | None = None,
 ) -> Rows:
     """Reads up to 16,384 rows by id, in the given order. Unknown ids are left out."""
     remote, given = remote_of(self), column_values("ids", ids if is_many(ids) else [ids])
-    request: Message = {"columns": listed(columns), "options": {"partial_ok": partial_ok}}
+    options = {"partial_ok": partial_ok, "consistency": consistency}
+    request: Message = {"columns": listed(columns), "options": options}
 
     async def attempt(schema: Schema) -> Rows:
         if len(given):
@@ -39,13 +45,15 @@ async def get(
 
 
 async def count(
-    self: CollectionHandle, filter: str | None = None, *, parameters: Parameters | None = None
+    self: CollectionHandle,
+    filter: str | None = None,
+    *,
+    parameters: Parameters | None = None,
+    consistency: Consistency | None = None,
 ) -> int:
     """Counts all rows, or those that pass a filter."""
-    answer = await remote_of(self).call(
-        "Rows/Count", {"filter": filter_message(filter, parameters)}
-    )
-    return int(answer["rows"])
+    request = {"filter": filter_message(filter, parameters), "options": {"consistency": consistency}}
+    return int((await remote_of(self).call("Rows/Count", request))["rows"])
 
 
 async def scroll(
@@ -58,6 +66,7 @@ async def scroll(
     descending: bool = False,
     page_rows: int = 1000,
     partial_ok: bool = False,
+    consistency: Consistency | None = None,
 ) -> AsyncGenerator[Rows, None]:
     """Yields pages of rows. Every row that exists from the first page to the last comes once."""
     remote = remote_of(self)
@@ -67,7 +76,7 @@ async def scroll(
         "columns": listed(columns),
         "order_by": order if order_by or descending else None,
         "limit": page_rows,
-        "options": {"partial_ok": partial_ok},
+        "options": {"partial_ok": partial_ok, "consistency": consistency},
     }
     schema = await remote.fresh_schema()
     while True:
@@ -116,6 +125,7 @@ async def aggregate(
     parameters: Parameters | None = None,
     order: Literal["count", "key"] = "count",
     limit: int | None = None,
+    consistency: Consistency | None = None,
 ) -> list[dict[str, Any]]:
     """Returns a dictionary for each group, with its keys, `count(*)` and the figures.
 
@@ -134,6 +144,7 @@ async def aggregate(
         "filter": filter_message(filter, parameters),
         "order": order,
         "limit": _GROUPS_MAX if limit is None else limit,
+        "options": {"consistency": consistency},
     }
     answer, schema = await remote.call("Rows/Aggregate", request), await remote.fresh_schema()
 

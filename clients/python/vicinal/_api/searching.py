@@ -34,6 +34,7 @@ async def search(
     offset: how many of the nearest rows to skip.
     vector_column: the column to search, if not the default one.
     allow_cached, partial_ok: accept an answer from the result cache, or an incomplete one.
+    consistency, balance: as in `connect`, for this search.
     """
     remote, request = remote_of(self), _request(k, options)
 
@@ -120,8 +121,8 @@ def _request(k: int, options: Mapping[str, Any]) -> Message:
             continue
         if name in ("min_recall", "effort", "exact", "allow_cached"):
             params[name] = value
-        elif name == "partial_ok":
-            request["options"] = {name: value}
+        elif name in ("partial_ok", "consistency", "balance"):
+            request.setdefault("options", {})[name] = value
         else:
             request[name] = listed(value) if name == "columns" else value
     if len(params) - ("allow_cached" in params) > 1:

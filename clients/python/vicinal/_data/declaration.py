@@ -82,6 +82,8 @@ class Declaration(TypedDict, total=False):
     ttl: str
     segments: Mapping[str, int]
     shards: int
+    replicas: int
+    readers: int
 
 
 def collection_message(name: str, declared: Declaration) -> Message:
@@ -94,6 +96,8 @@ def collection_message(name: str, declared: Declaration) -> Message:
         raise InvalidArgument('a collection needs vectors: vector=vicinal.Vector(384, "cosine")')
     if declared.get("shards") == 0:
         raise InvalidArgument("`shards` cannot be 0; a collection has at least one")
+    if declared.get("replicas") == 0:
+        raise InvalidArgument("`replicas` cannot be 0; give 1, 3, 5 or 7")
     id_type = declared.get("id", int)
     return {
         "name": name,
@@ -104,6 +108,8 @@ def collection_message(name: str, declared: Declaration) -> Message:
         "ttl": {"column": declared["ttl"]} if "ttl" in declared else None,
         "segments": dict(declared.get("segments", {})) or None,
         "shards": declared.get("shards"),
+        "replicas": declared.get("replicas"),
+        "readers": declared.get("readers"),
     }
 
 

@@ -1,0 +1,67 @@
+//! Aiming requests at the nodes of a cluster, and learning from their answers.
+
+use prost_reflect::{DynamicMessage, ReflectMessage as _, Value};
+use std::borrow::Cow;
+use vicinal_client::{Aim, Client, proto};
+
+/// Aims a write. A change of the catalogue suits any node.
+pub(crate) fn aim_write(client: &Client, request: &DynamicMessage) -> Aim {
+    let is_of_rows = || request.descriptor().parent_file().name().ends_with("/rows.proto");
+    if !client.is_routing() || !is_of_rows() {
+        return Aim::default();
+    }
+    let rows = field(request, "rows");
+    let ids = typed(rows.as_deref().and_then(Value::as_message).unwrap_or(request), "ids");
+    client.aim_write(&collection(request), ids.as_ref())
+}
+
+/// Aims a read, and completes its options.
+pub(crate) fn aim_read(client: &Client, request: &mut DynamicMessage) -> Aim {
+    if let Some(Value::Message(search)) = request.get_field_by_name_mut("search") {
+        return aim_read(client, search);
+    }
+    let given: proto::ReadOptions = typed(request, "options").unwrap_or_default();
+    let filter = client.is_routing().then(|| typed(request, "filter")).flatten();
+    let mut options = given.clone();
+    let aim = client.aim_read(&collection(request), &mut options, filter.as_ref());
+    if options != given
+        && let Some(Value::Message(message)) = request.get_field_by_name_mut("options")
+    {
+        *message = DynamicMessage::new(message.descriptor());
+        message.transcode_from(&options).expect("both come from the same proto/");
+    }
+    aim
+}
+
+/// Notes the positions of an answer, and the load of the node that gave it.
+pub(crate) fn learn(client: &Client, answer: &DynamicMessage) {
+    let Some(positions) = field(answer, "read_at").or_else(|| field(answer, "positions")) else {
+        return;
+    };
+    let positions = positions.as_list().unwrap_or_default().iter().filter_map(transcoded);
+    client.advance_session(&positions.collect::<Vec<_>>());
+    if let Some(report) = client.is_routing().then(|| typed(answer, "report")).flatten() {
+        client.note_report(&report);
+    }
+}
+
+fn collection(request: &DynamicMessage) -> Cow<'_, str> {
+    match field(request, "collection") {
+        Some(Cow::Borrowed(Value::String(name))) => name.into(),
+        Some(_) | None => Cow::default(),
+    }
+}
+
+/// A field that is set.
+fn field<'a>(message: &'a DynamicMessage, name: &str) -> Option<Cow<'a, Value>> {
+    message.has_field_by_name(name).then(|| message.get_field_by_name(name)).flatten()
+}
+
+fn typed<T: prost::Message + Default>(message: &DynamicMessage, name: &str) -> Option<T> {
+    transcoded(field(message, name)?.as_ref())
+}
+
+/// None for a message that is nested too deeply. The server says so when it gets the request.
+fn transcoded<T: prost::Message + Default>(value: &Value) -> Option<T> {
+    value.as_message()?.transcode_to().ok()
+}
