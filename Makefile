@@ -14,7 +14,7 @@ IMAGE      ?= vicinal
 CLIPPY := $(if $(RUSTC_WORKSPACE_WRAPPER),@: linted while compiling,cargo clippy)
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build test test-build test-features crash sim fuzz fuzz-check gpu-compile demo fmt lint lint-python test-python build-all wheel packages packages-check deny image image-gpu deploy-check check-moving clean
+.PHONY: help deps build test test-build test-features crash sim fuzz fuzz-check gpu-compile demo cluster-demo fmt lint lint-python test-python build-all wheel packages packages-check deny image image-gpu deploy-check check-moving clean
 
 help: ## Lists these commands
 	@echo 'Vicinal: a vector similarity search database server.'
@@ -66,14 +66,17 @@ fuzz-check: deps ## Compiles the fuzz targets without running them
 gpu-compile: deps ## Compiles the kernels for sm_80, sm_90 and sm_100 without a GPU (NVRTC from PyPI)
 	kernels/compile.sh 80 90 100
 
+cluster-demo: DEMO_FLAGS = --cluster
+cluster-demo: demo ## Starts three nodes, kills the leader under load, checks every row, cleans up
+
 # Where there is no release build, the demo makes do with one that compiles in half the time.
 demo: deps ## Starts a server, loads real data, searches it, cleans up
 ifeq ($(wildcard $(VICINAL)),)
 	cargo build -p vicinal --no-default-features --locked
-	$(TARGET_DIR)/debug/vicinal demo
+	$(TARGET_DIR)/debug/vicinal demo $(DEMO_FLAGS)
 else
 	cargo build --release --workspace --bins --locked
-	$(VICINAL) demo
+	$(VICINAL) demo $(DEMO_FLAGS)
 endif
 
 fmt: ## Formats all code

@@ -17,6 +17,13 @@ id: int64
 # Fixed once the collection exists. A write is atomic in each shard; see docs/shards.md.
 shards: 1
 
+# In a cluster, how many voting copies each shard has: 1, 3, 5 or 7. Default: as many as there
+# are nodes, at most 3. It can be changed at any time; see docs/cluster.md.
+# replicas: 3
+
+# How many more copies of each shard answer reads and do not vote. Default: 0.
+readers: 0
+
 # Vector columns, at least one.
 vectors:
   - name: vector

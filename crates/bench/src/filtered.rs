@@ -210,6 +210,7 @@ async fn load(
         effort: args.how.effort(),
         vector_column: args.vector_column.clone(),
         filter: filter.filter(),
+        options: Default::default(),
     };
     drive(clients, load, &mut filter.tally).await?;
     filter.elapsed += SystemClock.now().saturating_duration_since(started);

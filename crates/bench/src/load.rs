@@ -1,12 +1,14 @@
 //! `vicinal bench load`: a server under load.
 
 mod idle;
+mod observers;
 mod outcome;
 mod pacing;
 mod queries;
 
 use crate::latency::{Latencies, Percentiles};
 use idle::Idle;
+use observers::Observers;
 use outcome::Outcome;
 pub(super) use outcome::Tally;
 pub(super) use pacing::Pacing;
@@ -17,11 +19,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
+use vicinal_client::proto::ReadOptions;
 use vicinal_client::{Code, Collection, Effort, Filter, Retry};
 use vicinal_files::{Matrix, Role, VectorFile};
 use vicinal_terminal::connection::{Target, block_on};
 use vicinal_terminal::failure::Failure;
-use vicinal_terminal::flags::EffortArgs;
+use vicinal_terminal::flags::{EffortArgs, ReplicaArgs};
 use vicinal_terminal::output;
 use vicinal_types::{Clock as _, SystemClock};
 
@@ -31,6 +34,7 @@ Examples:
   vicinal bench load -c sift --query query.npy --truth truth.npy --min-recall 0.95 --rate 5000 --json
   vicinal bench load --address 127.0.0.1:7878 -c words --query query.npy --clients 1
   vicinal bench load -c sift --query query.npy --clients 64 --idle 10000
+  vicinal bench load --address a:7878,b:7878,c:7878 -c sift --query query.npy --consistency bounded
 
 Without --rate, each client sends its next query when it has the answer (closed loop). With
 --rate, queries are due at a fixed rate (open loop). Latency then counts from the moment a
@@ -55,6 +59,9 @@ pub(crate) struct Args {
 
     #[command(flatten)]
     how: EffortArgs,
+
+    #[command(flatten)]
+    replicas: ReplicaArgs,
 
     /// The vector column, if there are several.
     #[arg(long, default_value = "", value_name = "NAME")]
@@ -91,6 +98,8 @@ struct Report {
     recall: Option<f64>,
     errors: BTreeMap<String, u64>,
     server_cpu_us_per_query: f64,
+    /// In a cluster, how many answers each node had a part in.
+    answered_by: BTreeMap<u64, u64>,
     queries: u64,
     seconds: f64,
     clients: u32,
@@ -110,6 +119,7 @@ pub(super) struct Load {
     pub(super) effort: Option<Effort>,
     pub(super) vector_column: String,
     pub(super) filter: Option<Filter>,
+    pub(super) options: ReadOptions,
 }
 
 pub(crate) fn run(args: &Args) -> Result<(), Failure> {
@@ -123,8 +133,8 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
 }
 
 async fn measure(args: &Args) -> Result<Report, Failure> {
-    let observer = args.target.connection.connect().await?;
-    let described = observer.collection(&args.target.collection).describe().await?;
+    let observers = Observers::connect(&args.target.connection).await?;
+    let described = observers.first().collection(&args.target.collection).describe().await?;
     let spec = described.spec.unwrap_or_default();
     let queries = Queries::read(&args.query, &spec, &args.vector_column)?;
     let read = |path| VectorFile::open(path, Role::Neighbors, None)?.read_integers();
@@ -136,7 +146,7 @@ async fn measure(args: &Args) -> Result<Report, Failure> {
     let clients = connect(&args.target, args.clients).await?;
     warm_up(args, &clients, &queries).await?;
 
-    let cpu_before = observer.stats().await?.cpu_us;
+    let cpu_before = observers.cpu_times().await?;
     let started = SystemClock.now();
     let pacing = Pacing::start(started, Duration::from_secs_f64(args.seconds), args.rate);
     let pacer = pacing.pacer();
@@ -147,6 +157,7 @@ async fn measure(args: &Args) -> Result<Report, Failure> {
         effort: args.how.effort(),
         vector_column: args.vector_column.clone(),
         filter: None,
+        options: args.replicas.options(),
     };
     let mut tally = Tally::new(load.queries.len());
     drive(&clients, load, &mut tally).await?;
@@ -154,15 +165,14 @@ async fn measure(args: &Args) -> Result<Report, Failure> {
     if let Some(pacer) = pacer {
         pacer.await.map_err(|error| Failure::new(format!("pacing stopped: {error}")))?;
     }
-    let cpu_after = observer.stats().await?.cpu_us;
-    let idle_held = idle.held(&observer, args.clients).await?;
+    let cpu_us = observers.cpu_us_since(&cpu_before).await?;
+    let idle_held = idle.held(observers.first(), args.clients).await?;
     if tally.cached() > 0 {
         let answers = tally.cached();
         return Err(Failure::new(format!(
             "{answers} answers came from a cache although none may; nothing was measured"
         )));
     }
-    let cpu_us = cpu_after.saturating_sub(cpu_before);
     Ok(Report { idle_held, ..report(args, &tally, truth.as_ref(), elapsed, cpu_us) })
 }
 
@@ -187,10 +197,11 @@ pub(super) async fn drive(
 pub(super) async fn connect(target: &Target, count: u32) -> Result<Vec<Collection>, Failure> {
     let connection = &target.connection;
     let mut clients = Vec::new();
+    // Retries would hide failures that should be counted. In a cluster, a request may still pass
+    // over a dead node.
+    let retry = Retry { retries: connection.address.contains(',').into(), ..Retry::NEVER };
     for _ in 0..count {
-        // No retries: they would hide failures that should be counted.
-        let builder =
-            connection.credentials.builder()?.database(&connection.database).retry(Retry::NEVER);
+        let builder = connection.credentials.builder()?.database(&connection.database).retry(retry);
         let client = builder.connect(&connection.address).await?;
         clients.push(client.collection(&target.collection));
     }
@@ -202,7 +213,7 @@ pub(super) async fn connect(target: &Target, count: u32) -> Result<Vec<Collectio
 async fn warm_up(args: &Args, clients: &[Collection], queries: &Queries) -> Result<(), Failure> {
     for client in clients {
         let search = client.search(queries.vector(0)).vector_column(&args.vector_column);
-        search.k(args.k).effort(args.how.effort()).send().await?;
+        search.k(args.k).effort(args.how.effort()).options(args.replicas.options()).send().await?;
     }
     Ok(())
 }
@@ -216,7 +227,8 @@ async fn send_until_the_end(client: Collection, load: Arc<Load>) -> Outcome {
         if let Some(filter) = &load.filter {
             search = search.filter(filter.clone());
         }
-        let answer = search.vector_column(&load.vector_column).send().await;
+        let answer =
+            search.vector_column(&load.vector_column).options(load.options.clone()).send().await;
         let latency = SystemClock.now().saturating_duration_since(due);
         match answer {
             Ok(found) => outcome.answered(query, latency, found),
@@ -242,6 +254,7 @@ fn report(
         recall: truth.map(|truth| tally.recall(truth, args.k as usize)),
         errors: errors.collect(),
         server_cpu_us_per_query: cpu_us as f64 / asked.max(1.0),
+        answered_by: tally.answered_by().clone(),
         queries: tally.asked(),
         seconds: elapsed.as_secs_f64(),
         clients: args.clients,
@@ -282,6 +295,10 @@ fn print(report: &Report) -> Result<(), Failure> {
         output::line(format_args!("recall {recall:.4}"))?;
     }
     output::line(format_args!("server_cpu_us_per_query {:.0}", report.server_cpu_us_per_query))?;
+    for (node, count) in &report.answered_by {
+        let percent = 100.0 * *count as f64 / *queries as f64;
+        output::line(format_args!("node {node} answered {count} ({percent:.1} %)"))?;
+    }
     if report.idle > 0 {
         let Report { idle, idle_held, .. } = report;
         output::line(format_args!("idle connections {idle}, still open {idle_held}"))?;

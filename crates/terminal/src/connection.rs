@@ -9,7 +9,7 @@ use vicinal_client::{Client, Collection, Ids};
 /// Where the server is.
 #[derive(Clone, Debug, clap::Args)]
 pub struct Connection {
-    /// The server's gRPC address.
+    /// The server's gRPC address. For a cluster, give several, separated by commas.
     #[arg(
         long,
         short = 'A',

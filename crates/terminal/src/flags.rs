@@ -1,7 +1,7 @@
 //! Flags and flag values that several commands share.
 
 use crate::failure::Failure;
-use vicinal_client::proto::{CollectionSpec, IdType};
+use vicinal_client::proto::{self, CollectionSpec, IdType};
 use vicinal_client::{Effort, ElementType, Metric};
 
 /// How hard to search. At most one of the three flags is allowed.
@@ -20,6 +20,74 @@ pub struct EffortArgs {
     /// Compare with every row.
     #[arg(long)]
     pub exact: bool,
+}
+
+/// How reads use the replicas of a cluster.
+#[derive(Clone, Debug, Default, clap::Args)]
+pub struct ReplicaArgs {
+    /// In a cluster, how fresh the answer must be. Default: strong.
+    #[arg(long, value_name = "LEVEL")]
+    consistency: Option<Consistency>,
+
+    /// See at least the writes that printed this `session` in their JSON. It implies
+    /// `--consistency session`.
+    #[arg(long, value_name = "SHARD:INDEX,…", value_delimiter = ',', value_parser = parse_position)]
+    session: Vec<proto::Position>,
+
+    /// In a cluster, how to choose among replicas. Default: the servers' `cluster.balance`.
+    #[arg(long, value_name = "POLICY")]
+    balance: Option<Balance>,
+}
+
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+enum Consistency {
+    Strong,
+    Session,
+    Bounded,
+    Eventual,
+}
+
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+enum Balance {
+    Least,
+    #[value(name = "round_robin", alias = "round-robin")]
+    RoundRobin,
+    Hash,
+}
+
+impl ReplicaArgs {
+    /// The options of a read with these flags.
+    pub fn options(&self) -> proto::ReadOptions {
+        let mut options =
+            proto::ReadOptions { session: self.session.clone(), ..Default::default() };
+        options.set_consistency(match self.consistency {
+            None if self.session.is_empty() => proto::Consistency::Unspecified,
+            None | Some(Consistency::Session) => proto::Consistency::Session,
+            Some(Consistency::Strong) => proto::Consistency::Strong,
+            Some(Consistency::Bounded) => proto::Consistency::Bounded,
+            Some(Consistency::Eventual) => proto::Consistency::Eventual,
+        });
+        options.set_balance(match self.balance {
+            None => proto::Balance::Unspecified,
+            Some(Balance::Least) => proto::Balance::Least,
+            Some(Balance::RoundRobin) => proto::Balance::RoundRobin,
+            Some(Balance::Hash) => proto::Balance::Hash,
+        });
+        options
+    }
+}
+
+/// Positions as `--session` takes them.
+pub fn session_text(positions: &[proto::Position]) -> String {
+    let texts: Vec<_> = positions.iter().map(|at| format!("{}:{}", at.shard, at.index)).collect();
+    texts.join(",")
+}
+
+fn parse_position(text: &str) -> Result<proto::Position, &'static str> {
+    let position = text.split_once(':').and_then(|(shard, index)| {
+        Some(proto::Position { shard: shard.parse().ok()?, index: index.parse().ok()? })
+    });
+    position.ok_or("write two numbers like 1:57, as a write prints them with --json")
 }
 
 impl EffortArgs {

@@ -110,7 +110,7 @@ enum Command {
     #[command(after_help = snapshot::EXAMPLES)]
     Snapshot(snapshot::Args),
 
-    /// Show the nodes, and hold or raise the feature level.
+    /// Add, drain and remove nodes, show their state, and hold or raise the feature level.
     #[command(subcommand, after_help = cluster::EXAMPLES)]
     Cluster(cluster::Command),
 

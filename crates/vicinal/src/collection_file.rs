@@ -26,6 +26,11 @@ pub(crate) struct CollectionFile {
     /// `None` gives a new collection one shard, and leaves an existing one as it is.
     #[serde(default)]
     shards: Option<u32>,
+    /// `None` means as many as there are nodes, at most three.
+    #[serde(default)]
+    replicas: Option<u32>,
+    #[serde(default)]
+    readers: u32,
     vectors: Vec<VectorEntry>,
     /// The column of searches that name none.
     #[serde(default)]
@@ -127,6 +132,12 @@ impl CollectionFile {
             }
             spec = spec.shards(shards);
         }
+        if self.replicas == Some(0) {
+            return Err(Failure::new(
+                "replicas: 0 is not 1, 3, 5 or 7; leave it out for the default",
+            ));
+        }
+        spec = spec.replicas(self.replicas.unwrap_or(0)).readers(self.readers);
         if let Some(segments) = self.segments {
             spec = spec.segments(segments);
         }
@@ -219,7 +230,7 @@ vectors:
         assert_eq!(file.vectors[0].index, Some(IndexSpec::default()));
         let parameters = IndexSpec::default().fields().map(|(name, _)| format!("{name}:"));
         let keys = ["database:", "id:", "element:", "nullable:", "default:", "max_interval_s:"];
-        let keys = keys.into_iter().chain(["ttl:", "shards:"]);
+        let keys = keys.into_iter().chain(["ttl:", "shards:", "replicas:", "readers:"]);
         for key in keys.map(str::to_owned).chain(parameters) {
             assert!(text.contains(&key), "{key} is not shown");
         }
@@ -265,6 +276,14 @@ vectors:
         assert!(wrong.to_string().contains(expected), "{wrong}");
         let wrong = columns("type: int8, index: btree").expect_err("there is none");
         assert!(wrong.contains("there is no column index \"btree\""), "{wrong}");
+    }
+
+    #[test]
+    fn replicas_and_readers_reach_the_declaration() {
+        let of = |keys: &str| CollectionFile::parse(&format!("{WORDS}{keys}")).expect(keys).spec();
+        let expected = of("").expect("right").replicas(5).readers(2);
+        assert_eq!(of("replicas: 5\nreaders: 2\n").expect("right"), expected);
+        assert!(of("replicas: 0\n").expect_err("none").to_string().contains("1, 3, 5 or 7"));
     }
 
     #[test]

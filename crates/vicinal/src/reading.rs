@@ -1,4 +1,4 @@
-//! Flags for partial answers and read timeouts.
+//! Flags for partial answers, read timeouts and consistency.
 
 use crate::connection::Target;
 use crate::failure::Failure;
@@ -7,21 +7,25 @@ use serde_json::json;
 use std::time::Duration;
 use vicinal_client::Collection;
 use vicinal_client::proto::ReadOptions;
+use vicinal_terminal::flags::ReplicaArgs;
 
 /// How much later than its deadline an answer may arrive.
 const ON_ITS_WAY: Duration = Duration::from_secs(1);
 
 /// The options of every read.
-#[derive(Clone, Copy, Debug, clap::Args)]
+#[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct ReadArgs {
-    /// Return a partial answer instead of an error, and report what is missing. Rows of damaged
-    /// segments are skipped, and a search that reaches --timeout returns its hits so far.
+    /// Return a partial answer instead of an error, and report what is missing. Damaged segments
+    /// and silent shards are skipped, and a search that reaches --timeout returns its hits so far.
     #[arg(long)]
     partial_ok: bool,
 
     /// How long to wait for the answer, for example `50ms` or `2s`. Default: 30 seconds.
     #[arg(long, value_name = "TIME", value_parser = millis)]
     timeout: Option<u32>,
+
+    #[command(flatten)]
+    replicas: ReplicaArgs,
 }
 
 /// Parses a duration into milliseconds.
@@ -39,7 +43,7 @@ pub(crate) fn millis(text: &str) -> Result<u32, &'static str> {
 
 impl ReadArgs {
     /// Connects to the collection, with a client timeout that covers --timeout.
-    pub(crate) async fn connect(self, target: &Target) -> Result<Collection, Failure> {
+    pub(crate) async fn connect(&self, target: &Target) -> Result<Collection, Failure> {
         let mut client = target.connection.connect().await?;
         if let Some(millis) = self.timeout {
             // Wait past the server's deadline, so that a partial answer can still arrive.
@@ -49,11 +53,11 @@ impl ReadArgs {
         Ok(client.collection(&target.collection))
     }
 
-    pub(crate) fn options(self) -> ReadOptions {
+    pub(crate) fn options(&self) -> ReadOptions {
         ReadOptions {
             timeout_ms: self.timeout.unwrap_or(0),
             partial_ok: self.partial_ok,
-            ..ReadOptions::default()
+            ..self.replicas.options()
         }
     }
 }
@@ -80,8 +84,9 @@ mod tests {
 
     #[test]
     fn flags_are_options_of_the_request() {
-        let options = ReadArgs { partial_ok: true, timeout: Some(50) }.options();
+        let options =
+            ReadArgs { partial_ok: true, timeout: Some(50), ..ReadArgs::default() }.options();
         assert_eq!((options.partial_ok, options.timeout_ms), (true, 50));
-        assert_eq!(ReadArgs { partial_ok: false, timeout: None }.options(), ReadOptions::default());
+        assert_eq!(ReadArgs::default().options(), ReadOptions::default());
     }
 }

@@ -17,13 +17,17 @@ pub(super) struct Idle {
 impl Idle {
     /// Opens `count` connections in addition to those of `clients`.
     pub(super) async fn open(target: &Target, count: u32, clients: u32) -> Result<Self, Failure> {
-        allow_files(u64::from(count) + u64::from(clients) + OTHER_FILES)?;
+        let servers = target.connection.address.split(',').count() as u64;
+        allow_files((u64::from(count) + u64::from(clients)) * servers + OTHER_FILES)?;
         Ok(Self { connections: connect(target, count).await? })
     }
 
     /// How many idle connections the server still has: its open connections, minus `clients` and
     /// the observer.
     pub(super) async fn held(&self, observer: &Client, clients: u32) -> Result<u64, Failure> {
+        if self.connections.is_empty() {
+            return Ok(0);
+        }
         let others = u64::from(clients) + 1;
         let open = observer.stats().await?.connections.saturating_sub(others);
         Ok(open.min(self.connections.len() as u64))

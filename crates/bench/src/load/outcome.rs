@@ -13,6 +13,7 @@ pub(crate) struct Outcome {
     latencies: Latencies,
     answered: u64,
     from_cache: u64,
+    answered_by: BTreeMap<u64, u64>,
     /// By gRPC code.
     errors: BTreeMap<i32, u64>,
     /// The first answer to each query.
@@ -30,6 +31,7 @@ pub(crate) struct Tally {
     latencies: Latencies,
     answered: u64,
     from_cache: u64,
+    answered_by: BTreeMap<u64, u64>,
     errors: BTreeMap<i32, u64>,
     answers: Vec<Option<Answer>>,
 }
@@ -40,6 +42,7 @@ impl Outcome {
             latencies: Latencies::default(),
             answered: 0,
             from_cache: 0,
+            answered_by: BTreeMap::new(),
             errors: BTreeMap::new(),
             answers: BTreeMap::new(),
         }
@@ -49,6 +52,9 @@ impl Outcome {
         self.latencies.record(latency);
         self.answered += 1;
         self.from_cache += u64::from(found.report.from_cache);
+        for node in &found.report.nodes {
+            *self.answered_by.entry(*node).or_default() += 1;
+        }
         let Found { hits, nearer, .. } = found;
         self.answers.entry(query).or_insert(Answer { hits, nearer });
     }
@@ -64,6 +70,7 @@ impl Tally {
             latencies: Latencies::default(),
             answered: 0,
             from_cache: 0,
+            answered_by: BTreeMap::new(),
             errors: BTreeMap::new(),
             answers: std::iter::repeat_with(|| None).take(queries).collect(),
         }
@@ -73,6 +80,9 @@ impl Tally {
         self.latencies.add(&outcome.latencies)?;
         self.answered += outcome.answered;
         self.from_cache += outcome.from_cache;
+        for (node, count) in outcome.answered_by {
+            *self.answered_by.entry(node).or_default() += count;
+        }
         for (code, count) in outcome.errors {
             *self.errors.entry(code).or_default() += count;
         }
@@ -84,6 +94,11 @@ impl Tally {
 
     pub(crate) fn answered(&self) -> u64 {
         self.answered
+    }
+
+    /// By node. A server without peers does not name itself.
+    pub(crate) fn answered_by(&self) -> &BTreeMap<u64, u64> {
+        &self.answered_by
     }
 
     pub(crate) fn asked(&self) -> u64 {

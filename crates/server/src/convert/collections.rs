@@ -54,8 +54,8 @@ pub(crate) fn spec_in(
         indexes,
         ttl: spec.ttl.map(|v1::Ttl { column }| Ttl { column }),
         shards: spec.shards.max(1),
-        replicas: None,
-        readers: 0,
+        replicas: (spec.replicas > 0).then_some(spec.replicas),
+        readers: spec.readers,
     };
     spec.check()?;
     Ok(spec)
@@ -123,8 +123,8 @@ pub(crate) fn spec_out(spec: &CollectionSpec) -> v1::CollectionSpec {
         ttl: spec.ttl.as_ref().map(|ttl| v1::Ttl { column: ttl.column.clone() }),
         default_vector: default_vector.unwrap_or_default(),
         shards: spec.shards,
-        replicas: 0,
-        readers: 0,
+        replicas: spec.replicas.unwrap_or(0),
+        readers: spec.readers,
     }
 }
 

@@ -10,9 +10,14 @@ use vicinal_filter::print_timestamp;
 pub(crate) fn yaml(spec: &proto::CollectionSpec) -> Result<String, Failure> {
     let id = if spec.id_type() == proto::IdType::String { "string" } else { "int64" };
     let mut text = format!("collection: {}\nid: {id}\n", quoted(&spec.name));
-    // Earlier releases do not know the key, and can read the declaration without it.
+    // Earlier releases do not know these keys, and can read the declaration without them.
     if spec.shards > 1 {
         text += &format!("shards: {}\n", spec.shards);
+    }
+    for (key, count) in [("replicas", spec.replicas), ("readers", spec.readers)] {
+        if count > 0 {
+            text += &format!("{key}: {count}\n");
+        }
     }
     text += "vectors:\n";
     for column in &spec.vectors {

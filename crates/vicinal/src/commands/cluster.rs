@@ -1,25 +1,31 @@
 //! `vicinal cluster`.
 
-use crate::connection::{Connection, block_on};
+mod changes;
+mod flags;
+mod founding;
+mod status;
+mod waiting;
+
+pub(crate) use status::{lack, print_tables};
+pub(crate) use waiting::Patience;
+
+use crate::connection::block_on;
 use crate::failure::Failure;
-use crate::output::{self, Align, Grid};
+use crate::output;
+use flags::Args;
 use serde_json::json;
-use vicinal_client::Client;
-use vicinal_client::proto::{FeatureLevel, StatusResponse, UpgradeResponse};
+use vicinal_client::proto::{FeatureLevel, UpgradeResponse};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   vicinal cluster status
+  vicinal cluster invite        a token for one more node
+  vicinal cluster drain 3       before you remove node 3
   vicinal cluster hold          before you install a new release
   vicinal cluster upgrade       once you know that you will not go back
 
 A server without peers is a cluster of one node. The feature level decides which forms of data may
 be written. While it is held, a release with that level can still open the data.";
-
-const STATUS_EXAMPLES: &str = "\
-Examples:
-  vicinal cluster status
-  vicinal cluster status --json";
 
 const HOLD_EXAMPLES: &str = "\
 Examples:
@@ -37,9 +43,29 @@ The level cannot be lowered again. It stays held, so the next release needs an u
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum Command {
-    /// Show the nodes and the feature level.
-    #[command(after_help = STATUS_EXAMPLES)]
-    Status(Args),
+    /// Show nodes, shards, leaders, lag, moves and the feature level.
+    #[command(after_help = status::EXAMPLES)]
+    Status(status::StatusArgs),
+
+    /// Print a token with which one node can join.
+    #[command(after_help = founding::INVITE_EXAMPLES)]
+    Invite(Args),
+
+    /// Move all replicas off a node.
+    #[command(after_help = changes::DRAIN_EXAMPLES)]
+    Drain(changes::DrainArgs),
+
+    /// Take a node out of the cluster for good.
+    #[command(after_help = changes::REMOVE_EXAMPLES)]
+    Remove(changes::RemoveArgs),
+
+    /// Move a shard's replica to another node.
+    #[command(after_help = changes::MOVE_EXAMPLES)]
+    Move(changes::MoveArgs),
+
+    /// Check whether a node can stop now.
+    #[command(after_help = changes::RESTART_EXAMPLES)]
+    RestartCheck(changes::RestartArgs),
 
     /// Hold the feature level, so that you can go back to an earlier release.
     #[command(after_help = HOLD_EXAMPLES)]
@@ -57,67 +83,21 @@ pub(crate) enum Command {
     Upgrade(Args),
 }
 
-#[derive(Debug, clap::Args)]
-pub(crate) struct Args {
-    #[command(flatten)]
-    connection: Connection,
-
-    /// Print JSON.
-    #[arg(long)]
-    json: bool,
-}
-
 pub(crate) fn run(command: &Command) -> Result<(), Failure> {
-    let (Command::Status(args) | Command::Hold { args, .. } | Command::Upgrade(args)) = command;
-    block_on(async {
-        let client = args.connection.connect().await?;
-        match command {
-            Command::Status(_) => status(&client, args).await,
-            Command::Hold { level, .. } => hold(&client, *level, args).await,
-            Command::Upgrade(_) => upgrade(&client, args).await,
-        }
-    })
+    match command {
+        Command::Status(args) => block_on(status::run(args)),
+        Command::Invite(args) => block_on(founding::invite(args)),
+        Command::Drain(args) => block_on(changes::drain(args)),
+        Command::Remove(args) => block_on(changes::remove(args)),
+        Command::Move(args) => block_on(changes::move_replica(args)),
+        Command::RestartCheck(args) => block_on(changes::restart_check(args)),
+        Command::Hold { level, args } => block_on(hold(*level, args)),
+        Command::Upgrade(args) => block_on(upgrade(args)),
+    }
 }
 
-async fn status(client: &Client, args: &Args) -> Result<(), Failure> {
-    let StatusResponse { node_id, nodes, level, .. } = client.cluster_status().await?;
-    let FeatureLevel { in_force, is_held } = level.unwrap_or_default();
-    if args.json {
-        let nodes = nodes.iter().map(|node| {
-            json!({
-                "node_id": node.node_id, "version": node.version,
-                "program_level": node.program_level,
-            })
-        });
-        let nodes: Vec<_> = nodes.collect();
-        return output::json(
-            &json!({ "node_id": node_id, "level": in_force, "is_held": is_held, "nodes": nodes }),
-        );
-    }
-    let mut grid = Grid::new(&[
-        ("node", Align::Right),
-        ("version", Align::Left),
-        ("program's level", Align::Right),
-        ("", Align::Left),
-    ]);
-    for node in &nodes {
-        let mark = if node.node_id == node_id { "this node" } else { "" };
-        let (number, level) = (node.node_id.to_string(), node.program_level.to_string());
-        grid.row([number, node.version.clone(), level, mark.to_owned()]);
-    }
-    grid.print()?;
-    output::line("")?;
-    let state = match nodes.iter().map(|node| node.program_level).min() {
-        Some(common) if is_held && common > in_force => {
-            format!("held; `vicinal cluster upgrade` raises it to {common}")
-        }
-        Some(_) | None if is_held => "held".to_owned(),
-        Some(_) | None => "not held: it follows the program".to_owned(),
-    };
-    output::line(format_args!("feature level {in_force}, {state}"))
-}
-
-async fn hold(client: &Client, level: Option<u32>, args: &Args) -> Result<(), Failure> {
+async fn hold(level: Option<u32>, args: &Args) -> Result<(), Failure> {
+    let client = args.connection.connect().await?;
     let FeatureLevel { in_force, is_held } = client.hold_level(level).await?;
     if args.json {
         return output::json(&json!({ "level": in_force, "is_held": is_held }));
@@ -125,7 +105,8 @@ async fn hold(client: &Client, level: Option<u32>, args: &Args) -> Result<(), Fa
     output::line(format_args!("feature level {in_force} is held until `vicinal cluster upgrade`"))
 }
 
-async fn upgrade(client: &Client, args: &Args) -> Result<(), Failure> {
+async fn upgrade(args: &Args) -> Result<(), Failure> {
+    let client = args.connection.connect().await?;
     let UpgradeResponse { level, previous } = client.upgrade_cluster().await?;
     let FeatureLevel { in_force, is_held } = level.unwrap_or_default();
     if args.json {

@@ -5,6 +5,7 @@ use crate::failure::Failure;
 use crate::filter::FilterArgs;
 use crate::output;
 use serde_json::json;
+use vicinal_terminal::flags::session_text;
 use vicinal_terminal::flags::split_ids;
 
 pub(crate) const EXAMPLES: &str = "\
@@ -46,7 +47,8 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
         };
         let rows = answer.deleted;
         if args.json {
-            return output::json(&json!({ "deleted": rows }));
+            let session = session_text(&answer.positions);
+            return output::json(&json!({ "deleted": rows, "session": session }));
         }
         output::note(format_args!("deleted {} rows", output::count(rows)));
         Ok(())

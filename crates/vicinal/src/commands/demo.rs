@@ -1,6 +1,8 @@
 //! `vicinal demo`: an end-to-end tour with real data, in half a minute.
 
+mod cluster;
 mod measure;
+mod nodes;
 mod words;
 
 use super::import::{self, Loaded};
@@ -19,6 +21,7 @@ use words::Words;
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   vicinal demo
+  vicinal demo --cluster                   three nodes; the leader is killed under load
   vicinal demo --keep                      leave the data directory behind
   vicinal demo --data my.parquet           a file of yours with id, vector, word and gloss";
 
@@ -43,6 +46,10 @@ const RESERVE_BYTES: u64 = 64 * 1024 * 1024;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
+    /// Start three nodes, and kill the leader in the middle of writes and searches.
+    #[arg(long, conflicts_with_all = ["keep", "data"])]
+    cluster: bool,
+
     /// Keep the data directory, so that you can serve it again.
     #[arg(long)]
     keep: bool,
@@ -57,7 +64,11 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     let words = Words::read(open(data)?)?;
     let directory = TempDir::with_prefix("vicinal-demo-")
         .map_err(|error| Failure::new(format!("cannot make a directory for the data: {error}")))?;
-    let told = block_on(tell(directory.path(), data, &words));
+    let told = if args.cluster {
+        block_on(cluster::tell(directory.path(), &words))
+    } else {
+        block_on(tell(directory.path(), data, &words))
+    };
     if args.keep {
         let kept = directory.keep();
         output::note(format_args!(
@@ -122,15 +133,19 @@ fn open(data: Option<&Path>) -> Result<Source, Failure> {
 
 async fn show(address: &str, data: Option<&Path>, words: &Words) -> Result<(), Failure> {
     let client = Client::connect(address).await?;
-    let choices = Choices { metric: Some(Metric::Cosine), ..Choices::default() };
-    let options = import::Options { choices, wait_indexed: true, ..import::Options::default() };
-    let loaded = import::load(&client, COLLECTION, open(data)?, &options).await?;
-    print_loaded(&loaded)?;
-    let collection = client.collection(COLLECTION);
+    let collection = load(&client, data).await?;
     for word in words.pick(&SEARCHED) {
         print_neighbors(&collection, words, word).await?;
     }
     print_measured(&collection, words).await
+}
+
+/// Loads the words, and waits until they are indexed.
+async fn load(client: &Client, data: Option<&Path>) -> Result<Collection, Failure> {
+    let choices = Choices { metric: Some(Metric::Cosine), ..Choices::default() };
+    let options = import::Options { choices, wait_indexed: true, ..import::Options::default() };
+    print_loaded(&import::load(client, COLLECTION, open(data)?, &options).await?)?;
+    Ok(client.collection(COLLECTION))
 }
 
 fn print_loaded(loaded: &Loaded) -> Result<(), Failure> {

@@ -14,8 +14,8 @@ use choices::{forecast_json, profile_json, queries_json};
 use serde_json::{Value, json};
 use values::spread_json;
 use vicinal_client::proto::{
-    CalibrationPoint, CollectionSpec, DescribeCollectionResponse, IdType, ScalarColumn,
-    SegmentDescription, SegmentIndex, SegmentState, VectorColumn,
+    CalibrationPoint, CollectionSpec, Consistency, DescribeCollectionResponse, IdType, ReadOptions,
+    ScalarColumn, SegmentDescription, SegmentIndex, SegmentState, VectorColumn,
 };
 use vicinal_client::{
     ColumnIndex, ScalarType, column_index, default_value, default_vector, index_spec, scalar_type,
@@ -25,12 +25,17 @@ use vicinal_client::{
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   vicinal describe -c words
-  vicinal describe -c words --json";
+  vicinal describe -c words --json
+  vicinal describe -c words --json --local      the replicas of one node, with their digests";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     #[command(flatten)]
     target: Target,
+
+    /// In a cluster, describe only the replicas on the node at --address.
+    #[arg(long)]
+    local: bool,
 
     /// Print JSON.
     #[arg(long)]
@@ -39,10 +44,19 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     block_on(async {
+        if args.local && args.target.connection.address.contains(',') {
+            return Err(Failure::new("--local describes one node; give only its address"));
+        }
         let collection = args.target.connect().await?;
-        let described = collection.describe().await?;
-        // If counting fails right now, still show the rest.
-        let counted = collection.count_partial(None).await.ok();
+        let described = if args.local {
+            collection.describe_local().await
+        } else {
+            collection.describe().await
+        }?;
+        // If counting fails right now, still show the rest. It must not wait for a majority.
+        let mut options = ReadOptions { partial_ok: true, placed: true, ..Default::default() };
+        options.set_consistency(Consistency::Eventual);
+        let counted = collection.count_with(None, options).await.ok();
         let missing_rows = counted.map_or_else(Vec::new, |counted| counted.missing_rows);
         if args.json {
             return print_json(&described, &missing_rows);
@@ -126,6 +140,8 @@ fn print_json(
         "vectors": vectors.collect::<Vec<_>>(),
         "columns": columns.collect::<Vec<_>>(),
         "ttl": spec.ttl.as_ref().map(|ttl| json!({ "column": ttl.column })),
+        "replicas": (spec.replicas > 0).then_some(spec.replicas),
+        "readers": spec.readers,
         "shards": shards_json(&described.shards),
         "segments": segments.collect::<Vec<_>>(),
     }))
@@ -151,6 +167,7 @@ fn segment_json(segment: &SegmentDescription) -> Value {
     json!({
         "shard": segment.shard, "segment": segment.segment, "state": state(segment),
         "rows": segment.rows, "deleted_rows": segment.deleted_rows, "bytes": segment.bytes,
+        "digest": Some(&segment.digest).filter(|digest| !digest.is_empty()),
         "indexes": indexes.collect::<Vec<_>>(),
     })
 }
@@ -170,6 +187,11 @@ fn print_tables(described: &DescribeCollectionResponse) -> Result<(), Failure> {
     }
     if let Some(ttl) = &spec.ttl {
         output::line(format_args!("ttl        rows expire at their {}", ttl.column))?;
+    }
+    for (name, count) in [("replicas", spec.replicas), ("readers", spec.readers)] {
+        if count > 0 {
+            output::line(format_args!("{name:<10} {count} of each shard"))?;
+        }
     }
     output::line("")?;
     print_columns(&spec)?;

@@ -9,8 +9,8 @@ use crate::recall;
 use serde_json::{Value, json};
 use vicinal_client::Explain;
 use vicinal_client::proto::{
-    ExpectedRecall, ExplainResponse, Placement, PlanCandidate, PlanCost, PlanWay, SearchAnalysis,
-    SegmentAnalysis, SegmentPlan, SegmentState,
+    ExpectedRecall, ExplainResponse, NodePlan, Placement, PlanCandidate, PlanCost, PlanWay,
+    SearchAnalysis, SegmentAnalysis, SegmentPlan, SegmentState,
 };
 
 pub(crate) const EXAMPLES: &str = "\
@@ -70,6 +70,7 @@ fn print(said: &ExplainResponse) -> Result<(), Failure> {
     if let Some(recall) = &said.recall {
         output::line(recall::told(recall))?;
     }
+    said.nodes.iter().map(node_line).try_for_each(output::line)?;
     print_missing(&said.missing_rows, output::Form::Text)?;
     for segment in &said.segments {
         output::line("")?;
@@ -104,6 +105,22 @@ fn headline(said: &ExplainResponse) -> String {
     }
     if said.predicted_filter_us > 0.0 {
         line.push_str(&format!("; the filter {} of it", micros(said.predicted_filter_us)));
+    }
+    if said.predicted_network_us > 0.0 {
+        line.push_str(&format!("; the network {} of it", micros(said.predicted_network_us)));
+    }
+    line
+}
+
+fn node_line(node: &NodePlan) -> String {
+    let shards: Vec<_> = node.shards.iter().map(u64::to_string).collect();
+    let noun = if shards.len() == 1 { "shard" } else { "shards" };
+    let mut line = format!("node {} searches {noun} {}", node.node_id, shards.join(", "));
+    if node.predicted_latency_us > 0.0 {
+        line.push_str(&format!(": predicted {}", micros(node.predicted_latency_us)));
+    }
+    if node.network_us > 0.0 {
+        line.push_str(&format!(", and {} to get there and back", micros(node.network_us)));
     }
     line
 }
@@ -243,6 +260,13 @@ fn json_of(said: &ExplainResponse) -> Value {
         "predicted": cost_json(said.predicted.as_ref()),
         "predicted_latency_us": said.predicted_latency_us,
         "predicted_filter_us": said.predicted_filter_us,
+        "predicted_network_us": said.predicted_network_us,
+        "nodes": said.nodes.iter().map(|node| json!({
+            "node_id": node.node_id,
+            "shards": node.shards,
+            "network_us": node.network_us,
+            "predicted_latency_us": node.predicted_latency_us,
+        })).collect::<Vec<_>>(),
         "placement": placement.to_lowercase(),
         "threads": said.threads,
         "in_result_cache": said.in_result_cache,

@@ -18,6 +18,7 @@ use std::path::{Path, PathBuf};
 use text_file::{Syntax, TextFile};
 use vicinal_client::proto::ReadOptions;
 use vicinal_client::{Export, Rows};
+use vicinal_terminal::flags::ReplicaArgs;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -52,6 +53,9 @@ pub(crate) struct Args {
     /// Leave out the rows of damaged segments, and say which. Otherwise damage is an error.
     #[arg(long)]
     partial_ok: bool,
+
+    #[command(flatten)]
+    replicas: ReplicaArgs,
 
     /// Print the summary as JSON.
     #[arg(long)]
@@ -121,7 +125,7 @@ async fn export(
     mut rows: Destination,
     declaration: Option<Destination>,
 ) -> Result<(), Failure> {
-    let options = ReadOptions { partial_ok: args.partial_ok, ..ReadOptions::default() };
+    let options = ReadOptions { partial_ok: args.partial_ok, ..args.replicas.options() };
     let collection = args.target.connect().await?;
     let mut export = collection.export_with(args.filter.filter()?, options).await?;
     let yaml = printing::yaml(export.spec())?;

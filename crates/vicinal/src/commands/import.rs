@@ -23,6 +23,7 @@ use crate::output;
 use options::{Mode, Numbering};
 use serde_json::json;
 use std::path::PathBuf;
+use vicinal_terminal::flags::session_text;
 use vicinal_types::limits::SHARDS_MAX;
 
 pub(crate) const EXAMPLES: &str = "\
@@ -132,13 +133,14 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     block_on(async {
         let client = args.target.connection.connect().await?;
         let loaded = load(&client, &args.target.collection, source, &options).await?;
-        print(&loaded, args)
+        print(&loaded, client.session_positions().as_deref().map(session_text), args)
     })
 }
 
-fn print(loaded: &Loaded, args: &Args) -> Result<(), Failure> {
+fn print(loaded: &Loaded, session: Option<String>, args: &Args) -> Result<(), Failure> {
     let (rows, seconds, rate) = (loaded.rows, loaded.seconds, loaded.rows_per_s());
-    let mut object = json!({ "rows": rows, "seconds": seconds, "rows_per_s": rate });
+    let mut object =
+        json!({ "rows": rows, "seconds": seconds, "rows_per_s": rate, "session": session });
     let mut line = format!("rows {rows}  seconds {seconds:.2}  rows_per_s {rate:.0}");
     let others = [
         ("already_there", loaded.already_there),

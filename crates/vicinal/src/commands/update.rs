@@ -7,6 +7,7 @@ use crate::output;
 use serde_json::json;
 use vicinal_client::{Rows, ScalarType, Scalars, proto, scalar_type};
 use vicinal_files::{parse_value, scalars};
+use vicinal_terminal::flags::session_text;
 use vicinal_terminal::flags::split_ids;
 
 pub(crate) const EXAMPLES: &str = "\
@@ -68,7 +69,10 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
         };
         let missing: Vec<_> = answer.missing.iter().map(|at| &ids[*at as usize]).collect();
         if args.json {
-            return output::json(&json!({ "updated": answer.updated, "missing": missing }));
+            let (updated, session) = (answer.updated, session_text(&answer.positions));
+            return output::json(
+                &json!({ "updated": updated, "missing": missing, "session": session }),
+            );
         }
         output::note(format_args!("updated {} rows", output::count(answer.updated)));
         for id in missing {

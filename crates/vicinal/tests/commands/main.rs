@@ -17,7 +17,7 @@ fn text(bytes: &[u8]) -> &str {
 }
 
 /// The commands to run, as typed after `vicinal`.
-const COMMANDS: [&str; 24] = [
+const COMMANDS: [&str; 25] = [
     "",
     "serve",
     "demo",
@@ -33,6 +33,7 @@ const COMMANDS: [&str; 24] = [
     "flush",
     "stats",
     "cluster",
+    "cluster status",
     "cluster hold",
     "users create",
     "keys create",

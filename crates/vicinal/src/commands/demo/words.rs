@@ -3,7 +3,7 @@
 use crate::commands::import::{BadRows, CHUNK, Options, lay_out};
 use crate::connection::block_on;
 use crate::failure::Failure;
-use vicinal_client::{RowId, Rows, Vectors};
+use vicinal_client::{RowId, Rows, Value, Vectors};
 use vicinal_files::{Reader, Source};
 
 /// Words with their meanings and vectors.
@@ -58,6 +58,19 @@ impl Words {
 
     pub(super) fn vector(&self, row: usize) -> Vectors {
         Vectors::from(self.rows.vector(&self.column, row).unwrap_or_default())
+    }
+
+    /// A row with the values of `row` and another id. The built-in file has texts and integers.
+    pub(super) fn copy(&self, row: usize, id: i64) -> Rows {
+        let mut copy = Rows::new(vec![id]).vectors(&self.column, self.vector(row));
+        for name in self.rows.column_names() {
+            if let Some(Value::Int(number)) = self.rows.value(name, row) {
+                copy = copy.column(name, vec![number]);
+            } else if let Some(text) = self.rows.text(name, row) {
+                copy = copy.column(name, vec![text]);
+            }
+        }
+        copy
     }
 
     /// The first row of each word found in the file. Falls back to the file's first rows if none is

@@ -12,6 +12,7 @@ pub(crate) fn shards_json(shards: &[ShardDescription]) -> Value {
             "rows": of.rows, "segments": of.segments, "file_bytes": of.file_bytes,
             "memory_bytes": of.memory_bytes, "log_bytes": of.log_bytes,
             "fully_indexed": of.fully_indexed, "problem": of.problem,
+            "node_id": (of.node_id > 0).then_some(of.node_id),
         })
     });
     shards.collect()
