@@ -60,6 +60,11 @@ impl Replicas for Fellows {
         all.into_iter().map(|member| (member, is_alive(&member))).collect()
     }
 
+    fn has_other_voter(&self) -> bool {
+        let members = self.node.status(self.group).map(|status| status.members).unwrap_or_default();
+        members.voters.iter().any(|voter| voter.replica != self.replica)
+    }
+
     fn propose(&self, command: Bytes, done: Reply<()>) {
         let reply = move |outcome: Result<Outcome, ProposeError>| {
             done(match outcome {
