@@ -39,8 +39,8 @@ use hosting::AllHosted;
 use names::Names;
 use parking_lot::{Mutex, RwLock};
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, Weak};
 use vicinal_cluster::{Committed, GroupStart, Node, Origin};
 use vicinal_shard::command::{Need, decode_text, format};
 use vicinal_shard::{Background, Shard};
@@ -57,6 +57,8 @@ const SAVED_PART: usize = 8;
 
 /// The catalogue of a node.
 pub(crate) struct Catalogue {
+    /// Itself, for the state machines of its shards.
+    own: Weak<Self>,
     disk: Arc<dyn Disk>,
     /// Holds a directory for each group.
     dir: PathBuf,
@@ -131,10 +133,11 @@ impl Catalogue {
         options: &EngineOptions,
         (node, peers): (Node<Group>, Arc<Peers>),
         background: Arc<Background>,
-    ) -> Self {
+    ) -> Arc<Self> {
         let StoredCatalogue { dir, manifest, state, staged } = stored;
         peers.learn(&state.roster);
-        Self {
+        Arc::new_cyclic(|own| Self {
+            own: own.clone(),
             disk: Arc::clone(&options.disk),
             dir,
             clock: Arc::clone(&options.clock),
@@ -155,7 +158,7 @@ impl Catalogue {
             unsaved: AtomicUsize::new(0),
             seen_unsaved: AtomicUsize::new(0),
             saved: AtomicUsize::new(0),
-        }
+        })
     }
 
     /// How this node's replica of the catalogue starts. It has the node's number.

@@ -85,7 +85,6 @@ impl Engine {
             .inspect_err(|_| background.stop())?;
         let catalogue =
             Catalogue::new(stored, &options, (node.clone(), peers), Arc::clone(&background));
-        let catalogue = Arc::new(catalogue);
         let cluster =
             Cluster::new(&options, Arc::clone(&catalogue), node.clone(), Arc::clone(&background));
         let cluster = Arc::new(cluster);

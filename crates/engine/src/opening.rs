@@ -166,5 +166,8 @@ pub(crate) fn start_background(
         disk_room,
         devices: devices.clone(),
     });
-    background.map(Arc::new).inspect_err(|_| devices.iter().for_each(|devices| devices.stop()))
+    let background = background.inspect_err(|_| devices.iter().for_each(|it| it.stop()))?;
+    let rate = options.cluster.as_ref().map_or(0, |cluster| cluster.files_bytes_per_second);
+    background.transfers().set_rate(rate);
+    Ok(Arc::new(background))
 }

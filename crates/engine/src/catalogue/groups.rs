@@ -2,17 +2,18 @@
 
 use super::Catalogue;
 use super::state::CatalogueOutcome;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use vicinal_cluster::{Committed, Node, Seed, Staging, StateMachine};
 use vicinal_shard::command::format;
 use vicinal_shard::{Shard, ShardLog, WriteOutcome};
 use vicinal_storage::LogPosition;
-use vicinal_types::{ErrorKind, GroupId, Result};
+use vicinal_types::{Error, ErrorKind, GroupId, Result};
 
 /// The state that a group's commands build.
 pub(crate) enum Group {
     Catalogue(Arc<Catalogue>),
-    Shard(Arc<Shard>),
+    /// A shard, and the catalogue that shows it to requests. A seed replaces the shard in both.
+    Shard(Arc<Shard>, Weak<Catalogue>),
 }
 
 /// The result of a command.
@@ -25,6 +26,9 @@ impl StateMachine for Group {
     type Outcome = Outcome;
 
     fn check(&self, command: &Committed) -> Result<(), String> {
+        if let Self::Shard(shard, _) = self {
+            shard.check_replica().map_err(|error| error.to_string())?;
+        }
         format::check(&command.data).map(|_| ()).map_err(|error| error.to_string())
     }
 
@@ -33,39 +37,54 @@ impl StateMachine for Group {
             Self::Catalogue(catalogue) => {
                 catalogue.apply(commands).into_iter().map(Outcome::Catalogue).collect()
             }
-            Self::Shard(shard) => shard.apply(commands).into_iter().map(Outcome::Shard).collect(),
+            Self::Shard(shard, _) => {
+                shard.apply(commands).into_iter().map(Outcome::Shard).collect()
+            }
         }
     }
 
     fn applied(&mut self, position: LogPosition) {
         match self {
             Self::Catalogue(catalogue) => catalogue.applied(position),
-            Self::Shard(shard) => shard.applied(position),
+            Self::Shard(shard, _) => shard.applied(position),
         }
     }
 
     fn seed(&mut self, index_min: u64) -> Option<Seed> {
         match self {
             Self::Catalogue(catalogue) => catalogue.seed(index_min),
-            Self::Shard(_) => None,
+            Self::Shard(shard, _) => shard.seed(index_min),
         }
     }
 
     fn stage(&mut self, seed: &Seed) -> Result<Staging, String> {
-        match self {
-            Self::Catalogue(catalogue) => catalogue.stage(seed).map_err(|error| error.to_string()),
-            Self::Shard(_) => Err("shards take no seeds".to_owned()),
-        }
+        let staging = match self {
+            Self::Catalogue(catalogue) => catalogue.stage(seed),
+            Self::Shard(shard, _) => shard.stage(seed),
+        };
+        staging.map_err(|error| error.to_string())
     }
 
     fn adopt(&mut self, position: LogPosition) -> Result<(), String> {
-        match self {
-            Self::Catalogue(catalogue) => {
-                catalogue.adopt(position).map_err(|error| error.to_string())
-            }
-            Self::Shard(_) => Err("shards take no seeds".to_owned()),
-        }
+        let adopted = match self {
+            Self::Catalogue(catalogue) => catalogue.adopt(position),
+            Self::Shard(shard, catalogue) => adopt_shard(shard, catalogue, position),
+        };
+        adopted.map_err(|error| error.to_string())
     }
+}
+
+fn adopt_shard(
+    shard: &mut Arc<Shard>,
+    catalogue: &Weak<Catalogue>,
+    position: LogPosition,
+) -> Result<()> {
+    let group = shard.group;
+    let gone = || Error::unavailable(format!("shard {group} has left this node"));
+    let catalogue = catalogue.upgrade().ok_or_else(gone)?;
+    *shard = shard.adopt(position, catalogue.shard_options(group).ok_or_else(gone)?)?;
+    catalogue.replace_shard(group, Arc::clone(shard));
+    Ok(())
 }
 
 /// Purges the log of a shard's group as far as the shard is durable.

@@ -202,10 +202,10 @@ impl Catalogue {
         }
         let opened = Shard::open(options).map_err(|error| (error.kind(), error.to_string()));
         let (shard, applied) = opened?;
-        start.applied = applied;
+        (start.applied, start.staged) = (applied, shard.staged_seed());
         let awaits_seed = matches!(start.origin, Origin::Joiner(_)) && applied.index == 0;
         hosted.fellows.awaits_seed.store(awaits_seed, Ordering::Release);
-        self.node.add_group(start, Group::Shard(Arc::clone(&shard)));
+        self.node.add_group(start, Group::Shard(Arc::clone(&shard), self.own.clone()));
         Ok(shard)
     }
 

@@ -45,8 +45,10 @@ impl Shard {
     /// Stops this shard, and opens the seed that is staged at a position in its place.
     ///
     /// # Errors
-    /// If there is no such seed, or the disk fails. The next start tries again.
+    /// If there is no such seed, the shard is stopped, or the disk fails. The next start tries again.
     pub fn adopt(&self, position: LogPosition, options: ShardOptions) -> Result<Arc<Self>> {
+        // A stopped shard has lost its folder, and the options may be those of its successor.
+        self.cancel.check()?;
         let is_it = |staged: &mut Staged| staged.body.applied() == position;
         let staged = self.seeds.incoming.lock().staged.take_if(is_it);
         let Staged { mut body, state } = staged.ok_or_else(|| {
