@@ -2,6 +2,7 @@
 
 mod groups;
 mod keys;
+mod parts;
 mod tally;
 
 use crate::handle::CollectionHandle;
@@ -152,7 +153,7 @@ impl CollectionHandle {
                     }
                 }
             }
-            pass.finish(&asked)
+            if reading.live.shards.is_part() { pass.share() } else { pass.finish(&asked) }
         });
     }
 }
@@ -265,7 +266,20 @@ impl<'a> Pass<'a> {
             GroupOrder::Key => order.sort_unstable_by(|&a, &b| by_key(a, b)),
         }
         order.truncate(asked.limit);
-        if asked.group_by.len() > 1 {
+        self.answer(&order, Tally::value)
+    }
+
+    /// The answer of a part. Any of its groups may be among the first of the whole collection.
+    fn share(self) -> Result<Aggregated> {
+        self.answer(&(0..self.groups.len()).collect::<Vec<_>>(), Tally::share)
+    }
+
+    fn answer(
+        &self,
+        order: &[usize],
+        figure: fn(&Tally, usize) -> Option<ScalarValue>,
+    ) -> Result<Aggregated> {
+        if self.groups.column_count() > 1 {
             // Groups share strings, but the answer holds a copy for each group.
             let bytes = order.iter().map(|&group| self.groups.text_bytes(group)).sum();
             self.texts.hold(bytes)?;
@@ -273,11 +287,11 @@ impl<'a> Pass<'a> {
         let group = |&at: &usize| Group {
             keys: self.groups.keys(at),
             rows: self.rows[at],
-            values: self.figures.iter().map(|(_, tally)| tally.value(at)).collect(),
+            values: self.figures.iter().map(|(_, tally)| figure(tally, at)).collect(),
         };
         Ok(Aggregated {
             rows: self.total,
-            group_count: count as u64,
+            group_count: self.groups.len() as u64,
             groups: order.iter().map(group).collect(),
         })
     }

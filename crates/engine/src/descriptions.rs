@@ -21,7 +21,7 @@ impl CollectionHandle {
     /// # Errors
     /// `NotFound` if it was dropped.
     pub fn describe(&self) -> Result<Description> {
-        let live = self.live()?;
+        let live = self.live_part()?;
         live.shards.check_any_open()?;
         let (mut shards, mut segments) = (Vec::new(), Vec::new());
         for member in live.shards.members() {

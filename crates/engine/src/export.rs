@@ -64,7 +64,7 @@ impl CollectionHandle {
         loop {
             let mut reading = self.reading(rows.filter.as_ref(), rows.partial_ok)?;
             reading.view = reading.live.shards.view_at_once(rows.partial_ok)?;
-            if Arc::ptr_eq(&reading.live, &self.live()?) {
+            if Arc::ptr_eq(&reading.live.info, &self.live()?.info) {
                 return Ok(reading);
             }
             cancel.check()?;

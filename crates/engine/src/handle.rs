@@ -25,6 +25,8 @@ pub struct CollectionHandle {
     pub(crate) engine: Engine,
     info: Arc<Collection>,
     pub(crate) terms: Terms,
+    /// The shards that reads see, sorted. `None` means all.
+    part: Option<Arc<[ShardId]>>,
 }
 
 impl Deref for CollectionHandle {
@@ -42,7 +44,7 @@ impl Engine {
     /// `NotFound` naming what was looked for.
     pub fn collection(&self, database: &str, name: &str) -> Result<CollectionHandle> {
         let info = Arc::clone(&self.catalogue().names().get(database, name)?.info);
-        Ok(CollectionHandle { engine: self.clone(), info, terms: Terms::default() })
+        Ok(CollectionHandle { engine: self.clone(), info, terms: Terms::default(), part: None })
     }
 }
 
@@ -82,7 +84,7 @@ impl CollectionHandle {
     }
 
     fn request(&self, mut search: Search, cancel: Cancel) -> Result<Request> {
-        let live = self.live()?;
+        let live = self.live_part()?;
         if let Some(rule) = self.rule_for(&live)? {
             search.filter = Some(rule.and(search.filter.as_ref())?);
         }
@@ -95,6 +97,20 @@ impl CollectionHandle {
     #[must_use]
     pub fn on_terms(self, terms: Terms) -> Self {
         Self { terms, ..self }
+    }
+
+    /// Returns the same collection with only these shards, for reads, flushes and descriptions.
+    /// Writes still reach all shards.
+    ///
+    /// Its answers are meant to be merged. A page has marks in place of its cursor, for
+    /// [`merge_pages`](crate::merge_pages) or [`merge_scrolled`](Self::merge_scrolled). An aggregate
+    /// has all groups and unrounded sums, for [`Aggregate::merge`](crate::Aggregate::merge).
+    #[must_use]
+    pub fn part(self, shards: &[ShardId]) -> Self {
+        let mut shards = shards.to_vec();
+        shards.sort_unstable();
+        shards.dedup();
+        Self { part: Some(shards.into()), ..self }
     }
 
     /// Returns the caller's row rule.
@@ -155,6 +171,17 @@ impl CollectionHandle {
         })
     }
 
+    /// The collection as it is now, with the shards that reads see.
+    ///
+    /// # Errors
+    /// `NotFound` if it was dropped, `Unavailable` if it lacks a shard of the part.
+    pub(crate) fn live_part(&self) -> Result<Arc<LiveCollection>> {
+        match &self.part {
+            None => self.live(),
+            Some(shards) => self.live()?.part(shards).map(Arc::new),
+        }
+    }
+
     /// Admits a request of `bytes` bytes if the quotas allow it.
     ///
     /// # Errors
@@ -183,7 +210,7 @@ impl CollectionHandle {
     /// # Errors
     /// `NotFound` if it was dropped.
     pub fn snapshot_number(&self) -> Result<u64> {
-        self.live()?.shards.view_number()
+        self.live_part()?.shards.view_number()
     }
 
     /// Describes the unreadable rows: the file, row count and id range of each damaged segment.
@@ -192,7 +219,7 @@ impl CollectionHandle {
     /// # Errors
     /// `NotFound` if it was dropped.
     pub fn missing_rows(&self) -> Result<Vec<String>> {
-        let damaged = self.live()?.shards.view(true)?.damaged.clone();
+        let damaged = self.live_part()?.shards.view(true)?.damaged.clone();
         if self.row_rule().is_some() && !damaged.is_empty() {
             // Counts and ids would tell of hidden rows.
             return Ok(vec!["a part of the collection is damaged; ask an admin".to_owned()]);

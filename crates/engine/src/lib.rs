@@ -56,6 +56,7 @@ mod export;
 mod handle;
 mod joining;
 mod levels;
+mod marks;
 mod membership;
 mod opening;
 mod options;
@@ -95,6 +96,7 @@ pub use export::{Export, ExportPage, ExportPlace};
 pub use handle::CollectionHandle;
 pub use joining::{identity_of, join};
 pub use levels::Level;
+pub use marks::MergedPage;
 pub use options::{Compaction, EngineOptions};
 pub use peers::{
     Applicant, CallLane, Calls, ClusterOptions, Contact, KnownNode, Standing, Welcome,
@@ -107,6 +109,7 @@ pub use request::{
     Stats, Summary, ValueSpread,
 };
 pub use routes::{Consistency, ShardRoute};
+pub use search::merge_pages;
 pub use snapshot::{Pinned, PinnedFile, RestoreAs, SnapshotCollection, StagedFile, Staging};
 pub use terms::{KeyQuota, Terms};
 pub use trial::{Trial, TrialFigures, TrialReport, TrialRequest, TrialState};

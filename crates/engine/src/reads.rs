@@ -69,7 +69,7 @@ impl CollectionHandle {
     /// `NotFound` if it was dropped, `Invalid` for the filter, `Exhausted` if its CPU share is used
     /// up, `Corrupt` if part of it is damaged and partial answers are not allowed.
     pub(crate) fn reading(&self, filter: Option<&RowFilter>, partial_ok: bool) -> Result<Reading> {
-        let live = self.live()?;
+        let live = self.live_part()?;
         let quotas = Arc::clone(&self.resources().quotas);
         quotas.admit_cpu(&live.info)?;
         let filter = self.compile(&live, filter)?;

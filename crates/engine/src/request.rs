@@ -27,6 +27,9 @@ pub struct Search {
     pub offset: usize,
     /// How to group the rows found. `None` means no grouping.
     pub group_by: Option<GroupHits>,
+    /// With `group_by`: for each query, the keys of the only groups that may be found. A key of
+    /// `None` is null. If there are no lists, all groups may be found.
+    pub only_groups: Vec<Vec<Option<ScalarValue>>>,
     /// The outer score bound, exclusive. Rows this far or farther are left out. `None` means no
     /// bound.
     pub radius: Option<f32>,
@@ -432,6 +435,7 @@ impl Search {
             k,
             offset: 0,
             group_by: None,
+            only_groups: Vec::new(),
             radius: None,
             inner_radius: None,
             effort: Effort::DEFAULT,

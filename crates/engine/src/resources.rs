@@ -31,6 +31,8 @@ pub(crate) struct Resources {
     pub(crate) clock: Arc<dyn Clock>,
     /// The most queries that share one pass over the rows.
     pub(crate) together_max: usize,
+    /// Whether the next request of a caller may go to another node.
+    pub(crate) has_peer_port: bool,
     answer_bytes_max: usize,
 }
 
@@ -47,6 +49,7 @@ impl Resources {
             answers: Arc::new(Answers::new(Arc::clone(background.budget()))),
             group_texts: Arc::default(),
             clock,
+            has_peer_port: options.cluster.is_some(),
             together_max: options.queries_together_max.max(1),
             answer_bytes_max: options.answer_bytes_max,
         }

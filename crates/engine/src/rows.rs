@@ -4,10 +4,11 @@ mod order;
 
 use crate::cursor::{self, decode_id, encode_id, id_of};
 use crate::handle::CollectionHandle;
+use crate::marks::{self, Mark, MergedPage, PageLimits};
 use crate::reads::Reading;
 use crate::request::{Count, Done, Get, Page, Scroll};
 use crate::top_n::TopN;
-use order::{Order, Stops};
+use order::Order;
 use vicinal_segment::columns::{IdRef, id_ref};
 use vicinal_segment::{AnswerRoom, SegmentView, Source, Stage, Wanted, ask_disk, fetch, source};
 use vicinal_shard::validate;
@@ -38,7 +39,7 @@ impl CollectionHandle {
     /// `NotFound` if the collection was dropped, `Invalid` for ids or columns, `Corrupt` if part of
     /// the collection is damaged and partial answers are not allowed.
     pub fn get(&self, Get { ids, columns, partial_ok }: &Get, cancel: &Cancel) -> Result<Page> {
-        let live = self.live()?;
+        let live = self.live_part()?;
         let schema = &live.info.spec.schema;
         validate::id_list(schema, ids, limits::FETCH_ROWS_MAX, "a get")?;
         let wanted = Wanted::new(schema, columns)?;
@@ -86,13 +87,46 @@ impl CollectionHandle {
             Err(error) => return done(Err(error)),
         };
         let nanos = walk_nanos(&reading, &scroll);
-        let bytes_max = self.engine.options().answer_bytes_max;
-        let bytes_max = scroll.bytes_max.unwrap_or(bytes_max).min(bytes_max);
+        let bytes = self.page_bytes(scroll.bytes_max);
         let room = self.engine.resources().room().unbounded();
         self.engine.read(reading, nanos, cancel, done, move |reading, cancel| {
-            page(reading, &scroll, bytes_max, &room, cancel)
+            page(reading, &scroll, bytes, &room, cancel)
         });
     }
+
+    /// Chooses the rows of a page from the pages that [parts](Self::part) gave for this scroll.
+    /// `marks` has the `next` of each.
+    ///
+    /// # Errors
+    /// `Internal` if they are no marks.
+    pub fn merge_scrolled(&self, scroll: &Scroll, marks: &[&[u8]]) -> Result<MergedPage> {
+        let limits =
+            PageLimits { rows: scroll.limit, bytes: self.page_bytes(scroll.bytes_max).rows };
+        match scroll.order_by {
+            None => marks::merge(marks, &limits, |cursor| decode_cursor(cursor).ok()?, Ord::cmp),
+            Some(_) => marks::merge(marks, &limits, order::decode, order::compare),
+        }
+    }
+
+    fn page_bytes(&self, asked: Option<usize>) -> PageBytes {
+        let answer = self.engine.options().answer_bytes_max;
+        // Leave room for the names and the cursor.
+        PageBytes { rows: asked.unwrap_or(answer).min(answer) / 4 * 3, marks: answer / 8 }
+    }
+}
+
+/// The most bytes that a page's rows may have, and the marks of a part's page.
+#[derive(Clone, Copy)]
+struct PageBytes {
+    rows: usize,
+    marks: usize,
+}
+
+/// The rows of a page, and where it ended.
+struct Stops {
+    /// Segments and their rows.
+    places: Vec<(usize, u32)>,
+    next: Option<Vec<u8>>,
 }
 
 /// Estimated time to find a page and read its rows, not counting the filter.
@@ -109,13 +143,11 @@ fn walk_nanos(reading: &Reading, scroll: &Scroll) -> u64 {
 fn page(
     reading: &Reading,
     scroll: &Scroll,
-    answer_bytes_max: usize,
+    bytes_max: PageBytes,
     room: &AnswerRoom,
     cancel: &Cancel,
 ) -> Result<Page> {
     let schema = &reading.live.info.spec.schema;
-    // Leave room for the names and the cursor.
-    let bytes_max = answer_bytes_max / 4 * 3;
     let wanted = Wanted::new(schema, &scroll.columns)?;
     let frame = Frame { reading, wanted: &wanted, rows_max: scroll.limit, bytes_max };
     let Stops { places, next } = match &scroll.order_by {
@@ -134,10 +166,33 @@ struct Frame<'a> {
     reading: &'a Reading,
     wanted: &'a Wanted<'a>,
     rows_max: usize,
-    bytes_max: usize,
+    bytes_max: PageBytes,
 }
 
 impl Frame<'_> {
+    /// Makes a page of the first of these (segment, row) pairs. `cursor` encodes the cursor of a
+    /// page that ends with the pair at an index.
+    fn cut(&self, mut places: Vec<(usize, u32)>, cursor: impl Fn(usize) -> Vec<u8>) -> Stops {
+        let mut fitting = self.fitting(places.iter().copied());
+        let next = if self.reading.live.shards.is_part() {
+            let (mut marks, mut bytes) = (Vec::new(), 0);
+            for (at, &(segment, row)) in places.iter().enumerate().take(fitting + 1) {
+                let row_bytes = self.wanted.size(source(&self.reading.view, segment, row)).most();
+                marks.push(Mark { row_bytes, cursor: cursor(at) });
+                bytes += marks[at].cursor.len() + 2 * size_of::<u32>();
+                if at > 0 && bytes > self.bytes_max.marks {
+                    fitting = at;
+                    break;
+                }
+            }
+            Some(marks::encode(fitting, marks))
+        } else {
+            (places.len() > fitting).then(|| cursor(fitting - 1))
+        };
+        places.truncate(fitting);
+        Stops { places, next }
+    }
+
     /// How many of the given (segment, row) pairs fit on the page. The first always fits, however
     /// large.
     fn fitting(&self, places: impl Iterator<Item = (usize, u32)> + Clone) -> usize {
@@ -147,7 +202,7 @@ impl Frame<'_> {
         let mut bytes = 0_usize;
         let fits = |(at, source): &(usize, Source<'_>)| {
             bytes += self.wanted.size(*source).most();
-            *at == 0 || bytes <= self.bytes_max
+            *at == 0 || bytes <= self.bytes_max.rows
         };
         sources.enumerate().take_while(fits).count()
     }
@@ -158,12 +213,9 @@ fn stops(frame: &Frame<'_>, cursor: &[u8], cancel: &Cancel) -> Result<Stops> {
     let after = decode_cursor(cursor)?;
     // One row more than asked for tells whether there is another page.
     let limit = frame.rows_max + 1;
-    let mut stops = next_stops(frame.reading, after.as_ref(), limit, cancel)?;
-    let fitting = frame.fitting(stops.iter().map(|stop| (stop.segment, stop.row)));
-    let has_more = stops.len() > fitting;
-    stops.truncate(fitting);
-    let next = stops.last().filter(|_| has_more).map(encode_cursor);
-    Ok(Stops { places: stops.iter().map(|stop| (stop.segment, stop.row)).collect(), next })
+    let stops = next_stops(frame.reading, after.as_ref(), limit, cancel)?;
+    let places = stops.iter().map(|stop| (stop.segment, stop.row)).collect();
+    Ok(frame.cut(places, |at| encode_cursor(&stops[at])))
 }
 
 /// The first `limit` live rows behind `after` that pass, in the order of a walk.

@@ -21,6 +21,7 @@ mod threads;
 mod units;
 
 pub(crate) use dispatch::Dispatcher;
+pub use pages::merge_pages;
 pub(crate) use shared_scans::WaitingScans;
 
 use crate::catalogue::LiveCollection;

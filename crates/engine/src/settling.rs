@@ -38,7 +38,7 @@ impl CollectionHandle {
     /// `NotFound` if the collection is dropped, `Deadline` or `Cancelled` when `cancel` says
     /// so, `Unavailable` if a flush fails.
     pub fn flush(&self, wait_indexed: bool, cancel: &Cancel) -> Result<u64> {
-        let live = self.live()?;
+        let live = self.live_part()?;
         live.shards.view(false)?;
         for shard in live.shards.open() {
             shard.freeze();

@@ -146,6 +146,7 @@ mod tests {
             k,
             offset: 0,
             group_by: None,
+            only_groups: Vec::new(),
             radius: None,
             inner_radius: None,
             effort: Effort::DEFAULT,

@@ -41,6 +41,7 @@ mod metrics;
 mod peer;
 mod process;
 mod record;
+mod route;
 mod rpc;
 mod server;
 mod snapshots;

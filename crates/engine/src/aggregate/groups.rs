@@ -51,6 +51,11 @@ impl<'a> Groups<'a> {
         }
     }
 
+    /// How many columns make a group's key.
+    pub(super) fn column_count(&self) -> usize {
+        self.columns.len()
+    }
+
     /// Bytes of the string keys of all groups.
     pub(super) fn bytes(&self) -> usize {
         self.columns.iter().map(KeyColumn::bytes).sum()

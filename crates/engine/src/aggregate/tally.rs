@@ -38,6 +38,16 @@ impl FloatSum {
         self.count += 1;
     }
 
+    fn join(&mut self, other: Self) {
+        self.sum += other.sum;
+        self.units += other.units;
+        self.count += other.count;
+        if self.sum.is_nan() {
+            // The two sums overflowed in opposite directions.
+            self.sum = self.units * UNIT;
+        }
+    }
+
     fn mean(self) -> f64 {
         let count = nearest(i128::from(self.count));
         if self.sum.is_finite() { self.sum / count } else { self.units / count * UNIT }
@@ -59,6 +69,12 @@ pub(super) enum SumResult {
 }
 
 impl End {
+    fn offer<T: PartialOrd + Clone>(self, there: &mut Option<T>, value: &T) {
+        if self.takes(there.as_ref(), value) {
+            *there = Some(value.clone());
+        }
+    }
+
     /// Whether a value replaces the current one.
     fn takes<T: PartialOrd>(self, there: Option<&T>, value: &T) -> bool {
         there.is_none_or(|there| match self {
@@ -190,6 +206,51 @@ impl Tally {
                 }
             }
         }
+    }
+
+    /// What a part contributes to the figure of a group. Sums come unrounded, with their count.
+    pub(super) fn share(&self, group: usize) -> Option<ScalarValue> {
+        use ScalarValue::{Array, Float, Int};
+        match self {
+            Self::Count(_) | Self::Ints { .. } | Self::Floats { .. } | Self::Texts { .. } => {
+                self.value(group)
+            }
+            Self::IntSums { sums, .. } => {
+                let (sum, count) = sums[group];
+                #[expect(clippy::cast_possible_truncation, reason = "the two halves of the sum")]
+                let (high, low) = ((sum >> 64) as i64, sum as i64);
+                Some(Array(vec![Int(high), Int(low), Int(count.cast_signed())]))
+            }
+            Self::FloatSums { sums, .. } => {
+                let FloatSum { sum, units, count } = sums[group];
+                Some(Array(vec![Float(sum), Float(units), Int(count.cast_signed())]))
+            }
+        }
+    }
+
+    /// Adds the [share](Self::share) of a part. Returns `None` if it belongs to another figure.
+    pub(super) fn add_share(&mut self, group: usize, share: &ScalarValue) -> Option<()> {
+        use ScalarValue::{Array, Float, Int, Text};
+        match (self, share) {
+            (Self::Count(counts), Int(count)) => counts[group] += u64::try_from(*count).ok()?,
+            (Self::Ints { end, values, .. }, Int(value)) => end.offer(&mut values[group], value),
+            (Self::Floats { end, values, .. }, Float(value)) => {
+                end.offer(&mut values[group], value)
+            }
+            (Self::Texts { end, values, .. }, Text(value)) => end.offer(&mut values[group], value),
+            (Self::IntSums { sums, .. }, Array(items)) => {
+                let [Int(high), Int(low), Int(count)] = items[..] else { return None };
+                let sum = (i128::from(high) << 64) | i128::from(low.cast_unsigned());
+                sums[group].0 = sums[group].0.checked_add(sum)?;
+                sums[group].1 += u64::try_from(count).ok()?;
+            }
+            (Self::FloatSums { sums, .. }, Array(items)) => {
+                let [Float(sum), Float(units), Int(count)] = items[..] else { return None };
+                sums[group].join(FloatSum { sum, units, count: u64::try_from(count).ok()? });
+            }
+            _ => return None,
+        }
+        Some(())
     }
 
     /// The figure of a group; none if none of its rows has a value.

@@ -7,13 +7,13 @@ use super::state::{Place, Secrets, SharedEntry};
 use crate::request::Collection;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
-use vicinal_types::{CollectionId, DatabaseId, Error, Result};
+use vicinal_types::{CollectionId, DatabaseId, Error, GroupId, Result};
 
 /// A collection, with the state that requests need.
 pub(crate) struct LiveCollection {
     pub(crate) info: Arc<Collection>,
     pub(crate) database: DatabaseId,
-    pub(crate) shards: Shards,
+    pub(crate) shards: Arc<Shards>,
     pub(super) entry: SharedEntry,
 }
 
@@ -21,6 +21,12 @@ impl LiveCollection {
     /// Its shards with their replicas, in the order of slots.
     pub(crate) fn places(&self) -> &[Place] {
         &self.entry.places
+    }
+
+    /// The same collection with only some of its shards. See [`Shards::part`].
+    pub(crate) fn part(&self, groups: &[GroupId]) -> Result<Self> {
+        let (info, entry) = (Arc::clone(&self.info), self.entry.clone());
+        Ok(Self { info, database: self.database, shards: self.shards.part(groups)?, entry })
     }
 }
 

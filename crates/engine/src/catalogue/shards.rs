@@ -1,21 +1,34 @@
 //! The shards of one collection, as requests use them.
 //!
 //! A read gets one view with the segments of all shards. Everything that merges segments then
-//! merges shards as well.
+//! merges shards as well. If shards lie on several nodes, each node reads a part: some of the shards.
 
 use crate::request::Collection;
 use arc_swap::ArcSwapOption;
+use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use vicinal_segment::View;
 use vicinal_segment::columns::request_id;
 use vicinal_shard::{RowPlace, Shard};
 use vicinal_types::{Error, ErrorKind, GroupId, Ids, Result, SlotRange};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+/// Parts of one collection whose views are kept. A new part pushes out the oldest.
+const PARTS_KEPT_MAX: usize = 32;
+
+/// Counts the sets of shards that were made.
+static SETS_MADE: AtomicU64 = AtomicU64::new(0);
+
+/// A set's view numbers begin this many bits above those of the set before.
+const SET_SHIFT: u32 = 40;
 
 /// A shard, or why it could not be opened.
 pub(crate) type OpenedShard = Result<Arc<Shard>, (ErrorKind, String)>;
 
 /// One shard of a collection.
+#[derive(Clone)]
 pub(crate) struct Member {
     pub(crate) group: GroupId,
     pub(crate) slots: SlotRange,
@@ -25,8 +38,13 @@ pub(crate) struct Member {
 /// The shards of a collection.
 pub(crate) struct Shards {
     collection: Arc<Collection>,
-    /// In the order of their slots. Every slot belongs to one of them.
+    /// In the order of their slots. Every slot belongs to one of them, unless this is a part.
     members: Vec<Member>,
+    is_part: bool,
+    /// Added to the view numbers. A shard that is opened anew counts its views from the start.
+    first_number: u64,
+    /// The parts that were read lately, so that their reads share a view too.
+    parts: Mutex<Vec<Arc<Shards>>>,
     /// The last view over several shards. Reads share it until one of the shards changes.
     joined: ArcSwapOption<Joined>,
 }
@@ -55,8 +73,57 @@ pub(super) fn is_passing(kind: ErrorKind) -> bool {
 }
 
 impl Shards {
-    pub(super) fn new(collection: Arc<Collection>, members: Vec<Member>) -> Self {
-        Self { collection, members, joined: ArcSwapOption::empty() }
+    pub(super) fn new(collection: Arc<Collection>, members: Vec<Member>) -> Arc<Self> {
+        let first_number = SETS_MADE.fetch_add(1, Ordering::Relaxed) << SET_SHIFT;
+        let (parts, joined) = (Mutex::default(), ArcSwapOption::empty());
+        Arc::new(Self { collection, members, is_part: false, first_number, parts, joined })
+    }
+
+    /// Some of the shards, for reads. `groups` is sorted and has no repetitions.
+    ///
+    /// # Errors
+    /// `Unavailable` if the collection lacks one of them.
+    pub(crate) fn part(&self, groups: &[GroupId]) -> Result<Arc<Self>> {
+        let is_asked = |member: &Member| groups.binary_search(&member.group).is_ok();
+        let is_it = |part: &&Arc<Self>| {
+            part.members.len() == groups.len() && part.members.iter().all(is_asked)
+        };
+        let mut parts = self.parts.lock();
+        if let Some(part) = parts.iter().find(is_it) {
+            return Ok(Arc::clone(part));
+        }
+        let members: Vec<_> = self.members.iter().filter(|of| is_asked(of)).cloned().collect();
+        if members.len() < groups.len() {
+            let name = &self.collection.spec.name;
+            return Err(Error::unavailable(format!(
+                "collection `{name}` has other shards than this read asks for; try again"
+            )));
+        }
+        let numbers: Vec<u8> = groups.iter().flat_map(|group| group.0.to_le_bytes()).collect();
+        let part = Arc::new(Self {
+            collection: Arc::clone(&self.collection),
+            members,
+            is_part: true,
+            first_number: xxh3_64_with_seed(&numbers, self.first_number),
+            parts: Mutex::default(),
+            joined: ArcSwapOption::empty(),
+        });
+        if parts.len() == PARTS_KEPT_MAX {
+            parts.remove(0);
+        }
+        parts.push(Arc::clone(&part));
+        Ok(part)
+    }
+
+    /// Whether these are the shards of a part, whose answers will be merged with others.
+    pub(crate) fn is_part(&self) -> bool {
+        self.is_part
+    }
+
+    /// Estimates how many of the collection's `rows` these shards have.
+    pub(crate) fn share_of(&self, rows: u64) -> u64 {
+        let share = |member: &Member| member.slots.share_of(rows);
+        if self.is_part { self.members.iter().map(share).sum() } else { rows }
     }
 
     /// All shards, open or not, in the order of their slots.
@@ -67,7 +134,7 @@ impl Shards {
     /// The shard of a collection that has no other.
     pub(crate) fn only(&self) -> Option<&Member> {
         match &self.members[..] {
-            [only] => Some(only),
+            [only] if only.slots == SlotRange::ALL => Some(only),
             _ => None,
         }
     }
@@ -108,7 +175,9 @@ impl Shards {
         for at in (0_u32..).take(ids.len()) {
             let slot = SlotRange::slot_of(request_id(ids, at as usize).hash());
             let owner = self.members.partition_point(|member| member.slots.last() < slot);
-            places.entry(owner).or_default().push(at);
+            if self.members.get(owner).is_some_and(|member| member.slots.contains(slot)) {
+                places.entry(owner).or_default().push(at);
+            }
         }
         places.into_iter().map(|(owner, places)| (&self.members[owner], places)).collect()
     }
@@ -134,14 +203,15 @@ impl Shards {
         self.check(&view, partial_ok).map(|()| view)
     }
 
-    /// A number that changes whenever the view does.
+    /// A number that changes whenever the view does. Different parts have different numbers.
     ///
     /// # Errors
     /// If no shard is open.
     pub(crate) fn view_number(&self) -> Result<u64> {
         self.check_any_open()?;
         // A shard that opens late changes the view, even if its own number is still zero.
-        Ok(self.open().map(|shard| shard.view_number() + 1).sum::<u64>() - 1)
+        let sum: u64 = self.open().map(|shard| shard.view_number() + 1).sum();
+        Ok(self.first_number.wrapping_add(sum))
     }
 
     /// Where the live rows of the ids are, in the order of the ids. The view has only their shards.
@@ -169,6 +239,8 @@ impl Shards {
         if self.joined.load().as_ref().is_some_and(|joined| !self.is_current(joined)) {
             self.joined.store(None);
         }
+        let parts = self.parts.lock().clone();
+        parts.iter().for_each(|part| part.tidy());
     }
 
     fn check(&self, view: &View, partial_ok: bool) -> Result<()> {

@@ -4,7 +4,7 @@
 //! is kept. The walk's position is a value and an id, so rows may be written between pages.
 //! Unchanged rows come exactly once.
 
-use super::Frame;
+use super::{Frame, Stops};
 use crate::cursor::{self, decode_id, encode_id, id_of};
 use crate::request::{Direction, OrderBy};
 use crate::scalar_column::scalar_column;
@@ -12,7 +12,7 @@ use crate::top_n::TopN;
 use arrow_array::cast::AsArray as _;
 use arrow_array::types::{Float32Type, Float64Type, Int8Type, Int16Type, Int32Type, Int64Type};
 use arrow_array::{Array as _, ArrayRef};
-use std::cmp::Reverse;
+use std::cmp::{Ordering, Reverse};
 use vicinal_segment::columns::{self, IdRef, id_ref};
 use vicinal_segment::{Passing, Rows, SegmentView};
 use vicinal_types::{Cancel, Column, Error, Result, RowId, ScalarType, Schema};
@@ -78,13 +78,6 @@ struct By<'a> {
     default: ArrayRef,
 }
 
-/// The rows of a page, and where it ended.
-pub(super) struct Stops {
-    /// Segments and their rows.
-    pub(super) places: Vec<(usize, u32)>,
-    pub(super) next: Option<Vec<u8>>,
-}
-
 impl<'a> Order<'a> {
     /// # Errors
     /// `Invalid` if the column does not exist, or its values have no order.
@@ -130,12 +123,9 @@ impl<'a> Order<'a> {
                 }
             }
         }
-        let mut stops = first.stops.into_sorted();
-        let fitting = frame.fitting(stops.iter().map(|stop| (stop.segment, stop.row)));
-        let has_more = stops.len() > fitting;
-        stops.truncate(fitting);
-        let next = stops.last().filter(|_| has_more).map(|stop| self.encode(stop));
-        Ok(Stops { places: stops.iter().map(|stop| (stop.segment, stop.row)).collect(), next })
+        let stops = first.stops.into_sorted();
+        let places = stops.iter().map(|stop| (stop.segment, stop.row)).collect();
+        Ok(frame.cut(places, |at| self.encode(&stops[at])))
     }
 
     /// Offers the rows of a block that pass. The block starts at `first_row` in its segment.
@@ -284,7 +274,13 @@ impl<'a> Order<'a> {
     }
 }
 
-fn decode(cursor: &[u8]) -> Option<Cursor> {
+/// The order of two cursors of one walk.
+pub(super) fn compare(a: &Cursor, b: &Cursor) -> Ordering {
+    let order = Order { by: None, direction: a.direction };
+    (order.rank_of(a), id_of(&a.id)).cmp(&(order.rank_of(b), id_of(&b.id)))
+}
+
+pub(super) fn decode(cursor: &[u8]) -> Option<Cursor> {
     let (column, rest) = match cursor.split_first()? {
         (&cursor::BY_COLUMN, rest) => {
             let (column, rest) = rest.split_first_chunk()?;

@@ -1,6 +1,7 @@
 //! Comparing a query with every row of a segment, for groups and pages.
 
-use super::Plan;
+use super::{Kind, Plan};
+use vicinal_distance::{Comparer, kernels};
 use vicinal_segment::{Candidate, Rows, SegmentView, Source};
 use vicinal_types::{Result, Stopped};
 
@@ -27,6 +28,10 @@ impl Plan {
         };
         let passing = self.parts[at].passing.rows.as_deref();
         let (mut batch, mut keys) = (Vec::with_capacity(BLOCK_ROWS), [0.0; BLOCK_ROWS]);
+        let comparer = match &self.kind {
+            Kind::Page(paging) => paging.comparer(),
+            Kind::Nearest | Kind::Groups(_) => Comparer::new(self.vector, kernels()),
+        };
         let mut distances = 0;
         for (rows, first_row) in blocks {
             // Rows written after the column was dropped have no part in this search.
@@ -42,7 +47,7 @@ impl Plan {
                     break;
                 }
                 let keys = &mut keys[..batch.len()];
-                part.vectors.comparer().keys_at(query, part.vectors.bytes(), &batch, keys);
+                comparer.keys_at(query, part.vectors.bytes(), &batch, keys);
                 distances += batch.len() as u64;
                 for (&row, &key) in batch.iter().zip(&*keys) {
                     if self.keys.contains(key) {

@@ -228,7 +228,7 @@ impl Plan {
         let query = &self.queries[..];
         if let Kind::Groups(grouping) = &self.kind {
             let (found, nanos) =
-                explaining.timed(|| self.run_grouped(query, grouping, &output, threads));
+                explaining.timed(|| self.run_grouped(0, grouping, &output, threads));
             let (hits, distances) = found?;
             self.room.check()?;
             analysis.search_nanos = nanos;

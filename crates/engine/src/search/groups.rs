@@ -187,7 +187,19 @@ impl Grouping {
     }
 }
 
-impl GroupKey<'_> {
+impl<'a> GroupKey<'a> {
+    fn of(value: Option<&'a ScalarValue>) -> Result<Self> {
+        match value {
+            None => Ok(Self::Null),
+            Some(ScalarValue::Bool(value)) => Ok(Self::Bool(*value)),
+            Some(ScalarValue::Int(value)) => Ok(Self::Int(*value)),
+            Some(ScalarValue::Text(text)) => Ok(Self::Text(text)),
+            Some(other @ (ScalarValue::Float(_) | ScalarValue::Array(_))) => Err(Error::invalid(
+                format!("{other} is no key of a group; keys are bools, integers or strings"),
+            )),
+        }
+    }
+
     /// Bytes of its text.
     fn text_bytes(self) -> usize {
         match self {
@@ -208,16 +220,28 @@ impl GroupKey<'_> {
 }
 
 impl Plan {
-    /// The nearest rows of the nearest groups, and the distances computed.
+    /// The nearest rows of the nearest groups of the query at an index, and the distances computed.
     pub(super) fn run_grouped(
         &self,
-        query: &[u8],
+        at: usize,
         grouping: &Grouping,
         output: &Output<'_>,
         threads: Threads,
     ) -> Result<(QueryHits, u64)> {
+        let query = self.vectors(&(at..at + 1));
         let mut gathered = Gathered::new(grouping, &self.view);
-        let distances = self.gather(query, &mut gathered, threads)?;
+        let distances = match self.search.only_groups.get(at) {
+            None => self.gather(query, &mut gathered, threads)?,
+            Some(keys) if keys.is_empty() => 0,
+            Some(keys) => {
+                let keys = keys.iter().map(|key| GroupKey::of(key.as_ref()));
+                let filter = grouping.filter(&keys.collect::<Result<Vec<_>>>()?, Among::Only)?;
+                let among = self.filtered(&filter, self.k)?;
+                let distances = among.gather(query, &mut gathered, threads)?;
+                self.shortfall.went_farther(among.recall_so_far());
+                distances
+            }
+        };
         let (candidates, groups) = gathered.finish()?;
         let hits = self.hits(output, &candidates);
         Ok((QueryHits { groups, ..hits }, distances))
@@ -294,7 +318,12 @@ impl Plan {
     /// The same search, among the rows that can still count.
     fn narrowed(&self, gathered: &mut Gathered<'_>, k: usize) -> Result<Self> {
         let Some(filter) = gathered.filter()? else { return Ok(self.widened(k)) };
-        let filter = CompiledFilter::new(&self.live.info.spec.schema, &filter, 0)?;
+        self.filtered(&filter, k)
+    }
+
+    /// The same search, among the rows that also pass a filter.
+    fn filtered(&self, filter: &RowFilter, k: usize) -> Result<Self> {
+        let filter = CompiledFilter::new(&self.live.info.spec.schema, filter, 0)?;
         let mut parts = Vec::with_capacity(self.parts.len());
         for (segment, part) in self.view.segments.iter().zip(&self.parts) {
             let mut rows = filter.passing(segment, &self.cancel)?;

@@ -11,17 +11,24 @@
 //! that distance wait for the next page. If too few rows remain, as with many equal vectors, the
 //! segment is scanned. It is also scanned if the index returns fewer rows than requested, because
 //! the walk would otherwise end too early.
+//!
+//! Instruction sets round keys differently, and the nodes of a cluster may differ in them. So a walk
+//! that begins in a cluster computes its keys with the scalar kernels, which every node has.
 
 mod cursor;
 
 use super::Plan;
 use super::answer::Output;
 use super::threads::Threads;
+use crate::catalogue::LiveCollection;
 use crate::cursor::id_of;
-use crate::request::{Collection, QueryHits, Search};
+use crate::marks::{self, Mark, MergedPage, PageLimits};
+use crate::request::{QueryHits, Search};
+use crate::resources::Resources;
 use crate::top_n::TopN;
 use cursor::{After, Cursor};
 use std::cmp::Ordering;
+use vicinal_distance::{Comparer, Kernels, kernels};
 use vicinal_planner::{Recall, SearchPlan};
 use vicinal_segment::columns::{IdRef, id_ref};
 use vicinal_segment::{Candidate, SegmentPlan, Worker, source};
@@ -34,6 +41,9 @@ const SPARE: usize = 8;
 /// Factor by which the request to an index grows if it gave too few usable rows.
 const GROWTH: usize = 4;
 
+/// The part of a key by which two instruction sets may differ, with room to spare.
+const ROUNDING: f32 = 1e-5;
+
 /// The page that a search asks for.
 pub(super) struct Paging {
     /// Rows of the page.
@@ -42,6 +52,9 @@ pub(super) struct Paging {
     question: u64,
     /// Where the previous page ended. `None` for the first page.
     after: Option<After>,
+    /// The kernels that compute the keys of all pages.
+    kernels: &'static Kernels,
+    vector: VectorType,
 }
 
 /// A row in the order of a walk.
@@ -73,15 +86,29 @@ impl PartialEq for Stop<'_> {
 
 impl Eq for Stop<'_> {}
 
+/// Chooses the `k` rows of a page from the pages that [parts](crate::CollectionHandle::part) gave
+/// for one search. `marks` has the `next` of each, and `recall` is that of all together.
+///
+/// # Errors
+/// `Internal` if they are no marks.
+pub fn merge_pages(marks: &[&[u8]], k: usize, recall: Option<Recall>) -> Result<MergedPage> {
+    let limits = PageLimits { rows: k, bytes: usize::MAX };
+    let order = |a: &After, b: &After| a.key.total_cmp(&b.key).then_with(|| a.id.cmp(&b.id));
+    let MergedPage { rows, next } = marks::merge(marks, &limits, cursor::place_of, order)?;
+    let advance =
+        |mark: Vec<u8>| cursor::advanced(&mark, rows.len(), recall).ok_or_else(marks::unreadable);
+    Ok(MergedPage { next: next.map(advance).transpose()?, rows })
+}
+
 impl Paging {
     /// Returns `None` if the search has no cursor.
     ///
     /// # Errors
     /// `Invalid` for a cursor of another walk, or for a search that cannot be paged.
     pub(super) fn new(
-        collection: &Collection,
-        column: ColumnId,
-        kind: VectorType,
+        live: &LiveCollection,
+        resources: &Resources,
+        (column, kind): (ColumnId, VectorType),
         search: &Search,
         queries: &[u8],
     ) -> Result<Option<Self>> {
@@ -100,14 +127,31 @@ impl Paging {
                 "a walk in pages has no groups; leave out group_by or the cursor",
             ));
         }
-        let question = cursor::question(collection, column, search, queries);
-        let after = Cursor::decode(bytes, question, kind.metric())?;
-        Ok(Some(Self { rows: search.k, question, after }))
+        let question = cursor::question(&live.info, column, search, queries);
+        let (after, kernels) = match Cursor::decode(bytes, question, kind.metric())? {
+            Some((after, kernels)) => (Some(after), kernels),
+            None if live.shards.is_part() || resources.has_peer_port => {
+                (None, cursor::portable_kernels())
+            }
+            None => (None, kernels()),
+        };
+        Ok(Some(Self { rows: search.k, question, after, kernels, vector: kind }))
     }
 
-    /// The least key that a row of the page can have.
+    /// Computes the keys of the walk.
+    pub(super) fn comparer(&self) -> Comparer {
+        Comparer::new(self.vector, self.kernels)
+    }
+
+    /// The least key that an index can give a row of the page.
     pub(super) fn least(&self) -> f32 {
-        self.after.as_ref().map_or(f32::NEG_INFINITY, |after| after.key)
+        match &self.after {
+            None => f32::NEG_INFINITY,
+            Some(After { key, .. }) if self.kernels.isa() == kernels().isa() => *key,
+            Some(After { key, .. }) => {
+                key.min(f32::MAX) - ROUNDING * key.abs().clamp(1.0, f32::MAX)
+            }
+        }
     }
 
     /// The number of rows after the previous page to request from an index. One extra row shows
@@ -121,10 +165,9 @@ impl Paging {
         self.after.as_ref().map_or(Some(Recall::EXACT), |after| after.recall)
     }
 
-    /// Estimates how many rows earlier pages took from each of `segments` segments.
-    pub(super) fn passed_over(&self, segments: usize) -> usize {
-        let seen = self.after.as_ref().map_or(0, |after| after.seen);
-        usize::try_from(seen).unwrap_or(usize::MAX) / segments.max(1)
+    /// The rows of all earlier pages.
+    pub(super) fn seen(&self) -> u64 {
+        self.after.as_ref().map_or(0, |after| after.seen)
     }
 
     /// Whether a row comes after the previous page.
@@ -148,18 +191,22 @@ impl Plan {
             |at| self.resources.scratches.with(|worker| self.page_of(query, at, paging, worker));
         let (mut stops, distances) = threads.gather(self.parts.len(), run)?;
         stops.sort_unstable();
-        let has_more = stops.len() > paging.rows;
-        stops.truncate(paging.rows);
+        stops.truncate(paging.rows + 1);
+        let row_count = stops.len().min(paging.rows);
         let candidate =
             |stop: &Stop<'_>| Candidate { key: stop.key, segment: stop.segment, row: stop.row };
-        let candidates: Vec<_> = stops.iter().map(candidate).collect();
-        let seen = paging.after.as_ref().map_or(0, |after| after.seen);
-        let next = stops.last().filter(|_| has_more).map(|last| {
-            let seen = seen.saturating_add(stops.len() as u64);
-            let recall = self.recall();
-            let (question, key, id) = (paging.question, last.key, last.id);
-            Cursor { question, key, seen, recall, id }.encode()
-        });
+        let candidates: Vec<_> = stops[..row_count].iter().map(candidate).collect();
+        let (seen, recall) = (paging.seen(), self.recall());
+        let cursor = |&Stop { key, id, .. }: &Stop<'_>, seen| {
+            Cursor { question: paging.question, key, seen, recall, id }.encode(paging.kernels)
+        };
+        let next = if self.live.shards.is_part() {
+            let mark = |stop| Mark { row_bytes: 0, cursor: cursor(stop, seen) };
+            Some(marks::encode(row_count, stops.iter().map(mark)))
+        } else {
+            let seen = seen.saturating_add(row_count as u64);
+            (stops.len() > row_count).then(|| cursor(&stops[row_count - 1], seen))
+        };
         Ok((QueryHits { next, ..self.hits(output, &candidates) }, distances))
     }
 
@@ -220,10 +267,11 @@ impl Plan {
     /// because the search may have summed in another order and all pages must agree to the last
     /// bit.
     fn behind(&self, query: &[u8], found: &[Candidate], paging: &Paging) -> Vec<Stop<'_>> {
+        let comparer = paging.comparer();
         let stop = |found: &Candidate| {
             let (rows, row) = source(&self.view, found.segment, found.row);
             let vectors = &rows.vectors(self.column)?.vectors;
-            let key = vectors.comparer().key(query, vectors.row(row));
+            let key = comparer.key(query, vectors.row(row));
             let id = id_ref(&rows.ids, row as usize);
             let is_wanted = self.keys.contains(key) && paging.is_behind(key, id);
             let (segment, row) = (found.segment, found.row);

@@ -31,10 +31,11 @@ impl Request {
         let grouping =
             Grouping::new(schema, &search, || resources.group_texts(limits::MESSAGE_BYTES_MAX))?;
         let count = checked_query_count(&column.name, vector, &search)?;
+        check_only_groups(&search, count)?;
         let queries = vectors::encode(&column.name, vector, count, &search.queries)?.bytes;
         let view = live.shards.view(search.partial_ok)?;
         let filter = resources.compile(&live, search.filter.as_ref())?.map(Arc::new);
-        let paging = Paging::new(&live.info, column.id, vector, &search, &queries)?;
+        let paging = Paging::new(&live, &resources, (column.id, vector), &search, &queries)?;
         let kind = grouping.map(Kind::Groups).or(paging.map(Kind::Page)).unwrap_or(Kind::Nearest);
         let mut question = Question {
             column: column.id,
@@ -59,7 +60,9 @@ impl Request {
             Kind::Page(paging) => {
                 question.k = paging.rows_of_an_index();
                 question.keys.least = question.keys.least.max(paging.least());
-                question.passed_over = Some(paging.passed_over(view.segments.len()));
+                let share = live.shards.share_of(paging.seen());
+                let share = usize::try_from(share).unwrap_or(usize::MAX);
+                question.passed_over = Some(share / view.segments.len().max(1));
             }
         }
         let room = resources.room();
@@ -105,6 +108,26 @@ fn checked_query_count(column: &str, kind: VectorType, search: &Search) -> Resul
         )));
     }
     Ok(count)
+}
+
+/// Checks the lists of groups to which a search of `query_count` queries is restricted.
+fn check_only_groups(search: &Search, query_count: usize) -> Result<()> {
+    let Some(keys) = search.only_groups.iter().map(Vec::len).max() else { return Ok(()) };
+    let (lists, max) = (search.only_groups.len(), search.k + search.offset);
+    if search.group_by.is_none() {
+        return Err(Error::invalid("only_groups is set and group_by is not; name the column"));
+    }
+    if lists != query_count {
+        return Err(Error::invalid(format!(
+            "only_groups has {lists} lists for {query_count} queries; send one for each query"
+        )));
+    }
+    if keys > max {
+        return Err(Error::invalid(format!(
+            "only_groups names {keys} groups, more than the {max} of k and offset; raise k"
+        )));
+    }
+    Ok(())
 }
 
 /// The keys that a search wants.

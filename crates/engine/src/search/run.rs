@@ -37,9 +37,7 @@ impl Plan {
                 }
                 Kind::Groups(grouping) => {
                     let of_query = if count > 1 { Threads::One } else { threads };
-                    threads.map(count, |at| {
-                        self.run_grouped(self.vectors(&(at..at + 1)), grouping, &output, of_query)
-                    })?
+                    threads.map(count, |at| self.run_grouped(at, grouping, &output, of_query))?
                 }
             };
             let distances = rounds.iter().map(|(_, distances)| distances).sum();

@@ -142,7 +142,7 @@ impl Plan {
             (Some(_), None) | (None, Some(_)) => false,
         };
         Arc::ptr_eq(&self.view, &other.view)
-            && Arc::ptr_eq(&self.live, &other.live)
+            && Arc::ptr_eq(&self.live.info, &other.live.info)
             // A key with limits pays for its own scans.
 && Arc::ptr_eq(&self.resources, &other.resources)
 && self.column == other.column

@@ -1,7 +1,7 @@
 //! Aggregations and their groups.
 
 use super::filter::filter_in;
-use super::scalar_columns::value_out;
+use super::scalar_columns::{nullable_in, value_out};
 use vicinal_api::v1;
 use vicinal_engine::{Aggregate, Aggregated, Figure, Function, Group, GroupColumn, GroupOrder};
 use vicinal_filter::TimeUnit;
@@ -78,6 +78,18 @@ pub(crate) fn aggregated_out(answer: Aggregated) -> v1::AggregateResponse {
     let Aggregated { rows, group_count, groups } = answer;
     let groups = groups.into_iter().map(group_out).collect();
     v1::AggregateResponse { rows, group_count, groups, ..Default::default() }
+}
+
+/// Parses the groups that another node has sent.
+pub(crate) fn aggregated_in(answer: v1::AggregateResponse) -> Result<Aggregated> {
+    let all = |values: Vec<v1::Value>| -> Result<Vec<_>> {
+        let values = values.into_iter().map(nullable_in).collect::<Result<_, _>>();
+        values.map_err(|reason| Error::internal(format!("in the groups of another node, {reason}")))
+    };
+    let group =
+        |of: v1::Group| Ok(Group { keys: all(of.keys)?, rows: of.rows, values: all(of.values)? });
+    let groups = answer.groups.into_iter().map(group).collect::<Result<_>>()?;
+    Ok(Aggregated { rows: answer.rows, group_count: answer.group_count, groups })
 }
 
 fn group_out(group: Group) -> v1::Group {

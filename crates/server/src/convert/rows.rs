@@ -8,12 +8,15 @@ use std::collections::BTreeSet;
 use vicinal_api::v1;
 use vicinal_api::v1::column_values::Values;
 use vicinal_engine::{
-    Collection, Direction, Missing, OrderBy, Selection, Update, UpsertCondition, Write,
+    Collection, Direction, Missing, OrderBy, Scroll, Selection, Update, UpsertCondition, Write,
 };
 use vicinal_types::{
     Bitmap, Column, ColumnId, ColumnType, Error, IdType, Ids, Result, RowBatch, ShardId,
     VectorInput, limits,
 };
+
+/// The default number of rows per page.
+const SCROLL_ROWS_DEFAULT: u32 = 100;
 
 /// Parses the rows of a write against the collection's columns.
 pub(crate) fn rows_in(collection: &Collection, rows: Option<v1::RowBatch>) -> Result<RowBatch> {
@@ -208,6 +211,24 @@ pub(crate) fn columns_in(columns: Vec<String>) -> Result<Vec<String>> {
         )));
     }
     Ok(columns)
+}
+
+/// Parses the request for a page of a walk over all rows.
+pub(crate) fn scroll_in(request: v1::ScrollRequest) -> Result<Scroll> {
+    let limit = if request.limit == 0 { SCROLL_ROWS_DEFAULT } else { request.limit };
+    let max = limits::FETCH_ROWS_MAX;
+    if limit as usize > max {
+        return Err(Error::invalid(format!("limit {limit} is not between 1 and {max}")));
+    }
+    Ok(Scroll {
+        cursor: request.cursor,
+        limit: limit as usize,
+        bytes_max: (request.page_bytes > 0).then_some(request.page_bytes as usize),
+        columns: columns_in(request.columns)?,
+        filter: request.filter.map(filter_in).transpose()?,
+        order_by: request.order_by.map(order_by_in).transpose()?,
+        partial_ok: request.options.is_some_and(|options| options.partial_ok),
+    })
 }
 
 /// Parses a sort order. The engine checks that the column is sortable.

@@ -120,6 +120,11 @@ pub(super) fn value_in(value: v1::Value) -> Result<ScalarValue, &'static str> {
     }
 }
 
+/// Parses a value that is null if it has no kind.
+pub(super) fn nullable_in(value: v1::Value) -> Result<Option<ScalarValue>, &'static str> {
+    value.kind.is_some().then(|| value_in(value)).transpose()
+}
+
 fn single_in(kind: Option<Kind>) -> Result<ScalarValue, &'static str> {
     match kind {
         Some(Kind::BoolValue(value)) => Ok(ScalarValue::Bool(value)),

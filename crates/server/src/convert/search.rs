@@ -2,7 +2,7 @@
 
 use super::filter::filter_in;
 use super::rows::{columns_in, ids_out, rows_out};
-use super::scalar_columns::value_out;
+use super::scalar_columns::{nullable_in, value_out};
 use super::vectors::{Parsed, Target, nearer_out};
 use std::time::Duration;
 use vicinal_api::v1;
@@ -10,7 +10,7 @@ use vicinal_api::v1::search_params::EffortKind;
 use vicinal_engine::{
     Collection, Grounds, GroupHits, HitGroup, QueryHits, Recall, Search, SearchAnswer, SearchReport,
 };
-use vicinal_types::{Effort, Error, Nearer, Result, VectorInput, limits};
+use vicinal_types::{Effort, Error, Nearer, Result, ScalarValue, VectorInput, limits};
 
 /// A search, and whether its answer may come from the cache.
 #[derive(Debug)]
@@ -35,6 +35,7 @@ pub(crate) fn search_in(collection: &Collection, request: v1::SearchRequest) -> 
         offset: request.offset,
         group_by: request.group_by,
         group_size: request.group_size,
+        only_groups: request.only_groups.into_iter().collect(),
         cursor: request.cursor,
     };
     wanted.parse(target, queries, default_effort(collection, target))
@@ -72,6 +73,7 @@ pub(crate) fn batch_in(
         offset: request.offset,
         group_by: request.group_by,
         group_size: request.group_size,
+        only_groups: request.only_groups,
         cursor: None,
     };
     wanted.parse(target, input, default_effort(collection, target))
@@ -99,6 +101,7 @@ struct Wanted {
     offset: u32,
     group_by: String,
     group_size: u32,
+    only_groups: Vec<v1::GroupKeys>,
     cursor: Option<Vec<u8>>,
 }
 
@@ -120,6 +123,7 @@ impl Wanted {
             k,
             offset: self.offset as usize,
             group_by: group_by_in(self.group_by, self.group_size)?,
+            only_groups: self.only_groups.into_iter().map(keys_in).collect::<Result<_>>()?,
             radius: self.radius,
             inner_radius: self.inner_radius,
             effort: effort.check()?,
@@ -129,9 +133,12 @@ impl Wanted {
             cursor: self.cursor,
         };
         // Do not cache answers that are not reusable. A partial answer suits only callers that
-        // allow it, `now()` changes, and a page is not requested twice.
+        // allow it, `now()` changes, and a page or a list of groups is not requested twice.
         let is_of_now = search.filter.as_ref().is_some_and(|filter| filter.expression.uses_now());
-        let is_common = !self.partial_ok && !is_of_now && search.cursor.is_none();
+        let is_common = !self.partial_ok
+            && !is_of_now
+            && search.cursor.is_none()
+            && search.only_groups.is_empty();
         let allow_cached = self.params.allow_cached && is_common;
         Ok(SearchIn { search, allow_cached })
     }
@@ -146,6 +153,11 @@ fn group_by_in(column: String, size: u32) -> Result<Option<GroupHits>> {
         ))),
         (false, size) => Ok(Some(GroupHits { column, size: size.max(1) as usize })),
     }
+}
+
+fn keys_in(keys: v1::GroupKeys) -> Result<Vec<Option<ScalarValue>>> {
+    let keys = keys.keys.into_iter().map(nullable_in).collect::<Result<_, _>>();
+    keys.map_err(|reason| Error::invalid(format!("in only_groups, {reason}")))
 }
 
 /// Converts the answer to a batch of one query into a single answer. `next` is the cursor of its
@@ -212,7 +224,7 @@ fn report_out(report: SearchReport, engine_time: Duration) -> v1::SearchReport {
 }
 
 /// Converts an expected recall and its evidence.
-pub(super) fn recall_out(recall: Recall) -> v1::ExpectedRecall {
+pub(crate) fn recall_out(recall: Recall) -> v1::ExpectedRecall {
     let Recall { expected, at_least, grounds } = recall;
     let (grounds, queries) = match grounds {
         Grounds::Exact => (v1::RecallGrounds::Exact, 0),
@@ -222,4 +234,16 @@ pub(super) fn recall_out(recall: Recall) -> v1::ExpectedRecall {
         Grounds::Assumed => (v1::RecallGrounds::Nothing, 0),
     };
     v1::ExpectedRecall { mean: expected, at_least, grounds: grounds.into(), queries }
+}
+
+/// Parses the recall that another node expects.
+pub(crate) fn recall_in(recall: v1::ExpectedRecall) -> Recall {
+    let grounds = match recall.grounds() {
+        v1::RecallGrounds::Exact => Grounds::Exact,
+        v1::RecallGrounds::Codes => Grounds::Codes,
+        v1::RecallGrounds::Queries => Grounds::Queries(recall.queries),
+        v1::RecallGrounds::Rows => Grounds::Rows(recall.queries),
+        v1::RecallGrounds::Nothing | v1::RecallGrounds::Unspecified => Grounds::Assumed,
+    };
+    Recall { expected: recall.mean, at_least: recall.at_least, grounds }
 }

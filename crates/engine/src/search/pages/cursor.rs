@@ -14,9 +14,9 @@
 //!
 //! Integers are little-endian.
 
-use crate::cursor::{BY_SCORE, decode_id, encode_id};
+use crate::cursor::{BY_SCORE, decode_id, encode_id, id_of};
 use crate::request::{Collection, Search};
-use vicinal_distance::kernels;
+use vicinal_distance::{Isa, Kernels, kernels, select};
 use vicinal_filter::RowFilter;
 use vicinal_planner::{Grounds, Recall};
 use vicinal_segment::columns::IdRef;
@@ -77,17 +77,40 @@ pub(super) fn question(
     hasher.digest()
 }
 
+/// The kernels that give the same keys on every machine.
+pub(super) fn portable_kernels() -> &'static Kernels {
+    select(Isa::Scalar.name()).expect("the scalar kernels run everywhere")
+}
+
+/// Where a cursor stands, whatever its walk.
+pub(super) fn place_of(cursor: &[u8]) -> Option<After> {
+    decode(cursor).map(|said| said.after)
+}
+
+/// The same cursor, with `rows` more rows seen and another recall.
+pub(super) fn advanced(cursor: &[u8], rows: usize, recall: Option<Recall>) -> Option<Vec<u8>> {
+    let Said { question, isa, after } = decode(cursor)?;
+    let seen = after.seen.saturating_add(rows as u64);
+    let cursor = Cursor { question, key: after.key, seen, recall, id: id_of(&after.id) };
+    Some(encode(&cursor, str::from_utf8(isa).ok()?))
+}
+
 impl Cursor<'_> {
-    pub(super) fn encode(&self) -> Vec<u8> {
-        encode(self, kernels().isa().name())
+    /// Encodes a cursor whose key these kernels computed.
+    pub(super) fn encode(&self, kernels: &Kernels) -> Vec<u8> {
+        encode(self, kernels.isa().name())
     }
 
-    /// Decodes where the walk's previous page ended. `None` for the first page.
+    /// Decodes where the walk's previous page ended, and which kernels it uses. `None` for the first page.
     ///
     /// # Errors
     /// `Invalid` if the bytes are not a cursor, belong to another walk, or come from a machine that
     /// computes scores differently.
-    pub(super) fn decode(bytes: &[u8], question: u64, metric: Metric) -> Result<Option<After>> {
+    pub(super) fn decode(
+        bytes: &[u8],
+        question: u64,
+        metric: Metric,
+    ) -> Result<Option<(After, &'static Kernels)>> {
         if bytes.is_empty() {
             return Ok(None);
         }
@@ -101,6 +124,9 @@ impl Cursor<'_> {
                 "the cursor is of another search: all pages of a walk have the same collection, vector, filter and radiuses; leave it empty to start over",
             ));
         }
+        if said.isa == Isa::Scalar.name().as_bytes() {
+            return Ok(Some((said.after, portable_kernels())));
+        }
         let isa = kernels().isa().name();
         if said.isa != isa.as_bytes() {
             let (made, key) = (String::from_utf8_lossy(said.isa), said.after.key);
@@ -112,7 +138,7 @@ impl Cursor<'_> {
                 "the cursor was made with the instruction set {made}, this server computes scores with {isa}, which round in another way; start over with an empty cursor, perhaps with inner_radius {score}, where it was"
             )));
         }
-        Ok(Some(said.after))
+        Ok(Some((said.after, kernels())))
     }
 }
 
@@ -186,7 +212,6 @@ fn decode(cursor: &[u8]) -> Option<Said<'_>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cursor::id_of;
 
     const RECALL: Recall = Recall { expected: 0.97, at_least: 0.95, grounds: Grounds::Rows(256) };
 
@@ -205,7 +230,10 @@ mod tests {
     }
 
     fn refused(bytes: &[u8], question: u64) -> String {
-        Cursor::decode(bytes, question, Metric::Cosine).expect_err("a wrong cursor").to_string()
+        Cursor::decode(bytes, question, Metric::Cosine)
+            .map(drop)
+            .expect_err("a wrong cursor")
+            .to_string()
     }
 
     #[test]
@@ -214,7 +242,10 @@ mod tests {
         for id in [RowId::Int(-5), RowId::Str("synset ü".into())] {
             let bytes = cursor(&id, isa);
             let after = Cursor::decode(&bytes, 7, Metric::Cosine).expect("a cursor");
-            assert_eq!(after, Some(After { key: -0.25, seen: 1_000, recall: Some(RECALL), id }));
+            assert_eq!(
+                after.map(|(after, _)| after),
+                Some(After { key: -0.25, seen: 1_000, recall: Some(RECALL), id })
+            );
             for at in 0..bytes.len() {
                 let mut changed = bytes.clone();
                 changed[at] ^= 1;
@@ -224,7 +255,7 @@ mod tests {
                 }
             }
         }
-        assert_eq!(Cursor::decode(&[], 7, Metric::L2).expect("the start"), None);
+        assert!(Cursor::decode(&[], 7, Metric::L2).expect("the start").is_none());
     }
 
     #[test]

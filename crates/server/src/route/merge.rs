@@ -1,0 +1,172 @@
+//! Merging the answers of a collection's parts into the answer that one node would give.
+//!
+//! A part is the set of shards that one node reads. Each function here gets a request and `ask`.
+//! `ask` sends one request to all parts and returns their answers, in any order. The caller chooses
+//! the nodes, and adds what it knows about them to the merged answer.
+
+mod columns;
+mod explain;
+mod hits;
+mod search;
+
+#[cfg(test)]
+mod tests;
+
+pub(crate) use explain::explain;
+pub(crate) use search::{search, search_batch};
+
+use crate::convert;
+use columns::{Block, ids_of};
+use std::collections::HashMap;
+use vicinal_api::v1;
+use vicinal_engine::{CollectionHandle, MergedPage};
+use vicinal_types::{Error, Result};
+
+/// Reads rows by id. Every part gets all ids, and finds those of its own shards.
+pub(crate) async fn get<F: Future<Output = Result<Vec<v1::GetResponse>>>>(
+    _: &CollectionHandle,
+    request: v1::GetRequest,
+    ask: impl Fn(v1::GetRequest) -> F,
+) -> Result<v1::GetResponse> {
+    let asked = request.ids.clone();
+    let answers = answered(ask(request).await?)?;
+    let blocks: Vec<_> = answers.iter().map(|of| Block::of_rows(of.rows.as_ref())).collect();
+    let mut places = HashMap::new();
+    for (part, block) in blocks.iter().enumerate() {
+        places.extend(block.ids.iter().enumerate().map(|(row, id)| (*id, (part, row))));
+    }
+    let found = ids_of(asked.as_ref()).into_iter().filter_map(|id| places.get(&id).copied());
+    Ok(v1::GetResponse {
+        rows: Some(columns::take(&blocks, &found.collect::<Vec<_>>())?),
+        missing_rows: lines(answers.iter().map(|of| &of.missing_rows)),
+        ..Default::default()
+    })
+}
+
+/// Counts rows.
+pub(crate) async fn count<F: Future<Output = Result<Vec<v1::CountResponse>>>>(
+    _: &CollectionHandle,
+    request: v1::CountRequest,
+    ask: impl Fn(v1::CountRequest) -> F,
+) -> Result<v1::CountResponse> {
+    let answers = answered(ask(request).await?)?;
+    Ok(v1::CountResponse {
+        rows: answers.iter().map(|of| of.rows).sum(),
+        missing_rows: lines(answers.iter().map(|of| &of.missing_rows)),
+        ..Default::default()
+    })
+}
+
+/// Reads one page of a walk over all rows. Every part reads a page from the same cursor.
+pub(crate) async fn scroll<F: Future<Output = Result<Vec<v1::ScrollResponse>>>>(
+    collection: &CollectionHandle,
+    request: v1::ScrollRequest,
+    ask: impl Fn(v1::ScrollRequest) -> F,
+) -> Result<v1::ScrollResponse> {
+    let scroll = convert::scroll_in(request.clone())?;
+    let answers = answered(ask(request).await?)?;
+    let marks: Vec<_> = answers.iter().map(|of| &of.next[..]).collect();
+    let MergedPage { rows, next } = collection.merge_scrolled(&scroll, &marks)?;
+    let blocks: Vec<_> = answers.iter().map(|of| Block::of_rows(of.rows.as_ref())).collect();
+    Ok(v1::ScrollResponse {
+        rows: Some(columns::take(&blocks, &rows)?),
+        next: next.unwrap_or_default(),
+        missing_rows: lines(answers.iter().map(|of| &of.missing_rows)),
+        ..Default::default()
+    })
+}
+
+/// Computes figures of groups. Every part sends all its groups, and the limit applies here.
+pub(crate) async fn aggregate<F: Future<Output = Result<Vec<v1::AggregateResponse>>>>(
+    collection: &CollectionHandle,
+    request: v1::AggregateRequest,
+    ask: impl Fn(v1::AggregateRequest) -> F,
+) -> Result<v1::AggregateResponse> {
+    let aggregate = convert::aggregate_in(request.clone())?;
+    let answers = answered(ask(request).await?)?;
+    let missing_rows = lines(answers.iter().map(|of| &of.missing_rows));
+    let parts = answers.into_iter().map(convert::aggregated_in).collect::<Result<_>>()?;
+    let merged = convert::aggregated_out(aggregate.merge(collection, parts)?);
+    Ok(v1::AggregateResponse { missing_rows, ..merged })
+}
+
+/// Seals the growing segments.
+pub(crate) async fn flush<F: Future<Output = Result<Vec<v1::FlushResponse>>>>(
+    _: &CollectionHandle,
+    request: v1::FlushRequest,
+    ask: impl Fn(v1::FlushRequest) -> F,
+) -> Result<v1::FlushResponse> {
+    let answers = answered(ask(request).await?)?;
+    Ok(v1::FlushResponse { sealed_segments: answers.iter().map(|of| of.sealed_segments).sum() })
+}
+
+/// Describes a collection. The answer for a shard that was not reached has only `shards`.
+pub(crate) async fn describe<F: Future<Output = Result<Vec<v1::DescribeCollectionResponse>>>>(
+    _: &CollectionHandle,
+    request: v1::DescribeCollectionRequest,
+    ask: impl Fn(v1::DescribeCollectionRequest) -> F,
+) -> Result<v1::DescribeCollectionResponse> {
+    let mut answers = answered(ask(request).await?)?;
+    let first = answers.iter().position(|of| of.spec.is_some()).unwrap_or(0);
+    let mut all = answers.swap_remove(first);
+    for part in answers {
+        all.rows += part.rows;
+        all.log_bytes += part.log_bytes;
+        all.fully_indexed &= part.fully_indexed;
+        all.segments.extend(part.segments);
+        all.shards.extend(part.shards);
+        all.queries = all.queries.into_iter().chain(part.queries).reduce(both_mixes);
+    }
+    all.shards.sort_by_key(|shard| shard.first_slot);
+    let slots: HashMap<_, _> = all.shards.iter().map(|of| (of.shard, of.first_slot)).collect();
+    all.segments.sort_by_key(|segment| slots.get(&segment.shard).copied());
+    Ok(all)
+}
+
+/// The first message of an export, from the first message of each part.
+///
+/// # Errors
+/// `Unavailable` if the parts have different columns.
+pub(crate) fn export_head(heads: Vec<v1::ExportResponse>) -> Result<v1::ExportResponse> {
+    let mut heads = answered(heads)?;
+    if heads.iter().any(|head| head.spec != heads[0].spec) {
+        return Err(redeclared());
+    }
+    Ok(v1::ExportResponse {
+        row_count: heads.iter().map(|head| head.row_count).sum(),
+        missing_rows: lines(heads.iter().map(|head| &head.missing_rows)),
+        spec: heads[0].spec.take(),
+        ..Default::default()
+    })
+}
+
+/// Every shard counts all searches, but only its own writes.
+fn both_mixes(a: v1::QueryMix, b: v1::QueryMix) -> v1::QueryMix {
+    v1::QueryMix {
+        rows_written: a.rows_written + b.rows_written,
+        rows_replaced: a.rows_replaced + b.rows_replaced,
+        ..if b.searches > a.searches { b } else { a }
+    }
+}
+
+/// Makes sure that there is an answer.
+fn answered<T>(answers: Vec<T>) -> Result<Vec<T>> {
+    if answers.is_empty() {
+        return Err(Error::unavailable("no shard of the collection answered; try again"));
+    }
+    Ok(answers)
+}
+
+/// The lines about missing rows of all answers, each once.
+fn lines<'a>(answers: impl Iterator<Item = &'a Vec<String>>) -> Vec<String> {
+    let mut seen = std::collections::HashSet::new();
+    answers.flatten().filter(|line| seen.insert(*line)).cloned().collect()
+}
+
+fn redeclared() -> Error {
+    Error::unavailable("the collection's declaration changed during the read; try again")
+}
+
+fn malformed() -> Error {
+    Error::internal("the answer of another node has fewer values than rows")
+}
