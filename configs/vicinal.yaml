@@ -224,6 +224,45 @@ index:
   # AUTO: segments with fewer rows stay FLAT.
   flat_below_rows: 4096
 
+# Other nodes. With these defaults the server is a cluster of one node, and has no peer port.
+cluster:
+  # Where the peer port listens, as IP:PORT. Set it on the first node, so that others can join.
+  # Empty: no peer port. A node with `join` or `secret_file`, and one that has had peers, then takes
+  # server.address with a port that is higher by 2.
+  address: ""
+  # HOST or HOST:PORT at which other nodes reach the peer port. A name is resolved for each
+  # connection. Empty: `address`, with the machine's name in place of 0.0.0.0.
+  advertise: ""
+  # HOST or HOST:PORT at which clients reach gRPC. Empty: server.address, with the host of
+  # `advertise` in place of 0.0.0.0.
+  advertise_client: ""
+  # Nodes that may let this one in, as HOST or HOST:PORT. Give their gRPC addresses (the default port
+  # is 7878) or their peer addresses. The list may name this node too. It is used only until the
+  # node belongs to a cluster. In a variable, separate the addresses by commas.
+  join: []
+  # The file with a token of `vicinal cluster invite`. It is read only until the node has joined.
+  token_file: ""
+  # The file with a secret of `vicinal cluster secret`, for nodes that start together. They wait
+  # for `vicinal cluster init`, and requests to them always need credentials.
+  secret_file: ""
+  # Any name of up to 64 bytes. Replicas of a shard are put into different zones where possible.
+  zone: ""
+  # A leader that is silent for one to two times this long is replaced. Give all nodes the same
+  # value. 300 to 60,000.
+  election_ms: 600
+  # The replicas of a node that is silent for this long are made anew on others. 1 to 31,536,000.
+  replace_after_s: 900
+  # The rate at which this node fetches segments and indexes from others. 0: no limit; else at
+  # least 65,536.
+  files_bytes_per_second: 0
+  # How a read chooses a replica: `least` takes the one with the least work ahead, `round_robin`
+  # each in turn, and `hash` always the same one for a collection and a filter.
+  balance: least
+  # How many of 100 searches may be sent to a second replica when the first is slow. 0 to 100.
+  hedge_percent: 5
+  # How old the state behind a read with the consistency `bounded` may be. 100 to 3,600,000.
+  bounded_ms: 1000
+
 # Writes on their way through the Raft log, which has two threads: one that writes and
 # syncs the log for all collections, one that applies.
 raft:

@@ -5,6 +5,7 @@
 
 mod access;
 mod check;
+mod cluster;
 mod error;
 mod gpu;
 mod load;
@@ -17,6 +18,8 @@ pub(crate) use access::shown_url;
 pub use access::{
     AuditConfig, AuditUse, AuthConfig, AuthRequired, ClientCertificates, JwtConfig, TlsConfig,
 };
+pub use cluster::{Balance, ClusterConfig};
+pub(crate) use cluster::{GRPC_PORT, with_port};
 pub use error::ConfigError;
 pub use gpu::{GpuConfig, GpuUse};
 pub use origins::Loaded;
@@ -50,6 +53,8 @@ pub struct Config {
     pub segments: SegmentLimits,
     /// Default index parameters for vector columns.
     pub index: IndexSpec,
+    /// Other nodes.
+    pub cluster: ClusterConfig,
     /// Limits on writes that wait for the Raft log.
     pub raft: RaftConfig,
     /// Sealing segments and building indexes.

@@ -53,10 +53,10 @@ mod yaml;
 
 pub use allocator::held_bytes;
 pub use config::{
-    AuditConfig, AuditUse, AuthConfig, AuthRequired, CacheConfig, ClientCertificates, Config,
-    ConfigError, FlushConfig, GpuConfig, GpuUse, HttpConfig, JwtConfig, LimitsConfig, Loaded,
-    LogConfig, LogFormat, MetricsConfig, SearchConfig, ServerConfig, SnapshotsConfig,
-    StorageConfig, TlsConfig,
+    AuditConfig, AuditUse, AuthConfig, AuthRequired, Balance, CacheConfig, ClientCertificates,
+    ClusterConfig, Config, ConfigError, FlushConfig, GpuConfig, GpuUse, HttpConfig, JwtConfig,
+    LimitsConfig, Loaded, LogConfig, LogFormat, MetricsConfig, SearchConfig, ServerConfig,
+    SnapshotsConfig, StorageConfig, TlsConfig,
 };
 pub use gpu::{FoundGpu, NoGpus, find_gpus};
 pub use server::{Running, Server, check, run};

@@ -176,7 +176,9 @@ impl JwtConfig {
 impl Config {
     /// Says whether the settings alone make requests need credentials.
     pub(crate) fn needs_credentials(&self) -> bool {
-        self.auth.required == AuthRequired::Always || self.auth.jwt.is_on()
+        self.auth.required == AuthRequired::Always
+            || self.auth.jwt.is_on()
+            || self.cluster.has_secret()
     }
 
     pub(crate) fn http_tls(&self) -> &TlsConfig {

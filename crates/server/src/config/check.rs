@@ -23,6 +23,7 @@ impl Config {
     /// [`ConfigError::Value`] naming the setting, its value and its limit.
     pub fn check(&self) -> Result<(), ConfigError> {
         self.check_access()?;
+        self.check_cluster()?;
         self.check_addresses()?;
         self.check_threads()?;
         self.check_sizes()?;
@@ -54,7 +55,8 @@ impl Config {
 
     fn check_addresses(&self) -> Result<(), ConfigError> {
         // A directory that exists may have users. The start checks again once it has read them.
-        if !self.storage.directory.join(IDENTITY_FILE).exists() {
+        // So may the cluster that this node joins.
+        if !self.storage.directory.join(IDENTITY_FILE).exists() && self.cluster.join.is_empty() {
             self.check_without_users()?;
         }
         if self.server.address == self.http.address && self.server.address.port() != 0 {

@@ -65,6 +65,9 @@ impl Config {
         let with = |value: &str| {
             let value = if field.is_string() {
                 Value::String(value.to_owned())
+            } else if path == "cluster.join" && !value.trim_start().starts_with("[\"") {
+                let addresses = value.split(',').map(str::trim);
+                addresses.filter(|address| !["", "[]"].contains(address)).collect()
             } else {
                 serde_json::from_str(value.trim()).map_err(|_| {
                     wrong(format!("is not of the type of {field}, the value without it"))
@@ -91,6 +94,19 @@ impl Loaded {
         path: Option<&Path>,
         env: impl IntoIterator<Item = (String, String)>,
     ) -> Result<Self, ConfigError> {
+        Self::read_with_flags(path, env, &[])
+    }
+
+    /// Like [`read`](Self::read), and then applies flags of the command line. Each comes with its
+    /// name, the key in the section `cluster` that it sets, and its value.
+    ///
+    /// # Errors
+    /// [`ConfigError`] naming the file, line and key, or the variable or flag.
+    pub fn read_with_flags(
+        path: Option<&Path>,
+        env: impl IntoIterator<Item = (String, String)>,
+        flags: &[(&str, &str, String)],
+    ) -> Result<Self, ConfigError> {
         let (mut config, mut origins) = (Config::default(), Origins::default());
         if let Some(path) = path {
             let file = std::fs::read(path)
@@ -108,6 +124,10 @@ impl Loaded {
                 let key = key.split(SEPARATOR).next().unwrap_or_default();
                 origins.set(&section, key, Origin::Variable(variable));
             }
+        }
+        for (flag, key, value) in flags {
+            config = config.with_variable(flag, "cluster", key, value)?;
+            origins.set("cluster", key, Origin::Variable((*flag).to_owned()));
         }
         config.check().map_err(|error| origins.named_in(error))?;
         Ok(Self { config, origins })

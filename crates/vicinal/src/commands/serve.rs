@@ -10,7 +10,9 @@ Examples:
   vicinal serve                                   defaults; data under ./data
   vicinal serve -c configs/vicinal.yaml
   vicinal serve -c vicinal.yaml --check           check it; show each setting and its origin
-  VICINAL_SERVER__ADDRESS=127.0.0.1:9000 vicinal serve";
+  VICINAL_SERVER__ADDRESS=127.0.0.1:9000 vicinal serve
+  vicinal serve --cluster-address 10.0.0.1:7880   the first node of a cluster
+  vicinal serve --join 10.0.0.1:7880 --token-file token --cluster-address 10.0.0.2:7880";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -22,10 +24,34 @@ pub(crate) struct Args {
     /// settings as a configuration file.
     #[arg(long)]
     check: bool,
+
+    /// Open the peer port, so that other nodes can reach this one [setting: cluster.address].
+    #[arg(long, value_name = "IP:PORT")]
+    cluster_address: Option<String>,
+
+    /// Join the cluster of these nodes, given by their gRPC or peer addresses [setting:
+    /// cluster.join].
+    #[arg(long, value_name = "A,B")]
+    join: Vec<String>,
+
+    /// The file with a token of `vicinal cluster invite` [setting: cluster.token_file].
+    #[arg(long, value_name = "FILE")]
+    token_file: Option<String>,
+
+    /// The file with the secret that all nodes share [setting: cluster.secret_file].
+    #[arg(long, value_name = "FILE")]
+    secret_file: Option<String>,
 }
 
 pub(crate) fn run(args: &Args) -> Result<(), Failure> {
-    let loaded = load(args.config.as_deref())?;
+    let flags = [
+        ("--cluster-address", "address", args.cluster_address.clone()),
+        ("--join", "join", (!args.join.is_empty()).then(|| args.join.join(","))),
+        ("--token-file", "token_file", args.token_file.clone()),
+        ("--secret-file", "secret_file", args.secret_file.clone()),
+    ];
+    let given = flags.into_iter().filter_map(|(flag, key, value)| Some((flag, key, value?)));
+    let loaded = load(args.config.as_deref(), &given.collect::<Vec<_>>())?;
     if args.check {
         vicinal_server::check(&loaded.config).map_err(|error| Failure::new(error.to_string()))?;
         return output::line(loaded.yaml().trim_end());
@@ -35,12 +61,12 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
 
 /// The settings that a server started here with this file would use.
 pub(super) fn settings(file: Option<&Path>) -> Result<Config, Failure> {
-    load(file).map(|loaded| loaded.config)
+    load(file, &[]).map(|loaded| loaded.config)
 }
 
-fn load(file: Option<&Path>) -> Result<Loaded, Failure> {
+fn load(file: Option<&Path>, flags: &[(&str, &str, String)]) -> Result<Loaded, Failure> {
     // A variable that is not UTF-8 cannot be one of ours.
     let env = std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    Loaded::read(file, env).map_err(|error| Failure::new(error.to_string()))
+    Loaded::read_with_flags(file, env, flags).map_err(|error| Failure::new(error.to_string()))
 }
