@@ -27,5 +27,10 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .codec_path("crate::SizedCodec")
         .bytes(".vicinal.v1.Vectors.packed")
         .compile_fds(descriptors)?;
+    // The calls between nodes stay out of the descriptors, which reflection shows to clients.
+    tonic_prost_build::configure()
+        .codec_path("crate::SizedCodec")
+        .bytes(".vicinal.peer.v1.Payload")
+        .compile_fds(protox::compile(["vicinal/peer/v1/peer.proto"], [&root])?)?;
     Ok(())
 }

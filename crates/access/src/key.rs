@@ -10,7 +10,7 @@ use crate::refusal::Refusal;
 use crate::secret::Secret;
 use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq as _;
-use vicinal_types::{Quota, Result};
+use vicinal_types::{Error, Quota, Result};
 
 const ID_BYTES: usize = 6;
 const SECRET_BYTES: usize = 32;
@@ -51,9 +51,18 @@ impl Key {
     /// # Errors
     /// `Unavailable` if the system gives no random numbers.
     pub fn generate(name: &str, now_us: u64) -> Result<(Self, Secret)> {
-        let id = hex(&random::<ID_BYTES>()?);
-        let secret = new_text(&id)?;
-        let key = Self {
+        let secret = new_text(&hex(&random::<ID_BYTES>()?))?;
+        Ok((Self::of_text(name, &secret, now_us)?, secret))
+    }
+
+    /// Makes the record of a key whose text was generated elsewhere. It has no roles.
+    ///
+    /// # Errors
+    /// `Invalid` if the text is not a whole key.
+    pub fn of_text(name: &str, secret: &Secret, now_us: u64) -> Result<Self> {
+        let id = id_of(secret.expose()).filter(|_| is_whole(secret.expose()));
+        let id = id.ok_or_else(|| Error::invalid("the key is incomplete or mistyped"))?.to_owned();
+        Ok(Self {
             name: name.to_owned(),
             profile: Profile::default(),
             limits: Quota::default(),
@@ -62,8 +71,7 @@ impl Key {
             id,
             sha256: sha256(secret.expose().as_bytes()),
             previous: None,
-        };
-        Ok((key, secret))
+        })
     }
 
     /// Replaces the secret. The old one works until the given time, or not at all.
@@ -114,12 +122,16 @@ pub(crate) fn id_of(text: &str) -> Option<&str> {
 
 /// The refusal of a text that matches no key.
 pub(crate) fn unknown(text: &str) -> Refusal {
-    if text.rsplit_once('_').is_some_and(|(start, end)| end == check(start)) {
+    if is_whole(text) {
         return Refusal::Key(
             "is not known here; it was dropped, rotated, or made by another server",
         );
     }
     Refusal::Key("is incomplete or mistyped; copy it again")
+}
+
+fn is_whole(text: &str) -> bool {
+    text.rsplit_once('_').is_some_and(|(start, end)| end == check(start))
 }
 
 fn new_text(id: &str) -> Result<Secret> {

@@ -32,11 +32,20 @@ impl Reset {
     /// # Errors
     /// `Unavailable` if the system gives no random numbers.
     pub fn admin_key(now_us: u64) -> Result<(Self, Secret)> {
-        let (mut key, secret) = Key::generate(Role::ADMIN, now_us)?;
+        let (_, secret) = Key::generate(Role::ADMIN, now_us)?;
+        Ok((Self::admin_key_of(&secret, now_us)?, secret))
+    }
+
+    /// Makes a command that adds the key with this text as an admin key.
+    ///
+    /// # Errors
+    /// Those of [`Key::of_text`].
+    pub fn admin_key_of(text: &Secret, now_us: u64) -> Result<Self> {
+        let mut key = Key::of_text(Role::ADMIN, text, now_us)?;
         // With its id in the name, it never replaces another key.
         key.name = format!("{}-{}", key.name, key.id());
         key.profile.roles.push(Role::ADMIN.to_owned());
-        Ok((Self::AdminKey(Box::new(key)), secret))
+        Ok(Self::AdminKey(Box::new(key)))
     }
 
     /// Leaves the command for the next start.

@@ -19,5 +19,16 @@ pub mod v1 {
     tonic::include_proto!("vicinal.v1");
 }
 
+/// The calls between the nodes of a cluster.
+pub mod peer {
+    #![expect(missing_docs, reason = "generated; the comments of proto/ are carried over")]
+    #![expect(
+        clippy::allow_attributes,
+        clippy::allow_attributes_without_reason,
+        reason = "generated"
+    )]
+    tonic::include_proto!("vicinal.peer.v1");
+}
+
 /// The encoded file descriptors, for gRPC reflection.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/vicinal.bin"));

@@ -9,6 +9,7 @@ mod store;
 
 use crate::config::Config;
 use crate::peer::Peer;
+use crate::peers::check_member;
 use crate::record::{Record, Records};
 use crate::rpc::Need;
 use crate::watched::Watched;
@@ -78,6 +79,7 @@ impl Auth {
         if record.rpc.need() == Need::Nothing {
             return Ok(None);
         }
+        check_member(self.store.engine())?;
         let turn_away = |reason: &str| {
             let mut facts = record.facts.lock();
             (facts.is_turned_away, facts.detail) = (true, Some(reason.to_owned()));

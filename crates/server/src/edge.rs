@@ -7,6 +7,7 @@ mod connection;
 
 use crate::config::{Config, duration_ms};
 use crate::connections::Connections;
+use crate::entrance::Entrance;
 use crate::gate::Gate;
 use crate::peer::Peer;
 use crate::tls::{Handshakes, Stream};
@@ -52,6 +53,8 @@ const QUIET_LOOKS: u32 = 10;
 pub(crate) struct Port {
     pub(crate) connections: Arc<Connections>,
     pub(crate) handshakes: Handshakes,
+    /// Takes the connections of nodes that want to join, if this one has a peer port.
+    pub(crate) entrance: Option<Arc<Entrance>>,
 }
 
 /// Serves the port until told to stop, then finishes what is in flight.
@@ -60,13 +63,14 @@ pub(crate) struct Edge {
     http2: http2::Builder<TokioExecutor>,
     connections: Arc<Connections>,
     handshakes: Handshakes,
+    entrance: Option<Arc<Entrance>>,
     age: Option<Duration>,
     grace: Duration,
 }
 
 impl Edge {
     /// The port's settings, in front of `gate`.
-    pub(crate) fn new(gate: Gate, config: &Config, port: Port) -> Self {
+    pub(crate) fn new(gate: Arc<Gate>, config: &Config, port: Port) -> Self {
         let (server, limits) = (&config.server, &config.limits);
         let mut http2 = http2::Builder::new(TokioExecutor::new());
         http2
@@ -81,10 +85,11 @@ impl Edge {
             .keep_alive_interval(duration_ms(server.keepalive_interval_ms))
             .keep_alive_timeout(Duration::from_millis(server.keepalive_timeout_ms));
         Self {
-            gate: Arc::new(gate),
+            gate,
             http2,
             connections: port.connections,
             handshakes: port.handshakes,
+            entrance: port.entrance,
             age: duration_ms(server.connection_age_ms),
             grace: Duration::from_millis(server.shutdown_grace_ms),
         }
@@ -154,14 +159,25 @@ impl Edge {
             let _permit = permit;
             let accepted = tokio::select! {
                 biased;
-                accepted = edge.handshakes.accept(stream) => accepted,
+                accepted = edge.accept(stream) => accepted,
                 () = stopped(&mut stop) => return,
             };
             match accepted {
-                Ok((stream, peer)) => edge.converse(stream, Arc::new(peer), stop).await,
+                Ok(Some((stream, peer))) => edge.converse(stream, Arc::new(peer), stop).await,
+                Ok(None) => {}
                 Err(error) => tracing::debug!(%error, "a connection failed before it was served"),
             }
         });
+    }
+
+    /// Opens a client's connection. None if the entrance has dealt with it.
+    async fn accept(&self, mut stream: TcpStream) -> std::io::Result<Option<(Stream, Peer)>> {
+        if let Some(entrance) = &self.entrance {
+            let diverting = Box::pin(entrance.divert(stream, self.handshakes.timeout));
+            let Some(of_client) = diverting.await else { return Ok(None) };
+            stream = of_client;
+        }
+        self.handshakes.accept(stream).await.map(Some)
     }
 
     /// Serves one connection until it ends, is too old, or the server stops.

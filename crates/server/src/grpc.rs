@@ -22,6 +22,7 @@ use crate::cache::ResultCache;
 use crate::call::{Call, CancelOnDrop};
 use crate::connections::Connections;
 use crate::convert;
+use crate::peers::Peers;
 use crate::snapshots::Snapshots;
 use crate::status::{code_of, panic_text};
 use std::sync::Arc;
@@ -61,6 +62,8 @@ pub(crate) struct Node {
     pub cache: Option<ResultCache>,
     /// Connections of the gRPC port.
     pub connections: Arc<Connections>,
+    /// The other nodes, if this one has a peer port.
+    pub peers: Option<Arc<Peers>>,
 }
 
 /// A handle of [`Node`] that the generated traits are implemented on.

@@ -2,9 +2,11 @@
 
 use crate::auth::Auth;
 use crate::config::{AuthRequired, Config};
+use crate::entrance::Entrance;
 use crate::grpc::Node;
 use crate::metrics::gauges;
 use crate::peer::Peer;
+use crate::peers::check_member;
 use crate::rpc::{Need, Rpc};
 use crate::status;
 use crate::tls::Handshakes;
@@ -42,6 +44,8 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 pub(crate) enum Phase {
     /// The engine reads its files and replays the log.
     Opening,
+    /// A node with a peer port opens its engine, or is not in its cluster yet.
+    Entering(Arc<Entrance>),
     /// Requests are served.
     Serving(Arc<Node>),
     /// No new requests are taken.
@@ -141,10 +145,12 @@ impl Observer {
         let may_be_open = (is_loopback || server.insecure) && !self.config.needs_credentials();
         let auth = match &*self.phase.borrow() {
             // Users are not known yet, and no metric names a collection yet.
-            Phase::Opening if route == Rpc::METRICS && may_be_open && !peer.skips_tls => {
+            Phase::Opening | Phase::Entering(_)
+                if route == Rpc::METRICS && may_be_open && !peer.skips_tls =>
+            {
                 return Ok(());
             }
-            Phase::Opening => None,
+            Phase::Opening | Phase::Entering(_) => None,
             Phase::Serving(node) => Some(Arc::clone(&node.auth)),
             Phase::Stopping(auth) => auth.upgrade(),
         };
@@ -160,10 +166,14 @@ impl Observer {
         let reason = match &*self.phase.borrow() {
             Phase::Opening => Some("not ready: the data directory is being opened\n".to_owned()),
             Phase::Stopping(_) => Some("not ready: the server is shutting down\n".to_owned()),
-            Phase::Serving(node) => node
-                .engine
-                .failure()
-                .map(|reason| format!("not ready: writes are refused: {reason}\n")),
+            Phase::Entering(entrance) => {
+                Some(format!("not ready: {}\n", entrance.waits_for.lock()))
+            }
+            Phase::Serving(node) => match check_member(&node.engine) {
+                Err(removed) => Some(format!("not ready: {removed}\n")),
+                Ok(()) => (node.engine.failure())
+                    .map(|reason| format!("not ready: writes are refused: {reason}\n")),
+            },
         };
         match reason {
             Some(reason) => text(StatusCode::SERVICE_UNAVAILABLE, reason),

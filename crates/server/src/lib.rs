@@ -31,14 +31,18 @@ mod config;
 mod connections;
 mod convert;
 mod edge;
+mod entrance;
 mod gate;
 mod gpu;
 mod grpc;
 mod http;
 mod key_files;
 mod logs;
+mod membership;
 mod metrics;
 mod peer;
+mod peer_port;
+mod peers;
 mod process;
 mod record;
 mod route;
@@ -58,7 +62,9 @@ pub use config::{
     LimitsConfig, Loaded, LogConfig, LogFormat, MetricsConfig, SearchConfig, ServerConfig,
     SnapshotsConfig, StorageConfig, TlsConfig,
 };
+pub use entrance::{InitOptions, Initialised, init_cluster};
 pub use gpu::{FoundGpu, NoGpus, find_gpus};
+pub use peers::new_cluster_secret;
 pub use server::{Running, Server, check, run};
 pub use start_error::StartError;
 pub use vicinal_engine::{

@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use vicinal_access::PasswordMemo;
+use vicinal_types::NodeId;
 
 /// Shared by all requests of one connection.
 pub(crate) struct Peer {
@@ -11,6 +12,8 @@ pub(crate) struct Peer {
     /// The certificate that the handshake has verified.
     pub(crate) certificate: Option<Certified>,
     pub(crate) last_password: PasswordMemo,
+    /// The member of the cluster that passes these requests on. None on the public ports.
+    pub(crate) node: Option<NodeId>,
 }
 
 /// The facts that we read from a certificate.

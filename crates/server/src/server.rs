@@ -11,7 +11,9 @@ use crate::gpu;
 use crate::grpc::{Api, Dispatch, Node, RunningExports, RunningTrials, SERVICES};
 use crate::http::{self, Observer, Phase};
 use crate::key_files::KeyFiles;
+use crate::membership::{self, Membership};
 use crate::metrics::{self, Requests};
+use crate::peers::{self, Peers};
 use crate::record::Records;
 use crate::snapshots::{self, Snapshots};
 use crate::start_error::StartError;
@@ -24,7 +26,7 @@ use std::time::{Duration, Instant};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
-use tokio::task::JoinHandle;
+use tokio::task::{JoinHandle, JoinSet};
 use tonic_health::ServingStatus;
 use tonic_health::server::{HealthReporter, health_reporter};
 use tonic_reflection::server as reflection;
@@ -34,6 +36,12 @@ use vicinal_types::{Clock, Error, SystemClock};
 
 /// How long blocking calls may keep a stopped process from exiting.
 const LEFTOVERS_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How long a stop waits for other nodes to take over as leaders.
+const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How often a node looks whether it was removed.
+const REMOVAL_LOOK: Duration = Duration::from_millis(250);
 
 /// A server that has not started.
 pub struct Server;
@@ -50,11 +58,14 @@ pub struct Running {
     phase: watch::Sender<Phase>,
     stop: watch::Sender<bool>,
     edge: JoinHandle<()>,
-    background: Vec<JoinHandle<()>>,
+    /// Dropping the set ends its tasks.
+    background: JoinSet<()>,
+    membership: Option<Membership>,
 }
 
 impl Server {
-    /// Opens the data directory and serves it; returns when requests are answered.
+    /// Opens the data directory and serves it; returns when requests are answered. A node that
+    /// joins a cluster, or waits for `vicinal cluster init`, may take any time.
     ///
     /// The caller sets up logging. Metrics go to one recorder for the whole process.
     ///
@@ -66,37 +77,36 @@ impl Server {
         vicinal_distance::from_environment()?;
         let recorder = metrics::recorder()?;
         let files = KeyFiles::read(&config, Arc::clone(&clock))?;
-        let reflection_v1 = reflection().build_v1()?;
-        let reflection_v1alpha = reflection().build_v1alpha()?;
         let grpc = listen("server.address", config.server.address).await?;
         let http = listen("http.address", config.http.address).await?;
         let (grpc_addr, http_addr) = (local(&grpc)?, local(&http)?);
+        let membership = Membership::start(&config, grpc_addr, &clock)?;
+        let entrance = membership.as_ref().map(|member| Arc::clone(&member.entrance));
 
-        let (phase, phases) = watch::channel(Phase::Opening);
+        let (phase, phases) =
+            watch::channel(entrance.clone().map_or(Phase::Opening, Phase::Entering));
         let observer =
             Observer { phase: phases, recorder: recorder.clone(), config: config.clone() };
-        let handshakes = Handshakes::new(files.http.clone(), &config);
-        let observing = tokio::spawn(http::serve(http, observer, handshakes));
-        let upkeep = tokio::spawn(metrics::keep_up(recorder));
-        let background = vec![observing, upkeep, tokio::spawn(files.clone().keep_fresh())];
-        let opened = open_guarded(&config, &files, Arc::clone(&clock)).await;
-        let opened = opened.inspect_err(|_| background.iter().for_each(JoinHandle::abort))?;
+        let mut background = JoinSet::new();
+        background.spawn(http::serve(http, observer, Handshakes::new(files.http.clone(), &config)));
+        background.spawn(metrics::keep_up(recorder));
+        background.spawn(files.clone().keep_fresh());
+        let handshakes = Handshakes::new(files.grpc.clone(), &config);
+        let opening = open_guarded(&config, &files, Arc::clone(&clock), membership.as_ref());
+        let opened = match &membership {
+            Some(member) => member.enter(&grpc, http_addr, handshakes.clone(), opening).await?,
+            None => opening.await?,
+        };
         let node = Arc::new(node(&config, opened, Arc::clone(&clock), started));
         let (engine, auth) = (node.engine.clone(), Arc::clone(&node.auth));
-        let (health, health_server) = health_reporter();
-        for service in SERVICES {
-            health.set_service_status(service, ServingStatus::Serving).await;
+        let (gate, health) = gate(&config, &node).await?;
+        if let Some(member) = &membership {
+            member.serve(Arc::clone(&gate), Arc::clone(&auth));
+            background.spawn(report_removal(engine.clone(), health.clone()));
         }
-        let dispatch = Dispatch::new(&Api(Arc::clone(&node)), config.limits.message_bytes)
-            .with_health(health_server)
-            .with_reflection(reflection_v1, reflection_v1alpha);
-        let gate = gate(&config, dispatch, Arc::clone(&auth));
-        count_memory(&engine, &gate, node.cache.as_ref());
         let (stop, stopped) = watch::channel(false);
-        let handshakes = Handshakes::new(files.grpc.clone(), &config);
-        let port = Port { connections: Arc::clone(&node.connections), handshakes };
-        let edge = Arc::new(Edge::new(gate, &config, port));
-        let edge = tokio::spawn(edge.serve(grpc, stopped));
+        let port = Port { connections: Arc::clone(&node.connections), handshakes, entrance };
+        let edge = tokio::spawn(Arc::new(Edge::new(gate, &config, port)).serve(grpc, stopped));
         phase.send_replace(Phase::Serving(node));
         let running = Running {
             grpc_addr,
@@ -109,6 +119,7 @@ impl Server {
             stop,
             edge,
             background,
+            membership,
         };
         running.say_hello(&config, clock.now().saturating_duration_since(started));
         Ok(running)
@@ -126,29 +137,42 @@ impl Running {
         self.http_addr
     }
 
+    /// Where other nodes connect, if this one has a peer port.
+    pub fn peer_addr(&self) -> Option<SocketAddr> {
+        self.membership.as_ref().map(|member| member.address)
+    }
+
     /// Reads certificates and the keys of tokens again, as SIGHUP does.
     pub async fn reload(&self) {
         self.files.reload().await;
     }
 
-    /// Stops accepting, finishes requests in flight (for at most the configured
-    /// grace), closes the engine.
-    pub async fn shutdown(self) {
+    /// Hands its leaderships to other nodes, stops accepting, finishes requests in flight (for at
+    /// most the configured grace), closes the engine.
+    pub async fn shutdown(mut self) {
         tracing::info!("shutting down");
         self.phase.send_replace(Phase::Stopping(Arc::downgrade(&self.auth)));
-        for service in SERVICES.into_iter().chain([""]) {
-            self.health.set_service_status(service, ServingStatus::NotServing).await;
+        stop_health(&self.health).await;
+        let engine = self.engine.clone();
+        let handing = tokio::task::spawn_blocking(move || engine.hand_over_all(HAND_OVER_TIMEOUT));
+        if let Err(error) = handing.await {
+            tracing::error!(%error, "handing over the leaderships ended in a bug");
         }
+        self.membership.iter().for_each(Membership::stop_serving);
         self.stop.send_replace(true);
         if let Err(error) = self.edge.await {
             tracing::error!(%error, "the gRPC port ended in a bug");
         }
-        let engine = self.engine;
-        if let Err(error) = tokio::task::spawn_blocking(move || engine.close()).await {
+        let (engine, membership) = (self.engine, self.membership);
+        let close = move || {
+            membership.into_iter().for_each(Membership::stop);
+            engine.close();
+        };
+        if let Err(error) = tokio::task::spawn_blocking(close).await {
             tracing::error!(%error, "closing the engine ended in a bug");
         }
         self.auth.records.audit.close().await;
-        self.background.iter().for_each(JoinHandle::abort);
+        self.background.shutdown().await;
         tracing::info!("stopped: everything acknowledged is on stable storage");
     }
 
@@ -196,6 +220,12 @@ impl Running {
             process::isa(),
             took.as_millis(),
         );
+        if let Some(address) = self.peer_addr() {
+            tracing::info!(
+                "this is node {}, with the peer port {address}",
+                self.engine.node_id().0
+            );
+        }
     }
 }
 
@@ -237,6 +267,7 @@ pub fn check(config: &Config) -> Result<(), StartError> {
     vicinal_distance::from_environment()?;
     engine_options(config, Arc::new(SystemClock))?;
     KeyFiles::read(config, Arc::new(SystemClock))?;
+    membership::read_secret(config)?;
     if config.snapshots.store.is_empty() {
         return Ok(());
     }
@@ -286,8 +317,12 @@ async fn open_guarded(
     config: &Config,
     files: &KeyFiles,
     clock: Arc<dyn Clock>,
+    membership: Option<&Membership>,
 ) -> Result<Opened, StartError> {
-    let engine = open(config, Arc::clone(&clock)).await?;
+    let engine = open(config, Arc::clone(&clock), membership).await?;
+    if let Some(member) = membership {
+        member.attach(&engine).await.map_err(StartError::Join)?;
+    }
     let audit = Audit::start(config, Arc::clone(&clock)).map_err(|error| ConfigError::Value {
         key: "audit.directory",
         reason: format!("cannot be used: {error}"),
@@ -317,13 +352,15 @@ async fn open_guarded(
             );
         }
     }
-    Ok(Opened { engine, auth: Arc::new(auth) })
+    let peers = membership.map(|member| Arc::clone(&member.peers));
+    Ok(Opened { engine, auth: Arc::new(auth), peers })
 }
 
 /// A data directory that may be served.
 struct Opened {
     engine: Engine,
     auth: Arc<Auth>,
+    peers: Option<Arc<Peers>>,
 }
 
 fn memory(config: &Config) -> MemoryOptions {
@@ -390,11 +427,19 @@ fn engine_options(config: &Config, clock: Arc<dyn Clock>) -> Result<EngineOption
     Ok(options)
 }
 
-async fn open(config: &Config, clock: Arc<dyn Clock>) -> Result<Engine, StartError> {
+async fn open(
+    config: &Config,
+    clock: Arc<dyn Clock>,
+    membership: Option<&Membership>,
+) -> Result<Engine, StartError> {
+    let directory = config.storage.directory.display().to_string();
+    let failed = |source| StartError::Open { directory: directory.clone(), source };
     let mut options = engine_options(config, clock)?;
+    options.cluster = membership.map(Membership::engine_options);
+    options.entropy = peers::random().map_err(failed)?;
     // This may block for a second, but there is no other work yet.
     options.accelerator = gpu::open(&config.gpu, gpu::kernels(config, &options.disk))?;
-    // Ids of a new directory and election timeouts differ from server to server.
+    // Election timeouts differ from server to server.
     options.seed = RandomState::new().hash_one(std::process::id());
     let is_profiled = config.search.profile_machine;
     let opened = tokio::task::spawn_blocking(move || {
@@ -408,12 +453,11 @@ async fn open(config: &Config, clock: Arc<dyn Clock>) -> Result<Engine, StartErr
     let opened = opened.unwrap_or_else(|error| {
         Err(Error::internal("opening it ended in a bug; report this line").caused_by(error))
     });
-    let directory = config.storage.directory.display().to_string();
-    opened.map_err(|source| StartError::Open { directory, source })
+    opened.map_err(failed)
 }
 
 fn node(config: &Config, opened: Opened, clock: Arc<dyn Clock>, started: Instant) -> Node {
-    let Opened { engine, auth } = opened;
+    let Opened { engine, auth, peers } = opened;
     let (storage, snapshots) = (&config.storage, config.snapshots.clone());
     let snapshots = Snapshots::new(engine.clone(), Arc::clone(&clock), snapshots, storage);
     Node {
@@ -431,10 +475,22 @@ fn node(config: &Config, opened: Opened, clock: Arc<dyn Clock>, started: Instant
         exports: RunningExports::default(),
         cache: ResultCache::new(config.cache.result_bytes),
         connections: Arc::new(Connections::new(config.limits.max_connections)),
+        peers,
     }
 }
 
-fn gate(config: &Config, dispatch: Dispatch, auth: Arc<Auth>) -> Gate {
+/// Puts all services behind a gate, and reports them as healthy.
+async fn gate(
+    config: &Config,
+    node: &Arc<Node>,
+) -> Result<(Arc<Gate>, HealthReporter), StartError> {
+    let (health, health_server) = health_reporter();
+    for service in SERVICES {
+        health.set_service_status(service, ServingStatus::Serving).await;
+    }
+    let dispatch = Dispatch::new(&Api(Arc::clone(node)), config.limits.message_bytes)
+        .with_health(health_server)
+        .with_reflection(reflection().build_v1()?, reflection().build_v1alpha()?);
     let limits = GateLimits {
         requests: config.limits.max_requests,
         request_bytes: config.limits.request_bytes,
@@ -442,7 +498,26 @@ fn gate(config: &Config, dispatch: Dispatch, auth: Arc<Auth>) -> Gate {
         receive_timeout: Duration::from_millis(config.limits.receive_timeout_ms),
     };
     let requests = Requests::new(config.metrics.max_collections);
-    Gate::new(dispatch, auth, requests, limits)
+    let gate = Gate::new(dispatch, Arc::clone(&node.auth), requests, limits);
+    count_memory(&node.engine, &gate, node.cache.as_ref());
+    Ok((Arc::new(gate), health))
+}
+
+async fn stop_health(health: &HealthReporter) {
+    for service in SERVICES.into_iter().chain([""]) {
+        health.set_service_status(service, ServingStatus::NotServing).await;
+    }
+}
+
+/// Waits until this node is removed from its cluster, and tells the log and the health service.
+async fn report_removal(engine: Engine, health: HealthReporter) {
+    loop {
+        if let Err(removed) = peers::check_member(&engine) {
+            tracing::error!("{removed}");
+            return stop_health(&health).await;
+        }
+        tokio::time::sleep(REMOVAL_LOOK).await;
+    }
 }
 
 /// Adds the server's own memory to the engine's accounting.

@@ -29,6 +29,9 @@ pub enum StartError {
         /// Why.
         source: Error,
     },
+    /// The node cannot get into its cluster.
+    #[error("cannot join the cluster: {0}")]
+    Join(Error),
     /// Threads or signal handlers cannot be set up.
     #[error("cannot start the runtime: {0}")]
     Runtime(std::io::Error),

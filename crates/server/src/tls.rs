@@ -55,6 +55,7 @@ impl Handshakes {
             skips_tls: self.tls.is_some(),
             certificate: None,
             last_password: PasswordMemo::default(),
+            node: None,
         };
         let Some(tls) = &self.tls else { return Ok((Either::Left(stream), peer)) };
         let handshake = async {
@@ -141,7 +142,7 @@ fn certificates(field: &str, text: &Secret) -> Result<Vec<CertificateDer<'static
     all.ok_or_else(|| format!("the file of `{field}` has no whole certificate in PEM"))
 }
 
-fn certified(der: &CertificateDer<'_>) -> Result<Certified, String> {
+pub(crate) fn certified(der: &CertificateDer<'_>) -> Result<Certified, String> {
     let unreadable = |error| format!("the certificate cannot be read: {error}");
     let certificate = x509_cert::Certificate::from_der(der).map_err(unreadable)?;
     let content = certificate.tbs_certificate();

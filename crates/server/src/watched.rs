@@ -79,7 +79,8 @@ fn read_all(paths: &[PathBuf]) -> Result<Vec<Secret>, String> {
         .collect()
 }
 
-fn read(path: &Path) -> Result<Secret, String> {
+/// Reads a small text file that holds a secret.
+pub(crate) fn read(path: &Path) -> Result<Secret, String> {
     let path = match path.strip_prefix(format!("${CREDENTIALS}")) {
         Ok(name) => {
             Path::new(&std::env::var_os(CREDENTIALS).ok_or("that variable is not set")?).join(name)

@@ -29,6 +29,10 @@ impl Store {
         Ok(Self { engine, known, changing: Mutex::new(()), quotas: RwLock::default() })
     }
 
+    pub(super) fn engine(&self) -> &Engine {
+        &self.engine
+    }
+
     pub(super) fn registry(&self) -> Result<Arc<Registry>> {
         let known = self.known.load();
         // While a change holds the lock, it is not acknowledged yet and the old state is right.

@@ -1,25 +1,87 @@
-//! The nodes of the cluster, and its feature level.
+//! The nodes of the cluster, the places of its shards, and its feature level.
+
+mod overview;
 
 use super::{Api, Node};
 use crate::call::Call;
+use crate::peers::TOKEN_LIFE;
 use crate::status::status;
 use tonic::{Request, Response, Status};
 use vicinal_api::v1;
 use vicinal_api::v1::cluster_server::Cluster;
 use vicinal_engine::{Engine, Level};
-use vicinal_types::Result;
+use vicinal_types::{Error, GroupId, NodeId, Result};
 
 impl Node {
-    fn status(&self) -> v1::StatusResponse {
-        let (node_id, level) = (self.engine.node_id().0, self.engine.level());
-        let version = env!("CARGO_PKG_VERSION").to_owned();
-        let nodes = vec![v1::ClusterNode {
-            node_id,
-            version,
-            program_level: level.program,
-            ..Default::default()
-        }];
-        v1::StatusResponse { node_id, nodes, level: Some(level_out(level)), ..Default::default() }
+    async fn status(&self, request: Request<v1::StatusRequest>) -> Result<v1::StatusResponse> {
+        let (call, _) = Call::open(request)?;
+        let look = |engine: &Engine, _: &_| Ok(engine.cluster_status());
+        let seen = self.blocking(&call, &self.cancel(&call, 0), look).await?;
+        let level = Some(level_out(self.engine.level()));
+        self.fits(v1::StatusResponse { level, ..overview::status_out(seen) })
+    }
+
+    async fn invite(&self, request: Request<v1::InviteRequest>) -> Result<v1::InviteResponse> {
+        let (call, _) = Call::open(request)?;
+        let peers = self.peers.clone().ok_or_else(|| {
+            Error::invalid(
+                "this server has no peer port, so no node can join it; start it with --cluster-address IP:PORT (cluster.address)",
+            )
+        })?;
+        let token = self.changing(&call, &self.cancel(&call, 0), move |_| peers.invite()).await?;
+        let nodes = self.engine.known_nodes();
+        Ok(v1::InviteResponse {
+            token: token.expose().to_owned(),
+            valid_s: TOKEN_LIFE.as_secs(),
+            join: nodes.iter().map(|known| known.contact.peer_address.clone()).collect(),
+        })
+    }
+
+    async fn drain(&self, request: Request<v1::DrainRequest>) -> Result<v1::DrainResponse> {
+        let (call, v1::DrainRequest { node_id, undo }) = Call::open(request)?;
+        let detail = format!("node {node_id}{}", if undo { ", undone" } else { "" });
+        self.manage(&call, detail, move |engine| engine.drain(NodeId(node_id), !undo)).await?;
+        Ok(v1::DrainResponse {})
+    }
+
+    async fn remove(&self, request: Request<v1::RemoveRequest>) -> Result<v1::RemoveResponse> {
+        let (call, v1::RemoveRequest { node_id, force }) = Call::open(request)?;
+        let detail = format!("node {node_id}{}", if force { ", forced" } else { "" });
+        self.manage(&call, detail, move |engine| engine.remove_node(NodeId(node_id), force))
+            .await?;
+        Ok(v1::RemoveResponse {})
+    }
+
+    async fn move_replica(&self, request: Request<v1::MoveRequest>) -> Result<v1::MoveResponse> {
+        let (call, v1::MoveRequest { shard, from_node, to_node }) = Call::open(request)?;
+        let detail = format!("shard {shard} from node {from_node} to node {to_node}");
+        let (from, to) = (NodeId(from_node), NodeId(to_node));
+        self.manage(&call, detail, move |engine| engine.move_replica(GroupId(shard), from, to))
+            .await?;
+        Ok(v1::MoveResponse {})
+    }
+
+    async fn restart_check(
+        &self,
+        request: Request<v1::RestartCheckRequest>,
+    ) -> Result<v1::RestartCheckResponse> {
+        let (call, request) = Call::open(request)?;
+        let node =
+            if request.node_id == 0 { self.engine.node_id() } else { NodeId(request.node_id) };
+        let check = move |engine: &Engine, _: &_| engine.restart_check(node);
+        let obstacles = self.blocking(&call, &self.cancel(&call, 0), check).await?;
+        Ok(v1::RestartCheckResponse { node_id: node.0, obstacles })
+    }
+
+    /// Runs a change, with its description for the audit log.
+    async fn manage(
+        &self,
+        call: &Call,
+        detail: String,
+        change: impl FnOnce(&Engine) -> Result<()> + Send + 'static,
+    ) -> Result<()> {
+        call.record().facts.lock().detail = Some(detail);
+        self.changing(call, &self.cancel(call, 0), change).await
     }
 
     async fn hold(&self, request: Request<v1::HoldLevelRequest>) -> Result<v1::HoldLevelResponse> {
@@ -56,7 +118,7 @@ impl Cluster for Api {
         &self,
         request: Request<v1::StatusRequest>,
     ) -> Result<Response<v1::StatusResponse>, Status> {
-        Call::open(request).map(|_| Response::new(self.0.status())).map_err(|error| status(&error))
+        self.0.status(request).await.map(Response::new).map_err(|error| status(&error))
     }
 
     async fn route(
@@ -68,37 +130,37 @@ impl Cluster for Api {
 
     async fn invite(
         &self,
-        _: Request<v1::InviteRequest>,
+        request: Request<v1::InviteRequest>,
     ) -> Result<Response<v1::InviteResponse>, Status> {
-        Err(Status::unimplemented("this server has no peers"))
+        self.0.invite(request).await.map(Response::new).map_err(|error| status(&error))
     }
 
     async fn drain(
         &self,
-        _: Request<v1::DrainRequest>,
+        request: Request<v1::DrainRequest>,
     ) -> Result<Response<v1::DrainResponse>, Status> {
-        Err(Status::unimplemented("this server has no peers"))
+        self.0.drain(request).await.map(Response::new).map_err(|error| status(&error))
     }
 
     async fn remove(
         &self,
-        _: Request<v1::RemoveRequest>,
+        request: Request<v1::RemoveRequest>,
     ) -> Result<Response<v1::RemoveResponse>, Status> {
-        Err(Status::unimplemented("this server has no peers"))
+        self.0.remove(request).await.map(Response::new).map_err(|error| status(&error))
     }
 
     async fn r#move(
         &self,
-        _: Request<v1::MoveRequest>,
+        request: Request<v1::MoveRequest>,
     ) -> Result<Response<v1::MoveResponse>, Status> {
-        Err(Status::unimplemented("this server has no peers"))
+        self.0.move_replica(request).await.map(Response::new).map_err(|error| status(&error))
     }
 
     async fn restart_check(
         &self,
-        _: Request<v1::RestartCheckRequest>,
+        request: Request<v1::RestartCheckRequest>,
     ) -> Result<Response<v1::RestartCheckResponse>, Status> {
-        Err(Status::unimplemented("this server has no peers"))
+        self.0.restart_check(request).await.map(Response::new).map_err(|error| status(&error))
     }
 
     async fn hold_level(

@@ -3,6 +3,8 @@
 //! Written straight from the engine's figures instead of through the recorder,
 //! so that a dropped collection leaves no series behind.
 
+mod nodes;
+
 use crate::grpc::Node;
 use crate::process::{self, ProcessMemory};
 use std::fmt::Display;
@@ -27,6 +29,10 @@ pub(crate) fn gauges(node: &Node) -> Result<String> {
     admission(&mut text, stats.admission);
     numa(&mut text, &stats.nodes);
     gpus(&mut text, &stats.devices);
+    if let Some(peers) = &node.peers {
+        nodes::cluster(&mut text, &node.engine.cluster_status());
+        nodes::connections(&mut text, peers);
+    }
     process(&mut text, process::memory()?);
     text.family("vicinal_memory_bytes", "Accounted memory by component.");
     for (name, bytes) in &stats.memory {

@@ -3,6 +3,7 @@
 mod access;
 mod aggregates;
 mod catalogue;
+mod cluster;
 mod door;
 mod filters;
 mod health;

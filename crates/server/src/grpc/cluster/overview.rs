@@ -1,0 +1,90 @@
+//! Turns the engine's view of the cluster into its message.
+
+use std::time::Duration;
+use vicinal_api::v1;
+use vicinal_engine::{
+    ClusterStatus, MoveStatus, NodeState, NodeStatus, ReplicaRole, ReplicaStatus, ShardStatus,
+};
+use vicinal_types::NodeId;
+
+/// Converts everything but the feature level, which the status does not have.
+pub(super) fn status_out(status: ClusterStatus) -> v1::StatusResponse {
+    v1::StatusResponse {
+        node_id: status.node.0,
+        nodes: status.nodes.into_iter().map(node_out).collect(),
+        level: None,
+        shards: status.shards.into_iter().map(shard_out).collect(),
+        moves: status.moves.into_iter().map(move_out).collect(),
+        is_whole: status.is_whole,
+    }
+}
+
+fn node_out(node: NodeStatus) -> v1::ClusterNode {
+    let state = match node.state {
+        NodeState::Up => v1::NodeState::Up,
+        NodeState::Away => v1::NodeState::Away,
+        NodeState::Draining => v1::NodeState::Draining,
+        NodeState::Drained => v1::NodeState::Drained,
+    };
+    v1::ClusterNode {
+        node_id: node.node.0,
+        version: node.version,
+        program_level: node.level,
+        peer_address: node.contact.peer_address,
+        client_address: node.contact.client_address,
+        zone: node.contact.zone,
+        state: state.into(),
+        silent_ms: ms(node.silent),
+        replicas: node.replicas,
+        leads: node.leads,
+        disk_bytes: node.disk_bytes,
+        is_short_of_room: node.is_short_of_room,
+        index_builds: node.index_builds,
+        build_cpu_ms: ms(node.build_cpu),
+        indexes_fetched: node.indexes_fetched,
+    }
+}
+
+fn shard_out(shard: ShardStatus) -> v1::ShardStatus {
+    v1::ShardStatus {
+        shard: shard.shard.0,
+        database: shard.database,
+        collection: shard.collection,
+        first_slot: shard.slots.first().into(),
+        last_slot: shard.slots.last().into(),
+        leader: number(shard.leader),
+        rows: shard.rows,
+        has_majority: shard.has_majority,
+        replicas: shard.replicas.into_iter().map(replica_out).collect(),
+    }
+}
+
+fn replica_out(replica: ReplicaStatus) -> v1::ReplicaStatus {
+    let role = match replica.role {
+        ReplicaRole::Voter => v1::ReplicaRole::Voter,
+        ReplicaRole::Reader => v1::ReplicaRole::Reader,
+        ReplicaRole::Joining => v1::ReplicaRole::Joining,
+        ReplicaRole::Leaving => v1::ReplicaRole::Leaving,
+    };
+    v1::ReplicaStatus {
+        replica: replica.replica.0,
+        node_id: replica.node.0,
+        role: role.into(),
+        applied: replica.applied,
+        lag: replica.lag,
+        problem: replica.problem.unwrap_or_default(),
+    }
+}
+
+fn move_out(step: MoveStatus) -> v1::MoveStatus {
+    let MoveStatus { shard, from, to, reason } = step;
+    v1::MoveStatus { shard: shard.0, from_node: number(from), to_node: number(to), reason }
+}
+
+fn number(node: Option<NodeId>) -> u64 {
+    node.map_or(0, |node| node.0)
+}
+
+fn ms(time: Duration) -> u64 {
+    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
+}

@@ -1,0 +1,95 @@
+//! This node's certificate, and the nodes that it accepts.
+
+use super::format::Secrets;
+use super::keys::{Fingerprint, Mutual, Seed, Subject, fingerprint_of, hex};
+use crate::tls::certified;
+use rustls::CommonState;
+use std::sync::Arc;
+use std::time::Duration;
+use vicinal_types::{Clock, NodeId};
+
+/// How long a node's certificate is valid.
+const LIFE: Duration = Duration::from_secs(30 * 86_400);
+
+/// A certificate is replaced at two thirds of its life.
+const RENEW_AFTER: Duration = Duration::from_secs(20 * 86_400);
+
+/// A certificate is valid from this long before it was made, for nodes whose clocks are behind.
+const CLOCK_SLACK: Duration = Duration::from_secs(7 * 86_400);
+
+/// The certificate that a node shows.
+pub(crate) struct Certificate {
+    pub(crate) tls: Mutual,
+    /// When it was made, counted from 1970.
+    issued: Duration,
+}
+
+/// The node at the other end of a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Caller {
+    pub(crate) node: NodeId,
+    key: Fingerprint,
+}
+
+/// The catalogue's word on a [`Caller`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    Member,
+    /// This node's copy of the catalogue has no key for that number yet.
+    Unknown,
+    Removed,
+    /// That number belongs to another key.
+    Impostor,
+}
+
+/// A view of the catalogue, as far as connections need it.
+pub(crate) struct Roll {
+    pub(crate) cluster: [u8; 16],
+    /// The version of the secrets.
+    pub(crate) version: u64,
+    pub(crate) secrets: Option<Arc<Secrets>>,
+    /// None until the cluster has an authority.
+    pub(crate) certificate: Option<Arc<Certificate>>,
+}
+
+impl Certificate {
+    pub(crate) fn issue(authority: &Seed, name: &str, key: &Seed, clock: &Arc<dyn Clock>) -> Self {
+        let issued = Duration::from_micros(clock.unix_micros());
+        let valid = issued.saturating_sub(CLOCK_SLACK)..issued + LIFE;
+        Self { tls: Mutual::new(authority, &Subject { name, key, valid }, clock), issued }
+    }
+
+    /// Says whether a new one should be made. That is also so after a wrong clock was set back.
+    pub(crate) fn is_due(&self, clock: &dyn Clock) -> bool {
+        let now = Duration::from_micros(clock.unix_micros());
+        now > self.issued + RENEW_AFTER || now + CLOCK_SLACK / 2 < self.issued
+    }
+
+    pub(crate) fn left(&self, clock: &dyn Clock) -> Duration {
+        (self.issued + LIFE).saturating_sub(Duration::from_micros(clock.unix_micros()))
+    }
+}
+
+impl Roll {
+    /// The name in a node's certificate.
+    pub(crate) fn name_of(&self, node: NodeId) -> String {
+        format!("node-{}.{}.vicinal", node.0, hex(&self.cluster))
+    }
+
+    /// Reads the certificate that a handshake has verified. None if it is of another cluster.
+    pub(crate) fn caller(&self, session: &CommonState) -> Option<Caller> {
+        let shown = session.peer_certificates()?.first()?;
+        let name = certified(shown).ok()?.names.pop()?;
+        let node = NodeId(name.strip_prefix("node-")?.split_once('.')?.0.parse().ok()?);
+        (name == self.name_of(node)).then_some(Caller { node, key: fingerprint_of(shown)? })
+    }
+
+    /// Compares the caller's key with the stored one. Only the engine knows of removals.
+    pub(super) fn judge(&self, caller: &Caller) -> Verdict {
+        match self.secrets.as_ref().and_then(|secrets| secrets.nodes.get(&caller.node.0)) {
+            None => Verdict::Unknown,
+            Some(key) if *key != caller.key => Verdict::Impostor,
+            Some(_) => Verdict::Member,
+        }
+    }
+}
