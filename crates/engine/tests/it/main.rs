@@ -8,6 +8,7 @@ mod indexes;
 mod metamorphic;
 mod resources;
 mod searches;
+mod seeds;
 mod segments;
 mod shards;
 mod sim;
