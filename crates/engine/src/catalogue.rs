@@ -15,6 +15,7 @@ mod replicas;
 mod schemas;
 mod seed;
 mod shards;
+mod stages;
 mod state;
 
 pub(crate) use access::AccessEdits;
@@ -91,6 +92,8 @@ pub(crate) struct Catalogue {
     saved_at: AtomicU64,
     /// Copied from the documents, like the level.
     applied_micros: AtomicU64,
+    /// Staged files of an earlier run. Rank: a leaf.
+    old_stages: Mutex<stages::OldStages>,
     /// The position of the seed that was staged when the node started.
     staged: Option<LogPosition>,
 }
@@ -149,6 +152,7 @@ impl Catalogue {
             saved_at: AtomicU64::new(0),
             applied_micros: AtomicU64::new(state.applied_micros),
             staged,
+            old_stages: Mutex::default(),
             manifest: Mutex::new(manifest),
             level: AtomicU32::new(state.level_in_force()),
             state: RwLock::new(state),

@@ -3,15 +3,18 @@
 //! Sealed files never change, so a snapshot is a list of them plus the state that names them. The
 //! engine exports and imports the files. The caller decides where they are stored.
 
+mod replicas;
 mod restore;
 
 pub use restore::{RestoreAs, StagedFile, Staging};
 
-use crate::catalogue::declaration;
+use crate::catalogue::{Member, declaration};
 use crate::handle::CollectionHandle;
 use bytes::Bytes;
+use replicas::RemoteFile;
 use serde::{Deserialize, Serialize};
-use vicinal_shard::document::Feature;
+use vicinal_shard::document::{CLUSTER, Feature};
+use vicinal_shard::{PinnedShard, is_of_replicas};
 use vicinal_storage::SectionFile;
 use vicinal_types::{Cancel, CollectionSpec, Error, Result, SlotRange};
 
@@ -58,12 +61,38 @@ pub struct Pinned {
 pub struct PinnedFile {
     /// Its name, unique among those of the collection.
     pub name: String,
-    file: SectionFile,
+    source: Source,
+}
+
+/// The node that has a pinned file.
+enum Source {
+    Here(SectionFile),
+    There(RemoteFile),
+}
+
+/// One shard of a [`Pinned`] collection.
+struct ShardPin {
+    slots: SlotRange,
+    /// Its manifest.
+    state: serde_json::Value,
+    rows: u64,
+    files: Vec<PinnedFile>,
+}
+
+impl ShardPin {
+    fn of(slots: SlotRange, PinnedShard { state, files, rows, .. }: PinnedShard) -> Self {
+        let named =
+            |(name, file)| PinnedFile { name: file_name(slots, name), source: Source::Here(file) };
+        Self { slots, state, rows, files: files.into_iter().map(named).collect() }
+    }
 }
 
 impl SnapshotCollection {
     /// The feature that a program needs to restore it, if any.
     pub fn needs(&self) -> Option<Feature> {
+        if self.states().into_iter().any(|(_, state)| is_of_replicas(state)) {
+            return Some(CLUSTER);
+        }
         declaration::needs(&self.spec)
     }
 
@@ -82,17 +111,25 @@ fn file_name(slots: SlotRange, name: String) -> String {
 }
 
 impl PinnedFile {
-    /// Its bytes, as they lie on the disk.
-    pub fn bytes(&self) -> Bytes {
-        self.file.bytes()
+    /// Its length.
+    pub fn bytes_len(&self) -> u64 {
+        match &self.source {
+            Source::Here(file) => file.bytes_len(),
+            Source::There(file) => file.info.bytes,
+        }
     }
 
-    /// Reads the whole file and checks it for damage.
+    /// Its bytes, checked for damage. A file of another node is fetched first, and takes room on
+    /// this node's disk while the bytes live.
     ///
     /// # Errors
-    /// `Corrupt` naming the file and what is wrong with it.
-    pub fn verify(&self) -> Result<()> {
-        self.file.verify_all().map_err(Error::from)
+    /// `Corrupt` naming the file and what is wrong with it. `Unavailable` if its node does not give
+    /// it, `Exhausted` if the disk has no room for it.
+    pub fn read(&self, cancel: &Cancel) -> Result<Bytes> {
+        match &self.source {
+            Source::Here(file) => Ok(file.verify_all().map(|()| file.bytes())?),
+            Source::There(file) => file.read(cancel),
+        }
     }
 }
 
@@ -103,18 +140,23 @@ impl CollectionHandle {
     ///
     /// # Errors
     /// `NotFound` if it was dropped, `Corrupt` if rows of it are damaged,
+    /// `Unavailable` if a shard has no replica that is up to date,
     /// `Deadline` or `Cancelled` when `cancel` says so.
     pub fn pin(&self, cancel: &Cancel) -> Result<Pinned> {
         let live = self.live()?;
-        live.shards.view(false)?;
-        self.seal_all(&live.shards, cancel)?;
+        let pins = if self.engine.cluster().peers.is_in_cluster() {
+            self.pin_replicas(cancel)?
+        } else {
+            live.shards.view(false)?;
+            self.seal_all(&live.shards, cancel)?;
+            let pin = |of: &Member| Ok(ShardPin::of(of.slots, live.shards.shard(of)?.pin()?));
+            live.shards.members().iter().map(pin).collect::<Result<_>>()?
+        };
         let (mut rows, mut shards, mut files) = (0, Vec::new(), Vec::new());
-        for member in live.shards.members() {
-            let (slots, pinned) = (member.slots, live.shards.shard(member)?.pin()?);
-            rows += pinned.rows;
-            shards.push(SnapshotShard { slots, state: pinned.state });
-            let named = |(name, file)| PinnedFile { name: file_name(slots, name), file };
-            files.extend(pinned.files.into_iter().map(named));
+        for pin in pins {
+            rows += pin.rows;
+            shards.push(SnapshotShard { slots: pin.slots, state: pin.state });
+            files.extend(pin.files);
         }
         let only = shards.pop_if(|shard| shard.slots == SlotRange::ALL);
         // Read the declaration after the files, so that it knows every column of their rows.

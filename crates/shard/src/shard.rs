@@ -17,7 +17,7 @@ mod write;
 
 pub use files::{
     PinnedShard, RemotePin, RemoteShard, ShardFiles, Space, applied, check_staged, install,
-    staged_names,
+    is_of_replicas, staged_names,
 };
 pub use indexes::{Build, Shadow, params_of};
 pub use recall::{AskedFor, RecallDrift, RecordedQuery};

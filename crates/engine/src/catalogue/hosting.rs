@@ -255,36 +255,7 @@ impl Catalogue {
                 }
             }
         }
-        self.remove_stray_stages(&hosted)
-    }
-
-    /// Staged files remain if the node stopped before they were complete, or before all were moved
-    /// away.
-    fn remove_stray_stages(&self, hosted: &AllHosted) -> Result<()> {
-        let dir = self.staging_dir();
-        let mut waiting = Vec::new();
-        for (_, entry) in self.state.read().collections() {
-            let Some(restored) = &entry.restored else { continue };
-            let is_missing =
-                |place: &&Place| hosted.get(&place.group).is_some_and(|it| it.opened.is_err());
-            let missing = entry.places.iter().filter(is_missing);
-            waiting.extend(missing.map(|place| restored.folder(place.slots)));
-        }
-        let remove = || {
-            if !self.disk.exists(&dir)? {
-                return Ok(());
-            }
-            for name in self.disk.list(&dir)? {
-                if !waiting.contains(&name) {
-                    self.disk.remove_dir_all(&dir.join(name))?;
-                }
-            }
-            self.disk.sync_dir(&dir)
-        };
-        remove().map_err(|error: std::io::Error| {
-            let dir = dir.display();
-            Error::unavailable(format!("leftovers in {dir} cannot be removed")).caused_by(error)
-        })
+        self.remove_stray_stages()
     }
 
     pub(super) fn close(&self, Hosted { fellows, opened, .. }: &Hosted) {

@@ -27,6 +27,19 @@ impl Cluster {
                 let reply = |read: Result<(), Error>| done(read.map(|()| Bytes::new()));
                 self.await_fresh(groups, self.patience(), Box::new(reply));
             }
+            Ok(Call::AwaitLatest { group }) => {
+                let node = self.node.clone();
+                let applied = move |()| {
+                    let gone = || Error::unavailable(format!("shard {group} has moved; retry"));
+                    Ok(to_json(&node.status(group).ok_or_else(gone)?.applied))
+                };
+                let reply = |read: Result<(), Error>| done(read.and_then(applied));
+                self.await_fresh(
+                    vec![(group, Freshness::Latest)],
+                    self.patience(),
+                    Box::new(reply),
+                );
+            }
             Ok(Call::HandOver { group, to }) => {
                 self.hand_over_to(group, to);
                 done(Ok(Bytes::new()));

@@ -32,6 +32,11 @@ pub(crate) enum Call {
     AwaitCatalogue {
         index: u64,
     },
+    /// Is answered with the applied index, once the node's replica of a shard has every
+    /// acknowledged write.
+    AwaitLatest {
+        group: GroupId,
+    },
     /// Asks a leader to hand over to the voter on a node.
     HandOver {
         group: GroupId,
@@ -71,9 +76,10 @@ pub(super) fn encode_call(call: &Call) -> (CallLane, Bytes) {
         Call::Propose { command, .. } => (CallLane::Entries, command),
         Call::Shard { is_bulk: true, request, .. } => (CallLane::Files, request),
         Call::Shard { is_bulk: false, request, .. } => (CallLane::Beat, request),
-        Call::Report(_) | Call::AwaitCatalogue { .. } | Call::HandOver { .. } => {
-            (CallLane::Beat, &[])
-        }
+        Call::Report(_)
+        | Call::AwaitCatalogue { .. }
+        | Call::AwaitLatest { .. }
+        | Call::HandOver { .. } => (CallLane::Beat, &[]),
     };
     let bytes = encode(call, payload);
     let is_large = lane == CallLane::Beat && bytes.len() > limits::BEAT_FRAME_BYTES_MAX;

@@ -58,6 +58,7 @@ impl Rounds {
         let catalogue = &upkeep.catalogue;
         catalogue.shorten_log(options.log_max_bytes);
         catalogue.save_rest();
+        catalogue.tend_old_stages();
         upkeep.background.transfers().tick();
         for shard in catalogue.shards() {
             if shard.freeze_if_due() {

@@ -1,6 +1,7 @@
 //! The engine from outside: on a real directory and on a disk that crashes.
 
 mod catalogue;
+mod cluster;
 mod crash;
 mod filters;
 mod fixture;

@@ -50,7 +50,7 @@ impl Snapshots {
         let (engine, cancel) = (self.engine.clone(), job.cancel().clone());
         let pinned = blocking(move || pin(&engine, &database, collections, &cancel)).await?;
         let files = || pinned.iter().flat_map(|pinned| &pinned.files);
-        let bytes = files().map(|file| file.bytes().len() as u64).sum();
+        let bytes = files().map(PinnedFile::bytes_len).sum();
         job.expect(files().count() as u64, bytes);
         let new_bytes = new_bytes(&pinned, &manifests(&store).await?);
         store.check_room(new_bytes, self.reserve)?;
@@ -96,9 +96,8 @@ fn new_bytes(pinned: &[Pinned], earlier: &[Listed]) -> u64 {
     }
     let of_collection = |Pinned { collection, files }: &Pinned| {
         let of = (collection.database.as_str(), collection.spec.name.as_str());
-        let bytes = |file: &PinnedFile| file.bytes().len() as u64;
-        let new = files.iter().filter(|file| !known.contains(&(of, &file.name, bytes(file))));
-        new.map(bytes).sum::<u64>()
+        let new = files.iter().filter(|file| !known.contains(&(of, &file.name, file.bytes_len())));
+        new.map(PinnedFile::bytes_len).sum::<u64>()
     };
     pinned.iter().map(of_collection).sum()
 }

@@ -61,8 +61,7 @@ pub(super) async fn send(store: Store, file: PinnedFile, job: Arc<Job>) -> Resul
     let name = file.name.clone();
     let cancel = job.cancel().clone();
     let (data, sha256) = blocking(move || {
-        file.verify()?;
-        let (data, mut hasher) = (file.bytes(), Sha256::new());
+        let (data, mut hasher) = (file.read(&cancel)?, Sha256::new());
         for part in data.chunks(PART_BYTES) {
             cancel.check()?;
             hasher.update(part);

@@ -27,7 +27,7 @@ pub(crate) use manifest::{
 pub use pins::PinnedShard;
 pub use remote::{RemotePin, RemoteShard};
 pub(crate) use restore::decode_state;
-pub use restore::{check_staged, install, staged_names};
+pub use restore::{check_staged, install, is_of_replicas, staged_names};
 #[cfg(feature = "seeded-bugs")]
 pub(crate) use seeded_bugs::misopen;
 pub(crate) use space::Retired;

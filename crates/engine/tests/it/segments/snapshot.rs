@@ -29,8 +29,7 @@ pub(crate) struct Kept {
 pub(crate) fn keep(pinned: Pinned) -> Result<Kept> {
     let mut files = Files::new();
     for file in &pinned.files {
-        file.verify()?;
-        files.push((file.name.clone(), Bytes::copy_from_slice(&file.bytes())));
+        files.push((file.name.clone(), Bytes::copy_from_slice(&file.read(&Cancel::never())?)));
     }
     Ok(Kept { collection: pinned.collection, files })
 }
@@ -111,7 +110,10 @@ fn a_snapshot_is_of_its_moment_and_outlives_what_is_done_to_the_original() {
     upsert(&source, &range(0..50), 9).expect("an upsert");
     flush(&source);
     source.drop_collection("", NAME, None).expect("a drop");
-    let files = pinned.files.iter().map(|file| (file.name.clone(), file.bytes()));
+    let files = pinned
+        .files
+        .iter()
+        .map(|file| (file.name.clone(), file.read(&Cancel::never()).expect("undamaged")));
     let kept = Kept { files: files.collect(), collection: pinned.collection };
     restore(&source, &kept, &RestoreAs::default()).expect("a restore in its own server");
     assert_eq!(contents(&source), expected);
@@ -332,7 +334,8 @@ fn a_damaged_file_is_named_when_it_is_copied() {
     disk.flip(&dir.join(name), 4_096 + 17, 1).expect("a file");
     let pinned =
         source.collection("", NAME).and_then(|of| of.pin(&Cancel::never())).expect("a snapshot");
-    let damaged: Vec<_> = pinned.files.iter().filter(|file| file.verify().is_err()).collect();
+    let damaged: Vec<_> =
+        pinned.files.iter().filter(|file| file.read(&Cancel::never()).is_err()).collect();
     assert_eq!(damaged.len(), 1);
     assert_eq!(&damaged[0].name, name);
     source.close();

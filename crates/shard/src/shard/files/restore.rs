@@ -13,7 +13,7 @@
 //! After that, every start repeats steps 3 to 5 until step 4 has happened.
 
 use super::load::open_state;
-use super::manifest::Body;
+use super::manifest::{Body, counter_of};
 use crate::transfers::unusable;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -33,6 +33,14 @@ pub fn staged_names(
     let body = decode_state(state, dir)?;
     body.check_numbers()?;
     Ok((body.file_names().into_iter().collect(), body.applied()))
+}
+
+/// Whether a shard's state shows that it had replicas. Earlier releases cannot restore it.
+pub fn is_of_replicas(state: &serde_json::Value) -> bool {
+    decode_state(state, Path::new("a snapshot")).is_ok_and(|body| {
+        let has_foreign_file = body.files().iter().any(|(_, file)| counter_of(*file) != *file);
+        has_foreign_file || body != body.clone().without_replicas()
+    })
 }
 
 /// Checks that the staged files fully match the state, and makes them durable.
