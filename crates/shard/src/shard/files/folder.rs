@@ -66,7 +66,9 @@ impl Shard {
     fn take_in(&self, from: &Path, file: &FileInfo) -> Result<()> {
         self.cancel.check()?;
         let path = self.dir.join(&file.name);
-        let moved = self.disk.rename(&from.join(&file.name), &path);
+        // A move is durable only if the name that it starts from is.
+        let moved =
+            self.disk.sync_dir(from).and_then(|()| self.disk.rename(&from.join(&file.name), &path));
         moved.and_then(|()| self.disk.sync_dir(&self.dir)).map_err(|e| unusable(&path, e))?;
         let next = &mut self.manifest.lock().body.next_file;
         *next = (*next).max(counter_of(file.number) + 1);

@@ -227,7 +227,9 @@ impl Attempt {
         let (shard, dir, mut body) = (&*self.shard, self.dir(), self.body.clone());
         let bring =
             |file: &FileInfo| shard.disk.rename(&dir.join(&file.name), &shard.dir.join(&file.name));
-        let moved = self.missing.iter().try_for_each(bring);
+        // A move is durable only if the name that it starts from is.
+        let moved =
+            shard.disk.sync_dir(&dir).and_then(|()| self.missing.iter().try_for_each(bring));
         moved.and_then(|()| shard.disk.sync_dir(&shard.dir)).map_err(|e| unusable(&dir, e))?;
         let schema = body.schema_or(&shard.declared().schema);
         let state = open_state(&*shard.disk, (shard.group, &shard.dir), &schema, &mut body);
