@@ -53,6 +53,7 @@ fn of_thread(thread: EngineThread) -> [&'static str; 3] {
         EngineThread::Log => ["log round", overtaken, "power lost in the log"],
         EngineThread::Apply => ["apply round", overtaken, "power lost in apply"],
         EngineThread::Ticker => ["ticker round", overtaken, lost],
+        EngineThread::Keeper => ["keeper round", overtaken, lost],
         EngineThread::Job(kind) => match kind {
             JobKind::Flush => ["flush job", "flush overtaken", "power lost in a flush"],
             JobKind::Build => ["build job", "build overtaken", "power lost in a build"],
