@@ -52,7 +52,10 @@ async def count(
     consistency: Consistency | None = None,
 ) -> int:
     """Counts all rows, or those that pass a filter."""
-    request = {"filter": filter_message(filter, parameters), "options": {"consistency": consistency}}
+    request = {
+        "filter": filter_message(filter, parameters),
+        "options": {"consistency": consistency},
+    }
     return int((await remote_of(self).call("Rows/Count", request))["rows"])
 
 

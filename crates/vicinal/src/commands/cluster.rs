@@ -51,6 +51,14 @@ pub(crate) enum Command {
     #[command(after_help = founding::INVITE_EXAMPLES)]
     Invite(Args),
 
+    /// Print a new secret for nodes that start together.
+    #[command(after_help = founding::SECRET_EXAMPLES)]
+    Secret,
+
+    /// Found the cluster of nodes that wait with a secret file, and save its first admin key.
+    #[command(after_help = founding::INIT_EXAMPLES)]
+    Init(founding::InitArgs),
+
     /// Move all replicas off a node.
     #[command(after_help = changes::DRAIN_EXAMPLES)]
     Drain(changes::DrainArgs),
@@ -87,6 +95,8 @@ pub(crate) fn run(command: &Command) -> Result<(), Failure> {
     match command {
         Command::Status(args) => block_on(status::run(args)),
         Command::Invite(args) => block_on(founding::invite(args)),
+        Command::Secret => founding::secret(),
+        Command::Init(args) => founding::init(args),
         Command::Drain(args) => block_on(changes::drain(args)),
         Command::Remove(args) => block_on(changes::remove(args)),
         Command::Move(args) => block_on(changes::move_replica(args)),
