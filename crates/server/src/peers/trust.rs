@@ -93,3 +93,46 @@ impl Roll {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::peers::keys::Purpose;
+    use std::collections::BTreeMap;
+    use tokio_rustls::{TlsAcceptor, TlsConnector};
+    use vicinal_types::SystemClock;
+
+    const AUTHORITY: Seed = Seed([9; 32]);
+
+    /// Shows a certificate to node 1, which knows the key of node 2. None if it is not taken.
+    async fn verdict(authority: &Seed, name: &str, key: u8) -> Option<Verdict> {
+        let clock: Arc<dyn Clock> = Arc::new(SystemClock);
+        let nodes = BTreeMap::from([(2, Seed([2; 32]).fingerprint())]);
+        let secrets = Secrets { authority: AUTHORITY, nodes, invitations: Vec::new() };
+        let secrets = Some(Arc::new(secrets));
+        let roll = Roll { cluster: [0xab; 16], version: 1, secrets, certificate: None };
+        let own_name = roll.name_of(NodeId(1));
+        let own = Certificate::issue(&AUTHORITY, &own_name, &Seed([1; 32]), &clock);
+        let shown = Certificate::issue(authority, name, &Seed([key; 32]), &clock);
+        let mut client = own.tls.client(Purpose::Peers).as_ref().clone();
+        // The caller trusts the server in any case, so that only the server's check counts.
+        client.client_auth_cert_resolver =
+            Arc::clone(&shown.tls.client(Purpose::Peers).client_auth_cert_resolver);
+        let (near, far) = tokio::io::duplex(1 << 16);
+        let own_name = own_name.try_into().expect("a name");
+        let connecting = TlsConnector::from(Arc::new(client)).connect(own_name, far);
+        let accepting = TlsAcceptor::from(own.tls.server).accept(near);
+        let (accepted, _connected) = tokio::join!(accepting, connecting);
+        Some(roll.judge(&roll.caller(accepted.ok()?.get_ref().1)?))
+    }
+
+    #[tokio::test]
+    async fn a_member_has_the_authority_the_cluster_and_its_own_key() {
+        let name = |node: u64, cluster: &str| format!("node-{node}.{}.vicinal", cluster.repeat(16));
+        assert_eq!(verdict(&AUTHORITY, &name(2, "ab"), 2).await, Some(Verdict::Member));
+        assert_eq!(verdict(&AUTHORITY, &name(2, "ab"), 3).await, Some(Verdict::Impostor));
+        assert_eq!(verdict(&AUTHORITY, &name(3, "ab"), 3).await, Some(Verdict::Unknown));
+        assert_eq!(verdict(&AUTHORITY, &name(2, "cd"), 2).await, None);
+        assert_eq!(verdict(&Seed([8; 32]), &name(2, "ab"), 2).await, None);
+    }
+}

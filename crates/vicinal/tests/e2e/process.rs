@@ -171,7 +171,7 @@ impl Starting {
     /// Waits until the server serves or exits.
     #[track_caller]
     pub(crate) fn up(mut self) -> Result<Server, Ended> {
-        let Some(line) = self.line_with("(gRPC)") else {
+        let Some(line) = self.line_with(" serves ") else {
             return Err(self.ended());
         };
         let address = |before: &str, after: &str| {
@@ -217,6 +217,11 @@ impl Server {
     /// Where gRPC is served.
     pub(crate) fn address(&self) -> String {
         self.grpc.to_string()
+    }
+
+    /// The number of its process.
+    pub(crate) fn id(&self) -> u32 {
+        self.process.child.id()
     }
 
     /// A lazy connection, for messages that the client would not send.
