@@ -111,6 +111,7 @@ fn describe_segment(
             rows: u64::from(memory.row_count),
             deleted_rows: u64::from(memory.deleted_count),
             bytes: memory.bytes() as u64,
+            digest: None,
             indexes: Vec::new(),
         }),
         SegmentView::Sealed(sealed) => {
@@ -136,6 +137,7 @@ fn describe_segment(
                 rows: u64::from(sealed.file.rows.len()),
                 deleted_rows: u64::from(sealed.deleted_count),
                 bytes: sealed.file_bytes(),
+                digest: shard.digest(sealed.file.id),
                 indexes: indexes.chain(scalars).collect(),
             })
         }

@@ -306,6 +306,9 @@ pub struct SegmentDescription {
     pub deleted_rows: u64,
     /// Bytes of its files, or in memory.
     pub bytes: u64,
+    /// A hash over the ids and versions of its rows, equal on all replicas. Only sealed segments of
+    /// replicated shards have one.
+    pub digest: Option<u64>,
     /// One entry for each vector column, and for each scalar column that has an index.
     pub indexes: Vec<SegmentIndexDescription>,
 }

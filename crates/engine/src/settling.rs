@@ -3,6 +3,7 @@
 use crate::catalogue::Shards;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
+use crate::routes::Consistency;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_planner::Writes;
@@ -36,8 +37,25 @@ impl CollectionHandle {
     ///
     /// # Errors
     /// `NotFound` if the collection is dropped, `Deadline` or `Cancelled` when `cancel` says
-    /// so, `Unavailable` if a flush fails.
+    /// so, `Unavailable` if a flush fails, or a replicated shard has no leader.
     pub fn flush(&self, wait_indexed: bool, cancel: &Cancel) -> Result<u64> {
+        self.catch_up_with_leaders(cancel)?;
+        self.flush_applied(wait_indexed, cancel)
+    }
+
+    /// Waits until this node's replicas have applied every write that was acknowledged so far.
+    fn catch_up_with_leaders(&self, cancel: &Cancel) -> Result<()> {
+        let replicated = |shard: &Arc<Shard>| shard.is_replicated().then_some(shard.group);
+        let shards: Vec<_> = self.live_part()?.shards.open().filter_map(replicated).collect();
+        if shards.is_empty() {
+            return Ok(());
+        }
+        let timeout = self.engine.cluster().patience().min(cancel.time_left());
+        let fresh = |done| self.fresh(&shards, Consistency::Strong, timeout, done);
+        self.engine.wait_for(fresh).map(drop)
+    }
+
+    fn flush_applied(&self, wait_indexed: bool, cancel: &Cancel) -> Result<u64> {
         let live = self.live_part()?;
         live.shards.view(false)?;
         for shard in live.shards.open() {
@@ -63,7 +81,7 @@ impl CollectionHandle {
                 ));
             }
             self.live()?;
-            if shard.has_frozen() {
+            if shard.is_freezing()? || shard.has_frozen() {
                 shard.request_flush();
                 if let Some(failure) = shard.flush_failure() {
                     return Err(Error::unavailable(format!(
@@ -90,9 +108,10 @@ impl CollectionHandle {
     /// `Unavailable` if a flush or merge fails, `Exhausted` if there is no room for the remaining
     /// merges.
     pub fn compact(&self, cancel: &Cancel) -> Result<u64> {
+        self.catch_up_with_leaders(cancel)?;
         let mut pause = Pause::new();
         loop {
-            self.flush(true, cancel)?;
+            self.flush_applied(true, cancel)?;
             let live = self.live()?;
             let mut has_merges = false;
             for shard in live.shards.all()? {
@@ -137,7 +156,9 @@ impl CollectionHandle {
                     "there is no snapshot of what cannot be sealed: {failure}"
                 )));
             }
-            shard.request_flush();
+            if !shard.is_freezing()? {
+                shard.request_flush();
+            }
             cancel.check()?;
             pause.wait(&self.engine);
         }

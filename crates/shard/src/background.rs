@@ -1,5 +1,6 @@
 //! The workers and budgets of background work: flushes, index builds and merges.
 
+use crate::build_meter::BuildMeter;
 use crate::devices::Devices;
 use crate::disk_room::{DiskRoom, DiskShare};
 use crate::transfers::{self, Transfers};
@@ -129,6 +130,7 @@ pub struct Background {
     /// Takes the place of every pause, if a simulation has set it.
     on_pause: OnceLock<Box<dyn Fn() + Send + Sync>>,
     work: Arc<WorkBudget>,
+    meter: Arc<BuildMeter>,
     pools: Arc<Pools>,
     hot_memory: Arc<HotMemory>,
     partial_memory: Arc<HotMemory>,
@@ -167,6 +169,7 @@ impl Background {
             transfers: Transfers::new(carriers, Arc::clone(&options.disk_room)),
             on_pause: OnceLock::new(),
             work: WorkBudget::new(Arc::clone(&budget), options.disk_room),
+            meter: BuildMeter::new(options.threads),
             pools,
             hot_memory: HotMemory::new(options.hot_index_bytes, Arc::clone(&budget)),
             partial_memory: HotMemory::new(options.partial_index_bytes, Arc::clone(&budget)),
@@ -276,6 +279,16 @@ impl Background {
     /// The files on their way from other nodes.
     pub fn transfers(&self) -> &Arc<Transfers> {
         &self.transfers
+    }
+
+    /// The vector indexes that this node has built, the CPU time of that, and the indexes that it
+    /// has fetched instead. The time includes choosing and measuring them, and interim structures.
+    pub fn build_figures(&self) -> (u64, Duration, u64) {
+        self.meter.figures()
+    }
+
+    pub(crate) fn meter(&self) -> &Arc<BuildMeter> {
+        &self.meter
     }
 
     /// The budget that index builds and merges share.

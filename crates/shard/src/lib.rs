@@ -12,6 +12,7 @@
 //! * Every file that the manifest names is durable. Any other file is a leftover.
 
 mod background;
+mod build_meter;
 pub mod command;
 mod devices;
 mod disk_room;

@@ -8,6 +8,7 @@ mod asking;
 mod fences;
 mod files;
 mod indexes;
+mod layout;
 mod merge;
 mod open;
 mod recall;
@@ -185,6 +186,10 @@ pub struct Shard {
     scalar_builds: Mutex<indexes::ScalarBuilds>,
     /// Whether the file with the outcomes of recent requests was damaged at the start.
     has_lost_requests: bool,
+    /// The freeze that is wanted from the log, and the digests of other replicas.
+    keeping: layout::Keeping,
+    /// Which replica builds the indexes that are lacking.
+    turns: Mutex<indexes::Turns>,
     /// Seeds on their way to this replica or from it.
     seeds: seeds::Seeds,
     /// Files that other nodes may fetch. Rank: a leaf.
@@ -287,22 +292,30 @@ impl Shard {
             state.first_change.is_some_and(|first| now.saturating_duration_since(first) >= interval)
         };
         if is_due(&self.state.read()) {
-            let mut state = self.state.write();
-            if is_due(&state) {
-                state.freeze();
-                self.publish(&mut state);
-            }
+            self.freeze_if(is_due);
         }
         self.has_frozen()
     }
 
-    /// Freezes the growing segment now, whatever its size.
+    /// Freezes the growing segment, whatever its size. A replicated shard only asks its log to, see
+    /// [`is_freezing`](Self::is_freezing).
     pub fn freeze(&self) {
+        self.freeze_if(|state| state.first_change.is_some());
+    }
+
+    /// Freezes if the state says so. Returns the applied position, which the freeze will cover.
+    fn freeze_if(&self, is_due: impl Fn(&State) -> bool) -> Option<LogPosition> {
         let mut state = self.state.write();
-        if state.first_change.is_some() {
+        let applied = is_due(&state).then_some(state.applied)?;
+        if self.peers().is_none() {
             state.freeze();
             self.publish(&mut state);
+        } else {
+            let segment = state.first_growing();
+            drop(state);
+            self.want_freeze(segment);
         }
+        Some(applied)
     }
 
     /// Whether frozen segments may be flushed. They may not while a segment is damaged: the

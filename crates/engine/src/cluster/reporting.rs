@@ -21,6 +21,7 @@ impl Cluster {
             && matches!(self.peers.standing(), Standing::Alone | Standing::Member);
         let hosted = self.catalogue.hosted();
         let shards = hosted.iter().map(|(group, hosted)| (*group, self.of_shard(*group, hosted)));
+        let (index_builds, build_cpu, indexes_fetched) = self.background.build_figures();
         let report = Report {
             applicant: self.peers.applicant(),
             roster_version: self.peers.roster().version,
@@ -28,9 +29,9 @@ impl Cluster {
             is_short_of_room: self.is_short_of_room(),
             is_slow: self.is_slow.load(std::sync::atomic::Ordering::Relaxed),
             is_out_of_service: self.is_out_of_service(),
-            index_builds: 0,
-            build_cpu: Duration::ZERO,
-            indexes_fetched: 0,
+            index_builds,
+            build_cpu,
+            indexes_fetched,
             replicas: shards.chain([(GroupId::CATALOGUE, catalogue)]).collect(),
         };
         self.peers.board.post(self.peers.own(), report.clone());

@@ -16,7 +16,7 @@ mod run;
 mod scripts;
 #[cfg(feature = "seeded-bugs")]
 mod seeded;
-mod warnings;
+pub(crate) mod warnings;
 
 use run::Run;
 use vicinal_cluster_tests::{Trace, check_repeats, sweep};

@@ -209,7 +209,7 @@ fn segment_out(segment: SegmentDescription) -> v1::SegmentDescription {
         deleted_rows: segment.deleted_rows,
         bytes: segment.bytes,
         indexes: segment.indexes.into_iter().map(segment_index_out).collect(),
-        digest: String::new(),
+        digest: segment.digest.map_or_else(String::new, |digest| format!("{digest:016x}")),
     }
 }
 

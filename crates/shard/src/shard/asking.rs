@@ -5,12 +5,21 @@ use crate::transfers::{self, Ask, FileRequest};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use vicinal_types::{Error, NodeId, Result};
+use vicinal_types::{Error, NodeId, Result, SegmentId};
 
 /// A request to a replica on another node.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Request {
     Files(FileRequest),
+    /// Asks the leader to freeze this segment.
+    Freeze(SegmentId),
+    /// Asks the leader for all merges that pay off, with the follower's applied index. The answer
+    /// says whether any are still to come.
+    Merges(u64),
+    /// Asks for the digests of all sealed segments.
+    Digests,
+    /// Asks for the vector indexes of a segment.
+    Offer(SegmentId),
 }
 
 impl Request {
@@ -32,6 +41,10 @@ impl Shard {
     fn answer_now(self: &Arc<Self>, _from: NodeId, request: Request) -> Result<Bytes> {
         match request {
             Request::Files(request) => self.lend(request),
+            Request::Freeze(segment) => self.freeze_for_follower(segment).map(|()| Bytes::new()),
+            Request::Merges(applied) => Ok(transfers::encode(&self.merge_for_follower(applied)?)),
+            Request::Digests => Ok(transfers::encode(&self.digests())),
+            Request::Offer(segment) => Ok(transfers::encode(&self.offer(segment)?)),
         }
     }
 

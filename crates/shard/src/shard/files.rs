@@ -4,6 +4,7 @@ mod damage;
 mod flush;
 mod folder;
 mod id_range;
+mod layout;
 mod lending;
 mod load;
 mod manifest;
@@ -17,6 +18,7 @@ mod verification;
 
 pub(crate) use folder::{SEED_DIRECTORY, remove_folder};
 pub(crate) use id_range::IdRange;
+pub(crate) use layout::{Layout, MergeStep, digest};
 pub(crate) use lending::{Described, Lent};
 pub(crate) use load::{open_index, open_state, remove_leftovers};
 pub use manifest::applied;

@@ -18,12 +18,16 @@
 //! and only the rows of smaller graphs are searched for in the larger one. Codes are recomputed: a
 //! vertex's record encodes its neighbours relative to itself, so few codes stay the same when
 //! neighbours change.
+//!
+//! A replicated shard takes its merges from the log: see `proposals` and `steps`.
 
 mod install;
 mod output;
+mod proposals;
+mod steps;
 
 use super::Shard;
-use super::write::SealedState;
+use super::write::{SealedState, State};
 use crate::background::{Background, WorkBytes, WorkShare};
 use output::Input;
 use std::collections::BTreeMap;
@@ -34,7 +38,7 @@ use std::time::{Duration, Instant};
 use vicinal_planner::{
     DELETED_ONE_IN, Merge, MergeReason, SegmentFigures, SegmentTarget, Writes, choose_merge,
 };
-use vicinal_segment::{ColumnSizes, SealedView, SegmentView};
+use vicinal_segment::{ColumnSizes, SealedView, SegmentFile, SegmentView};
 use vicinal_types::{Cancel, Error, Result, SegmentId, limits};
 
 /// The size that a segment should reach before merging leaves it alone, whatever the collection's
@@ -57,6 +61,9 @@ pub(super) struct Merges {
     last_write: Option<(u64, Instant)>,
     /// When the last merge failed, if it did.
     failed_at: Option<Instant>,
+    /// The log index of the last merge that was accepted from the log.
+    last_logged: u64,
+    proposing: proposals::Proposing,
 }
 
 #[derive(Debug)]
@@ -69,6 +76,8 @@ struct Planned {
     bytes: u64,
     /// Cancelled when the shard stops, or when too many of the rows are deleted meanwhile.
     cancel: Cancel,
+    /// Its progress, if the log has decided it.
+    logged: Option<steps::Logged>,
 }
 
 /// The running and the queued merges.
@@ -85,7 +94,20 @@ pub(super) struct MergePlan {
 enum Deletions {
     /// Only deletions that are in the manifest's files. A merge removes these.
     Durable,
+    /// Those up to a log index. A merge that the log has decided removes these.
+    UpTo(u64),
     All,
+}
+
+impl Deletions {
+    /// The log index of the last deletion that counts.
+    fn end(self, state: &State) -> u64 {
+        match self {
+            Self::Durable => state.durable,
+            Self::UpTo(index) => index,
+            Self::All => u64::MAX,
+        }
+    }
 }
 
 impl Shard {
@@ -100,21 +122,33 @@ impl Shard {
         if is_stopped || self.is_soon_after(failed_at) {
             return;
         }
+        let has_no_more = if self.peers().is_none() {
+            self.queue_merges(&background, writes)
+        } else if self.decides_layout() {
+            self.propose_next_merge(writes)
+        } else {
+            if writes == Writes::Quiet {
+                self.ask_for_merges();
+            }
+            false
+        };
+        if has_no_more && self.next_merge(Deletions::All, writes).is_some() && !self.has_frozen() {
+            self.freeze();
+            self.request_flush();
+        }
+    }
+
+    /// Queues the merges of a shard that decides by itself. Returns whether none is left to wait.
+    fn queue_merges(self: &Arc<Self>, background: &Arc<Background>, writes: Writes) -> bool {
         self.stop_obsolete_merges();
         while let Some(merge) = self.next_merge(Deletions::Durable, writes) {
             // Wait for segments that are being rewritten, so that all are joined in one merge.
             let is_join = writes == Writes::Quiet && merge.reason == MergeReason::Small;
-            if is_join && self.is_rewriting() {
-                return;
-            }
-            if !self.queue_merge(&background, merge) {
-                return;
+            if (is_join && self.is_rewriting()) || !self.queue_merge(background, merge) {
+                return false;
             }
         }
-        if self.next_merge(Deletions::All, writes).is_some() && !self.has_frozen() {
-            self.freeze();
-            self.request_flush();
-        }
+        true
     }
 
     /// Whether the collection is being written to. Call this periodically.
@@ -138,14 +172,21 @@ impl Shard {
     /// # Errors
     /// `Exhausted` with the figures if no due merge has room on the disk and in memory.
     pub fn has_merges(&self) -> Result<bool> {
-        let is_planned = !self.merges.lock().planned.is_empty();
-        if is_planned || self.next_merge(Deletions::All, Writes::Quiet).is_some() {
+        let is_planned = || !self.merges.lock().planned.is_empty();
+        if is_planned() {
+            return self.check_steps().map(|()| true);
+        }
+        if self.peers().is_some() && !self.decides_layout() {
+            return self.expects_merges();
+        }
+        // A merge that the log brings meanwhile hides its inputs from the plan.
+        if self.next_merge(Deletions::All, Writes::Quiet).is_some() || is_planned() {
             return Ok(true);
         }
         let figures = self.figures(Deletions::All);
         let merge = self.choose_merge(&figures, self.segment_target(), Writes::Quiet);
         let (Some(merge), Some(background)) = (merge, self.background.upgrade()) else {
-            return Ok(false);
+            return Ok(is_planned());
         };
         let cost = self.merge_cost(&merge.segments, Deletions::All);
         let what = format!("merging segments {}", names(&merge.segments));
@@ -295,10 +336,7 @@ impl Shard {
         let figures = sealed.filter(is_due).map(|of| SegmentFigures {
             id: of.view.file.id,
             rows: u64::from(of.view.file.rows.len()),
-            deleted_rows: match deletions {
-                Deletions::Durable => durable(of),
-                Deletions::All => of.tombstones.len() as u64,
-            },
+            deleted_rows: of.tombstones_up_to(deletions.end(&state)).len() as u64,
             bytes: of.view.file.file_bytes,
             column_bytes: ColumnSizes::largest(&[&of.view.file.sizes], scalars()),
             dropped_bytes: of.view.file.dropped_bytes(schema),
@@ -313,7 +351,8 @@ impl Shard {
         let segments = merge.segments.clone();
         let cancel = self.cancel.part();
         let (bytes, cancel_it) = (work.memory, cancel.clone());
-        let planned = Planned { merge, is_running: false, bytes, rows: 0, cancel: cancel_it };
+        let planned =
+            Planned { merge, is_running: false, bytes, rows: 0, cancel: cancel_it, logged: None };
         self.merges.lock().planned.push(planned);
         self.stop_builds(&segments);
         let (shard, of_job) = (Arc::clone(self), segments.clone());
@@ -337,10 +376,16 @@ impl Shard {
             cost.disk += view.merged_bytes(deleted, schema);
             cost.given_back += view.file_bytes();
         }
-        if rows == 0 {
-            return cost;
-        }
-        let has_vectors = |id| copied.iter().any(|(view, _)| view.file.rows.vectors(id).is_some());
+        let files: Vec<_> = copied.iter().map(|(view, _)| &*view.file).collect();
+        let indexes = self.index_cost(rows, segments, &files);
+        WorkBytes { memory: indexes.memory, disk: cost.disk + indexes.disk, ..cost }
+    }
+
+    /// The estimated cost of indexing `rows` rows that replace `segments`, with the vector columns
+    /// of some files.
+    fn index_cost(&self, rows: u64, segments: &[SegmentId], files: &[&SegmentFile]) -> WorkBytes {
+        let (schema, mut cost) = (&self.settings().schema, WorkBytes::default());
+        let has_vectors = |id| rows > 0 && files.iter().any(|of| of.rows.vectors(id).is_some());
         for (column, kind) in schema.vectors().filter(|(column, _)| has_vectors(column.id)) {
             let params = self.foresee(column.id, kind, rows, segments);
             let of_index = WorkBytes::of_index(rows, kind, &params);
@@ -355,14 +400,21 @@ impl Shard {
         let state = self.state.read();
         let of_segment = |id: &SegmentId| {
             let of = &state.sealed[state.sealed_at(*id)?];
-            let left_out = match deletions {
-                Deletions::Durable => of.tombstones_up_to(state.durable).len(),
-                Deletions::All => of.tombstones.len(),
-            };
+            let left_out = of.tombstones_up_to(deletions.end(&state)).len();
             let copied = of.tombstones[left_out..].iter().map(|tombstone| tombstone.row);
             Some((of.view.clone(), copied.collect()))
         };
         segments.iter().filter_map(of_segment).collect()
+    }
+
+    /// Stops the merges that this replica began by itself, once the log decides them.
+    fn check_undecided(&self) -> Result<()> {
+        if self.peers().is_none() {
+            return Ok(());
+        }
+        let merges = self.merges.lock();
+        merges.planned.iter().filter(|of| of.logged.is_none()).for_each(|of| of.cancel.cancel());
+        Err(Error::conflict("the shard has got replicas, so its log decides its merges"))
     }
 
     fn forget_merge(&self, segments: &[SegmentId]) {
@@ -377,18 +429,28 @@ impl Shard {
         share: WorkShare,
     ) {
         let started = self.clock.now();
-        let names = names(segments);
-        tracing::debug!(group = %self.group, "merging segments {names}");
+        tracing::debug!(group = %self.group, "merging segments {}", names(segments));
         // A panic would leave the segments "merging" for ever.
         let merge = catch_unwind(AssertUnwindSafe(|| self.merge(segments, cancel, pool)));
         let outcome =
             merge.unwrap_or_else(|_| Err(Error::internal("the merge ended with a panic")));
-        let now = self.clock.now();
-        let seconds = now.saturating_duration_since(started).as_secs_f64();
         drop(share);
+        self.report_merge(segments, outcome, started, cancel);
+        self.forget_merge(segments);
+    }
+
+    /// Counts and logs the end of a merge. After a failure the next one waits a while.
+    fn report_merge(
+        &self,
+        segments: &[SegmentId],
+        outcome: Result<u64>,
+        started: Instant,
+        cancel: &Cancel,
+    ) {
+        let (names, now) = (names(segments), self.clock.now());
+        let seconds = now.saturating_duration_since(started).as_secs_f64();
         let has_failed = outcome.is_err() && cancel.check().is_ok();
         self.merges.lock().failed_at = has_failed.then_some(now);
-        self.forget_merge(segments);
         match outcome {
             Ok(written) => {
                 metrics::histogram!("vicinal_compaction_seconds").record(seconds);
@@ -414,7 +476,7 @@ impl Shard {
     ) -> Result<u64> {
         cancel.check()?;
         self.check_manifest()?;
-        let Some(inputs) = self.inputs(segments) else { return Ok(0) };
+        let Some(inputs) = self.inputs(segments, Deletions::Durable) else { return Ok(0) };
         let rows: usize = inputs.iter().map(Input::kept_count).sum();
         for planned in &mut self.merges.lock().planned {
             if planned.merge.segments == segments {
@@ -422,28 +484,28 @@ impl Shard {
             }
         }
         let mut files: Vec<PathBuf> = Vec::new();
-        let written = pool.install(|| self.write_output(&inputs, cancel, pool, &mut files));
-        let installed = written.and_then(|output| {
-            let bytes = output.as_ref().map_or(0, output::Output::bytes);
-            self.install_merge(&inputs, output, &mut files).map(|()| bytes)
+        let written = pool.install(|| {
+            let mut output = self.write_merged_rows(&inputs, None, &mut files)?;
+            if let Some(output) = &mut output {
+                self.index_output(&inputs, output, cancel, pool, &mut files)?;
+            }
+            Ok(output)
         });
+        let installed =
+            written.and_then(|output| self.install_merge((&inputs, None), output, &mut files));
         // Remove the new files, unless the manifest may already name them.
         if installed.is_err() && self.check_manifest().is_ok() {
             self.remove_files(&files);
         }
-        let bytes = installed?;
-        let read = inputs.iter().map(Input::bytes).sum();
-        metrics::counter!("vicinal_compaction_read_bytes_total").increment(read);
-        metrics::counter!("vicinal_compaction_written_bytes_total").increment(bytes);
-        Ok(bytes)
+        installed
     }
 
     /// The segments with the rows that the new one will have.
-    fn inputs(&self, segments: &[SegmentId]) -> Option<Vec<Input>> {
+    fn inputs(&self, segments: &[SegmentId], deletions: Deletions) -> Option<Vec<Input>> {
         let state = self.state.read();
         let inputs = segments.iter().map(|id| {
             let sealed = &state.sealed[state.sealed_at(*id)?];
-            Some((sealed.view.clone(), sealed.tombstones_up_to(state.durable).to_vec()))
+            Some((sealed.view.clone(), sealed.tombstones_up_to(deletions.end(&state)).to_vec()))
         });
         let inputs: Vec<_> = inputs.collect::<Option<_>>()?;
         #[cfg(feature = "seeded-bugs")]

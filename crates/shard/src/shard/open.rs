@@ -2,6 +2,7 @@
 
 use super::files::{Body, Manifest, open_state, remove_leftovers};
 use super::indexes::{Choosing, Counted, build};
+use super::merge::Merges;
 use super::seeds::Seeds;
 use super::write::State;
 use super::{Fences, Shard, ShardOptions};
@@ -41,6 +42,7 @@ impl Shard {
         #[cfg(feature = "seeded-bugs")]
         let (state, applied_micros) = super::files::misopen(&*disk, state, applied_micros);
         let cancel = Cancel::new(Arc::clone(&clock), None);
+        let merges = Merges::resume(manifest.body.layout.as_ref(), &cancel);
         let shard = Self {
             group,
             collection: options.collection,
@@ -74,7 +76,9 @@ impl Shard {
             seen_growing: Mutex::default(),
             flush_failure: Mutex::default(),
             builds: Mutex::new(build::Builds::default()),
-            merges: Mutex::default(),
+            merges: Mutex::new(merges),
+            keeping: super::layout::Keeping::default(),
+            turns: Mutex::default(),
             retired: Mutex::default(),
             scalar_builds: Mutex::default(),
             cancel,
@@ -88,7 +92,7 @@ impl Shard {
 fn open_folder(options: &ShardOptions) -> Result<(Manifest, Seeds)> {
     let ShardOptions { collection, disk, dir, .. } = options;
     let (store, document) = ManifestStore::open(Arc::clone(disk), dir)?;
-    let body = match document {
+    let mut body = match document {
         Some(document) => Body::decode(&document, dir)?,
         None => Body::empty(*collection),
     };
@@ -98,6 +102,8 @@ fn open_folder(options: &ShardOptions) -> Result<(Manifest, Seeds)> {
             "directory {dir} holds collection {found} instead of {collection}; restore it from a copy"
         )));
     }
+    // A node without peers decides by itself, and carries out no merges of the log.
+    body.layout.take_if(|_| options.replicas.is_none());
     let seeds = Seeds::open(options, body.applied())?;
     remove_leftovers(&**disk, dir, &[body.file_names(), seeds.staged_names()].concat());
     Ok((Manifest { store, body }, seeds))

@@ -52,6 +52,7 @@ impl Shard {
         }
         self.tend_fence();
         self.tend_seeds();
+        self.tend_layout();
     }
 
     /// Gives this replica up if it is damaged and others can take its place. It would otherwise

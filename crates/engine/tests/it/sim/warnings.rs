@@ -15,14 +15,14 @@ const HARMLESS: [&str; 3] = ["torn", "reaches recall", "while segments were merg
 
 /// Clones share their messages.
 #[derive(Clone, Default)]
-pub(super) struct Warnings(Arc<Mutex<Vec<String>>>);
+pub(crate) struct Warnings(Arc<Mutex<Vec<String>>>);
 
 impl Warnings {
     /// Takes the messages that need a fault as their cause.
     ///
     /// # Panics
     /// If one tells of a panic, which no fault excuses.
-    pub(super) fn take(&self) -> Vec<String> {
+    pub(crate) fn take(&self) -> Vec<String> {
         let mut all = std::mem::take(&mut *self.0.lock());
         assert!(!all.iter().any(|text| text.contains("panic")), "the engine logs {all:?}");
         all.retain(|text| !HARMLESS.iter().any(|words| text.contains(words)));

@@ -2,7 +2,10 @@
 //! each is flushed, merged and restarted at other moments.
 
 mod commands;
+mod group;
 mod replica;
+mod replicated;
+mod shared_indexes;
 mod sizes;
 
 use commands::Declared;

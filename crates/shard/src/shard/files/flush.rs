@@ -12,6 +12,7 @@
 //! recreated when their writes are replayed from the log.
 
 use super::id_range::IdRange;
+use super::layout::{Layout, digest};
 use super::manifest::{Body, FileKind, SegmentEntry, TombstonesEntry, file_path};
 use crate::shard::write::{Remembered, SealedState};
 use crate::shard::{RETRY_PAUSE, Settings, Shard};
@@ -39,6 +40,9 @@ struct Batch {
     /// All tombstones of each sealed segment up to `at`.
     tombstones: Vec<(SegmentId, Vec<Tombstone>)>,
     requests: Remembered,
+    /// The digests of the sealed segments. Those from before a shard was replicated are new.
+    digests: Vec<(SegmentId, u64)>,
+    layout: Option<Layout>,
 }
 
 /// A segment of a batch.
@@ -139,7 +143,7 @@ impl Shard {
                 return Err(error);
             }
         };
-        self.install(sealed, &batch);
+        self.install(sealed, &batch, &written);
         (self.log.on_durable)(batch.at);
         self.remove_files(&obsolete);
         metrics::counter!("vicinal_flushes_total").increment(1);
@@ -168,6 +172,10 @@ impl Shard {
         body.next_segment = next.fold(body.next_segment, SegmentId::max);
         body.queries = self.queries();
         body.fence = self.fence_at(batch.at.index);
+        body.layout = batch.layout.clone().filter(|_| body.fence.is_some());
+        for (segment, digest) in &batch.digests {
+            body.segment(*segment).into_iter().for_each(|entry| entry.digest = Some(*digest));
+        }
         written.enter(&mut body);
         #[cfg(feature = "seeded-bugs")]
         self.misname(&mut body, &manifest.body);
@@ -181,13 +189,15 @@ impl Shard {
         let oldest = state.memory.first()?;
         let at = oldest.frozen_at?;
         let siblings = state.memory[1..].iter().take_while(|segment| segment.view.is_sibling);
-        let segments = std::iter::once(oldest).chain(siblings).map(Frozen::new).collect();
+        let segments: Vec<_> = std::iter::once(oldest).chain(siblings).map(Frozen::new).collect();
         let of_segment = |segment: &SealedState| {
             (segment.view.file.id, segment.tombstones_up_to(at.index).to_vec())
         };
         let tombstones = state.sealed.iter().map(of_segment).collect();
         let requests = state.requests.up_to(at.index);
-        Some(Batch { at, segments, tombstones, requests })
+        let digests = state.digests().collect();
+        let layout = self.peers().map(|_| self.layout(state.memory[segments.len()].view.id));
+        Some(Batch { at, segments, tombstones, requests, digests, layout })
     }
 
     /// Writes the batch's files; returns the sealed segments and the files that
@@ -248,12 +258,17 @@ impl Shard {
         let sealed = SegmentFile::open(&*self.disk, &path, file, (self.group, view.id), schema);
         // The file is noted even if it cannot be opened, so that it is removed then.
         let ids = sealed.as_ref().ok().and_then(|sealed| IdRange::of(&sealed.rows.ids));
-        written.segments.push(SegmentEntry { ids, ..SegmentEntry::new(view.id, file, rows) });
+        let digest = self.peers().and(sealed.as_ref().ok()).map(|sealed| digest(&sealed.rows));
+        written.segments.push(SegmentEntry {
+            ids,
+            digest,
+            ..SegmentEntry::new(view.id, file, rows)
+        });
         sealed.map(Some)
     }
 
     /// Lets searches see the sealed segments in place of the oldest frozen ones.
-    fn install(&self, sealed: Vec<Option<SegmentFile>>, batch: &Batch) {
+    fn install(&self, sealed: Vec<Option<SegmentFile>>, batch: &Batch, written: &Written) {
         let mut state = self.state.write();
         state.durable = batch.at.index;
         for (sealed, Frozen { kept, .. }) in sealed.into_iter().zip(&batch.segments) {
@@ -282,7 +297,9 @@ impl Shard {
             if interims < INTERIMS_MAX && !self.has_vector_indexes(&view) {
                 view.retained = Retained::new(frozen.view, kept);
             }
-            state.sealed.push(SealedState { view, tombstones });
+            let entry = written.segments.iter().find(|entry| entry.id == view.file.id);
+            let digest = entry.and_then(|entry| entry.digest);
+            state.sealed.push(SealedState { view, tombstones, digest });
         }
         self.publish(&mut state);
     }

@@ -34,7 +34,8 @@ pub(crate) fn open_state(
         damaged.push(format!("the outcomes of recent requests are missing: {error}"));
         RequestWindow::default()
     });
-    State::new(shard, sealed, damaged, requests, body.applied(), body.next_segment)
+    let growing = body.layout.as_ref().map_or(body.next_segment, |layout| layout.growing);
+    State::new(shard, sealed, damaged, requests, body.applied(), growing)
 }
 
 /// The outcomes of recent requests. Rows do not depend on them, so a damaged file is reported and
@@ -100,7 +101,7 @@ pub(crate) fn open_segment(
         }
         view.delete(tombstone.row);
     }
-    Ok(SealedState { view, tombstones })
+    Ok(SealedState { view, tombstones, digest: entry.digest })
 }
 
 /// The indexes of a segment. If one is damaged, the segment is scanned until it is rebuilt.

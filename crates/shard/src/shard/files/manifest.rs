@@ -4,6 +4,7 @@
 //! holds the rest. A file that it does not name is a leftover.
 
 use super::id_range::IdRange;
+use super::layout::Layout;
 use crate::document::{self, Later};
 use crate::shard::Fence;
 use serde::{Deserialize, Serialize};
@@ -49,6 +50,9 @@ pub(crate) struct Body {
     /// The last fence up to the applied position. Only replicated shards have one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) fence: Option<Fence>,
+    /// The log's decisions about segments. Only replicated shards have them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) layout: Option<Layout>,
     #[serde(flatten)]
     later: Later,
 }
@@ -62,6 +66,9 @@ pub(crate) struct SegmentEntry {
     /// The segment's id range. Older manifests lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) ids: Option<IdRange>,
+    /// The [digest](super::digest) of its rows. Only replicated shards compute it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) digest: Option<u64>,
     pub(crate) tombstones: Option<TombstonesEntry>,
     pub(crate) indexes: Vec<IndexEntry>,
     /// The file of its scalar columns' indexes.
@@ -174,6 +181,7 @@ impl Body {
             requests_file: None,
             queries: QueryMix::default(),
             fence: None,
+            layout: None,
             later: Later::new(),
         }
     }
@@ -275,6 +283,7 @@ impl SegmentEntry {
             file,
             rows,
             ids: None,
+            digest: None,
             tombstones: None,
             indexes: Vec::new(),
             scalar_indexes: None,

@@ -21,8 +21,8 @@ impl Shard {
     /// Freezes the growing segment. Returns the position that files must reach to hold every write
     /// acknowledged so far, or `None` if they already do.
     pub fn freeze_up_to_now(&self) -> Option<LogPosition> {
-        self.freeze();
-        self.state.read().memory.iter().rev().find_map(|segment| segment.frozen_at)
+        self.freeze_if(|state| state.first_change.is_some())
+            .or_else(|| self.state.read().memory.iter().rev().find_map(|segment| segment.frozen_at))
     }
 
     /// Whether files hold every write up to a position.
@@ -68,10 +68,7 @@ impl Shard {
     /// Lets the manifest reach the position that is applied now, even if nothing was written since
     /// the last flush. It never waits.
     pub fn seal_soon(self: &Arc<Self>) {
-        let mut state = self.state.write();
-        state.freeze();
-        self.publish(&mut state);
-        drop(state);
+        self.freeze_if(|_| true);
         self.request_flush();
     }
 

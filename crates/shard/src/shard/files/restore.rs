@@ -103,7 +103,7 @@ pub fn install(
 impl Body {
     /// The manifest for a restored shard, which begins alone whatever its origin was.
     fn without_replicas(mut self) -> Self {
-        self.fence = None;
+        (self.fence, self.layout) = (None, None);
         self
     }
 }

@@ -111,6 +111,12 @@ impl Shard {
         build.filter(|build| build.failed_at.lock().is_none())
     }
 
+    /// Whether the last attempt to build an index of a segment failed.
+    pub(super) fn has_failed_build(&self, segment: SegmentId) -> bool {
+        let builds = self.builds.lock();
+        builds.iter().any(|((of, _), build)| *of == segment && build.failed_at.lock().is_some())
+    }
+
     /// Stops the builds of segments that a merge will replace. They would delay the merge, and
     /// their indexes would be discarded.
     pub(crate) fn stop_builds(&self, segments: &[SegmentId]) {
@@ -143,7 +149,10 @@ impl Shard {
                 continue;
             }
             for (column, params) in self.missing_indexes(view) {
-                self.request_build(&background, view, column, params);
+                // Taking an index away is no build, so every replica does it.
+                if params == IndexParams::Flat || self.is_builder(view.file.id) {
+                    self.request_build(&background, view, column, params);
+                }
             }
         }
     }
@@ -314,6 +323,8 @@ impl Shard {
         let Some(part) = sealed.rows.vectors(column) else {
             return Ok(None);
         };
+        let background = self.background.upgrade();
+        let _metering = background.as_ref().and_then(|background| background.meter().begin(pool));
         let seed = self.group.0 << 32 | sealed.id.0;
         let params = params.with_seed(seed);
         let index = self.make_index(&params, &part.vectors, origins, pool, progress, cancel)?;
@@ -343,6 +354,7 @@ impl Shard {
         drop(index);
         let opened = open_index(&*self.disk, &path, file, part);
         let (index, file_bytes) = opened.inspect_err(|_| self.remove_files(&[path]))?;
+        background.inspect(|background| background.meter().count_build());
         Ok(Some((file, BuiltIndex::new(column, index, curves, Learned::default(), file_bytes))))
     }
 

@@ -88,6 +88,11 @@ impl Shard {
         self.counted.mix.lock().add(&more);
     }
 
+    /// The searches of this replica so far.
+    pub(super) fn search_count(&self) -> u64 {
+        self.counted.seen.load(Ordering::Relaxed)
+    }
+
     /// Counts rows that were written, and rows that were deleted or replaced.
     pub(crate) fn count_writes(&self, written: u64, replaced: u64) {
         self.counted.mix.lock().add(&QueryMix { written, replaced, ..QueryMix::default() });
@@ -120,12 +125,14 @@ impl Shard {
         vectors: &Vectors,
         facts: SegmentFacts<'_>,
     ) -> Result<ColumnChoice> {
+        let node = self.background.upgrade();
+        let _metering = node.as_ref().and_then(|node| node.meter().begin(node.pools().grow()));
         let profile = facts.profile.map_or_else(|| profile(vectors, &self.cancel), |of| Ok(*of))?;
         let mut facts = SegmentFacts { profile: Some(&profile), ..facts };
         // If there is no memory for the sample, rely on the forecasts alone.
         if facts.hardness.is_none()
             && let Some(indexes) = Hardness::to_measure(&facts, &spec)
-            && let Some(background) = self.background.upgrade()
+            && let Some(background) = &node
             && let largest = WorkBytes::of_index(SAMPLE_ROWS.into(), facts.vector, &indexes[0])
             && let Some(_share) =
                 background.work().take_beside(WorkBytes::of_memory(2 * largest.memory))
@@ -197,6 +204,9 @@ impl Shard {
         let ColumnChoice { column, spec, choice, .. } = chosen;
         let built = view.index(*column).filter(|built| params_of(Some(built)) == choice.params)?;
         let reached = shortfall(built.calibration(), spec)?;
+        if self.has_taken_choices(view.file.id) {
+            return None;
+        }
         let kind = view.file.rows.vectors(*column)?.vectors.vector_type();
         let memory = self.memory_left(*column, spec, &|of| of.file.id != view.file.id);
         let facts = SegmentFacts { memory, ..facts_of(view, *column, kind) };
@@ -268,10 +278,15 @@ impl Shard {
         })
     }
 
+    fn is_to_choose(&self, view: &SealedView) -> bool {
+        !self.has_choices(view) && self.is_builder(view.file.id)
+    }
+
     /// Queues index choices for all segments that are new or whose declaration changed.
     pub(crate) fn request_choices(self: &Arc<Self>) {
         let view = self.view();
-        if sealed(&view.segments).all(|of| self.has_choices(of) || self.is_merging(of.file.id)) {
+        let is_due = |of: &SealedView| self.is_to_choose(of) && !self.is_merging(of.file.id);
+        if !sealed(&view.segments).any(is_due) {
             return;
         }
         let Some(background) = self.background.upgrade() else { return };
@@ -325,10 +340,15 @@ impl Shard {
         self.check_manifest()?;
         let view = self.view();
         let mut chosen = Vec::new();
-        for of in sealed(&view.segments).filter(|of| !self.has_choices(of)) {
+        for of in sealed(&view.segments).filter(|of| self.is_to_choose(of)) {
             self.cancel.check()?;
             chosen.push((of.file.id, self.choices_again(of)?));
         }
+        self.save_choices(chosen)
+    }
+
+    /// Names the choices of some segments in the manifest, then lets searches and builds see them.
+    pub(super) fn save_choices(&self, chosen: Vec<(SegmentId, Vec<ColumnChoice>)>) -> Result<()> {
         let mut manifest = self.manifest.lock();
         let mut body = manifest.body.clone();
         body.queries = self.queries();

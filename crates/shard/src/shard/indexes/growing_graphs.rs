@@ -45,13 +45,14 @@ impl Shard {
         let memory = || view.segments.iter().filter_map(in_memory);
         let is_behind = |of: &MemoryView| of.graphs.iter().any(|graph| graph.missing(of) > 0);
         let slow_looks = self.slow_looks(&view);
-        let is_burst = view.growing().any(|growing| self.lacks_most(growing));
+        let wanted = || view.growing().filter(|growing| self.makes_interims(growing.id));
+        let is_burst = wanted().any(|growing| self.lacks_most(growing));
         if is_burst && slow_looks >= BURST_LOOKS {
             self.freeze();
             return self.request_flush();
         }
         let lacks_graphs = |growing: &MemoryView| !self.missing_graphs(growing).is_empty();
-        let is_new = slow_looks > 0 && !is_burst && view.growing().any(lacks_graphs);
+        let is_new = slow_looks > 0 && !is_burst && wanted().any(lacks_graphs);
         let is_idle = !is_new
             && !memory().any(is_behind)
             && self.uncoded(&view).is_empty()
@@ -59,8 +60,10 @@ impl Shard {
         if is_idle || self.is_growing.swap(true, Ordering::AcqRel) {
             return;
         }
-        let shard = Arc::clone(self);
+        let (shard, meter) = (Arc::clone(self), Arc::clone(background.meter()));
+        let pools = Arc::clone(background.pools());
         let submitted = background.growers().submit(move || {
+            let _metering = meter.begin(pools.grow());
             shard.code_rows();
             shard.list_rows();
             if is_new && let Err(error) = shard.view().growing().try_for_each(|of| shard.begin_graphs(of)) {
@@ -131,7 +134,8 @@ impl Shard {
     fn begin_graphs(&self, growing: &MemoryView) -> Result<()> {
         let rows = self.settings().segments.max_rows + limits::WRITE_ROWS_MAX as u64;
         let capacity = u32::try_from(rows.min(GRAPH_ROWS_MAX)).unwrap_or(u32::MAX);
-        for (column, kind, params) in self.missing_graphs(growing) {
+        let wishes = self.missing_graphs(growing).into_iter();
+        for (column, kind, params) in wishes.filter(|_| self.makes_interims(growing.id)) {
             let graph = GrowingGraph::new(column, params, kind, growing, capacity)?;
             let graph = Arc::new(graph);
             let mut state = self.state.write();

@@ -35,7 +35,8 @@ impl Shard {
                 let sealed = sealed?;
                 let spec = self.index_spec(column.id);
                 let params = choose_interim(sealed.live_count(), kind, &spec)?;
-                let is_wanted = self.waits_for_index(sealed, column.id);
+                let is_wanted =
+                    self.waits_for_index(sealed, column.id) && self.makes_interims(sealed.file.id);
                 is_wanted.then(|| ListWish { view: sealed.clone(), column: column.id, params })
             })
         });

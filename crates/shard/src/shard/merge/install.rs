@@ -3,7 +3,8 @@
 use super::output::{Input, Output};
 use crate::shard::Shard;
 use crate::shard::files::{
-    Body, FileKind, IdRange, IndexEntry, Retired, SegmentEntry, TombstonesEntry, file_path,
+    Body, FileKind, IdRange, IndexEntry, MergeStep, Retired, SegmentEntry, TombstonesEntry,
+    file_path,
 };
 use crate::shard::write::{SealedState, State};
 use std::path::{Path, PathBuf};
@@ -14,13 +15,17 @@ use vicinal_types::{Error, Result, SegmentId};
 impl Shard {
     /// Replaces the inputs in the manifest with the output, if any row is live. Then publishes the
     /// change to searches and removes the inputs' files. Files written are added to `files`.
+    /// `step` is the merge if the log has decided it. Returns the bytes of the output.
     pub(super) fn install_merge(
         &self,
-        inputs: &[Input],
+        (inputs, step): (&[Input], Option<&MergeStep>),
         output: Option<Output>,
         files: &mut Vec<PathBuf>,
-    ) -> Result<()> {
+    ) -> Result<u64> {
         let _sealing = self.sealing.lock();
+        if step.is_none() {
+            self.check_undecided()?;
+        }
         if output.as_ref().is_some_and(|output| output.leaves_columns) && !self.may_drop_columns() {
             return Err(Error::conflict(
                 "rows were deleted by a filter while segments were merged without the columns that were dropped",
@@ -36,13 +41,19 @@ impl Shard {
         let carried = self.miscarry(carried);
         let tombstones = self.write_carried(&carried, files)?;
         let entry = output.as_ref().map(|output| entry(output, tombstones));
-        let obsolete = self.name_merge(inputs, entry)?;
+        let written = output.as_ref().map_or(0, Output::bytes);
+        let obsolete = self.name_merge((inputs, step), entry)?;
         let replaced = self.show_merge(inputs, output);
+        // The next flush must not store the step as open.
+        step.inspect(|step| self.forget_merge(&step.inputs));
         let bytes = replaced.iter().map(|of| of.view.file_bytes()).sum();
         self.retired.lock().push(Retired::new(&replaced, bytes));
         drop(replaced);
         self.remove_files(&obsolete);
-        Ok(())
+        let read = inputs.iter().map(Input::bytes).sum();
+        metrics::counter!("vicinal_compaction_read_bytes_total").increment(read);
+        metrics::counter!("vicinal_compaction_written_bytes_total").increment(written);
+        Ok(written)
     }
 
     fn write_carried(
@@ -61,7 +72,11 @@ impl Shard {
     }
 
     /// Records the merge in one manifest edit. Returns the files that are now obsolete.
-    fn name_merge(&self, inputs: &[Input], entry: Option<SegmentEntry>) -> Result<Vec<PathBuf>> {
+    fn name_merge(
+        &self,
+        (inputs, step): (&[Input], Option<&MergeStep>),
+        entry: Option<SegmentEntry>,
+    ) -> Result<Vec<PathBuf>> {
         let mut manifest = self.manifest.lock();
         // Index builds may have added files since, so change only this merge's entries.
         let mut body = manifest.body.clone();
@@ -72,6 +87,10 @@ impl Shard {
         let old = body.segments.clone();
         body.queries = self.queries();
         replace(&mut body, is_input, entry);
+        if let Some(layout) = &mut body.layout {
+            *layout = self.layout(layout.growing);
+            layout.merges.retain(|open| Some(open) != step);
+        }
         #[cfg(feature = "seeded-bugs")]
         self.misreplace(&mut body, old, is_input);
         manifest.store.commit(&body.encode())?;
@@ -89,9 +108,9 @@ impl Shard {
         let place = state.sealed.iter().position(is_input).unwrap_or(state.sealed.len());
         let all = std::mem::take(&mut state.sealed);
         let (replaced, mut left): (Vec<_>, Vec<_>) = all.into_iter().partition(is_input);
-        if let Some(Output { sealed, choices, indexes, .. }) = output {
+        if let Some(Output { sealed, digest, choices, indexes, .. }) = output {
             let mut view = SealedView {
-                file: Arc::new(sealed),
+                file: sealed,
                 indexes: indexes.into_iter().map(|(_, index)| index).collect(),
                 scalar_indexes: Arc::default(),
                 choices: choices.into(),
@@ -100,7 +119,7 @@ impl Shard {
                 retained: None,
             };
             tombstones.iter().for_each(|tombstone| view.delete(tombstone.row));
-            left.insert(place, SealedState { view, tombstones });
+            left.insert(place, SealedState { view, tombstones, digest });
         }
         state.sealed = left;
         self.publish(&mut state);
@@ -148,6 +167,7 @@ fn entry(output: &Output, tombstones: Option<TombstonesEntry>) -> SegmentEntry {
     };
     SegmentEntry {
         ids: IdRange::of(&output.sealed.rows.ids),
+        digest: output.digest,
         tombstones,
         indexes: output.indexes.iter().map(index).collect(),
         choices: output.choices.clone(),

@@ -1,7 +1,7 @@
 //! The inputs of a merge, and its output until that is installed.
 
 use crate::shard::Shard;
-use crate::shard::files::{FileKind, file_path};
+use crate::shard::files::{FileKind, digest, file_path};
 use crate::shard::indexes::Origin;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -14,6 +14,7 @@ use vicinal_segment::{
 use vicinal_types::{Bitmap, Cancel, ColumnId, Error, IndexParams, Result, SegmentId, Version};
 
 /// A segment that is merged.
+#[derive(Debug)]
 pub(super) struct Input {
     pub(super) view: SealedView,
     /// The rows that are copied to the new segment.
@@ -23,9 +24,12 @@ pub(super) struct Input {
 }
 
 /// The new segment, durable but not yet in the manifest.
+#[derive(Clone, Debug)]
 pub(super) struct Output {
-    pub(super) sealed: SegmentFile,
+    pub(super) sealed: Arc<SegmentFile>,
     pub(super) file: u64,
+    /// The digest of its rows, if the log has decided the merge.
+    pub(super) digest: Option<u64>,
     /// Which indexes it should have.
     pub(super) choices: Vec<ColumnChoice>,
     /// Its indexes and the numbers of their files.
@@ -131,19 +135,19 @@ fn origins(inputs: &[Input], column: ColumnId) -> Vec<Origin<'_>> {
 impl Shard {
     /// Whether dropped columns can be removed without affecting a log replay. That holds once every
     /// write whose filter reads one is in the manifest's files. Later writes were checked against a
-    /// schema without these columns.
+    /// schema without these columns. A replicated shard merges with the schema of its files, so
+    /// it always may.
     pub(super) fn may_drop_columns(&self) -> bool {
         let settings = self.settings();
-        self.state.read().may_drop_columns(&settings.schema)
+        self.peers().is_some() || self.state.read().may_drop_columns(&settings.schema)
     }
 
-    /// Writes the live rows, checks the result, and builds its indexes. Writes nothing if no row is
-    /// live. New files are added to `files`.
-    pub(super) fn write_output(
+    /// Writes the live rows and checks the result. Writes nothing if no row is live. `decided` is
+    /// the new segment's number if the log gave it. New files are added to `files`.
+    pub(super) fn write_merged_rows(
         &self,
         inputs: &[Input],
-        cancel: &Cancel,
-        pool: &rayon::ThreadPool,
+        decided: Option<SegmentId>,
         files: &mut Vec<PathBuf>,
     ) -> Result<Option<Output>> {
         let inputs_with_rows = || inputs.iter().filter(|input| !input.kept.is_empty());
@@ -159,7 +163,7 @@ impl Shard {
                 kept: input.kept.clone(),
             })
             .collect();
-        let (id, file) = (self.state.write().take_segment(), self.take_file());
+        let (id, file) = (decided.map_or_else(|| self.take_segment(), Ok)?, self.take_file());
         let path = file_path(&self.dir, FileKind::Rows, file);
         let leaves_columns = !dropped(&parts, &schema).is_empty();
         if leaves_columns && !self.may_drop_columns() {
@@ -170,24 +174,31 @@ impl Shard {
         files.push(path.clone());
         let sealed = SegmentFile::open(&*self.disk, &path, file, (self.group, id), &schema)?;
         check_rows(inputs, &sealed.rows)?;
-        let replaced: Vec<_> = inputs.iter().map(Input::id).collect();
-        let choices = self.choose_indexes(&sealed, &replaced)?;
-        let indexes = self.write_indexes(inputs, &sealed, &choices, cancel, pool, files)?;
-        Ok(Some(Output { sealed, file, choices, indexes, leaves_columns }))
+        let (digest, sealed) = (decided.map(|_| digest(&sealed.rows)), Arc::new(sealed));
+        let (choices, indexes) = (Vec::new(), Vec::new());
+        Ok(Some(Output { sealed, file, digest, choices, indexes, leaves_columns }))
     }
 
-    fn write_indexes(
+    /// A number for the output of a merge that this replica decided by itself.
+    fn take_segment(&self) -> Result<SegmentId> {
+        let mut state = self.state.write();
+        self.check_undecided()?;
+        Ok(state.take_segment())
+    }
+
+    /// Chooses and builds the indexes of the new segment. New files are added to `files`.
+    pub(super) fn index_output(
         &self,
         inputs: &[Input],
-        sealed: &SegmentFile,
-        choices: &[ColumnChoice],
+        output: &mut Output,
         cancel: &Cancel,
         pool: &rayon::ThreadPool,
         files: &mut Vec<PathBuf>,
-    ) -> Result<Vec<(u64, Arc<BuiltIndex>)>> {
-        let mut indexes = Vec::new();
-        let memory = self.background.upgrade().map(|of| Arc::clone(of.hot_memory()));
-        for ColumnChoice { column, choice, .. } in choices {
+    ) -> Result<()> {
+        let replaced: Vec<_> = inputs.iter().map(Input::id).collect();
+        let sealed = Arc::clone(&output.sealed);
+        let choices = self.choose_indexes(&sealed, &replaced)?;
+        for ColumnChoice { column, choice, .. } in &choices {
             let params = choice.params;
             if params == IndexParams::Flat {
                 continue;
@@ -195,16 +206,22 @@ impl Shard {
             let progress = Progress::default();
             let origins = origins(inputs, *column);
             let column_of = (*column, &origins[..]);
-            let built = self.write_index(sealed, column_of, &params, &progress, cancel, pool)?;
-            let Some((file, built)) = built else { continue };
-            files.push(file_path(&self.dir, FileKind::Index, file));
-            // Copy before searches arrive, or they would read the file's cold pages.
-            if let Some(memory) = memory.as_ref().filter(|memory| built.wants_copy(memory)) {
-                built.copy_to(memory, sealed, &*self.clock);
-            }
-            indexes.push((file, Arc::new(built)));
+            let built = self.write_index(&sealed, column_of, &params, &progress, cancel, pool)?;
+            let Some(built) = built else { continue };
+            files.push(file_path(&self.dir, FileKind::Index, built.0));
+            self.add_index(output, built);
         }
-        Ok(indexes)
+        output.choices = choices;
+        Ok(())
+    }
+
+    pub(super) fn add_index(&self, output: &mut Output, (file, built): (u64, BuiltIndex)) {
+        let memory = self.background.upgrade().map(|of| Arc::clone(of.hot_memory()));
+        // Copy before searches arrive, or they would read the file's cold pages.
+        if let Some(memory) = memory.filter(|memory| built.wants_copy(memory)) {
+            built.copy_to(&memory, &output.sealed, &*self.clock);
+        }
+        output.indexes.push((file, Arc::new(built)));
     }
 }
 

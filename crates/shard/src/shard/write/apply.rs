@@ -76,14 +76,12 @@ impl Shard {
             state.applied = position;
             self.applied_index.store(command.index, Ordering::Release);
             self.applied_micros.fetch_max(envelope.time.order_micros, Ordering::AcqRel);
-            state.growing().command_bytes += command.data.len() as u64;
-            state.first_change.get_or_insert_with(|| self.clock.now());
-            let (mut rows, mut bytes) = (0, 0);
-            for growing in state.all_growing() {
-                rows += u64::from(growing.view.row_count);
-                bytes += growing.command_bytes + growing.copied_bytes;
+            // A freeze must not be the reason for the next one.
+            if envelope.kind != Kind::Layout {
+                state.growing().command_bytes += command.data.len() as u64;
+                state.first_change.get_or_insert_with(|| self.clock.now());
             }
-            if rows >= limits.max_rows || bytes >= limits.max_bytes {
+            if state.is_full(limits) && self.peers().is_none() {
                 state.freeze();
             }
         }
@@ -92,6 +90,7 @@ impl Shard {
         let done = || outcomes.iter().flatten();
         let written = done().map(|of| of.inserted + of.replaced).sum();
         self.count_writes(written, done().map(|of| of.replaced + of.deleted).sum());
+        self.freeze_if_full();
         if self.has_frozen() {
             self.request_flush();
         }
@@ -225,11 +224,6 @@ impl Shard {
             return Err((ErrorKind::Conflict, format!("{reason}; nothing was changed")));
         }
         Ok(())
-    }
-
-    fn apply_layout(&self, _: &mut State, position: LogPosition, _: &[u8]) -> Applied {
-        let (shard, index) = (self.group, position.index);
-        Err((ErrorKind::Invalid, format!("entry {index} of shard {shard} is an unknown layout")))
     }
 }
 

@@ -9,7 +9,7 @@ use vicinal_segment::{
     Chunk, CompiledFilter, MemorySegment, SealedView, SegmentView, Source, Tombstone, View,
 };
 use vicinal_storage::LogPosition;
-use vicinal_types::{ColumnId, Schema, SegmentId, ShardId, Version};
+use vicinal_types::{ColumnId, Schema, SegmentId, SegmentLimits, ShardId, Version};
 
 /// The state built by all applied writes.
 #[derive(Debug)]
@@ -48,6 +48,8 @@ pub(crate) struct SealedState {
     pub(crate) view: SealedView,
     /// All deletions of its rows, in order.
     pub(crate) tombstones: Vec<Tombstone>,
+    /// The digest of its rows. Only replicated shards compute it.
+    pub(crate) digest: Option<u64>,
 }
 
 /// Where a live row is.
@@ -163,6 +165,30 @@ impl State {
     /// The newest growing segment.
     pub(crate) fn growing(&mut self) -> &mut MemorySegment {
         self.memory.last_mut().expect("there is always a growing segment")
+    }
+
+    fn still_growing(&self) -> impl Iterator<Item = &MemorySegment> {
+        self.memory.iter().rev().take_while(|segment| segment.frozen_at.is_none())
+    }
+
+    /// The number of the oldest growing segment. It rises with every freeze.
+    pub(crate) fn first_growing(&self) -> SegmentId {
+        self.still_growing().last().expect("there is always a growing segment").view.id
+    }
+
+    /// Whether the growing segments together have reached a limit.
+    pub(crate) fn is_full(&self, limits: SegmentLimits) -> bool {
+        let (mut rows, mut bytes) = (0, 0);
+        for growing in self.still_growing() {
+            rows += u64::from(growing.view.row_count);
+            bytes += growing.command_bytes + growing.copied_bytes;
+        }
+        rows >= limits.max_rows || bytes >= limits.max_bytes
+    }
+
+    /// The sealed segments that have a digest.
+    pub(crate) fn digests(&self) -> impl Iterator<Item = (SegmentId, u64)> {
+        self.sealed.iter().filter_map(|of| Some((of.view.file.id, of.digest?)))
     }
 
     /// Freezes the growing segments at the last applied entry and starts another.

@@ -13,8 +13,8 @@ use vicinal_shard::command::{self, CommandTime, Header};
 use vicinal_shard::{Missing, Selection, Settings, Update, UpsertCondition, validate};
 use vicinal_types::{
     Bitmap, CollectionId, CollectionSpec, Column, ColumnId, ColumnIndex, DatabaseId, ElementType,
-    Ids, Metric, RequestId, RowBatch, ScalarType, ScalarValue, Schema, SegmentLimits, SlotRange,
-    TestClock, Ttl, VectorInput, VectorType,
+    Ids, IndexSpec, Metric, RequestId, RowBatch, ScalarType, ScalarValue, Schema, SegmentLimits,
+    SlotRange, TestClock, Ttl, VectorInput, VectorType,
 };
 
 pub(super) const COLLECTION: CollectionId = CollectionId(1);
@@ -52,7 +52,7 @@ impl Declared {
         let Self { spec, dropped, .. } = self;
         Settings {
             schema: Arc::new(spec.schema.clone()),
-            schema_version: 1,
+            schema_version: self.version,
             dropped: dropped.clone(),
             segments: SegmentLimits { max_rows, ..SegmentLimits::default() },
             indexes: spec
@@ -70,6 +70,11 @@ impl Declared {
         columns.push(Column { id: ColumnId(self.next_column), ..column });
         self.next_column += 1;
         self.set_columns(columns);
+    }
+
+    /// Declares the index of the vector columns.
+    pub(super) fn set_index(&mut self, index: IndexSpec) {
+        self.spec.indexes.insert("v".into(), index);
     }
 
     /// Drops a scalar column.

@@ -18,7 +18,7 @@ use vicinal_shard::{
 use vicinal_storage::{Disk, SimDisk};
 use vicinal_types::{GroupId, Ids, RowBatch, TestClock, Threads, Version};
 
-const JOBS: [JobKind; 6] = [
+pub(super) const JOBS: [JobKind; 6] = [
     JobKind::Flush,
     JobKind::Build,
     JobKind::SideBuild,
@@ -179,7 +179,7 @@ impl Drop for Replica {
     }
 }
 
-fn background(disk_room: Arc<DiskRoom>) -> Arc<Background> {
+pub(super) fn background(disk_room: Arc<DiskRoom>) -> Arc<Background> {
     let threads = PoolOptions { search_threads: 1, build_threads: 1, pin: false };
     let background = Background::new(BackgroundOptions {
         threads: Threads::ByHand,
