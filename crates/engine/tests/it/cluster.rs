@@ -1,5 +1,7 @@
 //! Several engines as one database, on real threads.
 
+mod failures;
 mod rig;
 mod seeds;
 mod snapshots;
+mod steward;

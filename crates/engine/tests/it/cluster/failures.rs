@@ -61,7 +61,8 @@ fn a_node_that_is_cut_off_refuses_writes_and_strong_reads_and_heals() {
     assert_eq!(error.kind(), ErrorKind::Unavailable);
     assert!(error.to_string().contains("hears nothing from nodes"), "{error}");
     let short = Duration::from_millis(200);
-    for stale in [Consistency::Strong, Consistency::Bounded, Consistency::Session(later.positions)] {
+    for stale in [Consistency::Strong, Consistency::Bounded, Consistency::Session(later.positions)]
+    {
         assert_eq!(read(&alone, stale, short).expect_err("behind").kind(), ErrorKind::Unavailable);
     }
     for enough in [Consistency::Eventual, Consistency::Session(written.positions)] {

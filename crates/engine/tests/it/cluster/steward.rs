@@ -76,7 +76,9 @@ fn a_lost_node_is_replaced_and_drops_its_replica_when_it_returns() {
     cluster.wait_whole();
     assert_eq!(cluster.any().restart_check(NodeId(2)).expect("a node"), [""; 0]);
     cluster.crash(3);
-    until("node 2 is needed", || cluster.any().restart_check(NodeId(2)).expect("a node").len() == 2);
+    until("node 2 is needed", || {
+        cluster.any().restart_check(NodeId(2)).expect("a node").len() == 2
+    });
     refused(cluster.any().remove_node(NodeId(2), true), "only 1 of the 3 voters");
 
     // Node 3 never hears of node 4 before it returns.
