@@ -1,6 +1,7 @@
 //! Several engines as one database, on real threads.
 
 mod failures;
+mod layout;
 mod rig;
 mod seeds;
 mod snapshots;

@@ -314,6 +314,11 @@ impl Shard {
         }
     }
 
+    /// Whether a choice has just failed. Another replica may have made it since.
+    pub(super) fn has_failed_choice(&self) -> bool {
+        self.is_soon_after(self.choosing.failure.lock().as_ref().map(|(at, _)| *at))
+    }
+
     /// Forgets an earlier failure, so that the choice is retried at once.
     pub fn forget_choices_failure(&self) {
         *self.choosing.failure.lock() = None;

@@ -290,7 +290,7 @@ impl Shard {
             let kind = sealed.file.rows.vectors(*column).map(|part| part.vectors.vector_type());
             kind.is_some_and(|kind| self.build_waits(&sealed.file, kind, params).is_some())
         });
-        let has_failed = self.has_failed_build(sealed.file.id) || self.check_choices().is_err();
+        let has_failed = self.has_failed_build(sealed.file.id) || self.has_failed_choice();
         if lacks_room || has_failed { Readiness::Unable } else { self.readiness() }
     }
 }
