@@ -151,6 +151,9 @@ fn of_two_leaders_merges_with_the_same_inputs_only_the_first_counts() {
         group.nodes[leader].shard.request_merges(Writes::Quiet);
     }
     assert_eq!(group.log_len(), entries + 2);
+    group.apply(2, usize::MAX);
+    let space = vicinal_shard::Space::of([&*group.nodes[2].shard].into_iter());
+    assert_eq!(space.merges_queued, 1);
     group.compact(2);
     assert_equal_layouts(&group);
     assert_eq!(group.nodes[0].sealed().len(), 1);
