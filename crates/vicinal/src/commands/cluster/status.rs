@@ -117,8 +117,10 @@ fn findings(status: &StatusResponse) -> Vec<String> {
             found.push(format!("node {} is short of disk space or memory", node.node_id));
         }
     }
+    let is_away =
+        |id| status.nodes.iter().any(|node| node.node_id == id && node.state() == NodeState::Away);
     for ShardStatus { shard, replicas, .. } in &status.shards {
-        let troubled = replicas.iter().filter(|of| !of.problem.is_empty());
+        let troubled = replicas.iter().filter(|of| !of.problem.is_empty() && !is_away(of.node_id));
         found.extend(
             troubled.map(|of| format!("shard {shard} on node {}: {}", of.node_id, of.problem)),
         );
