@@ -13,6 +13,7 @@ mod import;
 mod kill;
 mod kinds;
 mod machine;
+mod nodes;
 mod reads;
 mod released;
 mod serve;

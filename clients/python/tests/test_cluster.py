@@ -1,0 +1,75 @@
+"""Three real servers as one database."""
+
+import json
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import vicinal
+
+NODE = {"cluster.address": "127.0.0.1:0", "search.profile_machine": False, "search.threads": 1}
+
+
+def cluster_command(node: vicinal.Database, *arguments: str) -> Any:
+    command = [sys.executable, "-P", "-m", "vicinal", "cluster", *arguments]
+    return json.loads(subprocess.check_output([*command, "--json", "--address", node.address]))
+
+
+@pytest.fixture
+def nodes(tmp_path: Path) -> Iterator[list[vicinal.LocalDatabase]]:
+    with ExitStack() as stack:
+        first = stack.enter_context(vicinal.local(settings=NODE))
+        started = [first]
+        for token in (tmp_path / "second", tmp_path / "third"):
+            token.write_text(cluster_command(first, "invite")["token"])
+            joining = {"cluster.join": first.address, "cluster.token_file": token}
+            started.append(stack.enter_context(vicinal.local(settings=NODE | joining)))
+        yield started
+
+
+def test_a_cluster_spreads_reads_and_outlives_its_leader(
+    nodes: list[vicinal.LocalDatabase],
+) -> None:
+    addresses = ["127.0.0.1:1", *(node.address for node in nodes)]
+    db = vicinal.connect(addresses, consistency="session", balance="round_robin", hedge_percent=0)
+    points = db.create("points", vector=vicinal.Vector(2, "l2"), replicas=3, readers=1)
+    spec = points.describe()["spec"]
+    assert (spec["replicas"], spec["readers"]) == (3, 1)
+    db.apply("points", vector=vicinal.Vector(2, "l2"), replicas=3)
+    status = cluster_command(db, "status", "--wait", "whole", "--nodes", "3", "--timeout", "60s")
+
+    answered_by = set()
+    for row in range(30):
+        points.insert({"id": [row], "vector": [[row, 0]]})
+        hits = points.search([row, 0], 1)
+        assert list(hits.ids) == [row], "a session sees its own writes on every replica"
+        answered_by.update(hits.report["nodes"])
+    assert answered_by == {1, 2, 3}
+
+    nodes[status["shards"][1]["leader"] - 1].close()
+    points.insert({"id": [30], "vector": [[30, 0]]})
+    assert points.count() == points.count(consistency="strong") == 31
+    assert len(points.get([0], consistency="bounded")) == 1
+    assert len(points.search([0, 0], 3, consistency="eventual", balance="hash")) == 3
+    assert sum(len(page) for page in points.export()) == 31
+
+
+def test_wrong_settings_name_the_choices(line: vicinal.Collection) -> None:
+    wrong: list[tuple[dict[str, Any], str]] = [
+        ({"consistency": "strict"}, "strong, session, bounded, eventual"),
+        ({"balance": "random"}, "least, round_robin, hash"),
+        ({"hedge_percent": 101}, "0 to 100"),
+    ]
+    for options, choices in wrong:
+        with pytest.raises(vicinal.InvalidArgument, match=choices):
+            vicinal.connect("127.0.0.1:1", **options)
+    for options, choices in wrong[:2]:
+        with pytest.raises(vicinal.InvalidArgument, match=choices):
+            line.search([0, 0], **options)
+    with pytest.raises(vicinal.InvalidArgument, match="empty"):
+        vicinal.connect([])

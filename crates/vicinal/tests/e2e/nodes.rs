@@ -1,0 +1,115 @@
+//! The commands that run a cluster, and client commands with several addresses.
+
+use crate::process::{Server, Setup, one_line, until, vicinal, write_file};
+use serde_json::{Value, json};
+use std::path::{Path, PathBuf};
+
+/// Nodes in one directory, and a shell whose commands know all of their addresses.
+struct Desk {
+    directory: tempfile::TempDir,
+    nodes: Vec<Option<Server>>,
+    addresses: Vec<String>,
+}
+
+impl Desk {
+    fn new() -> Self {
+        let directory = tempfile::tempdir().expect("a directory");
+        let mut desk = Self { directory, nodes: Vec::new(), addresses: Vec::new() };
+        desk.add();
+        desk
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.directory.path().join(name)
+    }
+
+    /// Starts a node. All but the first one are invited.
+    fn add(&mut self) {
+        let home = self.path(&format!("node{}", self.nodes.len() + 1));
+        let mut setup = Setup::new(&home).with("CLUSTER__ADDRESS", "127.0.0.1:0");
+        if !self.nodes.is_empty() {
+            let token = home.with_extension("token");
+            write_file(&token, self.run("cluster invite"));
+            setup = setup.with("CLUSTER__TOKEN_FILE", token.display());
+            setup = setup.with("CLUSTER__JOIN", self.addresses.join(","));
+        }
+        let server = setup.start();
+        self.addresses.push(server.address());
+        self.nodes.push(Some(server));
+    }
+
+    fn output(&self, line: &str) -> std::process::Output {
+        let mut command = vicinal(line.split(' '));
+        command.env("VICINAL_ADDRESS", self.addresses.join(",")).current_dir(self.directory.path());
+        command.output().expect("the binary starts")
+    }
+
+    #[track_caller]
+    fn run(&self, line: &str) -> String {
+        let output = self.output(line);
+        assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8(output.stdout).expect("UTF-8")
+    }
+
+    #[track_caller]
+    fn json(&self, line: &str) -> Value {
+        serde_json::from_str(&self.run(&format!("{line} --json"))).expect("one object")
+    }
+
+    #[track_caller]
+    fn whole(&self, node_count: usize) -> Value {
+        self.json(&format!("cluster status --wait whole --nodes {node_count} --timeout 120s"))
+    }
+}
+
+fn write_rows(path: &Path) {
+    let rows = (0..50).map(|id| json!({ "id": id, "v": [id, 0] }).to_string() + "\n");
+    write_file(path, rows.collect::<String>());
+}
+
+/// The nodes that have the collection's shard.
+fn holders(status: &Value) -> Vec<u64> {
+    let replicas = status["shards"][1]["replicas"].as_array().expect("replicas");
+    let mut nodes: Vec<_> = replicas.iter().filter_map(|of| of["node_id"].as_u64()).collect();
+    nodes.sort_unstable();
+    nodes
+}
+
+#[test]
+fn commands_grow_a_cluster_replace_a_node_and_pass_over_a_dead_one() {
+    let mut desk = Desk::new();
+    let vectors = "vectors:\n  - { name: v, dimension: 2, metric: l2 }\n";
+    write_file(&desk.path("c.yaml"), format!("collection: c\nreplicas: 3\n{vectors}"));
+    write_rows(&desk.path("rows.jsonl"));
+    desk.add();
+    assert!(desk.run("cluster status").contains("two nodes have no fail-over"));
+    desk.add();
+    desk.run("apply -f c.yaml");
+    assert_eq!(desk.json("describe -c c")["replicas"], 3);
+    let session = desk.json("import -c c rows.jsonl")["session"].clone();
+    assert_eq!(holders(&desk.whole(3)), [1, 2, 3]);
+    for address in &desk.addresses {
+        let session = session.as_str().expect("positions");
+        assert_eq!(desk.run(&format!("count -c c -A {address} --session {session}")).trim(), "50");
+    }
+    let plan = desk.json("explain -c c --id 1 --consistency bounded --balance hash");
+    assert_eq!(plan["nodes"][0]["shards"], json!([1]), "{plan}");
+    let load = desk.json("bench load -c c --query rows.jsonl --seconds 1 --balance round_robin");
+    assert_eq!(load["answered_by"].as_object().map(|nodes| nodes.len()), Some(3), "{load}");
+
+    desk.add();
+    desk.run("cluster move --shard 1 --from 3 --to 4 --wait --timeout 120s");
+    assert!(one_line(&desk.output("cluster remove 2")).contains("drain"));
+    desk.run("cluster drain 3 --wait --timeout 120s");
+    desk.run("cluster remove 3");
+    assert_eq!(holders(&desk.whole(3)), [1, 2, 4]);
+    assert_eq!(desk.json("cluster restart-check 2 --wait --timeout 120s")["can_stop"], true);
+
+    desk.nodes[0].take().expect("it runs").kill();
+    assert_eq!(desk.json("delete -c c 7")["deleted"], 1);
+    assert_eq!(desk.run("count -c c").trim(), "49");
+    until("node 1 is away", || desk.run("cluster status").contains("node 1 is away").then_some(()));
+    assert!(one_line(&desk.output("cluster restart-check 2")).contains("should not stop"));
+    let waited = desk.output("cluster status --wait whole --timeout 1s");
+    assert!(one_line(&waited).contains("gave up"));
+}
