@@ -42,7 +42,35 @@ pub enum Caller {
     Token(Arc<Token>),
 }
 
+/// Tells another node who a caller is. It holds no secret, so it counts only from a trusted node.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum CallerName {
+    /// Any client of a server that asks for no credentials.
+    Anybody,
+    /// The name of a user who gave a password.
+    User(String),
+    /// The name of a user who showed a client certificate.
+    Certificate(String),
+    /// The public id of a key. Unlike its name, it is never given to another key.
+    Key(String),
+    /// The content of a verified JWT. No node stores it.
+    Token(Token),
+}
+
 impl Caller {
+    /// Returns the name by which [`Registry::caller_named`](crate::Registry::caller_named) finds
+    /// the caller.
+    pub fn name(&self) -> CallerName {
+        match self {
+            Self::Anybody => CallerName::Anybody,
+            Self::User(user) => CallerName::User(user.name.clone()),
+            Self::Certificate(user) => CallerName::Certificate(user.name.clone()),
+            Self::Key(key) => CallerName::Key(key.id().to_owned()),
+            Self::Token(token) => CallerName::Token(Token::clone(token)),
+        }
+    }
+
     /// Returns the caller's roles and claims.
     pub fn profile(&self) -> &Profile {
         match self {

@@ -42,7 +42,7 @@ mod throttle;
 mod token;
 
 pub use audit::{AuditEntry, AuditLog, AuditOptions, AuditReport, verify_audit};
-pub use caller::{Caller, User};
+pub use caller::{Caller, CallerName, User};
 pub use grant::{Grant, Right, Role, RowRule};
 pub use key::Key;
 pub use password::{PasswordHash, PasswordMemo, Passwords, SignIn};

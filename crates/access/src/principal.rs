@@ -27,6 +27,11 @@ impl Principal {
         &self.caller
     }
 
+    /// Says whether the roles come from this very registry.
+    pub fn is_of(&self, registry: &Arc<Registry>) -> bool {
+        Arc::ptr_eq(&self.registry, registry)
+    }
+
     /// Lists those of the caller's roles that exist.
     pub fn roles(&self) -> impl Iterator<Item = &Role> {
         self.registry.roles_of(self.caller.profile())

@@ -3,7 +3,7 @@
 mod changes;
 mod format;
 
-use crate::caller::{Caller, User};
+use crate::caller::{Caller, CallerName, User};
 use crate::grant::{Grant, Right, Role};
 use crate::key::{self, Key};
 use crate::profile::Profile;
@@ -142,6 +142,18 @@ impl Registry {
             Caller::Certificate(user) => again(user).map(Caller::Certificate),
             Caller::Key(key) => self.keys_by_id.get(key.id()).cloned().map(Caller::Key),
             Caller::Token(_) => Some(caller.clone()),
+        }
+    }
+
+    /// Finds a caller whose credentials another node has checked. Returns none for an unknown one.
+    pub fn caller_named(&self, name: &CallerName) -> Option<Caller> {
+        let user = |name: &str| self.users.get(name).cloned();
+        match name {
+            CallerName::Anybody => (!self.has_callers()).then_some(Caller::Anybody),
+            CallerName::User(name) => user(name).map(Caller::User),
+            CallerName::Certificate(name) => user(name).map(Caller::Certificate),
+            CallerName::Key(id) => self.keys_by_id.get(id.as_str()).cloned().map(Caller::Key),
+            CallerName::Token(token) => Some(Caller::Token(Arc::new(token.clone()))),
         }
     }
 

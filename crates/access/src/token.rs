@@ -11,6 +11,7 @@ use jsonwebtoken::Validation;
 use jsonwebtoken::errors::ErrorKind;
 use key_set::SigningKey;
 use moka::sync::Cache;
+use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -33,7 +34,7 @@ pub struct TokenRules {
 }
 
 /// The content of a token with a valid signature.
-#[derive(Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Token {
     /// Its `sub`, or empty.
     pub subject: String,

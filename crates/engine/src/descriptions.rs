@@ -9,6 +9,7 @@ use crate::request::{
 };
 use crate::upkeep::holding_of_shard;
 use std::sync::Arc;
+use std::time::Duration;
 use vicinal_planner::{QueryMix, shortfall};
 use vicinal_scalar::{ScalarIndex, Spread};
 use vicinal_segment::{SealedView, SegmentView, View, columns};
@@ -43,9 +44,23 @@ impl CollectionHandle {
             shards,
         })
     }
+
+    /// Reports the resources that the collection uses.
+    ///
+    /// # Errors
+    /// `NotFound` if it was dropped.
+    pub fn stats(&self) -> Result<CollectionStats> {
+        Ok(collection_stats(&*self.live_part()?))
+    }
 }
 
 impl Engine {
+    /// Predicts how long a new search would wait for a thread.
+    pub fn search_wait(&self) -> Duration {
+        let threads = self.pools().search_threads().max(1) as u64;
+        Duration::from_nanos(self.queues().searches.stats().nanos / threads)
+    }
+
     /// Lists the collections of a database, by name.
     ///
     /// # Errors

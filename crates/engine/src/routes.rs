@@ -97,6 +97,8 @@ impl Engine {
             away: vec![],
             rows: 0,
         };
+        // After this much silence, the others would have replaced it as a leader.
+        let silence_max = 2 * cluster.setting(|options| options.election);
         let mut doubtful = Vec::new();
         for entry in copies.running() {
             let report = peers.board.report(entry.node);
@@ -111,15 +113,17 @@ impl Engine {
                 is_serving && peers.board.is_alive(entry.node)
             };
             let is_out_of_service = report.is_some_and(|it| it.is_out_of_service);
+            // A node that is cut off closes no connection, and counts as alive for a while.
+            let is_silent = peers.board.silence(entry.node) > silence_max;
             match can_answer {
-                true if is_out_of_service || entry.duty == Duty::Leaves => {
+                true if is_out_of_service || is_silent || entry.duty == Duty::Leaves => {
                     doubtful.push(entry.node)
                 }
                 true => route.nodes.push(entry.node),
                 false => route.away.push(entry.node),
             }
         }
-        // These may be behind or about to go, so they are asked only if there are no others.
+        // These may be behind, gone or about to go, so they are asked only if there are no others.
         if route.nodes.is_empty() { &mut route.nodes } else { &mut route.away }.extend(doubtful);
         route
     }

@@ -41,7 +41,7 @@ pub struct Trial {
     collection: CollectionHandle,
     column: ColumnId,
     kind: VectorType,
-    /// All shards of the collection. There is at least one.
+    /// The shards that the handle reads. There is at least one.
     shards: Vec<Arc<Shard>>,
     /// Cancelled when the shards stop, or on its own.
     cancel: Cancel,
@@ -208,7 +208,7 @@ impl CollectionHandle {
     /// `NotFound` for the column or if the collection was dropped. `Invalid` for the index, or if
     /// no segment's index would change.
     pub fn prepare_trial(&self, request: TrialRequest) -> Result<Trial> {
-        let live = self.live()?;
+        let live = self.live_part()?;
         let mut spec = live.info.spec.clone();
         let mut vectors = spec.schema.vectors();
         let found = vectors.find(|(column, _)| column.name == request.column);

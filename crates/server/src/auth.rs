@@ -2,12 +2,14 @@
 //!
 //! It runs before the body is read. The right on a particular collection is checked by `Call`.
 
+mod cluster;
 mod credentials;
 mod first_start;
 mod hashing;
 mod store;
 
 use crate::config::Config;
+use crate::freshness;
 use crate::peer::Peer;
 use crate::peers::check_member;
 use crate::record::{Record, Records};
@@ -18,6 +20,7 @@ use hashing::Hashing;
 use http::HeaderMap;
 use http::header::AUTHORIZATION;
 use std::sync::Arc;
+use std::time::Duration;
 use store::Store;
 use vicinal_access::{Caller, Object, Principal, Refusal, Registry, SignIn, TokenVerifier};
 use vicinal_engine::{Engine, KeyQuota};
@@ -32,6 +35,8 @@ pub(crate) struct Auth {
     clock: Arc<dyn Clock>,
     /// Whether the settings ask for credentials even without users.
     is_never_open: bool,
+    /// How long a refusal waits for a fresh catalogue.
+    patience: Duration,
 }
 
 /// The parts of a server that [`Auth`] works with.
@@ -58,6 +63,7 @@ impl Auth {
             tokens,
             clock,
             is_never_open: config.needs_credentials(),
+            patience: freshness::patience(config),
         })
     }
 
@@ -85,17 +91,27 @@ impl Auth {
             (facts.is_turned_away, facts.detail) = (true, Some(reason.to_owned()));
         };
         let registry = self.registry()?;
-        let caller =
-            self.caller(&registry, &record.peer, headers).await.inspect_err(|refusal| {
-                metrics::counter!("vicinal_auth_failures_total", "reason" => refusal.reason())
-                    .increment(1);
-                turn_away(refusal.reason());
-            })?;
-        let principal = record.principal.get_or_init(|| Principal::new(caller, registry));
+        let mut found = self.principal(Arc::clone(&registry), record, headers).await;
+        if self.may_be_behind(record, &found) {
+            // Boxed, so that other requests do not carry the state of this wait.
+            let newer = Box::pin(self.newer_than(&registry)).await;
+            if let Some(newer) = newer.inspect_err(|error| turn_away(error.message()))? {
+                found = Box::pin(self.principal(newer, record, headers)).await;
+            }
+        }
+        let principal = found.inspect_err(|refusal| {
+            metrics::counter!("vicinal_auth_failures_total", "reason" => refusal.reason())
+                .increment(1);
+            turn_away(refusal.reason());
+        })?;
+        let principal = record.principal.get_or_init(|| principal);
         check_need(principal, record.rpc.need())?;
         let Caller::Key(key) = principal.caller() else { return Ok(None) };
         let Some(quota) = self.store.quota(key) else { return Ok(None) };
-        quota.admit().inspect_err(|error| turn_away(error.message()))?;
+        // A forwarded request was counted by the node that took it.
+        if record.errand.is_none() {
+            quota.admit().inspect_err(|error| turn_away(error.message()))?;
+        }
         Ok(Some(quota))
     }
 
@@ -130,6 +146,19 @@ impl Auth {
             }
             Ok(outcome)
         })
+    }
+
+    async fn principal(
+        &self,
+        registry: Arc<Registry>,
+        record: &Record,
+        headers: &HeaderMap,
+    ) -> Result<Principal, Refusal> {
+        let caller = match record.peer.node {
+            Some(_) => self.forwarded_caller(&registry, record)?,
+            None => self.caller(&registry, &record.peer, headers).await?,
+        };
+        Ok(Principal::new(caller, registry))
     }
 
     async fn caller(

@@ -1,6 +1,8 @@
 //! One request inside the gate: its deadline, its rights, its collection, its place.
 
+use crate::auth::Auth;
 use crate::body::Charge;
+use crate::errand::Errand;
 use crate::record::Record;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -20,10 +22,13 @@ pub(crate) struct Context {
     pub(crate) key: Option<KeyQuota>,
     pub(crate) charge: Arc<Charge>,
     pub(crate) answer: OnceLock<AnswerMemory>,
+    /// The caller's rights, if they changed while this node caught up with the cluster.
+    pub(crate) renewed: OnceLock<Box<Principal>>,
     pub(crate) _permit: Option<OwnedSemaphorePermit>,
 }
 
 /// A request in a handler.
+#[derive(Clone)]
 pub(crate) struct Call {
     context: Arc<Context>,
 }
@@ -37,7 +42,7 @@ impl Call {
         let context = request.extensions_mut().remove::<Arc<Context>>();
         let context = context.ok_or_else(|| Error::internal("a request came past the gate"))?;
         let bytes = context.charge.bytes();
-        if let Some(key) = &context.key {
+        if let (Some(key), None) = (&context.key, &context.record.errand) {
             key.charge_bytes(bytes);
         }
         context.record.facts.lock().bytes = bytes;
@@ -47,7 +52,8 @@ impl Call {
 
     /// Resolves a collection by name or alias. The request uses this handle throughout, so it stays
     /// with one collection even if the name is reassigned. From here on, logs and metrics name the
-    /// collection, and the request counts against its quotas.
+    /// collection, and the request counts against its quotas. A forwarded request was counted
+    /// by the node that took it.
     ///
     /// # Errors
     /// `Denied`, `NotFound`, or `Exhausted` naming the quota.
@@ -58,7 +64,7 @@ impl Call {
         name: &str,
     ) -> Result<CollectionHandle> {
         let (found, record) = (self.granted(engine, database, name)?, self.record());
-        if record.collection.get().is_none() {
+        if record.collection.get().is_none() && record.errand.is_none() {
             found.admit(self.context.charge.bytes())?;
         }
         let collection = record.collection.get_or_init(|| Arc::clone(found.info()));
@@ -123,7 +129,27 @@ impl Call {
     }
 
     pub(crate) fn principal(&self) -> &Principal {
-        self.record().principal.get().expect("every RPC of ours needs a caller")
+        let renewed = self.context.renewed.get().map(Box::as_ref);
+        renewed.or(self.record().principal.get()).expect("every RPC of ours needs a caller")
+    }
+
+    /// Takes over the caller's rights as they are now. Call this when the catalogue is fresh.
+    ///
+    /// # Errors
+    /// `Unauthenticated` if the caller was removed.
+    pub(crate) fn renew(&self, auth: &Auth) -> Result<()> {
+        // One fresh catalogue has all changes from before the request, so once is enough.
+        if self.context.renewed.get().is_none()
+            && let Some(principal) = auth.renewed(self.principal())?
+        {
+            self.context.renewed.get_or_init(|| Box::new(principal));
+        }
+        Ok(())
+    }
+
+    /// The instructions of the node that forwarded the request, if one did.
+    pub(crate) fn errand(&self) -> Option<&Errand> {
+        self.record().errand.as_deref()
     }
 
     pub(crate) fn record(&self) -> &Record {
@@ -181,6 +207,16 @@ impl CancelOnDrop {
     /// The token that the work checks.
     pub(crate) fn cancel(&self) -> &Cancel {
         &self.cancel
+    }
+
+    /// A token for a part of the work, which can be stopped alone.
+    pub(crate) fn part(&self) -> Self {
+        self.keeping_back(Duration::ZERO)
+    }
+
+    /// Like [`part`](Self::part), with a deadline that is earlier by up to `most`.
+    pub(crate) fn keeping_back(&self, most: Duration) -> Self {
+        Self { cancel: self.cancel.keeping_back(most).part(), clock: Arc::clone(&self.clock) }
     }
 
     /// Waits for the work, but not beyond the deadline.

@@ -28,15 +28,17 @@ pub(crate) use access::{
 };
 pub(crate) use aggregate::{aggregate_in, aggregated_in, aggregated_out};
 pub(crate) use collections::{
-    aliases_out, applied_out, description_out, gpu_out, new_column_in, node_out, spec_in, spec_out,
-    stats_out, summaries_out,
+    aliases_out, applied_out, collection_stats_out, description_out, gpu_out, new_column_in,
+    node_out, spec_in, spec_out, stats_out, summaries_out,
 };
 pub(crate) use explain::{explain_in, explanation_out};
 pub(crate) use filter::filter_in;
-pub(crate) use options::{consistency_in, partial_ok_in, request_id_in};
+pub(crate) use options::{
+    balance_in, balance_out, consistency_in, level_in, partial_ok_in, request_id_in,
+};
 pub(crate) use rows::{
-    columns_in, fetch_ids_in, order_by_in, positions_out, rows_in, rows_out, scroll_in, update_in,
-    upsert_in, write_ids_in,
+    columns_in, fetch_ids_in, positions_out, rows_in, rows_out, scroll_in, update_in, upsert_in,
+    write_ids_in,
 };
 pub(crate) use search::{
     SearchIn, batch_in, batch_out, recall_in, recall_out, search_in, single_out,

@@ -9,6 +9,7 @@ mod timeout;
 use crate::auth::Auth;
 use crate::body::{Budget, Charge, Held, Metered, Request, Response};
 use crate::call::Context;
+use crate::errand::TOOK_US;
 use crate::grpc::{Dispatch, HEALTH_BYTES_MAX};
 use crate::metrics::Requests;
 use crate::peer::Peer;
@@ -116,6 +117,10 @@ impl Gate {
         if let Ok(id) = HeaderValue::try_from(format!("{id:016x}")) {
             response.headers_mut().insert(REQUEST_ID, id);
         }
+        if record.errand.is_some() {
+            let took_us = u64::try_from(record.stopwatch.total().as_micros()).unwrap_or(u64::MAX);
+            response.headers_mut().insert(TOOK_US, took_us.into());
+        }
         // A health watch holds no in-flight slot, however long it lasts.
         let kept = context.filter(|_| rpc.is_ours());
         response.map(|body| Held::new(body, kept, rpc.is_stream().then_some(record)))
@@ -143,9 +148,15 @@ impl Gate {
             Err(_) if !rpc.is_ours() => None,
             Err(_) => {
                 let max = self.limits.requests;
-                return Err(Status::resource_exhausted(format!(
-                    "{max} requests are in flight, the limit of limits.max_requests; try again later"
-                )));
+                // UNAVAILABLE makes the node that forwarded it ask another replica.
+                let code =
+                    record.errand.as_ref().map_or(Code::ResourceExhausted, |_| Code::Unavailable);
+                return Err(Status::new(
+                    code,
+                    format!(
+                        "{max} requests are in flight, the limit of limits.max_requests; try again later"
+                    ),
+                ));
             }
         };
         let timeout = timeout::grpc_timeout(request.headers())?;
@@ -161,6 +172,7 @@ impl Gate {
             key,
             charge: Arc::clone(&charge),
             answer: OnceLock::new(),
+            renewed: OnceLock::new(),
             _permit: permit,
         });
         let is_one_message = rpc.is_ours() || rpc.need() == Need::Nothing;

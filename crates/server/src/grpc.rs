@@ -7,6 +7,7 @@ mod collections;
 mod concealment;
 mod dispatch;
 mod export;
+mod routes;
 mod rows;
 mod search;
 mod snapshot_rights;
@@ -23,14 +24,21 @@ use crate::call::{Call, CancelOnDrop};
 use crate::connections::Connections;
 use crate::convert;
 use crate::peers::Peers;
+use crate::route::Router;
 use crate::snapshots::Snapshots;
 use crate::status::{code_of, panic_text};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
+use tokio::task::JoinSet;
+use tracing::Instrument as _;
 use vicinal_api::v1;
-use vicinal_engine::{CollectionHandle, Done, Engine};
+use vicinal_engine::{CollectionHandle, Count, Done, Engine};
 use vicinal_types::{Cancel, Clock, Error, IndexSpec, Result, SegmentLimits};
+
+/// Collections of a list whose figures are fetched from other nodes at once.
+const AT_ONCE_MAX: usize = 16;
 
 /// State shared by the handlers of all services.
 pub(crate) struct Node {
@@ -38,6 +46,8 @@ pub(crate) struct Node {
     pub engine: Engine,
     /// Users, keys and roles.
     pub auth: Arc<Auth>,
+    /// Takes reads to the nodes that have their shards.
+    pub router: Router,
     /// Time.
     pub clock: Arc<dyn Clock>,
     /// When the server started.
@@ -145,6 +155,23 @@ impl Node {
         cancel.wait(async { receiver.await.unwrap_or_else(|_| Err(shutting_down())) }).await
     }
 
+    /// Counts the rows of the handle's shards.
+    async fn count(
+        &self,
+        call: &Call,
+        cancel: CancelOnDrop,
+        collection: CollectionHandle,
+        request: v1::CountRequest,
+    ) -> Result<v1::CountResponse> {
+        let options = request.options.as_ref();
+        let filter = request.filter.map(convert::filter_in).transpose()?;
+        let missing_rows = missing_rows(&collection, options)?;
+        let asked = Count { filter, partial_ok: convert::partial_ok_in(options) };
+        let count = |done| collection.count(&asked, cancel.cancel().clone(), done);
+        let rows = self.called_back(call, &cancel, count).await?;
+        Ok(v1::CountResponse { rows, missing_rows, read_at: Vec::new() })
+    }
+
     /// Refuses an answer that is too large for a message. The error says how to avoid it.
     fn fits<M: prost::Message>(&self, answer: M) -> Result<M> {
         let (bytes, max) = (answer.encoded_len(), self.message_bytes);
@@ -163,6 +190,27 @@ fn missing_rows(
     options: Option<&v1::ReadOptions>,
 ) -> Result<Vec<String>> {
     if convert::partial_ok_in(options) { collection.missing_rows() } else { Ok(Vec::new()) }
+}
+
+/// Runs the work for each item, some at a time, and returns the results in the items' order.
+async fn for_each<T, R: Send + 'static, F>(items: Vec<T>, work: impl Fn(T) -> F) -> Result<Vec<R>>
+where
+    F: Future<Output = Result<R>> + Send + 'static,
+{
+    let (mut items, mut running) = (items.into_iter().enumerate(), JoinSet::new());
+    let mut results = BTreeMap::new();
+    loop {
+        for (at, item) in items.by_ref().take(AT_ONCE_MAX - running.len()) {
+            let work = work(item).in_current_span();
+            running.spawn(async move { (at, work.await) });
+        }
+        match running.join_next().await {
+            Some(Ok((at, result))) => results.insert(at, result?),
+            Some(Err(error)) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+            Some(Err(_)) => return Err(shutting_down()),
+            None => return Ok(results.into_values().collect()),
+        };
+    }
 }
 
 /// The error for work that was dropped during shutdown.

@@ -32,6 +32,8 @@ mod connections;
 mod convert;
 mod edge;
 mod entrance;
+mod errand;
+mod freshness;
 mod gate;
 mod gpu;
 mod grpc;

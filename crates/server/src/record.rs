@@ -5,6 +5,7 @@
 
 use crate::audit::Audit;
 use crate::config::AuditUse;
+use crate::errand::Errand;
 use crate::peer::Peer;
 use crate::rpc::{Effect, Rpc};
 use crate::status::code_name;
@@ -39,6 +40,8 @@ pub(crate) struct Record {
     pub(crate) id: u64,
     pub(crate) rpc: Rpc,
     pub(crate) peer: Arc<Peer>,
+    /// Set if another node has forwarded the request.
+    pub(crate) errand: Option<Box<Errand>>,
     pub(crate) stopwatch: Arc<Stopwatch>,
     /// Set once the credentials are accepted.
     pub(crate) principal: OnceLock<Principal>,
@@ -95,6 +98,7 @@ impl Records {
             stopwatch: Arc::new(Stopwatch::new(Arc::clone(&self.clock))),
             id: self.next_id(),
             rpc,
+            errand: peer.node.and_then(|_| Errand::of(headers)),
             peer,
             principal: OnceLock::new(),
             collection: OnceLock::new(),
@@ -134,6 +138,10 @@ impl Record {
         }
         if facts.is_turned_away || code == Code::PermissionDenied {
             audit.queue_refusal(self.entry(&facts, code));
+            return None;
+        }
+        // The node that took the request from the client writes its line.
+        if self.errand.is_some() {
             return None;
         }
         let is_open = matches!(self.principal.get()?.caller(), Caller::Anybody);

@@ -15,6 +15,7 @@ use crate::membership::{self, Membership};
 use crate::metrics::{self, Requests};
 use crate::peers::{self, Peers};
 use crate::record::Records;
+use crate::route::{Router, RouterParts};
 use crate::snapshots::{self, Snapshots};
 use crate::start_error::StartError;
 use crate::tls::Handshakes;
@@ -460,7 +461,14 @@ fn node(config: &Config, opened: Opened, clock: Arc<dyn Clock>, started: Instant
     let Opened { engine, auth, peers } = opened;
     let (storage, snapshots) = (&config.storage, config.snapshots.clone());
     let snapshots = Snapshots::new(engine.clone(), Arc::clone(&clock), snapshots, storage);
+    let parts = RouterParts {
+        engine: engine.clone(),
+        auth: Arc::clone(&auth),
+        peers: peers.clone(),
+        clock: Arc::clone(&clock),
+    };
     Node {
+        router: Router::new(config, parts),
         snapshots,
         auth,
         snapshot_rate: config.snapshots.bytes_per_second,

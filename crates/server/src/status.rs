@@ -27,6 +27,33 @@ pub(crate) fn status(error: &Error) -> Status {
     }
 }
 
+/// Turns another node's answer back into an error. None if the connection failed instead.
+pub(crate) fn error_of(status: &Status) -> Option<Error> {
+    // A status that was received has no cause, unlike one that tonic made up.
+    if std::error::Error::source(status).is_some() {
+        return None;
+    }
+    let kind = match status.code() {
+        Code::InvalidArgument | Code::FailedPrecondition => ErrorKind::Invalid,
+        Code::NotFound => ErrorKind::NotFound,
+        Code::AlreadyExists => ErrorKind::AlreadyExists,
+        Code::Aborted => ErrorKind::Conflict,
+        Code::ResourceExhausted | Code::OutOfRange => ErrorKind::Exhausted,
+        Code::Unavailable => ErrorKind::Unavailable,
+        Code::DeadlineExceeded => ErrorKind::Deadline,
+        Code::DataLoss => ErrorKind::Corrupt,
+        Code::Internal => ErrorKind::Internal,
+        Code::Unauthenticated => ErrorKind::Unauthenticated,
+        Code::PermissionDenied => ErrorKind::Denied,
+        Code::Ok | Code::Cancelled | Code::Unknown | Code::Unimplemented => return None,
+    };
+    let error = Error::new(kind, status.message());
+    Some(match status.get_details_retry_info().and_then(|info| info.retry_delay) {
+        Some(wait) => error.retry_after(wait),
+        None => error,
+    })
+}
+
 /// Corrects the status for a request message that is too long. tonic returns OUT_OF_RANGE, which
 /// the gRPC documentation says libraries never return. Clients expect RESOURCE_EXHAUSTED.
 pub(crate) fn too_long(answer: &Status, message_bytes: usize) -> Option<Status> {
@@ -149,6 +176,17 @@ mod tests {
         let info = shown.get_details_retry_info().expect("a hint");
         assert_eq!(info.retry_delay, Some(wait));
         assert!(status(&Error::exhausted("full")).get_details_retry_info().is_none());
+    }
+
+    #[test]
+    fn an_error_of_another_node_differs_from_a_broken_connection() {
+        let wait = std::time::Duration::from_millis(20);
+        let error = error_of(&status(&Error::exhausted("full").retry_after(wait))).expect("one");
+        assert_eq!(
+            (error.kind(), error.message(), error.retry_hint()),
+            (ErrorKind::Exhausted, "full", Some(wait))
+        );
+        assert!(error_of(&Status::from_error(std::io::Error::other("reset").into())).is_none());
     }
 
     #[test]

@@ -35,13 +35,14 @@ impl Store {
 
     pub(super) fn registry(&self) -> Result<Arc<Registry>> {
         let known = self.known.load();
-        // While a change holds the lock, it is not acknowledged yet and the old state is right.
-        if known.version != self.engine.access_version()
-            && let Some(_changing) = self.changing.try_lock()
-        {
-            return Ok(Arc::clone(&self.catch_up()?.registry));
+        if known.version == self.engine.access_version() {
+            return Ok(Arc::clone(&known.registry));
         }
-        Ok(Arc::clone(&known.registry))
+        // The lock may be held for long, and another node may have acknowledged the new version.
+        match self.changing.try_lock() {
+            Some(_changing) => Ok(Arc::clone(&self.catch_up()?.registry)),
+            None => Ok(read(&self.engine)?.registry),
+        }
     }
 
     /// Lets `edit` change a copy of the registry, and stores the difference. This blocks.

@@ -255,12 +255,9 @@ pub(crate) fn aliases_out(aliases: Vec<(String, String)>) -> v1::ListAliasesResp
     v1::ListAliasesResponse { aliases: aliases.into_iter().map(alias).collect() }
 }
 
-/// Converts the resource use of the collections and the log.
-pub(crate) fn stats_out(
-    collections: Vec<CollectionStats>,
-    log: LogFigures,
-) -> (Vec<v1::CollectionStats>, v1::LogStats) {
-    let stats = |stats: CollectionStats| v1::CollectionStats {
+/// Converts the resource use of one collection.
+pub(crate) fn collection_stats_out(stats: CollectionStats) -> v1::CollectionStats {
+    v1::CollectionStats {
         database: stats.database,
         collection: stats.collection,
         rows: stats.rows,
@@ -273,7 +270,14 @@ pub(crate) fn stats_out(
         log_bytes: stats.log_bytes,
         space: Some(space_out(stats.space)),
         shards: stats.shards.into_iter().map(shard_out).collect(),
-    };
+    }
+}
+
+/// Converts the resource use of the collections and the log.
+pub(crate) fn stats_out(
+    collections: Vec<CollectionStats>,
+    log: LogFigures,
+) -> (Vec<v1::CollectionStats>, v1::LogStats) {
     let log = v1::LogStats {
         files: log.files,
         bytes: log.bytes,
@@ -281,7 +285,7 @@ pub(crate) fn stats_out(
         syncs: log.syncs,
         failure: log.failure.unwrap_or_default(),
     };
-    (collections.into_iter().map(stats).collect(), log)
+    (collections.into_iter().map(collection_stats_out).collect(), log)
 }
 
 /// Converts a NUMA node's statistics.

@@ -1,7 +1,9 @@
 //! Options of reads and writes.
 
+use crate::config::Balance;
 use vicinal_api::v1;
-use vicinal_types::{Consistency, Error, RequestId, Result};
+use vicinal_engine::Consistency as Level;
+use vicinal_types::{Consistency, Error, GroupId, RequestId, Result};
 
 /// The request id, if the caller chose one.
 pub(crate) fn request_id_in(options: Option<&v1::WriteOptions>) -> Result<Option<RequestId>> {
@@ -29,7 +31,40 @@ pub(crate) fn consistency_in(options: Option<&v1::ReadOptions>) -> Result<Consis
     }
 }
 
-/// Whether the caller accepts an answer without the rows of damaged segments.
+/// Parses the consistency level with the positions of a session.
+pub(crate) fn level_in(options: Option<&v1::ReadOptions>) -> Result<Level> {
+    Ok(match consistency_in(options)? {
+        Consistency::Strong => Level::Strong,
+        Consistency::Session => {
+            let positions = options.iter().flat_map(|options| &options.session);
+            Level::Session(positions.map(|at| (GroupId(at.shard), at.index)).collect())
+        }
+        Consistency::Bounded => Level::Bounded,
+        Consistency::Eventual => Level::Eventual,
+    })
+}
+
+/// Parses the policy that a read names, if any.
+pub(crate) fn balance_in(options: Option<&v1::ReadOptions>) -> Result<Option<Balance>> {
+    let number = options.map_or(0, |options| options.balance);
+    match v1::Balance::try_from(number) {
+        Ok(v1::Balance::Unspecified) => Ok(None),
+        Ok(v1::Balance::Least) => Ok(Some(Balance::Least)),
+        Ok(v1::Balance::RoundRobin) => Ok(Some(Balance::RoundRobin)),
+        Ok(v1::Balance::Hash) => Ok(Some(Balance::Hash)),
+        Err(_) => Err(Error::invalid(format!("{number} is no Balance; use 0 to 3"))),
+    }
+}
+
+pub(crate) fn balance_out(balance: Balance) -> v1::Balance {
+    match balance {
+        Balance::Least => v1::Balance::Least,
+        Balance::RoundRobin => v1::Balance::RoundRobin,
+        Balance::Hash => v1::Balance::Hash,
+    }
+}
+
+/// Whether the caller accepts an answer without damaged segments and unreachable shards.
 pub(crate) fn partial_ok_in(options: Option<&v1::ReadOptions>) -> bool {
     options.is_some_and(|options| options.partial_ok)
 }

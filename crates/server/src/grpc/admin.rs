@@ -1,14 +1,16 @@
 //! Monitoring the node.
 
-use super::{Api, Node};
-use crate::call::Call;
-use crate::process;
-use crate::{convert, status};
+use super::{Api, Node, for_each};
+use crate::call::{Call, CancelOnDrop};
+use crate::route::methods::{self, StatsOf};
+use crate::{convert, process, status};
+use std::sync::Arc;
 use tonic::{Request, Response, Status};
 use vicinal_access::{Object, Right};
 use vicinal_api::v1;
 use vicinal_api::v1::admin_server::Admin;
-use vicinal_types::Result;
+use vicinal_engine::CollectionHandle;
+use vicinal_types::{ErrorKind, Result};
 
 impl Node {
     fn stats(&self, call: &Call) -> Result<v1::StatsResponse> {
@@ -45,13 +47,48 @@ impl Node {
     }
 }
 
+impl Api {
+    async fn all_stats(&self, request: Request<v1::StatsRequest>) -> Result<v1::StatsResponse> {
+        let (call, _) = Call::open(request)?;
+        if let Some(errand) = call.errand() {
+            let of = StatsOf { database: errand.database.clone(), collection: errand.name.clone() };
+            let share = self.0.router.read(&methods::STATS, &call, of, stats_here).await?;
+            return Ok(v1::StatsResponse { collections: vec![share], ..Default::default() });
+        }
+        self.0.router.try_to_catch_up(&call).await?;
+        let mut stats = self.0.stats(&call)?;
+        if self.0.router.is_alone() {
+            return Ok(stats);
+        }
+        let of_all_shards = |own: v1::CollectionStats| {
+            let (node, call) = (Arc::clone(&self.0), call.clone());
+            let of = StatsOf { database: own.database, collection: own.collection };
+            async move {
+                match node.router.read_listed(&methods::STATS, &call, of, stats_here).await {
+                    Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+                    whole => whole.map(Some),
+                }
+            }
+        };
+        let collections = for_each(std::mem::take(&mut stats.collections), of_all_shards).await?;
+        Ok(v1::StatsResponse { collections: collections.into_iter().flatten().collect(), ..stats })
+    }
+}
+
+async fn stats_here(
+    _: CancelOnDrop,
+    collection: CollectionHandle,
+    _: StatsOf,
+) -> Result<v1::CollectionStats> {
+    collection.stats().map(convert::collection_stats_out)
+}
+
 #[tonic::async_trait]
 impl Admin for Api {
     async fn stats(
         &self,
         request: Request<v1::StatsRequest>,
     ) -> Result<Response<v1::StatsResponse>, Status> {
-        let stats = Call::open(request).and_then(|(call, _)| self.0.stats(&call));
-        stats.map(Response::new).map_err(|error| status::status(&error))
+        self.all_stats(request).await.map(Response::new).map_err(|error| status::status(&error))
     }
 }

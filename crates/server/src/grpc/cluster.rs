@@ -123,9 +123,9 @@ impl Cluster for Api {
 
     async fn route(
         &self,
-        _: Request<v1::RouteRequest>,
+        request: Request<v1::RouteRequest>,
     ) -> Result<Response<v1::RouteResponse>, Status> {
-        Err(Status::unimplemented("this server has no peers"))
+        self.route_of(request).await.map(Response::new).map_err(|error| status(&error))
     }
 
     async fn invite(

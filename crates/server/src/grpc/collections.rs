@@ -1,14 +1,15 @@
 //! Declaring and inspecting collections.
 
-use super::{Api, concealment, write_error};
+use super::{Api, concealment, for_each, write_error};
 use crate::call::Call;
 use crate::convert;
+use crate::route::methods;
 use crate::status::status;
 use tonic::{Request, Response, Status};
 use vicinal_access::{Object, Right};
 use vicinal_api::v1;
 use vicinal_api::v1::collections_server::Collections;
-use vicinal_engine::{ApplyMode, CollectionHandle, Count, Engine};
+use vicinal_engine::{ApplyMode, CollectionHandle, Engine, Summary};
 use vicinal_types::{ErrorKind, RequestId, Result};
 
 impl Api {
@@ -23,6 +24,12 @@ impl Api {
         let cancel = self.0.cancel(call, options.map_or(0, |options| options.timeout_ms));
         let outcome = self.0.changing(call, &cancel, move |engine| work(engine, request_id));
         outcome.await.map_err(write_error)
+    }
+
+    /// Makes the catalogue fresh, for a change that looks a name up before it is proposed.
+    async fn catch_up(&self, call: &Call, options: Option<&v1::WriteOptions>) -> Result<()> {
+        let cancel = self.0.cancel(call, options.map_or(0, |options| options.timeout_ms));
+        self.0.router.catch_up(call, &cancel).await
     }
 
     async fn create(
@@ -50,6 +57,7 @@ impl Api {
         let mut spec = convert::spec_in(request.spec, self.0.segments, self.0.index)?;
         let database = request.database;
         call.require(Object::Collection(&database, &spec.name))?;
+        self.catch_up(&call, request.options.as_ref()).await?;
         // The number cannot change, and clients of earlier releases have no way to name it.
         if !names_shards && let Ok(existing) = self.0.engine.collection(&database, &spec.name) {
             spec.shards = existing.spec.shards;
@@ -73,6 +81,7 @@ impl Api {
         let (call, request) = Call::open(request)?;
         let (column, index) = convert::new_column_in(request.column, request.vector, self.0.index)?;
         let (database, name) = (request.database, request.collection);
+        self.catch_up(&call, request.options.as_ref()).await?;
         let name = call.own_name(&self.0.engine, &database, &name)?;
         call.note("column", &column.name);
         self.change(&call, request.options.as_ref(), move |engine, request_id| {
@@ -88,6 +97,7 @@ impl Api {
     ) -> Result<v1::DropColumnResponse> {
         let (call, request) = Call::open(request)?;
         let (database, name, column) = (request.database, request.collection, request.column);
+        self.catch_up(&call, request.options.as_ref()).await?;
         let name = call.own_name(&self.0.engine, &database, &name)?;
         call.note("column", &column);
         self.change(&call, request.options.as_ref(), move |engine, request_id| {
@@ -102,22 +112,16 @@ impl Api {
         request: Request<v1::DescribeCollectionRequest>,
     ) -> Result<v1::DescribeCollectionResponse> {
         let (call, request) = Call::open(request)?;
-        let collection = call.collection(&self.0.engine, &request.database, &request.collection)?;
-        let answer = convert::description_out(collection.describe()?);
-        if collection.row_rule().is_none() {
-            return self.0.fits(answer);
-        }
-        self.0.fits(concealment::description(answer, self.own_rows(&call, &collection).await?))
-    }
-
-    /// Counts the rows that pass the caller's row rule.
-    async fn own_rows(&self, call: &Call, collection: &CollectionHandle) -> Result<u64> {
-        let (cancel, all) = (self.0.cancel(call, 0), Count { filter: None, partial_ok: true });
-        self.0
-            .called_back(call, &cancel, |done| {
-                collection.count(&all, cancel.cancel().clone(), done)
-            })
-            .await
+        let call = &call;
+        let here = |cancel, collection: CollectionHandle, _| async move {
+            let answer = convert::description_out(collection.describe()?);
+            if collection.row_rule().is_none() {
+                return Ok(answer);
+            }
+            let own = self.0.count(call, cancel, collection, all_rows("", "")).await?;
+            Ok(concealment::description(answer, own.rows))
+        };
+        self.0.fits(self.0.router.read(&methods::DESCRIBE, call, request, here).await?)
     }
 
     async fn list(
@@ -125,29 +129,39 @@ impl Api {
         request: Request<v1::ListCollectionsRequest>,
     ) -> Result<v1::ListCollectionsResponse> {
         let (call, request) = Call::open(request)?;
-        let (engine, database, mut summaries) = (&self.0.engine, &request.database, Vec::new());
-        for mut summary in engine.list_collections(database)? {
-            let object = Object::Collection(database, &summary.name);
-            if !call.may(object) {
-                continue;
+        self.0.router.try_to_catch_up(&call).await?;
+        let database = request.database;
+        let mut summaries = self.0.engine.list_collections(&database)?;
+        summaries.retain(|summary| call.may(Object::Collection(&database, &summary.name)));
+        let is_known = |summary: &Summary| {
+            call.principal().has(Right::Read, Object::Collection(&database, &summary.name))
+        };
+        let counted = |summary: Summary| {
+            let is_counted = !self.0.router.is_alone() || !is_known(&summary);
+            let (api, call) = (self.clone(), call.clone());
+            let request = all_rows(&database, &summary.name);
+            async move {
+                if !is_counted {
+                    return Ok(Some(summary));
+                }
+                let rows = api.listed_rows(&call, request).await?;
+                Ok(rows.map(|rows| Summary { rows, ..summary }))
             }
-            if !call.principal().has(Right::Read, object) {
-                let count = async {
-                    self.own_rows(&call, &call.granted(engine, database, &summary.name)?).await
-                };
-                summary.rows = match count.await {
-                    // The rule does not fit this collection, or it was dropped just now.
-                    Err(error)
-                        if matches!(error.kind(), ErrorKind::Denied | ErrorKind::NotFound) =>
-                    {
-                        continue;
-                    }
-                    counted => counted?,
-                };
+        };
+        let summaries = for_each(summaries, counted).await?;
+        Ok(convert::summaries_out(summaries.into_iter().flatten().collect()))
+    }
+
+    /// Counts the rows that pass the caller's row rule. None if the collection is not to be listed.
+    async fn listed_rows(&self, call: &Call, request: v1::CountRequest) -> Result<Option<u64>> {
+        let here = |cancel, collection, request| self.0.count(call, cancel, collection, request);
+        match self.0.router.read_listed(&methods::LISTED_ROWS, call, request, here).await {
+            // The rule does not fit this collection, or it was dropped just now.
+            Err(error) if matches!(error.kind(), ErrorKind::Denied | ErrorKind::NotFound) => {
+                Ok(None)
             }
-            summaries.push(summary);
+            counted => Ok(Some(counted?.rows)),
         }
-        Ok(convert::summaries_out(summaries))
     }
 
     async fn drop(
@@ -198,9 +212,20 @@ impl Api {
         request: Request<v1::ListAliasesRequest>,
     ) -> Result<v1::ListAliasesResponse> {
         let (call, request) = Call::open(request)?;
+        self.0.router.try_to_catch_up(&call).await?;
         let mut aliases = self.0.engine.list_aliases(&request.database)?;
         aliases.retain(|(_, name)| call.may(Object::Collection(&request.database, name)));
         Ok(convert::aliases_out(aliases))
+    }
+}
+
+/// Asks for the number of all rows that can be read.
+fn all_rows(database: &str, collection: &str) -> v1::CountRequest {
+    v1::CountRequest {
+        database: database.to_owned(),
+        collection: collection.to_owned(),
+        options: Some(v1::ReadOptions { partial_ok: true, ..Default::default() }),
+        filter: None,
     }
 }
 

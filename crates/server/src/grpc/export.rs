@@ -3,21 +3,23 @@
 use super::{Api, missing_rows};
 use crate::call::{Call, CancelOnDrop};
 use crate::convert;
+use crate::route::methods::{self, Flow, Pages};
 use crate::status::status;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
+use tokio_stream::{StreamExt as _, StreamMap};
 use tonic::{Request, Status};
 use tracing::Instrument as _;
 use vicinal_api::v1;
-use vicinal_engine::{Count, Export, ExportPage, ExportPlace};
+use vicinal_engine::{CollectionHandle, Count, Export, ExportPage, ExportPlace};
 use vicinal_types::{Error, Result, limits};
 
 const IDLE_MAX: Duration = Duration::from_secs(limits::EXPORT_IDLE_S_MAX);
 
 /// The messages of an export.
-pub(super) type Answers = ReceiverStream<Answer>;
+pub(super) type Answers = Pages;
 
 type Answer = Result<v1::ExportResponse, Status>;
 
@@ -53,11 +55,25 @@ impl RunningExports {
 impl Api {
     pub(super) async fn export_rows(&self, request: Request<v1::ExportRequest>) -> Result<Answers> {
         let (call, request) = Call::open(request)?;
+        let here = |_, collection, request| self.export_here(call.clone(), collection, request);
+        let Flow { head, pages } =
+            self.0.router.read(&methods::EXPORT, &call, request, here).await?;
+        call.note_rows(head.row_count);
+        // The nodes' streams are read in turn, because one that is not read ends.
+        let pages: StreamMap<_, _> = pages.into_iter().enumerate().collect();
+        Ok(Box::pin(tokio_stream::once(Ok(self.0.fits(head)?)).chain(pages.map(|(_, page)| page))))
+    }
+
+    async fn export_here(
+        &self,
+        call: Call,
+        collection: CollectionHandle,
+        request: v1::ExportRequest,
+    ) -> Result<Flow> {
         let options = request.options.as_ref();
-        convert::consistency_in(options)?;
+        // The export outlives this call, so it has a token of its own.
         let timeout_ms = options.map_or(0, |options| options.timeout_ms);
         let cancel = call.cancel(&self.0.clock, timeout_ms, None);
-        let collection = call.collection(&self.0.engine, &request.database, &request.collection)?;
         let partial_ok = convert::partial_ok_in(options);
         let filter = request.filter.map(convert::filter_in).transpose()?;
         let missing_rows = missing_rows(&collection, options)?;
@@ -67,7 +83,6 @@ impl Api {
             collection.export(&rows, cancel.cancel().clone(), done);
         });
         let export: Export = export.await?;
-        call.note_rows(export.row_count());
         let spec = Some(convert::spec_out(&export.collection().spec));
         let head = v1::ExportResponse {
             spec,
@@ -77,7 +92,7 @@ impl Api {
         };
         let sending = Sending { api: self.clone(), call, cancel, export, _permit: permit };
         let (sender, receiver) = mpsc::channel(1);
-        let pages = tokio::spawn(sending.send_all(head, sender.clone()).in_current_span());
+        let pages = tokio::spawn(sending.send_all(sender.clone()).in_current_span());
         // A second task reports the failure. The segments are then free while the report waits
         // for a slow client, and a panic cannot look like the end of the rows.
         let report = async move {
@@ -89,13 +104,12 @@ impl Api {
             }
         };
         tokio::spawn(report.in_current_span());
-        Ok(ReceiverStream::new(receiver))
+        Ok(Flow { head, pages: vec![Box::pin(ReceiverStream::new(receiver))] })
     }
 }
 
 impl Sending {
-    async fn send_all(self, head: v1::ExportResponse, sender: mpsc::Sender<Answer>) -> Result<()> {
-        self.send(head, &sender).await?;
+    async fn send_all(self, sender: mpsc::Sender<Answer>) -> Result<()> {
         let mut from = ExportPlace::default();
         while let Some(ExportPage { rows, next, memory }) =
             self.cancel.wait(self.page(from)).await?

@@ -1,17 +1,17 @@
-//! Writing rows and reading them back.
+//! The service for rows, and its writes.
 
-use super::{Api, missing_rows, write_error};
-use crate::call::Call;
+mod reads;
+
+use super::{Api, write_error};
+use crate::call::{Call, CancelOnDrop};
 use crate::convert;
+use crate::route::Name;
 use crate::status::status;
 use tonic::{Request, Response, Status};
 use vicinal_api::v1;
 use vicinal_api::v1::rows_server::Rows;
-use vicinal_engine::{Collection, Count, Engine, Get, Missing, Scroll, Write, WriteOutcome};
-use vicinal_types::{Cancel, Error, Result, limits};
-
-/// The default number of rows per page.
-const SCROLL_ROWS_DEFAULT: u32 = 100;
+use vicinal_engine::{Collection, CollectionHandle, Missing, Write, WriteOutcome};
+use vicinal_types::{Error, RequestId, Result};
 
 /// Where a write goes.
 struct Place {
@@ -26,15 +26,39 @@ impl Api {
         call: &Call,
         place: &Place,
         options: Option<&v1::WriteOptions>,
+        parse: impl FnOnce(&Collection) -> Result<Write> + Clone,
+    ) -> Result<WriteOutcome> {
+        let (id, router) = (convert::request_id_in(options)?, &self.0.router);
+        let cancel = &self.0.cancel(call, options.map_or(0, |options| options.timeout_ms));
+        let name = Name { database: &place.database, name: &place.collection };
+        if router.is_alone() {
+            let collection = call.collection(&self.0.engine, name.database, name.name)?;
+            return self.write_to(call, cancel, &collection, id, parse).await;
+        }
+        // Boxed, so that the writes of a lone server do not carry this state.
+        Box::pin(async move {
+            let collection = router.find_written(call, cancel, name).await?;
+            let now = match self.write_to(call, cancel, &collection, id, parse.clone()).await {
+                Ok(outcome) => return Ok(outcome),
+                Err(error) => router.changed(call, name, &collection, error).await?,
+            };
+            self.write_to(call, cancel, &now, id, parse).await
+        })
+        .await
+    }
+
+    async fn write_to(
+        &self,
+        call: &Call,
+        cancel: &CancelOnDrop,
+        collection: &CollectionHandle,
+        mut request_id: Option<RequestId>,
         parse: impl FnOnce(&Collection) -> Result<Write>,
     ) -> Result<WriteOutcome> {
-        let mut request_id = convert::request_id_in(options)?;
-        let cancel = self.0.cancel(call, options.map_or(0, |options| options.timeout_ms));
-        let collection = call.collection(&self.0.engine, &place.database, &place.collection)?;
         if collection.row_rule().is_some() {
             request_id = request_id.map(|id| call.principal().own_request_id(id));
         }
-        let write = parse(&collection)?;
+        let write = parse(collection)?;
         // If the disk cannot keep up, writes are delayed before they start to fail.
         let delay = collection.write_delay();
         if !delay.is_zero() {
@@ -42,7 +66,7 @@ impl Api {
             cancel.cancel().check()?;
         }
         let outcome =
-            self.0.called_back(call, &cancel, |done| collection.write(write, request_id, done));
+            self.0.called_back(call, cancel, |done| collection.write(write, request_id, done));
         let outcome = outcome.await.map_err(write_error)?;
         call.note_rows(outcome.inserted + outcome.replaced + outcome.deleted);
         Ok(outcome)
@@ -115,107 +139,6 @@ impl Api {
             deleted: outcome.deleted,
             positions: convert::positions_out(outcome.positions),
         })
-    }
-
-    async fn get_rows(&self, request: Request<v1::GetRequest>) -> Result<v1::GetResponse> {
-        let (call, request) = Call::open(request)?;
-        let options = request.options.as_ref();
-        convert::consistency_in(options)?;
-        let cancel = self.0.cancel(&call, options.map_or(0, |options| options.timeout_ms));
-        let collection = call.collection(&self.0.engine, &request.database, &request.collection)?;
-        let ids = convert::fetch_ids_in(&collection, request.ids)?;
-        let columns = convert::columns_in(request.columns)?;
-        cancel.cancel().check()?;
-        let get = Get { ids, columns, partial_ok: convert::partial_ok_in(options) };
-        let found = collection.get(&get, cancel.cancel())?;
-        call.keep(found.memory);
-        call.note_rows(found.rows.ids.len() as u64);
-        let missing_rows = missing_rows(&collection, options)?;
-        let rows = Some(convert::rows_out(&collection, found.rows)?);
-        self.0.fits(v1::GetResponse { rows, missing_rows, read_at: Vec::new() })
-    }
-
-    async fn count_rows(&self, request: Request<v1::CountRequest>) -> Result<v1::CountResponse> {
-        let (call, request) = Call::open(request)?;
-        let options = request.options.as_ref();
-        convert::consistency_in(options)?;
-        let cancel = self.0.cancel(&call, options.map_or(0, |options| options.timeout_ms));
-        let collection = call.collection(&self.0.engine, &request.database, &request.collection)?;
-        let partial_ok = convert::partial_ok_in(options);
-        let filter = request.filter.map(convert::filter_in).transpose()?;
-        let missing_rows = missing_rows(&collection, options)?;
-        let asked = Count { filter, partial_ok };
-        let count = self.0.called_back(&call, &cancel, |done| {
-            collection.count(&asked, cancel.cancel().clone(), done);
-        });
-        let rows = count.await?;
-        Ok(v1::CountResponse { rows, missing_rows, read_at: Vec::new() })
-    }
-
-    async fn scroll_rows(&self, request: Request<v1::ScrollRequest>) -> Result<v1::ScrollResponse> {
-        let (call, request) = Call::open(request)?;
-        let options = request.options.as_ref();
-        convert::consistency_in(options)?;
-        let cancel = self.0.cancel(&call, options.map_or(0, |options| options.timeout_ms));
-        let collection = call.collection(&self.0.engine, &request.database, &request.collection)?;
-        let v1::ScrollRequest { cursor, columns, filter, .. } = request;
-        let (limit, order_by) = (request.limit, request.order_by);
-        let limit = if limit == 0 { SCROLL_ROWS_DEFAULT } else { limit };
-        let max = limits::FETCH_ROWS_MAX;
-        if limit as usize > max {
-            return Err(Error::invalid(format!("limit {limit} is not between 1 and {max}")));
-        }
-        let scroll = Scroll {
-            cursor,
-            limit: limit as usize,
-            bytes_max: (request.page_bytes > 0).then_some(request.page_bytes as usize),
-            columns: convert::columns_in(columns)?,
-            filter: filter.map(convert::filter_in).transpose()?,
-            order_by: order_by.map(convert::order_by_in).transpose()?,
-            partial_ok: convert::partial_ok_in(options),
-        };
-        let missing_rows = missing_rows(&collection, options)?;
-        let page = self.0.called_back(&call, &cancel, |done| {
-            collection.scroll(scroll, cancel.cancel().clone(), done);
-        });
-        let page = page.await?;
-        call.keep(page.memory);
-        call.note_rows(page.rows.ids.len() as u64);
-        let rows = Some(convert::rows_out(&collection, page.rows)?);
-        self.0.fits(v1::ScrollResponse {
-            rows,
-            next: page.next.unwrap_or_default(),
-            missing_rows,
-            read_at: Vec::new(),
-        })
-    }
-
-    async fn aggregate_rows(
-        &self,
-        request: Request<v1::AggregateRequest>,
-    ) -> Result<v1::AggregateResponse> {
-        let (call, request) = Call::open(request)?;
-        let options = request.options.as_ref();
-        convert::consistency_in(options)?;
-        let cancel = self.0.cancel(&call, options.map_or(0, |options| options.timeout_ms));
-        let collection = call.collection(&self.0.engine, &request.database, &request.collection)?;
-        let missing_rows = missing_rows(&collection, options)?;
-        let asked = convert::aggregate_in(request)?;
-        let answer = self.0.called_back(&call, &cancel, |done| {
-            collection.aggregate(asked, cancel.cancel().clone(), done);
-        });
-        let answer = answer.await?;
-        self.0.fits(v1::AggregateResponse { missing_rows, ..convert::aggregated_out(answer) })
-    }
-
-    async fn flush_rows(&self, request: Request<v1::FlushRequest>) -> Result<v1::FlushResponse> {
-        let (call, request) = Call::open(request)?;
-        let cancel = self.0.cancel(&call, 0);
-        let collection = call.collection(&self.0.engine, &request.database, &request.collection)?;
-        let flush =
-            move |_: &Engine, cancel: &Cancel| collection.flush(request.wait_indexed, cancel);
-        let sealed_segments = self.0.blocking(&call, &cancel, flush).await?;
-        Ok(v1::FlushResponse { sealed_segments })
     }
 }
 

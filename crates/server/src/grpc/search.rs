@@ -4,6 +4,7 @@ use super::{Api, concealment};
 use crate::cache::{CacheKey, ResultCache};
 use crate::call::{Call, CancelOnDrop};
 use crate::convert::{self, SearchIn};
+use crate::route::methods;
 use crate::status::status;
 use std::time::{Duration, Instant};
 use tonic::{Request, Response, Status};
@@ -17,14 +18,15 @@ const ANSWER_TIME_MAX: Duration = Duration::from_millis(10);
 impl Api {
     async fn search_one(&self, request: Request<v1::SearchRequest>) -> Result<v1::SearchResponse> {
         let (call, request) = Call::open(request)?;
-        let options = request.options.as_ref();
-        convert::consistency_in(options)?;
-        let timeout_ms = options.map_or(0, |options| options.timeout_ms);
-        let cancel = self.0.cancel(&call, timeout_ms);
-        let collection = call.collection(&self.0.engine, &request.database, &request.collection)?;
-        let asked = convert::search_in(&collection, request)?;
-        let (answer, next) = self.find(&call, &cancel, &collection, asked).await?;
-        self.0.fits(convert::single_out(answer, next)?)
+        let call = &call;
+        let here = |cancel, collection: CollectionHandle, request| async move {
+            let asked = convert::search_in(&collection, request)?;
+            let (answer, next) = self.find(call, &cancel, &collection, asked).await?;
+            convert::single_out(answer, next)
+        };
+        let answer = self.0.router.read(&methods::SEARCH, call, request, here).await?;
+        call.note_rows(hit_count(answer.hits.as_slice()));
+        self.0.fits(answer)
     }
 
     async fn search_many(
@@ -32,14 +34,14 @@ impl Api {
         request: Request<v1::SearchBatchRequest>,
     ) -> Result<v1::SearchBatchResponse> {
         let (call, request) = Call::open(request)?;
-        let options = request.options.as_ref();
-        convert::consistency_in(options)?;
-        let timeout_ms = options.map_or(0, |options| options.timeout_ms);
-        let cancel = self.0.cancel(&call, timeout_ms);
-        let collection = call.collection(&self.0.engine, &request.database, &request.collection)?;
-        let asked = convert::batch_in(&collection, request)?;
-        let (answer, _) = self.find(&call, &cancel, &collection, asked).await?;
-        Ok(answer)
+        let call = &call;
+        let here = |cancel, collection: CollectionHandle, request| async move {
+            let asked = convert::batch_in(&collection, request)?;
+            Ok(self.find(call, &cancel, &collection, asked).await?.0)
+        };
+        let answer = self.0.router.read(&methods::SEARCH_BATCH, call, request, here).await?;
+        call.note_rows(hit_count(&answer.results));
+        self.0.fits(answer)
     }
 
     /// Answers one or many queries, from the cache if that is allowed and it has them. Also returns
@@ -56,7 +58,6 @@ impl Api {
         let cached = self.cached(collection, &asked)?;
         if let Some(mut answer) = cached.as_ref().and_then(|(cache, key)| cache.get(key)) {
             answer.report.get_or_insert_default().from_cache = true;
-            call.note_rows(hit_count(&answer));
             return Ok((answer, Vec::new()));
         }
         let mut missing_rows = missing_rows(collection, &asked.search)?;
@@ -72,12 +73,11 @@ impl Api {
         call.record().facts.lock().search = Some(answer.report);
         let next = answer.results.first_mut().and_then(|hits| hits.next.take());
         let mut answer = convert::batch_out(collection, answer, self.since(start))?;
-        call.note_rows(hit_count(&answer));
         if collection.row_rule().is_some() {
             concealment::search(&mut answer);
         }
         missing_rows.append(&mut answer.missing_rows);
-        let answer = self.0.fits(v1::SearchBatchResponse { missing_rows, ..answer })?;
+        let answer = v1::SearchBatchResponse { missing_rows, ..answer };
         if let Some((cache, key)) = cached {
             if self.0.engine.memory_pressure() == Pressure::Calm {
                 cache.put(key, &answer);
@@ -93,22 +93,27 @@ impl Api {
         request: Request<v1::ExplainRequest>,
     ) -> Result<v1::ExplainResponse> {
         let (call, request) = Call::open(request)?;
-        let explain = convert::explain_in(&request)?;
-        let search = request
-            .search
-            .ok_or_else(|| Error::invalid("there is nothing to explain; set `search`"))?;
-        let options = search.options.as_ref();
-        convert::consistency_in(options)?;
-        let timeout_ms = options.map_or(0, |options| options.timeout_ms);
-        let cancel = self.0.cancel(&call, timeout_ms);
-        let collection = call.collection(&self.0.engine, &search.database, &search.collection)?;
+        searched(&request)?;
+        let here =
+            |cancel, collection, request| self.explain_here(&call, cancel, collection, request);
+        self.0.fits(self.0.router.read(&methods::EXPLAIN, &call, request, here).await?)
+    }
+
+    async fn explain_here(
+        &self,
+        call: &Call,
+        cancel: CancelOnDrop,
+        collection: CollectionHandle,
+        request: v1::ExplainRequest,
+    ) -> Result<v1::ExplainResponse> {
+        let (explain, search) = (convert::explain_in(&request)?, searched(&request)?.clone());
         let asked = convert::search_in(&collection, search)?;
         let cached = self.cached(&collection, &asked)?;
         let in_result_cache = cached.is_some_and(|(cache, key)| cache.get(&key).is_some());
         let missing_rows = missing_rows(&collection, &asked.search)?;
         let explanation: Explanation = self
             .0
-            .called_back(&call, &cancel, |done| {
+            .called_back(call, &cancel, |done| {
                 let until = until(cancel.cancel(), &asked.search);
                 collection.explain(asked.search, explain, until, done);
             })
@@ -117,7 +122,7 @@ impl Api {
         if collection.row_rule().is_some() {
             concealment::explanation(&mut answer);
         }
-        self.0.fits(v1::ExplainResponse { in_result_cache, missing_rows, ..answer })
+        Ok(v1::ExplainResponse { in_result_cache, missing_rows, ..answer })
     }
 
     /// The cache and the key of a search, if its answer may be kept.
@@ -143,8 +148,13 @@ impl Api {
     }
 }
 
-fn hit_count(answer: &v1::SearchBatchResponse) -> u64 {
-    answer.results.iter().map(|hits| hits.scores.len() as u64).sum()
+fn searched(request: &v1::ExplainRequest) -> Result<&v1::SearchRequest> {
+    let search = request.search.as_ref();
+    search.ok_or_else(|| Error::invalid("there is nothing to explain; set `search`"))
+}
+
+fn hit_count(results: &[v1::Hits]) -> u64 {
+    results.iter().map(|hits| hits.scores.len() as u64).sum()
 }
 
 /// The damaged segments that a search leaves out, if it accepts a partial answer.

@@ -3,6 +3,7 @@
 use super::Api;
 use crate::call::Call;
 use crate::convert;
+use crate::route::methods;
 use crate::status::status;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -10,7 +11,7 @@ use std::sync::Arc;
 use tonic::{Request, Response, Status};
 use vicinal_api::v1;
 use vicinal_api::v1::trials_server::Trials;
-use vicinal_engine::Trial;
+use vicinal_engine::{CollectionHandle, Trial};
 use vicinal_types::{CollectionId, Error, Result};
 
 /// The last trial of each collection since the server started.
@@ -53,30 +54,36 @@ impl Api {
         request: Request<v1::StartTrialRequest>,
     ) -> Result<v1::StartTrialResponse> {
         let (call, request) = Call::open(request)?;
-        let collection = call.collection(&self.0.engine, &request.database, &request.collection)?;
-        let trial = collection.prepare_trial(convert::trial_in(request, self.0.index)?)?;
-        let trial = self.0.trials.add(trial)?;
-        let (engine, span) = (self.0.engine.clone(), tracing::Span::current());
-        // It outlives the request, and ends by itself when the engine is closed.
-        drop(tokio::task::spawn_blocking(move || span.in_scope(|| engine.run_trial(&trial))));
-        Ok(v1::StartTrialResponse {})
+        let here = |_, collection: CollectionHandle, request| async move {
+            let trial = collection.prepare_trial(convert::trial_in(request, self.0.index)?)?;
+            let trial = self.0.trials.add(trial)?;
+            let (engine, span) = (self.0.engine.clone(), tracing::Span::current());
+            // It outlives the request, and ends by itself when the engine is closed.
+            drop(tokio::task::spawn_blocking(move || span.in_scope(|| engine.run_trial(&trial))));
+            Ok(v1::StartTrialResponse {})
+        };
+        self.0.router.read(&methods::START_TRIAL, &call, request, here).await
     }
 
-    fn get_trial(&self, request: Request<v1::GetTrialRequest>) -> Result<v1::GetTrialResponse> {
+    async fn look(&self, request: Request<v1::GetTrialRequest>) -> Result<v1::GetTrialResponse> {
         let (call, request) = Call::open(request)?;
-        let collection = call.collection(&self.0.engine, &request.database, &request.collection)?;
-        let trial = self.0.trials.get(collection.id, &request.collection)?;
-        Ok(v1::GetTrialResponse { trial: Some(convert::trial_out(&trial)) })
+        let here = |_, collection: CollectionHandle, request: v1::GetTrialRequest| async move {
+            let trial = self.0.trials.get(collection.id, &request.collection)?;
+            Ok(v1::GetTrialResponse { trial: Some(convert::trial_out(&trial)) })
+        };
+        self.0.router.read(&methods::GET_TRIAL, &call, request, here).await
     }
 
-    fn cancel_trial(
+    async fn stop(
         &self,
         request: Request<v1::CancelTrialRequest>,
     ) -> Result<v1::CancelTrialResponse> {
         let (call, request) = Call::open(request)?;
-        let collection = call.collection(&self.0.engine, &request.database, &request.collection)?;
-        self.0.trials.get(collection.id, &request.collection)?.cancel();
-        Ok(v1::CancelTrialResponse {})
+        let here = |_, collection: CollectionHandle, request: v1::CancelTrialRequest| async move {
+            self.0.trials.get(collection.id, &request.collection)?.cancel();
+            Ok(v1::CancelTrialResponse {})
+        };
+        self.0.router.read(&methods::CANCEL_TRIAL, &call, request, here).await
     }
 }
 
@@ -93,13 +100,13 @@ impl Trials for Api {
         &self,
         request: Request<v1::GetTrialRequest>,
     ) -> Result<Response<v1::GetTrialResponse>, Status> {
-        Api::get_trial(self, request).map(Response::new).map_err(|error| status(&error))
+        self.look(request).await.map(Response::new).map_err(|error| status(&error))
     }
 
     async fn cancel_trial(
         &self,
         request: Request<v1::CancelTrialRequest>,
     ) -> Result<Response<v1::CancelTrialResponse>, Status> {
-        Api::cancel_trial(self, request).map(Response::new).map_err(|error| status(&error))
+        self.stop(request).await.map(Response::new).map_err(|error| status(&error))
     }
 }

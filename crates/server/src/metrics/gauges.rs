@@ -7,8 +7,10 @@ mod nodes;
 
 use crate::grpc::Node;
 use crate::process::{self, ProcessMemory};
+use crate::route::{Counts, Router};
 use std::fmt::Display;
 use std::fmt::Write as _;
+use std::sync::atomic::Ordering;
 use vicinal_engine::{
     AdmissionStats, CollectionStats, DeviceFigures, LogFigures, NodeStats, RecallDrift, Stats,
 };
@@ -27,6 +29,7 @@ pub(crate) fn gauges(node: &Node) -> Result<String> {
     log(&mut text, &stats.log);
     search_buffers(&mut text, &stats);
     admission(&mut text, stats.admission);
+    routing(&mut text, &node.router);
     numa(&mut text, &stats.nodes);
     gpus(&mut text, &stats.devices);
     if let Some(peers) = &node.peers {
@@ -99,6 +102,26 @@ fn collections(text: &mut Text, collections: &[CollectionStats]) {
         for of in collections {
             text.sample(labels(of), value(of));
         }
+    }
+}
+
+fn routing(text: &mut Text, router: &Router) {
+    if router.is_alone() {
+        return;
+    }
+    let Counts { answered, forwarded, hedged, failed, missing } = &router.counts;
+    for (name, help, count) in [
+        ("vicinal_searches_answered_total", "Searches of this node's replicas.", answered),
+        ("vicinal_searches_hedged_total", "Slow searches sent to a second replica.", hedged),
+        ("vicinal_reads_forwarded_total", "Reads sent to other nodes.", forwarded),
+        ("vicinal_replica_failures_total", "Reads that a replica did not answer.", failed),
+        ("vicinal_missing_shards_total", "Shards that a read gave up.", missing),
+    ] {
+        text.one(name, help, count.load(Ordering::Relaxed));
+    }
+    text.family("vicinal_read_round_trip_seconds", "Mean network time of reads, by node.");
+    for (node, time) in router.round_trips() {
+        text.sample(format_args!("node=\"{node}\""), time.as_secs_f64());
     }
 }
 

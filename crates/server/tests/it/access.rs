@@ -4,6 +4,7 @@
 
 mod audit;
 mod callers;
+mod forwarded;
 mod rights;
 mod row_rules;
 mod tls;

@@ -1,6 +1,7 @@
 //! Several servers in this process, joined over real connections.
 
 mod joining;
+mod reads;
 mod secret;
 
 use crate::serving::{TestServer, config, connect};

@@ -17,13 +17,13 @@ use vicinal_client::{Client, ClientBuilder, Code, Retry};
 use vicinal_server::{ClientCertificates, Config};
 
 /// An authority with the folder of a server's files.
-struct Authority {
+pub(super) struct Authority {
     issuer: CertifiedIssuer<'static, KeyPair>,
     folder: TempDir,
 }
 
 impl Authority {
-    fn new(name: &str) -> Self {
+    pub(super) fn new(name: &str) -> Self {
         let mut params = CertificateParams::default();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         params.distinguished_name.push(DnType::CommonName, name);
@@ -37,27 +37,27 @@ impl Authority {
         (params.signed_by(&key, &self.issuer).unwrap(), key.serialize_pem())
     }
 
-    fn put(&self, name: &str, text: &str) -> std::path::PathBuf {
+    pub(super) fn put(&self, name: &str, text: &str) -> std::path::PathBuf {
         let path = self.folder.path().join(name);
         write_file(&path, &format!("\u{feff}{}", text.replace('\n', "\r\n")));
         path
     }
 
-    fn configure(&self, config: &mut Config, clients: ClientCertificates) {
+    pub(super) fn configure(&self, config: &mut Config, clients: ClientCertificates) {
         let ((certificate, key), tls) = (self.issue("127.0.0.1"), &mut config.server.tls);
         (tls.certificate, tls.key) =
             (self.put("certificate", &certificate.pem()), self.put("key", &key));
         (tls.client_ca, tls.clients) = (self.put("ca", &self.issuer.pem()), clients);
     }
 
-    fn trusting(&self) -> ClientBuilder {
+    pub(super) fn trusting(&self) -> ClientBuilder {
         Client::builder()
             .ca(self.issuer.pem())
             .retry(Retry::NEVER)
             .connect_timeout(Duration::from_secs(30))
     }
 
-    fn showing(&self, issuer: &Self, name: &str) -> ClientBuilder {
+    pub(super) fn showing(&self, issuer: &Self, name: &str) -> ClientBuilder {
         let (certificate, key) = issuer.issue(name);
         self.trusting().certificate(certificate.pem(), key)
     }

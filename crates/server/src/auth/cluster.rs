@@ -1,0 +1,70 @@
+//! Callers in a cluster: forwarded ones, and those that this node has not heard of yet.
+
+use super::{Auth, check_need};
+use crate::freshness;
+use crate::record::Record;
+use std::sync::Arc;
+use vicinal_access::{Caller, Principal, Refusal, Registry};
+use vicinal_engine::Standing;
+use vicinal_types::{Error, Result};
+
+impl Auth {
+    /// Returns the caller's rights as they are now, or none if nothing has changed.
+    ///
+    /// # Errors
+    /// `Unauthenticated` if the caller could not sign in now.
+    pub(crate) fn renewed(&self, principal: &Principal) -> Result<Option<Principal>> {
+        let registry = self.registry()?;
+        if principal.is_of(&registry) {
+            return Ok(None);
+        }
+        let caller = registry.current(principal.caller()).ok_or_else(|| {
+            Error::unauthenticated("the credentials are no longer valid; ask an admin")
+        })?;
+        Ok(Some(Principal::new(caller, registry)))
+    }
+
+    /// The caller that another node names. That node has checked the credentials, and the roles are
+    /// this node's.
+    pub(super) fn forwarded_caller(
+        &self,
+        registry: &Registry,
+        record: &Record,
+    ) -> Result<Caller, Refusal> {
+        let caller = record.errand.as_ref().and_then(|of| registry.caller_named(&of.caller));
+        let is_allowed =
+            |caller: &Caller| !self.is_never_open || !matches!(caller, Caller::Anybody);
+        caller.filter(is_allowed).ok_or(Refusal::Missing)
+    }
+
+    /// Whether a request would be refused, and a change on another node could allow it.
+    pub(super) fn may_be_behind(
+        &self,
+        record: &Record,
+        found: &Result<Principal, Refusal>,
+    ) -> bool {
+        let depends = match found {
+            Ok(principal) => check_need(principal, record.rpc.need()).is_err(),
+            Err(Refusal::Key(_) | Refusal::Password | Refusal::Certificate(_)) => true,
+            Err(Refusal::Missing) => record.errand.is_some(),
+            Err(
+                Refusal::Plaintext
+                | Refusal::Malformed
+                | Refusal::Throttled(_)
+                | Refusal::Busy
+                | Refusal::Token(_),
+            ) => false,
+        };
+        depends && matches!(self.store.engine().standing(), Standing::Member)
+    }
+
+    /// Catches up with the cluster. Returns the registry if it has changed since `before`.
+    pub(super) async fn newer_than(&self, before: &Arc<Registry>) -> Result<Option<Arc<Registry>>> {
+        // The cause names nodes, and this caller may be a stranger.
+        freshness::catalogue(self.store.engine(), self.patience).await.map_err(|error| {
+            let text = "this node does not allow the request, and cannot ask the cluster whether credentials or rights have changed; check them, or ask another node";
+            Error::unavailable(text).caused_by(error)
+        })?;
+        Ok(Some(self.registry()?).filter(|now| !Arc::ptr_eq(now, before)))
+    }
+}
