@@ -30,7 +30,7 @@ pub(crate) use schemas::{ColumnDrops, changes};
 pub(crate) use shards::{Member, Shards};
 pub(crate) use state::{
     CatalogueCommand, CatalogueOutcome, ClusterCommand, Copies, CopiesChange, Duty, FIRST_NODE,
-    Place, ReplicaEntry, Restored, ShardChange, State,
+    Keeper, Place, ReplicaEntry, Restored, ShardChange, State,
 };
 
 use crate::options::EngineOptions;

@@ -66,6 +66,7 @@ mod profile;
 mod queues;
 mod quotas;
 mod reads;
+mod recovery;
 mod release;
 mod request;
 mod resources;
@@ -102,6 +103,7 @@ pub use peers::{
     Applicant, CallLane, Calls, ClusterOptions, Contact, KnownNode, Standing, Welcome,
 };
 pub use profile::{calibrate, machine_figures};
+pub use recovery::{Fate, GroupRecovery, Recovery, ReplicaSurvey, Survey};
 pub use request::{
     Applied, ApplyMode, Change, Collection, CollectionStats, Count, Description, Direction, Done,
     Get, GroupHits, HitGroup, LogFigures, OrderBy, Page, QueryHits, Scroll, Search, SearchAnswer,

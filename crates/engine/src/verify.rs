@@ -98,6 +98,28 @@ pub(crate) fn check_directory(disk: &dyn Disk, directory: &Path) -> Result<()> {
     Ok(())
 }
 
+/// The log of a stopped node, and its catalogue with all entries of that log applied.
+///
+/// # Errors
+/// `Corrupt` if one of them is damaged.
+pub(crate) fn read_catalogue(
+    disk: &Arc<dyn Disk>,
+    directory: &Path,
+) -> Result<(LogInspection, State)> {
+    let own = directory.join(GROUPS_DIRECTORY).join(GroupId::CATALOGUE.to_string());
+    let mut findings = Findings { disk: Arc::clone(disk), files: Vec::new() };
+    let log = check_log(&mut findings, &directory.join("log"))?;
+    let state = check_catalogue(&mut findings, &own, log.as_ref())?;
+    let damaged = findings.files.iter().find_map(|file| Some((&file.path, file.problem.as_ref()?)));
+    if let Some((path, problem)) = damaged {
+        return Err(Error::corrupt(format!(
+            "{} is damaged, and without it nobody knows what else there is: {problem}; restore a snapshot",
+            path.display()
+        )));
+    }
+    log.zip(state).ok_or_else(|| Error::corrupt(format!("{} is damaged", own.display())))
+}
+
 /// Adds the machine's figures to the report. Damage to them is harmless, so it is only a note.
 fn check_machine(findings: &mut Findings, directory: &Path) -> Result<()> {
     let loaded = load(&*findings.disk, directory, &Machine::detect());

@@ -70,7 +70,7 @@ pub use peers::new_cluster_secret;
 pub use server::{Running, Server, check, run};
 pub use start_error::StartError;
 pub use vicinal_engine::{
-    FileRole, Measured, Verification, VerifiedFile, calibrate, give_up_damaged, machine_figures,
-    verify,
+    FileRole, GroupRecovery, Measured, Recovery, Survey, Verification, VerifiedFile, calibrate,
+    give_up_damaged, machine_figures, verify,
 };
 pub use yaml::{parse_yaml, yaml_text};

@@ -17,8 +17,8 @@ mod seeds;
 mod write;
 
 pub use files::{
-    PinnedShard, RemotePin, RemoteShard, ShardFiles, Space, applied, check_staged, install,
-    is_of_replicas, staged_names,
+    LoggedSchema, PinnedShard, RemotePin, RemoteShard, ShardFiles, Space, applied, check_staged,
+    install, is_of_replicas, last_schema, staged_names,
 };
 pub use indexes::{Build, Shadow, params_of};
 pub use recall::{AskedFor, RecallDrift, RecordedQuery};

@@ -7,11 +7,13 @@ mod level;
 mod needs;
 mod nodes;
 mod places;
+mod recovery;
 mod restore;
 
 pub(crate) use copies::{Copies, CopiesChange, Duty, FIRST_NODE, ReplicaEntry};
 pub(crate) use nodes::{ClusterCommand, Secrets, ShardChange};
 pub(crate) use places::Place;
+pub(crate) use recovery::Keeper;
 pub(crate) use restore::Restored;
 
 use super::access::{AccessEdits, AccessRecords};
@@ -282,7 +284,7 @@ impl State {
         Ok(state)
     }
 
-    pub(super) fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         let access = (!self.access.is_empty()).then_some(document::ACCESS);
         let needs = self.collections.values().filter_map(|entry| declaration::needs(&entry.spec));
         let cluster = (!self.roster.is_empty()).then_some(document::CLUSTER);

@@ -1,13 +1,13 @@
 //! Gives up damaged data that has no undamaged copy.
 
-use super::{check_catalogue, check_directory, check_log};
-use crate::catalogue::State;
+use super::{check_directory, read_catalogue};
+use crate::catalogue::{FIRST_NODE, State, folder_of};
 use crate::opening::GROUPS_DIRECTORY;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use vicinal_shard::{Findings, ShardFiles, applied, unlisted};
-use vicinal_storage::{Disk, LogInspection, LogPosition, ManifestStore, Salvage};
+use vicinal_storage::{Disk, Identity, LogInspection, LogPosition, ManifestStore, Salvage};
 use vicinal_types::{Error, ErrorKind, GroupId, Result};
 
 /// The folder that keeps damaged files after they are given up.
@@ -20,6 +20,8 @@ const GIVEN_UP_DIRECTORY: &str = "given-up";
 /// # Errors
 /// `Unavailable` if there is no such directory, or a server uses it. `Corrupt` if the catalogue is
 /// damaged in its files or in the log, because the rest cannot be interpreted without it.
+/// `Invalid` if other nodes have replicas of the damaged data. A replica that skipped some of its
+/// log would differ from them for good.
 pub fn give_up_damaged(
     disk: &Arc<dyn Disk>,
     directory: &Path,
@@ -42,19 +44,18 @@ fn give_up_collections(
     tell: &mut dyn FnMut(String),
 ) -> Result<()> {
     let groups = directory.join(GROUPS_DIRECTORY);
-    let mut findings = Findings { disk: Arc::clone(disk), files: Vec::new() };
-    let log = check_log(&mut findings, &directory.join("log"))?;
-    let state =
-        check_catalogue(&mut findings, &groups.join(GroupId::CATALOGUE.to_string()), log.as_ref())?;
-    let damaged = findings.files.iter().find_map(|file| Some((&file.path, file.problem.as_ref()?)));
-    if let Some((path, problem)) = damaged {
-        return Err(Error::corrupt(format!(
-            "{} is damaged, and without it nobody knows what else there is: {problem}; restore a snapshot",
-            path.display()
-        )));
-    }
-    for (id, entry) in state.iter().flat_map(State::collections) {
-        for group in entry.places.iter().map(|place| place.group) {
+    let findings = || Findings { disk: Arc::clone(disk), files: Vec::new() };
+    let (log, state) = read_catalogue(disk, directory)?;
+    // A node that is alone needs no identity to be repaired.
+    let node = if state.roster.is_empty() {
+        FIRST_NODE
+    } else {
+        Identity::read(&**disk, directory)?.node_id
+    };
+    let mut refused = Vec::new();
+    for (id, entry) in state.collections() {
+        for place in entry.places.iter() {
+            let (group, Some(own)) = (place.group, place.copies.on(node)) else { continue };
             let whose = match entry.places.len() {
                 1 => format!("collection `{}`", entry.spec.name),
                 _ => format!("collection `{}`, shard {group}", entry.spec.name),
@@ -65,16 +66,26 @@ fn give_up_collections(
                     listed(indexes)
                 ));
             }
-            let dir = groups.join(group.to_string());
-            let (schema, log) = (&entry.spec.schema, log.as_ref());
+            let dir = groups.join(folder_of(group, own.replica));
+            let (schema, log) = (&entry.spec.schema, Some(&log));
             let files = ShardFiles { group, collection: id, dir: &dir, schema, log };
-            if findings.has_manifest(&dir)? {
+            let mut found = findings();
+            if place.copies.all.len() > 1 {
+                files.verify(&mut found)?;
+                refused.extend(found.files.iter().any(|of| of.problem.is_some()).then_some(whose));
+            } else if found.has_manifest(&dir)? {
                 let lost = files.give_up_damaged(disk, aside)?;
                 lost.into_iter().for_each(|line| tell(format!("{whose}: {line}")));
             }
         }
     }
-    Ok(())
+    if refused.is_empty() {
+        return Ok(());
+    }
+    Err(Error::invalid(format!(
+        "{} is damaged here and has replicas on other nodes, so nothing of it is given up; start the node, and the cluster replaces this replica",
+        refused.join(" and ")
+    )))
 }
 
 /// Reports the lost entries now, because a retry after an error would find an intact log.
@@ -97,6 +108,12 @@ fn give_up_log(
         Err(error) if error.kind() == ErrorKind::Corrupt => {}
         opened => return opened.map(|_| Default::default()).map_err(Error::from),
     }
+    if has_other_nodes(disk, directory)? {
+        return Err(Error::invalid(format!(
+            "the log in {} is damaged, and nothing of it is given up, because it holds its votes in a cluster; empty the data directory, let the node join again, and remove its old number",
+            dir.display()
+        )));
+    }
     let salvage = Salvage::read(disk, &dir, &positions(disk, &directory.join(GROUPS_DIRECTORY))?)?;
     let lost = salvage.lost();
     if let Some(indexes) = lost.get(&GroupId::CATALOGUE) {
@@ -117,12 +134,24 @@ fn give_up_log(
     Ok(lost)
 }
 
+/// Whether the stored catalogue names other nodes, or the node has joined and has none yet.
+fn has_other_nodes(disk: &Arc<dyn Disk>, directory: &Path) -> Result<bool> {
+    let dir = directory.join(GROUPS_DIRECTORY).join(GroupId::CATALOGUE.to_string());
+    let manifest = Findings { disk: Arc::clone(disk), files: Vec::new() }.manifests(&dir)?;
+    Ok(match manifest {
+        Some((_, body)) => State::decode(&body, &dir)?.roster.nodes.len() > 1,
+        None => Identity::read(&**disk, directory).is_ok_and(|own| own.node_id != FIRST_NODE),
+    })
+}
+
 /// The position up to which each group's files hold its writes. A group with a damaged manifest is
 /// left out, so none of its log entries count as obsolete.
 fn positions(disk: &Arc<dyn Disk>, groups: &Path) -> Result<BTreeMap<GroupId, LogPosition>> {
     let mut positions = BTreeMap::new();
     for name in disk.list(groups).map_err(|error| unlisted(groups, &error))? {
-        let Ok(group) = name.parse().map(GroupId) else { continue };
+        let Some(group) = name.split('.').next().and_then(|it| it.parse().ok()).map(GroupId) else {
+            continue;
+        };
         let dir = groups.join(&name);
         let newest = ManifestStore::inspect(Arc::clone(disk), &dir)?.pop();
         let Some(body) = newest.and_then(|newest| newest.body.ok()) else { continue };

@@ -2,6 +2,7 @@
 
 mod failures;
 mod layout;
+mod recovery;
 mod rig;
 mod seeds;
 mod snapshots;

@@ -23,7 +23,7 @@ const RETRY_AFTER: Duration = Duration::from_millis(10);
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Fence {
     pub(crate) version: u32,
-    schema: Schema,
+    pub(super) schema: Schema,
 }
 
 /// The two sources of a shard's settings.

@@ -4,6 +4,7 @@ mod damage;
 mod flush;
 mod folder;
 mod id_range;
+mod last_schema;
 mod layout;
 mod lending;
 mod load;
@@ -18,6 +19,7 @@ mod verification;
 
 pub(crate) use folder::{SEED_DIRECTORY, remove_folder};
 pub(crate) use id_range::IdRange;
+pub use last_schema::{LoggedSchema, last_schema};
 pub(crate) use layout::{Layout, MergeStep, digest};
 pub(crate) use lending::{Described, Lent};
 pub(crate) use load::{open_index, open_state, remove_leftovers};

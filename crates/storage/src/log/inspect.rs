@@ -2,7 +2,9 @@
 
 use super::cache::Cache;
 use super::recovery::{TornEnd, recover};
-use super::{Log, LogEntry, LogError, LogOptions, LogPosition, RecoveryReport};
+use super::{
+    Log, LogEntry, LogError, LogOptions, LogPosition, Membership, RecoveryReport, VoteState,
+};
 use crate::disk::Disk;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -46,6 +48,24 @@ impl LogInspection {
     #[must_use]
     pub fn purged(&self, group: GroupId) -> LogPosition {
         self.log.purged(group)
+    }
+
+    /// As [`Log::groups`].
+    #[must_use]
+    pub fn groups(&self) -> Vec<GroupId> {
+        self.log.groups()
+    }
+
+    /// As [`Log::state`].
+    #[must_use]
+    pub fn state(&self, group: GroupId) -> Option<VoteState> {
+        self.log.state(group)
+    }
+
+    /// As [`Log::membership`].
+    #[must_use]
+    pub fn membership(&self, group: GroupId) -> Option<&Membership> {
+        self.log.membership(group)
     }
 
     /// Iterates over a group's entries after an index.

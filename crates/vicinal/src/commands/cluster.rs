@@ -3,6 +3,7 @@
 mod changes;
 mod flags;
 mod founding;
+mod recover;
 mod status;
 mod waiting;
 
@@ -75,6 +76,10 @@ pub(crate) enum Command {
     #[command(after_help = changes::RESTART_EXAMPLES)]
     RestartCheck(changes::RestartArgs),
 
+    /// Let stopped nodes go on after a majority is lost for good.
+    #[command(after_help = recover::EXAMPLES)]
+    Recover(recover::RecoverArgs),
+
     /// Hold the feature level, so that you can go back to an earlier release.
     #[command(after_help = HOLD_EXAMPLES)]
     Hold {
@@ -101,6 +106,7 @@ pub(crate) fn run(command: &Command) -> Result<(), Failure> {
         Command::Remove(args) => block_on(changes::remove(args)),
         Command::Move(args) => block_on(changes::move_replica(args)),
         Command::RestartCheck(args) => block_on(changes::restart_check(args)),
+        Command::Recover(args) => recover::run(args),
         Command::Hold { level, args } => block_on(hold(*level, args)),
         Command::Upgrade(args) => block_on(upgrade(args)),
     }

@@ -111,6 +111,13 @@ impl Copies {
         }
     }
 
+    /// Forgets all replicas but one. Numbers up to `given` are never given again.
+    pub(super) fn keep_only(&mut self, Member { replica, node }: Member, given: ReplicaId) {
+        self.all = vec![ReplicaEntry { replica, node, duty: Duty::Votes }];
+        (self.version, self.last) = (self.version + 1, self.last.max(given));
+        self.reason = "it was recovered".to_owned();
+    }
+
     pub(super) fn change(&mut self, change: CopiesChange) {
         self.version += 1;
         let (voters, readers, renewed) = match change {

@@ -82,8 +82,8 @@ impl Cluster {
             welcome = self.any().admit(applicant.clone()).ok();
             welcome.is_some()
         });
-        let (welcome, disk) = (welcome.expect("it was admitted"), SimDisk::new(number));
-        assert_eq!(welcome.node, NodeId(number));
+        let welcome = welcome.expect("it was admitted");
+        let (number, disk) = (welcome.node.0, SimDisk::new(number));
         join(&disk, Path::new("data"), &welcome).expect("an empty disk");
         self.disks.insert(number, disk);
         let engine = self.start(number);
@@ -140,6 +140,11 @@ impl Cluster {
 
     pub(crate) fn disk(&self, node: u64) -> &SimDisk {
         &self.disks[&node]
+    }
+
+    /// Gives a stopped node another disk.
+    pub(crate) fn replace_disk(&mut self, node: u64, disk: SimDisk) {
+        self.disks.insert(node, disk);
     }
 
     /// Bytes of all answers on the lane for files so far.
