@@ -14,7 +14,7 @@ IMAGE      ?= vicinal
 CLIPPY := $(if $(RUSTC_WORKSPACE_WRAPPER),@: linted while compiling,cargo clippy)
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build test test-build test-features crash sim fuzz fuzz-check gpu-compile demo cluster-demo fmt lint lint-python test-python build-all wheel packages packages-check deny image image-gpu deploy-check check-moving clean
+.PHONY: help deps build test test-build test-features crash sim fuzz fuzz-check gpu-compile demo cluster-demo fmt lint lint-python test-python build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes-check check-moving clean
 
 help: ## Lists these commands
 	@echo 'Vicinal: a vector similarity search database server.'
@@ -123,7 +123,10 @@ image: ## Builds the container image (IMAGE=vicinal)
 image-gpu: ## Builds the image for GPU nodes (IMAGE=vicinal, -gpu is added)
 	docker build --file deploy/Dockerfile.gpu --tag $(IMAGE)-gpu .
 
-deploy-check: build ## Checks scripts, systemd unit and image without a container engine
+kubernetes-check: ## Checks deploy/kubernetes.yaml against the schemas of Kubernetes (from PyPI)
+	deploy/check-kubernetes.sh
+
+deploy-check: build kubernetes-check ## Checks scripts, systemd unit and image without a container engine
 	deploy/check-unit.sh $(VICINAL)
 	deploy/check-image.sh $(VICINAL)
 	deploy/check-image.sh $(VICINAL) deploy/Dockerfile.gpu

@@ -4,6 +4,7 @@ mod access;
 mod cluster;
 mod columns;
 mod damage;
+mod deploy;
 mod errors;
 mod export;
 mod filters;
