@@ -6,6 +6,7 @@
 
 mod disks;
 mod load;
+mod recovery;
 mod relay;
 mod rig;
 

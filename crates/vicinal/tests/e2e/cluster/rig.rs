@@ -82,6 +82,10 @@ impl Rig {
         self.nodes[node].server.as_ref().expect("a running node")
     }
 
+    pub(super) fn data(&self, node: usize) -> &std::path::Path {
+        self.nodes[node].setup.data()
+    }
+
     pub(super) fn channel(&self, node: usize) -> Channel {
         self.nodes[node].channel.clone()
     }
