@@ -170,6 +170,7 @@ impl Cluster {
 }
 
 impl Drop for Cluster {
+    #[expect(clippy::print_stderr, reason = "the state of a failed test")]
     fn drop(&mut self) {
         let engines = std::mem::take(&mut *self.net.engines.write());
         if std::thread::panicking() {
