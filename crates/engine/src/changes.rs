@@ -22,7 +22,10 @@ impl Engine {
     }
 
     /// Like [`fresh_catalogue`](Self::fresh_catalogue), and blocks.
-    pub(crate) fn catch_up(&self) -> Result<()> {
+    ///
+    /// # Errors
+    /// `Unavailable` if no majority of the catalogue's replicas answers.
+    pub fn catch_up(&self) -> Result<()> {
         self.wait_for(|done| self.fresh_catalogue(self.cluster().patience(), done))
     }
 

@@ -109,6 +109,8 @@ fn pin(
     mut names: Vec<String>,
     cancel: &Cancel,
 ) -> Result<Vec<Pinned>> {
+    // A node that is behind would leave out a new collection without a word.
+    engine.catch_up()?;
     if names.is_empty() {
         names = engine.list_collections(database)?.into_iter().map(|known| known.name).collect();
     }

@@ -3,6 +3,7 @@
 mod joining;
 mod reads;
 mod secret;
+mod snapshots;
 
 use crate::serving::{TestServer, config, connect};
 use std::net::{Ipv4Addr, SocketAddr};

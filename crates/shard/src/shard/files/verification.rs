@@ -58,6 +58,7 @@ impl ShardFiles<'_> {
                 return Ok(());
             }
         };
+        let (body, other_files) = self.beside_seed(findings, body)?;
         let check = |entry: &_| check_command(entry, self.collection);
         if let Some(log) = self.log
             && let Err(error) = check_log_tail(log, self.group, body.applied(), check)
@@ -70,7 +71,7 @@ impl ShardFiles<'_> {
             let problem = RequestWindow::read(&*findings.disk, &path, file).err();
             findings.file(path, FileRole::Requests, problem.map(|error| error.to_string()));
         }
-        let named = [body.file_names(), vec![SEED_DIRECTORY.to_owned()]].concat();
+        let named = [body.file_names(), other_files, vec![SEED_DIRECTORY.to_owned()]].concat();
         for name in findings.names(self.dir)? {
             let is_known =
                 named.contains(&name) || (name.starts_with("MANIFEST-") && !name.ends_with(".tmp"));
@@ -107,6 +108,25 @@ impl ShardFiles<'_> {
             findings.file(path, FileRole::Staged, problem);
         }
         Ok(())
+    }
+
+    /// The manifest that a start will go on from, and the files that only the other one names. That
+    /// is a staged seed's manifest if the log has moved to it.
+    fn beside_seed(&self, findings: &mut Findings, own: Body) -> Result<(Body, Vec<String>)> {
+        let dir = self.dir.join(SEED_DIRECTORY);
+        let Some((path, seed)) = findings.manifests(&dir)? else { return Ok((own, Vec::new())) };
+        let is_taken = |seed: &Body| {
+            let purged = self.log.map(|log| log.purged(self.group));
+            seed.applied() > own.applied() && purged == Some(seed.applied())
+        };
+        Ok(match Body::decode(&seed, &dir) {
+            Ok(seed) if is_taken(&seed) => (seed, own.file_names()),
+            Ok(seed) => (own, seed.file_names()),
+            Err(error) => {
+                findings.problem(&path, FileRole::Manifest, error.to_string());
+                (own, Vec::new())
+            }
+        })
     }
 
     fn segments(&self, findings: &mut Findings, body: &Body) {

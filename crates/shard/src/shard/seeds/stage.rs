@@ -39,7 +39,8 @@ pub(super) struct Incoming {
     running: Option<(Bytes, Cancel)>,
     has_folder: bool,
     asked_at: Instant,
-    failed_at: Option<Instant>,
+    /// When and why the last attempt failed.
+    failure: Option<(Instant, String)>,
     /// Set once a seed did not open. A file of this replica may be the cause.
     keeps_nothing: bool,
 }
@@ -58,7 +59,7 @@ struct Attempt {
 
 impl Incoming {
     pub(super) fn new(staged: Option<Staged>, has_folder: bool, asked_at: Instant) -> Self {
-        Self { staged, running: None, has_folder, asked_at, failed_at: None, keeps_nothing: false }
+        Self { staged, running: None, has_folder, asked_at, failure: None, keeps_nothing: false }
     }
 }
 
@@ -79,7 +80,8 @@ impl Shard {
             }
             return Ok(Staging::Later);
         }
-        if incoming.failed_at.is_some_and(|at| now.saturating_duration_since(at) < RETRY_PAUSE) {
+        let failed_at = incoming.failure.as_ref().map(|(at, _)| *at);
+        if failed_at.is_some_and(|at| now.saturating_duration_since(at) < RETRY_PAUSE) {
             return Ok(Staging::Later);
         }
         let (offer, body) = self.read_seed(seed)?;
@@ -156,11 +158,12 @@ impl Shard {
 
     fn end_attempt(&self, outcome: Result<Staged>) {
         let failure = outcome.as_ref().err().filter(|error| error.kind() != ErrorKind::Cancelled);
-        if let Some(error) = failure {
-            tracing::warn!(group = %self.group, "a seed is not here yet, and is tried again: {error}");
+        let (failure, mut incoming) = (failure.map(Error::to_string), self.seeds.incoming.lock());
+        let before = incoming.failure.as_ref().map(|(_, reason)| reason);
+        if let Some(reason) = failure.as_ref().filter(|reason| before != Some(reason)) {
+            tracing::warn!(group = %self.group, "a seed is not here yet, and is tried again: {reason}");
         }
-        let mut incoming = self.seeds.incoming.lock();
-        incoming.failed_at = failure.map(|_| self.clock.now());
+        incoming.failure = failure.map(|reason| (self.clock.now(), reason));
         (incoming.running, incoming.staged) = (None, outcome.ok());
     }
 }
