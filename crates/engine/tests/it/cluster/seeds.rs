@@ -58,6 +58,7 @@ fn a_replica_behind_a_purged_log_keeps_its_segments() {
         flush(&cluster.node(node));
     }
     cluster.crash(3);
+    let own = files(&cluster, 3, "rows");
     upsert(&cluster.node(1), &range(90..120), 1).expect("rows");
     until("node 1 has the write", || cluster.node(1).count("", NAME).is_ok_and(|rows| rows == 120));
     let expected = contents(&cluster.node(1));
@@ -69,6 +70,7 @@ fn a_replica_behind_a_purged_log_keeps_its_segments() {
     cluster.start(3);
     cluster.wait_rows(3, &expected);
     assert!(cluster.file_bytes() > before, "it was seeded");
+    assert!(!own.is_empty() && own.iter().all(|path| files(&cluster, 3, "rows").contains(path)));
     cluster.crash(3);
     cluster.start(3);
     cluster.wait_rows(3, &expected);

@@ -1,7 +1,7 @@
 //! Snapshots go from a cluster to one node and back.
 
 use super::rig::{Cluster, until};
-use crate::fixture::{NAME, contents, delete, engine, insert, open, range, sharded, upsert};
+use crate::fixture::{NAME, contents, delete, engine, flush, insert, open, range, sharded, upsert};
 use crate::segments::snapshot::{keep, restore, take};
 use std::path::Path;
 use vicinal_engine::{Engine, RestoreAs};
@@ -16,10 +16,47 @@ fn fill(engine: &Engine) -> Vec<(i64, i64)> {
     (10..70).map(|id| (id, i64::from(id >= 50))).collect()
 }
 
+fn digests(engine: &Engine) -> Vec<u64> {
+    let described = engine.describe("", NAME).expect("a collection");
+    described.segments.iter().filter_map(|segment| segment.digest).collect()
+}
+
 fn alone() -> (SimDisk, Engine) {
     let disk = SimDisk::new(9);
     let engine = open(&disk).expect("an empty disk");
     (disk, engine)
+}
+
+#[test]
+fn three_nodes_go_into_one_and_back_with_equal_digests() {
+    let cluster = Cluster::of(3);
+    let spec = CollectionSpec { replicas: Some(3), ..sharded(2) };
+    cluster.node(1).create_collection("", spec, None).expect("a right declaration");
+    let mut expected = fill(&cluster.node(1));
+    let kept = take(&cluster.node(3));
+    let original = digests(&cluster.node(3));
+    assert!(original.len() >= 2, "each shard has a segment");
+    assert_eq!(serde_json::json!(kept.collection.needs())["feature"], "nodes and replicas");
+
+    let (disk, single) = alone();
+    restore(&single, &kept, &RestoreAs::default()).expect("a restore");
+    assert_eq!((contents(&single), digests(&single)), (expected.clone(), original.clone()));
+    upsert(&single, &[70], 2).expect("it needs no peers to write");
+    expected.push((70, 2));
+    flush(&single);
+    single.close();
+    drop(single);
+    let single = open(&disk).expect("a restart");
+    let kept = take(&single);
+    single.close();
+
+    cluster.node(2).drop_collection("", NAME, None).expect("it is there");
+    restore(&cluster.node(2), &kept, &RestoreAs::default()).expect("a restore");
+    for node in 1..=3 {
+        cluster.wait_rows(node, &expected);
+        let found = digests(&cluster.node(node));
+        assert!(original.iter().all(|digest| found.contains(digest)), "node {node}: {found:?}");
+    }
 }
 
 #[test]

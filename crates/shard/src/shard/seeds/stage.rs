@@ -11,7 +11,7 @@ use super::Offer;
 use super::adopt::Staged;
 use crate::shard::Shard;
 use crate::shard::files::{
-    Body, SEED_DIRECTORY, decode_state, is_index, open_state, remove_folder,
+    Body, FileKind, SEED_DIRECTORY, decode_state, is_index, open_state, remove_folder,
 };
 use crate::transfers::{self, Fetch, FileInfo, unusable};
 use bytes::Bytes;
@@ -144,6 +144,18 @@ impl Shard {
         self.remove_files(&Vec::from_iter(earlier));
     }
 
+    /// Lets a seed name this replica's own file for each segment that has the same rows in the same
+    /// order. The seed's tombstones and indexes fit that file just as well.
+    fn keep_own_rows(&self, seed: &mut Body, own: &Body) {
+        for entry in seed.segments.iter_mut().filter(|entry| entry.digest.is_some()) {
+            let same =
+                own.segments.iter().find(|it| (it.id, it.digest) == (entry.id, entry.digest));
+            if let Some(same) = same.filter(|it| self.file_info(FileKind::Rows, it.file).is_ok()) {
+                entry.file = same.file;
+            }
+        }
+    }
+
     fn read_seed(&self, seed: &Seed) -> Result<(Offer, Body)> {
         let offer: Offer = transfers::decode("a shard's seed", &seed.data)?;
         let body = decode_state(&offer.shard.manifest, &self.dir)?;
@@ -192,8 +204,18 @@ impl Attempt {
             shard.disk.sync_dir(&dir)
         };
         tidy().map_err(|error| unusable(&dir, error))?;
-        shard.spare_only(self.body.file_names().iter().map(|name| shard.dir.join(name)).collect());
-        self.missing.retain(|file| keeps_nothing || !file.is_in(&*shard.disk, &shard.dir));
+        // Files are spared before they are looked for, since a merge could remove them in between.
+        let own = shard.manifest.lock().body.clone();
+        let names = [self.body.file_names(), own.file_names()].concat();
+        shard.spare_only(names.iter().map(|name| shard.dir.join(name)).collect());
+        if !keeps_nothing {
+            shard.keep_own_rows(&mut self.body, &own);
+        }
+        let named = BTreeSet::from_iter(self.body.file_names());
+        shard.spare_only(named.iter().map(|name| shard.dir.join(name)).collect());
+        self.missing.retain(|file| {
+            named.contains(&file.name) && (keeps_nothing || !file.is_in(&*shard.disk, &shard.dir))
+        });
         Ok(())
     }
 
