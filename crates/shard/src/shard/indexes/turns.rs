@@ -27,6 +27,10 @@ const BUILDING_PATIENCES: u32 = 30;
 /// A replica that does not answer goes to the end of the line after this time.
 const SILENCE_MAX: Duration = Duration::from_secs(3);
 
+/// A replica that has just begun has not heard of the others yet, and would take itself for the only
+/// one. It waits for them this long.
+const GREETING: Duration = Duration::from_secs(3);
+
 /// The pause between two rounds is this part of the time so far, up to a limit.
 const PAUSE_ONE_IN: u32 = 8;
 const PAUSE_MAX: Duration = Duration::from_secs(2);
@@ -46,6 +50,8 @@ pub(crate) struct Turns {
     open: BTreeMap<SegmentId, Arc<Mutex<Turn>>>,
     /// Segments whose choices came from another replica. They are not questioned here.
     taken: BTreeSet<SegmentId>,
+    /// When this replica first looked for lacking indexes.
+    began: Option<Instant>,
     /// The count of searches, and when it was last seen to rise.
     searches: (u64, Option<Instant>),
 }
@@ -119,6 +125,7 @@ impl Shard {
 
     /// Builds or fetches the vector indexes that sealed segments lack.
     pub(crate) fn tend_indexes(self: &Arc<Self>) {
+        self.turns.lock().began.get_or_insert_with(|| self.clock.now());
         // A merged segment is in one of these lists at every moment, if they are taken in this order.
         let mut lacking = self.merge_outputs();
         let (view, mut known) = (self.view(), lacking.clone());
@@ -238,7 +245,12 @@ impl Shard {
             return;
         }
         let mut others = peers.members();
-        others.retain(|(member, is_alive)| *is_alive && member.replica != peers.own());
+        others.retain(|(member, _)| member.replica != peers.own());
+        let is_new = self.turns.lock().began.is_none_or(|at| self.clock.now() < at + GREETING);
+        if is_new && others.iter().any(|(_, is_alive)| !is_alive) {
+            return;
+        }
+        others.retain(|(_, is_alive)| *is_alive);
         turn.lock().round = Round::Asking(others.len(), Vec::new());
         for (member, _) in others {
             let turn = Arc::clone(turn);

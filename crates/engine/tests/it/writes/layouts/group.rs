@@ -31,6 +31,8 @@ pub(super) struct Between {
     member_count: usize,
     /// Replicas that take no steps, and are known to be away.
     pub(super) away: BTreeSet<usize>,
+    /// Whether each replica takes all others for away, although they are not.
+    pub(super) lacks_reports: bool,
     /// The proposals that wait until their replica has applied them.
     proposals: Vec<(usize, u64, Reply<()>)>,
     /// The requests on their way: receiver, text, and the way back.
@@ -94,7 +96,9 @@ impl Replicas for Link {
 
     fn members(&self) -> Vec<(Member, bool)> {
         let between = self.between.lock();
-        (0..between.member_count).map(|at| (member(at), !between.away.contains(&at))).collect()
+        let is_heard = |at: usize| at == self.own || !between.lacks_reports;
+        let is_alive = |at: usize| is_heard(at) && !between.away.contains(&at);
+        (0..between.member_count).map(|at| (member(at), is_alive(at))).collect()
     }
 
     fn has_other_voter(&self) -> bool {

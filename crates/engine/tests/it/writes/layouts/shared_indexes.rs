@@ -117,6 +117,20 @@ fn a_builder_that_is_away_is_not_waited_for_and_fetches_later() {
 }
 
 #[test]
+fn new_replicas_do_not_all_build_before_they_have_heard_of_each_other() {
+    let mut group = group_of(IndexKind::Hnsw);
+    group.between.lock().lacks_reports = true;
+    write(&mut group, 0..ROWS);
+    group.apply(0, usize::MAX);
+    group.nodes[0].shard.freeze();
+    let later = group.clock.now() + Duration::from_secs(2);
+    group.until("the reports come", |group| group.clock.now() > later);
+    group.between.lock().lacks_reports = false;
+    group.flush(0);
+    assert_eq!(totals(&group), (1, 2));
+}
+
+#[test]
 fn a_builder_that_lives_and_is_stuck_is_passed_over() {
     let builder = first_builder();
     for (stuck, seconds) in [(JobKind::Flush, 10..20), (JobKind::Build, 300..330)] {
