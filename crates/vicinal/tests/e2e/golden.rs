@@ -6,6 +6,7 @@
 
 mod answers;
 mod life;
+mod member;
 
 use crate::kinds::compare_slowly;
 use crate::process::{Setup, names, vicinal, write_file};
