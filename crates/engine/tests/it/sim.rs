@@ -6,6 +6,7 @@
 //! `docs/internals/testing.md` says how to run a range of seeds, or to look at one.
 
 mod by_hand;
+mod clusters;
 mod draw;
 mod events;
 mod faults;

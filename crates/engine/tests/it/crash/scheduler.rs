@@ -13,7 +13,7 @@ use vicinal_engine::{Engine, EngineOptions, JobKind};
 use vicinal_storage::{DiskCall, SimDisk};
 use vicinal_types::{Cancel, Clock, Result, TestClock};
 
-const JOBS: [JobKind; 6] = [
+pub(crate) const JOBS: [JobKind; 6] = [
     JobKind::Flush,
     JobKind::Build,
     JobKind::SideBuild,

@@ -1,0 +1,51 @@
+//! Whole clusters of engines in one thread. One seed decides the network, the disks, the clients,
+//! the operator and the order of all steps.
+//!
+//! [`world`] moves the time on. Meanwhile [`clients`] write and read, [`errands`] change the cluster,
+//! and [`faults`] strike. At the [`ending`] every answer is held against the [`history`].
+
+mod clients;
+mod columns;
+mod ending;
+mod errands;
+mod faults;
+mod history;
+mod host;
+mod network;
+mod run;
+mod world;
+
+use run::{Run, Setting};
+use vicinal_cluster_tests::{Trace, check_repeats, sweep};
+
+fn run(seed: u64, trace: &mut Trace) {
+    Run::play(seed, Setting::Faults, trace);
+}
+
+#[test]
+fn without_faults_a_cluster_grows_changes_and_stays_whole() {
+    (0..3).for_each(|seed| Run::play(seed, Setting::Calm, &mut Trace::default()));
+}
+
+#[test]
+fn seeds_find_nothing() {
+    let events = [clients::EVENTS, errands::EVENTS, faults::EVENTS, network::EVENTS, world::EVENTS];
+    sweep("cluster of engines", 60, &events.concat(), run);
+}
+
+#[test]
+fn seeds_run_twice_leave_equal_traces() {
+    check_repeats(0..4, run);
+}
+
+#[cfg(feature = "seeded-bugs")]
+#[test]
+fn the_simulator_finds_seeded_bugs_of_schemas() {
+    use vicinal_storage::Bug;
+    for bug in [Bug::SchemaNotAwaited, Bug::DroppedColumnCounts] {
+        let planted = |seed, trace: &mut Trace| Run::play(seed, Setting::Planted(bug), trace);
+        let found = vicinal_cluster_tests::first_finding(0..60, planted);
+        let (seed, how) = found.unwrap_or_else(|| panic!("{bug:?} is not found"));
+        crate::crash::say(&format!("{bug:?}, seed {seed}: {how:.200}"));
+    }
+}

@@ -1,0 +1,108 @@
+//! The columns that the operator adds and drops, and their values in writes and answers.
+
+use crate::crash::change::{Change, extra_value};
+use crate::crash::world::{Row, rows_of};
+use crate::fixture::{DIM, NAME};
+use arrow_array::Int64Array;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use vicinal_engine::{Engine, RowFilter, Selection, Write};
+use vicinal_filter::Expression;
+use vicinal_types::{
+    Column, ColumnId, ColumnType, ElementType, Metric, RowBatch, ScalarType, ScalarValue, Schema,
+    VectorInput, VectorType,
+};
+
+/// The value of a row that was written without a column: the default, or no vector.
+pub(super) const ABSENT: i64 = 0;
+
+/// The columns whose addition is acknowledged and whose drop has not begun. A name is used once.
+#[derive(Default)]
+pub(super) struct Columns {
+    pub(super) live: BTreeMap<String, Column>,
+}
+
+/// A column to add.
+pub(super) fn new_column(number: u64, is_vector: bool) -> Column {
+    let (id, name) = (ColumnId::default(), format!("c{number}"));
+    if is_vector {
+        let kind = VectorType::new(4, ElementType::F32, Metric::L2).expect("a right type");
+        return Column::nullable_vector(id, name, kind);
+    }
+    let default = Some(ScalarValue::Int(ABSENT));
+    Column { default, ..Column::scalar(id, name, ScalarType::Int64, false) }
+}
+
+impl Columns {
+    pub(super) fn scalar_names(&self) -> impl Iterator<Item = &String> {
+        self.live.iter().filter(|(_, column)| !is_vector(column)).map(|(name, _)| name)
+    }
+
+    /// The write with values for those of the named columns that still live. None if the node does
+    /// not know them all yet.
+    pub(super) fn write(
+        &self,
+        engine: &Engine,
+        change: &Change,
+        names: &[String],
+    ) -> Option<Write> {
+        let columns: Vec<_> = names.iter().filter_map(|name| self.live.get(name)).collect();
+        let collection = engine.collection("", NAME).ok()?;
+        columns.iter().try_for_each(|it| collection.spec.schema.column(&it.name).map(drop))?;
+        let mut write = change.write(engine, NAME).ok()?;
+        match (&mut write, change) {
+            (
+                Write::Insert(rows) | Write::Upsert(rows) | Write::UpsertIf(rows, _),
+                Change::Insert(ids, form)
+                | Change::Upsert(ids, form)
+                | Change::UpsertIf(ids, form, ..),
+            ) => fill(rows, &columns, ids.iter().map(|id| extra_value(*id, *form))),
+            // The filter reads the column too, so that a drop on the way makes a difference.
+            (Write::Update(update), Change::UpdateWhere(filter, name, _)) => {
+                let text = format!("{} and {name} >= 0", filter.parsed().expression.text());
+                let filter = RowFilter::new(Expression::parse(&text).expect("a right filter"));
+                update.rows = Selection::Where(filter);
+            }
+            _ => {}
+        }
+        Some(write)
+    }
+
+    /// The rows of an answer, with their values in the live columns.
+    pub(super) fn rows(&self, batch: &RowBatch, schema: &Schema) -> BTreeMap<i64, Row> {
+        let mut rows = rows_of(batch, schema);
+        for (column, _) in schema.vectors().skip(1) {
+            let (_, vectors) =
+                batch.vectors.iter().find(|(id, _)| *id == column.id).expect("asked");
+            let VectorInput::Packed { bytes, .. } = vectors else { panic!("packed vectors") };
+            let nulls = batch.null_vectors.iter().find(|(id, _)| *id == column.id);
+            let firsts = bytes.as_chunks().0.iter().step_by(DIM).map(|it| f32::from_le_bytes(*it));
+            for ((at, (_, row)), first) in (0..).zip(&mut rows).zip(firsts) {
+                let is_null = nulls.is_some_and(|(_, nulls)| nulls.contains(at));
+                #[expect(clippy::cast_possible_truncation, reason = "it was a small integer")]
+                row.extras.insert(column.name.clone(), if is_null { ABSENT } else { first as i64 });
+            }
+        }
+        rows.iter_mut()
+            .for_each(|(_, row)| row.extras.retain(|name, _| self.live.contains_key(name)));
+        rows.into_iter().collect()
+    }
+}
+
+fn is_vector(column: &Column) -> bool {
+    matches!(column.kind, ColumnType::Vector(_))
+}
+
+/// Replaces the added columns of some rows.
+fn fill(rows: &mut RowBatch, columns: &[&Column], values: impl Iterator<Item = i64> + Clone) {
+    rows.scalars.truncate(2);
+    for column in columns {
+        if is_vector(column) {
+            let float = |value| f32::from(i16::try_from(value).expect("values are small"));
+            let floats = values.clone().flat_map(|value| [float(value); DIM]).collect();
+            rows.vectors.push((column.id, VectorInput::Floats(floats)));
+        } else {
+            rows.scalars.push((column.id, Arc::new(values.clone().collect::<Int64Array>())));
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! The checks after the faults have ended.
+
+use super::run::Run;
+use super::world::World;
+use crate::crash::check::is_sound;
+use crate::crash::step::Stop;
+use crate::fixture::NAME;
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::time::Duration;
+use vicinal_engine::{ClusterStatus, SegmentState};
+use vicinal_types::{Cancel, Clock as _, NodeId, SegmentId, ShardId};
+
+/// A segment with its rows, its deleted rows and its digest.
+type Layout = Vec<(SegmentId, u64, u64, Option<u64>)>;
+
+impl Run {
+    pub(super) fn end(&self) {
+        self.wait_for_requests();
+        self.wait("the cluster is whole", World::is_whole);
+        self.0.lock().check_voters();
+        self.flush();
+        self.wait("replicas have the same segments", |world| world.is_whole() && world.is_even());
+        let mut world = self.0.lock();
+        for (shard, node) in world.replicas() {
+            let latest = world.history.seen_by(world.now, shard);
+            let index = world.read_replica(node, shard).expect("a whole cluster reads");
+            assert!(index >= latest, "node {node} is at {index} of shard {shard}, not at {latest}");
+        }
+        world.history.check();
+        for node in world.members() {
+            world.end_process(node, Stop::Clean, 0);
+            world.check_files(node);
+        }
+    }
+
+    /// Seals the rest, so that the digests cover every row and its version.
+    fn flush(&self) {
+        let replicas: BTreeMap<_, _> = self.0.lock().replicas().into_iter().collect();
+        for (shard, node) in replicas {
+            let world = self.0.lock();
+            let (collection, clock) = (world.collection(node), world.hosts[&node].clock.clone());
+            drop(world);
+            let cancel = Cancel::new(clock.clone(), Some(clock.now() + Duration::from_secs(30)));
+            let part = collection.expect("a whole cluster has it").part(&[shard]);
+            if let Err(error) = part.flush(true, &cancel) {
+                let has_moved = !self.0.lock().replicas().contains(&(shard, node));
+                assert!(has_moved, "node {node} cannot flush shard {shard}: {error}");
+                self.wait("the cluster is whole again", World::is_whole);
+                return self.flush();
+            }
+        }
+    }
+}
+
+impl World {
+    /// The state of the cluster, for a finding.
+    pub(super) fn describe(&self) -> String {
+        let mut text =
+            format!("errands {:?}, writes {:?}", self.operator.errands, self.clients.open);
+        for node in self.members() {
+            let Some(status) = self.status(node) else { continue };
+            let nodes: Vec<_> = status.nodes.iter().map(|it| (it.node.0, it.state)).collect();
+            write!(text, "\nnode {node} sees {nodes:?}, {:?}", status.moves).expect("a string");
+            for of in &status.shards {
+                let (shard, layout) = (of.shard, self.layout(node, of.shard));
+                write!(text, "\n  {shard}, led by {:?}: {layout:?}", of.leader).expect("a string");
+                of.replicas.iter().for_each(|it| write!(text, "\n    {it:?}").expect("a string"));
+            }
+        }
+        text
+    }
+
+    fn status(&self, node: NodeId) -> Option<ClusterStatus> {
+        Some(self.hosts[&node].serving(self.now)?.cluster_status())
+    }
+
+    /// Whether every node says so. Asking is costly, so it is done only now and then.
+    fn is_whole(&mut self) -> bool {
+        let members = self.members();
+        let is_whole = |status: ClusterStatus| {
+            let mut replicas = status.shards.iter().flat_map(|shard| &shard.replicas);
+            status.is_whole
+                && status.nodes.iter().map(|it| it.node).eq(members.iter().copied())
+                && replicas.all(|replica| replica.lag == 0)
+        };
+        self.now.is_multiple_of(200)
+            && members.iter().all(|node| self.status(*node).is_some_and(is_whole))
+    }
+
+    /// The replicas of the clients' collection.
+    fn replicas(&self) -> Vec<(ShardId, NodeId)> {
+        let status = self.status(self.members()[0]).expect("all members serve");
+        let shards = status.shards.iter().filter(|shard| shard.collection == NAME);
+        shards.flat_map(|of| of.replicas.iter().map(|it| (of.shard, it.node))).collect()
+    }
+
+    /// The segments of a replica. None while some rows are not in files.
+    fn layout(&self, node: NodeId, shard: ShardId) -> Option<Layout> {
+        let segments = self.collection(node)?.part(&[shard]).describe().ok()?.segments;
+        let is_sealed = |it: &_| !matches!(it, SegmentState::Growing | SegmentState::Frozen);
+        let layout = segments.iter().map(|it| {
+            is_sealed(&it.state).then_some((it.segment, it.rows, it.deleted_rows, it.digest))
+        });
+        let mut layout: Layout = layout.collect::<Option<_>>()?;
+        layout.sort_unstable();
+        Some(layout)
+    }
+
+    /// Whether all replicas of each shard have the same segments.
+    fn is_even(&mut self) -> bool {
+        let mut firsts = BTreeMap::new();
+        self.replicas().into_iter().all(|(shard, node)| {
+            self.compare_digests(node);
+            let layout = self.layout(node, shard);
+            layout.is_some() && *firsts.entry(shard).or_insert_with(|| layout.clone()) == layout
+        })
+    }
+
+    /// A cluster must not call itself whole with fewer copies than were declared.
+    fn check_voters(&self) {
+        let members = self.members();
+        for of in self.status(members[0]).expect("all members serve").shards {
+            let voters = of.replicas.iter().filter(|it| it.votes).count();
+            let expected = match of.collection.as_str() {
+                "" => (members.len() - 1) | 1,
+                _ => self.spec.replicas.unwrap_or(3) as usize,
+            };
+            assert_eq!(voters, expected, "the voters of {of:?}");
+        }
+    }
+
+    /// A start removes the files of work that the stop cut short. All others must be named and sound.
+    fn check_files(&mut self, node: NodeId) {
+        let host = self.hosts.get_mut(&node).expect("hosts are never forgotten");
+        host.start(&self.options, &mut self.draw, || ()).expect("a start without faults");
+        self.end_process(node, Stop::Clean, 0);
+        is_sound(&self.hosts[&node].disk).unwrap_or_else(|error| panic!("node {node}: {error}"));
+    }
+}

@@ -1,0 +1,295 @@
+//! The operator, which changes nodes, columns and segments. It does one errand at a time, on any
+//! node, and repeats it until it is done.
+
+use super::clients::check_cause;
+use super::columns::new_column;
+use super::network::Millis;
+use super::world::World;
+use crate::crash::step::Stop;
+use crate::fixture::{NAME, range};
+use crate::sim::draw::IDS;
+use parking_lot::Mutex;
+use std::collections::VecDeque;
+use std::time::Duration;
+use vicinal_engine::{Applicant, Contact, Engine, NodeState, ShardStatus, Welcome, join};
+use vicinal_types::{
+    Cancel, Clock as _, CollectionSpec, Column, Error, ErrorKind, Ids, NodeId, RequestId, Result,
+    ShardId,
+};
+
+#[rustfmt::skip]
+pub(super) const EVENTS: &[&str] = &[
+    "create", "drop", "add column", "drop column", "flush", "compact",
+    "join", "drain", "drained", "remove", "remove by force", "move", "hand over", "disk lost",
+];
+
+const SIDE: &str = "side";
+
+/// Added columns that may live at once.
+const COLUMNS_MAX: usize = 3;
+
+#[derive(Default)]
+pub(super) struct Operator {
+    pub(super) errands: VecDeque<Errand>,
+    /// Errands done so far. It makes request ids and names.
+    count: u64,
+    next_attempt: Millis,
+    has_side: bool,
+    has_lost_disk: bool,
+    has_removed: bool,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Errand {
+    Create(&'static str),
+    DropSide,
+    AddColumn(Column),
+    DropColumn(String),
+    Flush,
+    Compact,
+    Join,
+    Drain(NodeId),
+    AwaitDrained(NodeId),
+    Remove {
+        node: NodeId,
+        force: bool,
+    },
+    Move {
+        shard: ShardId,
+        from: NodeId,
+        to: NodeId,
+    },
+    /// Gives a node's leaderships away, and restarts it.
+    HandOver,
+}
+
+/// What the world must learn of an errand that is done.
+enum Effect {
+    None,
+    Created(Vec<ShardId>),
+    Added(Column),
+    Admitted(Box<Welcome>),
+}
+
+/// The things that an errand needs while the world is not locked.
+struct Attempt {
+    errand: Errand,
+    node: NodeId,
+    engine: Engine,
+    request: RequestId,
+    spec: CollectionSpec,
+    cancel: Cancel,
+}
+
+/// Tries the next errand. The world ticks while its call waits.
+pub(super) fn try_errand(world: &Mutex<World>) {
+    let Some(attempt) = world.lock().begin_attempt() else { return };
+    let outcome = attempt.run();
+    let Attempt { errand, node, engine, .. } = attempt;
+    drop(engine);
+    world.lock().end_attempt(&errand, node, outcome);
+}
+
+impl Attempt {
+    fn run(&self) -> Result<Effect> {
+        let (engine, request) = (&self.engine, Some(self.request));
+        match &self.errand {
+            Errand::Create(name) => {
+                let spec = CollectionSpec { name: (*name).to_owned(), ..self.spec.clone() };
+                engine.create_collection("", spec, request)?;
+                let owners = engine.collection("", name)?.shards_of(&Ids::Int(range(0..IDS)))?;
+                return Ok(if *name == NAME { Effect::Created(owners) } else { Effect::None });
+            }
+            Errand::DropSide => engine.drop_collection("", SIDE, request)?,
+            Errand::AddColumn(column) => {
+                let id = engine.add_column("", NAME, column.clone(), request)?;
+                return Ok(Effect::Added(Column { id, ..column.clone() }));
+            }
+            Errand::DropColumn(name) => engine.drop_column("", NAME, name, request)?,
+            Errand::Flush => engine.flush("", NAME, false, &self.cancel).map(drop)?,
+            Errand::Compact => engine.compact("", NAME, &self.cancel).map(drop)?,
+            Errand::Join => {
+                let welcome = engine.admit(Applicant::new(self.request.0, Contact::default()))?;
+                return Ok(Effect::Admitted(Box::new(welcome)));
+            }
+            Errand::Drain(node) => engine.drain(*node, true)?,
+            Errand::AwaitDrained(node) => {
+                let nodes = engine.cluster_status().nodes;
+                if !nodes.iter().any(|it| it.node == *node && it.state == NodeState::Drained) {
+                    return Err(Error::unavailable(format!("node {node} is not drained yet")));
+                }
+            }
+            Errand::Remove { node, force } => match engine.remove_node(*node, *force) {
+                // An earlier attempt has removed it.
+                Err(_) if engine.was_removed(*node) => {}
+                outcome => outcome?,
+            },
+            Errand::Move { shard, from, to } => engine.move_replica(*shard, *from, *to)?,
+            Errand::HandOver => engine.hand_over_all(Duration::from_secs(2)),
+        }
+        Ok(Effect::None)
+    }
+}
+
+impl Errand {
+    fn event(&self) -> &'static str {
+        match self {
+            Self::Create(_) => "create",
+            Self::DropSide => "drop",
+            Self::AddColumn(_) => "add column",
+            Self::DropColumn(_) => "drop column",
+            Self::Flush => "flush",
+            Self::Compact => "compact",
+            Self::Join => "join",
+            Self::Drain(_) => "drain",
+            Self::AwaitDrained(_) => "drained",
+            Self::Remove { force: false, .. } => "remove",
+            Self::Remove { force: true, .. } => "remove by force",
+            Self::Move { .. } => "move",
+            Self::HandOver => "hand over",
+        }
+    }
+}
+
+impl World {
+    /// Gives the operator something to do.
+    pub(super) fn plan_errand(&mut self) {
+        let (count, live) =
+            (self.operator.count, Vec::from_iter(self.columns.live.keys().cloned()));
+        let errand = match self.draw.within(0..24) {
+            0..12 if live.len() == COLUMNS_MAX || (!live.is_empty() && self.draw.one_in(2)) => {
+                let name = self.draw.pick(&live);
+                self.columns.live.remove(&name);
+                Errand::DropColumn(name)
+            }
+            0..12 => Errand::AddColumn(new_column(count, self.draw.one_in(3))),
+            12 => Errand::Flush,
+            13..15 => Errand::Compact,
+            15 => Errand::HandOver,
+            16 => {
+                self.operator.has_side ^= true;
+                if self.operator.has_side { Errand::Create(SIDE) } else { Errand::DropSide }
+            }
+            17 if self.members().len() < 5 => Errand::Join,
+            17..20 => return self.plan_move(),
+            20..22 => return self.plan_removal(),
+            _ => return self.lose_disk(),
+        };
+        self.operator.errands.push_back(errand);
+    }
+
+    fn plan_move(&mut self) {
+        let Some((_, engine)) = self.any_serving() else { return };
+        let shards = engine.cluster_status().shards.split_off(1);
+        if shards.is_empty() {
+            return;
+        }
+        let ShardStatus { shard, replicas, .. } = self.draw.pick(&shards);
+        let mut free = self.members();
+        free.retain(|node| replicas.iter().all(|it| it.node != *node));
+        if !free.is_empty() {
+            let (from, to) = (self.draw.pick(&replicas).node, self.draw.pick(&free));
+            self.operator.errands.push_back(Errand::Move { shard, from, to });
+        }
+    }
+
+    /// One node of a run may leave, and three stay.
+    fn plan_removal(&mut self) {
+        let members = self.members();
+        if members.len() < 4 || std::mem::replace(&mut self.operator.has_removed, true) {
+            return;
+        }
+        let node = self.draw.pick(&members);
+        let force = self.spec.replicas != Some(1) && self.draw.one_in(3);
+        if !force {
+            self.operator.errands.extend([Errand::Drain(node), Errand::AwaitDrained(node)]);
+        }
+        self.operator.errands.push_back(Errand::Remove { node, force });
+    }
+
+    /// One node of a run may lose its disk, once every group can bear that. It joins again.
+    fn lose_disk(&mut self) {
+        let Some((_, engine)) = self.any_serving() else { return };
+        let status = engine.cluster_status();
+        let can_bear = |of: &ShardStatus| of.replicas.iter().filter(|it| it.votes).count() >= 3;
+        let is_safe = status.is_whole && status.shards.iter().all(can_bear);
+        let Operator { has_lost_disk, has_removed, .. } = self.operator;
+        if !is_safe || has_lost_disk || has_removed || self.history.owners.is_empty() {
+            return;
+        }
+        let members = self.members();
+        let (node, now) = (self.draw.pick(&members), self.now);
+        self.happen("disk lost", node);
+        let host = self.host(node);
+        (host.is_member, host.gone_at) = (false, Some(now));
+        self.operator.has_lost_disk = true;
+        self.operator.errands.extend([Errand::Join, Errand::Remove { node, force: false }]);
+    }
+
+    fn begin_attempt(&mut self) -> Option<Attempt> {
+        let errand =
+            self.operator.errands.front().filter(|_| self.now >= self.operator.next_attempt);
+        let (errand, (node, engine)) = (errand?.clone(), self.any_serving()?);
+        self.note(format_args!("node {node} is asked for {errand:?}"));
+        self.busy = Some(node);
+        let clock = self.hosts[&node].clock.clone();
+        let deadline = clock.now() + Duration::from_millis(1_500);
+        Some(Attempt {
+            errand,
+            node,
+            engine,
+            request: RequestId(u128::from(self.operator.count + 1).to_le_bytes()),
+            spec: self.spec.clone(),
+            cancel: Cancel::new(clock, Some(deadline)),
+        })
+    }
+
+    fn end_attempt(&mut self, errand: &Errand, node: NodeId, outcome: Result<Effect>) {
+        self.busy = None;
+        match outcome {
+            Ok(effect) => {
+                self.happen(errand.event(), node);
+                self.take_effect(errand, node, effect);
+            }
+            Err(error) => {
+                self.note(format_args!("{errand:?} fails: {error}"));
+                // A node may be behind with the catalogue, or find that a group needs the other.
+                let is_refusal = matches!(
+                    error.kind(),
+                    ErrorKind::NotFound | ErrorKind::Invalid | ErrorKind::Conflict
+                );
+                if !is_refusal && !self.hosts[&node].is_troubled {
+                    check_cause(&error);
+                }
+                if !matches!(errand, Errand::Flush | Errand::Compact | Errand::Move { .. }) {
+                    self.operator.next_attempt = self.now + 200;
+                    return;
+                }
+            }
+        }
+        self.operator.count += 1;
+        self.operator.errands.pop_front();
+    }
+
+    fn take_effect(&mut self, errand: &Errand, node: NodeId, effect: Effect) {
+        match effect {
+            Effect::None => {}
+            Effect::Created(owners) => self.history.owners = owners,
+            Effect::Added(column) => drop(self.columns.live.insert(column.name.clone(), column)),
+            Effect::Admitted(welcome) => {
+                let disk = self.new_disk();
+                join(&disk, &self.options.directory, &welcome).expect("an empty disk");
+                self.add_host(welcome.node, disk);
+            }
+        }
+        if let Errand::Remove { node, .. } = errand {
+            let off = self.now + self.draw.pick(&[0, 3_000]);
+            let host = self.host(*node);
+            (host.is_member, host.gone_at) = (false, host.gone_at.or(Some(off)));
+        }
+        if matches!(errand, Errand::HandOver) {
+            let stop = if self.hosts[&node].is_troubled { Stop::Kill } else { Stop::Clean };
+            self.end_process(node, stop, 100);
+        }
+    }
+}

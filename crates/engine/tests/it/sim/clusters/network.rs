@@ -1,0 +1,171 @@
+//! A network that loses, delays and repeats frames and calls.
+
+use crate::sim::draw::Draw;
+use bytes::Bytes;
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+use vicinal_cluster_tests::Trace;
+use vicinal_engine::{CallLane, Calls, Done, Lane, Transport};
+use vicinal_types::{Error, NodeId, Result};
+
+pub(super) const EVENTS: &[&str] = &[
+    "packet lost",
+    "packet stopped by a partition",
+    "packet repeated",
+    "packet seconds late",
+    "call for files",
+];
+
+/// Milliseconds since the run began.
+pub(super) type Millis = u64;
+
+#[derive(Clone)]
+pub(super) struct Packet {
+    pub(super) from: NodeId,
+    pub(super) to: NodeId,
+    pub(super) kind: Kind,
+    pub(super) bytes: Bytes,
+}
+
+/// A request and its answer carry the number of their call.
+#[derive(Clone, Copy)]
+pub(super) enum Kind {
+    Frame,
+    Request(u64, CallLane),
+    Answer(u64),
+}
+
+/// The faults of the moment. Each share is in thousandths.
+#[derive(Default)]
+pub(super) struct Weather {
+    /// Pairs of a sender and a receiver that are cut off.
+    pub(super) partition: BTreeSet<(NodeId, NodeId)>,
+    pub(super) lost: u64,
+    pub(super) repeated: u64,
+    pub(super) late: u64,
+    pub(super) delay_max: Millis,
+}
+
+/// The links between all nodes. It is never locked while an engine runs.
+#[derive(Default)]
+pub(super) struct Network {
+    pub(super) weather: Weather,
+    now: Millis,
+    /// Numbers packets and calls.
+    count: u64,
+    /// Packets whose fate is not decided yet.
+    sent: Vec<Packet>,
+    flying: BTreeMap<(Millis, u64), Packet>,
+    calls: BTreeMap<u64, OpenCall>,
+}
+
+struct OpenCall {
+    from: NodeId,
+    deadline: Millis,
+    done: Done<Bytes>,
+}
+
+/// One node's way into the network.
+#[derive(Clone)]
+pub(super) struct Port {
+    pub(super) node: NodeId,
+    pub(super) network: Arc<Mutex<Network>>,
+}
+
+impl Transport for Port {
+    fn send(&self, to: NodeId, _: Lane, bytes: Bytes) -> bool {
+        self.network.lock().sent.push(Packet { from: self.node, to, kind: Kind::Frame, bytes });
+        true
+    }
+}
+
+impl Calls for Port {
+    fn call(&self, to: NodeId, lane: CallLane, bytes: Bytes, timeout: Duration, done: Done<Bytes>) {
+        let (network, from) = (&mut *self.network.lock(), self.node);
+        network.count += 1;
+        let deadline = network.now + Millis::try_from(timeout.as_millis()).expect("a short time");
+        network.calls.insert(network.count, OpenCall { from, deadline, done });
+        network.sent.push(Packet { from, to, kind: Kind::Request(network.count, lane), bytes });
+    }
+}
+
+impl Port {
+    /// Sends the answer to another node's call.
+    pub(super) fn answer(&self, to: NodeId, call: u64, bytes: Bytes) {
+        let packet = Packet { from: self.node, to, kind: Kind::Answer(call), bytes };
+        self.network.lock().sent.push(packet);
+    }
+}
+
+impl Network {
+    /// Decides the fate of the packets that were sent, and returns those that arrive by now.
+    pub(super) fn advance(
+        &mut self,
+        now: Millis,
+        draw: &mut Draw,
+        trace: &mut Trace,
+    ) -> Vec<Packet> {
+        self.now = now;
+        for packet in std::mem::take(&mut self.sent) {
+            trace.absorb(&packet.bytes);
+            if matches!(packet.kind, Kind::Request(_, CallLane::Files)) {
+                trace.count("call for files");
+            }
+            self.send_off(packet, draw, trace);
+        }
+        let later = self.flying.split_off(&(now + 1, 0));
+        std::mem::replace(&mut self.flying, later).into_values().collect()
+    }
+
+    /// Lets a packet arrive after a delay.
+    pub(super) fn delay(&mut self, packet: Packet, delay: Millis) {
+        self.count += 1;
+        self.flying.insert((self.now + delay, self.count), packet);
+    }
+
+    /// A packet that is lost takes its connection with it, so the caller soon hears of it.
+    pub(super) fn lose(&mut self, packet: &Packet, noticed_after: Millis) {
+        let (Kind::Request(call, _) | Kind::Answer(call)) = packet.kind else { return };
+        if let Some(open) = self.calls.get_mut(&call) {
+            open.deadline = open.deadline.min(self.now + noticed_after);
+        }
+    }
+
+    /// The callback of a call, unless it has had an answer.
+    pub(super) fn take_call(&mut self, call: u64) -> Option<Done<Bytes>> {
+        self.calls.remove(&call).map(|open| open.done)
+    }
+
+    /// The callbacks of the calls whose time is up, and of those that a node made before it ended.
+    pub(super) fn take_failed(&mut self, ended: Option<NodeId>) -> Vec<Done<Bytes>> {
+        let now = self.now;
+        let has_failed = |_: &u64, it: &mut OpenCall| it.deadline <= now || Some(it.from) == ended;
+        self.calls.extract_if(.., has_failed).map(|(_, open)| open.done).collect()
+    }
+
+    fn send_off(&mut self, packet: Packet, draw: &mut Draw, trace: &mut Trace) {
+        let Weather { ref partition, lost, repeated, late, delay_max } = self.weather;
+        if partition.contains(&(packet.from, packet.to)) {
+            trace.count("packet stopped by a partition");
+            return self.lose(&packet, draw.within(0..3_000));
+        }
+        let mut strikes = |share, event, draw: &mut Draw| {
+            (draw.within(0..1_000) < share).then(|| trace.count(event)).is_some()
+        };
+        if strikes(lost, "packet lost", draw) {
+            return self.lose(&packet, draw.within(0..1_000));
+        }
+        for _ in 0..1 + u8::from(strikes(repeated, "packet repeated", draw)) {
+            let is_late = strikes(late, "packet seconds late", draw);
+            let delay = draw.within(if is_late { 500..4_000 } else { 0..delay_max + 1 });
+            self.delay(packet.clone(), delay);
+        }
+    }
+}
+
+/// The outcome of a call without an answer.
+pub(super) fn unreached() -> Result<Bytes> {
+    Err(Error::unavailable("the other node does not answer"))
+}
