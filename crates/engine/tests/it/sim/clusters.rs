@@ -4,6 +4,7 @@
 //! [`world`] moves the time on. Meanwhile [`clients`] write and read, [`errands`] change the cluster,
 //! and [`faults`] strike. At the [`ending`] every answer is held against the [`history`].
 
+mod cases;
 mod clients;
 mod columns;
 mod ending;
@@ -30,7 +31,7 @@ fn without_faults_a_cluster_grows_changes_and_stays_whole() {
 #[test]
 fn seeds_find_nothing() {
     let events = [clients::EVENTS, errands::EVENTS, faults::EVENTS, network::EVENTS, world::EVENTS];
-    sweep("cluster of engines", 60, &events.concat(), run);
+    sweep("cluster of engines", 100, &events.concat(), run);
 }
 
 #[test]
@@ -44,7 +45,7 @@ fn the_simulator_finds_seeded_bugs_of_schemas() {
     use vicinal_storage::Bug;
     for bug in [Bug::SchemaNotAwaited, Bug::DroppedColumnCounts] {
         let planted = |seed, trace: &mut Trace| Run::play(seed, Setting::Planted(bug), trace);
-        let found = vicinal_cluster_tests::first_finding(0..60, planted);
+        let found = vicinal_cluster_tests::first_finding(0..100, planted);
         let (seed, how) = found.unwrap_or_else(|| panic!("{bug:?} is not found"));
         crate::crash::say(&format!("{bug:?}, seed {seed}: {how:.200}"));
     }

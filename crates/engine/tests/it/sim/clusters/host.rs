@@ -35,7 +35,7 @@ pub(super) struct Host {
     /// Whether a call of its disk has failed or will fail. Only a restart mends that.
     pub(super) is_troubled: bool,
     /// A waiting job of each kind runs in one of so many ticks.
-    paces: Vec<(JobKind, u64)>,
+    pub(super) paces: Vec<(JobKind, u64)>,
 }
 
 /// The times at which a host's faults end.

@@ -34,9 +34,19 @@ pub(super) enum Setting {
 pub(super) struct Run(pub(super) Arc<Mutex<World>>);
 
 impl Run {
+    /// A world with one node, which starts with the first tick.
+    pub(super) fn new(seed: u64, setting: Setting) -> Self {
+        Self(Arc::new_cyclic(|this| {
+            let mut world = World::new(seed, setting, this.clone());
+            let disk = world.new_disk();
+            world.add_host(NodeId(1), disk);
+            Mutex::new(world)
+        }))
+    }
+
     /// Plays a run, and panics at the first thing that is wrong.
     pub(super) fn play(seed: u64, setting: Setting, trace: &mut Trace) {
-        let run = Self(Arc::new_cyclic(|this| Mutex::new(World::new(seed, setting, this.clone()))));
+        let run = Self::new(seed, setting);
         let _listening = tracing::subscriber::set_default(run.0.lock().warnings.clone());
         run.begin();
         run.storm();
@@ -65,8 +75,6 @@ impl Run {
     /// their replicas amid the faults.
     fn begin(&self) {
         let mut world = self.0.lock();
-        let disk = world.new_disk();
-        world.add_host(NodeId(1), disk);
         let joins = vec![Errand::Join; world.draw.pick(&[2, 2, 3, 3, 4])];
         let (early, late) = if world.draw.one_in(2) { (joins, vec![]) } else { (vec![], joins) };
         world.operator.errands.extend(early.into_iter().chain([Errand::Create(NAME)]));

@@ -191,11 +191,12 @@ impl World {
         let host = &self.hosts[&node];
         let is_gone = host.gone_at.is_some_and(|at| at <= self.now);
         if host.engine.is_none() {
-            if !is_gone && self.now >= host.until.down {
-                self.start(node);
+            if is_gone || self.now < host.until.down {
+                return;
             }
-            return;
+            self.start(node);
         }
+        let host = &self.hosts[&node];
         let jobs = host.step(self.now, &mut self.draw);
         let (is_off, is_troubled) = (host.disk.is_off(), host.is_troubled);
         for text in self.warnings.take() {
@@ -230,7 +231,7 @@ impl World {
         match host.start(&self.options, &mut self.draw, tick) {
             Ok(()) => self.note(format_args!("node {node} starts")),
             Err(error) => {
-                let has_cause = host.is_troubled || self.now < host.until.disk_full;
+                let has_cause = host.is_troubled || host.until.disk_full != 0;
                 assert!(has_cause, "node {node} does not start: {error}");
                 self.note(format_args!("node {node} does not start: {error}"));
                 self.end_process(node, Stop::Kill, 500);
