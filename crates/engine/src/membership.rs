@@ -2,7 +2,7 @@
 
 use crate::catalogue::{CatalogueCommand, CatalogueOutcome, ClusterCommand, Duty};
 use crate::cluster::{ShardOverview, title};
-use crate::cluster_status::{NodeState, ReplicaRole, ShardStatus};
+use crate::cluster_status::{NodeState, ShardStatus};
 use crate::engine::Engine;
 use crate::peers::format::{Call, encode_answer};
 use crate::peers::{Applicant, KnownNode, Standing, Welcome};
@@ -188,16 +188,20 @@ impl Engine {
             let voters = || shard.replicas.iter().filter(|it| it.votes);
             let sound = voters().filter(|it| it.problem.is_none() && it.lag <= LAG_MAX);
             let (all, others) = (voters().count(), sound.filter(|it| it.node != node).count());
-            let is_needed = voters().any(|it| it.node == node) && 2 * others <= all;
-            let is_only =
-                shard.replicas.iter().all(|it| it.node == node && it.role == ReplicaRole::Voter);
+            // Any replica may have a vote that the reports do not show yet.
+            let is_needed = shard.replicas.iter().any(|it| it.node == node) && 2 * others <= all;
+            let is_only = match all {
+                0 => shard.replicas.iter().all(|it| it.node == node),
+                _ => voters().all(|it| it.node == node),
+            };
             let name = match shard.collection.as_str() {
                 "" => title(shard.shard),
                 collection => format!("shard {} of collection `{collection}`", shard.shard),
             };
             match all {
-                _ if !is_needed && !is_only => None,
-                0 | 1 => Some(format!("node {node} has the only voter of {name}")),
+                _ if !is_needed => None,
+                _ if is_only => Some(format!("node {node} has the only voter of {name}")),
+                0 => Some(format!("no voter of {name} has reported")),
                 _ => {
                     Some(format!("only {others} of the {all} voters of {name} would be up to date"))
                 }
