@@ -44,7 +44,8 @@ impl Authority {
     }
 
     pub(super) fn configure(&self, config: &mut Config, clients: ClientCertificates) {
-        let ((certificate, key), tls) = (self.issue("127.0.0.1"), &mut config.server.tls);
+        let (certificate, key) = self.issue(&config.server.address.ip().to_string());
+        let tls = &mut config.server.tls;
         (tls.certificate, tls.key) =
             (self.put("certificate", &certificate.pem()), self.put("key", &key));
         (tls.client_ca, tls.clients) = (self.put("ca", &self.issuer.pem()), clients);
