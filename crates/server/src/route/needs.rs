@@ -100,7 +100,7 @@ impl Failure {
             | ErrorKind::Unauthenticated
             | ErrorKind::Denied => return Err(error),
         };
-        let reason = format!("on node {node}, {}", error.message());
+        let reason = format!("node {node} says: {}", error.message());
         Ok(Self { setback, kind: error.kind(), reason, retry_hint: error.retry_hint() })
     }
 }

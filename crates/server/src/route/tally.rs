@@ -150,7 +150,7 @@ impl Gap {
             }
         };
         line += &named(&route.away, "away:");
-        line += &named(&route.nodes, "nodes to ask:");
+        line += &named(&route.nodes, "its live replicas:");
         let kind = failure.map_or(ErrorKind::Unavailable, |failure| failure.kind);
         Self { route, kind, retry_hint: failure.and_then(|failure| failure.retry_hint), line }
     }
