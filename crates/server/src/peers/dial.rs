@@ -109,7 +109,10 @@ pub(crate) fn channel_over(stream: TlsStream<TcpStream>, patience: Duration) -> 
 /// The innermost cause of a failed call. tonic's own message is often just "transport error".
 pub(crate) fn cause(status: &tonic::Status) -> String {
     let causes = std::iter::successors(std::error::Error::source(status), |error| error.source());
-    causes.last().map_or_else(|| status.message().to_owned(), ToString::to_string)
+    let Some(last) = causes.last() else { return status.message().to_owned() };
+    let reason = last.to_string();
+    // A process that ends sends no TLS alert, and rustls explains that at length.
+    if reason.contains("close_notify") { "the connection was closed".to_owned() } else { reason }
 }
 
 fn endpoint(patience: Duration) -> Endpoint {

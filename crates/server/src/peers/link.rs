@@ -10,6 +10,7 @@ use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::task::AbortHandle;
+use tokio::time::Instant;
 use tokio_stream::StreamExt as _;
 use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::transport::Channel;
@@ -41,6 +42,9 @@ pub(crate) const PATIENCE: (Duration, Duration) = (Duration::from_secs(2), Durat
 /// The pause before the next attempt to reach a node. It is well below an election's time, so a
 /// node that comes back hears its leaders before it stands.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
+
+/// The log hears of a node that is not reached for this long. A new node needs a moment to start.
+const QUIET: Duration = Duration::from_secs(2);
 
 /// Four connections, so that no kind of traffic waits behind another.
 pub(super) struct Link {
@@ -201,7 +205,7 @@ impl Line {
     /// Keeps a stream of frames open until the task is aborted.
     async fn pump(self: Arc<Self>) {
         let (node, address, lane) = (self.target.node.0, &self.target.address, self.name);
-        let mut is_reported = false;
+        let (mut is_reported, mut failing_since) = (false, Instant::now());
         loop {
             let mut ended = self.client.clone().hello(Empty {}).await.map(drop);
             if ended.is_ok() {
@@ -209,8 +213,10 @@ impl Line {
                     tracing::info!(lane, "node {node} at {address} is reached again");
                 }
                 ended = self.exchange().await;
+                failing_since = Instant::now();
             }
             if let Err(status) = ended
+                && failing_since.elapsed() >= QUIET
                 && !std::mem::replace(&mut is_reported, true)
             {
                 tracing::warn!(lane, "node {node} at {address} is not reached: {}", cause(&status));

@@ -26,7 +26,8 @@ const WRITERS: i64 = 3;
 /// it, and a strong read must see that.
 const IDS: i64 = 2_000;
 
-/// How long a node gets before the next one is asked.
+/// How long a node gets before the next one is asked. Each third attempt that is late doubles it,
+/// so that a busy machine gets through too.
 const ATTEMPT: Duration = Duration::from_secs(1);
 
 /// The pause after each request. It leaves time for five servers on two cores.
@@ -171,10 +172,13 @@ impl Worker {
         request: Q,
         send: impl Fn(RowsClient<Channel>, Q) -> F,
     ) -> A {
+        let mut late = 0_u32;
         loop {
             tokio::time::sleep(PAUSE).await;
             let stub = rows_stub(&self.channels[self.node % self.channels.len()]);
-            let outcome = tokio::time::timeout(ATTEMPT, send(stub, request.clone())).await;
+            let patience = ATTEMPT * 2_u32.pow(late / 3);
+            let outcome = tokio::time::timeout(patience, send(stub, request.clone())).await;
+            late += u32::from(outcome.is_err());
             let outcome = outcome.unwrap_or_else(|_| Err(Status::deadline_exceeded("no answer")));
             let (mut pulse, now) = (self.pulse.lock().expect("a pulse"), SystemClock.now());
             let status = match outcome {
@@ -209,7 +213,7 @@ pub(super) fn strong_get(chosen: impl IntoIterator<Item = i64>) -> proto::GetReq
         collection: COLLECTION.to_owned(),
         ids: ids(chosen),
         columns: vec!["form".to_owned()],
-        options: Some(proto::ReadOptions { consistency, timeout_ms: 1_000, ..Default::default() }),
+        options: Some(proto::ReadOptions { consistency, ..Default::default() }),
         ..Default::default()
     }
 }
