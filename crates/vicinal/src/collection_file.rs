@@ -121,8 +121,8 @@ impl CollectionFile {
         Ok((&vector.name, kind, vector.index))
     }
 
-    /// The declaration as the client sends it.
-    pub(crate) fn spec(&self) -> Result<CollectionSpec, Failure> {
+    /// The name, the type of ids, the shards and their copies.
+    fn spec_without_columns(&self) -> Result<CollectionSpec, Failure> {
         let mut spec = CollectionSpec::new(&self.collection).id(self.id);
         if let Some(shards) = self.shards {
             if !(1..=SHARDS_MAX).contains(&shards) {
@@ -137,7 +137,12 @@ impl CollectionFile {
                 "replicas: 0 is not 1, 3, 5 or 7; leave it out for the default",
             ));
         }
-        spec = spec.replicas(self.replicas.unwrap_or(0)).readers(self.readers);
+        Ok(spec.replicas(self.replicas.unwrap_or(0)).readers(self.readers))
+    }
+
+    /// The declaration as the client sends it.
+    pub(crate) fn spec(&self) -> Result<CollectionSpec, Failure> {
+        let mut spec = self.spec_without_columns()?;
         if let Some(segments) = self.segments {
             spec = spec.segments(segments);
         }
