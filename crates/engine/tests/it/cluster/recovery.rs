@@ -129,6 +129,37 @@ fn shards_without_a_survivor_begin_again_empty() {
 }
 
 #[test]
+fn a_catalogue_behind_its_shards_takes_their_columns_and_loses_later_collections() {
+    let cluster = filled(3);
+    let as_json = |cluster: &Cluster| {
+        serde_json::to_value(survey(cluster, 3).expect("a survey")).expect("JSON")
+    };
+    cluster.stop(3);
+    let earlier = as_json(&cluster);
+    cluster.start(3);
+    let late = Column::scalar(ColumnId(0), "late", ScalarType::Int64, true);
+    until("a column is added", || cluster.node(3).add_column("", NAME, late.clone(), None).is_ok());
+    let later = CollectionSpec { name: "later".into(), replicas: Some(3), ..sharded(1) };
+    cluster.node(3).create_collection("", later, None).expect("a right declaration");
+    write(&cluster, 3, 60..90);
+    cluster.wait_rows(3, &forms(0..90));
+    cluster.wait_whole();
+    (1..=3).rev().for_each(|node| cluster.stop(node));
+    // As if the node's replica of the catalogue had missed both changes.
+    let mut behind = as_json(&cluster);
+    behind["catalogue"] = earlier["catalogue"].clone();
+    let recovery = Recovery::plan(vec![serde_json::from_value(behind).expect("a survey")]);
+    let recovery = recovery.expect("a plan");
+    assert_eq!(fates(&recovery).last(), Some(&Fate::Unknown));
+    apply(&cluster, &recovery, 3).expect("recovered");
+    let engine = cluster.start(3);
+    assert!(engine.collection("", NAME).expect("there").spec.schema.column("late").is_some());
+    assert!(engine.collection("", "later").is_err());
+    write(&cluster, 3, 90..100);
+    cluster.wait_rows(3, &forms(0..100));
+}
+
+#[test]
 fn a_recovery_that_loses_power_can_be_repeated() {
     let mut cluster = filled(3);
     (1..=3).for_each(|node| cluster.crash(node));
@@ -144,11 +175,17 @@ fn a_recovery_that_loses_power_can_be_repeated() {
         let anew =
             Recovery::plan(vec![Survey::of(&disk, data).expect("a survey")]).expect("a plan");
         (if call % 2 == 0 { &recovery } else { &anew }).apply(&disk, data).expect("recovered");
-        cluster.replace_disk(2, copy);
-        cluster.start(2);
-        write(&cluster, 2, 60..61);
-        cluster.wait_rows(2, &forms(0..61));
-        cluster.stop(2);
+        assert!(verify(&disk, data).expect("stopped").is_sound(), "call {call}");
+        let after = Recovery::plan(vec![Survey::of(&disk, data).expect("a survey")]);
+        assert_eq!(fates(&after.expect("a plan")), [Fate::Intact; 3], "call {call}");
+        // A start waits for elections, so only some of the disks get one.
+        if is_done || call % 40 == 0 {
+            cluster.replace_disk(2, copy);
+            cluster.start(2);
+            write(&cluster, 2, 60..61);
+            cluster.wait_rows(2, &forms(0..61));
+            cluster.stop(2);
+        }
         if is_done {
             break;
         }
