@@ -1,3 +1,5 @@
+//! Cases of placement, with nodes written as letters.
+
 use super::*;
 
 fn ids(numbers: &[u64]) -> Vec<NodeId> {

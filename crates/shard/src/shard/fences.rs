@@ -4,7 +4,6 @@
 //! shard's log. A fence therefore carries the schema itself, and apply never looks at the catalogue.
 //! The first fence also turns a shard that was alone into a replicated one.
 
-use super::write::State;
 use super::{Settings, Shard};
 use crate::command::format::{self, Kind};
 use crate::command::{CommandTime, Header, encode_own};
@@ -170,17 +169,14 @@ impl Shard {
         self.behind(fence.as_ref(), &self.declared())
     }
 
-    /// Applies the fence at `index`. A former leader may have proposed it already, or a newer one.
-    pub(super) fn apply_fence(&self, state: &mut State, index: u64, fence: Fence) {
-        // Earlier rows followed the catalogue, so they must not share a file with later ones.
-        if !self.is_replicated.swap(true, Ordering::AcqRel) && state.first_change.is_some() {
-            state.freeze();
-        }
+    /// Applies the fence at `index`, in a shard whose files reach up to `durable`. A former leader may
+    /// have proposed it already, or a newer one.
+    pub(super) fn apply_fence(&self, (index, fence): (u64, Fence), durable: u64) {
         let mut fences = self.fences.lock();
         if fence.version <= fences.version() {
             return;
         }
-        let stored = fences.applied.iter().rposition(|(at, _)| *at <= state.durable);
+        let stored = fences.applied.iter().rposition(|(at, _)| *at <= durable);
         fences.applied.drain(..stored.unwrap_or(0));
         fences.applied.push((index, fence));
         self.put_in_force(&fences);

@@ -32,7 +32,6 @@ impl Shard {
         let (mut manifest, seeds) = open_folder(&options)?;
         let ShardOptions { group, settings, disk, dir, clock, replicas, .. } = options;
         let (applied, applied_micros) = (manifest.body.applied(), manifest.body.applied_micros);
-        let counted = Counted::new(manifest.body.queries);
         let (schema, requests) =
             (manifest.body.schema_or(&settings.schema), manifest.body.requests_file);
         let state =
@@ -60,6 +59,7 @@ impl Shard {
             log: options.log,
             replicas,
             sealing: Mutex::default(),
+            counted: Counted::new(manifest.body.queries),
             manifest: Mutex::new(manifest),
             view: ArcSwap::from_pointee(state.view()),
             deletions: state.deletions.clone(),
@@ -70,7 +70,6 @@ impl Shard {
             is_copying: AtomicBool::new(false),
             recorded: super::recall::Recorded::default(),
             learning: super::recall::Learning::default(),
-            counted,
             choosing: Choosing::default(),
             is_growing: AtomicBool::new(false),
             seen_growing: Mutex::default(),

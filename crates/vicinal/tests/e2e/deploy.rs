@@ -64,7 +64,7 @@ impl Engine {
 
     /// The path here of one that a container names. Only its volumes can be written.
     fn locate(&self, path: &str, container: &Container) -> PathBuf {
-        if path == container.secret {
+        if path == container.secret_path {
             return self.directory.path().join("secret");
         }
         if path == "/etc/vicinal/vicinal.yaml" {

@@ -192,7 +192,12 @@ impl Shard {
             Write::DeleteWhere(filter) => apply_delete_where(state, index, &filter),
             Write::Update(update) => apply_update(state, index, &update, settings)?,
             Write::Fence(fence) => {
-                self.apply_fence(state, index, *fence);
+                // Earlier rows followed the catalogue, so they must not share a file with later ones.
+                if !self.is_replicated.swap(true, Ordering::AcqRel) && state.first_change.is_some()
+                {
+                    state.freeze();
+                }
+                self.apply_fence((index, *fence), state.durable);
                 WriteOutcome::default()
             }
             Write::Layout(text) => self.apply_layout(state, position, &text)?,

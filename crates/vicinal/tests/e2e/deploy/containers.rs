@@ -26,7 +26,7 @@ pub(super) struct Container {
     /// The names of its lasting volumes, and where they are mounted.
     pub(super) volumes: Vec<(String, String)>,
     /// Where the cluster's secret is mounted.
-    pub(super) secret: String,
+    pub(super) secret_path: String,
 }
 
 pub(super) struct Probe {
@@ -52,7 +52,7 @@ pub(super) fn of_compose() -> Deployment {
             hosts: vec![name.to_owned()],
             published: items(&service["ports"]).map(pair).collect(),
             volumes: items(&service["volumes"]).map(pair).collect(),
-            secret: format!("/run/secrets/{}", text(&service["secrets"][0])),
+            secret_path: format!("/run/secrets/{}", text(&service["secrets"][0])),
             ..with_arguments(container, &service["command"])
         }
     };
@@ -130,7 +130,9 @@ fn in_pod(name: &str, pod: &Value, declared: &Value) -> Container {
     for mount in items(&declared["volumeMounts"]) {
         let (volume, path) = (text(&mount["name"]), text(&mount["mountPath"]));
         match items(&pod["volumes"]).find(|of| of["name"] == mount["name"]) {
-            Some(of) if of["secret"].is_object() => container.secret = format!("{path}/cluster"),
+            Some(of) if of["secret"].is_object() => {
+                container.secret_path = format!("{path}/cluster")
+            }
             Some(of) if of["emptyDir"].is_object() => {}
             Some(_) | None => container.volumes.push((format!("{volume}-{name}"), path)),
         }
