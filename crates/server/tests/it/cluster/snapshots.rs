@@ -18,10 +18,11 @@ async fn create(server: &TestServer) -> String {
     }
 }
 
-/// Restores the only collection as `copy`, and counts its rows.
+/// Restores `docs` as `copy`, and counts its rows.
 async fn restore(server: &TestServer, snapshot: &str) -> u64 {
     let request = v1::RestoreSnapshotRequest {
         snapshot: snapshot.to_owned(),
+        collection: "docs".to_owned(),
         into_collection: "copy".to_owned(),
         ..Default::default()
     };

@@ -34,7 +34,9 @@ pub(super) fn find_staged(
     }
     let (_, document) = ManifestStore::open(Arc::clone(disk), &dir)?;
     let body = document.map(|document| Body::decode(&document, &dir)).transpose()?;
-    if body.as_ref().is_some_and(|body| body.applied().index <= durable.index) {
+    // A crash may have come in the middle of the folder's removal.
+    let is_empty = disk.list(&dir).map_err(|error| unusable(&dir, error))?.is_empty();
+    if is_empty || body.as_ref().is_some_and(|body| body.applied().index <= durable.index) {
         remove_folder(&**disk, &dir);
         return Ok((None, false));
     }
