@@ -2,10 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::pin::pin;
+use std::sync::{Arc, Mutex};
+use std::time::Instant;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
+use vicinal_types::{Clock as _, SystemClock};
 
 /// A listener in front of each node's peer port. Nodes are named by their index.
 #[derive(Default)]
@@ -18,6 +22,14 @@ struct Network {
     /// These nodes reach each other, and no others.
     island: Vec<usize>,
     processes: BTreeMap<usize, u32>,
+    /// Guards the last look at the sockets. A look is slow, so all connections share it.
+    sockets: Arc<Mutex<Option<Sockets>>>,
+}
+
+/// The node that had each connection at some time, by its local and remote port.
+struct Sockets {
+    seen: Instant,
+    nodes: BTreeMap<(u16, u16), usize>,
 }
 
 impl Relay {
@@ -55,30 +67,53 @@ async fn carry(
     callee.set_nodelay(true)?;
     let ports = (caller.peer_addr()?.port(), caller.local_addr()?.port());
     let mut copying = pin!(tokio::io::copy_bidirectional(&mut caller, &mut callee));
+    let opened = SystemClock.now();
     loop {
-        let Network { island, processes } = network.borrow_and_update().clone();
-        let is_from_island = island.iter().any(|node| has_socket(processes[node], ports));
+        let now = network.borrow_and_update().clone();
+        let mut passes = true;
+        if !now.island.is_empty() {
+            let look = move || {
+                let from = now.caller(ports, opened)?;
+                Some(now.island.contains(&from) == now.island.contains(&to))
+            };
+            // A connection that no node has was given up by its caller.
+            let Some(is_same_side) = tokio::task::spawn_blocking(look).await? else {
+                return Ok(());
+            };
+            passes = is_same_side;
+        }
         tokio::select! {
             biased;
             changed = network.changed() => changed.map_err(std::io::Error::other)?,
-            copied = &mut copying, if is_from_island == island.contains(&to) => {
-                return copied.map(drop);
-            }
+            copied = &mut copying, if passes => return copied.map(drop),
         }
     }
 }
 
-/// Says whether a server of this test has the connection with these local and remote ports. TLS
-/// hides which node calls, but the kernel knows.
-fn has_socket(process: u32, (local, remote): (u16, u16)) -> bool {
-    let table = std::fs::read_to_string("/proc/net/tcp").expect("the table of sockets");
-    let ends = [format!(":{local:04X}"), format!(":{remote:04X}")];
-    let socket = table.lines().find_map(|line| {
-        let fields: Vec<_> = line.split_whitespace().collect();
-        let is_it = fields[1].ends_with(&ends[0]) && fields[2].ends_with(&ends[1]);
-        is_it.then(|| format!("socket:[{}]", fields[9]))
-    });
-    let files = std::fs::read_dir(format!("/proc/{process}/fd")).into_iter().flatten().flatten();
-    let mut targets = files.filter_map(|file| std::fs::read_link(file.path()).ok());
-    socket.is_some_and(|socket| targets.any(|target| target.as_os_str() == socket.as_str()))
+impl Network {
+    /// Finds the node that opened a connection. TLS hides which one calls, but the kernel knows.
+    fn caller(&self, ports: (u16, u16), opened: Instant) -> Option<usize> {
+        let mut sockets = self.sockets.lock().expect("the sockets");
+        if sockets.as_ref().is_none_or(|last| last.seen < opened) {
+            *sockets = Some(self.look());
+        }
+        sockets.as_ref()?.nodes.get(&ports).copied()
+    }
+
+    fn look(&self) -> Sockets {
+        let (seen, mut owners) = (SystemClock.now(), BTreeMap::<PathBuf, usize>::new());
+        for (node, process) in &self.processes {
+            let files = std::fs::read_dir(format!("/proc/{process}/fd")).into_iter().flatten();
+            let targets = files.flatten().filter_map(|file| std::fs::read_link(file.path()).ok());
+            owners.extend(targets.map(|target| (target, *node)));
+        }
+        let table = std::fs::read_to_string("/proc/net/tcp").expect("the table of sockets");
+        let port = |end: &str| u16::from_str_radix(end.split_once(':')?.1, 16).ok();
+        let nodes = table.lines().skip(1).filter_map(|line| {
+            let fields: Vec<_> = line.split_whitespace().collect();
+            let node = owners.get(&PathBuf::from(format!("socket:[{}]", fields[9])))?;
+            Some(((port(fields[1])?, port(fields[2])?), *node))
+        });
+        Sockets { seen, nodes: nodes.collect() }
+    }
 }
