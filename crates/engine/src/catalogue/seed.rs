@@ -26,8 +26,13 @@ impl Catalogue {
     pub(super) fn stage(&self, seed: &Seed) -> Result<Staging> {
         let dir = folder(&self.dir);
         State::decode(&seed.data, &dir)?;
-        let opened = ManifestStore::open(Arc::clone(&self.disk), &dir);
-        match opened.and_then(|(mut store, _)| store.commit(&seed.data)).map_err(Error::from) {
+        // The last staged seed may be the only durable copy of the documents.
+        let saved = if self.is_settled() { Ok(()) } else { self.save() };
+        let replace = |()| {
+            let (mut store, _) = ManifestStore::open(Arc::clone(&self.disk), &dir)?;
+            store.commit(&seed.data).map_err(Error::from)
+        };
+        match saved.and_then(replace) {
             Ok(_) => Ok(Staging::Done),
             Err(error) if error.kind() == ErrorKind::Exhausted => Ok(Staging::Later),
             Err(error) => Err(error),
@@ -42,8 +47,14 @@ impl Catalogue {
             *state = staged;
             self.note_change(&state);
         }
-        // The staged copy stays, and a start adopts it again if this fails.
-        self.save()?;
+        // The staged copy stays, and a start adopts it again if this fails. After a full disk the
+        // ticker saves the documents.
+        match self.save() {
+            Err(error) if error.kind() == ErrorKind::Exhausted => {
+                tracing::warn!("the catalogue stays in its seed for now: {error}");
+            }
+            saved => saved?,
+        }
         self.reconcile();
         Ok(())
     }
