@@ -41,7 +41,8 @@ fn filters_select_what_is_counted_found_and_deleted() {
     assert!(line.contains("`w` is not of the form NAME=VALUE"), "{line}");
 
     let deleted = server.run(&[&["delete", "-c", "words", "--json"], &short[..]].concat());
-    assert_eq!(deleted.trim(), format!("{{\"deleted\":{short_count}}}"));
+    let deleted: serde_json::Value = serde_json::from_str(&deleted).expect("JSON");
+    assert_eq!(deleted["deleted"], short_count);
     assert_eq!((count(&server, &[]), count(&server, &short)), (ROWS - short_count, 0));
     server.kill();
     let server = setup.start();
