@@ -62,7 +62,7 @@ impl Engine {
             // The receiver is there until it has the outcome.
             let _ = sender.send(outcome);
         }));
-        let stopped = |_| Error::unavailable("the node stopped before the change was done");
+        let stopped = |_| Error::unavailable("the node stopped before the request was done");
         self.receive(&receiver).map_err(stopped)?
     }
 

@@ -37,7 +37,8 @@ pub(crate) struct Cluster {
     node: Node<Group>,
     background: Arc<Background>,
     clock: Arc<dyn Clock>,
-    times: CommandClock,
+    /// Gives all commands of this node their times.
+    pub(crate) times: Arc<CommandClock>,
     forwarded: forwarding::Forwarded,
     waits: waits::Waits,
     /// The log has made no progress for a while, so this node's replicas fall behind.
@@ -66,7 +67,7 @@ impl Cluster {
             node,
             background,
             clock: Arc::clone(&options.clock),
-            times: CommandClock::new(Arc::clone(&options.clock)),
+            times: Arc::new(CommandClock::new(Arc::clone(&options.clock))),
             forwarded: forwarding::Forwarded::new(options.write_bytes_waiting_max),
             waits: waits::Waits::default(),
             is_stalled: AtomicBool::new(false),

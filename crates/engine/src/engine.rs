@@ -21,7 +21,7 @@ use vicinal_cluster::Node;
 use vicinal_exec::Pools;
 use vicinal_planner::MachineProfile;
 use vicinal_segment::Pressure;
-use vicinal_shard::command::{CommandClock, CommandTime};
+use vicinal_shard::command::CommandTime;
 use vicinal_shard::{Background, Devices};
 use vicinal_storage::DirLock;
 use vicinal_types::{Error, Result, Threads};
@@ -94,7 +94,7 @@ impl Engine {
             resources: Arc::clone(&resources),
             background: Arc::clone(&background),
 
-            times: CommandClock::new(Arc::clone(&clock)),
+            times: Arc::clone(&cluster.times),
             long_past: LongPast::new(Arc::clone(&clock)),
         });
         let ticker = replay(&node, &catalogue)

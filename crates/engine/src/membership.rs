@@ -4,14 +4,14 @@ use crate::catalogue::{CatalogueCommand, CatalogueOutcome, ClusterCommand, Duty}
 use crate::cluster::{ShardOverview, title};
 use crate::cluster_status::{NodeState, ShardStatus};
 use crate::engine::Engine;
-use crate::peers::format::{Call, encode_answer};
+use crate::peers::format::encode_answer;
 use crate::peers::{Applicant, KnownNode, Standing, Welcome};
 use crate::request::Done;
 use bytes::Bytes;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_storage::Identity;
-use vicinal_types::{Error, GroupId, NodeId, Result, ShardId};
+use vicinal_types::{Error, NodeId, Result, ShardId};
 
 /// Pause between two looks at the leaderships that are being handed over.
 const HAND_OVER_PAUSE: Duration = Duration::from_millis(20);
@@ -52,18 +52,6 @@ impl Engine {
     /// Errors travel inside the answer.
     pub fn answer(&self, from: NodeId, request: Bytes, done: Done<Bytes>) {
         self.cluster().answer(from, request, Box::new(|answer| done(Ok(encode_answer(answer)))));
-    }
-
-    /// Sends a request to a shard's replica on another node.
-    pub fn ask_shard(
-        &self,
-        to: NodeId,
-        group: GroupId,
-        is_bulk: bool,
-        request: Bytes,
-        done: Done<Bytes>,
-    ) {
-        self.cluster().peers.ask(to, &Call::Shard { group, is_bulk, request }, done);
     }
 
     /// Gives a node its number, or the same one again. The node passes the answer to

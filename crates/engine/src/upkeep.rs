@@ -30,7 +30,7 @@ pub(crate) struct Upkeep {
     pub(crate) resources: Arc<Resources>,
     pub(crate) background: Arc<Background>,
 
-    pub(crate) times: CommandClock,
+    pub(crate) times: Arc<CommandClock>,
     pub(crate) long_past: LongPast,
 }
 

@@ -15,7 +15,7 @@ use crate::upkeep::{holding, purge_command};
 use bytes::Bytes;
 use checked::Checked;
 use outcomes::{Outcomes, in_request};
-use std::sync::{Arc, mpsc};
+use std::sync::Arc;
 use vicinal_cluster::ProposeError;
 use vicinal_shard::command::Header;
 use vicinal_shard::{Missing, Shard, UpsertCondition, Write, WriteOutcome};
@@ -61,15 +61,7 @@ impl CollectionHandle {
     /// # Errors
     /// The error in the write's outcome.
     pub fn write_blocking(&self, write: Write, request: Option<RequestId>) -> Result<WriteOutcome> {
-        let (sender, receiver) = mpsc::sync_channel(1);
-        let done = move |outcome| {
-            // The receiver is there until it has the outcome.
-            let _ = sender.send(outcome);
-        };
-        self.write(write, request, Box::new(done));
-        self.engine.receive(&receiver).unwrap_or_else(|_| {
-            Err(Error::unavailable("the node stopped before the write was done"))
-        })
+        self.engine.wait_for(|done| self.write(write, request, done))
     }
 
     pub(crate) fn proposal(&self, write: &Write, request: Option<RequestId>) -> Result<Proposal> {
@@ -141,15 +133,8 @@ impl CollectionHandle {
             (Some(_), Some(only)) => Commands::One(only.group, only.command.clone()),
             (None, Some(_)) => Commands::Cut(parts),
         };
-        let (sender, receiver) = std::sync::mpsc::sync_channel(1);
-        let done = move |outcome| {
-            // The receiver is there until it has the outcome.
-            let _ = sender.send(outcome);
-        };
         let proposal = Proposal { commands, share: None, forwarded: None };
-        self.engine.propose(proposal, Box::new(done));
-        let stopped = || Error::unavailable("the node stopped before expired rows were deleted");
-        Ok(self.engine.receive(&receiver).map_err(|_| stopped())??.deleted)
+        Ok(self.engine.wait_for(|done| self.engine.propose(proposal, done))?.deleted)
     }
 }
 

@@ -1,5 +1,5 @@
-//! The thread for a cluster's periodic work. It never touches the disk, so it goes on when that
-//! hangs.
+//! The thread for a cluster's periodic work. It does not touch the disk, so it goes on when that
+//! hangs. It does read the states of shards, and so waits for a long apply.
 
 use super::Cluster;
 use super::steward::Steward;

@@ -302,14 +302,12 @@ fn commands_after_a_start_are_later_than_those_before() {
     let ahead = Arc::new(TestClock::default());
     ahead.advance(Duration::from_secs(9));
     let then = ahead.unix_micros();
-    let engine = open(Arc::clone(&ahead));
+    let engine = open(ahead);
     let kind = VectorType::new(2, ElementType::F32, Metric::L2).expect("a right type");
     let columns = vec![Column::vector(ColumnId(1), "v", kind)];
     let schema = Schema::new(IdType::Int64, columns).expect("a right schema");
     let spec = CollectionSpec::new("c", schema);
     engine.create_collection("", spec, None).expect("a right declaration");
-    // Commands are ordered within their group only.
-    ahead.advance(Duration::from_secs(1));
     let delete = vicinal_shard::Write::Delete(Ids::Int(vec![1]));
     engine.write_blocking("", "c", delete, None).expect("a delete");
     engine.flush("", "c", false, &Cancel::never()).expect("a flush");

@@ -154,3 +154,31 @@ fn a_full_disk_on_one_node_costs_the_others_nothing() {
     rig.check(&load.finish());
     report("leader's disk full", &[gaps], None);
 }
+
+#[test]
+fn a_search_that_waits_for_a_silent_node_is_hedged() {
+    let rig = Rig::start(3, 1, &[]);
+    let collection = rig.runtime.block_on(rig.server(0).client()).collection(rig::COLLECTION);
+    let search = |count| {
+        for _ in 0..count {
+            let search = collection.search(vec![0.0_f32; rig::DIM as usize]);
+            rig.runtime.block_on(search.send()).expect("a replica answers");
+        }
+    };
+    let hedged = || {
+        let (_, page) = rig.server(0).http("/metrics");
+        let mut lines = page.lines();
+        let count = lines.find_map(|line| line.strip_prefix("vicinal_searches_hedged_total "));
+        count.map_or(0, |count| count.parse::<u64>().expect("a number"))
+    };
+    // On a busy machine the node may count as away before a search goes to it.
+    rig.until("a hedge", || {
+        search(100);
+        let before = hedged();
+        rig.relay.cut_off(&[2]);
+        search(3);
+        rig.relay.cut_off(&[]);
+        rig.until_whole();
+        (hedged() > before).then_some(())
+    });
+}

@@ -41,8 +41,10 @@ fn filters_select_what_is_counted_found_and_deleted() {
     assert!(line.contains("`w` is not of the form NAME=VALUE"), "{line}");
 
     let deleted = server.run(&[&["delete", "-c", "words", "--json"], &short[..]].concat());
-    let deleted: serde_json::Value = serde_json::from_str(&deleted).expect("JSON");
-    assert_eq!(deleted["deleted"], short_count);
+    let mut deleted: serde_json::Value = serde_json::from_str(&deleted).expect("JSON");
+    let session = deleted["session"].take();
+    assert!(session.as_str().is_some_and(|text| text.starts_with("1:")), "{session}");
+    assert_eq!(deleted, serde_json::json!({ "deleted": short_count, "session": null }));
     assert_eq!((count(&server, &[]), count(&server, &short)), (ROWS - short_count, 0));
     server.kill();
     let server = setup.start();
