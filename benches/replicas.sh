@@ -67,16 +67,18 @@ spread() {
         printf "| %s | %d | %.1f %%, %.1f %%, %.1f %% | %.3f |\n", name, asked, 100 * a / all, 100 * b / all, 100 * c / all, all / asked }'
 }
 
-echo '| CPU time of builds, one node | three nodes together | ratio |'
-echo '|--:|--:|--:|'
+echo '| CPU time of builds, one node | three nodes together | ratio | builds on each node |'
+echo '|--:|--:|--:|---|'
 for pair in $(seq "${PAIRS:-3}"); do
     say "pair $pair"
     load 1
     alone=$(counter vicinal_index_build_cpu_microseconds_total 1)
     unload
     load 3
-    counters vicinal_index_build_cpu_microseconds_total 3 | awk -v alone="$alone" '{
-        all = $1 + $2 + $3; printf "| %.1f s | %.1f s | %.2f |\n", alone / 1e6, all / 1e6, all / alone }'
+    counters vicinal_index_build_cpu_microseconds_total 3 |
+        awk -v alone="$alone" -v builds="$(counters vicinal_index_builds_total 3)" '{
+            all = $1 + $2 + $3
+            printf "| %.1f s | %.1f s | %.2f | %s |\n", alone / 1e6, all / 1e6, all / alone, builds }'
     ((pair == ${PAIRS:-3})) || unload
 done
 
