@@ -15,7 +15,7 @@ use crate::metrics::Requests;
 use crate::peer::Peer;
 use crate::record::Record;
 use crate::rpc::{Need, Rpc};
-use crate::status::{code_name, is_ours, panic_text, status, too_long};
+use crate::status::{code_name, corrected, is_ours, panic_text, status};
 use http::HeaderValue;
 use http::header::{AUTHORIZATION, HeaderName};
 use hyper::body::Incoming;
@@ -207,7 +207,8 @@ impl Gate {
         match CatchPanic(self.dispatch.call(request)).await {
             Ok(Ok(response)) => {
                 let status = response.extensions().get::<Status>();
-                let renamed = status.and_then(|status| too_long(status, self.limits.message_bytes));
+                let renamed =
+                    status.and_then(|status| corrected(status, self.limits.message_bytes));
                 renamed.map_or(response, Status::into_http)
             }
             Ok(Err(never)) => match never {},

@@ -54,14 +54,19 @@ pub(crate) fn error_of(status: &Status) -> Option<Error> {
     })
 }
 
-/// Corrects the status for a request message that is too long. tonic returns OUT_OF_RANGE, which
-/// the gRPC documentation says libraries never return. Clients expect RESOURCE_EXHAUSTED.
-pub(crate) fn too_long(answer: &Status, message_bytes: usize) -> Option<Status> {
-    (answer.code() == Code::OutOfRange).then(|| {
-        Status::resource_exhausted(format!(
+/// Corrects a status that tonic made because it could not read the request's message.
+pub(crate) fn corrected(answer: &Status, message_bytes: usize) -> Option<Status> {
+    match (answer.code(), answer.message()) {
+        // The gRPC documentation says that libraries never return OUT_OF_RANGE.
+        (Code::OutOfRange, _) => Some(Status::resource_exhausted(format!(
             "the request's message is longer than {message_bytes} bytes, the limit of limits.message_bytes; send less at once"
-        ))
-    })
+        ))),
+        // A client that hedges cancels many requests this early. That is no fault of the server.
+        (Code::Internal, "Missing request message.") => {
+            Some(Status::cancelled("the request ended before its message arrived"))
+        }
+        _ => None,
+    }
 }
 
 /// The message, cut off where a hostile name would make the headers too large.

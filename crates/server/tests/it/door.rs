@@ -261,3 +261,17 @@ async fn a_client_that_gives_up_harms_nobody() {
     assert_eq!(answer.hits.expect("hits").scores, [0.0]);
     assert!((vector(3)[0] - 3.0).abs() < f32::EPSILON);
 }
+
+#[tokio::test]
+async fn a_request_that_ends_before_its_message_counts_as_cancelled() {
+    let server = TestServer::start().await;
+    let mut client = tonic::client::Grpc::new(server.channel.clone());
+    client.ready().await.expect("a connection");
+    let nothing = Request::new(tokio_stream::empty::<v1::GetRequest>());
+    let path = "/vicinal.v1.Rows/Get".parse().expect("a path");
+    let codec = tonic_prost::ProstCodec::<_, v1::GetResponse>::default();
+    let answer = client.client_streaming(nothing, path, codec).await;
+    refused(answer, Code::Cancelled, "ended before its message");
+    let (_, metrics) = server.http("/metrics").await;
+    assert!(metrics.contains("CANCELLED") && !metrics.contains("INTERNAL"), "{metrics}");
+}
