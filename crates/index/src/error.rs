@@ -81,6 +81,12 @@ pub enum IndexError {
         #[source]
         source: Error,
     },
+    /// A section that the index needs is not there.
+    #[error("the index has no section {section}")]
+    Missing {
+        /// The section's kind.
+        section: u32,
+    },
     /// A section of a version that this build does not know.
     #[error(
         "index section {section} has format version {found}, this build reads {supported}; rebuild the index or run a newer build"
@@ -171,9 +177,9 @@ impl From<IndexError> for Error {
             IndexError::Unreadable { ref source, .. } => {
                 Self::new(source.kind(), format!("{error}: {source}"))
             }
-            IndexError::Version { .. } | IndexError::Damaged { .. } => {
-                Self::corrupt(error.to_string())
-            }
+            IndexError::Missing { .. }
+            | IndexError::Version { .. }
+            | IndexError::Damaged { .. } => Self::corrupt(error.to_string()),
             IndexError::NoMemory { .. } => Self::new(ErrorKind::Exhausted, error.to_string()),
             IndexError::Stopped(stopped) => stopped.into(),
         }

@@ -31,6 +31,8 @@ pub mod section {
     pub const GRAPH_MEAN: u32 = 12;
     /// Graph: the landmarks that searches begin at.
     pub const GRAPH_LANDMARKS: u32 = 13;
+    /// Graph: the contrast that is usual among the rows. It may be absent.
+    pub const GRAPH_CONTRAST: u32 = 14;
     /// IVF: how many rows each list has and how far they reach.
     pub const IVF_LISTS: u32 = 20;
     /// IVF: the centroids of the lists.

@@ -280,17 +280,19 @@ impl Index {
     /// Opens a stored index over the vectors it was built for. The bytes are searched in place, and
     /// copied only if they are not aligned to 4.
     ///
-    /// `read` gives the version and bytes of a section by its kind.
+    /// `read` gives the version and bytes of a section by its kind, or `None` if there is none.
     ///
     /// # Errors
     /// [`IndexError`] if a section cannot be read, has an unknown version, or
     /// contradicts itself or the vectors.
     pub fn open(
-        read: &mut dyn FnMut(u32) -> Result<(u16, Bytes), Error>,
+        read: &mut impl FnMut(u32) -> Result<Option<(u16, Bytes)>, Error>,
         vectors: &Vectors,
     ) -> Result<Self, IndexError> {
-        let mut read =
-            |section| read(section).map_err(|source| IndexError::Unreadable { section, source });
+        let mut read = |section| {
+            let found = read(section).map_err(|source| IndexError::Unreadable { section, source });
+            found?.ok_or(IndexError::Missing { section })
+        };
         let (version, header) = read(section::HEADER)?;
         let form = Form::of(&header)?;
         form.check(section::HEADER, version)?;

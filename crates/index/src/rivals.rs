@@ -12,6 +12,9 @@
 //! as many, because it lacks estimates, of which a walk sees several per vertex. A small segment
 //! needs fewer, since its misses are a small share of the answer. If it does hold the nearest rows,
 //! no rival ends its walk.
+//!
+//! A hard query multiplies the effort of walks over records. The rivals grow by the same factor, or
+//! they would end these walks as early as before.
 
 use crate::neighbors::{Neighbor, Ranked};
 use vicinal_distance::Kernels;
@@ -23,6 +26,19 @@ const OWN_OF_FEW_MIN: usize = 6;
 
 /// A segment is small if it has less than this part of all rows searched so far.
 const FEW: f64 = 0.25;
+
+/// The largest factor by which a hard query multiplies its effort.
+pub(crate) const TIMES_MAX: f32 = 4.0;
+
+/// A multiple of an effort.
+#[expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "not negative, and saturates"
+)]
+pub(crate) fn multiplied(effort: usize, times: f32) -> usize {
+    (effort as f64 * f64::from(times)) as usize
+}
 
 /// The own results that a walk must find, in eighths of its effort.
 #[derive(Clone, Copy, Debug)]
@@ -36,16 +52,22 @@ pub(crate) enum Own {
 /// The nearest keys found so far in any segment, and those of the walk under way.
 #[derive(Debug, Default)]
 pub(crate) struct Rivals {
+    /// The effort of the walk under way, as it was asked for and as it was multiplied.
+    asked: usize,
     effort: usize,
+    /// The smallest factor on the effort that any walk so far ended with.
+    times: Option<f32>,
     /// Whether anything was found before the walk under way.
     has_others: bool,
     /// The number of own results that the current walk must find.
     own_max: usize,
+    /// The own results in eighths of the effort, and the part of them that a small segment needs.
+    own_share: (usize, f64),
     /// Rows of the segments searched so far.
     searched: u64,
     /// Rows found so far, counting only those that may be in the answer.
     rows: usize,
-    /// The `effort` nearest, in order; their numbers mean nothing.
+    /// The nearest, in order, enough for the largest effort. Their numbers mean nothing.
     near: Vec<Ranked>,
     /// The nearest results of the current walk.
     own: Vec<Ranked>,
@@ -55,25 +77,42 @@ impl Rivals {
     /// Resets for a new query.
     pub(crate) fn forget(&mut self) {
         self.near.clear();
-        (self.rows, self.searched) = (0, 0);
+        (self.rows, self.searched, self.times) = (0, 0, None);
     }
 
     /// Starts a walk that keeps `effort` candidates in a segment of `rows` rows.
     pub(crate) fn begin(&mut self, effort: usize, own: Own, rows: u32) {
-        self.effort = effort.max(1);
-        self.near.truncate(self.effort);
+        self.asked = effort.max(1);
         self.has_others = !self.near.is_empty();
         self.own.clear();
         self.searched += u64::from(rows);
         let part = f64::from(rows) / self.searched.max(1) as f64;
-        let all = (self.effort * own as usize / 8).max(OWN_MIN);
+        self.own_share = (own as usize, (part / FEW).min(1.0));
+        self.multiply(1.0);
+    }
+
+    /// Lets the walk under way go on with a multiple of the effort that it began with.
+    pub(crate) fn multiply(&mut self, times: f32) {
+        self.effort = multiplied(self.asked, times);
+        let (eighths, part) = self.own_share;
+        let all = (self.effort.saturating_mul(eighths) / 8).max(OWN_MIN);
         #[expect(
             clippy::cast_possible_truncation,
             clippy::cast_sign_loss,
             reason = "at most what it is a part of"
         )]
-        let of_few = (all as f64 * (part / FEW).min(1.0)) as usize;
+        let of_few = (all as f64 * part) as usize;
         self.own_max = of_few.max(OWN_OF_FEW_MIN).min(self.effort);
+    }
+
+    /// Keeps the factor on the effort that a walk ended with, if it judged the query.
+    pub(crate) fn remember(&mut self, times: Option<f32>) {
+        self.times = times.or(self.times);
+    }
+
+    /// The factor of the segment that suited the query best so far.
+    pub(crate) fn times(&self) -> Option<f32> {
+        self.times
     }
 
     /// The bound beyond which candidates cannot be in the answer. `None` until it is known.
@@ -90,7 +129,7 @@ impl Rivals {
     #[inline]
     pub(crate) fn add(&mut self, kernels: &Kernels, found: Ranked) {
         self.rows += 1;
-        insert(kernels, &mut self.near, found, self.effort);
+        insert(kernels, &mut self.near, found, multiplied(self.asked, TIMES_MAX));
         insert(kernels, &mut self.own, found, self.own_max);
     }
 

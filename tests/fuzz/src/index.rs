@@ -6,8 +6,8 @@ use rayon::{ThreadPool, ThreadPoolBuilder};
 use std::sync::LazyLock;
 use vicinal_index::{Index, IndexError, IndexParams, Progress, Scratch, Search, Section, Vectors};
 use vicinal_types::{
-    Bitmap, Cancel, ElementType, Error, FlatCodes, ForeignGraph, GraphParams, HnswCodes,
-    HnswParams, IvfCodes, IvfParams, Metric, VectorType,
+    Bitmap, Cancel, ElementType, FlatCodes, ForeignGraph, GraphParams, HnswCodes, HnswParams,
+    IvfCodes, IvfParams, Metric, VectorType,
 };
 
 /// More than one block of codes, and some copies.
@@ -118,11 +118,9 @@ pub fn index(data: &[u8]) {
 }
 
 fn open(sections: &[Section], vectors: &Vectors) -> Result<Index, IndexError> {
-    let mut read = |kind| -> Result<(u16, Bytes), Error> {
+    let mut read = |kind| {
         let found = sections.iter().find(|section| section.0 == kind);
-        let (_, version, bytes) =
-            found.ok_or_else(|| Error::corrupt("there is no such section"))?;
-        Ok((*version, bytes.clone()))
+        Ok(found.map(|(_, version, bytes)| (*version, bytes.clone())))
     };
     Index::open(&mut read, vectors)
 }

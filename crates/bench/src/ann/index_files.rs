@@ -70,11 +70,11 @@ pub(super) fn load(
     let opened = || -> Result<(Index, Duration), Error> {
         let file = SectionFile::open(&FileDisk, &path, number)?;
         let mut read = |kind: u32| {
-            let section = file.section(kind)?;
-            Ok((section.version, section.bytes))
+            let section = file.has_section(kind).then(|| file.section(kind)).transpose()?;
+            Ok(section.map(|section| (section.version, section.bytes)))
         };
         let index = Index::open(&mut read, vectors)?;
-        let (_, nanos) = read(BUILD_TIME)?;
+        let nanos = file.section(BUILD_TIME)?.bytes;
         let nanos = nanos.first_chunk().map_or(0, |bytes| u64::from_le_bytes(*bytes));
         if let Some(pages) = index.scattered() {
             advise_scattered(pages).map_err(|error| Error::unavailable(error.to_string()))?;

@@ -13,6 +13,7 @@ mod build;
 mod candidates;
 mod code_scan;
 mod compact;
+mod contrast;
 mod encode;
 mod format;
 mod former;
@@ -48,6 +49,7 @@ use crate::words::Words;
 use crate::{Found, IndexError, Neighbor, Progress, Search, Section, Vectors, Work};
 use bytes::Bytes;
 use code_scan::Way;
+use contrast::Contrast;
 use landmarks::Landmarks;
 use mask::Passing;
 use origin::Origin;
@@ -77,6 +79,7 @@ pub struct Graph {
     comparer: Comparer,
     layout: Layout,
     origin: Origin,
+    contrast: Contrast,
     landmarks: Landmarks,
     /// One record a vertex; the first vertex is the root, from which all others
     /// can be reached.
@@ -235,9 +238,9 @@ impl Graph {
         let vertices = Passing { graph: self, allowed, known, count: passing };
         let passes = |vertex| vertices.has(vertex);
         let passes = allowed.is_some().then_some(&passes as &dyn Fn(u32) -> bool);
-        let (effort, wanted) = (search.effort, search.k);
         let expanded_max = allowed.map_or(u64::MAX, |_| passing as u64 / ROWS_PER_VERTEX);
-        let reach = Reach { effort, wanted, without, passes, expanded_max, cancel };
+        let reach =
+            Reach { without, passes, expanded_max, ..Reach::new(search.effort, search.k, cancel) };
         let reach = reach.among(passing, self.rows as usize);
         let rivals = search.competes.then_some(&mut **rivals);
         let ended = self.walk(vectors, query, reach, rivals, scratch, work);
@@ -283,8 +286,7 @@ impl Graph {
         }
         let Memory { own: scratch, pools, .. } = scratch;
         let (effort, mut work) = (search.effort.max(search.k), Work::default());
-        let wanted = search.k;
-        let reach = Reach { effort, wanted, without, passes: None, expanded_max: u64::MAX, cancel };
+        let reach = Reach { without, ..Reach::new(effort, search.k, cancel) };
         self.walk(vectors, query, reach, None, scratch, &mut work)?;
         let neighbors = self.nearest(vectors, query, search, scratch, pools, &mut work);
         Ok(Found { neighbors, work })
@@ -310,6 +312,7 @@ impl Graph {
             scratch.compete(rivals, self.rows);
         }
         scratch.query.prepare(kind, query, &self.origin);
+        scratch.judge(self.contrast, &reach);
         scratch.stored.resize(self.stored.row_bytes(), 0);
         stored::convert(kind, query, self.stored, &mut scratch.stored);
         let passes = |vertex| reach.passes.is_none_or(|passes| passes(vertex));

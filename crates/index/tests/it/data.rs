@@ -7,7 +7,7 @@ use vicinal_index::{
     Calibration, Found, HnswParams, Index, IndexError, IndexParams, Neighbor, Progress, Scratch,
     Search, Section, TopK, Vectors, Work, calibrate,
 };
-use vicinal_types::{Among, Bitmap, Cancel, ElementType, Error, HnswCodes, Metric, VectorType};
+use vicinal_types::{Among, Bitmap, Cancel, ElementType, HnswCodes, Metric, VectorType};
 
 /// A pseudo-random sequence determined by its seed.
 pub(crate) struct Random(pub(crate) u64);
@@ -119,9 +119,7 @@ pub(crate) fn build_as(params: IndexParams, vectors: &Vectors, threads: usize) -
 pub(crate) fn open(sections: &[Section], vectors: &Vectors) -> Result<Index, IndexError> {
     let mut read = |kind| {
         let found = sections.iter().find(|section| section.0 == kind);
-        let (_, version, bytes) =
-            found.ok_or_else(|| Error::corrupt(format!("there is no section {kind}")))?;
-        Ok((*version, bytes.clone()))
+        Ok(found.map(|(_, version, bytes)| (*version, bytes.clone())))
     };
     Index::open(&mut read, vectors)
 }

@@ -3,6 +3,7 @@
 mod allocations;
 mod calibration;
 mod conformance;
+mod contrast;
 mod data;
 mod deadlines;
 mod duplicates;

@@ -18,6 +18,7 @@ use super::candidates::{
     CANDIDATES, CANDIDATES_PER_LINK, Candidates, EXPANDED_PER_NEAREST, NEAR_ROWS,
 };
 use super::compact::Compact;
+use super::contrast::{self, Contrast};
 use super::encode::Encoder;
 use super::former::{Former, Heritage};
 use super::landmarks::Landmarks;
@@ -37,6 +38,9 @@ use bytes::Bytes;
 use std::cell::RefCell;
 use vicinal_distance::{Comparer, kernels};
 use vicinal_types::{Cancel, GraphParams, Stopped};
+
+/// The effort of the searches that measure the rows' contrast.
+const CONTRAST_EFFORT: usize = 48;
 
 /// Neighbours that are known before a build.
 pub(crate) struct Hints<'a> {
@@ -83,6 +87,7 @@ pub(super) fn build(
         stored: kind,
         comparer: Comparer::new(kind, kernels()),
         landmarks: Landmarks::choose(&encoder, &links, &places, params.seed),
+        contrast: Contrast::around(origin.mean.floats(), vectors),
         origin,
         records: Bytes::new(),
         on_disk: OnDisk::default(),
@@ -97,7 +102,8 @@ pub(super) fn build(
     }
     let order = repair::connect(&mut links, &place.compact);
     let landmarks = Landmarks::choose(&encoder, &links, &order, params.seed);
-    steps.with_records(Graph { landmarks, ..draft }, &encoder, &links, &order)
+    let graph = steps.with_records(Graph { landmarks, ..draft }, &encoder, &links, &order)?;
+    Ok(Graph { contrast: steps.contrast(&graph)?, ..graph })
 }
 
 struct Steps<'a> {
@@ -181,15 +187,7 @@ impl Steps<'_> {
         let near = |place: u32, out: &mut Vec<Ranked>| {
             out.clear();
             SCRATCH.with_borrow_mut(|scratch| {
-                let wanted = 0;
-                let reach = Reach {
-                    effort,
-                    wanted,
-                    without: None,
-                    passes: None,
-                    expanded_max: u64::MAX,
-                    cancel,
-                };
+                let reach = Reach::new(effort, 0, cancel);
                 let mut work = Work::default();
                 draft.walk(
                     vectors,
@@ -216,6 +214,20 @@ impl Steps<'_> {
         let links = refined.both_ways(compact, cancel)?;
         self.report(85);
         Ok(links)
+    }
+
+    /// Searches for some vertices as if they were not there, and finds their usual contrast.
+    fn contrast(&self, graph: &Graph) -> Result<Contrast, Stopped> {
+        let (order, mut scratch) = (graph.order.get(), GraphScratch::default());
+        let reach = Reach::new(CONTRAST_EFFORT, contrast::NEIGHBOR, self.cancel);
+        let step = order.len().div_ceil(contrast::SAMPLE_ROWS).max(1);
+        let mut sample = Vec::new();
+        for (vertex, &row) in (0..).zip(order).step_by(step) {
+            let (row, reach) = (self.vectors.row(row), Reach { without: Some(vertex), ..reach });
+            graph.walk(self.vectors, row, reach, None, &mut scratch, &mut Work::default())?;
+            sample.extend(graph.contrast.of_walk(&scratch.query, &mut scratch.found));
+        }
+        Ok(graph.contrast.among(&mut sample))
     }
 
     /// The graph with the records of these links; `order` names the place of each

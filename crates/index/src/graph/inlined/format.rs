@@ -22,6 +22,9 @@
 //!
 //! [`section::GRAPH_LANDMARKS`]: blocks of 32 landmarks, records without a vector.
 //!
+//! [`section::GRAPH_CONTRAST`]: the spread and the usual [contrast](super::contrast), two floats.
+//! Releases before 0.11.0 neither write nor read it. Without it, all queries get the same effort.
+//!
 //! [`section::HNSW_DUPLICATES`]: as in HNSW.
 //!
 //! [`section::HNSW_CODES`], [`section::HNSW_CENTRE`]: 1-bit codes of all rows, as in HNSW.
@@ -29,6 +32,7 @@
 //! Version 2 has the layout of version 1. Its factors carry pulls, and the copies of a vertex may
 //! be twins instead of equal rows.
 
+use super::contrast::Contrast;
 use super::landmarks::Landmarks;
 use super::origin::{Origin, rotated_dim};
 use super::records::{Layout, degree};
@@ -64,7 +68,10 @@ pub(super) fn encode(graph: &Graph) -> Vec<Section> {
         (section::HNSW_CODES, graph.codes.words().bytes().clone()),
         (section::HNSW_CENTRE, graph.codes.centre().bytes().clone()),
     ];
-    let mut sections = Form::Graph.sections(parts);
+    let Contrast { spread, usual } = graph.contrast;
+    let contrast = (section::GRAPH_CONTRAST, Words::from_floats(&[spread, usual]).bytes().clone());
+    let contrast = (usual > 0.0).then_some(contrast);
+    let mut sections = Form::Graph.sections(parts.into_iter().chain(contrast));
     if !graph.layout.has_pulls {
         sections.iter_mut().for_each(|(_, version, _)| *version = 1);
     }
@@ -150,6 +157,7 @@ pub(super) fn decode(
         comparer: Comparer::new(stored, kernels()),
         layout: Layout { has_pulls: version >= 2, ..layout },
         origin: Origin::at(mean, vectors, seed),
+        contrast: contrast(read)?,
         landmarks,
         records: records.bytes().clone(),
         on_disk: OnDisk::default(),
@@ -157,6 +165,19 @@ pub(super) fn decode(
         duplicates,
         codes,
     })
+}
+
+fn contrast(read: &mut Read<'_>) -> Result<Contrast, IndexError> {
+    let words = match words(section::GRAPH_CONTRAST, read, Some(2)) {
+        Err(IndexError::Missing { .. }) => return Ok(Contrast::default()),
+        words => words?,
+    };
+    match *words.floats() {
+        [spread, usual] if spread.is_finite() && usual.is_finite() => {
+            Ok(Contrast { spread, usual })
+        }
+        _ => Err(damaged(section::GRAPH_CONTRAST, "its numbers are not finite".into())),
+    }
 }
 
 fn word(header: &[u8; HEADER_BYTES], at: Range<usize>) -> u32 {

@@ -245,14 +245,8 @@ impl<'a> Heritage<'a> {
             near.clear();
             let larger = home.map_or(self.formers.len(), |(graph, _)| graph as usize);
             let row = vectors.row(places.rows[place as usize]);
-            let reach = Reach {
-                effort: (params.ef_construction / EXPANDED_PER_NEAREST) as usize,
-                wanted: 0,
-                without: None,
-                passes: None,
-                expanded_max: u64::MAX,
-                cancel,
-            };
+            let effort = (params.ef_construction / EXPANDED_PER_NEAREST) as usize;
+            let reach = Reach::new(effort, 0, cancel);
             for of in &self.formers[..larger] {
                 of.former.walk(vectors, row, reach, scratch)?;
                 near.extend(scratch.found.iter().map(|found| of.place(found.id())));

@@ -16,6 +16,7 @@ mod frame;
 mod insert;
 mod slots;
 
+use super::contrast::Contrast;
 use super::records::{LANES, Layout};
 use super::walk::{GraphScratch, Reach, Walk};
 use super::{check, landmarks, stored};
@@ -56,6 +57,8 @@ pub struct GrowingRecords {
     inserted: AtomicU32,
     /// Memory used by the rows inserted so far, in pages.
     bytes: AtomicU32,
+    /// The bits of the usual contrast among the rows that were inserted last.
+    usual_contrast: AtomicU32,
     /// Held while a row is inserted.
     inserter: Mutex<Inserter>,
 }
@@ -104,6 +107,7 @@ impl GrowingRecords {
             copies: zeroed(capacity as usize),
             inserted: AtomicU32::new(0),
             bytes: AtomicU32::new(0),
+            usual_contrast: AtomicU32::new(0),
             inserter: Mutex::default(),
         })
     }
@@ -210,15 +214,12 @@ impl GrowingRecords {
         let passes = |vertex: u32| self.any_passes(vertex, task);
         let is_masked = search.allowed.is_some() || task.visible < vertices;
         let reach = Reach {
-            effort: search.effort,
-            wanted: search.k,
-            without: None,
             passes: is_masked.then_some(&passes as &dyn Fn(u32) -> bool),
             expanded_max: match search.allowed {
                 Some(_) => *passing as u64 / SCANNED_PER_VERTEX,
                 None => u64::MAX,
             },
-            cancel: task.cancel,
+            ..Reach::new(search.effort, search.k, task.cancel)
         };
         let reach = reach.among(*passing, vertices as usize);
         let rivals = search.competes.then_some(&mut **rivals);
@@ -258,6 +259,8 @@ impl GrowingRecords {
             scratch.compete(rivals, vertices);
         }
         scratch.query.prepare(frame.kind, query, &frame.origin);
+        let usual = f32::from_bits(self.usual_contrast.load(Ordering::Relaxed));
+        scratch.judge(Contrast { usual, ..frame.contrast }, &reach);
         scratch.stored.resize(frame.stored.row_bytes(), 0);
         stored::convert(frame.kind, query, frame.stored, &mut scratch.stored);
         let blocks = (self.capacity()..).take(LANDMARK_BLOCKS);

@@ -8,14 +8,18 @@
 //! half. All expansions count more when the next candidate is far beyond the answer. So a query
 //! that finds its neighbours at once leaves more time for queries that are still improving.
 //!
+//! Halfway through the walk, the query's [contrast](super::contrast) begins to multiply the effort.
+//! The factor shrinks as nearer rows are found.
+//!
 //! Under a filter, the walk moves from one passing vertex to the next. If few vertices pass, links
 //! between them are rare, so it also goes through non-passing vertices, the *others*. These have
 //! their own list. Only a limited number are expanded, and only if they are among the very nearest.
 //! So a walk need not visit everything between the query and the results.
 
+use super::contrast::Gauge;
 use super::query::Query;
 use crate::neighbors::Ranked;
-use crate::rivals::{Own, Rivals};
+use crate::rivals::{Own, Rivals, TIMES_MAX, multiplied};
 use vicinal_distance::Kernels;
 
 /// The list is compacted once this many entries were taken from its front.
@@ -32,6 +36,9 @@ const WANTED_MIN: usize = 10;
 /// Maximum factor by which a far candidate inflates the count of expanded vertices. More effort
 /// must still lead out of a tight cluster.
 const HASTE_MAX: f32 = 3.0;
+
+/// Results before the contrast is judged. Until then, most walks are still on their way.
+const JUDGED_FROM: usize = 12;
 
 /// Maximum number of non-passing vertices kept.
 const OTHERS_MAX: usize = 32;
@@ -65,6 +72,10 @@ pub(super) struct Pool {
     changed_at: usize,
     /// Results from other segments, if they compete with this walk.
     rivals: Option<Rivals>,
+    /// The judge of the query's contrast, and the place among the results that it goes by.
+    gauge: Option<(Gauge, usize)>,
+    /// The number of results from which on the contrast is judged.
+    judged_from: usize,
 }
 
 impl Pool {
@@ -72,16 +83,49 @@ impl Pool {
     pub(super) fn begin(&mut self, effort: usize, wanted: usize) {
         let wanted = if wanted == 0 { 0 } else { wanted.max(WANTED_MIN.min(effort)) };
         (self.effort, self.wanted, self.results) = (effort, wanted, 0);
-        self.patience = PATIENCE * effort as f32 - wanted as f32;
-        // Builds want no answer, so only the width ends their walks.
-        self.width = if wanted == 0 { effort } else { effort.saturating_mul(2) - wanted / 2 };
         self.changed_at = 0;
         self.open.clear();
         self.closed.clear();
         self.first = 0;
         self.others.clear();
         self.others_taken = 0;
-        self.rivals = None;
+        (self.rivals, self.gauge) = (None, None);
+        self.multiply(1.0);
+    }
+
+    /// Lets the key of the result at `place`, from 0, decide how hard the query is.
+    pub(super) fn judge(&mut self, gauge: Gauge, place: usize) {
+        // Builds want no answer, and take the same effort for every row.
+        if self.wanted > 0 {
+            self.gauge = Some((gauge, place));
+            self.judged_from = JUDGED_FROM.max(self.effort / 2);
+            self.multiply(self.rivals.as_ref().and_then(Rivals::times).unwrap_or(1.0));
+        }
+    }
+
+    /// The factor on the effort by the results so far. A query that is at home in another segment
+    /// is not hard: this segment just has no rows for it.
+    fn times(&self) -> Option<f32> {
+        let (gauge, place) = self.gauge.filter(|_| self.results >= self.judged_from)?;
+        let elsewhere = self.rivals.as_ref().and_then(Rivals::times).unwrap_or(TIMES_MAX);
+        Some(gauge.times(self.closed.get(place)?.key()).min(elsewhere))
+    }
+
+    /// Goes on with a multiple of the effort.
+    fn multiply(&mut self, times: f32) {
+        let effort = multiplied(self.effort, times);
+        self.patience = PATIENCE * self.effort as f32 * times - self.wanted as f32;
+        // Builds want no answer, so only the width ends their walks.
+        let width =
+            if self.wanted == 0 { effort } else { effort.saturating_mul(2) - self.wanted / 2 };
+        while width < self.width && self.len() > width {
+            let is_open = self.open[self.first..].last() > self.closed.last();
+            if is_open { &mut self.open } else { &mut self.closed }.pop();
+        }
+        self.width = width;
+        if let Some(rivals) = &mut self.rivals {
+            rivals.multiply(times);
+        }
     }
 
     /// Lets results from elsewhere compete with this walk's results.
@@ -93,8 +137,10 @@ impl Pool {
     /// Returns the rivals, including this walk's results, and whether they helped end the walk by
     /// ruling out farther candidates.
     pub(super) fn take_rivals(&mut self) -> Option<(Rivals, bool)> {
-        let rivals = self.rivals.take()?;
+        let times = self.times();
+        let mut rivals = self.rivals.take()?;
         let is_beaten = rivals.end().is_some();
+        rivals.remember(times);
         Some((rivals, is_beaten))
     }
 
@@ -223,8 +269,15 @@ impl Pool {
             rivals.add(kernels, ranked);
         }
         self.closed.push(Ranked::FARTHEST);
-        if kernels.insert_sorted(Ranked::numbers(&mut self.closed), ranked.number()) < self.wanted {
+        let is_in_answer =
+            kernels.insert_sorted(Ranked::numbers(&mut self.closed), ranked.number()) < self.wanted;
+        if is_in_answer {
             self.changed_at = self.results;
+        }
+        if (is_in_answer || self.results == self.judged_from)
+            && let Some(times) = self.times()
+        {
+            self.multiply(times);
         }
     }
 

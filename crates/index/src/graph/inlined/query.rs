@@ -64,6 +64,10 @@ impl Query {
 
     /// Whether a row with this key is nearer than the rows' mean.
     pub(super) fn is_nearer_than_mean(&self, key: f32) -> bool {
-        self.squared_distance(key) < kernels().dot_f32(self.rotated.floats(), self.rotated.floats())
+        self.squared_distance(key) < self.distance_to_mean().powi(2)
+    }
+
+    pub(super) fn distance_to_mean(&self) -> f32 {
+        kernels().dot_f32(self.rotated.floats(), self.rotated.floats()).sqrt()
     }
 }

@@ -15,6 +15,7 @@
 //! 5. Nothing is allocated after the first search.
 
 use super::code_scan::CodedScratch;
+use super::contrast::{Contrast, NEIGHBOR};
 use super::pool::Pool;
 use super::query::Query;
 use super::records::{LANES, Layout, Outlook};
@@ -106,6 +107,8 @@ pub(super) struct Reach<'a> {
     pub(super) effort: usize,
     /// Results wanted, at most `effort`. 0 in builds, which take all that was expanded.
     pub(super) wanted: usize,
+    /// The result whose key shows the query's contrast, from 1.
+    pub(super) neighbor: usize,
     /// A vertex to skip as if it did not exist.
     pub(super) without: Option<u32>,
     /// Which vertices may be results; `None`: all.
@@ -118,9 +121,16 @@ pub(super) struct Reach<'a> {
 /// The factor on the effort when a walk finds itself surrounded by non-passing vertices.
 const FARTHER: usize = 4;
 
-impl Reach<'_> {
+impl<'a> Reach<'a> {
+    /// A walk among all vertices that never gives up.
+    pub(super) fn new(effort: usize, wanted: usize, cancel: &'a Cancel) -> Self {
+        let (neighbor, expanded_max) = (NEIGHBOR, u64::MAX);
+        Self { effort, wanted, neighbor, without: None, passes: None, expanded_max, cancel }
+    }
+
     /// The equivalent reach when only `passing` of `vertices` vertices may be results. Those have
-    /// fewer links to each other, so the same recall needs more candidates.
+    /// fewer links to each other, so the same recall needs more candidates. An earlier one of them
+    /// is as near as the tenth of all.
     pub(super) fn among(self, passing: usize, vertices: usize) -> Self {
         let rarity = vertices as f64 / passing.max(1) as f64;
         #[expect(
@@ -128,8 +138,11 @@ impl Reach<'_> {
             clippy::cast_sign_loss,
             reason = "not negative, and saturates"
         )]
-        let effort = (self.effort as f64 * rarity.sqrt()) as usize;
-        Self { effort, ..self }
+        let (effort, neighbor) = (
+            (self.effort as f64 * rarity.sqrt()) as usize,
+            (self.neighbor as f64 / rarity).ceil() as usize,
+        );
+        Self { effort, neighbor: neighbor.max(1), ..self }
     }
 
     /// A larger reach for a second walk, if the last walk with this scratch was surrounded by
@@ -153,6 +166,13 @@ impl GraphScratch {
     /// Lets results from elsewhere compete with the walk's results.
     pub(super) fn compete(&mut self, rivals: &mut Rivals, rows: u32) {
         self.pool.compete(std::mem::take(rivals), rows);
+    }
+
+    /// Gives the prepared query more effort if it has less contrast than the rows.
+    pub(super) fn judge(&mut self, contrast: Contrast, reach: &Reach<'_>) {
+        if let Some(gauge) = contrast.gauge(&self.query) {
+            self.pool.judge(gauge, reach.neighbor - 1);
+        }
     }
 
     /// Gives the rivals back with what the walk found.

@@ -163,8 +163,8 @@ pub(crate) fn open_index(
 ) -> Result<(Index, u64)> {
     let file = SectionFile::open(disk, path, file).map_err(Error::from)?;
     let mut read = |kind: u32| {
-        let section = file.section(kind).map_err(Error::from)?;
-        Ok((section.version, section.bytes))
+        let section = file.has_section(kind).then(|| file.section(kind)).transpose()?;
+        Ok(section.map(|section| (section.version, section.bytes)))
     };
     let index = Index::open(&mut read, &part.vectors).map_err(Error::from)?;
     if let Some(Err(error)) = index.scattered().map(|bytes| advise_scattered(bytes)) {

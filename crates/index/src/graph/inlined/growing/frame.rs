@@ -2,6 +2,7 @@
 
 use crate::Vectors;
 use crate::codes::floats;
+use crate::graph::inlined::contrast::Contrast;
 use crate::graph::inlined::landmarks::Landmarks;
 use crate::graph::inlined::origin::{Origin, rotated_dim};
 use crate::graph::inlined::probes::Probes;
@@ -28,6 +29,8 @@ pub(super) struct Frame {
     pub(super) landmarks: Layout,
     /// The origin of estimates, derived from the first rows.
     pub(super) origin: Origin,
+    /// The spread of the first rows. Their usual contrast is unknown.
+    pub(super) contrast: Contrast,
 }
 
 impl Frame {
@@ -50,6 +53,7 @@ impl Frame {
             squared_length,
             layout: Layout::new(stored.row_bytes(), rotated_dim, degree(params)),
             landmarks: Landmarks::layout(rotated_dim),
+            contrast: Contrast::around(origin.mean.floats(), sample),
             origin,
         }
     }

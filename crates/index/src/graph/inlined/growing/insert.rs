@@ -13,6 +13,7 @@
 use super::frame::Frame;
 use super::slots::Writer;
 use super::{GrowingRecords, Visible};
+use crate::graph::inlined::contrast::SAMPLE_ROWS;
 use crate::graph::inlined::encode::centre_of;
 use crate::graph::inlined::landmarks::{COUNT_MAX, VERTICES_PER_LANDMARK};
 use crate::graph::inlined::prune::{APART, PruneScratch, overlap};
@@ -21,6 +22,7 @@ use crate::graph::inlined::walk::{GraphScratch, Reach};
 use crate::neighbors::Ranked;
 use crate::random::mix;
 use crate::{IndexError, Work};
+use std::sync::atomic::Ordering;
 use vicinal_distance::kernels;
 use vicinal_types::Cancel;
 
@@ -56,6 +58,8 @@ pub(super) struct Inserter {
     /// The vertices of a walk that missed the row's nearest neighbour. Searches for the row will
     /// end among them too, so one of them must link to it.
     astray: Vec<Ranked>,
+    /// The contrasts of the rows since the usual one was last taken.
+    contrasts: Vec<f32>,
     prune: PruneScratch,
     near: Vec<Ranked>,
     chosen: Vec<Ranked>,
@@ -103,20 +107,26 @@ impl Inserter {
         self.choose(graph, new);
         self.link(graph, new)?;
         graph.slots.reclaim(&mut self.writer);
+        self.note_contrast(graph);
         Ok(())
+    }
+
+    /// Keeps the usual contrast up to date. It grows with the number of rows.
+    fn note_contrast(&mut self, graph: &GrowingRecords) {
+        let contrast = graph.frame.contrast;
+        self.contrasts.extend(contrast.of_walk(&self.walk.query, &mut self.walk.found));
+        if self.contrasts.len() >= SAMPLE_ROWS {
+            let usual = contrast.among(&mut self.contrasts).usual;
+            graph.usual_contrast.store(usual.to_bits(), Ordering::Relaxed);
+            self.contrasts.clear();
+        }
     }
 
     /// Searches for a row among those before it.
     fn find(&mut self, graph: &GrowingRecords, bytes: &[u8], new: u32) {
         let never = Cancel::never();
-        let reach = Reach {
-            effort: (graph.params.ef_construction / EXPANDED_PER_NEAREST) as usize,
-            wanted: 0,
-            without: None,
-            passes: None,
-            expanded_max: u64::MAX,
-            cancel: &never,
-        };
+        let effort = (graph.params.ef_construction / EXPANDED_PER_NEAREST) as usize;
+        let reach = Reach::new(effort, 0, &never);
         let (reading, work) = (graph.slots.read(), &mut Work::default());
         let mut nearest = |effort, scratch: &mut GraphScratch| {
             graph
