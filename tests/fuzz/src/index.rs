@@ -1,7 +1,6 @@
 //! Stored indexes of every kind.
 
 use crate::edits::edits;
-use bytes::Bytes;
 use rayon::{ThreadPool, ThreadPoolBuilder};
 use std::sync::LazyLock;
 use vicinal_index::{Index, IndexError, IndexParams, Progress, Scratch, Search, Section, Vectors};
