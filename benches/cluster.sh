@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures how long writes and strong reads stand still when a leader fails. It runs the tests of
 # crates/vicinal/tests/e2e/cluster.rs one at a time, with many faults. They also check that nothing
-# acknowledged is lost and that all replicas are equal. Takes about fifteen minutes; run nothing
+# acknowledged is lost and that all replicas are equal. Takes about ten minutes; run nothing
 # else meanwhile. The tests' output goes to stderr, a Markdown table to stdout.
 #
 #   benches/cluster.sh
