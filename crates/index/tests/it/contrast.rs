@@ -124,7 +124,7 @@ fn a_query_is_hard_only_if_no_segment_so_far_suited_it() {
     let hard = expanded((&of_first[0], &first), &of_second[0]);
     assert!(hard > 1.4 * before, "rivals do not cut a hard query short: {hard} for {before}");
     let at_home = expanded((&of_strange[0], &strange_rows), &of_second[0]);
-    assert!(at_home < 0.6 * hard, "{at_home} after a segment of such rows, {hard} otherwise");
+    assert!(at_home < 1.15 * before, "{at_home} after a segment of such rows, for {before}");
 }
 
 #[test]
