@@ -105,6 +105,17 @@ pub(super) fn element(stored: VectorType, kind: VectorType) -> u32 {
     }
 }
 
+/// The type of the vectors in records, by its number.
+fn stored_type(element: u32, kind: VectorType) -> Result<VectorType, String> {
+    match (element, kind.element()) {
+        (_, ElementType::Binary) => Err("binary vectors have no such graph".to_owned()),
+        (0, _) => Ok(kind),
+        (1, ElementType::F32) => Ok(stored::with_element(kind, ElementType::F16)),
+        (2, ElementType::F32) => Ok(stored::with_element(kind, ElementType::Bf16)),
+        (element, kind) => Err(format!("element type {element} is not for {kind} vectors")),
+    }
+}
+
 pub(super) fn decode(
     version: u16,
     header: &[u8],
@@ -126,14 +137,7 @@ pub(super) fn decode(
     let params = GraphParams { m, ef_construction, seed };
     check(params).map_err(|error| damaged(section::HEADER, error.to_string()))?;
     let element = word(header, ELEMENT);
-    let stored = match (element, kind.element()) {
-        (_, ElementType::Binary) => Err("binary vectors have no such graph".to_owned()),
-        (0, _) => Ok(kind),
-        (1, ElementType::F32) => Ok(stored::with_element(kind, ElementType::F16)),
-        (2, ElementType::F32) => Ok(stored::with_element(kind, ElementType::Bf16)),
-        (element, kind) => Err(format!("element type {element} is not for {kind} vectors")),
-    };
-    let stored = stored.map_err(|reason| damaged(section::HEADER, reason))?;
+    let stored = stored_type(element, kind).map_err(|reason| damaged(section::HEADER, reason))?;
     let rotated_dim = rotated_dim(kind);
     let layout = Layout::new(stored.row_bytes(), rotated_dim, degree(params));
     let duplicates = read_duplicates(read, rows)?;
