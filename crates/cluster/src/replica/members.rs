@@ -69,11 +69,13 @@ impl Replica {
     }
 
     /// Tells a replica if it was removed. It must not go earlier, even if its own log says so: the
-    /// others may still be joint and need its vote. A voter that has the new members on disk can
-    /// tell them in any election.
+    /// others may still be joint and need its vote. A voter that has committed the new members can
+    /// tell them in any election. One that only knows them from a seed cannot.
     pub(super) fn answer_inquiry(&mut self, from: ReplicaId) {
         let was_removed = from <= self.members.replica_max && self.members.get(from).is_none();
-        if was_removed && self.members.voters.contains(&self.own) {
+        let can_tell =
+            self.members.voters.contains(&self.own) && self.commit() >= self.members.index;
+        if was_removed && can_tell {
             self.send(from, Body::Removed);
         }
     }

@@ -9,6 +9,7 @@ use crate::{Body, Seed};
 use raft::SnapshotStatus;
 use std::collections::BTreeMap;
 use std::time::Duration;
+use vicinal_storage::{Member, Members};
 use vicinal_types::ReplicaId;
 
 /// A follower that is silent for so long no longer holds files or entries. A restart is shorter.
@@ -149,9 +150,15 @@ impl Replica {
         }
     }
 
-    /// A seed must have today's members, and the log must hold the entries behind it.
+    /// The log must hold the entries behind a seed. It should also lie behind the last change of
+    /// members, but a state machine may need a commit to get there. A voter that waits for the seed
+    /// could hold up that commit for ever. It then gets an older seed, with today's members.
     fn seed_index_min(&self) -> u64 {
-        self.log.lock().purged(self.group).index.max(self.members.index).max(1)
+        let purged = self.log.lock().purged(self.group).index;
+        let Members { voters, outgoing, index, .. } = &self.members;
+        let is_behind = |voter: &Member| self.matched(voter.replica).is_some_and(|at| at < purged);
+        let may_wait = !voters.iter().chain(outgoing).any(is_behind);
+        if may_wait { purged.max(*index).max(1) } else { purged }
     }
 
     fn ticks_of(&self, time: Duration) -> u64 {

@@ -70,11 +70,13 @@ impl Replica {
         let mut written = log.state(group).unwrap_or_default();
         // A crash may have come between a group's first position and its first term.
         written.term = written.term.max(log.purged(group).term);
+        // The members of a seed may be ahead of the log. Entries up to theirs are committed.
+        let members_commit = members.index.min(log.last_index(group));
         drop(log);
         // Alone, the commit index goes back to the applied one. Otherwise raft would read all
         // entries in between into memory before it stands. They are committed again once it leads.
         let commit =
-            if is_alone { 0 } else { written.commit.max(members.index) }.max(applied.index);
+            if is_alone { 0 } else { written.commit.max(members_commit) }.max(applied.index);
         let hard_state =
             HardState { term: written.term, vote: written.vote, commit, ..HardState::default() };
         let state = RaftState { hard_state, conf_state: conf_state(&members) };

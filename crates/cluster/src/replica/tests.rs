@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
-use vicinal_storage::{Log, LogOptions, SimDisk};
+use vicinal_storage::{Log, LogOptions, Membership, SimDisk};
 
 const GROUP: GroupId = GroupId(3);
 
@@ -111,6 +111,24 @@ fn a_voter_among_three_neither_leads_nor_commits_alone() {
     }
     assert_eq!(replica.term(), 0, "pre-vote keeps the term while nobody answers");
     assert_eq!(replica.propose(vec!["a".into()]), None);
+}
+
+#[test]
+fn a_replica_starts_with_members_that_a_seed_put_ahead_of_its_log() {
+    let (log, applied) = (log(), LogPosition { index: 5, term: 1 });
+    let voters: Vec<_> = (1..=3).map(member).collect();
+    let members = Members { index: 9, replica_max: ReplicaId(4), ..Members::founders(voters) };
+    let membership = Membership { own: ReplicaId(1), members: members.clone() };
+    log.lock().adopt(GROUP, applied, membership).expect("a good disk");
+    let origin = Origin::Joiner(ReplicaId(1));
+    let start = GroupStart { origin, applied, ..GroupStart::empty(GROUP) };
+    let mut replica = Replica::new(&start, options(1), log).expect("fits");
+    assert_eq!((replica.commit(), replica.members()), (5, &members));
+
+    let (from, to) = (ReplicaId(4), ReplicaId(1));
+    let inquiry = Message { group: GROUP, from, to, term: 1, body: Body::Inquiry };
+    replica.receive(NodeId(4), inquiry, ApplyRoom::Free);
+    assert!(replica.output.messages.is_empty(), "it cannot show yet that replica 4 was removed");
 }
 
 /// Raft lets a leader send before its sync, also one that has just elected itself.

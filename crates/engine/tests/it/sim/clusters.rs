@@ -34,6 +34,13 @@ fn seeds_find_nothing() {
     sweep("cluster of engines", 100, &events.concat(), run);
 }
 
+/// The second of two voters needs a seed, and the leader's files are older than the members. Sealing
+/// them takes a commit, and so that voter.
+#[test]
+fn a_voter_that_every_commit_needs_gets_its_seed() {
+    run(303, &mut Trace::default());
+}
+
 #[test]
 fn seeds_run_twice_leave_equal_traces() {
     check_repeats(0..4, run);
