@@ -11,6 +11,9 @@ use std::time::Duration;
 use vicinal_engine::{ClusterStatus, SegmentState};
 use vicinal_types::{Cancel, Clock as _, NodeId, SegmentId, ShardId};
 
+/// A new replica may have to fetch the indexes of dozens of segments, with a second for each job.
+const FLUSH_MAX: Duration = Duration::from_secs(120);
+
 /// A segment with its rows, its deleted rows and its digest.
 type Layout = Vec<(SegmentId, u64, u64, Option<u64>)>;
 
@@ -41,7 +44,7 @@ impl Run {
             let world = self.0.lock();
             let (collection, clock) = (world.collection(node), world.hosts[&node].clock.clone());
             drop(world);
-            let cancel = Cancel::new(clock.clone(), Some(clock.now() + Duration::from_secs(30)));
+            let cancel = Cancel::new(clock.clone(), Some(clock.now() + FLUSH_MAX));
             let part = collection.expect("a whole cluster has it").part(&[shard]);
             if let Err(error) = part.flush(true, &cancel) {
                 let has_moved = !self.0.lock().replicas().contains(&(shard, node));
