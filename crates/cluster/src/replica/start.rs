@@ -73,12 +73,7 @@ impl Replica {
         // The members of a seed may be ahead of the log. Entries up to theirs are committed.
         let members_commit = members.index.min(log.last_index(group));
         drop(log);
-        // Alone, the commit index goes back to the applied one. Otherwise raft would read all
-        // entries in between into memory before it stands. They are committed again once it leads.
-        let commit =
-            if is_alone { 0 } else { written.commit.max(members_commit) }.max(applied.index);
-        let hard_state =
-            HardState { term: written.term, vote: written.vote, commit, ..HardState::default() };
+        let hard_state = hard_state(written, (!is_alone).then_some(members_commit), applied);
         let state = RaftState { hard_state, conf_state: conf_state(&members) };
         let view = LogView::new(Arc::clone(&shared_log), group, state);
         let logger = slog::Logger::root(logger::TracingDrain, slog::o!());
@@ -131,6 +126,14 @@ impl Replica {
         self.seed_election_timeout();
         Ok(())
     }
+}
+
+/// Raft's state at a start. A replica that is alone has no `members_commit`, and its commit index
+/// goes back to the applied one. Otherwise raft would read all entries in between into memory before
+/// it stands. They are committed again once it leads.
+fn hard_state(written: VoteState, members_commit: Option<u64>, applied: LogPosition) -> HardState {
+    let commit = members_commit.map_or(0, |index| written.commit.max(index)).max(applied.index);
+    HardState { term: written.term, vote: written.vote, commit, ..HardState::default() }
 }
 
 fn own_member(start: &GroupStart, node: NodeId) -> Result<Member, ReplicaError> {
