@@ -54,7 +54,7 @@ impl Log {
     }
 
     /// Moves a group to the position of a seed, as [`Log::purge`] does, and sets the members that
-    /// it had there. One record holds both, so a crash keeps both or neither.
+    /// came with it. One record holds both, so a crash keeps both or neither.
     ///
     /// # Errors
     /// As [`Log::allow_members`], and [`LogError::OutOfRange`] for an index above the maximum.
