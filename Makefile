@@ -1,20 +1,25 @@
 # Vicinal's commands; `make` lists them.
 #
-# One optimised profile serves the tests, the demo and what is shipped, so that
-# dependencies compile twice at most: once for clippy's check, once for real. Cargo takes
-# the features of what is selected, so commands name the workspace, or `vicinal` beside a
-# crate: with a crate alone half of the dependencies would be compiled once more.
+# Tests and checks share the profile `test`, and what is shipped has the profile `release`.
+# Cargo takes the features of what is selected, so commands name the workspace, or `vicinal`
+# beside a crate: with a crate alone half of the dependencies would be compiled once more.
 
 TARGET_DIR := $(or $(CARGO_TARGET_DIR),target)
 VICINAL    := $(TARGET_DIR)/release/vicinal
+TESTED     := $(TARGET_DIR)/debug/vicinal
 IMAGE      ?= vicinal
 
-# Where RUSTC_WORKSPACE_WRAPPER=clippy-driver is set, as in .ci/run, all that is compiled is
-# linted on the way, which spares a pass over all code and dependencies.
-CLIPPY := $(if $(RUSTC_WORKSPACE_WRAPPER),@: linted while compiling,cargo clippy)
+# All that is compiled for tests is linted on the way, which spares a pass over all code.
+LINTED := RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/rustc
+TESTS  := $(LINTED) cargo test --locked
+# With a test among the targets, dependencies get the features that they have in tests.
+BUILD  := $(LINTED) cargo build --workspace --profile test --locked --test tidy
+
+# Property tests try the same cases in every run, so that a change is judged by itself.
+export PROPTEST_RNG_SEED ?= 1
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build test test-build test-features crash sim fuzz fuzz-check gpu-compile demo cluster-demo fmt lint lint-python test-python build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes-check check-moving clean
+.PHONY: help deps build program test t test-build test-repeat test-features release-check upgrade-check released-check crash sim fuzz fuzz-check gpu-compile demo cluster-demo fmt lint lint-python test-python build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes-check check-moving clean
 
 help: ## Lists these commands
 	@echo 'Vicinal: a vector similarity search database server.'
@@ -29,41 +34,59 @@ build: deps ## Builds the release binary
 	cargo build --release --workspace --bins --locked
 	@echo 'built: $(VICINAL)'
 
+program: deps ## Builds the binary and the Python module as the tests use them
+	$(BUILD) --lib --bins
+
 test: deps ## Checks format and lints, runs all tests
 	cargo fmt --all --check
-	$(CLIPPY) --workspace --all-targets --release --locked -- -D warnings
-	cargo test --workspace --release --locked --no-fail-fast
+	$(LINTED) python3 tests/run.py
 
-FEATURED := -p vicinal-index -p vicinal-engine -p vicinal-cluster-tests -p vicinal --features faiss,seeded-bugs
+# A crate's integration tests bear its name. Three packages have theirs under another.
+PROGRAM ?= $(or $(PROGRAM_$(CRATE)),$(if $(wildcard crates/$(CRATE)/tests/it tests/$(CRATE)/it),$(CRATE),lib))
+PROGRAM_vicinal       := e2e
+PROGRAM_tests         := tidy
+PROGRAM_cluster-tests := cluster-tests
+UNITS    = $(if $(filter vicinal,$(CRATE)),--workspace --bin vicinal,-p vicinal -p vicinal-$(CRATE) --lib)
+SELECTED = $(if $(filter lib,$(PROGRAM)),$(UNITS),--workspace $(addprefix --test ,$(PROGRAM)))
+
+t: ## Builds and runs one test program: CRATE=engine TEST=name, PROGRAM=lib for unit tests
+	@[ -n '$(CRATE)' ] || { echo 'name a crate: make t CRATE=engine TEST=name' >&2; exit 2; }
+	$(TESTS) $(SELECTED) --no-fail-fast -- $(TEST)
 
 test-build: deps ## Compiles all tests without running them
-	cargo test --workspace --release --locked --no-run
+	$(BUILD) --lib --bins --tests --examples
 
-test-features: ## Tests what stands behind features: the engine faiss, planted bugs
+test-repeat: deps ## Runs all tests ROUNDS=5 times with new seeds, beside a busy core
+	$(LINTED) python3 tests/run.py --repeat $(or $(ROUNDS),5)
+
+test-features: ## Tests the engine faiss
 	@deploy/install-deps.sh --faiss
-	$(CLIPPY) $(FEATURED) --all-targets --release --locked -- -D warnings
-	cargo test $(FEATURED) --release --locked --no-fail-fast --test it \
-		-- conformance engines every_index seeded
+	$(TESTS) --workspace --features vicinal/faiss --no-fail-fast --test index --test engine \
+		-- conformance engines every_index
+
+release-check: build-all ## Runs the demo and the end-to-end tests on the shipped profile
+	$(VICINAL) demo
+	$(VICINAL) demo --cluster
+	cargo test --workspace --release --locked --no-fail-fast --test e2e
 
 crash: deps ## Crashes at every disk call, prints the counts, looks for bugs planted on purpose
-	cargo test -p vicinal-engine --features seeded-bugs --release --locked --test it \
-		-- crash::points crash::seeded
+	$(TESTS) --workspace --test engine -- --nocapture crash::points crash::seeded
 
-SIMULATED := $(if $(filter engine,$(ONLY)),,-p vicinal-cluster-tests) $(if $(filter cluster,$(ONLY)),,-p vicinal-engine)
+SIMULATED := $(if $(filter engine,$(ONLY)),,--test cluster-tests) $(if $(filter cluster,$(ONLY)),,--test engine)
 
 sim: deps ## Simulates clusters and engines: SEED= SEEDS= MINUTES= ONLY=cluster|engine TRACE=1 BUGS=all
 	@case '$(ONLY)' in '' | cluster | engine) ;; *) echo 'ONLY is cluster or engine' >&2; exit 2 ;; esac
 	VICINAL_SIM_SEED=$(SEED) VICINAL_SIM_SEEDS=$(SEEDS) VICINAL_SIM_MINUTES=$(MINUTES) VICINAL_SIM_TRACE=$(TRACE) \
-		cargo test -p vicinal $(SIMULATED) $(if $(BUGS),--features seeded-bugs) --release --locked --test it \
-		-- --nocapture $(if $(BUGS),seeded,seeds_find_nothing)
+		$(TESTS) --workspace $(SIMULATED) -- --nocapture $(if $(BUGS),seeded,seeds_find_nothing)
 
 fuzz: deps ## Looks for stored bytes that break a decoder, FUZZ_SECONDS=60 for each target
 	tests/fuzz/run.sh $(or $(FUZZ_SECONDS),60)
 
 fuzz-check: deps ## Compiles the fuzz targets without running them
-	cargo build --workspace --features vicinal-fuzz/fuzz --bins --release --locked
+	$(BUILD) --features vicinal-fuzz/fuzz --bins
 
 gpu-compile: deps ## Compiles the kernels for sm_80, sm_90 and sm_100 without a GPU (NVRTC from PyPI)
+	$(BUILD) --example compile
 	kernels/compile.sh 80 90 100
 
 cluster-demo: DEMO_FLAGS = --cluster
@@ -82,8 +105,8 @@ endif
 fmt: ## Formats all code
 	cargo fmt --all
 
-lint: deps ## Runs clippy, warnings are errors
-	cargo clippy --workspace --all-targets --release --locked -- -D warnings
+lint: deps ## Runs clippy alone, warnings are errors
+	cargo clippy --workspace --all-targets --locked -- -D warnings
 
 PYTHON := $(TARGET_DIR)/python
 
@@ -96,8 +119,10 @@ lint-python: ## Checks the types and style of all Python (mypy and ruff from PyP
 	xargs $(PYTHON)/bin/mypy --strict --ignore-missing-imports <$(PYTHON)/plain-files
 	xargs $(PYTHON)/bin/ruff check <$(PYTHON)/files
 
-test-python: wheel ## Checks the Python client's types, runs its tests and examples on the wheel
-	clients/python/check.sh dist/vicinal-*.whl
+test-python: program ## Checks the Python client's types, runs its tests and examples on a wheel
+	VICINAL_PROGRAM=$(TESTED) VICINAL_MODULE=$(TARGET_DIR)/debug/libvicinal_python.so \
+		DIST=$(TARGET_DIR)/debug/dist deploy/build-packages.sh wheel
+	clients/python/check.sh $(TARGET_DIR)/debug/dist/vicinal-*.whl
 
 # The same packages and features as `build`, with the Python module.
 build-all: deps

@@ -2,6 +2,7 @@
 # Compiles every kernel for the compute capabilities named, without a GPU, by the NVRTC
 # of a pinned wheel from PyPI and the code that compiles them at run time. Then once more
 # ahead, as PTX for machines without NVRTC, into the folder `kernels` of the build outputs.
+# `make gpu-compile` builds that code first.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -36,9 +37,8 @@ if [[ -e $done ]]; then
     echo "the kernels have not changed since they were compiled for $*"
     exit
 fi
-cargo build --workspace --release --locked --quiet --example compile
-LD_LIBRARY_PATH=$first "$target/release/examples/compile" ahead "$target/kernels" 80 &
-LD_LIBRARY_PATH=$library "$target/release/examples/compile" "$@"
+LD_LIBRARY_PATH=$first "$target/debug/examples/compile" ahead "$target/kernels" 80 &
+LD_LIBRARY_PATH=$library "$target/debug/examples/compile" "$@"
 wait "$!"
 rm -f "$target"/kernels/compiled-*
 touch "$done"

@@ -111,7 +111,7 @@ pub(crate) fn stale_hash(path: &str, recorded: &str, hash: &str) -> Vec<Offence>
     }
     let what = format!(
         "proto/ changed (hash {hash}): say in CHANGELOG.md what changed, then \
-         UPDATE=1 cargo test -p vicinal-tests --release --test tidy hash"
+         UPDATE=1 make t CRATE=tests TEST=hash"
     );
     vec![Offence::new(path, 1, what)]
 }

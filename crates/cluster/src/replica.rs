@@ -19,14 +19,14 @@ pub(crate) use entries::is_command;
 pub(crate) use log_view::SharedLog;
 pub(crate) use start::ReplicaOptions;
 
-use crate::planted::{Planted, is_planted};
+use crate::planted::Planted;
 use crate::{Message, Seed};
 use bytes::Bytes;
 use log_view::LogView;
 use raft::StateRole;
 use raft::prelude::{Entry, Message as RaftMessage, MessageType, RawNode, Ready};
 use std::collections::BTreeMap;
-use vicinal_storage::{LogEntry, LogError, LogPosition, Member, Members, VoteState};
+use vicinal_storage::{Bug, LogEntry, LogError, LogPosition, Member, Members, VoteState};
 use vicinal_types::{GroupId, NodeId, ReplicaId};
 
 /// Minimum number of ticks without a heartbeat before a follower starts an election. The timeout is
@@ -195,8 +195,8 @@ impl Replica {
     /// [`Output::reads`]. The request can get lost, and may be repeated with the same id.
     pub(crate) fn ask_read(&mut self, id: u64) {
         let is_unasked = match self.is_leader() {
-            true => is_planted!(self.planted, DeposedLeaderReads),
-            false => is_planted!(self.planted, ReadWithoutQuorum),
+            true => self.planted.is(Bug::DeposedLeaderReads),
+            false => self.planted.is(Bug::ReadWithoutQuorum),
         };
         if is_unasked {
             return self.output.reads.push(ReadIndex { id, index: self.commit() });

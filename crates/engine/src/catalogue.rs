@@ -334,7 +334,6 @@ impl Catalogue {
             self.unsaved.store(0, Ordering::Relaxed);
             (state.encode(), state.applied())
         };
-        #[cfg(feature = "seeded-bugs")]
         if vicinal_storage::Bug::CatalogueUnsaved.is_on(&*self.disk) {
             self.node.purge(GroupId::CATALOGUE, applied);
             return Ok(());

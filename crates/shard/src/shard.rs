@@ -101,7 +101,6 @@ pub struct ShardLog {
     /// Called when the shard's files hold every write up to a position.
     pub on_durable: Box<dyn Fn(LogPosition) + Send + Sync>,
     /// Whether the log has dropped the entries up to a position.
-    #[cfg(feature = "seeded-bugs")]
     pub is_purged: Box<dyn Fn(LogPosition) -> bool + Send + Sync>,
 }
 

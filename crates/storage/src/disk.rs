@@ -14,7 +14,6 @@ mod file;
 mod mmap;
 mod probe;
 mod replace;
-#[cfg(feature = "seeded-bugs")]
 pub(crate) mod seeded;
 mod sim;
 mod spare;
@@ -118,7 +117,6 @@ pub trait Disk: Send + Sync + fmt::Debug {
     fn lock(&self, dir: &Path) -> Result<DirLock, LockError>;
 
     /// The bug that a test planted, if any.
-    #[cfg(feature = "seeded-bugs")]
     fn bug(&self) -> Option<crate::Bug> {
         None
     }

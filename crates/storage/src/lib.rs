@@ -48,7 +48,6 @@ mod log;
 mod manifest;
 mod segment;
 
-#[cfg(feature = "seeded-bugs")]
 pub use disk::seeded::Bug;
 pub use disk::{
     DirLock, Disk, DiskCall, DiskFile, DiskImage, Failure, FileDisk, LOCK_FILE, LockError,

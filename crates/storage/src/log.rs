@@ -241,7 +241,6 @@ impl Log {
     /// acknowledged. All later calls return [`LogError::Poisoned`].
     pub fn sync(&mut self) -> Result<(), LogError> {
         self.check_alive()?;
-        #[cfg(feature = "seeded-bugs")]
         if self.files.has_bug(crate::Bug::AckBeforeSync) {
             let written = self.files.write();
             return self.poisoning(written);
@@ -296,7 +295,6 @@ impl Log {
     }
 
     /// The bug that a test planted on the log's disk.
-    #[cfg(feature = "seeded-bugs")]
     #[must_use]
     pub fn bug(&self) -> Option<crate::Bug> {
         self.files.bug()

@@ -35,7 +35,6 @@ fn a_seed_repeats_exactly() {
     check_repeats(0..10, |seed, trace| World::run(seed, trace, &|_: &SimDisk| ()));
 }
 
-#[cfg(feature = "seeded-bugs")]
 #[test]
 fn every_seeded_bug_is_found() {
     let missed = vicinal_storage::Bug::OF_CLUSTERS.into_iter().filter(|bug| {

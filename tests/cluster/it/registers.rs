@@ -190,7 +190,6 @@ impl StateMachine for Registers {
             return None;
         }
         let state = &shown.state;
-        #[cfg(feature = "seeded-bugs")]
         let state = &match vicinal_storage::Bug::SnapshotWithoutRequests.is_on(&self.disk) {
             true => State { values: state.values, ..State::default() },
             false => state.clone(),

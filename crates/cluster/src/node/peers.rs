@@ -1,11 +1,12 @@
 //! The other nodes: which frames are taken from them, and the frames that go to them.
 
-use crate::planted::{Planted, is_planted};
+use crate::planted::Planted;
 use crate::wire::FrameWriter;
 use crate::{Address, Frame, Incarnation, Lane, Message, Peering, ReceiveError};
 use bytes::Bytes;
 use parking_lot::RwLock;
 use std::collections::BTreeMap;
+use vicinal_storage::Bug;
 use vicinal_types::{GroupId, NodeId, ReplicaId, limits};
 
 /// A frame of entries is closed at this size. One more message always fits below the limit.
@@ -46,7 +47,7 @@ impl Peers {
         }
         let ends = [(from, frame.address.from, own.to), (self.node, frame.address.to, own.from)];
         match ends.into_iter().find(|(_, claimed, known)| claimed != known) {
-            Some((node, ..)) if !is_planted!(self.planted, LostDiskVotes) => {
+            Some((node, ..)) if !self.planted.is(Bug::LostDiskVotes) => {
                 Err(ReceiveError::LostDisk { node })
             }
             Some(_) | None => Ok(frame),

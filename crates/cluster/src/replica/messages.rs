@@ -2,20 +2,18 @@
 
 use super::entries::{to_log_entry, to_raft_entry};
 use super::{ApplyRoom, Heard, Replica};
-use crate::planted::is_planted;
 use crate::{Ballot, Body, Message, Seed};
 use bytes::Bytes;
 use raft::CAMPAIGN_TRANSFER;
 use raft::prelude::{Entry, Message as RaftMessage, MessageType};
-use vicinal_storage::LogPosition;
+use vicinal_storage::{Bug, LogPosition};
 use vicinal_types::{NodeId, ReplicaId};
 
 impl Replica {
     /// Takes a message from a replica on another node.
     pub(crate) fn receive(&mut self, node: NodeId, message: Message, room: ApplyRoom) {
         let Message { from, to, term, body, .. } = message;
-        let is_for_another =
-            to != self.own.replica && !is_planted!(self.planted, RemovedReplicaVotes);
+        let is_for_another = to != self.own.replica && !self.planted.is(Bug::RemovedReplicaVotes);
         let is_misplaced = self.members.get(from).is_some_and(|member| member.node != node);
         if is_for_another || is_misplaced || self.is_alone {
             return;

@@ -5,9 +5,8 @@
 
 use super::entries::{KIND_MEMBERS, to_log_entry};
 use super::{ApplyRoom, ReadIndex, Replica, ReplicaError};
-use crate::planted::is_planted;
 use raft::prelude::{Entry, Ready};
-use vicinal_storage::{LogEntry, LogError, VoteState};
+use vicinal_storage::{Bug, LogEntry, LogError, VoteState};
 
 impl Replica {
     /// Whether a round would do anything.
@@ -55,7 +54,7 @@ impl Replica {
             return Ok(());
         };
         let mut light = self.raw.advance_append(ready);
-        if is_planted!(self.planted, AckBeforeQuorum) && self.is_leader() {
+        if self.planted.is(Bug::AckBeforeQuorum) && self.is_leader() {
             let persisted = self.raw.raft.raft_log.persisted;
             self.raw.raft.raft_log.commit_to(persisted);
         }
@@ -91,7 +90,7 @@ impl Replica {
 
     /// The commit index goes into the log's next write, without a sync of its own.
     fn write_commit(&mut self, commit: u64) -> Result<(), LogError> {
-        if commit <= self.written.commit || is_planted!(self.planted, CommitIndexNotWritten) {
+        if commit <= self.written.commit || self.planted.is(Bug::CommitIndexNotWritten) {
             return Ok(());
         }
         self.written.commit = commit;
@@ -122,7 +121,7 @@ impl Replica {
             self.promises.append(&mut ready.take_messages());
         }
         self.send_all(ready.take_messages());
-        if has_new_vote && is_planted!(self.planted, VoteBeforeSync) {
+        if has_new_vote && self.planted.is(Bug::VoteBeforeSync) {
             let promises = std::mem::take(&mut self.promises);
             self.send_all(promises);
         }
@@ -148,7 +147,7 @@ impl Replica {
             return Ok(());
         }
         self.held.extend(entries);
-        self.output.must_sync |= !is_planted!(self.planted, MembersNotSynced);
+        self.output.must_sync |= !self.planted.is(Bug::MembersNotSynced);
         Ok(())
     }
 

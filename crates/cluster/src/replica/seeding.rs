@@ -4,12 +4,11 @@
 //! ends with a report: success, silence or a time limit.
 
 use super::{Replica, SILENCE_TICKS, SeedTask};
-use crate::planted::is_planted;
 use crate::{Body, Seed};
 use raft::SnapshotStatus;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use vicinal_storage::{Member, Members};
+use vicinal_storage::{Bug, Member, Members};
 use vicinal_types::ReplicaId;
 
 /// A follower that is silent for so long no longer holds files or entries. A restart is shorter.
@@ -63,7 +62,7 @@ impl Replica {
         let seeds = transfers.values().map(|transfer| &transfer.seed);
         let seeds = seeds.chain(offer.iter().map(|(seed, _)| seed)).map(|seed| seed.position.index);
         let held = seeds.chain(is_asked.then_some(purged));
-        let held = held.filter(|_| !is_planted!(self.planted, PurgedUnderTransfer));
+        let held = held.filter(|_| !self.planted.is(Bug::PurgedUnderTransfer));
         let followers = self.members.all().filter(|member| self.is_leader() && *member != self.own);
         let alive = followers.filter(|member| self.was_heard(member.replica, self.ticks_of(AWAY)));
         let matched = alive.filter_map(|member| self.matched(member.replica));

@@ -3,14 +3,14 @@
 use super::log_view::{LogView, conf_state};
 use super::{ELECTION_TICKS, Output, Replica, ReplicaError, SeedTask, SharedLog, logger};
 use crate::member_change::check_shape;
-use crate::planted::{Planted, is_planted};
+use crate::planted::Planted;
 use crate::{GroupStart, Origin};
 use raft::prelude::{Config, HardState, RawNode};
 use raft::{RaftState, ReadOnlyOption};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use vicinal_storage::{Log, LogPosition, Member, Members, Membership, VoteState};
+use vicinal_storage::{Bug, Log, LogPosition, Member, Members, Membership, VoteState};
 use vicinal_types::{GroupId, NodeId, ReplicaId};
 
 /// Ticks between two heartbeats of a leader.
@@ -56,14 +56,14 @@ impl Replica {
         let mut output = Output { must_sync: begin(start, own, &mut log)?, ..Output::default() };
         // The log moves to a seed first. If the node stopped right then, the state must follow.
         let is_logged = |staged: &LogPosition| {
-            *staged == log.purged(group) && !is_planted!(planted, SnapshotHalfInstalled)
+            *staged == log.purged(group) && !planted.is(Bug::SnapshotHalfInstalled)
         };
         let staged = start.staged.filter(is_logged).filter(|staged| *staged > start.applied);
         output.tasks.extend(staged.map(SeedTask::Adopt));
         let applied = staged.unwrap_or(start.applied);
         check_history(group, applied, &log)?;
 
-        let is_forgotten = start.origin == Origin::Alone && is_planted!(planted, AloneElectsItself);
+        let is_forgotten = start.origin == Origin::Alone && planted.is(Bug::AloneElectsItself);
         let stored = log.membership(group).filter(|_| !is_forgotten);
         let is_alone = stored.is_none();
         let members = stored.map_or_else(|| Members::founders(vec![own]), |it| it.members.clone());

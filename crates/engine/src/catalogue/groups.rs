@@ -90,7 +90,6 @@ fn adopt_shard(
 /// Purges the log of a shard's group as far as the shard is durable.
 pub(super) fn shard_log(node: Node<Group>, group: GroupId) -> ShardLog {
     ShardLog {
-        #[cfg(feature = "seeded-bugs")]
         is_purged: {
             let node = node.clone();
             Box::new(move |at| {

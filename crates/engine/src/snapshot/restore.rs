@@ -43,7 +43,6 @@ pub struct Staging {
 pub struct StagedFile {
     file: Box<dyn DiskFile>,
     path: PathBuf,
-    #[cfg(feature = "seeded-bugs")]
     is_never_synced: bool,
 }
 
@@ -162,7 +161,6 @@ impl Staging {
         Ok(StagedFile {
             file,
             path,
-            #[cfg(feature = "seeded-bugs")]
             is_never_synced: vicinal_storage::Bug::StagedNotSynced.is_on(&**self.disk()),
         })
     }
@@ -240,7 +238,6 @@ impl StagedFile {
     /// # Errors
     /// `Unavailable` if the disk fails.
     pub fn finish(mut self) -> Result<()> {
-        #[cfg(feature = "seeded-bugs")]
         if self.is_never_synced {
             return Ok(());
         }

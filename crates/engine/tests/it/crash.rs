@@ -4,7 +4,7 @@
 //! A [`script`] is a list of steps, and a [`world`] is the model of their effects. One run takes an
 //! image of the disk before each call. [`points`] drops the unsynced data from each image, opens
 //! the rest and compares it with the model. [`failures`] makes each call fail instead, and
-//! [`flips`] flips bits in durable data. Deliberate bugs (`seeded`, with the feature `seeded-bugs`)
+//! [`flips`] flips bits in durable data. Deliberate bugs (`seeded`)
 //! show that the harness detects them. The [`driver`] gives an engine its threads, or a
 //! [`scheduler`] that stands in for them.
 //!
@@ -19,7 +19,6 @@ mod flips;
 pub(crate) mod points;
 pub(crate) mod scheduler;
 pub(crate) mod script;
-#[cfg(feature = "seeded-bugs")]
 mod seeded;
 pub(crate) mod snapshots;
 pub(crate) mod step;

@@ -15,7 +15,6 @@ mod model;
 mod reads;
 mod run;
 mod scripts;
-#[cfg(feature = "seeded-bugs")]
 mod seeded;
 pub(crate) mod warnings;
 

@@ -188,12 +188,7 @@ impl Shard {
     }
 
     /// The declared settings with the schema of a fence.
-    #[cfg_attr(
-        not(feature = "seeded-bugs"),
-        expect(clippy::unused_self, reason = "a planted bug is found on the disk")
-    )]
     fn behind(&self, fence: Option<&Fence>, declared: &Arc<Settings>) -> Arc<Settings> {
-        #[cfg(feature = "seeded-bugs")]
         let fence = fence.filter(|_| !vicinal_storage::Bug::SchemaNotAwaited.is_on(&*self.disk));
         let Some(fence) = fence else { return Arc::clone(declared) };
         Arc::new(Settings {

@@ -12,7 +12,6 @@ mod manifest;
 mod pins;
 mod remote;
 mod restore;
-#[cfg(feature = "seeded-bugs")]
 mod seeded_bugs;
 mod space;
 mod verification;
@@ -32,7 +31,6 @@ pub use pins::PinnedShard;
 pub use remote::{RemotePin, RemoteShard};
 pub(crate) use restore::decode_state;
 pub use restore::{check_staged, install, is_of_replicas, staged_names};
-#[cfg(feature = "seeded-bugs")]
 pub(crate) use seeded_bugs::misopen;
 pub(crate) use space::Retired;
 pub use space::Space;

@@ -508,7 +508,6 @@ impl Shard {
             Some((sealed.view.clone(), sealed.tombstones_up_to(deletions.end(&state)).to_vec()))
         });
         let inputs: Vec<_> = inputs.collect::<Option<_>>()?;
-        #[cfg(feature = "seeded-bugs")]
         let inputs = self.without_tombstones(inputs);
         drop(state);
         Some(inputs.into_iter().map(|(view, deleted)| Input::new(view, &deleted)).collect())

@@ -38,7 +38,6 @@ impl Shard {
             state.unwrap_or_else(|| open_state(&*disk, (group, &dir), &schema, &mut manifest.body));
         let fence = manifest.body.fence.clone();
         let began_shared = replicas.as_ref().is_some_and(|replicas| replicas.began_shared());
-        #[cfg(feature = "seeded-bugs")]
         let (state, applied_micros) = super::files::misopen(&*disk, state, applied_micros);
         let cancel = Cancel::new(Arc::clone(&clock), None);
         let merges = Merges::resume(manifest.body.layout.as_ref(), &cancel);

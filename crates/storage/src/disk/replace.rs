@@ -42,7 +42,6 @@ pub fn replace_file(disk: &dyn Disk, path: &Path, contents: &[u8]) -> Result<(),
     let temporary = temporary_path(path);
     write_aside(disk, &temporary, contents).map_err(ReplaceError::Unchanged)?;
     disk.rename(&temporary, path).map_err(ReplaceError::Unknown)?;
-    #[cfg(feature = "seeded-bugs")]
     if crate::Bug::ManifestNameNotSynced.is_on(disk) {
         return Ok(());
     }

@@ -1,7 +1,7 @@
 //! Deliberate bugs, to prove that the crash harness detects them.
 //!
-//! They exist only with the feature `seeded-bugs`, which no server is built with. A bug is active
-//! only on a [`SimDisk`](crate::SimDisk) where a test planted it.
+//! A bug is active only on a [`SimDisk`](crate::SimDisk) where a test planted it. A release build
+//! has no debug assertions, and so loses the branches.
 
 use crate::Disk;
 
@@ -124,8 +124,16 @@ impl Bug {
     ];
 
     /// Whether a test planted this bug on the disk.
+    #[inline]
     #[must_use]
     pub fn is_on(self, disk: &dyn Disk) -> bool {
-        disk.bug() == Some(self)
+        cfg!(debug_assertions) && self.is(disk.bug())
+    }
+
+    /// Whether this is the bug that a disk named.
+    #[inline]
+    #[must_use]
+    pub fn is(self, planted: Option<Self>) -> bool {
+        cfg!(debug_assertions) && planted == Some(self)
     }
 }

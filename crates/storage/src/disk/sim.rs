@@ -61,7 +61,6 @@ struct State {
     syncs_waiting: usize,
     ignore_syncs: bool,
     recording: Option<Recording>,
-    #[cfg(feature = "seeded-bugs")]
     bug: Option<crate::Bug>,
 }
 
@@ -108,7 +107,6 @@ impl SimDisk {
                     syncs_waiting: 0,
                     ignore_syncs: false,
                     recording: None,
-                    #[cfg(feature = "seeded-bugs")]
                     bug: None,
                 }),
                 released: Condvar::new(),
@@ -118,7 +116,6 @@ impl SimDisk {
     }
 
     /// Enables the bug for all code that uses this disk or an image of it.
-    #[cfg(feature = "seeded-bugs")]
     pub fn plant(&self, bug: Option<crate::Bug>) {
         self.shared.state.lock().bug = bug;
     }
@@ -442,7 +439,6 @@ impl Disk for SimDisk {
         })
     }
 
-    #[cfg(feature = "seeded-bugs")]
     fn bug(&self) -> Option<crate::Bug> {
         self.shared.state.lock().bug
     }

@@ -146,7 +146,6 @@ impl Disk for SpareDisk {
         self.shared.disk.available_bytes(dir)
     }
 
-    #[cfg(feature = "seeded-bugs")]
     fn bug(&self) -> Option<crate::Bug> {
         self.shared.disk.bug()
     }

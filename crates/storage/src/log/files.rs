@@ -157,12 +157,10 @@ impl Files {
         file.expect("a log is opened with at least one file")
     }
 
-    #[cfg(feature = "seeded-bugs")]
     pub(super) fn has_bug(&self, bug: crate::Bug) -> bool {
         bug.is_on(&*self.disk)
     }
 
-    #[cfg(feature = "seeded-bugs")]
     pub(super) fn bug(&self) -> Option<crate::Bug> {
         self.disk.bug()
     }
@@ -201,7 +199,6 @@ impl Files {
             return Ok(());
         }
         let outcome = file.handle.sync();
-        #[cfg(feature = "seeded-bugs")]
         let outcome = match outcome {
             Err(_) if crate::Bug::SyncTriedAgain.is_on(&*self.disk) => {
                 self.newest_file().handle.sync()
@@ -234,11 +231,7 @@ impl Files {
         let number = self.newest + 1;
         let path = self.path(number);
         let handle = self.disk.create_new(&path).map_err(LogError::io("create", &path))?;
-        #[cfg(feature = "seeded-bugs")]
-        let is_skipped = self.has_bug(crate::Bug::LogNameNotSynced);
-        #[cfg(not(feature = "seeded-bugs"))]
-        let is_skipped = false;
-        if !is_skipped {
+        if !self.has_bug(crate::Bug::LogNameNotSynced) {
             self.disk.sync_dir(&self.dir).map_err(LogError::io("sync", &self.dir))?;
         }
         let file = LogFile { handle, path, written: 0 };

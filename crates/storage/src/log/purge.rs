@@ -44,7 +44,6 @@ impl Log {
             return Ok(false);
         }
         let log = self.groups.entry(group).or_default();
-        #[cfg(feature = "seeded-bugs")]
         if self.files.has_bug(crate::Bug::SnapshotKeepsTail) {
             log.purge(LogPosition { term: log.term(up_to.index).unwrap_or(up_to.term), ..up_to });
             log.purged = up_to;

@@ -95,11 +95,8 @@ pub(super) fn recover(
     numbers.sort_unstable();
     let mut files = Files::new(Arc::clone(disk), dir);
     check_numbers(&numbers, &files)?;
-    let mut replay = Replay {
-        #[cfg(feature = "seeded-bugs")]
-        is_unchecked: crate::Bug::TornTailAccepted.is_on(&**disk),
-        ..Replay::default()
-    };
+    let mut replay =
+        Replay { is_unchecked: crate::Bug::TornTailAccepted.is_on(&**disk), ..Replay::default() };
     let mut report = RecoveryReport { files: 0, bytes: 0, records: 0, groups: 0, torn: None };
     for &number in &numbers {
         let path = files.path(number);
@@ -237,13 +234,11 @@ struct Replay {
     records: u64,
     /// The features that the files need.
     features: u32,
-    #[cfg(feature = "seeded-bugs")]
     is_unchecked: bool,
 }
 
 impl Replay {
     fn decode<'a>(&self, bytes: &'a [u8], number: u32, offset: usize) -> Seen<'a> {
-        #[cfg(feature = "seeded-bugs")]
         if self.is_unchecked {
             return format::decode_unchecked(bytes, number, to_u64(offset));
         }

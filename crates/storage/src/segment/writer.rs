@@ -151,7 +151,6 @@ impl SectionWriter {
         renamed.map_err(SegmentError::io("rename", &self.temporary))?;
         self.is_named = true;
         let dir = parent_of(&self.path);
-        #[cfg(feature = "seeded-bugs")]
         if crate::Bug::FileNameNotSynced.is_on(&*self.disk) {
             return Ok(self.offset);
         }
@@ -160,7 +159,6 @@ impl SectionWriter {
     }
 
     fn sync(&mut self) -> Result<(), SegmentError> {
-        #[cfg(feature = "seeded-bugs")]
         if crate::Bug::ManifestBeforeFile.is_on(&*self.disk) {
             return Ok(());
         }

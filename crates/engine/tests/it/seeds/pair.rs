@@ -288,10 +288,6 @@ fn options(disk: &SimDisk, background: &Arc<Background>, end: &Arc<End>) -> Shar
         dir: PathBuf::from(DIR),
         clock: end.wire.clock.clone(),
         background: Arc::downgrade(background),
-        log: ShardLog {
-            on_durable: Box::new(|_| {}),
-            #[cfg(feature = "seeded-bugs")]
-            is_purged: Box::new(|_| true),
-        },
+        log: ShardLog { on_durable: Box::new(|_| {}), is_purged: Box::new(|_| true) },
     }
 }

@@ -46,7 +46,6 @@ fn seeds_run_twice_leave_equal_traces() {
     check_repeats(0..4, run);
 }
 
-#[cfg(feature = "seeded-bugs")]
 #[test]
 fn the_simulator_finds_seeded_bugs_of_schemas() {
     use vicinal_storage::Bug;

@@ -143,7 +143,6 @@ fn the_same_commands_give_the_same_rows_versions_and_outcomes() {
 }
 
 /// The first finding with a planted bug.
-#[cfg(feature = "seeded-bugs")]
 fn finding_with(bug: vicinal_storage::Bug) -> Option<Finding> {
     let disk = |seed| {
         let disk = SimDisk::new(seed);
@@ -153,14 +152,12 @@ fn finding_with(bug: vicinal_storage::Bug) -> Option<Finding> {
     SEEDS.into_iter().find_map(|seed| run(seed, disk).err())
 }
 
-#[cfg(feature = "seeded-bugs")]
 #[test]
 fn the_seeded_bug_versions_by_layout_is_found() {
     let finding = finding_with(vicinal_storage::Bug::VersionsByLayout);
     assert!(matches!(finding, Some(Finding::Versions(_))), "{finding:?}");
 }
 
-#[cfg(feature = "seeded-bugs")]
 #[test]
 fn the_seeded_bug_time_goes_back_is_found() {
     let finding = finding_with(vicinal_storage::Bug::TimeGoesBack);

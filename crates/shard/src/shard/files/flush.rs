@@ -126,7 +126,6 @@ impl Shard {
         }
         let mut written = Written::default();
         let files = self.write_files(&batch, &mut written);
-        #[cfg(feature = "seeded-bugs")]
         self.misorder(batch.at, files.as_ref().map_or(&[], |(_, obsolete)| obsolete));
         let named = files.and_then(|files| {
             self.name_files(&batch, &written)?;
@@ -177,7 +176,6 @@ impl Shard {
             body.segment(*segment).into_iter().for_each(|entry| entry.digest = Some(*digest));
         }
         written.enter(&mut body);
-        #[cfg(feature = "seeded-bugs")]
         self.misname(&mut body, &manifest.body);
         manifest.store.commit(&body.encode())?;
         manifest.body = body;

@@ -177,7 +177,6 @@ pub(crate) fn open_index(
 /// between replacing and removing it. A failure to remove one is harmless, and the next start tries
 /// again.
 pub(crate) fn remove_leftovers(disk: &dyn Disk, dir: &Path, named: &[String]) {
-    #[cfg(feature = "seeded-bugs")]
     if vicinal_storage::Bug::LeftoversKept.is_on(disk) {
         return;
     }

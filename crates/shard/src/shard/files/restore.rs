@@ -87,7 +87,6 @@ pub fn install(
         let mut body = staged_body(disk, staged)?;
         body.collection = collection;
         move_files(&**disk, staged, dir, &body)?;
-        #[cfg(feature = "seeded-bugs")]
         if vicinal_storage::Bug::StageRemovedEarly.is_on(&**disk) {
             disk.remove_dir_all(staged).map_err(|error| unusable(staged, error))?;
         }
@@ -124,7 +123,6 @@ fn move_files(disk: &dyn Disk, staged: &Path, dir: &Path, body: &Body) -> Result
             )));
         }
     }
-    #[cfg(feature = "seeded-bugs")]
     if vicinal_storage::Bug::MovesNotSynced.is_on(disk) {
         return Ok(());
     }

@@ -145,7 +145,6 @@ impl Shard {
             Kind::Update => {
                 let update = decode_update(envelope, parts, schema)?;
                 let copies_dropped = !self.is_replicated();
-                #[cfg(feature = "seeded-bugs")]
                 let copies_dropped =
                     copies_dropped || vicinal_storage::Bug::DroppedColumnCounts.is_on(&*self.disk);
                 Ok(Write::Update(Box::new(Updated { copies_dropped, ..update })))

@@ -85,8 +85,7 @@ pub(crate) fn passing(state: &State, filter: &CompiledFilter) -> Vec<LiveRow> {
         let rows = filter.of_memory(&segment.view, &to_the_end).expect(fits);
         places.extend(rows.iter().map(|row| LiveRow::Memory(at, row)));
     }
-    #[cfg(feature = "seeded-bugs")]
-    if state.bug == Some(vicinal_storage::Bug::VersionsByLayout) {
+    if vicinal_storage::Bug::VersionsByLayout.is(state.bug) {
         return places;
     }
     let version = |place: &LiveRow| {

@@ -38,7 +38,6 @@ pub(crate) struct State {
     next_segment: SegmentId,
     shard: ShardId,
     /// The bug that a test planted.
-    #[cfg(feature = "seeded-bugs")]
     pub(crate) bug: Option<vicinal_storage::Bug>,
 }
 
@@ -92,7 +91,6 @@ impl State {
             published: 0,
             next_segment,
             shard,
-            #[cfg(feature = "seeded-bugs")]
             bug: None,
         };
         state.add_growing();

@@ -20,7 +20,6 @@ pub struct DiskImage {
     /// A change counter. Images with the same value have the same contents.
     pub state: u64,
     volume: Arc<Volume>,
-    #[cfg(feature = "seeded-bugs")]
     bug: Option<crate::Bug>,
 }
 
@@ -29,7 +28,6 @@ impl DiskImage {
     #[must_use]
     pub fn disk(&self, seed: u64) -> SimDisk {
         let disk = SimDisk::with_volume(self.volume.fork(), seed);
-        #[cfg(feature = "seeded-bugs")]
         disk.plant(self.bug);
         disk
     }
@@ -90,7 +88,6 @@ impl State {
             tag: recording.tag.load(Ordering::SeqCst),
             state: recording.state,
             volume: Arc::clone(&volume),
-            #[cfg(feature = "seeded-bugs")]
             bug: self.bug,
         });
         if !call.is_change() {

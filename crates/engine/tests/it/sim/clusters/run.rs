@@ -26,7 +26,6 @@ pub(super) enum Setting {
     Calm,
     Faults,
     /// Faults, and a bug on every node.
-    #[cfg(feature = "seeded-bugs")]
     Planted(vicinal_storage::Bug),
 }
 

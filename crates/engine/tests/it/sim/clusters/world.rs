@@ -117,7 +117,6 @@ impl World {
 
     pub(super) fn new_disk(&mut self) -> SimDisk {
         let disk = SimDisk::new(self.draw.within(0..u64::MAX));
-        #[cfg(feature = "seeded-bugs")]
         if let Setting::Planted(bug) = self.setting {
             disk.plant(Some(bug));
         }

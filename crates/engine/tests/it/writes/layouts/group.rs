@@ -198,11 +198,7 @@ impl Group {
             dir: PathBuf::from("shard"),
             clock: self.clock.clone(),
             background: Arc::downgrade(background),
-            log: ShardLog {
-                on_durable: Box::new(|_| {}),
-                #[cfg(feature = "seeded-bugs")]
-                is_purged: Box::new(|_| true),
-            },
+            log: ShardLog { on_durable: Box::new(|_| {}), is_purged: Box::new(|_| true) },
             replicas: Some(Arc::new(link)),
         }
     }

@@ -60,11 +60,7 @@ impl Replica {
             dir,
             clock: clock.clone(),
             background: Arc::downgrade(&background),
-            log: ShardLog {
-                on_durable: Box::new(|_| {}),
-                #[cfg(feature = "seeded-bugs")]
-                is_purged: Box::new(|_| true),
-            },
+            log: ShardLog { on_durable: Box::new(|_| {}), is_purged: Box::new(|_| true) },
         };
         let (shard, durable) = Shard::open(options).expect("what is on disk opens");
         let times = CommandClock::new(clock.clone());
