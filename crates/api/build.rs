@@ -31,6 +31,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     tonic_prost_build::configure()
         .codec_path("crate::SizedCodec")
         .bytes(".vicinal.peer.v1.Payload")
+        .build_server(false)
         .compile_fds(protox::compile(["vicinal/peer/v1/peer.proto"], [&root])?)?;
     Ok(())
 }

@@ -11,9 +11,11 @@ pub use init::{InitOptions, Initialised, init_cluster};
 
 use crate::auth::Auth;
 use crate::config::{GRPC_PORT, with_port};
+use crate::exchange::{Answer, Exchange, unimplemented};
 use crate::peers::{Hello, Pass, Peers, Purpose, Seed, check_member, http2, random};
-use crate::status::{code_name, code_of, status};
+use crate::status::{answer, code_name, code_of};
 use arc_swap::ArcSwapOption;
+use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
@@ -24,10 +26,8 @@ use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
-use tonic::codegen::Service as _;
-use tonic::{Request, Response, Status};
+use tonic::Request;
 use vicinal_access::{AuditEntry, Secret};
-use vicinal_api::peer::cluster_server::{Cluster, ClusterServer};
 use vicinal_api::peer::{
     BelongingResponse, Empty, InitRequest, InitResponse, JoinRequest, JoinResponse,
 };
@@ -138,9 +138,8 @@ impl Entrance {
         let accepting = TlsAcceptor::from(pass.tls(&self.clock).server).accept(stream);
         let stream = tokio::time::timeout(HANDSHAKE_TIMEOUT, accepting).await?;
         let stream = stream.inspect_err(|_| self.note_refusal(address))?;
-        let server = ClusterServer::new(Visit { entrance: Arc::clone(self), pass, address })
-            .max_decoding_message_size(REQUEST_BYTES_MAX);
-        let service = service_fn(move |request| server.clone().call(request));
+        let visit = Arc::new(Visit { entrance: Arc::clone(self), pass, address });
+        let service = service_fn(move |request| Arc::clone(&visit).dispatch(request));
         let serving = http2().serve_connection(TokioIo::new(stream), service);
         tokio::time::timeout(VISIT_TIMEOUT, serving).await?.map_err(io::Error::other)
     }
@@ -264,22 +263,28 @@ impl Visit {
         written.await;
         changed.map(|(answer, _)| answer)
     }
-}
 
-#[tonic::async_trait]
-impl Cluster for Visit {
-    async fn init(&self, request: Request<InitRequest>) -> Result<Response<InitResponse>, Status> {
-        self.found(request.into_inner()).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinResponse>, Status> {
-        self.admit(request.into_inner()).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn belonging(&self, _: Request<Empty>) -> Result<Response<BelongingResponse>, Status> {
-        self.check_secret().map_err(|error| status(&error))?;
+    fn belonging(&self) -> Result<BelongingResponse> {
+        self.check_secret()?;
         let has_cluster = *self.entrance.stage.borrow() != Stage::Free;
-        Ok(Response::new(BelongingResponse { process: self.entrance.process.into(), has_cluster }))
+        Ok(BelongingResponse { process: self.entrance.process.into(), has_cluster })
+    }
+
+    fn dispatch(self: Arc<Self>, request: http::Request<Incoming>) -> Answer {
+        let (received_bytes_max, sent_bytes_max) = (REQUEST_BYTES_MAX, usize::MAX);
+        let exchange = Exchange { state: self, request, received_bytes_max, sent_bytes_max };
+        match exchange.request.uri().path().strip_prefix("/vicinal.peer.v1.Cluster/") {
+            Some("Init") => exchange.unary(|visit, request: Request<InitRequest>| {
+                Box::pin(async move { answer(visit.found(request.into_inner()).await) })
+            }),
+            Some("Join") => exchange.unary(|visit, request: Request<JoinRequest>| {
+                Box::pin(async move { answer(visit.admit(request.into_inner()).await) })
+            }),
+            Some("Belonging") => exchange.unary(|visit, _: Request<Empty>| {
+                Box::pin(async move { answer(visit.belonging()) })
+            }),
+            _ => unimplemented("a pass opens no such call"),
+        }
     }
 }
 

@@ -107,7 +107,7 @@ impl Gate {
             let admitted = self.admit(&record, request).await;
             record.stopwatch.lap(Phase::Admission);
             let (response, context) = match admitted {
-                Ok((request, context)) => (self.dispatch(request).await, Some(context)),
+                Ok((request, context)) => (self.dispatch(rpc, request).await, Some(context)),
                 Err(status) => (status.into_http(), None),
             };
             (self.conclude(&record, response).await, context)
@@ -203,8 +203,8 @@ impl Gate {
         response
     }
 
-    async fn dispatch(&self, request: Request) -> Response {
-        match CatchPanic(self.dispatch.call(request)).await {
+    async fn dispatch(&self, rpc: Rpc, request: Request) -> Response {
+        match CatchPanic(self.dispatch.call(rpc, request)).await {
             Ok(Ok(response)) => {
                 let status = response.extensions().get::<Status>();
                 let renamed =

@@ -7,6 +7,7 @@ mod collections;
 mod concealment;
 mod dispatch;
 mod export;
+mod methods;
 mod routes;
 mod rows;
 mod search;
@@ -76,7 +77,7 @@ pub(crate) struct Node {
     pub peers: Option<Arc<Peers>>,
 }
 
-/// A handle of [`Node`] that the generated traits are implemented on.
+/// A handle of [`Node`], for handlers that start tasks of their own.
 #[derive(Clone)]
 pub(crate) struct Api(pub Arc<Node>);
 

@@ -33,6 +33,7 @@ mod convert;
 mod edge;
 mod entrance;
 mod errand;
+mod exchange;
 mod freshness;
 mod gate;
 mod gpu;

@@ -1,12 +1,14 @@
 //! The peer port: accepts the connections of other nodes, and hands on what they send.
 
 use crate::entrance::Entrance;
+use crate::exchange::{Answer, Exchange, unimplemented};
 use crate::gate::Gate;
 use crate::peer::Peer;
 use crate::peers::{Caller, Hello, MESSAGE_BYTES_MAX, Peers, Purpose, Verdict, http2};
-use crate::status::status;
+use crate::status::{answer, status};
 use arc_swap::ArcSwapOption;
 use http_body_util::Either;
+use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use std::convert::Infallible;
@@ -19,10 +21,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
-use tonic::codegen::Service as _;
 use tonic::{Request, Response, Status, Streaming};
 use vicinal_access::PasswordMemo;
-use vicinal_api::peer::peers_server::{self, PeersServer};
 use vicinal_api::peer::{Empty, Payload};
 use vicinal_engine::Engine;
 use vicinal_types::limits;
@@ -47,7 +47,6 @@ pub(crate) struct PeerPort {
 }
 
 /// A connection of another node.
-#[derive(Clone)]
 struct Session {
     peers: Arc<Peers>,
     caller: Caller,
@@ -156,9 +155,20 @@ impl PeerPort {
 
 impl Session {
     async fn serve_engine(self, stream: TlsStream<TcpStream>) -> io::Result<()> {
-        let server = PeersServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX);
-        let service = service_fn(move |request| server.clone().call(request));
+        let session = Arc::new(self);
+        let service = service_fn(move |request| Arc::clone(&session).dispatch(request));
         http2().serve_connection(TokioIo::new(stream), service).await.map_err(io::Error::other)
+    }
+
+    fn dispatch(self: Arc<Self>, request: http::Request<Incoming>) -> Answer {
+        let (received_bytes_max, sent_bytes_max) = (MESSAGE_BYTES_MAX, usize::MAX);
+        let exchange = Exchange { state: self, request, received_bytes_max, sent_bytes_max };
+        match exchange.request.uri().path().strip_prefix("/vicinal.peer.v1.Peers/") {
+            Some("Hello") => exchange.unary(|of, request| Box::pin(of.hello(request))),
+            Some("Exchange") => exchange.intake(|of, request| Box::pin(of.exchange(request))),
+            Some("Call") => exchange.unary(|of, request| Box::pin(of.call(request))),
+            _ => unimplemented("nodes have no such call"),
+        }
     }
 
     /// Checks the caller anew for each message, so that a removal ends open connections too.
@@ -177,16 +187,13 @@ impl Session {
             }
         }
     }
-}
 
-#[tonic::async_trait]
-impl peers_server::Peers for Session {
-    async fn hello(&self, _: Request<Empty>) -> Result<Response<Empty>, Status> {
+    async fn hello(self: Arc<Self>, _: Request<Empty>) -> Result<Response<Empty>, Status> {
         self.engine().map(|_| Response::new(Empty {}))
     }
 
     async fn exchange(
-        &self,
+        self: Arc<Self>,
         request: Request<Streaming<Payload>>,
     ) -> Result<Response<Empty>, Status> {
         let mut frames = request.into_inner();
@@ -200,12 +207,12 @@ impl peers_server::Peers for Session {
         Ok(Response::new(Empty {}))
     }
 
-    async fn call(&self, request: Request<Payload>) -> Result<Response<Payload>, Status> {
+    async fn call(self: Arc<Self>, request: Request<Payload>) -> Result<Response<Payload>, Status> {
         let (sender, receiver) = oneshot::channel();
         let done = Box::new(|outcome| drop(sender.send(outcome)));
         self.engine()?.answer(self.caller.node, request.into_inner().bytes, done);
         let outcome = receiver.await.map_err(|_| Status::unavailable("the node is stopping"))?;
-        outcome.map(|bytes| Response::new(Payload { bytes })).map_err(|error| status(&error))
+        answer(outcome.map(|bytes| Payload { bytes }))
     }
 }
 

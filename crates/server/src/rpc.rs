@@ -123,6 +123,11 @@ impl Rpc {
     const FIRST_OF_OURS: usize = Self::METRICS.0 + 1;
     pub(crate) const COUNT: usize = TABLE.len();
 
+    /// The rows of the table, in its order.
+    pub(crate) fn all() -> impl Iterator<Item = Self> {
+        (0..Self::COUNT).map(Self)
+    }
+
     /// Finds the RPC of a path on the gRPC port.
     pub(crate) fn of(path: &str) -> Self {
         let Some((service, method)) = path.rsplit_once('/') else { return Self::UNKNOWN };

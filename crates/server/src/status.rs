@@ -27,6 +27,11 @@ pub(crate) fn status(error: &Error) -> Status {
     }
 }
 
+/// A handler's outcome in tonic's types.
+pub(crate) fn answer<T>(outcome: Result<T, Error>) -> Result<tonic::Response<T>, Status> {
+    outcome.map(tonic::Response::new).map_err(|error| status(&error))
+}
+
 /// Turns another node's answer back into an error. None if the connection failed instead.
 pub(crate) fn error_of(status: &Status) -> Option<Error> {
     // A status that was received has no cause, unlike one that tonic made up.

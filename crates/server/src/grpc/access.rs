@@ -3,15 +3,11 @@
 use super::Api;
 use crate::call::Call;
 use crate::convert;
-use crate::status::status;
 use std::sync::Arc;
-use tonic::{Request, Response, Status};
+use tonic::Request;
 use vicinal_access::{Caller, Key, PasswordHash, Profile, Registry, Scope, User};
 use vicinal_api::v1;
-use vicinal_api::v1::access_server::Access;
 use vicinal_types::{Error, Result};
-
-type Answer<T> = Result<Response<T>, Status>;
 
 impl Api {
     /// Runs a change of the registry. `edit` returns the answer and the words for the audit log.
@@ -46,9 +42,9 @@ impl Api {
 async fn handle<Q, A, F: Future<Output = Result<A>>>(
     request: Request<Q>,
     work: impl FnOnce(Call, Q) -> F,
-) -> Answer<A> {
-    let (call, request) = Call::open(request).map_err(|error| status(&error))?;
-    work(call, request).await.map(Response::new).map_err(|error| status(&error))
+) -> Result<A> {
+    let (call, request) = Call::open(request)?;
+    work(call, request).await
 }
 
 fn update(
@@ -84,16 +80,18 @@ fn key_words(key: &Key) -> String {
     format!("key {}: {}{limits}{end}", key.name, profile_words(&key.profile))
 }
 
-#[tonic::async_trait]
-impl Access for Api {
-    async fn who_am_i(&self, request: Request<v1::WhoAmIRequest>) -> Answer<v1::WhoAmIResponse> {
+impl Api {
+    pub(super) async fn who_am_i(
+        &self,
+        request: Request<v1::WhoAmIRequest>,
+    ) -> Result<v1::WhoAmIResponse> {
         handle(request, |call, _| async move { Ok(convert::principal_out(call.principal())) }).await
     }
 
-    async fn change_password(
+    pub(super) async fn change_password(
         &self,
         request: Request<v1::ChangePasswordRequest>,
-    ) -> Answer<v1::ChangePasswordResponse> {
+    ) -> Result<v1::ChangePasswordResponse> {
         handle(request, |call, request| async move {
             let Caller::User(user) = call.principal().caller().clone() else {
                 return Err(Error::invalid("sign in with the password that you want to change"));
@@ -109,10 +107,10 @@ impl Access for Api {
         .await
     }
 
-    async fn create_user(
+    pub(super) async fn create_user(
         &self,
         request: Request<v1::CreateUserRequest>,
-    ) -> Answer<v1::CreateUserResponse> {
+    ) -> Result<v1::CreateUserResponse> {
         handle(request, |call, request| async move {
             let user = User {
                 name: request.name,
@@ -129,10 +127,10 @@ impl Access for Api {
         .await
     }
 
-    async fn update_user(
+    pub(super) async fn update_user(
         &self,
         request: Request<v1::UpdateUserRequest>,
-    ) -> Answer<v1::UpdateUserResponse> {
+    ) -> Result<v1::UpdateUserResponse> {
         handle(request, |call, request| async move {
             let changes_password = request.password.is_some();
             let hash = self.hashed(request.password.filter(|text| !text.is_empty())).await?;
@@ -154,10 +152,10 @@ impl Access for Api {
         .await
     }
 
-    async fn drop_user(
+    pub(super) async fn drop_user(
         &self,
         request: Request<v1::DropUserRequest>,
-    ) -> Answer<v1::DropUserResponse> {
+    ) -> Result<v1::DropUserResponse> {
         handle(request, |call, request| async move {
             let done = (v1::DropUserResponse {}, format!("user {}", request.name));
             self.edit(&call, move |registry| registry.drop_user(&request.name).map(|()| done)).await
@@ -165,10 +163,10 @@ impl Access for Api {
         .await
     }
 
-    async fn list_users(
+    pub(super) async fn list_users(
         &self,
         request: Request<v1::ListUsersRequest>,
-    ) -> Answer<v1::ListUsersResponse> {
+    ) -> Result<v1::ListUsersResponse> {
         handle(request, |_, _| async move {
             let users = self.0.auth.registry()?.users().map(convert::user_out).collect();
             self.0.fits(v1::ListUsersResponse { users })
@@ -176,10 +174,10 @@ impl Access for Api {
         .await
     }
 
-    async fn create_key(
+    pub(super) async fn create_key(
         &self,
         request: Request<v1::CreateKeyRequest>,
-    ) -> Answer<v1::CreateKeyResponse> {
+    ) -> Result<v1::CreateKeyResponse> {
         handle(request, |call, request| async move {
             let (mut key, secret) = Key::generate(&request.name, self.0.clock.unix_micros())?;
             key.profile =
@@ -193,10 +191,10 @@ impl Access for Api {
         .await
     }
 
-    async fn update_key(
+    pub(super) async fn update_key(
         &self,
         request: Request<v1::UpdateKeyRequest>,
-    ) -> Answer<v1::UpdateKeyResponse> {
+    ) -> Result<v1::UpdateKeyResponse> {
         handle(request, |call, request| async move {
             let expires_us = request.lifetime_s.map(|seconds| self.after(seconds));
             self.edit(&call, move |registry| {
@@ -212,10 +210,10 @@ impl Access for Api {
         .await
     }
 
-    async fn rotate_key(
+    pub(super) async fn rotate_key(
         &self,
         request: Request<v1::RotateKeyRequest>,
-    ) -> Answer<v1::RotateKeyResponse> {
+    ) -> Result<v1::RotateKeyResponse> {
         handle(request, |call, request| async move {
             let old_expires_us = self.after(request.overlap_s);
             self.edit(&call, move |registry| {
@@ -229,7 +227,10 @@ impl Access for Api {
         .await
     }
 
-    async fn drop_key(&self, request: Request<v1::DropKeyRequest>) -> Answer<v1::DropKeyResponse> {
+    pub(super) async fn drop_key(
+        &self,
+        request: Request<v1::DropKeyRequest>,
+    ) -> Result<v1::DropKeyResponse> {
         handle(request, |call, request| async move {
             let done = (v1::DropKeyResponse {}, format!("key {}", request.name));
             self.edit(&call, move |registry| registry.drop_key(&request.name).map(|()| done)).await
@@ -237,10 +238,10 @@ impl Access for Api {
         .await
     }
 
-    async fn list_keys(
+    pub(super) async fn list_keys(
         &self,
         request: Request<v1::ListKeysRequest>,
-    ) -> Answer<v1::ListKeysResponse> {
+    ) -> Result<v1::ListKeysResponse> {
         handle(request, |_, _| async move {
             let keys = self.0.auth.registry()?.keys().map(convert::key_out).collect();
             self.0.fits(v1::ListKeysResponse { keys })
@@ -248,10 +249,10 @@ impl Access for Api {
         .await
     }
 
-    async fn grant_right(
+    pub(super) async fn grant_right(
         &self,
         request: Request<v1::GrantRightRequest>,
-    ) -> Answer<v1::GrantRightResponse> {
+    ) -> Result<v1::GrantRightResponse> {
         handle(request, |call, request| async move {
             let (role, grant) = (request.role, convert::grant_in(request.grant)?);
             let rows = if grant.rows.is_some() { "under a row rule" } else { "all rows" };
@@ -262,10 +263,10 @@ impl Access for Api {
         .await
     }
 
-    async fn revoke_right(
+    pub(super) async fn revoke_right(
         &self,
         request: Request<v1::RevokeRightRequest>,
-    ) -> Answer<v1::RevokeRightResponse> {
+    ) -> Result<v1::RevokeRightResponse> {
         handle(request, |call, request| async move {
             let (role, right) = (request.role, convert::right_in(request.right)?);
             let scope: Scope = request.scope.parse()?;
@@ -276,10 +277,10 @@ impl Access for Api {
         .await
     }
 
-    async fn drop_role(
+    pub(super) async fn drop_role(
         &self,
         request: Request<v1::DropRoleRequest>,
-    ) -> Answer<v1::DropRoleResponse> {
+    ) -> Result<v1::DropRoleResponse> {
         handle(request, |call, request| async move {
             let done = (v1::DropRoleResponse {}, format!("role {}", request.name));
             self.edit(&call, move |registry| registry.drop_role(&request.name).map(|()| done)).await
@@ -287,10 +288,10 @@ impl Access for Api {
         .await
     }
 
-    async fn list_roles(
+    pub(super) async fn list_roles(
         &self,
         request: Request<v1::ListRolesRequest>,
-    ) -> Answer<v1::ListRolesResponse> {
+    ) -> Result<v1::ListRolesResponse> {
         handle(request, |_, _| async move {
             let roles = self.0.auth.registry()?.roles().map(convert::role_out).collect();
             self.0.fits(v1::ListRolesResponse { roles })

@@ -5,10 +5,9 @@ use crate::call::{Call, CancelOnDrop};
 use crate::route::methods::{self, StatsOf};
 use crate::{convert, process, status};
 use std::sync::Arc;
-use tonic::{Request, Response, Status};
+use tonic::Request;
 use vicinal_access::{Object, Right};
 use vicinal_api::v1;
-use vicinal_api::v1::admin_server::Admin;
 use vicinal_engine::CollectionHandle;
 use vicinal_types::{ErrorKind, Result};
 
@@ -48,7 +47,10 @@ impl Node {
 }
 
 impl Api {
-    async fn all_stats(&self, request: Request<v1::StatsRequest>) -> Result<v1::StatsResponse> {
+    pub(super) async fn all_stats(
+        &self,
+        request: Request<v1::StatsRequest>,
+    ) -> Result<v1::StatsResponse> {
         let (call, _) = Call::open(request)?;
         if let Some(errand) = call.errand() {
             let of = StatsOf { database: errand.database.clone(), collection: errand.name.clone() };
@@ -81,14 +83,4 @@ async fn stats_here(
     _: StatsOf,
 ) -> Result<v1::CollectionStats> {
     collection.stats().map(convert::collection_stats_out)
-}
-
-#[tonic::async_trait]
-impl Admin for Api {
-    async fn stats(
-        &self,
-        request: Request<v1::StatsRequest>,
-    ) -> Result<Response<v1::StatsResponse>, Status> {
-        self.all_stats(request).await.map(Response::new).map_err(|error| status::status(&error))
-    }
 }

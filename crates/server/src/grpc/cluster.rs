@@ -5,15 +5,16 @@ mod overview;
 use super::{Api, Node};
 use crate::call::Call;
 use crate::peers::TOKEN_LIFE;
-use crate::status::status;
-use tonic::{Request, Response, Status};
+use tonic::Request;
 use vicinal_api::v1;
-use vicinal_api::v1::cluster_server::Cluster;
 use vicinal_engine::{Engine, Level};
 use vicinal_types::{Error, GroupId, NodeId, Result};
 
 impl Node {
-    async fn status(&self, request: Request<v1::StatusRequest>) -> Result<v1::StatusResponse> {
+    pub(super) async fn status(
+        &self,
+        request: Request<v1::StatusRequest>,
+    ) -> Result<v1::StatusResponse> {
         let (call, _) = Call::open(request)?;
         let look = |engine: &Engine, _: &_| Ok(engine.cluster_status());
         let seen = self.blocking(&call, &self.cancel(&call, 0), look).await?;
@@ -21,7 +22,10 @@ impl Node {
         self.fits(v1::StatusResponse { level, ..overview::status_out(seen) })
     }
 
-    async fn invite(&self, request: Request<v1::InviteRequest>) -> Result<v1::InviteResponse> {
+    pub(super) async fn invite(
+        &self,
+        request: Request<v1::InviteRequest>,
+    ) -> Result<v1::InviteResponse> {
         let (call, _) = Call::open(request)?;
         let peers = self.peers.clone().ok_or_else(|| {
             Error::invalid(
@@ -37,14 +41,20 @@ impl Node {
         })
     }
 
-    async fn drain(&self, request: Request<v1::DrainRequest>) -> Result<v1::DrainResponse> {
+    pub(super) async fn drain(
+        &self,
+        request: Request<v1::DrainRequest>,
+    ) -> Result<v1::DrainResponse> {
         let (call, v1::DrainRequest { node_id, undo }) = Call::open(request)?;
         let detail = format!("node {node_id}{}", if undo { ", undone" } else { "" });
         self.manage(&call, detail, move |engine| engine.drain(NodeId(node_id), !undo)).await?;
         Ok(v1::DrainResponse {})
     }
 
-    async fn remove(&self, request: Request<v1::RemoveRequest>) -> Result<v1::RemoveResponse> {
+    pub(super) async fn remove(
+        &self,
+        request: Request<v1::RemoveRequest>,
+    ) -> Result<v1::RemoveResponse> {
         let (call, v1::RemoveRequest { node_id, force }) = Call::open(request)?;
         let detail = format!("node {node_id}{}", if force { ", forced" } else { "" });
         self.manage(&call, detail, move |engine| engine.remove_node(NodeId(node_id), force))
@@ -52,7 +62,10 @@ impl Node {
         Ok(v1::RemoveResponse {})
     }
 
-    async fn move_replica(&self, request: Request<v1::MoveRequest>) -> Result<v1::MoveResponse> {
+    pub(super) async fn move_replica(
+        &self,
+        request: Request<v1::MoveRequest>,
+    ) -> Result<v1::MoveResponse> {
         let (call, v1::MoveRequest { shard, from_node, to_node }) = Call::open(request)?;
         let detail = format!("shard {shard} from node {from_node} to node {to_node}");
         let (from, to) = (NodeId(from_node), NodeId(to_node));
@@ -61,7 +74,7 @@ impl Node {
         Ok(v1::MoveResponse {})
     }
 
-    async fn restart_check(
+    pub(super) async fn restart_check(
         &self,
         request: Request<v1::RestartCheckRequest>,
     ) -> Result<v1::RestartCheckResponse> {
@@ -84,7 +97,10 @@ impl Node {
         self.changing(call, &self.cancel(call, 0), change).await
     }
 
-    async fn hold(&self, request: Request<v1::HoldLevelRequest>) -> Result<v1::HoldLevelResponse> {
+    pub(super) async fn hold(
+        &self,
+        request: Request<v1::HoldLevelRequest>,
+    ) -> Result<v1::HoldLevelResponse> {
         let (call, request) = Call::open(request)?;
         let before = self.engine.level();
         let wanted = if request.level == 0 { before.in_force } else { request.level };
@@ -94,7 +110,10 @@ impl Node {
         Ok(v1::HoldLevelResponse { level: Some(level_out(level)) })
     }
 
-    async fn upgrade(&self, request: Request<v1::UpgradeRequest>) -> Result<v1::UpgradeResponse> {
+    pub(super) async fn upgrade(
+        &self,
+        request: Request<v1::UpgradeRequest>,
+    ) -> Result<v1::UpgradeResponse> {
         let (call, _) = Call::open(request)?;
         let (previous, context) = (self.engine.level().in_force, call.place());
         let raise = move |engine: &Engine| {
@@ -110,70 +129,4 @@ impl Node {
 
 fn level_out(level: Level) -> v1::FeatureLevel {
     v1::FeatureLevel { in_force: level.in_force, is_held: level.held.is_some() }
-}
-
-#[tonic::async_trait]
-impl Cluster for Api {
-    async fn status(
-        &self,
-        request: Request<v1::StatusRequest>,
-    ) -> Result<Response<v1::StatusResponse>, Status> {
-        self.0.status(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn route(
-        &self,
-        request: Request<v1::RouteRequest>,
-    ) -> Result<Response<v1::RouteResponse>, Status> {
-        self.route_of(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn invite(
-        &self,
-        request: Request<v1::InviteRequest>,
-    ) -> Result<Response<v1::InviteResponse>, Status> {
-        self.0.invite(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn drain(
-        &self,
-        request: Request<v1::DrainRequest>,
-    ) -> Result<Response<v1::DrainResponse>, Status> {
-        self.0.drain(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn remove(
-        &self,
-        request: Request<v1::RemoveRequest>,
-    ) -> Result<Response<v1::RemoveResponse>, Status> {
-        self.0.remove(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn r#move(
-        &self,
-        request: Request<v1::MoveRequest>,
-    ) -> Result<Response<v1::MoveResponse>, Status> {
-        self.0.move_replica(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn restart_check(
-        &self,
-        request: Request<v1::RestartCheckRequest>,
-    ) -> Result<Response<v1::RestartCheckResponse>, Status> {
-        self.0.restart_check(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn hold_level(
-        &self,
-        request: Request<v1::HoldLevelRequest>,
-    ) -> Result<Response<v1::HoldLevelResponse>, Status> {
-        self.0.hold(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn upgrade(
-        &self,
-        request: Request<v1::UpgradeRequest>,
-    ) -> Result<Response<v1::UpgradeResponse>, Status> {
-        self.0.upgrade(request).await.map(Response::new).map_err(|error| status(&error))
-    }
 }

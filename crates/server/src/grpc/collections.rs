@@ -4,11 +4,9 @@ use super::{Api, concealment, for_each, write_error};
 use crate::call::Call;
 use crate::convert;
 use crate::route::methods;
-use crate::status::status;
-use tonic::{Request, Response, Status};
+use tonic::Request;
 use vicinal_access::{Object, Right};
 use vicinal_api::v1;
-use vicinal_api::v1::collections_server::Collections;
 use vicinal_engine::{ApplyMode, CollectionHandle, Engine, Summary};
 use vicinal_types::{ErrorKind, RequestId, Result};
 
@@ -32,7 +30,7 @@ impl Api {
         self.0.router.catch_up(call, &cancel).await
     }
 
-    async fn create(
+    pub(super) async fn create(
         &self,
         request: Request<v1::CreateCollectionRequest>,
     ) -> Result<v1::CreateCollectionResponse> {
@@ -48,7 +46,7 @@ impl Api {
         Ok(v1::CreateCollectionResponse { collection_id: id.0 })
     }
 
-    async fn apply(
+    pub(super) async fn apply(
         &self,
         request: Request<v1::ApplyCollectionRequest>,
     ) -> Result<v1::ApplyCollectionResponse> {
@@ -77,7 +75,10 @@ impl Api {
         Ok(convert::applied_out(applied))
     }
 
-    async fn add(&self, request: Request<v1::AddColumnRequest>) -> Result<v1::AddColumnResponse> {
+    pub(super) async fn add(
+        &self,
+        request: Request<v1::AddColumnRequest>,
+    ) -> Result<v1::AddColumnResponse> {
         let (call, request) = Call::open(request)?;
         let (column, index) = convert::new_column_in(request.column, request.vector, self.0.index)?;
         let (database, name) = (request.database, request.collection);
@@ -91,7 +92,7 @@ impl Api {
         Ok(v1::AddColumnResponse {})
     }
 
-    async fn remove(
+    pub(super) async fn remove(
         &self,
         request: Request<v1::DropColumnRequest>,
     ) -> Result<v1::DropColumnResponse> {
@@ -107,7 +108,7 @@ impl Api {
         Ok(v1::DropColumnResponse {})
     }
 
-    async fn describe(
+    pub(super) async fn describe(
         &self,
         request: Request<v1::DescribeCollectionRequest>,
     ) -> Result<v1::DescribeCollectionResponse> {
@@ -124,7 +125,7 @@ impl Api {
         self.0.fits(self.0.router.read(&methods::DESCRIBE, call, request, here).await?)
     }
 
-    async fn list(
+    pub(super) async fn list(
         &self,
         request: Request<v1::ListCollectionsRequest>,
     ) -> Result<v1::ListCollectionsResponse> {
@@ -164,7 +165,7 @@ impl Api {
         }
     }
 
-    async fn drop(
+    pub(super) async fn drop(
         &self,
         request: Request<v1::DropCollectionRequest>,
     ) -> Result<v1::DropCollectionResponse> {
@@ -178,7 +179,10 @@ impl Api {
         Ok(v1::DropCollectionResponse {})
     }
 
-    async fn point(&self, request: Request<v1::SetAliasRequest>) -> Result<v1::SetAliasResponse> {
+    pub(super) async fn point(
+        &self,
+        request: Request<v1::SetAliasRequest>,
+    ) -> Result<v1::SetAliasResponse> {
         let (call, request) = Call::open(request)?;
         let (database, alias, name) = (request.database, request.alias, request.collection);
         call.note("alias", &alias);
@@ -193,7 +197,7 @@ impl Api {
         Ok(v1::SetAliasResponse { previous: previous.unwrap_or_default() })
     }
 
-    async fn unpoint(
+    pub(super) async fn unpoint(
         &self,
         request: Request<v1::DropAliasRequest>,
     ) -> Result<v1::DropAliasResponse> {
@@ -207,7 +211,7 @@ impl Api {
         Ok(v1::DropAliasResponse {})
     }
 
-    async fn aliases(
+    pub(super) async fn aliases(
         &self,
         request: Request<v1::ListAliasesRequest>,
     ) -> Result<v1::ListAliasesResponse> {
@@ -226,78 +230,5 @@ fn all_rows(database: &str, collection: &str) -> v1::CountRequest {
         collection: collection.to_owned(),
         options: Some(v1::ReadOptions { partial_ok: true, ..Default::default() }),
         filter: None,
-    }
-}
-
-#[tonic::async_trait]
-impl Collections for Api {
-    async fn create_collection(
-        &self,
-        request: Request<v1::CreateCollectionRequest>,
-    ) -> Result<Response<v1::CreateCollectionResponse>, Status> {
-        self.create(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn apply_collection(
-        &self,
-        request: Request<v1::ApplyCollectionRequest>,
-    ) -> Result<Response<v1::ApplyCollectionResponse>, Status> {
-        self.apply(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn add_column(
-        &self,
-        request: Request<v1::AddColumnRequest>,
-    ) -> Result<Response<v1::AddColumnResponse>, Status> {
-        self.add(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn drop_column(
-        &self,
-        request: Request<v1::DropColumnRequest>,
-    ) -> Result<Response<v1::DropColumnResponse>, Status> {
-        self.remove(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn describe_collection(
-        &self,
-        request: Request<v1::DescribeCollectionRequest>,
-    ) -> Result<Response<v1::DescribeCollectionResponse>, Status> {
-        self.describe(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn list_collections(
-        &self,
-        request: Request<v1::ListCollectionsRequest>,
-    ) -> Result<Response<v1::ListCollectionsResponse>, Status> {
-        self.list(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn drop_collection(
-        &self,
-        request: Request<v1::DropCollectionRequest>,
-    ) -> Result<Response<v1::DropCollectionResponse>, Status> {
-        self.drop(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn set_alias(
-        &self,
-        request: Request<v1::SetAliasRequest>,
-    ) -> Result<Response<v1::SetAliasResponse>, Status> {
-        self.point(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn drop_alias(
-        &self,
-        request: Request<v1::DropAliasRequest>,
-    ) -> Result<Response<v1::DropAliasResponse>, Status> {
-        self.unpoint(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn list_aliases(
-        &self,
-        request: Request<v1::ListAliasesRequest>,
-    ) -> Result<Response<v1::ListAliasesResponse>, Status> {
-        self.aliases(request).await.map(Response::new).map_err(|error| status(&error))
     }
 }

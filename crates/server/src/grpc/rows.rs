@@ -6,10 +6,8 @@ use super::{Api, write_error};
 use crate::call::{Call, CancelOnDrop};
 use crate::convert;
 use crate::route::Name;
-use crate::status::status;
-use tonic::{Request, Response, Status};
+use tonic::Request;
 use vicinal_api::v1;
-use vicinal_api::v1::rows_server::Rows;
 use vicinal_engine::{Collection, CollectionHandle, Missing, Write, WriteOutcome};
 use vicinal_types::{Error, RequestId, Result};
 
@@ -72,7 +70,10 @@ impl Api {
         Ok(outcome)
     }
 
-    async fn insert_rows(&self, request: Request<v1::InsertRequest>) -> Result<v1::InsertResponse> {
+    pub(super) async fn insert_rows(
+        &self,
+        request: Request<v1::InsertRequest>,
+    ) -> Result<v1::InsertResponse> {
         let (call, request) = Call::open(request)?;
         let place = Place { database: request.database, collection: request.collection };
         let rows = request.rows;
@@ -88,7 +89,10 @@ impl Api {
         })
     }
 
-    async fn upsert_rows(&self, request: Request<v1::UpsertRequest>) -> Result<v1::UpsertResponse> {
+    pub(super) async fn upsert_rows(
+        &self,
+        request: Request<v1::UpsertRequest>,
+    ) -> Result<v1::UpsertResponse> {
         let (call, request) = Call::open(request)?;
         let place = Place { database: request.database, collection: request.collection };
         let (rows, condition) = (request.rows, request.condition);
@@ -106,7 +110,10 @@ impl Api {
         })
     }
 
-    async fn update_rows(&self, request: Request<v1::UpdateRequest>) -> Result<v1::UpdateResponse> {
+    pub(super) async fn update_rows(
+        &self,
+        request: Request<v1::UpdateRequest>,
+    ) -> Result<v1::UpdateResponse> {
         let (call, request) = Call::open(request)?;
         let v1::UpdateRequest { database, collection, ids, filter, columns, options } = request;
         let place = Place { database, collection };
@@ -122,7 +129,10 @@ impl Api {
         })
     }
 
-    async fn delete_rows(&self, request: Request<v1::DeleteRequest>) -> Result<v1::DeleteResponse> {
+    pub(super) async fn delete_rows(
+        &self,
+        request: Request<v1::DeleteRequest>,
+    ) -> Result<v1::DeleteResponse> {
         let (call, request) = Call::open(request)?;
         let place = Place { database: request.database, collection: request.collection };
         let (ids, filter) = (request.ids, request.filter);
@@ -139,80 +149,5 @@ impl Api {
             deleted: outcome.deleted,
             positions: convert::positions_out(outcome.positions),
         })
-    }
-}
-
-#[tonic::async_trait]
-impl Rows for Api {
-    type ExportStream = super::export::Answers;
-
-    async fn insert(
-        &self,
-        request: Request<v1::InsertRequest>,
-    ) -> Result<Response<v1::InsertResponse>, Status> {
-        self.insert_rows(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn upsert(
-        &self,
-        request: Request<v1::UpsertRequest>,
-    ) -> Result<Response<v1::UpsertResponse>, Status> {
-        self.upsert_rows(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn update(
-        &self,
-        request: Request<v1::UpdateRequest>,
-    ) -> Result<Response<v1::UpdateResponse>, Status> {
-        self.update_rows(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn delete(
-        &self,
-        request: Request<v1::DeleteRequest>,
-    ) -> Result<Response<v1::DeleteResponse>, Status> {
-        self.delete_rows(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn get(
-        &self,
-        request: Request<v1::GetRequest>,
-    ) -> Result<Response<v1::GetResponse>, Status> {
-        self.get_rows(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn count(
-        &self,
-        request: Request<v1::CountRequest>,
-    ) -> Result<Response<v1::CountResponse>, Status> {
-        self.count_rows(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn scroll(
-        &self,
-        request: Request<v1::ScrollRequest>,
-    ) -> Result<Response<v1::ScrollResponse>, Status> {
-        self.scroll_rows(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn export(
-        &self,
-        request: Request<v1::ExportRequest>,
-    ) -> Result<Response<Self::ExportStream>, Status> {
-        self.export_rows(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn aggregate(
-        &self,
-        request: Request<v1::AggregateRequest>,
-    ) -> Result<Response<v1::AggregateResponse>, Status> {
-        self.aggregate_rows(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn flush(
-        &self,
-        request: Request<v1::FlushRequest>,
-    ) -> Result<Response<v1::FlushResponse>, Status> {
-        self.flush_rows(request).await.map(Response::new).map_err(|error| status(&error))
     }
 }

@@ -5,9 +5,8 @@ use crate::cache::{CacheKey, ResultCache};
 use crate::call::{Call, CancelOnDrop};
 use crate::convert::{self, SearchIn};
 use crate::route::methods;
-use crate::status::status;
 use std::time::{Duration, Instant};
-use tonic::{Request, Response, Status};
+use tonic::Request;
 use vicinal_api::v1;
 use vicinal_engine::{CollectionHandle, Explanation, Pressure, Search, SearchAnswer};
 use vicinal_types::{Cancel, Error, Result};
@@ -16,7 +15,10 @@ use vicinal_types::{Cancel, Error, Result};
 const ANSWER_TIME_MAX: Duration = Duration::from_millis(10);
 
 impl Api {
-    async fn search_one(&self, request: Request<v1::SearchRequest>) -> Result<v1::SearchResponse> {
+    pub(super) async fn search_one(
+        &self,
+        request: Request<v1::SearchRequest>,
+    ) -> Result<v1::SearchResponse> {
         let (call, request) = Call::open(request)?;
         let call = &call;
         let here = |cancel, collection: CollectionHandle, request| async move {
@@ -29,7 +31,7 @@ impl Api {
         self.0.fits(answer)
     }
 
-    async fn search_many(
+    pub(super) async fn search_many(
         &self,
         request: Request<v1::SearchBatchRequest>,
     ) -> Result<v1::SearchBatchResponse> {
@@ -88,7 +90,7 @@ impl Api {
         Ok((answer, next.unwrap_or_default()))
     }
 
-    async fn explain_one(
+    pub(super) async fn explain_one(
         &self,
         request: Request<v1::ExplainRequest>,
     ) -> Result<v1::ExplainResponse> {
@@ -166,28 +168,4 @@ fn missing_rows(collection: &CollectionHandle, search: &Search) -> Result<Vec<St
 /// time.
 fn until(cancel: &Cancel, search: &Search) -> Cancel {
     if search.partial_ok { cancel.keeping_back(ANSWER_TIME_MAX) } else { cancel.clone() }
-}
-
-#[tonic::async_trait]
-impl v1::search_server::Search for Api {
-    async fn search(
-        &self,
-        request: Request<v1::SearchRequest>,
-    ) -> Result<Response<v1::SearchResponse>, Status> {
-        self.search_one(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn search_batch(
-        &self,
-        request: Request<v1::SearchBatchRequest>,
-    ) -> Result<Response<v1::SearchBatchResponse>, Status> {
-        self.search_many(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn explain(
-        &self,
-        request: Request<v1::ExplainRequest>,
-    ) -> Result<Response<v1::ExplainResponse>, Status> {
-        self.explain_one(request).await.map(Response::new).map_err(|error| status(&error))
-    }
 }

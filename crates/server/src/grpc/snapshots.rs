@@ -14,7 +14,6 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 use tracing::Instrument as _;
 use vicinal_api::v1;
-use vicinal_api::v1::snapshots_server::Snapshots;
 use vicinal_types::Result;
 
 /// The interval between progress responses.
@@ -24,7 +23,7 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);
 const ANSWERS_WAITING_MAX: usize = 2;
 
 /// The response stream of a long-running call.
-type Answers<M> = ReceiverStream<Result<M, Status>>;
+pub(super) type Answers<M> = ReceiverStream<Result<M, Status>>;
 
 impl Api {
     /// Runs a job in its own task, so that it can always clean up. If the client disconnects, the
@@ -84,19 +83,14 @@ impl Api {
     }
 }
 
-#[tonic::async_trait]
-impl Snapshots for Api {
-    type CreateSnapshotStream = Answers<v1::CreateSnapshotResponse>;
-    type RestoreSnapshotStream = Answers<v1::RestoreSnapshotResponse>;
-    type VerifySnapshotStream = Answers<v1::VerifySnapshotResponse>;
-
-    async fn create_snapshot(
+impl Api {
+    pub(super) async fn create_snapshot(
         &self,
         request: Request<v1::CreateSnapshotRequest>,
-    ) -> Result<Response<Self::CreateSnapshotStream>, Status> {
-        let (call, request) = Call::open(request).map_err(|error| status(&error))?;
+    ) -> Result<Answers<v1::CreateSnapshotResponse>> {
+        let (call, request) = Call::open(request)?;
         let mut wanted = convert::create_snapshot_in(request);
-        self.0.check_create(&call, &mut wanted).map_err(|error| status(&error))?;
+        self.0.check_create(&call, &mut wanted)?;
         let context = call.place();
         let work = |api: Self, job| async move {
             let created = api.0.snapshots.create(wanted, job).await?;
@@ -110,29 +104,26 @@ impl Snapshots for Api {
         }))
     }
 
-    async fn list_snapshots(
+    pub(super) async fn list_snapshots(
         &self,
         request: Request<v1::ListSnapshotsRequest>,
-    ) -> Result<Response<v1::ListSnapshotsResponse>, Status> {
-        let list = async {
-            let (call, request) = Call::open(request)?;
-            self.0.check_store(&call, &request.store)?;
-            let api = self.clone();
-            let work = async move { api.0.snapshots.list(&request.store).await };
-            let mut listed = self.to_its_end(&call, work).await?;
-            listed.retain(|snapshot| is_listed(&call, snapshot));
-            self.0.fits(convert::listed_out(listed))
-        };
-        list.await.map(Response::new).map_err(|error| status(&error))
+    ) -> Result<v1::ListSnapshotsResponse> {
+        let (call, request) = Call::open(request)?;
+        self.0.check_store(&call, &request.store)?;
+        let api = self.clone();
+        let work = async move { api.0.snapshots.list(&request.store).await };
+        let mut listed = self.to_its_end(&call, work).await?;
+        listed.retain(|snapshot| is_listed(&call, snapshot));
+        self.0.fits(convert::listed_out(listed))
     }
 
-    async fn restore_snapshot(
+    pub(super) async fn restore_snapshot(
         &self,
         request: Request<v1::RestoreSnapshotRequest>,
-    ) -> Result<Response<Self::RestoreSnapshotStream>, Status> {
-        let (call, request) = Call::open(request).map_err(|error| status(&error))?;
-        let wanted = convert::restore_snapshot_in(request).map_err(|error| status(&error))?;
-        self.0.check_restore(&call, &wanted).await.map_err(|error| status(&error))?;
+    ) -> Result<Answers<v1::RestoreSnapshotResponse>> {
+        let (call, request) = Call::open(request)?;
+        let wanted = convert::restore_snapshot_in(request)?;
+        self.0.check_restore(&call, &wanted).await?;
         let work = |api: Self, job| async move {
             let restored = api.0.snapshots.restore(wanted, job).await?;
             let restored = Some(convert::restored_out(restored));
@@ -144,14 +135,14 @@ impl Snapshots for Api {
         }))
     }
 
-    async fn verify_snapshot(
+    pub(super) async fn verify_snapshot(
         &self,
         request: Request<v1::VerifySnapshotRequest>,
-    ) -> Result<Response<Self::VerifySnapshotStream>, Status> {
-        let (call, request) = Call::open(request).map_err(|error| status(&error))?;
+    ) -> Result<Answers<v1::VerifySnapshotResponse>> {
+        let (call, request) = Call::open(request)?;
         let v1::VerifySnapshotRequest { store, snapshot } = request;
         let stored = Stored { store: &store, snapshot: &snapshot };
-        self.0.check_snapshot(&call, stored).await.map_err(|error| status(&error))?;
+        self.0.check_snapshot(&call, stored).await?;
         let work = |api: Self, job| async move {
             let verified = api.0.snapshots.verify(&store, &snapshot, job).await?;
             let verified = Some(convert::verified_out(verified));
@@ -163,19 +154,16 @@ impl Snapshots for Api {
         }))
     }
 
-    async fn delete_snapshot(
+    pub(super) async fn delete_snapshot(
         &self,
         request: Request<v1::DeleteSnapshotRequest>,
-    ) -> Result<Response<v1::DeleteSnapshotResponse>, Status> {
-        let delete = async {
-            let (call, request) = Call::open(request)?;
-            let api = self.clone();
-            let v1::DeleteSnapshotRequest { store, snapshot } = request;
-            self.0.check_snapshot(&call, Stored { store: &store, snapshot: &snapshot }).await?;
-            let work = async move { api.0.snapshots.delete(&store, &snapshot).await };
-            let deleted = self.to_its_end(&call, work).await?;
-            Ok(convert::deleted_out(&deleted))
-        };
-        delete.await.map(Response::new).map_err(|error| status(&error))
+    ) -> Result<v1::DeleteSnapshotResponse> {
+        let (call, request) = Call::open(request)?;
+        let api = self.clone();
+        let v1::DeleteSnapshotRequest { store, snapshot } = request;
+        self.0.check_snapshot(&call, Stored { store: &store, snapshot: &snapshot }).await?;
+        let work = async move { api.0.snapshots.delete(&store, &snapshot).await };
+        let deleted = self.to_its_end(&call, work).await?;
+        Ok(convert::deleted_out(&deleted))
     }
 }

@@ -4,13 +4,11 @@ use super::Api;
 use crate::call::Call;
 use crate::convert;
 use crate::route::methods;
-use crate::status::status;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tonic::{Request, Response, Status};
+use tonic::Request;
 use vicinal_api::v1;
-use vicinal_api::v1::trials_server::Trials;
 use vicinal_engine::{CollectionHandle, Trial};
 use vicinal_types::{CollectionId, Error, Result};
 
@@ -49,7 +47,7 @@ impl RunningTrials {
 }
 
 impl Api {
-    async fn start(
+    pub(super) async fn start(
         &self,
         request: Request<v1::StartTrialRequest>,
     ) -> Result<v1::StartTrialResponse> {
@@ -65,7 +63,10 @@ impl Api {
         self.0.router.read(&methods::START_TRIAL, &call, request, here).await
     }
 
-    async fn look(&self, request: Request<v1::GetTrialRequest>) -> Result<v1::GetTrialResponse> {
+    pub(super) async fn look(
+        &self,
+        request: Request<v1::GetTrialRequest>,
+    ) -> Result<v1::GetTrialResponse> {
         let (call, request) = Call::open(request)?;
         let here = |_, collection: CollectionHandle, request: v1::GetTrialRequest| async move {
             let trial = self.0.trials.get(collection.id, &request.collection)?;
@@ -74,7 +75,7 @@ impl Api {
         self.0.router.read(&methods::GET_TRIAL, &call, request, here).await
     }
 
-    async fn stop(
+    pub(super) async fn stop(
         &self,
         request: Request<v1::CancelTrialRequest>,
     ) -> Result<v1::CancelTrialResponse> {
@@ -84,29 +85,5 @@ impl Api {
             Ok(v1::CancelTrialResponse {})
         };
         self.0.router.read(&methods::CANCEL_TRIAL, &call, request, here).await
-    }
-}
-
-#[tonic::async_trait]
-impl Trials for Api {
-    async fn start_trial(
-        &self,
-        request: Request<v1::StartTrialRequest>,
-    ) -> Result<Response<v1::StartTrialResponse>, Status> {
-        self.start(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn get_trial(
-        &self,
-        request: Request<v1::GetTrialRequest>,
-    ) -> Result<Response<v1::GetTrialResponse>, Status> {
-        self.look(request).await.map(Response::new).map_err(|error| status(&error))
-    }
-
-    async fn cancel_trial(
-        &self,
-        request: Request<v1::CancelTrialRequest>,
-    ) -> Result<Response<v1::CancelTrialResponse>, Status> {
-        self.stop(request).await.map(Response::new).map_err(|error| status(&error))
     }
 }

@@ -10,7 +10,7 @@ use vicinal_engine::{CollectionHandle, Engine, Get};
 use vicinal_types::{Cancel, Result};
 
 impl Api {
-    pub(super) async fn get_rows(
+    pub(in crate::grpc) async fn get_rows(
         &self,
         request: Request<v1::GetRequest>,
     ) -> Result<v1::GetResponse> {
@@ -33,7 +33,7 @@ impl Api {
         self.0.fits(answer)
     }
 
-    pub(super) async fn count_rows(
+    pub(in crate::grpc) async fn count_rows(
         &self,
         request: Request<v1::CountRequest>,
     ) -> Result<v1::CountResponse> {
@@ -42,7 +42,7 @@ impl Api {
         self.0.router.read(&methods::COUNT, &call, request, here).await
     }
 
-    pub(super) async fn scroll_rows(
+    pub(in crate::grpc) async fn scroll_rows(
         &self,
         request: Request<v1::ScrollRequest>,
     ) -> Result<v1::ScrollResponse> {
@@ -67,7 +67,7 @@ impl Api {
         self.0.fits(answer)
     }
 
-    pub(super) async fn aggregate_rows(
+    pub(in crate::grpc) async fn aggregate_rows(
         &self,
         request: Request<v1::AggregateRequest>,
     ) -> Result<v1::AggregateResponse> {
@@ -86,7 +86,7 @@ impl Api {
         self.0.fits(self.0.router.read(&methods::AGGREGATE, call, request, here).await?)
     }
 
-    pub(super) async fn flush_rows(
+    pub(in crate::grpc) async fn flush_rows(
         &self,
         request: Request<v1::FlushRequest>,
     ) -> Result<v1::FlushResponse> {
