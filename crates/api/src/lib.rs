@@ -22,11 +22,7 @@ pub mod v1 {
 /// The calls between the nodes of a cluster.
 pub mod peer {
     #![expect(missing_docs, reason = "generated; the comments of proto/ are carried over")]
-    #![expect(
-        clippy::allow_attributes,
-        clippy::allow_attributes_without_reason,
-        reason = "generated"
-    )]
+    #![expect(clippy::allow_attributes_without_reason, reason = "generated")]
     tonic::include_proto!("vicinal.peer.v1");
 }
 
