@@ -3,7 +3,7 @@
 use super::{Api, Node, for_each};
 use crate::call::{Call, CancelOnDrop};
 use crate::route::methods::{self, StatsOf};
-use crate::{convert, process, status};
+use crate::{convert, process};
 use std::sync::Arc;
 use tonic::Request;
 use vicinal_access::{Object, Right};

@@ -2,7 +2,7 @@
 
 mod overview;
 
-use super::{Api, Node};
+use super::Node;
 use crate::call::Call;
 use crate::peers::TOKEN_LIFE;
 use tonic::Request;

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc::{self, error::TrySendError};
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::{Request, Response, Status};
+use tonic::{Request, Status};
 use tracing::Instrument as _;
 use vicinal_api::v1;
 use vicinal_types::Result;
@@ -33,7 +33,7 @@ impl Api {
         call: &Call,
         work: impl FnOnce(Self, Arc<Job>) -> F,
         progress: fn(v1::SnapshotProgress) -> M,
-    ) -> Response<Answers<M>> {
+    ) -> Answers<M> {
         let cancel = call.cancel(&self.0.clock, 0, None);
         let rate = self.0.snapshot_rate;
         let job = Job::new(cancel.cancel().clone(), Arc::clone(&self.0.clock), rate);
@@ -62,7 +62,7 @@ impl Api {
             drop(place);
         };
         tokio::spawn(run.instrument(tracing::Span::current()));
-        Response::new(ReceiverStream::new(receiver))
+        ReceiverStream::new(receiver)
     }
 
     /// Runs short work to completion, even if the client disconnects.
