@@ -27,8 +27,9 @@ RUN if [ "$(uname -m)" = aarch64 ]; then export JEMALLOC_SYS_WITH_LG_PAGE=16; fi
     && strip --strip-debug target/release/vicinal
 
 FROM debian:12-slim
+# Without certificate authorities no bucket can be opened.
 RUN apt-get update -qq \
-    && apt-get install -y -qq --no-install-recommends libhwloc15 \
+    && apt-get install -y -qq --no-install-recommends ca-certificates libhwloc15 \
     && rm -rf /var/lib/apt/lists/* \
     && useradd --uid 10001 --user-group --no-create-home --home-dir /data --shell /usr/sbin/nologin vicinal \
     && install -d -o 10001 -g 10001 -m 0700 /data

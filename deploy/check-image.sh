@@ -88,6 +88,15 @@ check_libraries() {
     say "needs only $(printf '%s\n' "${needed[@]}" | sort -u | tr '\n' ' ')"
 }
 
+# Without certificate authorities no bucket can be opened, not even one at http://.
+check_authorities() {
+    grep -Eq 'apt-get install [^&]* ca-certificates( |$)' <<<"$final_stage" \
+        || fail "the final stage does not install ca-certificates, which buckets need"
+    grep -Eq '^Depends:.* ca-certificates(,|$)' deploy/debian/control \
+        || fail "the .deb does not depend on ca-certificates, which buckets need"
+    say "has certificate authorities, as the .deb has"
+}
+
 check_declarations() {
     local user word
     user=$(final USER)
@@ -176,6 +185,7 @@ run_final_stage() {
 
 check_build_context
 check_declarations
+check_authorities
 check_libraries
 check_nvrtc
 run_final_stage

@@ -45,7 +45,7 @@ check_archive() {
 
 check_debian() {
     command -v debootstrap >/dev/null || fail "debootstrap is missing: apt-get install debootstrap"
-    debootstrap --variant=minbase --include=python3-venv bookworm debian ${MIRROR:+"$MIRROR"} >debootstrap.log \
+    debootstrap --variant=minbase --include=ca-certificates,python3-venv bookworm debian ${MIRROR:+"$MIRROR"} >debootstrap.log \
         || fail "debootstrap failed: $(tail -n 3 debootstrap.log)"
     [[ -z $(find debian -name 'libhwloc*') ]] || fail "the clean root has libhwloc"
     cp "$dist"/*.{whl,deb} "$tree/tests/data/wordnet10k.parquet" "$tree/clients/python/examples/tour.py" debian/srv
