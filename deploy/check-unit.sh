@@ -127,7 +127,18 @@ check_calls() {
     say "permits all system calls of a server at work"
 }
 
+# CUDA makes its device files by a setuid tool, which the service cannot run. A command with
+# `+` can, but the policy for devices holds for it, too.
+check_device_files() {
+    grep -q '^ExecStartPre=-+.*/nvidia-modprobe .*-u' deploy/vicinal-gpu.conf \
+        || fail "nothing in deploy/vicinal-gpu.conf makes /dev/nvidia-uvm"
+    grep -q '^DeviceAllow=char-nvidia\* rwm$' deploy/vicinal-gpu.conf \
+        || fail "deploy/vicinal-gpu.conf does not allow making device files"
+    say "the drop-in for GPUs makes their device files"
+}
+
 check_scripts
+check_device_files
 if ! command -v systemd-analyze >/dev/null; then
     say "systemd-analyze is not installed here: the unit was not checked"
     exit 0
