@@ -49,6 +49,11 @@ impl FileError {
         Self(format!("{reason}; is the file whole? Copy or export it again"))
     }
 
+    /// A sound file that uses something which the readers lack.
+    pub(crate) fn unsupported(what: impl fmt::Display, way_out: &str) -> Self {
+        Self(format!("{what} is not supported; {way_out}"))
+    }
+
     /// Puts the file's name in front.
     pub(crate) fn of(self, file: &Path) -> Self {
         Self(format!("{}: {self}", file.display()))

@@ -140,8 +140,27 @@ def arrays() -> None:
         (OUT / f"bare.{ending}").write_bytes(header + VECTORS.astype(kind).tobytes())
 
 
+def unread() -> None:
+    """Sound HDF5 files that are not read (the first needs HDF5 2.0), and checksums of pages."""
+    with h5py.File(OUT / "latest.hdf5", "w", libver="latest") as file:
+        file.create_dataset("train", data=VECTORS, compression="gzip")
+    with h5py.File(OUT / "szip.hdf5", "w") as file:
+        file.create_dataset("train", data=np.ones((64, 4), "f4"), compression="szip")
+    with h5py.File(OUT / "virtual.hdf5", "w") as file:
+        layout = h5py.VirtualLayout(VECTORS.shape, "f4")
+        layout[:] = h5py.VirtualSource("ann.hdf5", "train", VECTORS.shape)
+        file.create_virtual_dataset("train", layout)
+    with h5py.File(OUT / "external.hdf5", "w") as file:
+        file.create_dataset("train", VECTORS.shape, "f4", external=[("bare.fbin", 8, 96)])
+    with h5py.File(OUT / "link.hdf5", "w") as file:
+        file["train"] = VECTORS
+        file["base"] = h5py.SoftLink("/train")
+    parquet("checksums.parquet", table(), compression="none", write_page_checksum=True)
+
+
 if __name__ == "__main__":
     vectors_in_parquet()
     scalars_in_parquet()
     containers()
     arrays()
+    unread()

@@ -111,8 +111,24 @@ impl ArrowTable {
 /// Calls a reader of the libraries. They panic at some damaged offsets instead of failing.
 fn guarded<T, E: std::fmt::Display>(read: impl FnOnce() -> Result<T, E>) -> Result<T> {
     match catch_unwind(AssertUnwindSafe(read)) {
-        Ok(outcome) => outcome.map_err(FileError::damaged),
+        Ok(outcome) => outcome.map_err(|error| unread(&error.to_string())),
         Err(_) => Err(FileError::damaged("its offsets or lengths are damaged")),
+    }
+}
+
+/// Tells damage from what the library lacks. Its errors arrive as text, inside those of Arrow.
+fn unread(reason: &str) -> FileError {
+    let compression = |name: &str| {
+        FileError::unsupported(name, "write the file again, compressed with Snappy or zstd")
+    };
+    if reason.contains("codec type LZO") {
+        compression("compression with LZO")
+    } else if reason.contains("Disabled feature at compile time: brotli") {
+        compression("in this build, compression with Brotli")
+    } else if reason.contains("CRC checksum mismatch") {
+        FileError::damaged("a page does not match its checksum")
+    } else {
+        FileError::damaged(reason)
     }
 }
 

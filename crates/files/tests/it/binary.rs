@@ -76,6 +76,43 @@ fn a_file_of_ann_benchmarks_has_rows_queries_and_neighbours() {
     assert_eq!(part(Role::Neighbors).read_integers().unwrap().values, [0, (1 << 24) + 1, 1, 0]);
 }
 
+#[cfg(feature = "hdf5")]
+#[test]
+fn sound_hdf5_files_are_not_called_damaged_37() {
+    for (name, words) in [
+        ("latest", "`train`: the data layout of HDF5 2.0 is not supported; write the file again"),
+        ("szip", "`train`: compression with szip is not supported"),
+        ("virtual", "`train`: a virtual data set is not supported"),
+        ("external", "`train`: storage in other files is not supported"),
+        ("link", "a soft link is not supported"),
+    ] {
+        refused(std::fs::read(sample(&format!("{name}.hdf5"))).unwrap(), words);
+    }
+    refused(&std::fs::read(sample("ann.hdf5")).unwrap()[..900], "is the file whole?");
+}
+
+/// A sample with the first occurrence of some bytes replaced.
+fn changed(name: &str, from: &[u8], to: &[u8]) -> Vec<u8> {
+    let mut bytes = std::fs::read(sample(name)).expect(name);
+    let at = bytes.windows(from.len()).position(|window| window == from).expect("they are there");
+    bytes[at..][..to.len()].copy_from_slice(to);
+    bytes
+}
+
+#[test]
+fn a_flipped_bit_in_a_page_with_a_checksum_is_found_37() {
+    check("checksums.parquet", IDS);
+    let flipped = changed("checksums.parquet", &17_f32.to_le_bytes(), &17.5_f32.to_le_bytes());
+    refused(flipped, "a page does not match its checksum; is the file whole?");
+}
+
+#[test]
+fn parquet_with_lzo_is_not_called_damaged_37() {
+    // In the footer, the codec follows the name of a column.
+    let lzo = changed("none.parquet", b"\x02id\x15\x00", b"\x02id\x15\x06");
+    refused(lzo, "compression with LZO is not supported");
+}
+
 #[test]
 fn folders_and_patterns_are_numbered_through_in_the_order_of_names() {
     for name in ["folder", "folder/part-*"] {

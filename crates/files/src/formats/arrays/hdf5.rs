@@ -5,7 +5,7 @@ use crate::error::{FileError, Result, listed, shown};
 use crate::options::ReadOptions;
 use crate::values::cell::Cell;
 use crate::values::packed::NumberType;
-use hdf5_pure::{DType, Dataset, Datatype, DatatypeByteOrder, ReadSeekSource};
+use hdf5_pure::{DType, Dataset, Datatype, DatatypeByteOrder, Error, FormatError, ReadSeekSource};
 use std::fs::File;
 use std::ops::Range;
 use vicinal_types::Metric;
@@ -15,15 +15,15 @@ const TEXT_BYTES: usize = 4_096;
 
 pub(in crate::formats) fn open(file: File, options: &ReadOptions) -> Result<ArrayTable> {
     let source = ReadSeekSource::new(file).map_err(FileError::damaged)?;
-    let root = hdf5_pure::File::from_source(source).map_err(FileError::damaged)?.root();
+    let root = hdf5_pure::File::from_source(source).map_err(unread)?.root();
     let (mut arrays, mut notes) = (Vec::new(), Vec::new());
-    for name in root.datasets().map_err(FileError::damaged)? {
-        match array(&name, root.dataset(&name).map_err(FileError::damaged)?) {
+    for name in root.datasets().map_err(unlisted)? {
+        match array(&name, root.dataset(&name).map_err(unread)?) {
             Ok(array) => arrays.push(array),
             Err(error) => notes.push(format!("array {} is left out: {error}", shown(&name))),
         }
     }
-    let groups = root.groups().map_err(FileError::damaged)?;
+    let groups = root.groups().map_err(unread)?;
     if !groups.is_empty() {
         notes.push(format!(
             "groups are not read: {}; save a table of pandas with to_parquet",
@@ -31,7 +31,7 @@ pub(in crate::formats) fn open(file: File, options: &ReadOptions) -> Result<Arra
         ));
     }
     let mut table = ArrayTable::choose(arrays, notes, options)?;
-    let attributes = root.attrs().map_err(FileError::damaged)?;
+    let attributes = root.attrs().map_err(unread)?;
     table.header.metric = match attributes.get("distance").and_then(|value| value.as_str()) {
         Some("euclidean") => Some(Metric::L2),
         Some("angular" | "cosine") => Some(Metric::Cosine),
@@ -43,10 +43,10 @@ pub(in crate::formats) fn open(file: File, options: &ReadOptions) -> Result<Arra
 
 #[expect(clippy::wildcard_enum_match_arm, reason = "HDF5's types are a foreign set")]
 fn array(name: &str, dataset: Dataset) -> Result<Array> {
-    let shape = Shape::new(&dataset.shape().map_err(FileError::damaged)?)?;
-    let datatype = dataset.datatype().map_err(FileError::damaged)?;
+    let shape = Shape::new(&dataset.shape().map_err(unread)?)?;
+    let datatype = dataset.datatype().map_err(unread)?;
     let is_half = matches!(&datatype, Datatype::FloatingPoint { size: 2, layout, .. } if layout.exponent_size == 5);
-    let item = match dataset.dtype().map_err(FileError::damaged)? {
+    let item = match dataset.dtype().map_err(unread)? {
         _ if is_half => Item::Number(NumberType::F16),
         DType::F32 => Item::Number(NumberType::F32),
         DType::F64 => Item::Number(NumberType::F64),
@@ -76,18 +76,18 @@ fn array(name: &str, dataset: Dataset) -> Result<Array> {
         Datatype::FloatingPoint { byte_order: DatatypeByteOrder::BigEndian, .. }
             | Datatype::FixedPoint { byte_order: DatatypeByteOrder::BigEndian, .. }
     );
+    let shown_name = shown(name);
     let read = move |rows: Range<u64>| -> Result<Block> {
+        let unread = |error| FileError(format!("array {shown_name}: {}", unread(error)));
         let count = row_count(&rows);
         let (is_whole, block) = if matches!(item, Item::Text(_)) {
-            let texts =
-                dataset.read_string_rows(rows.start, count as u64).map_err(FileError::damaged)?;
+            let texts = dataset.read_string_rows(rows.start, count as u64).map_err(unread)?;
             (
                 texts.len() == count,
                 Block::Cells(texts.into_iter().map(|text| Cell::Text(text.into())).collect()),
             )
         } else {
-            let mut bytes =
-                dataset.read_raw_rows(rows.start, count as u64).map_err(FileError::damaged)?;
+            let mut bytes = dataset.read_raw_rows(rows.start, count as u64).map_err(unread)?;
             if is_big_endian {
                 bytes.chunks_exact_mut(item.bytes()).for_each(<[u8]>::reverse);
             }
@@ -98,4 +98,41 @@ fn array(name: &str, dataset: Dataset) -> Result<Array> {
             .ok_or_else(|| FileError::damaged("an array does not fit its shape"))
     };
     Ok(Array { name: name.to_owned(), shape, item, read: Box::new(read) })
+}
+
+/// Why the top level cannot be listed. A soft link has the undefined address, all ones, and the
+/// library tries to read there.
+fn unlisted(error: Error) -> FileError {
+    if matches!(error, Error::Format(FormatError::OffsetOverflow { offset: u64::MAX, .. })) {
+        let way_out = "write the file again without it, or with a hard link";
+        return FileError::unsupported("a soft link", way_out);
+    }
+    unread(error)
+}
+
+/// Tells damage from the parts of HDF5 that the library lacks.
+#[expect(clippy::wildcard_enum_match_arm, reason = "the library's errors are a foreign set")]
+fn unread(error: Error) -> FileError {
+    const COPY: &str = "copy its values into an ordinary data set";
+    const GZIP: &str = "write it again with compression=\"gzip\", or without compression";
+    let Error::Format(fault) = &error else { return FileError::damaged(error) };
+    match fault {
+        // HDF5 2.0 writes this for compressed data.
+        FormatError::InvalidLayoutVersion(5) => FileError::unsupported(
+            "the data layout of HDF5 2.0",
+            "write the file again without `libver`",
+        ),
+        FormatError::InvalidLayoutVersion(1 | 2) => {
+            FileError::unsupported("the data layout of HDF5 before 1.6.3", COPY)
+        }
+        FormatError::UnsupportedFilter(4) => FileError::unsupported("compression with szip", GZIP),
+        FormatError::UnsupportedFilter(id) => {
+            FileError::unsupported(format_args!("HDF5's filter {id}"), GZIP)
+        }
+        FormatError::UnsupportedVirtualLayout => FileError::unsupported("a virtual data set", COPY),
+        FormatError::UnsupportedExternalStorage => {
+            FileError::unsupported("storage in other files", COPY)
+        }
+        _ => FileError::damaged(&error),
+    }
 }
