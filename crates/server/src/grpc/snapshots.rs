@@ -5,7 +5,7 @@ use super::{Api, shutting_down};
 use crate::call::Call;
 use crate::convert;
 use crate::snapshots::Job;
-use crate::status::{code_of, status};
+use crate::status::{code_of, panic_text, status};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Status};
 use tracing::Instrument as _;
 use vicinal_api::v1;
-use vicinal_types::Result;
+use vicinal_types::{Error, Result};
 
 /// The interval between progress responses.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);
@@ -41,7 +41,7 @@ impl Api {
         let work = work(self.clone(), Arc::clone(&job));
         let (sender, receiver) = mpsc::channel(ANSWERS_WAITING_MAX);
         let run = async move {
-            let mut work = pin!(work);
+            let mut work = pin!(guarded(work));
             let mut ticks = tokio::time::interval(PROGRESS_INTERVAL);
             let outcome = loop {
                 tokio::select! {
@@ -73,7 +73,7 @@ impl Api {
     ) -> Result<T> {
         let place = call.place();
         let run = async move {
-            let outcome = work.await;
+            let outcome = guarded(work).await;
             place.record.facts.lock().change_outcome = Some(code_of(&outcome));
             drop(place);
             outcome
@@ -165,5 +165,33 @@ impl Api {
         let work = async move { api.0.snapshots.delete(&store, &snapshot).await };
         let deleted = self.to_its_end(&call, work).await?;
         Ok(convert::deleted_out(&deleted))
+    }
+}
+
+/// Runs work in a task of its own, so that a panic is an outcome like any other.
+async fn guarded<T: Send + 'static>(
+    work: impl Future<Output = Result<T>> + Send + 'static,
+) -> Result<T> {
+    match tokio::spawn(work.in_current_span()).await {
+        Ok(outcome) => outcome,
+        Err(error) if error.is_panic() => {
+            let panic = error.into_panic();
+            let reason = panic_text(panic.as_ref());
+            tracing::error!(reason, "work on a snapshot panicked");
+            Err(Error::internal("work on a snapshot met a bug in the server; report its log"))
+        }
+        Err(_) => Err(shutting_down()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_job_that_panics_ends_as_internal() {
+        let outcome: Result<()> = guarded(async { panic!("a header is not valid") }).await;
+        assert_eq!(code_of(&outcome), tonic::Code::Internal);
+        assert!(matches!(guarded(async { Ok(7) }).await, Ok(7)));
     }
 }

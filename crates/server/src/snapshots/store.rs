@@ -63,10 +63,12 @@ impl Store {
     pub(super) fn open(text: &str) -> Result<Self> {
         let place = Place::parse(text)?;
         let opened = match &place {
-            Place::Directory(path) => directory(path),
-            Place::Bucket(url, _) => bucket::open(url),
+            Place::Directory(path) => directory(path).map_err(|reason| wrong(text, &reason)),
+            // The URL is right, so another one is not the way out.
+            Place::Bucket(url, _) => bucket::open(url)
+                .map_err(|reason| Error::invalid(format!("store {:?} {reason}", shown_url(text)))),
         };
-        let Opened { objects, contents } = opened.map_err(|reason| wrong(text, &reason))?;
+        let Opened { objects, contents } = opened?;
         let (directory, prefix) = match place {
             Place::Directory(path) => (Some(path), Path::default()),
             Place::Bucket(_, prefix) => (None, prefix),
@@ -273,7 +275,7 @@ struct Opened {
 #[cfg(not(feature = "s3"))]
 mod bucket {
     pub(super) fn open(_: &super::Url) -> Result<super::Opened, String> {
-        Err("is a bucket, and this build has no `s3`".to_owned())
+        Err("is a bucket, and this build has no `s3`; name a directory".to_owned())
     }
 
     pub(super) fn reason(error: &object_store::Error) -> String {

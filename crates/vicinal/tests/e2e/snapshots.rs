@@ -1,6 +1,9 @@
 //! Snapshots from the command line: taken during writes, deduplicated, restored here and elsewhere,
 //! damaged, interrupted and deleted.
 
+#[cfg(feature = "s3")]
+mod buckets;
+
 use crate::process::{Server, Setup, Starting, names, until, write_file};
 use serde_json::Value as Json;
 use std::path::{Path, PathBuf};

@@ -1,5 +1,7 @@
 //! S3 buckets, with their timeouts and error messages.
 
+mod settings;
+
 use super::{FILES_AT_ONCE, Opened, PART_BYTES, PARTS_AT_ONCE};
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
 use object_store::client::{HttpError, HttpErrorKind};
@@ -25,12 +27,14 @@ pub(super) fn open(url: &Url) -> Result<Opened, String> {
     // There is one provider per process, and it may already be installed.
     let _installed = rustls::crypto::ring::default_provider().install_default();
     let questions = AmazonS3Builder::from_env().with_url(url.as_str());
+    let unopened = |reason: String| format!("cannot be opened: {reason}");
+    settings::check(&questions, url).map_err(unopened)?;
     // Objects are removed one by one, so stores without DeleteObjects serve as well.
     let questions = questions.with_disable_bulk_delete(true);
     let timeout = std::env::var_os(TIMEOUT_VARIABLE);
     let contents = for_contents(questions.clone(), timeout.as_deref());
     let build = |builder: AmazonS3Builder| {
-        let bucket = builder.build().map_err(|error| format!("cannot be opened: {error}"))?;
+        let bucket = builder.build().map_err(|error| unopened(reason(&error)))?;
         Ok::<Arc<dyn ObjectStore>, String>(Arc::new(bucket))
     };
     Ok(Opened { objects: build(questions)?, contents: build(contents)? })
@@ -45,7 +49,7 @@ fn for_contents(builder: AmazonS3Builder, timeout: Option<&OsStr>) -> AmazonS3Bu
     builder.with_config(key, format!("{CONTENTS_TIMEOUT_S} seconds"))
 }
 
-/// A store's error message, with the causes that it omits. Adds advice if the link is too slow.
+/// A store's error message, with the causes that it omits. Adds the way out where it is known.
 pub(super) fn reason(error: &object_store::Error) -> String {
     let mut reason = error.to_string().trim_end().to_owned();
     let (mut cause, mut is_late) = (error.source(), false);
@@ -62,6 +66,14 @@ pub(super) fn reason(error: &object_store::Error) -> String {
         reason.push_str(
             "; the link is too slow for all that is under way at once: set snapshots.bytes_per_second to what it carries, or AWS_TIMEOUT in the server's environment to a longer time, such as 60m",
         );
+    }
+    if reason.contains("No CA certificates") {
+        reason.push_str(
+            "; install the package ca-certificates on the server, or set SSL_CERT_FILE in its environment",
+        );
+    }
+    if reason.contains("URL scheme is not allowed") {
+        reason.push_str("; for http://, set AWS_ALLOW_HTTP=true in the server's environment");
     }
     reason
 }
