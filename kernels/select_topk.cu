@@ -2,12 +2,16 @@
 //
 // Plainly: out[query] = the k least of all its lists, in order. One block a query; what
 // is not below the threshold is passed over, the others are collected and cut to the k
-// nearest whenever there is no room for another step.
+// nearest whenever a step finds no room.
+//
+// A single query has up to eight lists for each multiprocessor, and its block waits for
+// memory in every step. So a step reads from eight lists at once.
 #include "common.cuh"
 
-// Places to collect in: k of 2,048 and a step of 256 fit.
-static const u32 SELECT_CAPACITY = 4096;
+static const u32 SELECT_LISTS = 8;
 static const u32 SELECT_K_MAX = 2048;
+// Places to collect in: the greatest k and a whole step fit.
+static const u32 SELECT_CAPACITY = SELECT_K_MAX + SELECT_LISTS * THREADS;
 
 struct SelectArgs {
     const u64* lists;  // [query][list][capacity]
@@ -25,36 +29,57 @@ DEVICE u32 cut(u64* collected, u32 count, u32 k) {
     return least(count, k);
 }
 
+// Takes places for a thread's rows that are below the threshold, from `first` on. Returns
+// how many places are taken when all threads have theirs.
+DEVICE u32 take_places(const u64 (&rows)[SELECT_LISTS], u64 threshold, u32* count, u32& first) {
+    u32 wanted = 0;
+#pragma unroll
+    for (u32 list = 0; list < SELECT_LISTS; list++) wanted += rows[list] < threshold;
+    first = wanted > 0 ? atomic_add(count, wanted) : 0;
+    sync_block();
+    u32 taken = *count;
+    sync_block();
+    return taken;
+}
+
 DEVICE void select_topk(const SelectArgs& args) {
     SHARED u64 collected[SELECT_CAPACITY];
     SHARED u32 count;
-    SHARED u64 threshold;
-    if (thread_at() == 0) {
-        count = 0;
-        threshold = FARTHEST;
-    }
+    if (thread_at() == 0) count = 0;
     sync_block();
-    u64 first_list = (u64)block_x() * args.list_count;
-    for (u32 list = 0; list < args.list_count; list++) {
-        u32 length = args.counts[first_list + list];
-        const u64* rows = args.lists + (first_list + list) * args.capacity;
-        for (u32 step = 0; step < length; step += THREADS) {
-            u32 at = step + thread_at();
-            u64 row = at < length ? rows[at] : FARTHEST;
-            if (row < threshold) collected[atomic_add(&count, 1)] = row;
-            sync_block();
-            u32 seen = count;
-            sync_block();
-            if (seen + THREADS <= SELECT_CAPACITY) continue;
-            u32 kept = cut(collected, seen, args.k);
-            if (thread_at() == 0) {
-                count = kept;
-                if (kept == args.k) threshold = collected[kept - 1];
+    // The same in all threads.
+    u32 held = 0;
+    u64 threshold = FARTHEST;
+    for (u32 group = 0; group < args.list_count; group += SELECT_LISTS) {
+        u64 first_list = (u64)block_x() * args.list_count + group;
+        u32 lengths[SELECT_LISTS], longest = 0;
+#pragma unroll
+        for (u32 list = 0; list < SELECT_LISTS; list++) {
+            lengths[list] = group + list < args.list_count ? args.counts[first_list + list] : 0;
+            longest = lengths[list] > longest ? lengths[list] : longest;
+        }
+        for (u32 step = 0; step < longest; step += THREADS) {
+            u32 at = step + thread_at(), place;
+            u64 rows[SELECT_LISTS];
+#pragma unroll
+            for (u32 list = 0; list < SELECT_LISTS; list++)
+                rows[list] = at < lengths[list] ? args.lists[(first_list + list) * args.capacity + at] : FARTHEST;
+            u32 taken = take_places(rows, threshold, &count, place);
+            if (taken > SELECT_CAPACITY) {
+                // More than SELECT_K_MAX are held, so k are left.
+                held = cut(collected, held, args.k);
+                threshold = collected[held - 1];
+                if (thread_at() == 0) count = held;
+                sync_block();
+                taken = take_places(rows, threshold, &count, place);
             }
-            sync_block();
+#pragma unroll
+            for (u32 list = 0; list < SELECT_LISTS; list++)
+                if (rows[list] < threshold) collected[place++] = rows[list];
+            held = taken;
         }
     }
-    u32 kept = cut(collected, count, args.k);
+    u32 kept = cut(collected, held, args.k);
     for (u32 at = thread_at(); at < args.k; at += THREADS)
         args.out[(u64)block_x() * args.k + at] = at < kept ? collected[at] : FARTHEST;
 }

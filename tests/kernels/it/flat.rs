@@ -1,8 +1,9 @@
 //! Tests scanning all rows, merging the lists, and reranking candidates.
 
 use crate::data::{ELEMENTS, Stored, comparer, rng, tolerance};
-use crate::run::{FlatRun, NONE, unranked};
+use crate::run::{FlatRun, NONE, address, address_mut, launch, unranked};
 use rand::Rng;
+use vicinal_gpu::{SelectArgs, select};
 use vicinal_types::{ElementType, Metric, VectorType};
 
 /// The parameters of a test case.
@@ -140,6 +141,43 @@ fn long_lists_are_merged() {
     check(case, ElementType::F32, Metric::L2, 1);
     check(Case { queries: 12, k: 2_048, ..case }, ElementType::I8, Metric::L2, 2);
     check(Case { queries: 70, k: 40, ..case }, ElementType::U8, Metric::InnerProduct, 3);
+}
+
+/// As many lists as a large device keeps, of all lengths. What lies behind their ends is nearest.
+#[test]
+fn many_lists_are_merged() {
+    let cases = [(1, 256, 5), (7, 256, 2_048), (9, 4_096, 2_048), (203, 256, 1), (203, 512, 300)];
+    for (order, (list_count, capacity, k)) in (0..).zip(cases) {
+        let mut rng = rng(u64::from(order));
+        let mut lists = vec![0u64; 2 * list_count * capacity];
+        let (mut counts, mut expected) = (Vec::new(), Vec::new());
+        for of_query in lists.chunks_mut(list_count * capacity) {
+            let mut all = Vec::new();
+            for list in of_query.chunks_mut(capacity) {
+                let some = rng.random_range(0..capacity);
+                let count = [0, some, capacity, capacity][rng.random_range(0..4_usize)];
+                list[..count].fill_with(|| rng.random_range(1..NONE));
+                all.extend_from_slice(&list[..count]);
+                counts.push(count as u32);
+            }
+            all.sort_unstable();
+            all.resize(k, NONE);
+            expected.extend(all);
+        }
+        let mut out = vec![0u64; 2 * k];
+        let args = SelectArgs {
+            lists: address(&lists),
+            counts: address(&counts),
+            out: address_mut(&mut out),
+            list_count: list_count as u32,
+            capacity: capacity as u32,
+            k: k as u32,
+            padding: 0,
+        };
+        // SAFETY: the lists of both queries are there, and `k` places for each.
+        unsafe { launch(&select(2), order, &args) };
+        assert!(out == expected, "{list_count} lists of {capacity}, k = {k}");
+    }
 }
 
 /// Equal rows: ties go to the lower one, whatever the order of threads.
