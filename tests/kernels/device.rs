@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
-use vicinal_gpu::{Device, DeviceFacts, KernelTime, Launch};
+use vicinal_gpu::{Device, DeviceFacts, KernelTime, Launch, Module};
 use vicinal_index::AcceleratorError;
 
 /// Fills new allocations, because reused device memory keeps its old contents.
@@ -57,6 +57,10 @@ impl HostDevice {
 impl Device for HostDevice {
     fn facts(&self) -> &DeviceFacts {
         &self.facts
+    }
+
+    fn prepare(&self, _: Module) -> Result<(), AcceleratorError> {
+        Ok(()) // the kernels are part of this program
     }
 
     fn alloc(&self, bytes: usize) -> Result<u64, AcceleratorError> {

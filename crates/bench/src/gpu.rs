@@ -9,7 +9,7 @@ use rayon::prelude::*;
 use serde_json::json;
 use std::path::PathBuf;
 use std::sync::Arc;
-use vicinal_gpu::{Cuda, Device, DeviceFacts, Devices, KernelFolder};
+use vicinal_gpu::{Cuda, Device, DeviceFacts, Devices, KernelFolder, Listed};
 use vicinal_index::Vectors;
 use vicinal_storage::FileDisk;
 use vicinal_terminal::failure::Failure;
@@ -110,18 +110,23 @@ fn parse_size(text: &str) -> Result<Size, String> {
 }
 
 pub(crate) fn run(args: &Args) -> Result<(), Failure> {
-    let found = match &args.kernels {
-        None => Cuda::all(),
-        Some(path) => Cuda::all_with(KernelFolder::new(Arc::new(FileDisk), path)),
-    };
-    let mut devices = found.map_err(|none| Failure::NoDevice(none.to_string()))?;
-    measure(devices.swap_remove(0), args, &Scale::OF_DEVICES)
+    let kernels = args.kernels.as_ref().map(|path| KernelFolder::new(Arc::new(FileDisk), path));
+    let listed = Listed::all(kernels.as_ref());
+    let device = listed.and_then(|listed| Cuda::open(&listed[0], kernels));
+    let device = device.map_err(|none| Failure::NoDevice(none.to_string()))?;
+    let free_bytes = device.free_bytes();
+    measure(device, free_bytes, args, &Scale::OF_DEVICES)
 }
 
 /// Checks and times one device.
-fn measure<D: Device>(device: D, args: &Args, scale: &Scale) -> Result<(), Failure> {
+fn measure<D: Device>(
+    device: D,
+    free_bytes: u64,
+    args: &Args,
+    scale: &Scale,
+) -> Result<(), Failure> {
     let DeviceFacts { name, memory_bytes, .. } = device.facts().clone();
-    let devices = Devices::new(vec![(device, memory_bytes / 10 * 8)]);
+    let devices = Devices::new(vec![(device, free_bytes / 10 * 8)]);
     let is_table = !args.json;
     if is_table {
         output::line(format_args!("device: {name}"))?;

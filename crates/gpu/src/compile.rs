@@ -38,7 +38,9 @@ impl Target {
 #[derive(Clone, Debug, thiserror::Error, PartialEq, Eq)]
 pub enum CompileError {
     /// There is no NVRTC on this machine.
-    #[error("libnvrtc is not found: install CUDA's NVRTC, or set LD_LIBRARY_PATH to its folder")]
+    #[error(
+        "libnvrtc is not found: install NVRTC 12 or later, or set LD_LIBRARY_PATH to its folder"
+    )]
     NoCompiler,
     /// A file could not be written.
     #[error("compiled kernels cannot be written to {}: {reason}", folder.display())]
@@ -122,7 +124,7 @@ impl Program {
         let Ok(log) = (unsafe { result::get_program_log(self.0) }) else { return String::new() };
         let bytes: Vec<u8> = log.iter().map(|letter| letter.to_ne_bytes()[0]).collect();
         let text = CStr::from_bytes_until_nul(&bytes);
-        text.map(|text| text.to_string_lossy().into_owned()).unwrap_or_default()
+        text.map(|text| text.to_string_lossy().trim_end().to_owned()).unwrap_or_default()
     }
 
     fn machine_code(&self) -> Result<Vec<u8>, result::NvrtcError> {

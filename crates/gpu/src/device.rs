@@ -1,6 +1,7 @@
 //! The device interface, and device memory.
 
 use crate::launch::{DeviceFacts, Launch};
+use crate::sources::Module;
 use std::iter::Sum;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,6 +14,12 @@ use vicinal_index::AcceleratorError;
 pub trait Device: Send + Sync {
     /// The device's properties.
     fn facts(&self) -> &DeviceFacts;
+
+    /// Compiles and loads a module now, so that no search has to. Searches go on meanwhile.
+    ///
+    /// # Errors
+    /// [`AcceleratorError`] if the module cannot be loaded or the device fails.
+    fn prepare(&self, module: Module) -> Result<(), AcceleratorError>;
 
     /// Allocates `bytes` of uninitialised memory, at least one byte, aligned to 256.
     ///

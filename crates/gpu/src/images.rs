@@ -24,6 +24,7 @@ use vicinal_storage::{Disk, read_file, replace_file};
 pub struct KernelFolder {
     disk: Arc<dyn Disk>,
     path: PathBuf,
+    is_read_only: bool,
 }
 
 /// A compiled module.
@@ -45,7 +46,13 @@ impl KernelFolder {
     /// The folder need not exist yet. An unwritable folder is not an error: kernels are then
     /// compiled at every start.
     pub fn new(disk: Arc<dyn Disk>, path: impl Into<PathBuf>) -> Self {
-        Self { disk, path: path.into() }
+        Self { disk, path: path.into(), is_read_only: false }
+    }
+
+    /// The same folder for a look from outside: kernels are neither added nor removed.
+    #[must_use]
+    pub fn read_only(self) -> Self {
+        Self { is_read_only: true, ..self }
     }
 
     /// The folder's path.
@@ -83,12 +90,19 @@ impl KernelFolder {
         if let Some(bytes) = self.find(module, target, &version) {
             return Ok(Image { target, bytes });
         }
-        let bytes = make()?;
-        if let Err(error) = self.keep(module, target, &version, &bytes) {
+        let image = Image { target, bytes: make()? };
+        self.remember(module, &version, &image);
+        Ok(image)
+    }
+
+    /// Keeps an image for the next start, if the folder takes it.
+    pub(crate) fn remember(&self, module: Module, version: &str, image: &Image) {
+        if !self.is_read_only
+            && let Err(error) = self.keep(module, image.target, version, &image.bytes)
+        {
             let (folder, module) = (self.path.display(), module.name());
             tracing::warn!(%folder, module, %error, "compiled kernels are not kept");
         }
-        Ok(Image { target, bytes })
     }
 
     /// PTX that was built ahead, of the newest compute capability that a device of
@@ -115,6 +129,7 @@ impl KernelFolder {
             let path = self.path.join(&name);
             match read_file(&*self.disk, &path) {
                 Ok(bytes) if !bytes.is_empty() && hex(&bytes) == hash => return Some(bytes),
+                Ok(_) if self.is_read_only => {}
                 Ok(_) => self.remove(&path, "it is damaged"),
                 Err(error) => {
                     tracing::warn!(path = %path.display(), %error, "compiled kernels are not read");

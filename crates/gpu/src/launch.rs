@@ -145,6 +145,17 @@ impl FlatPlan {
         Self { launch, queries, lists, capacity, places, is_tiles }
     }
 
+    /// Plans launches whose lists take at most `lists_bytes`. Also returns the queries of a launch.
+    pub(crate) fn within(facts: &DeviceFacts, size: FlatSize, lists_bytes: u64) -> (Self, u32) {
+        let fitting = |each: u64| u32::try_from(lists_bytes / each).unwrap_or(u32::MAX).max(1);
+        let queries = size.queries.min(fitting(Self::new(facts, size).list_bytes(1)));
+        let mut plan = Self::new(facts, FlatSize { queries, ..size });
+        // The plan for fewer queries gives each of them more lists, to fill the device.
+        plan.lists = plan.lists.min(fitting(Self { lists: 1, ..plan }.list_bytes(queries)));
+        plan.launch.grid.0 = plan.lists;
+        (plan, queries)
+    }
+
     /// Bytes needed for the lists of `queries` queries.
     pub fn list_bytes(&self, queries: u32) -> u64 {
         u64::from(queries) * u64::from(self.lists) * u64::from(self.capacity) * 8
@@ -265,6 +276,21 @@ mod tests {
                     let sorting = plan.places * plan.capacity * 8;
                     assert!(sorting <= plan.launch.shared_bytes, "{plan:?}");
                 }
+            }
+        }
+    }
+
+    #[test]
+    fn lists_stay_within_their_bytes() {
+        let (element, compare, bytes_max) = (Element::F32, Compare::L2, 256 << 20);
+        for queries in [1, 8, 9, 65, 257, 300, 1_000, 16_384] {
+            for k in [1, 129, 1_250, LIST_ROWS_MAX] {
+                let size = FlatSize { element, compare, rows: 1_000_000, queries, words: 128, k };
+                let (plan, at_once) = FlatPlan::within(&facts(), size, bytes_max);
+                assert!(plan.list_bytes(at_once) <= bytes_max, "{size:?} {plan:?}");
+                assert_eq!(plan.launch.grid, (plan.lists, at_once.div_ceil(plan.queries)));
+                let whole = FlatPlan::new(&facts(), size);
+                assert_eq!(at_once == queries, whole.list_bytes(queries) <= bytes_max);
             }
         }
     }

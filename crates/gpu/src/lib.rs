@@ -30,7 +30,7 @@ pub use arguments::{
     RerankArgs, SelectArgs,
 };
 pub use compile::{CompileError, Target, compile, has_compiler};
-pub use cuda::{Cuda, NoDevices};
+pub use cuda::{Cuda, Listed, NoDevices};
 pub use device::{Device, KernelTime};
 pub use images::{Image, KernelFolder};
 pub use launch::{

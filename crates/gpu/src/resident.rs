@@ -5,7 +5,7 @@ pub(crate) mod lists;
 use crate::arguments::NormsArgs;
 use crate::device::{Buffer, Device, Taken};
 use crate::launch::{Compare, DeviceFacts, norms};
-use crate::sources::Element;
+use crate::sources::{Element, Family, Module};
 use lists::Lists;
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -111,6 +111,10 @@ impl<D: Device> Resident<D> {
         vectors: &Vectors,
         kind: Kind,
     ) -> Result<Self, AcceleratorError> {
+        // A search holds up all others of its device, so it must not be the one that compiles.
+        for family in [Family::Flat, Family::Rerank] {
+            device.prepare(Module::typed(family, kind.element))?;
+        }
         let count = vectors.len() as usize;
         let rows = Buffer::new(device, count * kind.pitch())?;
         let row_bytes = kind.vector.row_bytes();

@@ -78,20 +78,17 @@ impl Plan {
         let kind = resident.kind;
         let k = count_u32(k).clamp(1, LIST_ROWS_MAX / 2);
         let returned = returned(k);
-        let size = |queries, kept| FlatSize {
-            element: kind.element,
-            compare: kind.compare,
-            rows: resident.vectors.len(),
-            queries,
-            words: kind.words(),
-            k: kept,
-        };
         let shape = |kept| {
-            let plan = |queries| FlatPlan::new(device.facts(), size(queries, kept));
-            let whole = plan(count_u32(count));
-            let each = whole.list_bytes(1).max(1);
-            let queries = usize::try_from(LISTS_BYTES_MAX / each).unwrap_or(1).clamp(1, count);
-            (plan(count_u32(queries)), queries)
+            let size = FlatSize {
+                element: kind.element,
+                compare: kind.compare,
+                rows: resident.vectors.len(),
+                queries: count_u32(count),
+                words: kind.words(),
+                k: kept,
+            };
+            let (flat, queries) = FlatPlan::within(device.facts(), size, LISTS_BYTES_MAX);
+            (flat, queries as usize)
         };
         let (flat, queries) = shape(returned);
         let is_reranked = flat.is_tiles && !kind.is_integer();

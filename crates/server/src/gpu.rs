@@ -5,13 +5,17 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_engine::DeviceOptions;
-use vicinal_gpu::{Cuda, Device, Devices, KernelFolder, NoDevices};
+use vicinal_gpu::{Cuda, Device, Devices, KernelFolder, Listed, NoDevices};
 use vicinal_index::Accelerator;
 use vicinal_storage::{Disk, FileDisk};
 
 /// A GPU that a server would use.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FoundGpu {
+    /// Its number in `gpu.devices`.
+    pub number: usize,
+    /// Its PCI address.
+    pub address: String,
     /// The manufacturer's name for the device.
     pub name: String,
     /// Total device memory.
@@ -34,55 +38,90 @@ pub enum NoGpus {
     Config(#[from] ConfigError),
 }
 
-/// Lists the GPUs that a server with these settings would use, without opening them.
+/// Lists the GPUs that a server with these settings would use if it started now. It opens them as
+/// the server does, and writes nothing.
 ///
 /// # Errors
 /// [`NoGpus`] says why there are none.
 pub fn find_gpus(config: &Config) -> Result<Vec<FoundGpu>, NoGpus> {
-    if config.gpu.enabled == GpuUse::Off {
-        return Err(NoGpus::Off);
-    }
     let disk: Arc<dyn Disk> = Arc::new(FileDisk);
-    let found = Cuda::facts_with(&kernels(config, &disk))?;
-    let wanted = wanted(&config.gpu, found)?.into_iter().map(|facts| FoundGpu {
-        budget_bytes: budget(&config.gpu, facts.memory_bytes),
-        name: facts.name,
-        memory_bytes: facts.memory_bytes,
-    });
-    Ok(wanted.collect())
+    let opened = open_wanted(&config.gpu, &kernels(config, &disk).read_only())?;
+    Ok(opened.into_iter().map(|(found, _)| found).collect())
 }
 
 /// The devices that searches may use; `None` if there are none or GPUs are disabled.
 ///
 /// # Errors
-/// [`ConfigError`] if a named GPU does not exist, or if a GPU is required and none is available.
+/// [`ConfigError`] if a named GPU does not exist, or if a GPU is required and cannot be used.
 pub(crate) fn open(
     config: &GpuConfig,
     kernels: KernelFolder,
 ) -> Result<Option<Arc<dyn Accelerator>>, ConfigError> {
-    let is_required = match config.enabled {
-        GpuUse::Off => return Ok(None),
-        GpuUse::Auto => false,
-        GpuUse::Required => true,
-    };
-    let devices = match Cuda::all_with(kernels) {
-        Ok(devices) => devices,
-        Err(reason) if is_required => {
+    let opened = match open_wanted(config, &kernels) {
+        Ok(opened) => opened,
+        Err(NoGpus::Off) => return Ok(None),
+        Err(NoGpus::Config(error)) => return Err(error),
+        Err(NoGpus::Missing(reason)) if config.enabled == GpuUse::Required => {
             let reason = format!("is required, and {reason}; else set it to auto");
             return Err(ConfigError::Value { key: "gpu.enabled", reason });
         }
-        Err(reason) => {
+        Err(NoGpus::Missing(reason)) => {
             tracing::info!("searches use no GPU: {reason}");
             return Ok(None);
         }
     };
-    let devices = wanted(config, devices)?.into_iter().map(|device| {
-        let (name, memory_bytes) = (&device.facts().name, device.facts().memory_bytes);
-        let budget_bytes = budget(config, memory_bytes);
-        tracing::info!(name, memory_bytes, budget_bytes, "searches use this GPU");
+    let devices = opened.into_iter().map(|(found, device)| {
+        let FoundGpu { number, address, name, memory_bytes, budget_bytes } = found;
+        let free_bytes = device.free_bytes();
+        tracing::info!(
+            number,
+            name,
+            address,
+            memory_bytes,
+            free_bytes,
+            budget_bytes,
+            "searches use this GPU"
+        );
         (device, budget_bytes)
     });
     Ok(Some(Arc::new(Devices::new(devices.collect()))))
+}
+
+/// Opens the devices that the settings name, and no others. One that cannot be used is left out,
+/// unless it is both named and required.
+fn open_wanted(
+    config: &GpuConfig,
+    kernels: &KernelFolder,
+) -> Result<Vec<(FoundGpu, Cuda)>, NoGpus> {
+    if config.enabled == GpuUse::Off {
+        return Err(NoGpus::Off);
+    }
+    let needs_each = config.enabled == GpuUse::Required && !config.devices.is_empty();
+    let (mut opened, mut failed) = (Vec::new(), None);
+    for listed in wanted(config, Listed::all(Some(kernels))?)? {
+        match Cuda::open(&listed, Some(kernels.clone())) {
+            Ok(device) => {
+                let memory_bytes = device.facts().memory_bytes;
+                let found = FoundGpu {
+                    number: listed.number,
+                    address: listed.address,
+                    name: listed.facts.name,
+                    memory_bytes,
+                    budget_bytes: budget(config, device.free_bytes()).min(memory_bytes),
+                };
+                opened.push((found, device));
+            }
+            Err(reason) if needs_each => return Err(reason.into()),
+            Err(reason) => {
+                tracing::warn!("{reason}");
+                failed.get_or_insert(reason);
+            }
+        }
+    }
+    match failed {
+        Some(reason) if opened.is_empty() => Err(reason.into()),
+        Some(_) | None => Ok(opened),
+    }
 }
 
 /// Selects the devices that the settings name.
@@ -90,7 +129,7 @@ fn wanted<T>(config: &GpuConfig, devices: Vec<T>) -> Result<Vec<T>, ConfigError>
     let count = devices.len();
     if let Some(missing) = config.devices.iter().find(|device| **device >= count) {
         let reason =
-            format!("names device {missing}, and there are {count} that can be used, from 0 on");
+            format!("names device {missing}, and there are {count} that are new enough, from 0 on");
         return Err(ConfigError::Value { key: "gpu.devices", reason });
     }
     let is_wanted = |at: usize| config.devices.is_empty() || config.devices.contains(&at);
@@ -115,11 +154,11 @@ pub(crate) fn options(config: &GpuConfig) -> DeviceOptions {
     }
 }
 
-/// The device memory that rows may use. Searches need the rest.
-fn budget(config: &GpuConfig, memory_bytes: u64) -> u64 {
+/// The device memory that rows may use. Searches and other processes need the rest.
+fn budget(config: &GpuConfig, free_bytes: u64) -> u64 {
     match config.memory_bytes {
-        0 => memory_bytes / 100 * config.memory_percent,
-        bytes => bytes.min(memory_bytes),
+        0 => free_bytes / 100 * config.memory_percent,
+        bytes => bytes,
     }
 }
 
@@ -131,8 +170,7 @@ mod tests {
     fn the_budget_is_bytes_or_a_part() {
         let percent = GpuConfig { memory_percent: 50, ..GpuConfig::default() };
         assert_eq!(budget(&percent, 1_000), 500);
-        assert_eq!(budget(&GpuConfig { memory_bytes: 70, ..percent.clone() }, 1_000), 70);
-        assert_eq!(budget(&GpuConfig { memory_bytes: 2_000, ..percent }, 1_000), 1_000);
+        assert_eq!(budget(&GpuConfig { memory_bytes: 70, ..percent }, 1_000), 70);
     }
 
     fn folder() -> KernelFolder {
@@ -165,8 +203,8 @@ mod tests {
         };
         assert_eq!(named(&[]), Ok(vec!["a", "b", "c"]));
         assert_eq!(named(&[2, 0]), Ok(vec!["a", "c"]));
-        let missing = "configuration: gpu.devices names device 3, and there are 3 that can be \
-                       used, from 0 on";
+        let missing = "configuration: gpu.devices names device 3, and there are 3 that are new \
+                       enough, from 0 on";
         assert_eq!(named(&[0, 3]), Err(missing.to_owned()));
     }
 

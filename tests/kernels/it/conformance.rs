@@ -4,7 +4,7 @@
 use crate::data::{Stored, rng};
 use bytes::Bytes;
 use rand::Rng;
-use vicinal_gpu::{Cuda, Devices, NoDevices};
+use vicinal_gpu::{Cuda, Devices, Listed, NoDevices};
 use vicinal_index::{
     Accelerator, AcceleratorError, Batch, Candidates, Faults, Neighbor, SimulatedAccelerator, TopK,
     Vectors, Work, scan, settle,
@@ -169,9 +169,10 @@ fn kernels_on_this_cpu_conform() {
 /// Without a device, nothing runs and the error gives the reason. No call panics.
 #[test]
 fn cuda_devices_conform_or_say_why_there_are_none() {
-    match Cuda::all() {
+    match Listed::all(None) {
         Ok(devices) => {
-            for device in devices {
+            for listed in devices {
+                let device = Cuda::open(&listed, None).expect("a device that is free");
                 conforms(&Devices::new(vec![(device, CUDA_BUDGET_BYTES)]), CUDA_BUDGET_BYTES);
             }
         }

@@ -22,7 +22,7 @@ const SCALE: Scale =
 #[test]
 fn checks_and_timings_run_through() {
     for json in [false, true] {
-        measure(HostDevice::new(0), &args(json), &SCALE).expect("a device that works");
+        measure(HostDevice::new(0), 1 << 30, &args(json), &SCALE).expect("a device that works");
     }
 }
 
@@ -30,7 +30,7 @@ fn checks_and_timings_run_through() {
 #[test]
 fn lost_devices_are_errors() {
     for lost_at in [1, 9, 130] {
-        let lost = measure(HostDevice::new(lost_at), &args(true), &SCALE);
+        let lost = measure(HostDevice::new(lost_at), 1 << 30, &args(true), &SCALE);
         let error = lost.expect_err("the device is lost").to_string();
         assert!(error.contains("is lost"), "{error}");
     }

@@ -5,6 +5,7 @@ use crate::device::Device;
 use crate::kmeans;
 use crate::lists::{Probing, search_lists};
 use crate::resident::lists::{Lists, taken};
+use crate::sources::{Family, Module};
 use std::sync::Arc;
 use vicinal_index::{
     AcceleratorError, Batch, Clustering, DeviceWorkError, IndexWork, Ivf, Vectors,
@@ -32,6 +33,8 @@ impl<D: Device> IndexWork for Devices<D> {
         }
         let (kind, lists) = (resident.kind, ivf.lists());
         let taken = taken(slot.device.facts(), kind, &lists)?;
+        let module = Module::typed(Family::Ivf, kind.element);
+        slot.device.prepare(module).map_err(|error| slot.noted(error))?;
         // Drop the lists of any other index. Their memory is freed once no search uses them.
         let other = resident.lists.lock().take();
         drop(other);

@@ -13,9 +13,9 @@ use vicinal_types::limits;
 pub struct GpuConfig {
     /// Whether GPUs are used.
     pub enabled: GpuUse,
-    /// The GPUs to use, by index among the usable ones. Empty means all.
+    /// The GPUs to use, by their places in CUDA's order. Empty means all.
     pub devices: Vec<usize>,
-    /// Percent of each GPU's memory that rows may use.
+    /// Percent of each GPU's free memory at the start that rows may use.
     pub memory_percent: u64,
     /// Bytes of each GPU's memory that rows may use. 0 uses `memory_percent`.
     pub memory_bytes: u64,

@@ -42,7 +42,7 @@ impl Gpus {
         let found = |gpu: &FoundGpu| {
             json!({
                 "name": gpu.name, "memory_bytes": gpu.memory_bytes,
-                "budget_bytes": gpu.budget_bytes,
+                "budget_bytes": gpu.budget_bytes, "number": gpu.number, "address": gpu.address,
             })
         };
         let (gpus, reason): (Vec<_>, _) = match self {
@@ -63,10 +63,16 @@ impl Gpus {
 }
 
 fn print_found(gpus: &[FoundGpu]) -> Result<(), Failure> {
-    let columns = [("GPU", Align::Left), ("memory", Align::Right), ("for rows", Align::Right)];
-    let mut grid = Grid::new(&columns);
-    for FoundGpu { name, memory_bytes, budget_bytes } in gpus {
-        grid.row([name.clone(), output::bytes(*memory_bytes), output::bytes(*budget_bytes)]);
+    let mut grid = Grid::new(&[
+        ("GPU", Align::Left),
+        ("memory", Align::Right),
+        ("for rows", Align::Right),
+        ("number", Align::Right),
+        ("PCI address", Align::Left),
+    ]);
+    for FoundGpu { number, address, name, memory_bytes, budget_bytes } in gpus {
+        let [memory, budget] = [*memory_bytes, *budget_bytes].map(output::bytes);
+        grid.row([name.clone(), memory, budget, number.to_string(), address.clone()]);
     }
     grid.print()
 }
@@ -77,10 +83,13 @@ mod tests {
 
     #[test]
     fn gpus_are_there_or_there_is_a_reason() {
-        let gpu = FoundGpu { name: "a GPU".to_owned(), memory_bytes: 100, budget_bytes: 80 };
+        let (name, address) = ("a GPU".to_owned(), "0000:3B:00.0".to_owned());
+        let gpu = FoundGpu { number: 1, address, name, memory_bytes: 100, budget_bytes: 80 };
         let expected = json!({
-            "gpus": [{"name": "a GPU", "memory_bytes": 100, "budget_bytes": 80}], "no_gpu": null,
+            "name": "a GPU", "memory_bytes": 100, "budget_bytes": 80, "number": 1,
+            "address": "0000:3B:00.0",
         });
+        let expected = json!({"gpus": [expected], "no_gpu": null});
         assert_eq!(Gpus::Found(vec![gpu]).json(), expected);
         let gpu = proto::Gpu { name: "a GPU".to_owned(), used_bytes: 7, ..Default::default() };
         assert_eq!(Gpus::InUse(vec![gpu]).json()["gpus"][0]["used_bytes"], 7);
