@@ -125,7 +125,7 @@ fn measure<D: Device>(
     args: &Args,
     scale: &Scale,
 ) -> Result<(), Failure> {
-    let DeviceFacts { name, memory_bytes, .. } = device.facts().clone();
+    let DeviceFacts { name, .. } = device.facts().clone();
     let devices = Devices::new(vec![(device, free_bytes / 10 * 8)]);
     let is_table = !args.json;
     if is_table {
