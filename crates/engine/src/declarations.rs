@@ -7,11 +7,21 @@ use crate::catalogue::{
 use crate::engine::Engine;
 use crate::request::{Applied, ApplyMode};
 use std::sync::Arc;
+use std::time::Duration;
+use vicinal_cluster::Freshness;
 use vicinal_segment::SegmentView;
 use vicinal_shard::{Shard, params_of};
 use vicinal_types::{
-    CollectionId, CollectionSpec, Column, ColumnId, Error, IndexSpec, RequestId, Result,
+    CollectionId, CollectionSpec, Column, ColumnId, Error, ErrorKind, GroupId, IndexSpec,
+    RequestId, Result,
 };
+
+/// An apply begins anew when another client creates or drops its collection meanwhile. Clients that
+/// apply the same declaration need two attempts.
+const APPLY_ATTEMPTS: usize = 4;
+
+/// How long an apply waits for the shards of a collection that another client has just created.
+const OPENING_MAX: Duration = Duration::from_secs(60);
 
 impl Engine {
     /// Creates a collection and waits until it is durable.
@@ -47,10 +57,12 @@ impl Engine {
     }
 
     /// Makes a collection match a declaration, by creating it or by applying the allowed changes.
-    /// Segments get new indexes in the background.
+    /// Segments get new indexes in the background. Any number of clients may apply the same one at
+    /// once, and one of them creates it.
     ///
     /// # Errors
     /// `Invalid` for the declaration, or for a column that cannot be changed as declared.
+    /// `Conflict` if others keep creating and dropping the collection.
     pub fn apply_collection(
         &self,
         database: &str,
@@ -59,7 +71,40 @@ impl Engine {
         request: Option<RequestId>,
     ) -> Result<Applied> {
         spec.check()?;
-        self.catch_up()?;
+        for _ in 0..APPLY_ATTEMPTS {
+            self.catch_up()?;
+            match self.apply_once(database, spec.clone(), mode, request) {
+                // Another client has created or dropped it since this one looked.
+                Err(error)
+                    if matches!(error.kind(), ErrorKind::AlreadyExists | ErrorKind::NotFound) =>
+                {
+                    self.await_names()?;
+                }
+                outcome => return outcome,
+            }
+        }
+        Err(Error::conflict(format!(
+            "other clients keep creating and dropping collection `{}`; apply it again",
+            spec.name
+        )))
+    }
+
+    /// Waits until lookups show every change that the documents have. A change is in the documents
+    /// first, and in the names once its shards are open.
+    fn await_names(&self) -> Result<()> {
+        let index = self.catalogue().read(|state| state.applied().index);
+        let groups = vec![(GroupId::CATALOGUE, Freshness::After(index))];
+        self.wait_for(|done| self.cluster().await_fresh(groups, OPENING_MAX, done))
+    }
+
+    /// Compares a declaration with the collection as it is now, and proposes the difference.
+    fn apply_once(
+        &self,
+        database: &str,
+        spec: CollectionSpec,
+        mode: ApplyMode,
+        request: Option<RequestId>,
+    ) -> Result<Applied> {
         let database = database_name(database).to_owned();
         let names = self.catalogue().names();
         let there = names.get(&database, &spec.name);

@@ -107,3 +107,24 @@ fn collections_that_only_the_log_has_are_there_after_a_crash() {
     assert_eq!(listed.collect::<Vec<_>>(), expected);
     engine.close();
 }
+
+#[test]
+fn of_clients_that_apply_one_declaration_at_once_all_succeed_and_one_creates() {
+    let (_disk, engine) = engine();
+    let start = std::sync::Barrier::new(4);
+    for round in 0..20 {
+        let declared = named(&format!("c{round}"));
+        let apply = || {
+            start.wait();
+            let applied = engine.apply_collection("", declared.clone(), ApplyMode::default(), None);
+            let created = applied.expect("the declaration is right").created;
+            assert_eq!(engine.count("", &declared.name).expect("it is there"), 0);
+            usize::from(created)
+        };
+        let creators: usize = std::thread::scope(|scope| {
+            let clients = [(); 4].map(|()| scope.spawn(apply));
+            clients.into_iter().map(|client| client.join().expect("it succeeds")).sum()
+        });
+        assert_eq!(creators, 1);
+    }
+}
