@@ -7,9 +7,11 @@ use crate::digest::sha256;
 use crate::profile::{Profile, claim_of_json};
 use crate::refusal::Refusal;
 use crate::secret::Secret;
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jsonwebtoken::Validation;
 use jsonwebtoken::errors::ErrorKind;
-use key_set::SigningKey;
+use key_set::{KeySet, SigningKey};
 use moka::sync::Cache;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
@@ -47,7 +49,7 @@ pub struct Token {
 /// Checks tokens against one set of keys. New keys get a new verifier.
 pub struct TokenVerifier {
     rules: TokenRules,
-    keys: Vec<SigningKey>,
+    set: KeySet,
     /// By the token's SHA-256. Checking a signature takes about as long as a search.
     verified: Cache<[u8; 32], Arc<Token>>,
 }
@@ -60,7 +62,17 @@ impl TokenVerifier {
     pub fn new(key_set: &Secret, rules: TokenRules) -> Result<Self> {
         signatures::install();
         let verified = Cache::new(limits::SIGN_INS_KEPT as u64);
-        Ok(Self { rules, keys: key_set::parse(key_set)?, verified })
+        Ok(Self { rules, set: key_set::parse(key_set)?, verified })
+    }
+
+    /// Says for each signing key of the document that cannot be used why it was skipped.
+    pub fn skipped(&self) -> &[String] {
+        &self.set.skipped
+    }
+
+    /// Returns a token whose signature was verified lately, even if it is not valid now.
+    pub fn remembered(&self, text: &str) -> Option<Arc<Token>> {
+        self.verified.get(&sha256(text.as_bytes()))
     }
 
     /// Checks a token.
@@ -82,12 +94,15 @@ impl TokenVerifier {
     }
 
     fn payload(&self, text: &str) -> Result<Json, Refusal> {
+        if let Some(reason) = unsupported(text) {
+            return Err(Refusal::Token(reason));
+        }
         let header = jsonwebtoken::decode_header(text).map_err(|_| Refusal::Malformed)?;
         let is_named = |key: &&SigningKey| {
             key.algorithm == header.alg
                 && key.id.as_ref().zip(header.kid.as_ref()).is_none_or(|(own, named)| own == named)
         };
-        for key in self.keys.iter().filter(is_named) {
+        for key in self.set.keys.iter().filter(is_named) {
             let mut validation = Validation::new(key.algorithm);
             validation.set_required_spec_claims(&["exp", "iss", "aud"]);
             validation.set_issuer(&[&self.rules.issuer]);
@@ -113,6 +128,10 @@ impl TokenVerifier {
                 names.iter().filter_map(Json::as_str).map(Into::into).collect()
             }
             Some(Json::String(names)) => names.split_whitespace().map(Into::into).collect(),
+            Some(Json::Object(names)) => {
+                let is_given = |value: &Json| !matches!(value, Json::Null | Json::Bool(false));
+                names.iter().filter(|(_, of)| is_given(of)).map(|(name, _)| name.clone()).collect()
+            }
             _ => Vec::new(),
         };
         let claims =
@@ -128,9 +147,29 @@ impl TokenVerifier {
     }
 }
 
-/// Finds a field by its whole name, which may be a URL, or else by a path with dots.
-fn field<'a>(payload: &'a Json, path: &str) -> Option<&'a Json> {
-    payload.get(path).or_else(|| path.split('.').try_fold(payload, |json, name| json.get(name)))
+/// Finds a field by a path with dots. Names may have dots too, so the longest is tried first.
+fn field<'a>(json: &'a Json, path: &str) -> Option<&'a Json> {
+    let below = |(dot, _): (usize, _)| field(json.get(&path[..dot])?, &path[dot + 1..]);
+    json.get(path).or_else(|| path.rmatch_indices('.').find_map(below))
+}
+
+/// The reason for refusing a token of another registered algorithm. The library cannot even read
+/// the headers of some.
+fn unsupported(token: &str) -> Option<&'static str> {
+    let header = URL_SAFE_NO_PAD.decode(token.split('.').next()?).ok()?;
+    let header: Json = serde_json::from_slice(&header).ok()?;
+    macro_rules! reason {
+        ($($name:literal)*) => {
+            match header["alg"].as_str()? {
+                $($name => Some(concat!(
+                    "has the algorithm ", $name,
+                    ", which is not supported; have it signed with EdDSA, ES256, RS256 or HS256"
+                )),)*
+                _ => None,
+            }
+        };
+    }
+    reason!("ES384" "ES512" "ES256K" "PS256" "PS384" "PS512" "RS384" "RS512" "HS384" "HS512" "Ed25519" "Ed448" "none")
 }
 
 #[expect(clippy::wildcard_enum_match_arm, reason = "the library's list of errors is open")]

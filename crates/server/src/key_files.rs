@@ -63,7 +63,12 @@ fn watch_tokens(config: &JwtConfig) -> Result<Watched<TokenVerifier>, ConfigErro
     let JwtConfig { keys_file, issuer, audience, roles_claim, claims } = config.clone();
     let rules = TokenRules { issuer, audience, roles_claim, claims };
     let build = move |texts: &[Secret]| {
-        TokenVerifier::new(&texts[0], rules.clone()).map_err(|error| error.to_string())
+        let verifier =
+            TokenVerifier::new(&texts[0], rules.clone()).map_err(|error| error.to_string())?;
+        for reason in verifier.skipped() {
+            tracing::warn!("a key of auth.jwt.keys_file is skipped: {reason}");
+        }
+        Ok(verifier)
     };
     Watched::new("auth.jwt.keys_file", vec![keys_file], Box::new(build))
 }

@@ -9,15 +9,25 @@ use vicinal_types::{Error, Result};
 /// A shorter shared secret could be guessed from a single token.
 const SHARED_SECRET_BYTES_MIN: usize = 32;
 
+/// No name of an algorithm or a curve is longer.
+const NAME_BYTES_MAX: usize = 12;
+
+#[derive(Default)]
+pub(super) struct KeySet {
+    pub(super) keys: Vec<SigningKey>,
+    /// A sentence for each signing key that cannot be used.
+    pub(super) skipped: Vec<String>,
+}
+
 pub(super) struct SigningKey {
     pub(super) id: Option<String>,
     pub(super) algorithm: Algorithm,
     pub(super) material: DecodingKey,
 }
 
-/// Returns the keys that can check signatures. Issuers publish other keys beside them, for
-/// example for encryption. Errors give only places, since the text may hold secrets.
-pub(super) fn parse(text: &Secret) -> Result<Vec<SigningKey>> {
+/// Returns the keys that can check signatures. Others are skipped, as RFC 7517 asks. Messages give
+/// only places, since the text may hold secrets.
+pub(super) fn parse(text: &Secret) -> Result<KeySet> {
     let document: Json = serde_json::from_str(text.expose()).map_err(|error| {
         Error::invalid(format!(
             "it is not JSON at line {}, column {}",
@@ -25,24 +35,38 @@ pub(super) fn parse(text: &Secret) -> Result<Vec<SigningKey>> {
             error.column()
         ))
     })?;
-    let mut keys = Vec::new();
-    for (number, entry) in (1..).zip(document["keys"].as_array().into_iter().flatten()) {
-        let Some(algorithm) = algorithm_of(entry) else { continue };
-        let broken = || Error::invalid(format!("key {number} is incomplete or not base64url"));
-        let jwk: Jwk = serde_json::from_value(entry.clone()).map_err(|_| broken())?;
-        let material = DecodingKey::from_jwk(&jwk).map_err(|_| broken())?;
-        let bytes = material.try_get_as_bytes().map_or(0, <[u8]>::len);
-        if algorithm == Algorithm::HS256 && bytes < SHARED_SECRET_BYTES_MIN {
-            return Err(Error::invalid(format!(
-                "key {number} is too short; HS256 needs {SHARED_SECRET_BYTES_MIN} bytes"
-            )));
+    let mut set = KeySet::default();
+    let entries = (1..).zip(document["keys"].as_array().into_iter().flatten());
+    let signs = |entry: &Json| entry["use"].as_str().is_none_or(|purpose| purpose == "sig");
+    for (number, entry) in entries.filter(|(_, entry)| signs(entry)) {
+        match signing_key(entry) {
+            Ok(key) => set.keys.push(key),
+            Err(reason) => set.skipped.push(format!("key {number} {reason}")),
         }
-        keys.push(SigningKey { id: jwk.common.key_id, algorithm, material });
     }
-    if keys.is_empty() {
-        return Err(Error::invalid("its list `keys` has no key for EdDSA, ES256, RS256 or HS256"));
+    if set.keys.is_empty() {
+        let reasons: String = set.skipped.iter().map(|reason| format!("; {reason}")).collect();
+        return Err(Error::invalid(format!(
+            "its list `keys` has no key for EdDSA, ES256, RS256 or HS256{reasons}"
+        )));
     }
-    Ok(keys)
+    Ok(set)
+}
+
+fn signing_key(entry: &Json) -> Result<SigningKey, String> {
+    let algorithm = algorithm_of(entry).ok_or_else(|| {
+        let name = ["alg", "crv", "kty"].into_iter().find_map(|field| entry[field].as_str());
+        let name = name.filter(|name| name.len() <= NAME_BYTES_MAX).unwrap_or("an unknown kind");
+        format!("is for {}, which is not supported", name.escape_debug())
+    })?;
+    let broken = "is incomplete, or not base64url without padding";
+    let jwk: Jwk = serde_json::from_value(entry.clone()).map_err(|_| broken)?;
+    let material = DecodingKey::from_jwk(&jwk).map_err(|_| broken)?;
+    let bytes = material.try_get_as_bytes().map_or(0, <[u8]>::len);
+    if algorithm == Algorithm::HS256 && bytes < SHARED_SECRET_BYTES_MIN {
+        return Err(format!("is too short, since HS256 needs {SHARED_SECRET_BYTES_MIN} bytes"));
+    }
+    Ok(SigningKey { id: jwk.common.key_id, algorithm, material })
 }
 
 fn algorithm_of(entry: &Json) -> Option<Algorithm> {
@@ -54,6 +78,5 @@ fn algorithm_of(entry: &Json) -> Option<Algorithm> {
         _ => return None,
     };
     let is_named = entry["alg"].as_str().is_none_or(|name| name.parse().ok() == Some(algorithm));
-    let signs = entry["use"].as_str().is_none_or(|purpose| purpose == "sig");
-    (is_named && signs).then_some(algorithm)
+    is_named.then_some(algorithm)
 }

@@ -117,3 +117,61 @@ fn unusable_key_sets_are_refused_without_quoting_them() {
         assert!(!error.contains("planted"), "{error}");
     }
 }
+
+#[test]
+fn names_with_dots_are_found_and_the_keys_of_an_object_are_roles() {
+    let keys = json!({ "keys": [{ "kty": "oct", "k": text(SHARED) }] }).to_string();
+    let token = shared_token(
+        &json!({
+            "iss": "idp", "aud": "db", "exp": 2_000,
+            "kubernetes.io": { "namespace": "a" },
+            "access": { "db.example.com": { "roles": ["a"] }, "db": { "roles": "b" } },
+            "https://example.com/meta": { "tenant": "a" },
+            "urn:roles": { "a": { "1": "example.com" }, "admin": false },
+            "x.y": { "other": 1 }, "x": { "y": { "z": "a" } },
+        }),
+        &SHARED,
+    );
+    for path in [
+        "kubernetes.io.namespace",
+        "access.db.example.com.roles",
+        "https://example.com/meta.tenant",
+        "urn:roles",
+        "x.y.z",
+    ] {
+        let rules = TokenRules {
+            issuer: "idp".into(),
+            audience: "db".into(),
+            roles_claim: path.into(),
+            claims: [].into(),
+        };
+        let verifier = TokenVerifier::new(&keys.clone().into(), rules).unwrap();
+        assert_eq!(verifier.verify(&token, NOW_US).unwrap().profile.roles, ["a"], "{path}");
+    }
+}
+
+#[test]
+fn a_broken_key_leaves_the_others_usable() {
+    let verifier = verifier(&json!([
+        { "kty": "RSA", "n": format!("{RSA_MODULUS}=="), "e": "AQAB" },
+        { "kty": "EC", "crv": "P-256" },
+        { "kty": "oct", "k": "AAAA" },
+        { "kty": "oct", "k": text(SHARED) },
+    ]));
+    verifier.unwrap().verify(&shared_token(&payload(), &SHARED), NOW_US).unwrap();
+}
+
+#[test]
+fn an_algorithm_that_is_not_supported_is_named() {
+    let known = verifier(&json!([{ "kty": "oct", "k": text(SHARED) }])).unwrap();
+    for name in ["ES384", "ES512", "PS256"] {
+        let refusal = known.verify(&token(name, &payload(), |_| [1]), NOW_US).unwrap_err();
+        let of_set = verifier(&json!([{ "kty": "RSA", "alg": name }])).err().unwrap();
+        for error in [Error::from(refusal), of_set] {
+            assert!(
+                error.message().contains(&format!("{name}, which is not supported")),
+                "{error}"
+            );
+        }
+    }
+}
