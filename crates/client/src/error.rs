@@ -15,9 +15,7 @@ pub enum Error {
         reason: String,
     },
     /// No server answers at the address, or the connection broke.
-    #[error(
-        "cannot reach the server at {address}: {reason}; check that it runs (`vicinal serve`) and the address"
-    )]
+    #[error("cannot reach the server at {address}: {reason}{}", advice(.reason))]
     Unreachable {
         /// Where the server was expected.
         address: String,
@@ -109,17 +107,37 @@ pub(crate) fn root(error: &(dyn std::error::Error + 'static)) -> String {
     chain(error).last().map_or_else(String::new, ToString::to_string)
 }
 
-/// Adds the likely cause to the usual failures of a handshake. tonic passes them on only as text.
+/// The usual failures of a handshake, with their likely causes. tonic passes them on only as text.
+const TLS_HINTS: [(&str, &str); 11] = [
+    ("UnknownIssuer", "name the authority of the server's certificate with --ca"),
+    (
+        "BadSignature",
+        "the authority given with --ca does not fit the server's certificate; is the file outdated?",
+    ),
+    ("CaUsedAsEndEntity", "the server needs a certificate with CA:FALSE"),
+    ("not valid for name", "connect to a name that the server's certificate lists"),
+    ("InvalidContentType", "the server seems to have no TLS"),
+    ("CertificateRequired", "the server needs a client certificate"),
+    ("UnknownCA", "the server does not trust the client certificate"),
+    ("DecryptError", "the client certificate does not fit the server's authority"),
+    ("CertificateExpired", "the client certificate has expired"),
+    ("UnsupportedCertificate", "the client certificate needs the extended key usage clientAuth"),
+    ("BadCertificate", "the server refuses the client certificate, and its log says why"),
+];
+
+fn tls_hint(reason: &str) -> Option<&'static str> {
+    TLS_HINTS.iter().find(|(sign, _)| reason.contains(sign)).map(|(_, hint)| *hint)
+}
+
+/// Adds the likely cause to the failure of a handshake.
 pub(crate) fn with_tls_hint(reason: String) -> String {
-    let hints = [
-        ("UnknownIssuer", "name the authority of the server's certificate with --ca"),
-        ("CaUsedAsEndEntity", "the server needs a certificate with CA:FALSE"),
-        ("InvalidContentType", "the server seems to have no TLS"),
-        ("CertificateRequired", "the server needs a client certificate"),
-        ("UnknownCA", "the server does not trust the client certificate"),
-    ];
-    match hints.iter().find(|(sign, _)| reason.contains(sign)) {
-        Some((_, hint)) => format!("{reason} ({hint})"),
+    match tls_hint(&reason) {
+        Some(hint) => format!("{reason} ({hint})"),
         None => reason,
     }
+}
+
+/// The advice for a server that cannot be reached. One that fails the handshake does run.
+fn advice(reason: &str) -> &'static str {
+    tls_hint(reason).map_or("; check that it runs (`vicinal serve`) and the address", |_| "")
 }

@@ -3,15 +3,18 @@
 use crate::config::{ClientCertificates, Config, ConfigError, TlsConfig};
 use crate::peer::{Certified, Peer};
 use crate::watched::Watched;
+use parking_lot::Mutex;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::{RootCertStore, ServerConfig, crypto};
 use std::io;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpStream;
+use tokio::time::Instant;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use tokio_util::either::Either;
@@ -22,6 +25,20 @@ use x509_cert::ext::pkix::name::GeneralName;
 
 /// The first byte of every TLS connection. No HTTP request starts with it.
 const HANDSHAKE_RECORD: u8 = 0x16;
+
+/// The least time between two log lines about refused certificates. Strangers can cause them.
+const LOG_PAUSE: Duration = Duration::from_secs(10);
+
+/// How long a refused client has to read the reason and hang up.
+const LINGER: Duration = Duration::from_secs(1);
+
+/// Kinds of keys that tools make and ring lacks, by the DER of their object identifiers.
+const UNSUPPORTED_KEYS: [(&str, &[u8]); 4] = [
+    ("ECDSA P-521", &[0x06, 0x05, 0x2b, 0x81, 0x04, 0x00, 0x23]),
+    ("ECDSA secp256k1", &[0x06, 0x05, 0x2b, 0x81, 0x04, 0x00, 0x0a]),
+    ("Ed448", &[0x06, 0x03, 0x2b, 0x65, 0x71]),
+    ("RSA-PSS", &[0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x0a]),
+];
 
 /// A connection without or with TLS.
 pub(crate) type Stream = Either<TcpStream, Box<TlsStream<TcpStream>>>;
@@ -38,11 +55,33 @@ pub(crate) struct Tls {
 pub(crate) struct Handshakes {
     tls: Option<Arc<Watched<Tls>>>,
     pub(crate) timeout: Duration,
+    /// Guards the time of the last line about a refused certificate, and the refusals since then.
+    /// Rank: a leaf.
+    logged: Arc<Mutex<(Option<Instant>, u64)>>,
 }
 
 impl Handshakes {
     pub(crate) fn new(tls: Option<Arc<Watched<Tls>>>, config: &Config) -> Self {
-        Self { tls, timeout: Duration::from_millis(config.server.handshake_timeout_ms) }
+        let timeout = Duration::from_millis(config.server.handshake_timeout_ms);
+        Self { tls, timeout, logged: Arc::default() }
+    }
+
+    fn note_failure(&self, error: &io::Error, address: SocketAddr) {
+        metrics::counter!("vicinal_auth_failures_total", "reason" => "handshake").increment(1);
+        let reason = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
+        let Some(rustls::Error::InvalidCertificate(_) | rustls::Error::NoCertificatesPresented) =
+            reason
+        else {
+            return;
+        };
+        let mut logged = self.logged.lock();
+        if logged.0.is_some_and(|last| last.elapsed() < LOG_PAUSE) {
+            logged.1 += 1;
+            return;
+        }
+        let (_, not_logged) = std::mem::replace(&mut *logged, (Some(Instant::now()), 0));
+        drop(logged);
+        tracing::warn!(%address, not_logged, "a client's certificate was refused: {error}");
     }
 
     /// Does the TLS handshake if the port has TLS and the client starts one. A client without
@@ -64,10 +103,14 @@ impl Handshakes {
             if first != [HANDSHAKE_RECORD] {
                 return Ok((Either::Left(stream), peer));
             }
-            let stream = tls.get().acceptor.accept(stream).await.inspect_err(|_| {
-                metrics::counter!("vicinal_auth_failures_total", "reason" => "handshake")
-                    .increment(1);
-            })?;
+            let stream = match tls.get().acceptor.accept(stream).into_fallible().await {
+                Ok(stream) => stream,
+                Err((error, stream)) => {
+                    self.note_failure(&error, peer.address);
+                    let _late = tokio::time::timeout(LINGER, until_closed(&stream)).await;
+                    return Err(error);
+                }
+            };
             let shown = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
             peer.certificate = shown.map(certified).transpose().map_err(io::Error::other)?;
             peer.skips_tls = false;
@@ -101,6 +144,7 @@ impl Tls {
         let key = PrivateKeyDer::from_pem_slice(texts[1].expose().as_bytes()).map_err(|_| {
             "the file of `key` has no private key in PEM; remove a passphrase with `openssl pkey`"
         })?;
+        check_supported(&key)?;
         let verifier = match texts.get(2) {
             Some(authorities) => client_verifier(authorities, clients)?,
             None => WebPkiClientVerifier::no_client_auth(),
@@ -117,6 +161,30 @@ impl Tls {
         config.alpn_protocols = vec![protocol.to_vec()];
         Ok(Self { acceptor: Arc::new(config).into(), expires_us })
     }
+}
+
+/// Discards what the client sends. Closing with unread bytes would reset the connection, and the
+/// client would lose the alert that says why it was refused.
+async fn until_closed(stream: &TcpStream) {
+    while stream.readable().await.is_ok() {
+        match stream.try_read(&mut [0; 4_096]) {
+            Ok(1..) => tokio::task::yield_now().await,
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+            Ok(0) | Err(_) => return,
+        }
+    }
+}
+
+fn check_supported(key: &PrivateKeyDer<'_>) -> Result<(), String> {
+    if crypto::ring::sign::any_supported_type(key).is_ok() {
+        return Ok(());
+    }
+    let has = |id: &[u8]| key.secret_der().windows(id.len()).any(|bytes| bytes == id);
+    let known = UNSUPPORTED_KEYS.iter().find(|(_, id)| has(id));
+    Err(format!(
+        "the key is {}, which is not supported; use ECDSA P-256 or P-384, Ed25519, or RSA of 2048 to 4096 bits",
+        known.map_or("damaged, or of a kind or size", |(name, _)| name)
+    ))
 }
 
 fn client_verifier(
