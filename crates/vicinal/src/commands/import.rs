@@ -7,6 +7,7 @@ mod insertion;
 mod load;
 mod options;
 mod preparation;
+mod row_rule;
 mod writing;
 
 pub(crate) use bad_rows::BadRows;
@@ -110,7 +111,7 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     let source = args.files.open()?;
-    let options = Options {
+    let mut options = Options {
         mode: match (args.update, args.upsert) {
             (true, _) => Mode::Update,
             (_, true) => Mode::Upsert { existing_only: args.existing_only },
@@ -132,6 +133,9 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     };
     block_on(async {
         let client = args.target.connection.connect().await?;
+        if args.append {
+            options.numbering = Some(row_rule::appending(&client, &args.target).await?);
+        }
         let loaded = load(&client, &args.target.collection, source, &options).await?;
         print(&loaded, client.session_positions().as_deref().map(session_text), args)
     })

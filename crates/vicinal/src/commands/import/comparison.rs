@@ -22,6 +22,8 @@ pub(super) struct Found {
     pub(super) there: usize,
     /// Indexes of the rows that exist with different vectors.
     pub(super) others: Vec<usize>,
+    /// Indexes of the rows that were not found.
+    pub(super) absent: Vec<usize>,
 }
 
 impl StoredVectors {
@@ -46,6 +48,8 @@ impl StoredVectors {
                         found.others.push(place);
                     }
                     at += 1;
+                } else {
+                    found.absent.push(place);
                 }
             }
             found.there += at;

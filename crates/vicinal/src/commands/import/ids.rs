@@ -75,6 +75,9 @@ pub(super) async fn choose(
         Mode::Insert if options.numbering == Some(Numbering::Append) => Some(format!(
             "to continue after an interruption, give --first-id {first} instead of --append"
         )),
+        Mode::Insert if matches!(options.numbering, Some(Numbering::Drawn(_))) => Some(format!(
+            "your row rule hides the greatest id, so the numbers begin at a random one; to continue after an interruption, give --first-id {first} instead of --append"
+        )),
         Mode::Insert => None,
         Mode::Upsert { .. } => Some(format!(
             "ids are row numbers, from {first}: rows are replaced that have these numbers"
@@ -96,7 +99,7 @@ async fn first_number(existing: Option<&Existing>, options: &Options) -> Result<
         )));
     }
     match (options.numbering, existing) {
-        (Some(Numbering::From(first)), _) => Ok(first),
+        (Some(Numbering::From(first) | Numbering::Drawn(first)), _) => Ok(first),
         (Some(Numbering::Append), Some(existing)) => {
             let next = existing
                 .first_id(Direction::Descending)

@@ -34,6 +34,9 @@ pub(super) struct Added {
     pub(super) others: u64,
     /// The first rows with different vectors, with their positions in the file.
     first_others: Vec<(Place, RowId)>,
+    /// Rows whose ids exist but cannot be read, and the first of them.
+    hidden: u64,
+    first_hidden: Option<(Place, RowId)>,
 }
 
 impl Insertion {
@@ -76,10 +79,11 @@ impl Insertion {
         Ok(self.added)
     }
 
-    /// Waits until at most `left_max` batches are in flight. Waits for all of them if a row number
-    /// turned out to be another row's id.
+    /// Waits until at most `left_max` batches are in flight. Waits for all of them if a row's id
+    /// turned out to be another row's.
     async fn land(&mut self, left_max: usize) -> Result<(), Failure> {
-        let is_refused = |added: &Added| self.ids.may_be_positions() && added.others > 0;
+        let is_refused =
+            |added: &Added| added.hidden > 0 || self.ids.may_be_positions() && added.others > 0;
         while (self.flying.len() > left_max || is_refused(&self.added))
             && let Some(outcome) = self.flying.join_next().await
         {
@@ -96,10 +100,21 @@ impl Insertion {
             self.is_resuming &= added.inserted == 0;
             self.added.add(added);
         }
+        if let Some((place, id)) = &self.added.first_hidden {
+            return Err(self.hidden_id(place, id));
+        }
         match self.added.first_others.first().filter(|_| self.ids.may_be_positions()) {
             Some((place, id)) => Err(self.taken_number(place, id)),
             None => Ok(()),
         }
+    }
+
+    fn hidden_id(&self, place: &Place, id: &RowId) -> Failure {
+        let (name, Added { hidden, inserted, .. }) = (self.stored.collection.name(), &self.added);
+        let advice = if self.ids.may_be_positions() { "--append" } else { "random ids" };
+        Failure::new(format!(
+            "{place} was not added: id {id} of collection `{name}` belongs to a row that your row rule hides, or that was deleted just now; use {advice}; the import stopped with {inserted} rows added and {hidden} such ids"
+        ))
     }
 
     fn taken_number(&self, place: &Place, id: &RowId) -> Failure {
@@ -125,9 +140,12 @@ async fn insert(stored: &StoredVectors, places: &[Place], rows: Rows) -> Result<
     }
     let answer = stored.collection.insert(rows).await?;
     let there: Vec<_> = answer.already_exists.iter().map(|at| *at as usize).collect();
-    let Found { others, .. } = stored.find(&sent, &there).await?;
-    let found = Found { there: there.len(), others };
-    Ok(Added::of(answer.inserted, &found, places, &sent))
+    let found = stored.find(&sent, &there).await?;
+    Ok(Added {
+        hidden: found.absent.len() as u64,
+        first_hidden: found.absent.first().map(|at| (places[*at].clone(), sent.ids().get(*at))),
+        ..Added::of(answer.inserted, &found, places, &sent)
+    })
 }
 
 impl Added {
@@ -138,6 +156,7 @@ impl Added {
             already_there: found.there as u64,
             others: found.others.len() as u64,
             first_others: others.map(|at| (places[*at].clone(), rows.ids().get(*at))).collect(),
+            ..Self::default()
         }
     }
 
@@ -145,6 +164,8 @@ impl Added {
         self.inserted += more.inserted;
         self.already_there += more.already_there;
         self.others += more.others;
+        self.hidden += more.hidden;
+        self.first_hidden = self.first_hidden.take().into_iter().chain(more.first_hidden).min();
         self.first_others.extend(more.first_others);
         self.first_others.sort_unstable();
         self.first_others.truncate(NAMED_MAX);

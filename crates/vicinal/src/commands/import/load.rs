@@ -68,6 +68,7 @@ pub(crate) async fn load(
             "{failure}; collection `{name}` was made, drop it before an attempt with other columns"
         )),
     })?;
+    check_none_hidden(&loaded, options)?;
     let later_notes = feed
         .thread
         .join()
@@ -80,6 +81,18 @@ pub(crate) async fn load(
         loaded.indexed_s = Some(seconds_since(started));
     }
     Ok(loaded)
+}
+
+/// Fails if an upsert left out rows without being asked to. Only a row rule causes that.
+fn check_none_hidden(loaded: &Loaded, options: &Options) -> Result<(), Failure> {
+    let is_plain = options.mode == Mode::Upsert { existing_only: false };
+    if !is_plain || options.condition.is_some() || loaded.left_out == 0 {
+        return Ok(());
+    }
+    Err(Failure::new(format!(
+        "{} rows were not written, since their ids belong to rows that your row rule hides; use random ids; {} rows were added and {} replaced",
+        loaded.left_out, loaded.rows, loaded.replaced
+    )))
 }
 
 /// A bar that follows the passes over the files.

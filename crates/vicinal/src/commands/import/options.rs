@@ -46,6 +46,8 @@ pub(crate) enum Numbering {
     From(i64),
     /// Behind the greatest id of the collection.
     Append,
+    /// From a number that was drawn, since a row rule hides the greatest id.
+    Drawn(i64),
 }
 
 /// The effect of a row that cannot be imported.

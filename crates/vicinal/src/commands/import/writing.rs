@@ -3,6 +3,7 @@
 use super::comparison::StoredVectors;
 use super::insertion::{Added, Insertion};
 use super::options::{CHUNK, Mode, Options};
+use super::row_rule::update_failure;
 use crate::failure::Failure;
 use crate::output;
 use tokio::task::JoinSet;
@@ -167,7 +168,8 @@ impl Updates {
             && let Some(outcome) = self.flying.join_next().await
         {
             let answer =
-                outcome.map_err(|error| Failure::new(format!("writing stopped: {error}")))??;
+                outcome.map_err(|error| Failure::new(format!("writing stopped: {error}")))?;
+            let answer = answer.map_err(update_failure)?;
             self.loaded.updated += answer.updated;
             self.loaded.left_out += answer.missing.len() as u64;
         }
