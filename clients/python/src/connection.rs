@@ -3,6 +3,7 @@
 use crate::call::Call;
 use crate::codec::DynamicCodec;
 use crate::error;
+use crate::key_line::KeyLine;
 use crate::message::{self, Answer};
 use crate::routing;
 use crate::runtime::ProcessBound;
@@ -78,9 +79,16 @@ enum Purpose {
     Other,
 }
 
-/// Returns a call whose result is a connection.
+/// Returns a call whose result is a connection. `keys` takes the place of a fixed key.
 #[pyfunction]
-pub(crate) fn connect(py: Python<'_>, settings: Settings) -> PyResult<Call> {
+#[pyo3(signature = (settings, keys = None))]
+pub(crate) fn connect(
+    py: Python<'_>,
+    settings: Settings,
+    keys: Option<&KeyLine>,
+) -> PyResult<Call> {
+    // Taken first, so that its thread also ends after a failure.
+    let asking = keys.and_then(KeyLine::take_other_end);
     let timeout = settings.timeout.map(Duration::try_from_secs_f64).transpose();
     let timeout = timeout.map_err(|error| error::invalid(py, format!("`timeout`: {error}")))?;
     let retry = Retry { retries: settings.retries, ..Retry::default() };
@@ -88,6 +96,9 @@ pub(crate) fn connect(py: Python<'_>, settings: Settings) -> PyResult<Call> {
     let mut builder = for_cluster(builder, &settings);
     if let Some(Secret(key)) = settings.key {
         builder = builder.key(key);
+    }
+    if let Some(asking) = asking {
+        builder = builder.key_from(move || asking.ask());
     }
     if let Some((user, Secret(password))) = settings.user.zip(settings.password) {
         builder = builder.password(user, password);

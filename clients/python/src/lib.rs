@@ -13,6 +13,7 @@ mod call;
 mod codec;
 mod connection;
 mod error;
+mod key_line;
 mod message;
 mod routing;
 mod runtime;
@@ -26,6 +27,8 @@ mod _native {
     use crate::call::Call;
     #[pymodule_export]
     use crate::connection::{Connection, Stream, connect};
+    #[pymodule_export]
+    use crate::key_line::KeyLine;
 
     #[pymodule_export]
     const VERSION: &str = env!("CARGO_PKG_VERSION");

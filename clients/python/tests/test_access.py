@@ -1,10 +1,14 @@
 """Keys, passwords and TLS."""
 
 import json
+import pickle
 import subprocess
 import sys
+import threading
+import time
 from pathlib import Path
 
+import numpy as np
 import pytest
 import trustme
 
@@ -45,6 +49,67 @@ def test_credentials_decide_the_rights(tmp_path: Path, monkeypatch: pytest.Monke
             for _ in range(1000):
                 slow["a"].count()
         assert caught.value.retry_after is not None
+
+
+def rotated(name: str, overlap: str = "0") -> str:
+    answer = command("keys", "rotate", "--json", name, f"--overlap={overlap}")
+    return str(json.loads(answer)["secret"])
+
+
+async def test_a_key_is_renewed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    with vicinal.local() as db:
+        monkeypatch.setenv("VICINAL_ADDRESS", db.address)
+        file = tmp_path / "root.key"
+        command("keys", "create", "root", "--role=admin", f"--out={file}")
+        monkeypatch.setenv("VICINAL_KEY_FILE", str(file))
+        admin = vicinal.connect(retries=0)
+        admin.create("a", vector=vicinal.Vector(1, "l2"))
+        command("keys", "rotate", "root", "--overlap=0", f"--out={file}")
+        assert admin.list() == pickle.loads(pickle.dumps(admin)).list() == ["a"]
+
+        threads = threading.active_count()
+        keys = [new_key("app", "--role=reader")]
+        blocking = vicinal.connect(key=lambda: keys[0])
+        awaited = await vicinal.connect_async(key=lambda: keys[0])
+        keys[0] = rotated("app")
+        assert blocking.list() == await awaited.list() == ["a"]
+        rotated("app")
+        keys.clear()
+        with pytest.raises(vicinal.Unauthenticated, match="IndexError"):
+            blocking.list()
+        blocking.close()
+        await awaited.close()
+        deadline = time.monotonic() + 30
+        while threading.active_count() > threads:
+            assert time.monotonic() < deadline, "the threads of closed connections end"
+            time.sleep(0.01)
+
+
+def test_an_export_goes_on_with_a_new_key(monkeypatch: pytest.MonkeyPatch) -> None:
+    with vicinal.local() as db:
+        monkeypatch.setenv("VICINAL_ADDRESS", db.address)
+        rows = db.create("a", vector=vicinal.Vector(1024, "l2"))
+        rows.insert(np.ones((10_000, 1024), np.float32), ids=np.arange(10_000))
+        monkeypatch.setenv("VICINAL_KEY", new_key("root", "--role", "admin"))
+        keys, asked = [new_key("app", "--role=reader")], threading.Semaphore(0)
+
+        def fetch() -> str:
+            key = keys[-1]
+            if key != keys[0]:
+                asked.release()
+            return key
+
+        renewed, fixed = (vicinal.connect(key=key)["a"].export() for key in (fetch, keys[0]))
+        count = len(next(renewed))
+        next(fixed)
+        keys.append(rotated("app", "1h"))
+        # The second question comes after the renewal. A further rotation then ends the first key.
+        assert asked.acquire(timeout=30)
+        assert asked.acquire(timeout=30)
+        rotated("app", "1h")
+        assert count + sum(map(len, renewed)) == 10_000
+        with pytest.raises(vicinal.Unauthenticated):
+            list(fixed)
 
 
 def test_both_sides_check_certificates(tmp_path: Path) -> None:

@@ -141,7 +141,7 @@ def connect(
 ) -> Database:
     """Connects to `host:port` or `https://host:port`, by default VICINAL_ADDRESS or 127.0.0.1:7878.
 
-    key, or user and password: the credentials.
+    key, or user and password: the credentials. The key may be a function that gives the current one.
     ca, certificate, certificate_key: PEM files or texts for TLS.
     allow_plaintext: send credentials to another machine even without TLS.
     database: the database, by default "default".

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import itertools
 import os
+import threading
 import weakref
-from collections.abc import Awaitable, Generator
+from collections.abc import Awaitable, Callable, Generator
 from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
 
-from ._native import Bell, Call, Connection, connect
+from ._native import Bell, Call, Connection, KeyLine, connect
 from ._settings import Settings
 from .errors import InvalidArgument
 from .types import Message
@@ -45,7 +46,7 @@ class Channel:
         if self._is_closed:
             raise InvalidArgument("the connection was closed; connect again")
         if self._connection is None or self._process != os.getpid():
-            self._connection = await self.finish(connect(self.settings))
+            self._connection = await self.finish(_connect(self.settings))
             self._process = os.getpid()
         return self._connection
 
@@ -126,6 +127,30 @@ class _Listener:
             done = self._waiting.pop(token)
             if not done.cancelled():
                 done.set_result(None)
+
+
+def _connect(settings: Settings) -> Call[Connection]:
+    if not callable(settings.key):
+        return connect(settings)
+    line = KeyLine()
+    call = connect(settings._replace(key=None), line)
+    threading.Thread(
+        target=_give_keys, args=(line, settings.key), name="vicinal-key", daemon=True
+    ).start()
+    return call
+
+
+def _give_keys(line: KeyLine, fetch: Callable[[], object]) -> None:
+    """Calls the function whenever the connection asks, until the connection is gone."""
+    while os.read(line.fileno(), 1):
+        try:
+            key = fetch()
+            if isinstance(key, str):
+                line.give(key)
+            else:
+                line.fail(f"the function must return a str, not {type(key).__name__}")
+        except Exception as error:
+            line.fail(f"{type(error).__name__}: {error}")
 
 
 # A loop holds its listener as a reader, so the entry goes away when the loop is closed.

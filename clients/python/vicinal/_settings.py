@@ -1,7 +1,8 @@
 """The settings of a connection, from arguments and the environment."""
 
+import contextlib
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple, get_args
 
 from ._names import check_keywords
@@ -19,7 +20,7 @@ class Settings(NamedTuple):
     database: str
     timeout: float | None
     retries: int
-    key: str | None
+    key: str | Callable[[], str] | None
     user: str | None
     password: str | None
     ca: str | None
@@ -34,6 +35,18 @@ class Settings(NamedTuple):
     def __repr__(self) -> str:
         """Leaves out the secrets."""
         return f"Settings({self.address!r})"
+
+
+class _KeyFile:
+    """Reads a key anew at each call. The last one stays in use while the file is gone or empty."""
+
+    def __init__(self, path: str, key: str) -> None:
+        self._path, self._key = path, key
+
+    def __call__(self) -> str:
+        with contextlib.suppress(FileNotFoundError, PermissionError):
+            self._key = _read(self._path) or self._key
+        return self._key
 
 
 def resolve(
@@ -52,7 +65,10 @@ def resolve(
     if key is not None and user is not None:
         raise InvalidArgument("give either `key` or `user`, not both")
     if key is None and user is None:
-        key = secret("KEY")
+        key, path = secret("KEY"), os.path.expanduser(variable("KEY_FILE") or "")
+        # A pipe can be read only once.
+        if key and os.path.isfile(path):
+            key = _KeyFile(os.path.abspath(path), key)
         user = None if key else variable("USER")
     if user is not None and password is None:
         password = secret("PASSWORD")

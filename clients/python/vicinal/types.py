@@ -25,7 +25,7 @@ class ConnectOptions(TypedDict, total=False):
     database: str
     timeout: float | None
     retries: int
-    key: str | None
+    key: str | Callable[[], str] | None
     user: str | None
     password: str | None
     ca: FilePath | None

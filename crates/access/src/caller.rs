@@ -58,6 +58,13 @@ pub enum CallerName {
     Token(Token),
 }
 
+impl User {
+    /// Says whether the user has a password or a certificate name.
+    pub fn can_sign_in(&self) -> bool {
+        self.password_hash.is_some() || !self.certificate_names.is_empty()
+    }
+}
+
 impl Caller {
     /// Returns the name by which [`Registry::caller_named`](crate::Registry::caller_named) finds
     /// the caller.

@@ -4,7 +4,7 @@ use crate::profile::Claims;
 use crate::scope::Scope;
 use serde::{Deserialize, Serialize};
 use std::fmt;
-use vicinal_filter::{Expression, Grammar, Node, NodeKind, Parameters};
+use vicinal_filter::{Expression, Grammar, Node, NodeKind, Parameters, Value};
 use vicinal_types::{Error, Result};
 
 /// A rule's parameter is a claim's name with this in front.
@@ -102,9 +102,16 @@ impl RowRule {
     /// Reads a rule that an admin wrote.
     ///
     /// # Errors
-    /// `Invalid` if it is no filter, or has a parameter that is no claim.
+    /// `Invalid` if it is no filter, has a parameter that is no claim, or has a claim in quotes.
     pub fn parse(text: &str) -> Result<Self> {
-        Self::new(text, Grammar::CURRENT)
+        let rule = Self::new(text, Grammar::CURRENT)?;
+        // Stored rules are not held to this, since they must always be readable.
+        if has_quoted_claim(rule.expression.root()) {
+            return Err(Error::invalid(format!(
+                "a claim in quotes is plain text and is not filled in; write {{{CLAIM_PREFIX}NAME}} without quotes"
+            )));
+        }
+        Ok(rule)
     }
 
     fn new(text: &str, grammar: Grammar) -> Result<Self> {
@@ -119,8 +126,16 @@ impl RowRule {
         &self.expression
     }
 
-    /// Returns the values of its parameters, or the name of a claim that is missing.
-    pub(crate) fn bind(&self, claims: &Claims) -> Result<Parameters, &str> {
+    /// Lists the names of the claims that it uses.
+    pub fn claims(&self) -> &[String] {
+        &self.claims
+    }
+
+    /// Returns the values of its parameters.
+    ///
+    /// # Errors
+    /// The name of a claim that is missing.
+    pub fn bind(&self, claims: &Claims) -> Result<Parameters, &str> {
         let mut parameters = Parameters::new();
         for name in &self.claims {
             let value = claims.get(name).ok_or(name.as_str())?;
@@ -145,6 +160,16 @@ fn collect_claims(node: &Node, claims: &mut Vec<String>) -> Result<()> {
             operands.iter().try_for_each(|operand| collect_claims(operand, claims))
         }
         NodeKind::Column(_) | NodeKind::Value(_) => Ok(()),
+    }
+}
+
+fn has_quoted_claim(node: &Node) -> bool {
+    let is_claim = |value: &Value| matches!(value, Value::Text(text) if text.contains(&format!("{{{CLAIM_PREFIX}")));
+    match node.kind() {
+        NodeKind::Value(Value::List(values)) => values.iter().any(is_claim),
+        NodeKind::Value(value) => is_claim(value),
+        NodeKind::Call(_, operands) => operands.iter().any(has_quoted_claim),
+        NodeKind::Column(_) | NodeKind::Parameter(_) => false,
     }
 }
 

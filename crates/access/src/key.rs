@@ -91,6 +91,11 @@ impl Key {
         &self.id
     }
 
+    /// Returns the public part of a text that is a whole key, whether or not it is valid.
+    pub fn id_in(text: &str) -> Option<&str> {
+        id_of(text).filter(|id| is_whole(text) && id.bytes().all(|byte| byte.is_ascii_hexdigit()))
+    }
+
     /// Returns when the secret before the last rotation stops working.
     pub fn previous_expires_us(&self) -> Option<u64> {
         self.previous.map(|previous| previous.expires_us)

@@ -72,7 +72,8 @@ impl Registry {
     /// Says whether a user or a valid key may change the registry.
     pub fn has_admin(&self, now_us: u64) -> bool {
         let keys = self.keys().filter(|key| !key.has_expired(now_us)).map(|key| &key.profile);
-        let profiles = self.users().map(|user| &user.profile).chain(keys);
+        let users = self.users().filter(|user| user.can_sign_in());
+        let profiles = users.map(|user| &user.profile).chain(keys);
         let roles = profiles.flat_map(|profile| self.roles_of(profile));
         let mut grants = roles.flat_map(|role| &role.grants);
         grants.any(|grant| grant.right == Right::Admin && grant.scope == Scope::Everything)
@@ -157,7 +158,8 @@ impl Registry {
         }
     }
 
-    pub(crate) fn roles_of(&self, profile: &Profile) -> impl Iterator<Item = &Role> {
+    /// Lists those of a profile's roles that exist.
+    pub fn roles_of(&self, profile: &Profile) -> impl Iterator<Item = &Role> {
         profile.roles.iter().filter_map(|name| self.roles.get(name.as_str())).map(Arc::as_ref)
     }
 
@@ -205,8 +207,11 @@ fn find<'a, T>(kind: &str, all: &'a BTreeMap<Arc<str>, T>, name: &str) -> Result
     })
 }
 
-/// Checks a name. A key that was pasted in its place is not repeated in the error.
-fn check_name(kind: &str, name: &str) -> Result<()> {
+/// Checks the name of a user, key or role.
+///
+/// # Errors
+/// `Invalid`. A key that was pasted in its place is not repeated.
+pub fn check_name(kind: &str, name: &str) -> Result<()> {
     if name.trim_start().starts_with(Key::PREFIX) {
         return Err(Error::invalid(format!(
             "a {kind} name cannot start with `{}`; give the name, not the key itself",

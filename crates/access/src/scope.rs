@@ -32,6 +32,15 @@ pub enum Object<'a> {
 }
 
 impl Scope {
+    /// Returns the object that is exactly this scope.
+    pub fn object(&self) -> Object<'_> {
+        match self {
+            Self::Everything => Object::Everything,
+            Self::Database(database) => Object::Database(database),
+            Self::Collection(database, name) => Object::Collection(database, name),
+        }
+    }
+
     /// Says whether the object lies within this scope.
     pub fn covers(&self, object: Object<'_>) -> bool {
         match (self, object) {
@@ -82,6 +91,18 @@ impl TryFrom<String> for Scope {
     }
 }
 
+impl From<Object<'_>> for Scope {
+    fn from(object: Object<'_>) -> Self {
+        match object {
+            Object::Everything => Self::Everything,
+            Object::Database(database) => Self::Database(or_default(database).to_owned()),
+            Object::Collection(database, name) => {
+                Self::Collection(or_default(database).to_owned(), name.to_owned())
+            }
+        }
+    }
+}
+
 impl From<Scope> for String {
     fn from(scope: Scope) -> Self {
         scope.to_string()
@@ -90,12 +111,7 @@ impl From<Scope> for String {
 
 impl fmt::Display for Scope {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Everything => Object::Everything,
-            Self::Database(database) => Object::Database(database),
-            Self::Collection(database, name) => Object::Collection(database, name),
-        }
-        .fmt(f)
+        self.object().fmt(f)
     }
 }
 

@@ -59,8 +59,18 @@ impl Client {
     /// # Errors
     /// `ALREADY_EXISTS` for the name, `NOT_FOUND` for a role.
     pub async fn create_user(&self, request: proto::CreateUserRequest) -> Result<()> {
+        self.create_user_reviewed(request).await.map(drop)
+    }
+
+    /// Like [`create_user`](Self::create_user), and returns the server's warnings.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn create_user_reviewed(
+        &self,
+        request: proto::CreateUserRequest,
+    ) -> Result<proto::CreateUserResponse> {
         self.answer(self.live_link().await?.access().create_user(self.request(request)).await)
-            .map(drop)
     }
 
     /// Changes the given fields of a user.
@@ -68,8 +78,18 @@ impl Client {
     /// # Errors
     /// `NOT_FOUND`, or `INVALID_ARGUMENT` if no admin would be left.
     pub async fn update_user(&self, request: proto::UpdateUserRequest) -> Result<()> {
+        self.update_user_reviewed(request).await.map(drop)
+    }
+
+    /// Like [`update_user`](Self::update_user), and returns the server's warnings.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn update_user_reviewed(
+        &self,
+        request: proto::UpdateUserRequest,
+    ) -> Result<proto::UpdateUserResponse> {
         self.answer(self.live_link().await?.access().update_user(self.request(request)).await)
-            .map(drop)
     }
 
     /// Removes a user.
@@ -87,8 +107,18 @@ impl Client {
     /// # Errors
     /// `ALREADY_EXISTS` for the name, `NOT_FOUND` for a role.
     pub async fn create_key(&self, request: proto::CreateKeyRequest) -> Result<String> {
+        self.create_key_reviewed(request).await.map(|key| key.secret)
+    }
+
+    /// Like [`create_key`](Self::create_key), and returns the server's warnings too.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn create_key_reviewed(
+        &self,
+        request: proto::CreateKeyRequest,
+    ) -> Result<proto::CreateKeyResponse> {
         self.answer(self.live_link().await?.access().create_key(self.request(request)).await)
-            .map(|key| key.secret)
     }
 
     /// Changes the given fields of a key.
@@ -96,8 +126,18 @@ impl Client {
     /// # Errors
     /// `NOT_FOUND`, or `INVALID_ARGUMENT` if no admin would be left.
     pub async fn update_key(&self, request: proto::UpdateKeyRequest) -> Result<()> {
+        self.update_key_reviewed(request).await.map(drop)
+    }
+
+    /// Like [`update_key`](Self::update_key), and returns the server's warnings.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn update_key_reviewed(
+        &self,
+        request: proto::UpdateKeyRequest,
+    ) -> Result<proto::UpdateKeyResponse> {
         self.answer(self.live_link().await?.access().update_key(self.request(request)).await)
-            .map(drop)
     }
 
     /// Gives a key a new secret and returns the new key.
@@ -124,8 +164,19 @@ impl Client {
     /// # Errors
     /// `INVALID_ARGUMENT` for the scope, the row rule, or a built-in role.
     pub async fn grant(&self, request: proto::GrantRightRequest) -> Result<()> {
+        self.grant_reviewed(request).await.map(drop)
+    }
+
+    /// Like [`grant`](Self::grant), and returns the grant that was replaced and the
+    /// server's warnings.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn grant_reviewed(
+        &self,
+        request: proto::GrantRightRequest,
+    ) -> Result<proto::GrantRightResponse> {
         self.answer(self.live_link().await?.access().grant_right(self.request(request)).await)
-            .map(drop)
     }
 
     /// Takes a grant from a role.

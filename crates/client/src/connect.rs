@@ -2,6 +2,7 @@
 
 use crate::credentials::Credentials;
 use crate::error::{Error, Result};
+use crate::key_source::KeySource;
 use crate::link::{Link, LinkOptions};
 use crate::retry::{Failed, Retry};
 use crate::route::{Attempts, Nodes, Routing, Target};
@@ -29,6 +30,7 @@ pub struct Client {
 
 struct Shared {
     servers: Servers,
+    key_source: Option<Arc<KeySource>>,
     address: String,
     message_bytes: usize,
     retry: Retry,
@@ -168,12 +170,14 @@ impl Client {
     {
         let (retries, start) = (self.shared.retry.retries, Instant::now());
         let mut message = Some(message);
-        let mut attempt = 0;
+        let (mut attempt, mut source) = (0, self.shared.key_source.as_deref());
         loop {
+            let key = source.map(|source| (source, source.version()));
             let outcome = match &self.shared.servers {
                 Servers::One(link) => {
                     // Only an attempt that may be repeated pays for a copy.
-                    let copy = if attempt == retries { message.take() } else { message.clone() };
+                    let is_last = attempt == retries && key.is_none();
+                    let copy = if is_last { message.take() } else { message.clone() };
                     let request = self.request(copy.expect("only the last attempt takes it"));
                     let outcome = send(link.clone(), request).await;
                     outcome.map_err(|status| Failed::new(&status, self.address()))
@@ -188,6 +192,13 @@ impl Client {
                 Ok(answer) => return Ok(answer.into_inner()),
                 Err(failure) => failure,
             };
+            if let Some((of, version)) =
+                key.filter(|_| failure.error.code() == Code::Unauthenticated)
+            {
+                Box::pin(after_refusal(of, version, failure)).await?;
+                source = None;
+                continue;
+            }
             let Some(wait) = self.retry_wait(attempt, &failure, start) else { return Err(failure) };
             tokio::time::sleep(wait).await;
             attempt += 1;
@@ -211,6 +222,7 @@ impl Client {
     /// Returns the link for a call that must be sent only once. Of several nodes, it takes one
     /// that has just answered.
     pub(crate) async fn live_link(&self) -> Result<Link> {
+        self.refresh_key().await;
         if let Servers::One(link) = &self.shared.servers {
             return Ok(link.clone());
         }
@@ -218,6 +230,14 @@ impl Client {
             link.clone().check_health().await.map(|()| Response::new(link))
         };
         self.call((), check).await
+    }
+
+    /// Fetches the key anew, for a call that is not repeated after a refusal.
+    pub(crate) async fn refresh_key(&self) {
+        if let Some(source) = &self.shared.key_source {
+            // The key in use may still be good while its issuer is down. The server decides.
+            let _unfetched = source.refresh().await;
+        }
     }
 
     /// Wraps a message with the time limit of one attempt.
@@ -238,6 +258,21 @@ impl Client {
 
     pub(crate) fn answer_error(&self, reason: impl Into<String>) -> Error {
         Error::Answer { address: self.address().to_owned(), reason: reason.into() }
+    }
+}
+
+/// Succeeds if there is a newer key than the one that was refused.
+async fn after_refusal(source: &KeySource, version: u64, refusal: Failed) -> Result<(), Failed> {
+    match source.replace(version).await {
+        Ok(true) => Ok(()),
+        Ok(false) => Err(refusal),
+        Err(error) => {
+            let message = format!("{}; {error}", refusal.error);
+            Err(Failed {
+                error: Error::Refused { code: Code::Unauthenticated, message },
+                ..refusal
+            })
+        }
     }
 }
 
@@ -283,6 +318,34 @@ impl ClientBuilder {
     #[must_use]
     pub fn key(mut self, key: impl AsRef<str>) -> Self {
         self.link.credentials.set_key(key.as_ref());
+        self
+    }
+
+    /// Signs in with the key or JWT that a function gives, so that it can be renewed.
+    ///
+    /// The function is called when the client connects. After `UNAUTHENTICATED` it is called again,
+    /// and the request is repeated once if the key is new. It is also called before a call that
+    /// cannot be repeated, and every two seconds during an export. So it should keep a token until
+    /// that is about to expire.
+    ///
+    /// ```no_run
+    /// # async fn connect() -> Result<(), vicinal_client::Error> {
+    /// let token = || async { std::fs::read_to_string("/var/run/secrets/tokens/vicinal") };
+    /// let client = vicinal_client::Client::builder().key_from(token).connect("localhost:7878").await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    #[must_use]
+    pub fn key_from<F, E>(mut self, fetch: impl Fn() -> F + Send + Sync + 'static) -> Self
+    where
+        F: Future<Output = Result<String, E>> + Send + 'static,
+        E: std::fmt::Display,
+    {
+        let source = KeySource::new(Box::new(move || {
+            let key = fetch();
+            Box::pin(async move { key.await.map_err(|error| error.to_string()) })
+        }));
+        self.link.credentials.source = Some(Arc::new(source));
         self
     }
 
@@ -357,6 +420,10 @@ impl ClientBuilder {
     /// # Errors
     /// [`Error::Address`], [`Error::Unreachable`], or [`Error::Invalid`] for the credentials.
     pub async fn connect(self, address: &str) -> Result<Client> {
+        let key_source = self.link.credentials.source.clone();
+        if let Some(source) = &key_source {
+            source.refresh().await?;
+        }
         let servers = if address.contains(',') || self.routing.discovers == Some(true) {
             let addresses: Vec<_> = address.split(',').map(str::trim).collect();
             Servers::Several(Nodes::connect(&addresses, self.link.clone(), self.routing).await?)
@@ -365,6 +432,7 @@ impl ClientBuilder {
         };
         let shared = Arc::new(Shared {
             servers,
+            key_source,
             address: address.to_owned(),
             message_bytes: self.link.message_bytes,
             retry: self.retry,

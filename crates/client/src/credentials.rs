@@ -1,9 +1,11 @@
 //! TLS and credentials of a connection.
 
 use crate::error::{Error, Result, root};
+use crate::key_source::{KeySource, header_value};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::Duration;
 use tonic::metadata::AsciiMetadataValue;
 use tonic::service::Interceptor;
@@ -14,6 +16,8 @@ use tonic::{Request, Status};
 #[derive(Clone, Default)]
 pub(crate) struct Credentials {
     header: Option<String>,
+    /// It takes the place of `header`.
+    pub(crate) source: Option<Arc<KeySource>>,
     pub(crate) authority: Option<Certificate>,
     pub(crate) identity: Option<Identity>,
     pub(crate) allows_plaintext: bool,
@@ -21,14 +25,19 @@ pub(crate) struct Credentials {
 
 /// Adds the header `authorization` to every request.
 #[derive(Clone)]
-pub(crate) struct Authorization(Option<AsciiMetadataValue>);
+pub(crate) enum Authorization {
+    Fixed(Option<AsciiMetadataValue>),
+    Changing(Arc<KeySource>),
+}
 
 impl Credentials {
     pub(crate) fn set_key(&mut self, key: &str) {
+        self.source = None;
         self.header = Some(format!("Bearer {}", key.trim()));
     }
 
     pub(crate) fn set_password(&mut self, user: &str, password: &str) {
+        self.source = None;
         self.header = Some(format!("Basic {}", STANDARD.encode(format!("{user}:{password}"))));
     }
 
@@ -59,7 +68,9 @@ impl Credentials {
 
     /// Makes the header, unless others could read it on its way to that server.
     pub(crate) fn authorization(&self, server: &Uri) -> Result<Authorization> {
-        let Some(header) = &self.header else { return Ok(Authorization(None)) };
+        if self.header.is_none() && self.source.is_none() {
+            return Ok(Authorization::Fixed(None));
+        }
         let host = host(server);
         let is_loopback = host.eq_ignore_ascii_case("localhost")
             || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
@@ -68,12 +79,10 @@ impl Credentials {
                 "credentials are not sent to {host} without TLS; connect to https://, or allow plain text on a network you trust (--allow-plaintext)"
             )));
         }
-        let mut value = AsciiMetadataValue::try_from(header).map_err(|_| {
-            Error::Invalid("the key has several lines or a control character; copy it again".into())
-        })?;
-        // This keeps it out of debug output and out of HTTP/2's table of headers.
-        value.set_sensitive(true);
-        Ok(Authorization(Some(value)))
+        Ok(match &self.source {
+            Some(source) => Authorization::Changing(Arc::clone(source)),
+            None => Authorization::Fixed(self.header.as_deref().map(header_value).transpose()?),
+        })
     }
 }
 
@@ -85,8 +94,12 @@ impl std::fmt::Debug for Credentials {
 
 impl Interceptor for Authorization {
     fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
-        if let Some(value) = &self.0 {
-            request.metadata_mut().insert("authorization", value.clone());
+        let value = match self {
+            Self::Fixed(value) => value.clone(),
+            Self::Changing(source) => source.header(),
+        };
+        if let Some(value) = value {
+            request.metadata_mut().insert("authorization", value);
         }
         Ok(request)
     }

@@ -6,9 +6,10 @@ use crate::aim::Aim;
 use crate::connect::Client;
 use crate::error::Error;
 use crate::link::Link;
+use crate::renewal::Renewed;
 use crate::retry::Failed;
 use std::time::Duration;
-use tonic::codec::{Codec, Streaming};
+use tonic::codec::Codec;
 use tonic::codegen::http::uri::PathAndQuery;
 
 /// A method of the API with the codec of its messages; made by [`Client::method`].
@@ -36,7 +37,7 @@ pub struct MethodError {
 #[derive(Debug)]
 pub struct Answers<T> {
     client: Client,
-    stream: Streaming<T>,
+    stream: Renewed<T>,
 }
 
 impl Client {
@@ -70,9 +71,13 @@ impl<C: Codec<Encode: Clone + Sync, Decode: Sync> + Clone> Method<C> {
     /// Those of the method.
     pub async fn stream(&self, message: C::Encode) -> Result<Answers<C::Decode>, MethodError> {
         let send = |link: Link, request| async move {
-            let mut stub = link.dynamic().await?;
-            stub.server_streaming(request, self.path.clone(), self.codec.clone()).await
+            let mut stub = link.clone().dynamic().await?;
+            let answer =
+                stub.server_streaming(request, self.path.clone(), self.codec.clone()).await?;
+            let is_export = self.path.path() == "/vicinal.v1.Rows/Export";
+            Ok(if is_export { Renewed::export(link, answer) } else { answer.map(Renewed::never) })
         };
+        self.client.refresh_key().await;
         let stream = self.client.call_at(self.aim.0.as_ref(), message, send).await?;
         Ok(Answers { stream, client: self.client.clone() })
     }

@@ -6,12 +6,13 @@ use crate::connect::Client;
 use crate::error::{Error, Result};
 use crate::filter::Filter;
 use crate::link::Link;
+use crate::renewal::Renewed;
 use crate::rows::Rows;
-use tonic::codec::Streaming;
 use vicinal_api::v1 as proto;
 
 /// The declaration and the rows of a collection as they were when the export began.
-/// Dropping it ends the export.
+/// Dropping it ends the export. So does the end of the caller's key or rights, unless
+/// [`key_from`](crate::ClientBuilder::key_from) gives a new key in time.
 ///
 /// ```no_run
 /// # async fn copy(from: vicinal_client::Collection, to: vicinal_client::Client) -> Result<(), vicinal_client::Error> {
@@ -26,7 +27,7 @@ use vicinal_api::v1 as proto;
 #[derive(Debug)]
 pub struct Export {
     client: Client,
-    answers: Streaming<proto::ExportResponse>,
+    answers: Renewed<proto::ExportResponse>,
     spec: proto::CollectionSpec,
     row_count: u64,
     received_count: u64,
@@ -60,7 +61,11 @@ impl Collection {
             filter,
             options: Some(options),
         };
-        let send = |link: Link, request| async move { link.rows().export(request).await };
+        let send = |link: Link, request| async move {
+            let answer = link.clone().rows().export(request).await?;
+            Ok(Renewed::export(link, answer))
+        };
+        client.refresh_key().await;
         let mut answers = client.call_at(target.as_ref(), message, send).await?;
         let head = answers.message().await;
         let head = head.map_err(|status| Error::from_status(&status, client.address()))?;

@@ -2,6 +2,8 @@
 
 use crate::credentials::{Authorization, Credentials};
 use crate::error::{Error, Result, root, with_tls_hint};
+use crate::key_source::KeySource;
+use std::sync::Arc;
 use std::time::Duration;
 use tonic::Status;
 use tonic::service::interceptor::InterceptedService;
@@ -27,6 +29,7 @@ type Channel = InterceptedService<tonic::transport::Channel, Authorization>;
 #[derive(Clone)]
 pub(crate) struct Link {
     channel: Channel,
+    key_source: Option<Arc<KeySource>>,
     message_bytes: usize,
 }
 
@@ -47,7 +50,7 @@ impl LinkOptions {
             reason: with_tls_hint(root(&error)),
         })?;
         let channel = InterceptedService::new(channel, authorization);
-        Ok(Link { channel, message_bytes: self.message_bytes })
+        Ok(self.link(channel))
     }
 
     /// Makes a link to a node of a cluster. It connects with the first request.
@@ -58,7 +61,12 @@ impl LinkOptions {
             .keep_alive_timeout(PING_PAUSE)
             .keep_alive_while_idle(true);
         let channel = InterceptedService::new(endpoint.connect_lazy(), authorization);
-        Ok(Link { channel, message_bytes: self.message_bytes })
+        Ok(self.link(channel))
+    }
+
+    fn link(&self, channel: Channel) -> Link {
+        let key_source = self.credentials.source.clone();
+        Link { channel, key_source, message_bytes: self.message_bytes }
     }
 
     fn prepare(&self, address: &str) -> Result<(Endpoint, Authorization)> {
@@ -110,6 +118,10 @@ impl Link {
     stub!(search, search_client, SearchClient);
     stub!(snapshots, snapshots_client, SnapshotsClient);
     stub!(trials, trials_client, TrialsClient);
+
+    pub(crate) fn key_source(&self) -> Option<Arc<KeySource>> {
+        self.key_source.clone()
+    }
 
     pub(crate) async fn dynamic(self) -> Result<tonic::client::Grpc<Channel>, Status> {
         let mut stub = tonic::client::Grpc::new(self.channel)

@@ -2,11 +2,15 @@
 //!
 //! It runs before the body is read. The right on a particular collection is checked by `Call`.
 
+mod claimed;
 mod cluster;
 mod credentials;
 mod first_start;
 mod hashing;
+mod lease;
 mod store;
+
+pub(crate) use lease::{Lease, Tokens};
 
 use crate::config::Config;
 use crate::freshness;
@@ -19,6 +23,7 @@ use credentials::Credentials;
 use hashing::Hashing;
 use http::HeaderMap;
 use http::header::AUTHORIZATION;
+use lease::Leases;
 use std::sync::Arc;
 use std::time::Duration;
 use store::Store;
@@ -31,6 +36,7 @@ pub(crate) struct Auth {
     pub(crate) records: Arc<Records>,
     pub(crate) hashing: Hashing,
     store: Store,
+    leases: Leases,
     tokens: Option<Arc<Watched<TokenVerifier>>>,
     clock: Arc<dyn Clock>,
     /// Whether the settings ask for credentials even without users.
@@ -60,6 +66,7 @@ impl Auth {
             records,
             hashing,
             store,
+            leases: Leases::default(),
             tokens,
             clock,
             is_never_open: config.needs_credentials(),
@@ -103,6 +110,8 @@ impl Auth {
             metrics::counter!("vicinal_auth_failures_total", "reason" => refusal.reason())
                 .increment(1);
             turn_away(refusal.reason());
+            let claimed = self.claimed(&record.peer, headers);
+            record.facts.lock().claimed = claimed;
         })?;
         let principal = record.principal.get_or_init(|| principal);
         check_need(principal, record.rpc.need())?;

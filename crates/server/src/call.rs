@@ -3,12 +3,13 @@
 use crate::auth::Auth;
 use crate::body::Charge;
 use crate::errand::Errand;
-use crate::record::Record;
+use crate::record::{Demand, Record};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
-use vicinal_access::{Object, Principal, Right};
+use vicinal_access::{Object, Principal, Right, Scope};
 use vicinal_engine::{AnswerMemory, CollectionHandle, Engine, KeyQuota, Terms};
+use vicinal_filter::RowFilter;
 use vicinal_types::{Cancel, Clock, Error, Phase, Result, check_object_name};
 
 /// The gate's state for one request.
@@ -94,6 +95,7 @@ impl Call {
             Err(principal.denial(right, asked))
         };
         let rule = rule.inspect_err(|_| self.note_object(asked))?;
+        self.rely_on(right, object, rule.as_ref());
         if rule.is_some() {
             record.facts.lock().has_row_rule = true;
         }
@@ -119,13 +121,32 @@ impl Call {
     /// Like [`require`](Self::require), with a higher right than the RPC usually needs.
     pub(crate) fn require_right(&self, right: Right, object: Object<'_>) -> Result<()> {
         self.note_object(object);
-        let principal = self.principal();
-        if principal.has(right, object) { Ok(()) } else { Err(principal.denial(right, object)) }
+        if self.has(right, object) { Ok(()) } else { Err(self.principal().denial(right, object)) }
+    }
+
+    /// Says whether the caller has the right on all rows of the object.
+    pub(crate) fn has(&self, right: Right, object: Object<'_>) -> bool {
+        let has = self.principal().has(right, object);
+        if has {
+            self.rely_on(right, object, None);
+        }
+        has
+    }
+
+    /// Notes a right that a stream must keep while it runs. A later check replaces an earlier one.
+    fn rely_on(&self, right: Right, object: Object<'_>, rule: Option<&RowFilter>) {
+        if self.record().rpc.is_stream() {
+            let (scope, rule) = (Scope::from(object), rule.map(RowFilter::key));
+            let demands = &mut self.record().facts.lock().demands;
+            demands.retain(|old| (old.right, &old.scope) != (right, &scope));
+            demands.push(Demand { right, scope, rule });
+        }
     }
 
     /// Says whether a list may show the object to the caller.
     pub(crate) fn may(&self, object: Object<'_>) -> bool {
-        self.principal().reaches(self.record().rpc.right(), object)
+        let right = self.record().rpc.right();
+        self.has(right, object) || self.principal().reaches(right, object)
     }
 
     pub(crate) fn principal(&self) -> &Principal {

@@ -24,7 +24,8 @@ mod vectors;
 mod tests;
 
 pub(crate) use access::{
-    claims_in, grant_in, key_limits_in, key_out, principal_out, right_in, role_out, user_out,
+    claims_in, grant_in, grant_out, key_limits_in, key_out, principal_out, right_in, role_out,
+    user_out,
 };
 pub(crate) use aggregate::{aggregate_in, aggregated_in, aggregated_out};
 pub(crate) use collections::{

@@ -4,6 +4,7 @@
 //! A panic in a handler is caught here and becomes INTERNAL. The connection and all other requests
 //! continue.
 
+mod meant;
 mod timeout;
 
 use crate::auth::Auth;
@@ -28,7 +29,7 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 use tonic::{Code, Status};
 use tracing::{Instrument as _, field};
-use vicinal_types::Phase;
+use vicinal_types::{ErrorKind, Phase};
 
 /// A response that holds its request's in-flight slot until it is sent.
 type HeldResponse = http::Response<Held<Option<Arc<Context>>>>;
@@ -138,8 +139,10 @@ impl Gate {
                 "there is no such service or method; reflection lists those there are",
             ));
         }
-        let key =
-            self.auth.admit(record, request.headers()).await.map_err(|error| status(&error))?;
+        let key = match self.auth.admit(record, request.headers()).await {
+            Ok(key) => key,
+            Err(error) => return Err(refuse(record, request.into_body(), &error).await),
+        };
         request.headers_mut().remove(AUTHORIZATION);
         let permit = match Arc::clone(&self.in_flight).try_acquire_owned() {
             // Strangers may ask for health, so it must not use up the places of others.
@@ -251,6 +254,14 @@ impl Gate {
             None => tracing::debug!(took_us, "ok"),
         }
     }
+}
+
+async fn refuse(record: &Record, body: Incoming, error: &vicinal_types::Error) -> Status {
+    if error.kind() == ErrorKind::Denied {
+        // Boxed, so that other requests do not carry the state of this wait.
+        Box::pin(meant::note(record, body)).await;
+    }
+    status(error)
 }
 
 /// A future that returns panics as errors.

@@ -9,14 +9,15 @@ use crate::errand::Errand;
 use crate::peer::Peer;
 use crate::rpc::{Effect, Rpc};
 use crate::status::code_name;
-use http::HeaderMap;
+use http::header::AUTHORIZATION;
+use http::{HeaderMap, HeaderValue};
 use metrics::Histogram;
 use parking_lot::Mutex;
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use tonic::Code;
-use vicinal_access::{AuditEntry, Caller, Object, Principal, Scope};
+use vicinal_access::{AuditEntry, Caller, Object, Principal, Right, Scope};
 use vicinal_engine::{Collection, SearchReport};
 use vicinal_types::{Clock, Phase, Stopwatch};
 
@@ -43,6 +44,8 @@ pub(crate) struct Record {
     /// Set if another node has forwarded the request.
     pub(crate) errand: Option<Box<Errand>>,
     pub(crate) stopwatch: Arc<Stopwatch>,
+    /// The header `authorization`, only of a request whose credentials are checked again later.
+    pub(crate) credentials: Option<HeaderValue>,
     /// Set once the credentials are accepted.
     pub(crate) principal: OnceLock<Principal>,
     /// Set once a collection is handed out. Names that do not exist make no metrics.
@@ -60,6 +63,10 @@ pub(crate) struct Facts {
     pub(crate) object: Option<String>,
     /// The change, or the reason for a refusal.
     pub(crate) detail: Option<String>,
+    /// Whom refused credentials named.
+    pub(crate) claimed: Option<String>,
+    /// The rights that a stream relies on.
+    pub(crate) demands: Vec<Demand>,
     /// Rows written or returned.
     pub(crate) rows: Option<u64>,
     /// Bytes of the request's message.
@@ -75,6 +82,15 @@ pub(crate) struct Facts {
     /// The outcome of that change, even if the client no longer waits for it.
     pub(crate) change_outcome: Option<Code>,
     is_concluded: bool,
+}
+
+/// A right that a caller had on an object.
+#[derive(Clone)]
+pub(crate) struct Demand {
+    pub(crate) right: Right,
+    pub(crate) scope: Scope,
+    /// The row rule with its claims, as a text that is equal for equal rules.
+    pub(crate) rule: Option<String>,
 }
 
 impl Records {
@@ -100,6 +116,11 @@ impl Records {
             rpc,
             errand: peer.node.and_then(|_| Errand::of(headers)),
             peer,
+            credentials: rpc
+                .keeps_credentials()
+                .then(|| headers.get(AUTHORIZATION))
+                .flatten()
+                .cloned(),
             principal: OnceLock::new(),
             collection: OnceLock::new(),
             facts: Mutex::default(),
@@ -160,6 +181,12 @@ impl Record {
         None
     }
 
+    /// Notes which user, key or role a change is meant for.
+    pub(crate) fn note_meant(&self, kind: &str, name: &str) {
+        let name = if vicinal_access::check_name(kind, name).is_ok() { name } else { "?" };
+        self.facts.lock().detail = Some(format!("{kind} {name}"));
+    }
+
     pub(crate) fn is_changing(&self) -> bool {
         self.facts.lock().is_changing
     }
@@ -177,6 +204,7 @@ impl Record {
             action: self.rpc.name(),
             outcome: code_name(code),
             caller: self.caller(),
+            claimed: facts.claimed.clone(),
             address: Some(self.peer.address.to_string()),
             object: self.object().map(|object| object.to_string()).or_else(|| facts.object.clone()),
             detail: facts.detail.clone(),

@@ -90,6 +90,7 @@ const TABLE: &[Row] = &[
     unary("Cluster.Upgrade", OnEverything(Admin), Manages),
     unary("Access.WhoAmI", SignIn, Reads),
     unary("Access.ChangePassword", SignIn, ChangesAccess),
+    unary("Access.RenewExport", SignIn, Reads),
     unary("Access.CreateUser", OnEverything(Admin), ChangesAccess),
     unary("Access.UpdateUser", OnEverything(Admin), ChangesAccess),
     unary("Access.DropUser", OnEverything(Admin), ChangesAccess),
@@ -168,6 +169,11 @@ impl Rpc {
     /// Says whether its outcome comes only after a stream of answers.
     pub(crate) fn is_stream(self) -> bool {
         TABLE[self.0].is_stream
+    }
+
+    /// Says whether its credentials are needed after it was let in.
+    pub(crate) fn keeps_credentials(self) -> bool {
+        self.is_stream() || self.name() == "Access.RenewExport"
     }
 
     pub(crate) fn need(self) -> Need {

@@ -82,6 +82,10 @@ impl Credentials {
             let path =
                 self.key_file.clone().or_else(|| variable("VICINAL_KEY_FILE").map(Into::into));
             let key = path.as_deref().map(read_secret).transpose()?;
+            // A pipe can be read only once.
+            if let Some(path) = path.filter(|path| path != Path::new("-") && path.is_file()) {
+                return Ok(builder.key_from(move || std::future::ready(read_secret(&path))));
+            }
             if let Some(key) = key.or_else(|| variable("VICINAL_KEY")) {
                 return Ok(builder.key(key));
             }

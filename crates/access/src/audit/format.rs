@@ -22,7 +22,7 @@ const HASH_FIELD: &str = ",\"hash\":\"";
 /// The action of a line that says that `HEAD` was gone when the log was opened.
 pub(super) const HEAD_LOST: &str = "Audit.HeadLost";
 
-/// One event. It holds no vectors, values, filters or credentials.
+/// One event. It holds no rows, no filters of requests and no secrets.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct AuditEntry {
     /// Microseconds since 1970.
@@ -35,6 +35,9 @@ pub struct AuditEntry {
     /// The caller, if the credentials were right.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub caller: Option<String>,
+    /// Whom refused credentials named.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub claimed: Option<String>,
     /// The client's address.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,

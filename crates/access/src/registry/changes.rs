@@ -18,18 +18,18 @@ impl Registry {
     /// `AlreadyExists`, `Exhausted`, and those of [`put_user`](Self::put_user).
     pub fn add_user(&mut self, user: User) -> Result<()> {
         check_new("user", &self.users, &user.name)?;
+        if !user.can_sign_in() {
+            return Err(Error::invalid("a user needs a password or a certificate name"));
+        }
         self.put_user(user)
     }
 
-    /// Replaces the user of the same name.
+    /// Replaces the user of the same name. The last way to sign in may be taken away.
     ///
     /// # Errors
     /// `NotFound` for a role, `AlreadyExists` for a certificate name, `Invalid` for the rest.
     pub fn put_user(&mut self, user: User) -> Result<()> {
         self.check_profile(&user.profile)?;
-        if user.password_hash.is_none() && user.certificate_names.is_empty() {
-            return Err(Error::invalid("a user needs a password or a certificate name"));
-        }
         for name in &user.certificate_names {
             if name.is_empty() || !name.bytes().all(|byte| byte.is_ascii_graphic()) {
                 return Err(Error::invalid(
@@ -98,12 +98,12 @@ impl Registry {
         Ok(())
     }
 
-    /// Adds a grant to a role, in place of one with the same right and scope. A new role is
-    /// created.
+    /// Adds a grant to a role, in place of one with the same right and scope, and returns that
+    /// one. A new role is created.
     ///
     /// # Errors
     /// `Invalid` for a built-in role, and for a row rule on a right above write.
-    pub fn grant(&mut self, name: &str, grant: Grant) -> Result<()> {
+    pub fn grant(&mut self, name: &str, grant: Grant) -> Result<Option<Grant>> {
         if grant.rows.is_some() && grant.right > Right::Write {
             return Err(Error::invalid(format!(
                 "the right `{}` acts on whole collections; a row rule goes with read or write",
@@ -116,9 +116,16 @@ impl Registry {
             check_new("role", &self.roles, name)?;
             Role { name: name.to_owned(), grants: Vec::new() }
         };
-        role.grants.retain(|old| (old.right, &old.scope) != (grant.right, &grant.scope));
-        role.grants.push(grant);
-        self.store(Record::Role(role))
+        // It keeps its place, so that repeating a grant leaves the callers' joined rules as they are.
+        let is_same = |old: &&mut Grant| (old.right, &old.scope) == (grant.right, &grant.scope);
+        let replaced = match role.grants.iter_mut().find(is_same) {
+            Some(old) => Some(std::mem::replace(old, grant)),
+            None => {
+                role.grants.push(grant);
+                None
+            }
+        };
+        self.store(Record::Role(role)).map(|()| replaced)
     }
 
     /// Takes a grant from a role.

@@ -109,3 +109,20 @@ fn wrong_changes_are_refused_and_change_nothing() {
     }
     assert!(registry.take_edits().is_empty());
 }
+
+#[test]
+fn a_claim_in_quotes_is_refused_unless_it_is_stored() {
+    for rule in ["a = '{claim_a}'", "b or a like \"{claim_a}%\"", "a in ['x', '{claim_a}']"] {
+        says(RowRule::parse(rule), "plain text");
+    }
+    Registry::read([STORED[0].replace("{claim_tenant}", "'{claim_tenant}'").as_str()]).unwrap();
+}
+
+#[test]
+fn a_user_who_cannot_sign_in_is_no_admin() {
+    let mut registry = stored();
+    let ada = User::clone(registry.user("ada").unwrap());
+    registry.put_user(User { certificate_names: Vec::new(), ..ada }).unwrap();
+    says(registry.caller_of_certificate(&["ada.test".into()]), "names no user");
+    assert!(!registry.has_admin(0));
+}

@@ -86,7 +86,7 @@ pub(crate) fn principal_out(principal: &Principal) -> v1::WhoAmIResponse {
     }
 }
 
-fn grant_out(grant: &Grant) -> v1::Grant {
+pub(crate) fn grant_out(grant: &Grant) -> v1::Grant {
     let right = match grant.right {
         Right::Read => v1::Right::Read,
         Right::Write => v1::Right::Write,

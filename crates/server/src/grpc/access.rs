@@ -1,13 +1,16 @@
 //! Users, keys and roles. The gate has already checked that the caller is an admin.
 
+mod warnings;
+
 use super::Api;
 use crate::call::Call;
 use crate::convert;
 use std::sync::Arc;
 use tonic::Request;
-use vicinal_access::{Caller, Key, PasswordHash, Profile, Registry, Scope, User};
+use vicinal_access::{Caller, Grant, Key, PasswordHash, Profile, Registry, Scope, User};
 use vicinal_api::v1;
 use vicinal_types::{Error, Result};
+use warnings::Changed;
 
 impl Api {
     /// Runs a change of the registry. `edit` returns the answer and the words for the audit log.
@@ -25,6 +28,17 @@ impl Api {
                 Ok(answer)
             })
             .await
+    }
+
+    /// Looks for mistakes in a change that was made. It cannot fail, or a new key would be lost.
+    async fn warnings(&self, changed: Changed) -> Vec<String> {
+        let node = Arc::clone(&self.0);
+        let find = move || warnings::find(&node.engine, &*node.auth.registry()?, &changed);
+        let found = tokio::task::spawn_blocking(find).await;
+        let found = found.unwrap_or_else(|_| Err(Error::internal("that met a bug in the server")));
+        found.unwrap_or_else(|error| {
+            vec![format!("the change was not reviewed: {}", error.message())]
+        })
     }
 
     async fn hashed(&self, text: Option<String>) -> Result<Option<PasswordHash>> {
@@ -61,9 +75,9 @@ fn update(
     Ok(())
 }
 
-/// Claims appear by name only, since their values are the tenants' data.
+/// The values of claims appear too, since they decide whose rows a caller gets.
 fn profile_words(profile: &Profile) -> String {
-    let claims: Vec<_> = profile.claims.keys().map(String::as_str).collect();
+    let claims: Vec<_> = profile.claims.iter().map(|(name, of)| format!("{name}={of}")).collect();
     format!("roles [{}], claims [{}]", profile.roles.join(" "), claims.join(" "))
 }
 
@@ -77,7 +91,12 @@ fn key_words(key: &Key) -> String {
     let limits: String =
         rates.filter_map(|(name, rate)| Some(format!(", {name} {}", rate?))).collect();
     let end = key.expires_us.map(|end| format!(", expires_us {end}")).unwrap_or_default();
-    format!("key {}: {}{limits}{end}", key.name, profile_words(&key.profile))
+    format!("key {}: {}{limits}{end}, id {}", key.name, profile_words(&key.profile), key.id())
+}
+
+fn rows_words(grant: &Grant) -> String {
+    let rule = grant.rows.as_ref().map(|rule| format!("rows where {}", rule.expression()));
+    rule.unwrap_or_else(|| "all rows".to_owned())
 }
 
 impl Api {
@@ -107,13 +126,23 @@ impl Api {
         .await
     }
 
+    pub(super) async fn renew_export(
+        &self,
+        request: Request<v1::RenewExportRequest>,
+    ) -> Result<v1::RenewExportResponse> {
+        let (call, request) = Call::open(request)?;
+        self.0.auth.renew_lease(&request.request_id, call.record())?;
+        Ok(v1::RenewExportResponse {})
+    }
+
     pub(super) async fn create_user(
         &self,
         request: Request<v1::CreateUserRequest>,
     ) -> Result<v1::CreateUserResponse> {
         handle(request, |call, request| async move {
+            call.record().note_meant("user", &request.name);
             let user = User {
-                name: request.name,
+                name: request.name.clone(),
                 profile: Profile {
                     roles: request.roles,
                     claims: convert::claims_in(request.claims)?,
@@ -121,8 +150,11 @@ impl Api {
                 password_hash: self.hashed(request.password).await?,
                 certificate_names: request.certificate_names,
             };
-            let done = (v1::CreateUserResponse {}, user_words(&user));
-            self.edit(&call, |registry| registry.add_user(user).map(|()| done)).await
+            let done = ((), user_words(&user));
+            self.edit(&call, |registry| registry.add_user(user).map(|()| done)).await?;
+            Ok(v1::CreateUserResponse {
+                warnings: self.warnings(Changed::User(request.name)).await,
+            })
         })
         .await
     }
@@ -132,6 +164,8 @@ impl Api {
         request: Request<v1::UpdateUserRequest>,
     ) -> Result<v1::UpdateUserResponse> {
         handle(request, |call, request| async move {
+            call.record().note_meant("user", &request.name);
+            let changed = Changed::User(request.name.clone());
             let changes_password = request.password.is_some();
             let hash = self.hashed(request.password.filter(|text| !text.is_empty())).await?;
             self.edit(&call, move |registry| {
@@ -145,9 +179,10 @@ impl Api {
                     user.password_hash = hash;
                     words.push_str(", password changed");
                 }
-                registry.put_user(user).map(|()| (v1::UpdateUserResponse {}, words))
+                registry.put_user(user).map(|()| ((), words))
             })
-            .await
+            .await?;
+            Ok(v1::UpdateUserResponse { warnings: self.warnings(changed).await })
         })
         .await
     }
@@ -157,6 +192,7 @@ impl Api {
         request: Request<v1::DropUserRequest>,
     ) -> Result<v1::DropUserResponse> {
         handle(request, |call, request| async move {
+            call.record().note_meant("user", &request.name);
             let done = (v1::DropUserResponse {}, format!("user {}", request.name));
             self.edit(&call, move |registry| registry.drop_user(&request.name).map(|()| done)).await
         })
@@ -179,14 +215,16 @@ impl Api {
         request: Request<v1::CreateKeyRequest>,
     ) -> Result<v1::CreateKeyResponse> {
         handle(request, |call, request| async move {
+            call.record().note_meant("key", &request.name);
             let (mut key, secret) = Key::generate(&request.name, self.0.clock.unix_micros())?;
             key.profile =
                 Profile { roles: request.roles, claims: convert::claims_in(request.claims)? };
             key.limits = convert::key_limits_in(request.limits, key.limits);
             key.expires_us = self.after(request.lifetime_s);
-            let done =
-                (v1::CreateKeyResponse { secret: secret.expose().to_owned() }, key_words(&key));
-            self.edit(&call, |registry| registry.add_key(key).map(|()| done)).await
+            let done = ((), key_words(&key));
+            self.edit(&call, |registry| registry.add_key(key).map(|()| done)).await?;
+            let warnings = self.warnings(Changed::Key(request.name)).await;
+            Ok(v1::CreateKeyResponse { secret: secret.expose().to_owned(), warnings })
         })
         .await
     }
@@ -196,16 +234,19 @@ impl Api {
         request: Request<v1::UpdateKeyRequest>,
     ) -> Result<v1::UpdateKeyResponse> {
         handle(request, |call, request| async move {
+            call.record().note_meant("key", &request.name);
+            let changed = Changed::Key(request.name.clone());
             let expires_us = request.lifetime_s.map(|seconds| self.after(seconds));
             self.edit(&call, move |registry| {
                 let mut key = Key::clone(registry.key(&request.name)?);
                 update(&mut key.profile, request.roles, request.claims)?;
                 key.limits = convert::key_limits_in(request.limits, key.limits);
                 key.expires_us = expires_us.unwrap_or(key.expires_us);
-                let done = (v1::UpdateKeyResponse {}, key_words(&key));
+                let done = ((), key_words(&key));
                 registry.put_key(key).map(|()| done)
             })
-            .await
+            .await?;
+            Ok(v1::UpdateKeyResponse { warnings: self.warnings(changed).await })
         })
         .await
     }
@@ -215,11 +256,13 @@ impl Api {
         request: Request<v1::RotateKeyRequest>,
     ) -> Result<v1::RotateKeyResponse> {
         handle(request, |call, request| async move {
+            call.record().note_meant("key", &request.name);
             let old_expires_us = self.after(request.overlap_s);
             self.edit(&call, move |registry| {
                 let mut key = Key::clone(registry.key(&request.name)?);
                 let secret = key.rotate(old_expires_us)?.expose().to_owned();
-                let words = format!("key {}: overlap {} s", key.name, request.overlap_s);
+                let words =
+                    format!("key {}: overlap {} s, id {}", key.name, request.overlap_s, key.id());
                 registry.put_key(key).map(|()| (v1::RotateKeyResponse { secret }, words))
             })
             .await
@@ -232,8 +275,13 @@ impl Api {
         request: Request<v1::DropKeyRequest>,
     ) -> Result<v1::DropKeyResponse> {
         handle(request, |call, request| async move {
-            let done = (v1::DropKeyResponse {}, format!("key {}", request.name));
-            self.edit(&call, move |registry| registry.drop_key(&request.name).map(|()| done)).await
+            call.record().note_meant("key", &request.name);
+            self.edit(&call, move |registry| {
+                let words =
+                    format!("key {}: id {}", request.name, registry.key(&request.name)?.id());
+                registry.drop_key(&request.name).map(|()| (v1::DropKeyResponse {}, words))
+            })
+            .await
         })
         .await
     }
@@ -254,11 +302,18 @@ impl Api {
         request: Request<v1::GrantRightRequest>,
     ) -> Result<v1::GrantRightResponse> {
         handle(request, |call, request| async move {
+            call.record().note_meant("role", &request.role);
             let (role, grant) = (request.role, convert::grant_in(request.grant)?);
-            let rows = if grant.rows.is_some() { "under a row rule" } else { "all rows" };
+            let changed = Changed::Grant(role.clone(), grant.clone());
+            let rows = rows_words(&grant);
             let words = format!("role {role}: {} on {}, {rows}", grant.right, grant.scope);
-            let done = (v1::GrantRightResponse {}, words);
-            self.edit(&call, move |registry| registry.grant(&role, grant).map(|()| done)).await
+            let replaced = self.edit(&call, move |registry| {
+                let old = registry.grant(&role, grant)?;
+                let before = old.as_ref().map(|old| format!("; before: {}", rows_words(old)));
+                Ok((old.as_ref().map(convert::grant_out), words + &before.unwrap_or_default()))
+            });
+            let replaced = replaced.await?;
+            Ok(v1::GrantRightResponse { replaced, warnings: self.warnings(changed).await })
         })
         .await
     }
@@ -268,6 +323,7 @@ impl Api {
         request: Request<v1::RevokeRightRequest>,
     ) -> Result<v1::RevokeRightResponse> {
         handle(request, |call, request| async move {
+            call.record().note_meant("role", &request.role);
             let (role, right) = (request.role, convert::right_in(request.right)?);
             let scope: Scope = request.scope.parse()?;
             let done = (v1::RevokeRightResponse {}, format!("role {role}: {right} on {scope}"));
@@ -282,6 +338,7 @@ impl Api {
         request: Request<v1::DropRoleRequest>,
     ) -> Result<v1::DropRoleResponse> {
         handle(request, |call, request| async move {
+            call.record().note_meant("role", &request.name);
             let done = (v1::DropRoleResponse {}, format!("role {}", request.name));
             self.edit(&call, move |registry| registry.drop_role(&request.name).map(|()| done)).await
         })

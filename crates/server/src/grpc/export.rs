@@ -1,6 +1,7 @@
 //! Streaming a collection as it was at one moment.
 
 use super::{Api, missing_rows};
+use crate::auth::{Lease, Tokens};
 use crate::call::{Call, CancelOnDrop};
 use crate::convert;
 use crate::route::methods::{self, Flow, Pages};
@@ -61,7 +62,12 @@ impl Api {
         call.note_rows(head.row_count);
         // The nodes' streams are read in turn, because one that is not read ends.
         let pages: StreamMap<_, _> = pages.into_iter().enumerate().collect();
-        Ok(Box::pin(tokio_stream::once(Ok(self.0.fits(head)?)).chain(pages.map(|(_, page)| page))))
+        let head = tokio_stream::once(Ok(self.0.fits(head)?));
+        let lease = self.0.auth.lease(&call.place().record, Tokens::MustStayValid);
+        let (sender, receiver) = mpsc::channel(1);
+        let pages = Box::pin(pages.map(|(_, page)| page));
+        tokio::spawn(while_allowed(pages, lease, sender).in_current_span());
+        Ok(Box::pin(head.chain(ReceiverStream::new(receiver))))
     }
 
     async fn export_here(
@@ -105,6 +111,32 @@ impl Api {
         };
         tokio::spawn(report.in_current_span());
         Ok(Flow { head, pages: vec![Box::pin(ReceiverStream::new(receiver))] })
+    }
+}
+
+/// Passes pages on, and checks the caller before each. An export that is not read is checked as
+/// well, so that it gives up its segments and its place on all nodes.
+async fn while_allowed(mut pages: Pages, lease: Arc<Lease>, sender: mpsc::Sender<Answer>) {
+    let pass_on = async {
+        while let Ok(place) = sender.reserve().await
+            && let Some(page) = pages.next().await
+        {
+            lease.check().await?;
+            place.send(page);
+        }
+        Ok(())
+    };
+    let outcome = tokio::select! {
+        outcome = pass_on => outcome,
+        reason = lease.lapsed() => Err(reason),
+        () = sender.closed() => Ok(()),
+    };
+    drop(pages);
+    if let Err(reason) = outcome {
+        let end = status(&lease.note_end(reason));
+        drop(lease);
+        // The client may be gone.
+        drop(sender.send(Err(end)).await);
     }
 }
 

@@ -65,6 +65,7 @@ const METHODS: &[(&str, Method)] = &[
     method!("Cluster.Upgrade", unary, 0.upgrade),
     method!("Access.WhoAmI", unary, who_am_i),
     method!("Access.ChangePassword", unary, change_password),
+    method!("Access.RenewExport", unary, renew_export),
     method!("Access.CreateUser", unary, create_user),
     method!("Access.UpdateUser", unary, update_user),
     method!("Access.DropUser", unary, drop_user),

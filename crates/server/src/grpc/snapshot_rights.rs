@@ -54,7 +54,7 @@ impl Node {
     pub(super) async fn check_restore(&self, call: &Call, wanted: &Restore) -> Result<()> {
         self.check_store(call, &wanted.store)?;
         call.note("snapshot", &wanted.snapshot);
-        if call.principal().has(Right::Admin, Object::Everything) {
+        if call.has(Right::Admin, Object::Everything) {
             return Ok(());
         }
         let mut chosen =

@@ -7,6 +7,7 @@ mod callers;
 mod forwarded;
 mod rights;
 mod row_rules;
+mod streams;
 mod tls;
 
 use crate::serving::{TestServer, config, connect};

@@ -2,6 +2,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a failure in a helper is a failure of its test")]
 
+mod certificates;
+mod tenants;
+
 use crate::process::{Server, Setup, names, until, vicinal, write_file};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;

@@ -18,7 +18,7 @@ const LISTS: [&str; 4] = ["ListCollections", "ListAliases", "ListSnapshots", "St
 /// The manual's table, written apart from the server's. A new RPC fails here until it is added.
 fn needed(service: &str, method: &str) -> Right {
     match (service, method) {
-        ("Access", "WhoAmI" | "ChangePassword") => Right::Unspecified,
+        ("Access", "WhoAmI" | "ChangePassword" | "RenewExport") => Right::Unspecified,
         ("Cluster", "Route") => Right::Read,
         ("Access" | "Cluster", _) => Right::Admin,
         (_, "Search" | "SearchBatch" | "Explain" | "Get" | "Count" | "Scroll" | "Aggregate")

@@ -1,10 +1,12 @@
 //! `vicinal keys`.
 
-use super::profile::{Listing, Named, ProfileArgs, claims_json, claims_text};
+use super::key_file::KeyFile;
+use super::profile::{Listing, Named, ProfileArgs, claims_json, claims_text, warn};
 use crate::connection::block_on;
 use crate::failure::Failure;
 use crate::output::{self, Align, Grid};
 use serde_json::json;
+use std::path::PathBuf;
 use vicinal_client::proto;
 use vicinal_filter::print_timestamp;
 
@@ -15,11 +17,11 @@ Examples:
 
 const CREATE: &str = "\
 Examples:
-  vicinal keys create root --role admin
+  vicinal keys create root --role admin --out root.key
   vicinal keys create acme --role tenant --claim tenant=acme --requests-per-s 200 --expires-in 90d
 
-The key goes to standard output, and is not shown again. The first user or key must be an admin.
-From then on every request needs credentials.";
+The key goes to standard output or to --out, and is not shown again. The first user or key must be
+an admin. From then on every request needs credentials.";
 
 const UPDATE: &str = "\
 Examples:
@@ -30,7 +32,7 @@ A list of roles or claims that you give replaces the old one. Everything else st
 
 const ROTATE: &str = "\
 Examples:
-  vicinal keys rotate acme --overlap 7d
+  vicinal keys rotate acme --overlap 7d --out acme.key
   vicinal keys rotate acme --overlap 0       the old key has leaked";
 
 #[derive(Debug, clap::Subcommand)]
@@ -99,6 +101,10 @@ pub(crate) struct KeyArgs {
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Printing {
+    /// Write the key to this file, which only its owner can read. An old file is replaced only on success.
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+
     /// Print JSON.
     #[arg(long)]
     json: bool,
@@ -106,11 +112,11 @@ pub(crate) struct Printing {
 
 pub(crate) fn run(command: &Command) -> Result<(), Failure> {
     match command {
-        Command::Create { args, printing } => printing.print(&args.named, &block_on(create(args))?),
+        Command::Create { args, printing } => printing.deliver(&args.named, create(args)),
         Command::Update(args) => block_on(update(args)),
-        Command::Rotate { named, overlap, printing } => block_on(async {
+        Command::Rotate { named, overlap, printing } => printing.deliver(named, async {
             let request = proto::RotateKeyRequest { name: named.name.clone(), overlap_s: *overlap };
-            printing.print(named, &named.connection.connect().await?.rotate_key(request).await?)
+            Ok(named.connection.connect().await?.rotate_key(request).await?)
         }),
         Command::Drop(Named { name, connection }) => block_on(async {
             connection.connect().await?.drop_key(name).await?;
@@ -129,6 +135,24 @@ impl KeyArgs {
 }
 
 impl Printing {
+    /// Makes a key, and prints it or writes it to its file.
+    fn deliver(
+        &self,
+        named: &Named,
+        make: impl Future<Output = Result<String, Failure>>,
+    ) -> Result<(), Failure> {
+        let file = self.out.as_deref().map(KeyFile::prepare).transpose()?;
+        let secret = block_on(make)?;
+        let Some(file) = file else { return self.print(named, &secret) };
+        let path = file.path().display().to_string();
+        file.write(&secret)?;
+        if self.json {
+            return output::json(&json!({ "key": named.name, "file": path }));
+        }
+        output::note(format_args!("key `{}` is in {path}; use it with --key-file", named.name));
+        Ok(())
+    }
+
     fn print(&self, named: &Named, secret: &str) -> Result<(), Failure> {
         if self.json {
             return output::json(&json!({ "key": named.name, "secret": secret }));
@@ -149,7 +173,9 @@ async fn create(args: &KeyArgs) -> Result<String, Failure> {
         limits: args.limits(),
         lifetime_s: args.expires_in.unwrap_or(0),
     };
-    Ok(args.named.connection.connect().await?.create_key(request).await?)
+    let answer = args.named.connection.connect().await?.create_key_reviewed(request).await?;
+    warn(&answer.warnings);
+    Ok(answer.secret)
 }
 
 async fn update(args: &KeyArgs) -> Result<(), Failure> {
@@ -160,8 +186,9 @@ async fn update(args: &KeyArgs) -> Result<(), Failure> {
         limits: args.limits(),
         lifetime_s: args.expires_in,
     };
-    args.named.connection.connect().await?.update_key(request).await?;
+    let answer = args.named.connection.connect().await?.update_key_reviewed(request).await?;
     output::note(format_args!("updated key `{}`", args.named.name));
+    warn(&answer.warnings);
     Ok(())
 }
 

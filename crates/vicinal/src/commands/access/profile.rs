@@ -2,6 +2,7 @@
 
 use crate::connection::Connection;
 use crate::failure::Failure;
+use crate::output;
 use serde_json::Value as Json;
 use std::collections::HashMap;
 use vicinal_access::claim_of_json;
@@ -70,6 +71,11 @@ impl ProfileArgs {
         }
         Ok(Some(proto::ClaimMap { values }))
     }
+}
+
+/// Prints what the server found doubtful in a change.
+pub(super) fn warn(warnings: &[String]) {
+    warnings.iter().for_each(|warning| output::note(format_args!("warning: {warning}")));
 }
 
 /// Leaves out empty names, so that `--role ''` gives an empty list.

@@ -1,5 +1,6 @@
 //! `vicinal users reset`.
 
+use super::key_file::KeyFile;
 use crate::failure::Failure;
 use crate::output;
 use std::os::unix::fs::{MetadataExt as _, lchown};
@@ -24,6 +25,10 @@ pub(crate) struct Args {
     /// Remove all users, keys and roles instead of adding an admin key.
     #[arg(long)]
     remove_all: bool,
+
+    /// Write the key to this file, which only its owner can read.
+    #[arg(long, value_name = "FILE", conflicts_with = "remove_all")]
+    out: Option<PathBuf>,
 }
 
 pub(super) fn run(args: &Args) -> Result<(), Failure> {
@@ -32,10 +37,14 @@ pub(super) fn run(args: &Args) -> Result<(), Failure> {
         output::note("the next start removes all users, keys and roles");
         return Ok(());
     }
+    let file = args.out.as_deref().map(KeyFile::prepare).transpose()?;
     let (reset, secret) = Reset::admin_key(SystemClock.unix_micros())?;
     leave(&reset, &args.data_dir)?;
     output::note("this admin key works from the next start on; it is not shown again");
-    output::line(secret.expose())
+    match file {
+        Some(file) => file.write(secret.expose()),
+        None => output::line(secret.expose()),
+    }
 }
 
 /// Gives the file to the owner of the data, since root often runs this for a service.

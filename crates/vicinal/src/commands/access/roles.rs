@@ -1,11 +1,12 @@
 //! `vicinal roles`.
 
-use super::profile::{Listing, Named};
+use super::profile::{Listing, Named, warn};
 use crate::connection::{Connection, block_on};
 use crate::failure::Failure;
 use crate::output::{self, Align, Grid};
 use serde_json::json;
-use vicinal_client::proto;
+use std::io::IsTerminal as _;
+use vicinal_client::{Client, proto};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -17,7 +18,8 @@ Examples:
   vicinal roles grant analyst read --on 'shop/*'
   vicinal roles grant tenant write --on docs --rows 'tenant = {claim_tenant}'
 
-The grant replaces one with the same right and scope. It holds from the next request on.";
+The grant replaces one with the same right and scope, and so does its row rule. It holds from the
+next request on.";
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum Command {
@@ -30,6 +32,10 @@ pub(crate) enum Command {
         /// Only for rows that pass this filter. {claim_NAME} is a claim of the caller.
         #[arg(long, value_name = "FILTER")]
         rows: Option<String>,
+
+        /// For all rows, even if the grant had a row rule until now. Do not ask.
+        #[arg(long, conflicts_with = "rows")]
+        all_rows: bool,
     },
 
     /// Take a grant from a role.
@@ -62,19 +68,25 @@ pub(crate) struct GrantArgs {
     connection: Connection,
 }
 
+/// The rows that a grant is asked for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Rows<'a> {
+    Where(&'a str),
+    All,
+    /// All rows, which may be an oversight.
+    Unsaid,
+}
+
 pub(crate) fn run(command: &Command) -> Result<(), Failure> {
     block_on(async {
         match command {
-            Command::Grant { args, rows } => {
-                let grant = proto::Grant {
-                    right: args.right.into(),
-                    scope: args.scope(),
-                    rows: rows.clone(),
+            Command::Grant { args, rows, all_rows } => {
+                let rows = match rows {
+                    Some(rule) => Rows::Where(rule),
+                    None if *all_rows => Rows::All,
+                    None => Rows::Unsaid,
                 };
-                let request =
-                    proto::GrantRightRequest { role: args.role.clone(), grant: Some(grant) };
-                args.connection.connect().await?.grant(request).await?;
-                output::note(format_args!("granted {} to role `{}`", args.words(), args.role));
+                grant(args, rows).await?;
             }
             Command::Revoke(args) => {
                 let (role, right) = (args.role.clone(), args.right.into());
@@ -96,6 +108,53 @@ pub(crate) fn run(command: &Command) -> Result<(), Failure> {
         }
         Ok(())
     })
+}
+
+async fn grant(args: &GrantArgs, rows: Rows<'_>) -> Result<(), Failure> {
+    let client = args.connection.connect().await?;
+    let is_asked =
+        rows == Rows::Unsaid && std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
+    if is_asked {
+        confirm_all_rows(&client, args).await?;
+    }
+    let rule = if let Rows::Where(rule) = rows { Some(rule.to_owned()) } else { None };
+    let new = proto::Grant { right: args.right.into(), scope: args.scope(), rows: rule };
+    let request = proto::GrantRightRequest { role: args.role.clone(), grant: Some(new.clone()) };
+    let mut answer = client.grant_reviewed(request).await?;
+    let before = answer.replaced.as_ref().map(|old| format!("; before: {}", rows_words(old)));
+    let (role, before) = (&args.role, before.unwrap_or_default());
+    let words = args.words();
+    output::note(format_args!("granted {words} to role `{role}`: {}{before}", rows_words(&new)));
+    if rows == Rows::Unsaid && !is_asked && answer.replaced.is_some_and(|old| old.rows.is_some()) {
+        answer.warnings.push(format!(
+            "the row rule is gone, so role `{role}` now has all rows; grant it again with --rows, or give --all-rows if you mean that"
+        ));
+    }
+    warn(&answer.warnings);
+    Ok(())
+}
+
+/// Asks at the terminal before a grant drops a row rule.
+async fn confirm_all_rows(client: &Client, args: &GrantArgs) -> Result<(), Failure> {
+    let roles = client.roles().await?.into_iter().filter(|role| role.name == args.role);
+    let is_same = |old: &proto::Grant| old.right() == args.right && old.scope == args.scope();
+    let old = roles.flat_map(|role| role.grants).find(is_same);
+    let Some(rule) = old.and_then(|old| old.rows) else { return Ok(()) };
+    let (role, words) = (&args.role, args.words());
+    output::note(format_args!(
+        "role `{role}` has {words} only for rows where {rule}. Open all rows to it? Type yes:"
+    ));
+    let mut answer = String::new();
+    let read = std::io::stdin().read_line(&mut answer);
+    read.map_err(|error| Failure::new(format!("cannot read the answer: {error}")))?;
+    if answer.trim().eq_ignore_ascii_case("yes") {
+        return Ok(());
+    }
+    Err(Failure::new("the row rule stays as it is; give --rows, or --all-rows"))
+}
+
+fn rows_words(grant: &proto::Grant) -> String {
+    grant.rows.as_ref().map_or_else(|| "all rows".to_owned(), |rule| format!("rows where {rule}"))
 }
 
 pub(super) fn role_json(role: &proto::Role) -> serde_json::Value {

@@ -1,6 +1,6 @@
 //! `vicinal users`.
 
-use super::profile::{Listing, Named, ProfileArgs, claims_json, claims_text, name_list};
+use super::profile::{Listing, Named, ProfileArgs, claims_json, claims_text, name_list, warn};
 use super::reset;
 use crate::connection::{Connection, block_on};
 use crate::failure::Failure;
@@ -133,8 +133,9 @@ async fn create(args: &UserArgs) -> Result<(), Failure> {
     if request.password.is_none() && request.certificate_names.is_empty() && !args.no_password {
         request.password = Some(new_password(None)?);
     }
-    client.create_user(request).await?;
+    let answer = client.create_user_reviewed(request).await?;
     output::note(format_args!("created user `{name}`"));
+    warn(&answer.warnings);
     Ok(())
 }
 
@@ -148,8 +149,9 @@ async fn update(args: &UserArgs) -> Result<(), Failure> {
         certificate_names: args.certificate_names.as_deref().map(name_list),
         password: args.password()?.or(args.no_password.then(String::new)),
     };
-    client.update_user(request).await?;
+    let answer = client.update_user_reviewed(request).await?;
     output::note(format_args!("updated user `{name}`"));
+    warn(&answer.warnings);
     Ok(())
 }
 
