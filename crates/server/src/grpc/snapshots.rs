@@ -2,6 +2,7 @@
 
 use super::snapshot_rights::{Stored, is_listed};
 use super::{Api, shutting_down};
+use crate::auth::Tokens;
 use crate::call::Call;
 use crate::convert;
 use crate::snapshots::Job;
@@ -26,8 +27,8 @@ const ANSWERS_WAITING_MAX: usize = 2;
 pub(super) type Answers<M> = ReceiverStream<Result<M, Status>>;
 
 impl Api {
-    /// Runs a job in its own task, so that it can always clean up. If the client disconnects, the
-    /// job is asked to stop.
+    /// Runs a job in its own task, so that it can always clean up. If the client disconnects or
+    /// loses its rights, the job is asked to stop.
     fn watch<M: Send + 'static, F: Future<Output = Result<M>> + Send + 'static>(
         &self,
         call: &Call,
@@ -40,12 +41,18 @@ impl Api {
         let (job, place) = (Arc::new(job), call.place());
         let work = work(self.clone(), Arc::clone(&job));
         let (sender, receiver) = mpsc::channel(ANSWERS_WAITING_MAX);
+        let lease = self.0.auth.lease(&place.record, Tokens::MayExpire);
         let run = async move {
-            let mut work = pin!(guarded(work));
+            let (mut work, mut lapsed) = (pin!(guarded(work)), pin!(lease.lapsed()));
             let mut ticks = tokio::time::interval(PROGRESS_INTERVAL);
             let outcome = loop {
                 tokio::select! {
                     outcome = &mut work => break outcome,
+                    reason = &mut lapsed => {
+                        cancel.cancel().cancel();
+                        // A job that was too far to stop reports its result.
+                        break work.await.map_err(|_| lease.note_end(reason));
+                    }
                     _ = ticks.tick() => {
                         let answer = progress(convert::progress_out(&job));
                         if let Err(TrySendError::Closed(_)) = sender.try_send(Ok(answer)) {
