@@ -6,6 +6,7 @@
 //! driver empties the replica's [`Output`].
 
 mod entries;
+mod lanes;
 mod log_view;
 mod logger;
 mod members;
@@ -41,7 +42,7 @@ const SILENCE_TICKS: u64 = 2 * ELECTION_TICKS as u64;
 pub(crate) enum ReplicaError {
     /// The log has already purged entries that the state machine needs.
     #[error(
-        "the state holds group {group} up to index {applied}, but the log was purged up to {purged}; restore the group from a snapshot"
+        "the state holds group {group} up to index {applied}, but the log was purged up to {purged}; if no other node has the group, restore it from a snapshot"
     )]
     Gap { group: GroupId, applied: u64, purged: u64 },
     /// The state machine is ahead of the log.
@@ -138,6 +139,8 @@ pub(crate) struct Replica {
     /// Committed entries that wait for a sync, because one of them changes the members.
     held: Vec<LogEntry>,
 
+    /// The entries that are on their way to each follower.
+    sent: BTreeMap<ReplicaId, lanes::Sent>,
     seeding: seeding::Seeding,
     incoming: Option<staging::Incoming>,
 }

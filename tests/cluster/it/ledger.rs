@@ -2,13 +2,14 @@
 
 use crate::registers::{State, Write};
 use bytes::Bytes;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use vicinal_cluster::{Committed, GroupStatus};
 use vicinal_cluster_tests::Trace;
 use vicinal_storage::{LogPosition, Member, Members};
 
 pub(crate) const EVENTS: &[&str] = &[
     "leader: elected",
+    "leader: steps down as a learner",
     "members: a learner is added",
     "members: a learner is removed",
     "members: joint",
@@ -26,6 +27,8 @@ pub(crate) struct Ledger {
     /// States by the index of their last command.
     states: BTreeMap<u64, State>,
     leaders: BTreeMap<u64, Member>,
+    /// The terms whose leader became a learner.
+    demoted: BTreeSet<u64>,
     /// All members that were ever in force, by their index.
     members: BTreeMap<u64, Members>,
     /// The latest members that one of their own voters has on disk.
@@ -39,6 +42,7 @@ impl Ledger {
             applied: 0,
             states: [(0, State::default())].into(),
             leaders: BTreeMap::new(),
+            demoted: BTreeSet::new(),
             members: [(0, founders.clone())].into(),
             confirmed: founders,
         }
@@ -80,7 +84,7 @@ impl Ledger {
         assert_eq!(*known, state, "two replicas have different states at {}", position.index);
     }
 
-    /// A term has one leader, and an index has one set of members.
+    /// A term has one leader, which is a voter, and an index has one set of members.
     pub(crate) fn observe(&mut self, own: Member, status: &GroupStatus, trace: &mut Trace) {
         let GroupStatus { term, members, .. } = status;
         if status.is_leader {
@@ -89,6 +93,13 @@ impl Ledger {
                 own
             });
             assert_eq!(*leader, own, "term {term} has two leaders");
+        }
+        let votes = members.voters.contains(&own) || members.outgoing.contains(&own);
+        if !votes && self.leaders.get(term) == Some(&own) {
+            assert!(!status.is_leader, "{own:?} leads without a vote in {members:?}");
+            if members.learners.contains(&own) && self.demoted.insert(*term) {
+                trace.count("leader: steps down as a learner");
+            }
         }
         if members.voters.is_empty() {
             return;

@@ -317,9 +317,9 @@ impl<S: StateMachine> LogThread<S> {
         if self.outbox.is_empty() {
             return;
         }
-        for (id, to) in self.shared.peers.send(&mut self.outbox) {
-            if let Some(group) = self.groups.get_mut(&id) {
-                group.replica.report_dropped(to);
+        for dropped in self.shared.peers.send(&mut self.outbox) {
+            if let Some(group) = self.groups.get_mut(&dropped.group) {
+                group.replica.report_dropped(&dropped);
             }
         }
     }

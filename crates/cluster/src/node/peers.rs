@@ -7,7 +7,7 @@ use bytes::Bytes;
 use parking_lot::RwLock;
 use std::collections::BTreeMap;
 use vicinal_storage::Bug;
-use vicinal_types::{GroupId, NodeId, ReplicaId, limits};
+use vicinal_types::{NodeId, limits};
 
 /// A frame of entries is closed at this size. One more message always fits below the limit.
 const ENTRIES_FRAME_BYTES: usize = 4 * 1024 * 1024;
@@ -54,9 +54,9 @@ impl Peers {
         }
     }
 
-    /// Sends the messages of a round in as few frames as their lanes allow. Returns the replicas
-    /// whose entries were dropped.
-    pub(super) fn send(&self, messages: &mut Vec<(NodeId, Message)>) -> Vec<(GroupId, ReplicaId)> {
+    /// Sends the messages of a round in as few frames as their lanes allow. Returns those that
+    /// the lane of entries dropped.
+    pub(super) fn send(&self, messages: &mut Vec<(NodeId, Message)>) -> Vec<Message> {
         let way = |(to, message): &(NodeId, Message)| (*to, message.body.lane());
         messages.sort_by_key(way);
         let mut dropped = Vec::new();
@@ -70,7 +70,7 @@ impl Peers {
                 let (frame, count) = pack(&address, rest);
                 let (packed, later) = rest.split_at(count);
                 if !peering.transport.send(to, lane, frame) && lane == Lane::Entries {
-                    dropped.extend(packed.iter().map(|(_, message)| (message.group, message.to)));
+                    dropped.extend(packed.iter().map(|(_, message)| message.clone()));
                 }
                 rest = later;
             }

@@ -103,7 +103,9 @@ impl Replica {
             self.raw.apply_conf_change(&change)?;
         }
         self.set_members(next);
-        if self.is_leader() && self.members.get(self.own.replica).is_none() {
+        // Raft lets a leader without a vote go on, and confirm reads that the voters know nothing of.
+        let Members { voters, outgoing, .. } = &self.members;
+        if self.is_leader() && !voters.contains(&self.own) && !outgoing.contains(&self.own) {
             let term = self.term();
             self.raw.raft.become_follower(term, raft::INVALID_ID);
         }
@@ -113,6 +115,7 @@ impl Replica {
     pub(super) fn set_members(&mut self, members: Members) {
         let leader = ReplicaId(self.raw.raft.leader_id);
         self.heard.retain(|replica, _| *replica == leader || members.get(*replica).is_some());
+        self.sent.retain(|replica, _| members.get(*replica).is_some());
         self.members = members;
     }
 

@@ -35,23 +35,23 @@ impl Replica {
                 self.note_appended(from, index);
                 to_raft(body)
             }
+            Body::Rejected { .. } | Body::SeedWanted => {
+                self.note_refusal(from, term, &body);
+                to_raft(body)
+            }
             Body::Append { .. }
-            | Body::Rejected { .. }
-            | Body::SeedWanted
             | Body::Beat { .. }
             | Body::BeatAnswer { .. }
             | Body::VoteRequest { .. }
             | Body::Vote { .. }
             | Body::ReadAnswer { .. } => to_raft(body),
         };
-        if let Some(made) = made {
-            self.step(RaftMessage { from: from.0, to: self.own.replica.0, term, ..made });
+        let Some(made) = made else { return };
+        let made = RaftMessage { from: from.0, to: self.own.replica.0, term, ..made };
+        match made.get_msg_type() == MessageType::MsgHeartbeatResponse {
+            true => self.step_beat_answer(made),
+            false => self.step(made),
         }
-    }
-
-    /// Tells raft that the transport dropped messages with entries, so that it sends them again.
-    pub(crate) fn report_dropped(&mut self, to: ReplicaId) {
-        self.raw.report_unreachable(to.0);
     }
 
     /// Raft's request for a strong read. The leader adds a number of its own. Without it, late
@@ -70,7 +70,8 @@ impl Replica {
                 true => self.begin_transfer(to, message.get_snapshot().get_metadata().index),
                 false => from_raft(message),
             };
-            if let Some(body) = body {
+            if let Some(mut body) = body {
+                self.leave_out_sent(to, term, &mut body);
                 self.send_in_term(to, term, body);
             }
         }

@@ -96,6 +96,7 @@ impl Replica {
             promises: Vec::new(),
             taken: applied.index,
             held: Vec::new(),
+            sent: BTreeMap::new(),
             seeding: Default::default(),
             incoming: None,
         };

@@ -1,5 +1,7 @@
 //! Tests of a single replica: what it asks to persist, and when it commits.
 
+mod slow_link;
+
 use super::entries::{KIND_MEMBERS, KIND_NORMAL, to_log_entry, to_raft_entry};
 use super::start::config;
 use super::*;
@@ -194,6 +196,34 @@ fn a_deposed_leader_drops_its_seeds_before_the_next_tick() {
     leader.receive(NodeId(2), beat, ApplyRoom::Free);
     settle(&mut leader);
     assert_eq!(Arc::strong_count(&pin), 1);
+}
+
+/// Raft would let it lead on, and confirm its reads without asking the only voter.
+#[test]
+fn a_leader_that_becomes_a_learner_steps_down() {
+    let mut replica = one_of_three(&log(), 1);
+    let (voters, learners) = (vec![member(2)], vec![member(1)]);
+    let last = Members { index: 2, voters, learners, ..replica.members().clone() };
+    let last = Members { outgoing: Vec::new(), ..last };
+    let joint = Members { index: 1, outgoing: (1..=3).map(member).collect(), ..last.clone() };
+    let entry = |it: &Members| LogEntry {
+        index: it.index,
+        term: 1,
+        kind: KIND_MEMBERS,
+        data: it.to_bytes().into(),
+    };
+    let hear = |replica: &mut Replica, term, body| {
+        let message = Message { group: GROUP, from: ReplicaId(2), to: ReplicaId(1), term, body };
+        replica.receive(NodeId(2), message, ApplyRoom::Free);
+        settle(replica);
+    };
+    let (previous, entries) = (LogPosition::default(), vec![entry(&joint), entry(&last)]);
+    hear(&mut replica, 1, Body::Append { previous, commit: 1, entries });
+    replica.raw.raft.become_candidate();
+    replica.raw.raft.become_leader();
+    settle(&mut replica);
+    hear(&mut replica, 2, Body::Appended { index: 3, commit: 1 });
+    assert_eq!((replica.members(), replica.is_leader()), (&last, false));
 }
 
 #[test]

@@ -7,6 +7,7 @@ use crate::time::{MILLI, Micros, millis};
 use bytes::Bytes;
 use rand::Rng as _;
 use vicinal_cluster::{Ballot, Body, Frame, GroupStatus, NodeThread, ReceiveError};
+use vicinal_storage::Members;
 use vicinal_types::{GroupId, NodeId};
 
 pub(crate) const EVENTS: &[&str] = &[
@@ -134,9 +135,10 @@ impl World<'_> {
         self.agenda.after(delay, Event::Step { node, life: host.life, thread });
     }
 
-    /// Notes the promises in a node's frames and sends them off. Says whether one is a vote.
+    /// Notes the promises in a node's frames and sends them off. Says whether one is a vote, or
+    /// ends a change that demotes voters. One of those may then lead, and commit its own demotion.
     fn send_frames(&mut self, node: NodeId, now: Micros) -> bool {
-        let (mut network, mut has_voted) = (self.network.lock(), false);
+        let (mut network, mut is_delicate) = (self.network.lock(), false);
         let host = &mut self.hosts[place(node)];
         for (way, frame) in network.take_sent(self.trace) {
             self.trace.absorb(&frame);
@@ -144,7 +146,8 @@ impl World<'_> {
                 if self.trace.is_printed() {
                     self.trace.note(format_args!("{now} node {node} to {}: {message:?}", way.to));
                 }
-                has_voted |= matches!(message.body, Body::Vote { ballot: Ballot::Real, .. });
+                is_delicate |= matches!(message.body, Body::Vote { ballot: Ballot::Real, .. })
+                    || demotes(&message.body, self.groups[&message.group].ledger.members());
                 let is_held =
                     host.duties.get(&message.group).is_some_and(|it| it.0 == message.from);
                 if is_held {
@@ -155,7 +158,7 @@ impl World<'_> {
                 self.agenda.after(delay, Event::Arrival(way, copy));
             }
         }
-        has_voted
+        is_delicate
     }
 
     /// Looks at the status of each replica. Says whether one has new members or a new seed.
@@ -235,6 +238,14 @@ impl World<'_> {
             .inspect(|reason| assert!(is_simulated(reason), "node {node} failed: {reason}"))
             .is_some()
     }
+}
+
+/// Whether a message has the entry that makes learners of some outgoing voters.
+fn demotes(body: &Body, now: &Members) -> bool {
+    let Body::Append { entries, .. } = body else { return false };
+    let mut later = entries.iter().filter(|entry| entry.index > now.index);
+    now.learners.iter().any(|learner| now.outgoing.contains(learner))
+        && later.any(|entry| Members::from_bytes(&entry.data).is_some())
 }
 
 /// Whether an error is one that the simulated disk was told to give.
