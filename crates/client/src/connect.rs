@@ -4,7 +4,7 @@ use crate::credentials::Credentials;
 use crate::error::{Error, Result};
 use crate::key_source::KeySource;
 use crate::link::{Link, LinkOptions};
-use crate::retry::{Failed, Retry};
+use crate::retry::{Failed, Listener, Retry};
 use crate::route::{Attempts, Nodes, Routing, Target};
 use crate::session::Session;
 use rand::rngs::SmallRng;
@@ -34,6 +34,7 @@ struct Shared {
     address: String,
     message_bytes: usize,
     retry: Retry,
+    listener: Option<Listener>,
     /// This lock guards only the generator, and is held for one draw.
     random: Mutex<SmallRng>,
     /// This lock guards only the positions.
@@ -51,6 +52,7 @@ pub struct ClientBuilder {
     database: String,
     timeout: Option<Duration>,
     retry: Retry,
+    listener: Option<Listener>,
     link: LinkOptions,
     routing: Routing,
     consistency: proto::Consistency,
@@ -72,6 +74,7 @@ impl Client {
             database: String::new(),
             timeout: Some(Duration::from_secs(30)),
             retry: Retry::default(),
+            listener: None,
             link: LinkOptions {
                 connect_timeout: Duration::from_secs(5),
                 message_bytes: limits::MESSAGE_BYTES_MAX,
@@ -173,6 +176,7 @@ impl Client {
         let (mut attempt, mut source) = (0, self.shared.key_source.as_deref());
         loop {
             let key = source.map(|source| (source, source.version()));
+            let began = Instant::now();
             let outcome = match &self.shared.servers {
                 Servers::One(link) => {
                     // Only an attempt that may be repeated pays for a copy.
@@ -200,6 +204,9 @@ impl Client {
                 continue;
             }
             let Some(wait) = self.retry_wait(attempt, &failure, start) else { return Err(failure) };
+            if let Some(Listener(listen)) = &self.shared.listener {
+                listen(&failure.error, began.elapsed());
+            }
             tokio::time::sleep(wait).await;
             attempt += 1;
         }
@@ -311,6 +318,14 @@ impl ClientBuilder {
     #[must_use]
     pub fn retry(mut self, retry: Retry) -> Self {
         self.retry = retry;
+        self
+    }
+
+    /// Calls a function before each retry, with the failure and the time that its attempt took. Use
+    /// it to tell people why a call takes long.
+    #[must_use]
+    pub fn on_retry(mut self, listen: impl Fn(&Error, Duration) + Send + Sync + 'static) -> Self {
+        self.listener = Some(Listener(Arc::new(listen)));
         self
     }
 
@@ -436,6 +451,7 @@ impl ClientBuilder {
             address: address.to_owned(),
             message_bytes: self.link.message_bytes,
             retry: self.retry,
+            listener: self.listener,
             random: Mutex::new(SmallRng::from_os_rng()),
             session: Mutex::default(),
         });

@@ -1,6 +1,7 @@
 //! When a call is retried, and after what delay.
 
 use crate::error::Error;
+use std::sync::Arc;
 use std::time::Duration;
 use tonic::Status;
 use tonic_types::StatusExt as _;
@@ -29,6 +30,18 @@ pub(crate) struct Failed {
     pub(crate) error: Error,
     /// When the call may succeed, if the server said so.
     pub(crate) retry_after: Option<Duration>,
+}
+
+/// Is told of each failed attempt that is repeated, with the time that the attempt took.
+#[derive(Clone)]
+pub(crate) struct Listener(pub(crate) Arc<Listen>);
+
+type Listen = dyn Fn(&Error, Duration) + Send + Sync;
+
+impl std::fmt::Debug for Listener {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Listener")
+    }
 }
 
 impl Retry {

@@ -2,9 +2,16 @@
 
 use crate::credentials::Credentials;
 use crate::failure::Failure;
+use crate::output;
 use std::pin::{Pin, pin};
+use std::sync::Once;
+use std::time::Duration;
 use vicinal_client::proto;
-use vicinal_client::{Client, Collection, Ids};
+use vicinal_client::{Client, Code, Collection, Error, Ids};
+
+/// A refusal that took this long comes from a node that has waited for others. Retries of quicker
+/// ones are over within seconds, and need no note.
+const SLOW_REFUSAL: Duration = Duration::from_secs(1);
 
 /// Where the server is.
 #[derive(Clone, Debug, clap::Args)]
@@ -44,7 +51,7 @@ impl Connection {
     /// Connects to the server.
     pub async fn connect(&self) -> Result<Client, Failure> {
         let builder = self.credentials.builder()?.database(&self.database);
-        Ok(builder.connect(&self.address).await?)
+        Ok(builder.on_retry(say_why()).connect(&self.address).await?)
     }
 }
 
@@ -52,6 +59,16 @@ impl Target {
     /// Connects to the server and names the collection.
     pub async fn connect(&self) -> Result<Collection, Failure> {
         Ok(self.connection.connect().await?.collection(&self.collection))
+    }
+}
+
+/// Says once why the command waits for the cluster.
+fn say_why() -> impl Fn(&Error, Duration) {
+    let once = Once::new();
+    move |error, took| {
+        if error.code() == Code::Unavailable && took >= SLOW_REFUSAL {
+            once.call_once(|| output::note(format_args!("waiting: {error}")));
+        }
     }
 }
 
