@@ -134,6 +134,13 @@ impl PinnedFile {
 }
 
 impl CollectionHandle {
+    /// Says whether the collection is known to be dropped, for work on it that has failed. It first
+    /// asks the cluster, since another node may have removed its files already. This blocks.
+    pub fn was_dropped(&self) -> bool {
+        self.engine.catch_up().is_ok()
+            && self.engine.catalogue().read(|state| state.entry(self.id).is_err())
+    }
+
     /// Pins the collection as it is now, including every write acknowledged before the call. Waits
     /// until those writes are in files. New writes continue meanwhile, and each shard may have
     /// more or fewer of them.

@@ -8,8 +8,8 @@ use super::{Snapshots, blocking};
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
-use vicinal_engine::{Engine, Pinned, PinnedFile};
-use vicinal_types::{Cancel, Error, Result};
+use vicinal_engine::{CollectionHandle, Engine, Pinned, PinnedFile};
+use vicinal_types::{Cancel, Error, ErrorKind, Result};
 
 /// Bytes of a label.
 const LABEL_BYTES_MAX: usize = 1_024;
@@ -32,7 +32,8 @@ pub(crate) struct Created {
 }
 
 impl Snapshots {
-    /// Takes a snapshot; it is in the store, whole, when this returns.
+    /// Takes a snapshot; it is in the store, whole, when this returns. A snapshot of all collections
+    /// leaves out those that are dropped before their files are read.
     ///
     /// # Errors
     /// `NotFound` for a collection, `Corrupt` if one of its files is damaged, `Exhausted` if the
@@ -48,7 +49,9 @@ impl Snapshots {
         let (changes, url) = (self.changes.lock().await, store);
         let store = self.open(&url).await?;
         let (engine, cancel) = (self.engine.clone(), job.cancel().clone());
-        let pinned = blocking(move || pin(&engine, &database, collections, &cancel)).await?;
+        let is_of_all = collections.is_empty();
+        let pinning = blocking(move || pin(&engine, &database, collections, &cancel));
+        let (handles, pinned): (Vec<_>, Vec<_>) = pinning.await?.into_iter().unzip();
         let files = || pinned.iter().flat_map(|pinned| &pinned.files);
         let bytes = files().map(PinnedFile::bytes_len).sum();
         job.expect(files().count() as u64, bytes);
@@ -56,8 +59,12 @@ impl Snapshots {
         store.check_room(new_bytes, self.reserve)?;
         let (mut kept, mut seen) = (Vec::new(), BTreeSet::new());
         let (mut written_files, mut written_bytes) = (0, 0);
-        for Pinned { collection, files } in pinned {
-            let sent = for_each(files, |file| send(store.clone(), file, Arc::clone(&job))).await?;
+        for (handle, Pinned { collection, files }) in handles.into_iter().zip(pinned) {
+            let sent = for_each(files, |file| send(store.clone(), file, Arc::clone(&job))).await;
+            if sent.is_err() && is_of_all && blocking(move || Ok(is_left_out(&handle))).await? {
+                continue;
+            }
+            let sent = sent?;
             for Sent { file, is_new } in &sent {
                 if *is_new && seen.insert(file.sha256) {
                     written_files += 1;
@@ -66,6 +73,9 @@ impl Snapshots {
             }
             let files = sent.into_iter().map(|sent| sent.file).collect();
             kept.push(ManifestCollection { collection, files });
+        }
+        if kept.is_empty() {
+            return Err(no_collection());
         }
         let created_us = self.clock.unix_micros();
         let random = RandomState::new().hash_one(created_us);
@@ -108,22 +118,44 @@ fn pin(
     database: &str,
     mut names: Vec<String>,
     cancel: &Cancel,
-) -> Result<Vec<Pinned>> {
+) -> Result<Vec<(CollectionHandle, Pinned)>> {
     // A node that is behind would leave out a new collection without a word.
     engine.catch_up()?;
-    if names.is_empty() {
+    let is_of_all = names.is_empty();
+    if is_of_all {
         names = engine.list_collections(database)?.into_iter().map(|known| known.name).collect();
     }
-    let mut pinned: Vec<Pinned> = Vec::with_capacity(names.len());
+    let mut pinned: Vec<(CollectionHandle, Pinned)> = Vec::with_capacity(names.len());
     for name in names {
-        let collection = engine.collection(database, &name)?;
+        let collection = match engine.collection(database, &name) {
+            Err(error) if is_of_all && error.kind() == ErrorKind::NotFound => continue,
+            found => found?,
+        };
         // Pin a collection only once, even if two aliases name it.
-        if !pinned.iter().any(|pinned| pinned.collection.spec.name == collection.spec.name) {
-            pinned.push(collection.pin(cancel)?);
+        if pinned.iter().any(|(earlier, _)| earlier.spec.name == collection.spec.name) {
+            continue;
+        }
+        match collection.pin(cancel) {
+            Err(_) if is_of_all && is_left_out(&collection) => {}
+            files => pinned.push((collection, files?)),
         }
     }
     if pinned.is_empty() {
-        return Err(Error::not_found("there is no collection to take a snapshot of"));
+        return Err(no_collection());
     }
     Ok(pinned)
+}
+
+/// Says whether work on a collection has failed because it was dropped. This blocks.
+fn is_left_out(collection: &CollectionHandle) -> bool {
+    let was_dropped = collection.was_dropped();
+    if was_dropped {
+        let collection = &collection.spec.name;
+        tracing::info!(collection, "the snapshot leaves out a collection that was dropped");
+    }
+    was_dropped
+}
+
+fn no_collection() -> Error {
+    Error::not_found("there is no collection to take a snapshot of")
 }

@@ -1,7 +1,7 @@
 //! A snapshot of shards on three servers, in a plain directory.
 
 use super::TestCluster;
-use crate::serving::{TestServer, docs};
+use crate::serving::{TestServer, batch, docs};
 use vicinal_api::v1;
 use vicinal_api::v1::snapshots_client::SnapshotsClient;
 use vicinal_server::Config;
@@ -46,4 +46,38 @@ async fn one_node_stores_the_shards_of_all_and_a_single_server_restores_them() {
     let snapshot = create(cluster.node(1)).await;
     assert_eq!(restore(&TestServer::start_with(with_store).await, &snapshot).await, 90);
     assert_eq!(restore(cluster.node(2), &snapshot).await, 90);
+}
+
+/// Takes snapshots of all collections on one server, while another drops and creates some.
+async fn snapshots_outlast_drops(taker: &TestServer, dropper: &TestServer) {
+    dropper.create("docs").await;
+    for round in 0..10 {
+        for collection in ["a", "z"] {
+            let spec = Some(v1::CollectionSpec { shards: 2, replicas: 1, ..docs(collection) });
+            let request = v1::CreateCollectionRequest { spec, ..Default::default() };
+            dropper.collections().create_collection(request).await.expect("a new collection");
+            let (collection, rows) = (collection.to_owned(), Some(batch(0..20)));
+            let request = v1::InsertRequest { collection, rows, ..Default::default() };
+            dropper.rows().insert(request).await.expect("rows");
+        }
+        dropper.insert([round]).await;
+        let drop_both = async {
+            for collection in ["a", "z"].map(str::to_owned) {
+                let request = v1::DropCollectionRequest { collection, ..Default::default() };
+                dropper.collections().drop_collection(request).await.expect("it is there");
+            }
+        };
+        let (snapshot, ()) = tokio::join!(create(taker), drop_both);
+        if round == 9 {
+            assert_eq!(restore(taker, &snapshot).await, 10);
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_snapshot_of_all_leaves_out_collections_that_are_dropped_meanwhile() {
+    let alone = TestServer::start().await;
+    snapshots_outlast_drops(&alone, &alone).await;
+    let cluster = TestCluster::start(2).await;
+    snapshots_outlast_drops(cluster.node(1), cluster.node(0)).await;
 }
