@@ -14,19 +14,31 @@ use vicinal_types::{CollectionId, Error, GroupId, RequestId, Result};
 
 impl Engine {
     /// Waits until this node's catalogue has every change that was acknowledged before the call.
+    /// While nothing changes, that takes one round trip to the voters and touches no log. A node
+    /// whose voters hang may answer up to an election time late.
+    ///
     /// `done` may run on the `apply` thread, so it should only pass the result on.
     pub fn fresh_catalogue(&self, timeout: Duration, done: Done<()>) {
-        let groups =
-            self.cluster().peers.is_in_cluster().then_some((GroupId::CATALOGUE, Freshness::Latest));
-        self.cluster().await_fresh(groups.into_iter().collect(), timeout, done);
+        match self.cluster().peers.is_in_cluster() {
+            true => self.cluster().confirm_catalogue(timeout, done),
+            false => done(Ok(())),
+        }
     }
 
-    /// Like [`fresh_catalogue`](Self::fresh_catalogue), and blocks.
+    /// Whether this node's catalogue follows a living leader. If it is behind, it is catching up.
+    pub fn is_catalogue_led(&self) -> bool {
+        self.cluster().follows_leader(GroupId::CATALOGUE)
+    }
+
+    /// Like [`fresh_catalogue`](Self::fresh_catalogue), but always asks the leader, and blocks.
     ///
     /// # Errors
     /// `Unavailable` if no majority of the catalogue's replicas answers.
     pub fn catch_up(&self) -> Result<()> {
-        self.wait_for(|done| self.fresh_catalogue(self.cluster().patience(), done))
+        let cluster = self.cluster();
+        let latest =
+            cluster.peers.is_in_cluster().then_some((GroupId::CATALOGUE, Freshness::Latest));
+        self.wait_for(|done| cluster.await_fresh(Vec::from_iter(latest), cluster.patience(), done))
     }
 
     /// Changes the catalogue, and waits until that is durable.

@@ -7,6 +7,7 @@ mod forwarding;
 mod keeper;
 mod leading;
 mod members;
+mod poll;
 mod reporting;
 mod steward;
 mod waits;
@@ -40,6 +41,7 @@ pub(crate) struct Cluster {
     /// Gives all commands of this node their times.
     pub(crate) times: Arc<CommandClock>,
     forwarded: forwarding::Forwarded,
+    poll: poll::Poll,
     waits: waits::Waits,
     /// The log has made no progress for a while, so this node's replicas fall behind.
     is_stalled: AtomicBool,
@@ -69,6 +71,7 @@ impl Cluster {
             clock: Arc::clone(&options.clock),
             times: Arc::new(CommandClock::new(Arc::clone(&options.clock))),
             forwarded: forwarding::Forwarded::new(options.write_bytes_waiting_max),
+            poll: poll::Poll::default(),
             waits: waits::Waits::default(),
             is_stalled: AtomicBool::new(false),
             is_slow: AtomicBool::new(false),

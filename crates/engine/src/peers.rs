@@ -164,8 +164,16 @@ impl Peers {
             ))));
         };
         let (lane, request) = format::encode_call(call);
-        let decode =
-            move |answer: Result<Bytes, Error>| done(answer.and_then(format::decode_answer));
+        // `Denied` says that this node was removed. A client would take it for a missing right.
+        let is_report = matches!(call, Call::Report(_));
+        let for_clients = move |error: Error| match error.kind() == vicinal_types::ErrorKind::Denied
+        {
+            true if !is_report => Error::unavailable(format!("{error}; ask another node")),
+            true | false => error,
+        };
+        let decode = move |answer: Result<Bytes, Error>| {
+            done(answer.and_then(format::decode_answer).map_err(for_clients));
+        };
         options.calls.call(to, lane, request, timeout, Box::new(decode));
     }
 

@@ -101,7 +101,7 @@ impl Auth {
         let mut found = self.principal(Arc::clone(&registry), record, headers).await;
         if self.may_be_behind(record, &found) {
             // Boxed, so that other requests do not carry the state of this wait.
-            let newer = Box::pin(self.newer_than(&registry)).await;
+            let newer = Box::pin(self.newer_than(&registry, record, &found)).await;
             if let Some(newer) = newer.inspect_err(|error| turn_away(error.message()))? {
                 found = Box::pin(self.principal(newer, record, headers)).await;
             }

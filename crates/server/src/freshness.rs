@@ -4,23 +4,39 @@ use crate::config::Config;
 use std::time::Duration;
 use tokio::sync::oneshot;
 use vicinal_engine::{CollectionHandle, Consistency, Done, Engine};
-use vicinal_types::{Error, Result, ShardId};
+use vicinal_types::{Error, ErrorKind, Result, ShardId};
 
 /// The engine reports a timeout itself, and says more about it. A node whose disk hangs may not,
 /// so we give up this much later.
 const GRACE: Duration = Duration::from_millis(100);
 
 /// A fail-over takes up to two election times and a few syncs. Twice that is still a quick refusal.
-const ELECTIONS_WAITED: u64 = 4;
+const ELECTIONS_WAITED: u32 = 4;
 
 /// How long a request waits for a group that has no leader.
 pub(crate) fn patience(config: &Config) -> Duration {
-    Duration::from_millis(config.cluster.election_ms * ELECTIONS_WAITED)
+    Duration::from_millis(config.cluster.election_ms) * ELECTIONS_WAITED
 }
 
 /// Waits until this node knows every change of names, users and keys that was acknowledged.
 pub(crate) async fn catalogue(engine: &Engine, within: Duration) -> Result<()> {
     wait(within, |done| engine.fresh_catalogue(within, done)).await
+}
+
+/// Like [`catalogue`], for requests that are also answered without a majority. A node that follows a
+/// leader is only behind, so it waits for the whole patience and then refuses. Says whether the
+/// catalogue is fresh.
+pub(crate) async fn catalogue_if_led(engine: &Engine, patience: Duration) -> Result<bool> {
+    let mut waits = 0;
+    loop {
+        waits += 1;
+        match catalogue(engine, patience / ELECTIONS_WAITED).await {
+            Err(error) if error.kind() != ErrorKind::Unavailable => return Err(error),
+            Err(_) if !engine.is_catalogue_led() => return Ok(false),
+            Err(_) if waits < ELECTIONS_WAITED => {}
+            outcome => return outcome.map(|()| true),
+        }
+    }
 }
 
 /// Waits until this node's replicas of the shards satisfy the level, and returns their positions.

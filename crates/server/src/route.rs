@@ -201,17 +201,24 @@ impl<Q: Clone + Send + Sync, A: Default + Send> Job<'_, Q, A> {
     async fn follow(&self, wish: &Wish, mut collection: CollectionHandle, request: Q) -> Result<A> {
         let Self { router, call, cancel, .. } = *self;
         for _ in 0..BEGINNINGS_MAX {
-            let reading = Reading::new(self, wish, &collection, &request)?;
-            let error = match reading.run(request.clone()).await {
+            let read = async {
+                Reading::new(self, wish, &collection, &request)?.run(request.clone()).await
+            };
+            let error = match read.await {
                 Ok(answer) => return Ok(answer),
                 Err(error) => error,
             };
-            drop(reading);
             collection = if error.kind() == ErrorKind::Conflict {
                 router.catch_up(call, cancel).await?;
                 call.granted(&router.engine, &wish.database, &wish.name)?
             } else {
-                router.changed(call, wish.name(), &collection, error).await?
+                let catch_up = async {
+                    match wish.needs_leaders() {
+                        true => router.catch_up(call, cancel).await,
+                        false => cancel.wait(router.try_to_catch_up(call)).await,
+                    }
+                };
+                router.changed(call, wish.name(), &collection, error, catch_up).await?
             };
         }
         Err(Error::unavailable(format!(

@@ -40,6 +40,7 @@ impl Cluster {
                     Box::new(reply),
                 );
             }
+            Ok(Call::CatalogueEnd) => done(self.catalogue_end().map(|end| to_json(&end))),
             Ok(Call::HandOver { group, to }) => {
                 self.hand_over_to(group, to);
                 done(Ok(Bytes::new()));

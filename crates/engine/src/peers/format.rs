@@ -37,6 +37,9 @@ pub(crate) enum Call {
     AwaitLatest {
         group: GroupId,
     },
+    /// Is answered with the last index in the node's log of the catalogue. Release 0.11.0 answers
+    /// that it cannot read the call.
+    CatalogueEnd,
     /// Asks a leader to hand over to the voter on a node.
     HandOver {
         group: GroupId,
@@ -79,6 +82,7 @@ pub(super) fn encode_call(call: &Call) -> (CallLane, Bytes) {
         Call::Report(_)
         | Call::AwaitCatalogue { .. }
         | Call::AwaitLatest { .. }
+        | Call::CatalogueEnd
         | Call::HandOver { .. } => (CallLane::Beat, &[]),
     };
     let bytes = encode(call, payload);

@@ -1,10 +1,11 @@
-//! Callers in a cluster: forwarded ones, and those that this node has not heard of yet.
+//! Callers in a cluster: forwarded ones, and those whose rights this node may not know yet.
 
 use super::{Auth, check_need};
 use crate::freshness;
 use crate::record::Record;
+use crate::rpc::{Effect, Need};
 use std::sync::Arc;
-use vicinal_access::{Caller, Principal, Refusal, Registry};
+use vicinal_access::{Caller, Principal, Refusal, Registry, Right};
 use vicinal_engine::Standing;
 use vicinal_types::{Error, Result};
 
@@ -37,14 +38,15 @@ impl Auth {
         caller.filter(is_allowed).ok_or(Refusal::Missing)
     }
 
-    /// Whether a request would be refused, and a change on another node could allow it.
+    /// Whether a change on another node could allow a request that would be refused, or forbid one
+    /// that manages something.
     pub(super) fn may_be_behind(
         &self,
         record: &Record,
         found: &Result<Principal, Refusal>,
     ) -> bool {
         let depends = match found {
-            Ok(principal) => check_need(principal, record.rpc.need()).is_err(),
+            Ok(principal) => manages(record) || check_need(principal, record.rpc.need()).is_err(),
             Err(Refusal::Key(_) | Refusal::Password | Refusal::Certificate(_)) => true,
             Err(Refusal::Missing) => record.errand.is_some(),
             Err(
@@ -59,12 +61,42 @@ impl Auth {
     }
 
     /// Catches up with the cluster. Returns the registry if it has changed since `before`.
-    pub(super) async fn newer_than(&self, before: &Arc<Registry>) -> Result<Option<Arc<Registry>>> {
-        // The cause names nodes, and this caller may be a stranger.
-        freshness::catalogue(self.store.engine(), self.patience).await.map_err(|error| {
-            let text = "this node does not allow the request, and cannot ask the cluster whether credentials or rights have changed; check them, or ask another node";
-            Error::unavailable(text).caused_by(error)
-        })?;
+    pub(super) async fn newer_than(
+        &self,
+        before: &Arc<Registry>,
+        record: &Record,
+        found: &Result<Principal, Refusal>,
+    ) -> Result<Option<Arc<Registry>>> {
+        let (engine, rpc) = (self.store.engine(), record.rpc);
+        let is_allowed = found.as_ref().is_ok_and(|it| check_need(it, rpc.need()).is_ok());
+        if is_allowed && rpc.effect() == Effect::Reads {
+            // People need the status most when the majority is gone.
+            freshness::catalogue_if_led(engine, self.patience).await?;
+        } else if is_allowed {
+            freshness::catalogue(engine, self.patience).await?;
+        } else {
+            // The cause names nodes, and this caller may be a stranger.
+            freshness::catalogue(engine, self.patience).await.map_err(|error| {
+                let text = "this node does not allow the request, and cannot ask the cluster whether credentials or rights have changed; check them, or ask another node";
+                Error::unavailable(text).caused_by(error)
+            })?;
+        }
         Ok(Some(self.registry()?).filter(|now| !Arc::ptr_eq(now, before)))
+    }
+}
+
+/// Whether a request is let in only by a fresh catalogue. Writes and reads of rows wait for it in
+/// their handlers, within their own deadlines and as far as their consistency asks.
+fn manages(record: &Record) -> bool {
+    match record.rpc.effect() {
+        Effect::Manages | Effect::ChangesAccess => true,
+        Effect::Writes => false,
+        Effect::Reads => {
+            let is_plain = matches!(
+                record.rpc.need(),
+                Need::OnObject(Right::Read) | Need::OnEverything(Right::Read)
+            );
+            !is_plain && record.errand.is_none()
+        }
     }
 }

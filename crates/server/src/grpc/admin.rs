@@ -57,7 +57,6 @@ impl Api {
             let share = self.0.router.read(&methods::STATS, &call, of, stats_here).await?;
             return Ok(v1::StatsResponse { collections: vec![share], ..Default::default() });
         }
-        self.0.router.try_to_catch_up(&call).await?;
         let mut stats = self.0.stats(&call)?;
         if self.0.router.is_alone() {
             return Ok(stats);

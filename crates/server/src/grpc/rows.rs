@@ -38,7 +38,11 @@ impl Api {
             let collection = router.find_written(call, cancel, name).await?;
             let now = match self.write_to(call, cancel, &collection, id, parse.clone()).await {
                 Ok(outcome) => return Ok(outcome),
-                Err(error) => router.changed(call, name, &collection, error).await?,
+                Err(error) => {
+                    router
+                        .changed(call, name, &collection, error, router.catch_up(call, cancel))
+                        .await?
+                }
             };
             self.write_to(call, cancel, &now, id, parse).await
         })

@@ -7,9 +7,6 @@ use std::time::Duration;
 use vicinal_engine::CollectionHandle;
 use vicinal_types::{Error, ErrorKind, Result};
 
-/// A request that can do without a fresh catalogue waits for this part of the patience.
-const BRIEF_PART: u32 = 4;
-
 /// A collection's name or alias, as a request gives it.
 #[derive(Clone, Copy)]
 pub(crate) struct Name<'a> {
@@ -34,28 +31,25 @@ impl Router {
         if self.is_alone() {
             return Ok(());
         }
-        match self.refresh(call, self.patience / BRIEF_PART).await {
-            Err(error) if error.kind() == ErrorKind::Unavailable => Ok(()),
-            outcome => outcome,
-        }
+        let is_fresh = freshness::catalogue_if_led(&self.engine, self.patience).await?;
+        if is_fresh { call.renew(&self.auth) } else { Ok(()) }
     }
 
-    /// Resolves the name of a write. Nothing would tell the write later that an alias has moved,
-    /// so an alias always waits for a fresh catalogue.
+    /// Resolves the name of a write. Nothing would tell the write later that a right was withdrawn
+    /// or an alias has moved, so it always waits for a fresh catalogue.
     pub(crate) async fn find_written(
         &self,
         call: &Call,
         cancel: &CancelOnDrop,
         name: Name<'_>,
     ) -> Result<CollectionHandle> {
-        let found = self.engine.collection(name.database, name.name);
-        if found.is_ok_and(|found| found.spec.name != name.name) {
-            self.catch_up(call, cancel).await?;
-        }
-        self.find(call, cancel, name).await
+        self.catch_up(call, cancel).await?;
+        call.collection(&self.engine, name.database, name.name)
     }
 
     /// Returns the collection as it is now, if an outdated declaration may have caused `error`.
+    /// `catch_up` is awaited first: on its way through the log a node passes states in which the
+    /// name is missing.
     ///
     /// # Errors
     /// Otherwise `error` itself.
@@ -65,11 +59,12 @@ impl Router {
         name: Name<'_>,
         before: &CollectionHandle,
         error: Error,
+        catch_up: impl Future<Output = Result<()>>,
     ) -> Result<CollectionHandle> {
         if !matches!(error.kind(), ErrorKind::Invalid | ErrorKind::NotFound) {
             return Err(error);
         }
-        self.try_to_catch_up(call).await?;
+        catch_up.await?;
         let now = call.granted(&self.engine, name.database, name.name)?;
         let is_same = (now.id, now.schema_version) == (before.id, before.schema_version);
         if is_same { Err(error) } else { Ok(now) }

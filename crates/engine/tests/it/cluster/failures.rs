@@ -108,3 +108,37 @@ fn a_stopping_node_hands_over_and_the_level_is_held() {
     engine.hand_over_all(Duration::from_secs(60));
     assert!(engine.cluster_status().shards.iter().all(|shard| shard.leader != Some(NodeId(1))));
 }
+
+#[test]
+fn a_session_beyond_the_leaders_log_is_refused() {
+    let cluster = Cluster::of(3);
+    cluster.any().create_collection("", sharded(1), None).expect("a collection");
+    let (shard, index) = insert(&cluster.any(), &[1], 0).expect("a write").positions[0];
+    for node in 1..=3 {
+        assert_eq!(strong(&cluster.node(node)), [(1, 0)]);
+        let beyond = Consistency::Session(vec![(shard, index + 1_000)]);
+        let error = read(&cluster.node(node), beyond, Duration::from_secs(20)).expect_err("none");
+        assert_eq!(error.kind(), ErrorKind::Invalid, "{error}");
+    }
+}
+
+#[test]
+fn a_fresh_catalogue_has_every_change_of_rights() {
+    let cluster = Cluster::of(3);
+    let fresh = |node, timeout| {
+        let (sender, receiver) = mpsc::channel();
+        let done = move |fresh| sender.send(fresh).expect("the receiver waits");
+        cluster.node(node).fresh_catalogue(timeout, Box::new(done));
+        receiver.recv().expect("an answer").map(|()| cluster.node(node).access_version())
+    };
+    for away in 1..=3 {
+        let version = fresh(away, Duration::from_secs(60)).expect("a majority");
+        cluster.cut_off(away);
+        let edits = [("key".to_owned(), Some(away.to_string()))].into();
+        cluster.any().change_access(version, edits).expect("the majority goes on");
+        let error = fresh(away, Duration::from_millis(100)).expect_err("it cannot know");
+        assert_eq!(error.kind(), ErrorKind::Unavailable);
+        cluster.heal();
+        assert_eq!(fresh(away, Duration::from_secs(60)).expect("a majority"), version + 1);
+    }
+}

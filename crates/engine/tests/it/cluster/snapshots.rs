@@ -4,9 +4,9 @@ use super::rig::{Cluster, until};
 use crate::fixture::{NAME, contents, delete, engine, flush, insert, open, range, sharded, upsert};
 use crate::segments::snapshot::{keep, restore, take};
 use std::path::Path;
-use vicinal_engine::{Engine, RestoreAs};
+use vicinal_engine::{Engine, NodeState, RestoreAs};
 use vicinal_storage::{Disk as _, SimDisk};
-use vicinal_types::{Cancel, CollectionSpec, ErrorKind};
+use vicinal_types::{Cancel, CollectionSpec, ErrorKind, NodeId};
 
 /// Writes through any node, and returns the rows that result.
 fn fill(engine: &Engine) -> Vec<(i64, i64)> {
@@ -118,4 +118,20 @@ fn staged_files_stay_until_the_catalogue_has_caught_up() {
     assert!(is_there(), "its restore may be committed");
     cluster.heal();
     until("the folder is removed", || !is_there());
+}
+
+#[test]
+fn a_node_that_is_removed_during_a_snapshot_is_unavailable() {
+    let cluster = Cluster::of(2);
+    let (first, second) = (cluster.node(1), cluster.node(2));
+    first.drain(NodeId(2), true).expect("nothing needs it");
+    until("it is drained", || first.cluster_status().nodes[1].state == NodeState::Drained);
+    let spec = CollectionSpec { replicas: Some(1), ..sharded(1) };
+    first.create_collection("", spec, None).expect("a right declaration");
+    fill(&first);
+    let pinned = second.collection("", NAME).and_then(|it| it.pin(&Cancel::never()));
+    first.remove_node(NodeId(2), false).expect("it is drained");
+    let error = keep(pinned.expect("it was a member")).err().expect("it gets no files");
+    assert_eq!(error.kind(), ErrorKind::Unavailable, "{error}");
+    assert!(error.to_string().contains("was removed"), "{error}");
 }

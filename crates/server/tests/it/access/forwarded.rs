@@ -97,3 +97,70 @@ async fn every_kind_of_caller_keeps_its_row_rule_on_other_nodes() {
     let on_public_port = cluster.node(0).rows().count(request).await;
     refused(on_public_port, Code::Unauthenticated, "needs credentials");
 }
+
+/// Repeats a call on a task of its own while it is unavailable, and gives its code.
+macro_rules! settled {
+    ($client:ident, $call:expr) => {{
+        let $client = $client.clone();
+        tokio::spawn(async move {
+            loop {
+                match $call.await.map_or_else(|error| error.code(), |_| Code::Ok) {
+                    Code::Unavailable => tokio::task::yield_now().await,
+                    code => return (stringify!($call), code),
+                }
+            }
+        })
+    }};
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_was_away_changes_nothing_by_its_old_rights() {
+    let mut cluster = TestCluster::start(3).await;
+    cluster.node(0).create("docs").await;
+    cluster.node(0).insert(0..60).await;
+    let open = client(cluster.node(0), Client::builder()).await;
+    let root = open.create_key(new_key("root", "admin")).await.unwrap();
+    let admin = client(cluster.node(0), Client::builder().key(&root)).await;
+    let grant = |role: &str, rows: Option<&str>| {
+        let grant = Some(v1::Grant { rows: rows.map(Into::into), ..on(Right::Write, "docs") });
+        admin.grant(v1::GrantRightRequest { role: role.into(), grant })
+    };
+    grant("narrowed", None).await.unwrap();
+    grant("ruled", None).await.unwrap();
+    let mut keys = Vec::new();
+    for (name, role) in [("dropped", "admin"), ("narrowed", "narrowed"), ("ruled", "ruled")] {
+        keys.push(admin.create_key(new_key(name, role)).await.unwrap());
+    }
+    cluster.stop(2).await;
+    admin.drop_key("dropped").await.unwrap();
+    let (role, scope) = ("narrowed".into(), "docs".into());
+    admin.revoke(v1::RevokeRightRequest { role, right: Right::Write.into(), scope }).await.unwrap();
+    grant("ruled", Some("id < 20")).await.unwrap();
+    // Without a majority the node starts with the rights that it had.
+    cluster.stop(0).await;
+    cluster.stop(1).await;
+    cluster.restart(2).await;
+    let signed = |key: &String| client(cluster.node(2), Client::builder().key(key));
+    let (dropped, narrowed) = (signed(&keys[0]).await, signed(&keys[1]).await);
+    let (ruled, admin) = (signed(&keys[2]).await, signed(&root).await);
+    let snapshot = v1::CreateSnapshotRequest::default;
+    let unknown = [
+        settled!(dropped, dropped.collection("docs").delete(vec![50])),
+        settled!(dropped, dropped.collection("docs").drop_column("year")),
+        settled!(dropped, dropped.create_snapshot(snapshot(), |_| ())),
+        settled!(dropped, dropped.create_key(new_key("heir", "admin"))),
+        settled!(dropped, dropped.invite()),
+        settled!(dropped, dropped.undrain(1)),
+    ];
+    let denied = settled!(narrowed, narrowed.collection("docs").delete(vec![51]));
+    let allowed = settled!(ruled, ruled.collection("docs").delete_where("id < 40"));
+    cluster.restart(0).await;
+    cluster.restart(1).await;
+    let mut wrong = Vec::new();
+    let expected = unknown.into_iter().map(|call| (call, Code::Unauthenticated));
+    for (call, code) in expected.chain([(denied, Code::PermissionDenied), (allowed, Code::Ok)]) {
+        wrong.extend(Some(call.await.unwrap()).filter(|(_, got)| *got != code));
+    }
+    settled!(admin, admin.collection("docs").count()).await.unwrap();
+    assert_eq!((wrong, admin.collection("docs").count().await.unwrap()), (vec![], 40));
+}

@@ -283,9 +283,8 @@ async fn every_replica_sees_a_write_at_once_also_through_the_cache() {
     }
     let shard = cluster.node(0).route().await.shards[0].shard;
     let session = vec![v1::Position { shard, index: 1 << 40 }];
-    let ahead = v1::ReadOptions { session, timeout_ms: 1_000, ..level(Consistency::Session) };
-    let code = cluster.node(0).count_with(ahead).await.expect_err("no replica is that far").code();
-    assert!(matches!(code, Code::Unavailable | Code::DeadlineExceeded), "{code}");
+    let ahead = v1::ReadOptions { session, ..level(Consistency::Session) };
+    refused(cluster.node(0).count_with(ahead).await, Code::InvalidArgument, "has no position");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -373,5 +372,36 @@ async fn a_node_that_was_away_does_not_go_by_its_old_names() {
             rows.clone().count(count(name)).await.expect("rows").into_inner().rows,
             expected
         );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_catches_up_does_not_deny_a_collection_that_exists() {
+    let mut cluster = TestCluster::start_with(3, |config| config.cluster.election_ms = 300).await;
+    cluster.node(0).declare_docs(2, 3).await;
+    cluster.stop(2).await;
+    for _ in 0..25 {
+        let request = of_docs!(DropCollectionRequest);
+        cluster.node(0).collections().drop_collection(request).await.expect("it is there");
+        cluster.node(0).declare_docs(4, 3).await;
+    }
+    cluster.node(0).insert(0..3).await;
+    cluster.restart(2).await;
+    let (entry, mut asked) = (cluster.node(2), tokio::task::JoinSet::new());
+    // The reads begin at different points of the node's way through its log.
+    let check = |count: Result<tonic::Response<v1::CountResponse>, Status>| {
+        let count = count.map(|count| count.into_inner().rows).map_err(|status| status.code());
+        assert!([Ok(3), Err(Code::Unavailable)].contains(&count), "{count:?}");
+        count.is_ok()
+    };
+    let is_counted = async || {
+        let mut rows = entry.rows();
+        asked.spawn(async move { rows.count(of_docs!(CountRequest)).await });
+        let Some(ended) = asked.try_join_next() else { return false };
+        check(ended.expect("no panic"))
+    };
+    eventually("the node counts the rows", is_counted).await;
+    for count in asked.join_all().await {
+        check(count);
     }
 }
