@@ -36,7 +36,8 @@ pub enum ManifestError {
     },
     /// The newest manifest is damaged.
     #[error(
-        "manifest {} is damaged: {reason}; restore this group from a copy or a snapshot",
+        "manifest {} is damaged: {reason}; if no other node has this group, \
+         restore it from a copy or a snapshot",
         path.display()
     )]
     Damaged {

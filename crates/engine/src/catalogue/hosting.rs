@@ -66,7 +66,15 @@ impl Catalogue {
             let has_moved = declared.get(group) != Some(&it.fellows.replica);
             state.entry(it.collection).is_err() || (has_moved && self.is_settled())
         };
-        hosted.extract_if(.., is_gone).for_each(|(_, gone)| self.close(&gone));
+        for (group, gone) in hosted.extract_if(.., is_gone) {
+            if declared.contains_key(&group) {
+                tracing::info!(
+                    shard = group.0,
+                    "this node's replica is made anew from the other nodes; nothing needs doing"
+                );
+            }
+            self.close(&gone);
+        }
         // There are many collections and few changes, so unchanged entries are reused.
         let mut names = Names::clone(&self.names.load());
         names.retain(|id| state.entry(id).is_ok());
@@ -178,9 +186,15 @@ impl Catalogue {
         });
         let unopened = Err((ErrorKind::Unavailable, String::new()));
         let mut hosted = Hosted { collection: id, fellows, opened: unopened };
-        hosted.opened = self.open_shard(&hosted, entry, place).inspect_err(|(_, reason)| {
+        // The ticker opens the shard once the documents are saved. A failure to save has its own line.
+        let is_settled = self.is_settled();
+        hosted.opened = self.open_shard(&hosted, entry, place).inspect_err(|(kind, reason)| {
             let (collection, shard) = (&entry.spec.name, place.group.0);
-            tracing::error!(collection, shard, "the collection cannot be opened: {reason}");
+            if is_settled || *kind != ErrorKind::Unavailable {
+                tracing::error!(collection, shard, "the collection cannot be opened: {reason}");
+            } else {
+                tracing::debug!(collection, shard, "the shard is opened later: {reason}");
+            }
         });
         hosted
     }

@@ -22,7 +22,7 @@ pub enum SegmentError {
     /// The header, table or trailer is damaged.
     #[error(
         "segment file {} (number {file_number}) is damaged: {reason}; \
-         restore it from a copy or a snapshot",
+         if no other node has the shard, restore it from a copy or a snapshot",
         path.display()
     )]
     Damaged {
@@ -47,7 +47,7 @@ pub enum SegmentError {
     /// The bytes of one section are damaged.
     #[error(
         "section {kind:#x} of segment file {} is damaged: {reason}; \
-         restore the file from a copy or a snapshot",
+         if no other node has the shard, restore the file from a copy or a snapshot",
         path.display()
     )]
     Section {

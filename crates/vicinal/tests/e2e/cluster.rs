@@ -6,6 +6,7 @@
 
 mod disks;
 mod load;
+mod messages;
 mod recovery;
 mod relay;
 mod rig;

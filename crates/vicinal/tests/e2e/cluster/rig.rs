@@ -95,7 +95,12 @@ impl Rig {
     }
 
     pub(super) fn kill(&mut self, node: usize) {
-        self.nodes[node].server.take().expect("a running node").kill();
+        self.kill_for_log(node);
+    }
+
+    /// Kills a node, and returns the lines that it has logged since its start.
+    pub(super) fn kill_for_log(&mut self, node: usize) -> Vec<String> {
+        self.nodes[node].server.take().expect("a running node").kill().lines
     }
 
     pub(super) fn restart(&mut self, node: usize) {
