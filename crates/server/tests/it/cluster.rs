@@ -1,5 +1,6 @@
 //! Several servers in this process, joined over real connections.
 
+mod identity;
 mod joining;
 mod reads;
 mod secret;
