@@ -237,8 +237,8 @@ cluster:
   # `advertise` in place of 0.0.0.0.
   advertise_client: ""
   # Nodes that may let this one in, as HOST or HOST:PORT. Give their gRPC addresses (the default port
-  # is 7878) or their peer addresses. The list may name this node too. It is used only until the
-  # node belongs to a cluster. In a variable, separate the addresses by commas.
+  # is 7878) or their peer addresses. The list may name this node too. A member asks there for
+  # nodes that are not at their known addresses. In a variable, separate the addresses by commas.
   join: []
   # The file with a token of `vicinal cluster invite`. It is read only until the node has joined.
   token_file: ""
@@ -252,6 +252,9 @@ cluster:
   election_ms: 600
   # The replicas of a node that is silent for this long are made anew on others. 1 to 31,536,000.
   replace_after_s: 900
+  # After its start, a node is ready once it has caught up. It waits this long for groups that have
+  # no leader, and is then ready without them. 0 to 3,600.
+  ready_wait_s: 10
   # The rate at which this node fetches segments and indexes from others. 0: no limit; else at
   # least 65,536.
   files_bytes_per_second: 0

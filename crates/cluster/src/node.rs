@@ -238,6 +238,12 @@ impl<S: StateMachine> Node<S> {
         self.inner.shared.failure()
     }
 
+    /// Which acknowledged entries the log lacks, if a leader has shown that it does. That group has
+    /// stopped. The others may have forgotten entries and votes too.
+    pub fn lost_entries(&self) -> Option<String> {
+        self.inner.shared.lost_entries.get().cloned()
+    }
+
     /// Refuses new proposals, finishes those that need no other node, syncs the log, drops the state machines
     /// and joins the threads. Later calls do nothing. A call from a state machine or a [`Done`]
     /// only starts the shutdown, because they run on the threads that would be joined.

@@ -21,7 +21,7 @@ pub(crate) use log_view::SharedLog;
 pub(crate) use start::ReplicaOptions;
 
 use crate::planted::Planted;
-use crate::{Message, Seed};
+use crate::{Body, Message, Seed};
 use bytes::Bytes;
 use log_view::LogView;
 use raft::StateRole;
@@ -55,6 +55,11 @@ pub(crate) enum ReplicaError {
         "the state holds group {group} up to index {index} of term {applied_term}, the log has term {log_term:?} there; the log directory is not the one this state was made with"
     )]
     OtherHistory { group: GroupId, index: u64, applied_term: u64, log_term: Option<u64> },
+    /// The leader has an acknowledgement for entries that the log lacks.
+    #[error(
+        "this node had acknowledged group {group} up to index {acknowledged}, but its log ends at {last}; the data directory was put back from an older copy"
+    )]
+    LostEntries { group: GroupId, acknowledged: u64, last: u64 },
     /// The members that the replica was given, or that its log holds, cannot be right.
     #[error("the members of group {group} are wrong: {reason}")]
     Members { group: GroupId, reason: String },
@@ -206,6 +211,17 @@ impl Replica {
         }
         let request = self.read_request(id);
         self.step(request);
+    }
+
+    /// Looks at a message before raft does. The commit index of a heartbeat is never beyond what its
+    /// receiver has acknowledged, and raft panics if the log ends before it.
+    pub(crate) fn check_acknowledged(&self, message: &Message) -> Result<(), ReplicaError> {
+        let Body::Beat { commit, .. } = message.body else { return Ok(()) };
+        let last = self.raw.raft.raft_log.last_index();
+        if commit <= last || message.to != self.own.replica || message.term < self.term() {
+            return Ok(());
+        }
+        Err(ReplicaError::LostEntries { group: self.group, acknowledged: commit, last })
     }
 
     /// Asks a voter to take over the leadership. Raft gives up after an election timeout.

@@ -2,15 +2,18 @@
 //! state, and keeps groups as the catalogue wishes.
 
 mod answers;
+mod condition;
 mod facts;
 mod forwarding;
 mod keeper;
 mod leading;
 mod members;
 mod poll;
+mod reception;
 mod reporting;
 mod steward;
 mod waits;
+mod whereabouts;
 
 pub(crate) use facts::ShardOverview;
 pub(crate) use keeper::Keeper;
@@ -43,6 +46,7 @@ pub(crate) struct Cluster {
     forwarded: forwarding::Forwarded,
     poll: poll::Poll,
     waits: waits::Waits,
+    condition: condition::Condition,
     /// The log has made no progress for a while, so this node's replicas fall behind.
     is_stalled: AtomicBool,
     /// The log's syncs have been slow lately.
@@ -73,6 +77,7 @@ impl Cluster {
             forwarded: forwarding::Forwarded::new(options.write_bytes_waiting_max),
             poll: poll::Poll::default(),
             waits: waits::Waits::default(),
+            condition: condition::Condition::new(options),
             is_stalled: AtomicBool::new(false),
             is_slow: AtomicBool::new(false),
             is_stopping: AtomicBool::new(false),

@@ -3,7 +3,8 @@
 use crate::catalogue::{Catalogue, FIRST_NODE, Group, StoredCatalogue};
 use crate::joining::welcome_of;
 use crate::options::EngineOptions;
-use crate::peers::Peers;
+use crate::outdated;
+use crate::peers::{AcceptedOnly, Bar, Peers, Processes};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -97,8 +98,11 @@ pub(crate) fn start_node(
         follower_bytes_max: options.log_max_bytes / FOLLOWERS_PART,
         ..NodeOptions::new(identity.node_id)
     };
+    let processes = begin_process(options, identity)?;
     if let Some(cluster) = &options.cluster {
-        let (incarnation, transport) = (identity.incarnation, Arc::clone(&cluster.transport));
+        let (processes, transport) = (Arc::clone(&processes), Arc::clone(&cluster.transport));
+        let (incarnation, transport) =
+            (identity.incarnation, Arc::new(AcceptedOnly { processes, transport }));
         node_options.peering =
             Some(Peering { cluster: identity.cluster_id, incarnation, transport });
         node_options.tick = NodeOptions::tick_for(cluster.election);
@@ -107,9 +111,21 @@ pub(crate) fn start_node(
         .map_err(|error| Error::unavailable("the node could not be started").caused_by(error))?;
     let (told, clock) = (node.clone(), Arc::clone(&options.clock));
     let on_roster = Box::new(move |peers| told.set_peers(peers));
-    let peers = Peers::new(identity, options.cluster.clone(), clock, on_roster);
+    let peers = Peers::new((identity, processes), options.cluster.clone(), clock, on_roster);
     welcome.inspect(|welcome| peers.learn(&welcome.roster));
     Ok((node, Arc::new(peers)))
+}
+
+/// Draws the number that tells this process from others on the same data.
+fn begin_process(options: &EngineOptions, identity: Identity) -> Result<Arc<Processes>> {
+    let seed = options.seed ^ options.clock.unix_micros();
+    let random = xxhash_rust::xxh3::xxh3_64_with_seed(&options.entropy, seed);
+    let processes = Processes::new(identity.node_id, random);
+    let (disk, directory) = (&*options.disk, &options.directory);
+    if options.cluster.is_some() && outdated::is_marked(disk, directory, identity)? {
+        processes.bar(Bar::Outdated, "an earlier start has found that");
+    }
+    Ok(Arc::new(processes))
 }
 
 /// Replays the log, starting with the catalogue, which opens the shards.

@@ -1,17 +1,22 @@
 //! The other nodes: which there are, how they are reached, and their latest reports.
 
 mod calls;
+mod clocks;
 pub(crate) mod format;
+mod processes;
 mod reports;
 mod roster;
 
 pub use calls::{CallLane, Calls, ClusterOptions};
+pub(crate) use clocks::WallTime;
+pub(crate) use processes::{AcceptedOnly, Bar, Processes, UNNUMBERED};
 pub(crate) use reports::{Board, MembersReport, ReplicaReport, Report};
 pub use roster::{Applicant, Contact, KnownNode, Standing, Welcome};
 pub(crate) use roster::{NodeEntry, Roster};
 
 use arc_swap::ArcSwap;
 use bytes::Bytes;
+use clocks::Clocks;
 use format::Call;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -21,7 +26,7 @@ use std::time::Duration;
 use vicinal_cluster::Incarnation;
 use vicinal_shard::Reply;
 use vicinal_storage::Identity;
-use vicinal_types::{Clock, Error, GroupId, NodeId, ReplicaId};
+use vicinal_types::{Clock, Error, GroupId, NodeId, ReplicaId, Result};
 
 /// The time limit of a request between two replicas. A chunk of a file may wait for a slow disk.
 const ASK_TIMEOUT: Duration = Duration::from_secs(30);
@@ -34,12 +39,18 @@ pub(crate) struct Peers {
     pub(crate) identity: Identity,
     pub(crate) options: Option<ClusterOptions>,
     pub(crate) board: Board,
+    pub(crate) processes: Arc<Processes>,
+    pub(crate) clocks: Clocks,
     /// The newest list that was seen, in the catalogue or in a report.
     roster: ArcSwap<Roster>,
     /// The same nodes, with the addresses of their latest reports.
     known: ArcSwap<Arc<[KnownNode]>>,
     /// Held while the two above are replaced. Rank: before the board.
     on_roster: Mutex<OnRoster>,
+    /// Guards the addresses at which missing nodes were found, until they report. Rank: a leaf.
+    found: Mutex<BTreeMap<NodeId, String>>,
+    /// Guards the address from which each node reported before it moved. Rank: a leaf.
+    former: Mutex<BTreeMap<NodeId, String>>,
     is_in_cluster: AtomicBool,
     /// Whether this node's own catalogue names it.
     is_named: AtomicBool,
@@ -50,7 +61,7 @@ pub(crate) struct Peers {
 
 impl Peers {
     pub(crate) fn new(
-        identity: Identity,
+        (identity, processes): (Identity, Arc<Processes>),
         options: Option<ClusterOptions>,
         clock: Arc<dyn Clock>,
         on_roster: OnRoster,
@@ -60,7 +71,11 @@ impl Peers {
         Self {
             identity,
             options,
+            processes,
+            clocks: Clocks::new(identity.node_id, Arc::clone(&clock)),
             board: Board::new(identity.node_id, clock),
+            found: Mutex::default(),
+            former: Mutex::default(),
             roster: ArcSwap::default(),
             known: ArcSwap::from_pointee(Arc::from([own])),
             on_roster: Mutex::new(on_roster),
@@ -99,6 +114,29 @@ impl Peers {
         Arc::clone(&self.known.load())
     }
 
+    /// The peer address at which a node is called.
+    pub(crate) fn address_of(&self, node: NodeId) -> Option<String> {
+        let known = self.known();
+        known.iter().find(|it| it.node == node).map(|it| it.contact.peer_address.clone())
+    }
+
+    pub(crate) fn former_addresses(&self) -> Vec<String> {
+        self.former.lock().values().cloned().collect()
+    }
+
+    /// Calls a node at another address, until it says itself where it is.
+    pub(crate) fn look_at(&self, node: NodeId, address: String) {
+        let _replacing = self.on_roster.lock();
+        self.found.lock().insert(node, address);
+        self.publish_contacts(&self.roster());
+    }
+
+    /// Whether this node's peer address differs from the one in its list of nodes.
+    pub(crate) fn has_moved(&self) -> bool {
+        let (roster, address) = (self.roster(), self.applicant().contact.peer_address);
+        roster.nodes.get(&self.own()).is_some_and(|it| it.applicant.contact.peer_address != address)
+    }
+
     /// This node as the catalogue should name it.
     pub(crate) fn applicant(&self) -> Applicant {
         let contact = self.options.as_ref().map(|it| it.contact.clone()).unwrap_or_default();
@@ -124,7 +162,13 @@ impl Peers {
         self.publish_contacts(roster);
         let others = roster.nodes.iter().filter(|(node, _)| **node != self.own());
         on_roster(others.map(|(node, entry)| (*node, entry.applicant.incarnation)).collect());
-        self.board.keep_only(|node| roster.nodes.contains_key(&node));
+        let stays = |node: NodeId| roster.nodes.contains_key(&node);
+        self.board.keep_only(stays);
+        self.processes.keep_only(stays);
+        self.clocks.keep_only(stays);
+        for addresses in [&self.found, &self.former] {
+            addresses.lock().retain(|node, _| stays(*node));
+        }
         if roster.was_removed(self.own()) {
             self.note_removal();
         }
@@ -137,6 +181,12 @@ impl Peers {
         let known = self.known();
         let Some(known) = known.iter().find(|known| known.node == from) else { return };
         let has_moved = known.contact != report.applicant.contact;
+        if let Some(earlier) = self.board.report(from).filter(|_| has_moved)
+            && earlier.applicant.contact.peer_address != report.applicant.contact.peer_address
+        {
+            self.former.lock().insert(from, earlier.applicant.contact.peer_address.clone());
+        }
+        self.found.lock().remove(&from);
         self.board.post(from, report);
         if has_moved {
             let _replacing = self.on_roster.lock();
@@ -163,6 +213,9 @@ impl Peers {
                 "node {to} cannot be called, since this node has no peer port; set cluster.address"
             ))));
         };
+        if let Err(error) = self.check_call(to, call) {
+            return done(Err(error));
+        }
         let (lane, request) = format::encode_call(call);
         // `Denied` says that this node was removed. A client would take it for a missing right.
         let is_report = matches!(call, Call::Report(_));
@@ -195,16 +248,31 @@ impl Peers {
         given_up.get(&group).filter(|(of, _)| *of == replica).map(|(_, reason)| reason.clone())
     }
 
+    /// A process changes nothing on a node that has not accepted it.
+    fn check_call(&self, to: NodeId, call: &Call) -> Result<()> {
+        if matches!(call, Call::Report(_)) {
+            return self.processes.check_unbarred();
+        }
+        let is_change = matches!(call, Call::Propose { .. } | Call::HandOver { .. });
+        if !is_change || self.processes.may_speak_to(to) {
+            return Ok(());
+        }
+        self.processes.check()?;
+        Err(Error::unavailable(format!("node {to} has not heard of this node's start yet; retry")))
+    }
+
     fn publish_contacts(&self, roster: &Roster) {
         let contact = |node: NodeId, entry: &NodeEntry| match self.board.report(node) {
             _ if node == self.own() => self.applicant().contact,
             Some(report) => report.applicant.contact.clone(),
             None => entry.applicant.contact.clone(),
         };
-        let known = roster.nodes.iter().map(|(node, entry)| KnownNode {
-            node: *node,
-            incarnation: entry.applicant.incarnation,
-            contact: contact(*node, entry),
+        let known = roster.nodes.iter().map(|(node, entry)| {
+            let mut contact = contact(*node, entry);
+            if let Some(address) = self.found.lock().get(node) {
+                contact.peer_address.clone_from(address);
+            }
+            KnownNode { node: *node, incarnation: entry.applicant.incarnation, contact }
         });
         self.known.store(Arc::new(known.collect()));
     }

@@ -14,6 +14,7 @@ pub use survey::{ReplicaSurvey, Survey};
 
 use crate::catalogue::{Keeper, Place, State};
 use crate::opening::GROUPS_DIRECTORY;
+use crate::outdated;
 use crate::verify::check_directory;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -154,7 +155,9 @@ impl Recovery {
             GroupId::CATALOGUE,
             VoteState { term: position.term, vote: 0, commit: position.index },
         )?;
-        Ok(log.close()?)
+        log.close()?;
+        // The survivors agree on what they have, so nobody counts on what this one had.
+        outdated::unmark(&**disk, directory)
     }
 
     fn catalogue_members(&self) -> Members {

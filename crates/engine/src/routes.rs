@@ -58,7 +58,7 @@ impl CollectionHandle {
         done: Done<Vec<(ShardId, u64)>>,
     ) {
         let (engine, cluster) = (self.engine.clone(), self.engine.cluster());
-        if let Err(error) = engine.positions(shards) {
+        if let Err(error) = cluster.check_clock(self.id).and_then(|()| engine.positions(shards)) {
             return done(Err(error));
         }
         let of_shard = |shard: &ShardId| match &consistency {
@@ -112,11 +112,11 @@ impl Engine {
                 let is_serving = of_group.map_or(copies.version == 0, |it| it.is_serving);
                 is_serving && peers.board.is_alive(entry.node)
             };
-            let is_out_of_service = report.is_some_and(|it| it.is_out_of_service);
+            let is_unfit = report.is_some_and(|it| it.is_out_of_service || it.has_wrong_clock);
             // A node that is cut off closes no connection, and counts as alive for a while.
             let is_silent = peers.board.silence(entry.node) > silence_max;
             match can_answer {
-                true if is_out_of_service || is_silent || entry.duty == Duty::Leaves => {
+                true if is_unfit || is_silent || entry.duty == Duty::Leaves => {
                     doubtful.push(entry.node)
                 }
                 true => route.nodes.push(entry.node),

@@ -12,7 +12,7 @@ pub use init::{InitOptions, Initialised, init_cluster};
 use crate::auth::Auth;
 use crate::config::{GRPC_PORT, with_port};
 use crate::exchange::{Answer, Exchange, unimplemented};
-use crate::peers::{Hello, Pass, Peers, Purpose, Seed, check_member, http2, random};
+use crate::peers::{Hello, Pass, Peers, Purpose, Seed, http2, random};
 use crate::status::{answer, code_name, code_of};
 use arc_swap::ArcSwapOption;
 use hyper::body::Incoming;
@@ -111,7 +111,7 @@ impl Entrance {
         timeout: Duration,
     ) -> Option<TcpStream> {
         let hello = tokio::time::timeout(timeout, Hello::peek(&stream)).await.ok()?.ok()?;
-        let Some(hello) = hello.filter(|hello| hello.purpose == Purpose::Entrance) else {
+        let Some(hello) = hello.filter(|hello| hello.purpose.shows_pass()) else {
             return Some(stream);
         };
         if let Err(error) = self.converse(stream, &hello).await {
@@ -126,6 +126,9 @@ impl Entrance {
         stream: TcpStream,
         hello: &Hello,
     ) -> io::Result<()> {
+        if hello.purpose == Purpose::Whereabouts {
+            return self.peers.tell_whereabouts(stream).await;
+        }
         let secret = self.secret.clone().filter(|secret| secret.name() == hello.name);
         let pass = match secret.or_else(|| self.peers.token_named(&hello.name)) {
             Some(pass) => pass,
@@ -146,7 +149,7 @@ impl Entrance {
 
     /// Refuses with the reason why the node does not serve.
     pub(crate) fn check_serving(&self) -> Result<Arc<Auth>> {
-        self.peers.engine().map_or(Ok(()), |engine| check_member(&engine))?;
+        self.peers.engine().map_or(Ok(()), |engine| engine.check_serving())?;
         self.auth.load_full().ok_or_else(|| {
             Error::unavailable(format!("this node does not serve yet: {}", self.waits_for.lock()))
         })

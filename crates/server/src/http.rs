@@ -6,7 +6,6 @@ use crate::entrance::Entrance;
 use crate::grpc::Node;
 use crate::metrics::gauges;
 use crate::peer::Peer;
-use crate::peers::check_member;
 use crate::rpc::{Need, Rpc};
 use crate::status;
 use crate::tls::Handshakes;
@@ -169,10 +168,9 @@ impl Observer {
             Phase::Entering(entrance) => {
                 Some(format!("not ready: {}\n", entrance.waits_for.lock()))
             }
-            Phase::Serving(node) => match check_member(&node.engine) {
-                Err(removed) => Some(format!("not ready: {removed}\n")),
-                Ok(()) => (node.engine.failure())
-                    .map(|reason| format!("not ready: writes are refused: {reason}\n")),
+            Phase::Serving(node) => match (node.engine.failure(), node.engine.check_ready()) {
+                (Some(reason), _) => Some(format!("not ready: writes are refused: {reason}\n")),
+                (None, ready) => ready.err().map(|reason| format!("not ready: {reason}\n")),
             },
         };
         match reason {

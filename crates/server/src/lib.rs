@@ -72,6 +72,6 @@ pub use server::{Running, Server, check, run};
 pub use start_error::StartError;
 pub use vicinal_engine::{
     FileRole, GroupRecovery, Measured, Recovery, Survey, Verification, VerifiedFile, calibrate,
-    give_up_damaged, machine_figures, verify,
+    fork, give_up_damaged, machine_figures, verify,
 };
 pub use yaml::{parse_yaml, yaml_text};

@@ -8,7 +8,7 @@ use crate::config::{Config, ConfigError, with_port};
 use crate::entrance::Entrance;
 use crate::gate::Gate;
 use crate::peer_port::PeerPort;
-use crate::peers::{PEER_FILE, Pass, Peers, PeersParts, check_member};
+use crate::peers::{PEER_FILE, Pass, Peers, PeersParts};
 use crate::start_error::StartError;
 use crate::tls::Handshakes;
 use arc_swap::ArcSwapOption;
@@ -110,6 +110,8 @@ impl Membership {
     pub(crate) fn engine_options(&self) -> ClusterOptions {
         let (cluster, peers) = (&self.config.cluster, Arc::clone(&self.peers));
         let mut options = ClusterOptions::new(peers.clone(), peers, self.contact.clone());
+        options.join = self.entrance.others().to_vec();
+        options.ready_wait = Duration::from_secs(cluster.ready_wait_s);
         options.election = Duration::from_millis(cluster.election_ms);
         options.replace_after = Duration::from_secs(cluster.replace_after_s);
         options.bounded = Duration::from_millis(cluster.bounded_ms);
@@ -131,7 +133,8 @@ impl Membership {
         while engine.standing() == Standing::Joining {
             tokio::time::sleep(JOINING_LOOK).await;
         }
-        check_member(engine)
+        // A node that is refused for another reason runs on, and says why on `/readyz`.
+        if engine.standing() == Standing::Removed { engine.check_serving() } else { Ok(()) }
     }
 
     /// Begins to take joins, and the requests that other nodes pass on.

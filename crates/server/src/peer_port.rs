@@ -92,7 +92,7 @@ impl PeerPort {
             count_refusal("no_node");
             return Ok(());
         };
-        if hello.purpose == Purpose::Entrance {
+        if hello.purpose.shows_pass() {
             return self.entrance.converse(stream, &hello).await;
         }
         let (stream, session) =

@@ -10,6 +10,7 @@ mod keys;
 mod link;
 mod pass;
 mod trust;
+mod whereabouts;
 
 pub(crate) use admission::TOKEN_LIFE;
 pub(crate) use dial::{cause, channel_over, connect};
@@ -239,6 +240,14 @@ impl Calls for Peers {
             owed.settle(outcome);
         });
     }
+
+    fn ask_whereabouts(&self, address: &str, done: Done<Bytes>) {
+        let (asking, mut owed) = (self.whereabouts_at(address.to_owned()), Owed(Some(done)));
+        self.own.spawn(async move {
+            let outcome = asking.await;
+            owed.settle(outcome);
+        });
+    }
 }
 
 /// The callback of a call. It also runs if the runtime drops the call's task.
@@ -260,14 +269,9 @@ impl Drop for Owed {
     }
 }
 
-/// Refuses if this node was removed, and says how it can come back.
+/// Refuses if this node was removed or cannot speak for its cluster, and says what to do.
 pub(crate) fn check_member(engine: &Engine) -> Result<()> {
-    if engine.standing() != Standing::Removed {
-        return Ok(());
-    }
-    Err(Error::unavailable(
-        "this node was removed from its cluster; ask another node. To bring it back, stop it, empty its data directory and start it with --join",
-    ))
+    engine.check_serving()
 }
 
 fn unknown(node: NodeId) -> Error {

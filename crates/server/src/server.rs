@@ -41,8 +41,8 @@ const LEFTOVERS_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a stop waits for other nodes to take over as leaders.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How often a node looks whether it was removed.
-const REMOVAL_LOOK: Duration = Duration::from_millis(250);
+/// How often a node looks whether it refuses requests.
+const REFUSAL_LOOK: Duration = Duration::from_millis(250);
 
 /// A server that has not started.
 pub struct Server;
@@ -103,7 +103,7 @@ impl Server {
         let (gate, health) = gate(&config, &node).await?;
         if let Some(member) = &membership {
             member.serve(Arc::clone(&gate), Arc::clone(&auth));
-            background.spawn(report_removal(engine.clone(), health.clone()));
+            background.spawn(report_refusals(engine.clone(), health.clone(), phase.subscribe()));
         }
         let (stop, stopped) = watch::channel(false);
         let port = Port { connections: Arc::clone(&node.connections), handshakes, entrance };
@@ -153,7 +153,7 @@ impl Running {
     pub async fn shutdown(mut self) {
         tracing::info!("shutting down");
         self.phase.send_replace(Phase::Stopping(Arc::downgrade(&self.auth)));
-        stop_health(&self.health).await;
+        set_health(&self.health, ServingStatus::NotServing).await;
         let engine = self.engine.clone();
         let handing = tokio::task::spawn_blocking(move || engine.hand_over_all(HAND_OVER_TIMEOUT));
         if let Err(error) = handing.await {
@@ -511,20 +511,23 @@ async fn gate(
     Ok((Arc::new(gate), health))
 }
 
-async fn stop_health(health: &HealthReporter) {
+async fn set_health(health: &HealthReporter, status: ServingStatus) {
     for service in SERVICES.into_iter().chain([""]) {
-        health.set_service_status(service, ServingStatus::NotServing).await;
+        health.set_service_status(service, status).await;
     }
 }
 
-/// Waits until this node is removed from its cluster, and tells the log and the health service.
-async fn report_removal(engine: Engine, health: HealthReporter) {
-    loop {
-        if let Err(removed) = peers::check_member(&engine) {
-            tracing::error!("{removed}");
-            return stop_health(&health).await;
+/// Tells the health service whether the engine refuses requests, until the server stops.
+async fn report_refusals(engine: Engine, health: HealthReporter, phase: watch::Receiver<Phase>) {
+    let mut is_serving = true;
+    while !matches!(*phase.borrow(), Phase::Stopping(_)) {
+        if engine.check_serving().is_ok() != is_serving {
+            is_serving = !is_serving;
+            let status =
+                if is_serving { ServingStatus::Serving } else { ServingStatus::NotServing };
+            set_health(&health, status).await;
         }
-        tokio::time::sleep(REMOVAL_LOOK).await;
+        tokio::time::sleep(REFUSAL_LOOK).await;
     }
 }
 

@@ -93,13 +93,26 @@ impl Identity {
         };
         disk.create_dir_all(dir).map_err(failed("create the directory of"))?;
         if !disk.exists(&path).map_err(failed("find"))? {
-            let replaced = replace_file(disk, &path, &format::encode(&fresh));
-            replaced.map_err(|error| failed("replace")(error.into_source()))?;
+            fresh.write(disk, dir)?;
             return Ok(fresh);
         }
         let found = Self::read(disk, dir)?;
         disk.sync_dir(parent_of(&path)).map_err(failed("sync the directory of"))?;
         Ok(found)
+    }
+
+    /// Makes this the identity of a directory, durably, in place of any other.
+    ///
+    /// # Errors
+    /// [`IdentityError::Io`] if the file cannot be replaced.
+    pub fn write(&self, disk: &dyn Disk, dir: &Path) -> Result<(), IdentityError> {
+        let path = dir.join(IDENTITY_FILE);
+        let replaced = replace_file(disk, &path, &format::encode(self));
+        replaced.map_err(|it| IdentityError::Io {
+            action: "replace",
+            path,
+            source: it.into_source(),
+        })
     }
 
     /// Reads the identity of a directory and changes nothing.

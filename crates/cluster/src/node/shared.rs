@@ -9,8 +9,8 @@ use parking_lot::{Condvar, Mutex, RwLock};
 use std::any::Any;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use vicinal_storage::{Log, LogStats, Members};
 use vicinal_types::{Clock, GroupId, NodeId, limits};
@@ -45,6 +45,8 @@ pub(super) struct Shared {
     pub(super) peers: Peers,
     /// Rounds of the log that have ended.
     pub(super) rounds: AtomicU64,
+    /// The first finding that the log lacks entries which this node had acknowledged.
+    pub(super) lost_entries: OnceLock<String>,
     clock: Arc<dyn Clock>,
     proposals_waiting_max: usize,
     proposal_bytes_waiting_max: usize,
@@ -88,6 +90,7 @@ impl Shared {
         Self {
             peers: Peers::new(options.node, options.peering.clone(), Planted::of(log)),
             rounds: AtomicU64::new(0),
+            lost_entries: OnceLock::new(),
             clock,
             proposals_waiting_max: options.proposals_waiting_max,
             proposal_bytes_waiting_max: options.proposal_bytes_waiting_max,

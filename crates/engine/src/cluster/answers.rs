@@ -13,12 +13,10 @@ impl Cluster {
         if self.peers.roster().was_removed(from) {
             return done(Err(self.peers.removed(from)));
         }
-        match decode_call(request) {
+        match self.peers.processes.check_unbarred().and_then(|()| decode_call(request)) {
             Err(error) => done(Err(error)),
-            Ok(Call::Report(report)) => {
-                self.peers.hear(from, *report);
-                done(Ok(Bytes::new()));
-            }
+            Ok(Call::Report(report)) => self.receive_report(from, *report, done),
+            Ok(Call::WhichProcess) => done(Ok(to_json(&self.peers.processes.own))),
             Ok(Call::Propose { group, command }) => {
                 self.lead(group, command, |verdict| done(Ok(to_json(&verdict))));
             }

@@ -115,6 +115,11 @@ impl Cluster {
         command: Bytes,
         done: Reply<Applied>,
     ) {
+        if group != GroupId::CATALOGUE
+            && let Err(error) = self.check_clock(collection)
+        {
+            return done(Err(error));
+        }
         let pending = Pending {
             collection,
             group,

@@ -2,7 +2,9 @@
 //! hangs. It does read the states of shards, and so waits for a long apply.
 
 use super::Cluster;
+use super::condition::Watch;
 use super::steward::Steward;
+use super::whereabouts::Seeker;
 use crate::periodic::Periodic;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -35,6 +37,8 @@ pub(crate) struct Keeper {
 struct Rounds {
     cluster: Arc<Cluster>,
     steward: Steward,
+    watch: Watch,
+    seeker: Seeker,
     next_tend: Instant,
     next_report: Instant,
     reports: u32,
@@ -55,6 +59,8 @@ impl Keeper {
         let mut rounds = Rounds {
             cluster: Arc::clone(cluster),
             steward: Steward::new(now),
+            watch: Watch::new(now),
+            seeker: Seeker::new(now),
             next_tend: now,
             next_report: now,
             reports: 0,
@@ -85,6 +91,11 @@ impl Rounds {
         if now >= self.next_tend {
             self.next_tend = now + TEND_PERIOD;
             hosted.values().filter_map(|it| it.opened.as_ref().ok()).for_each(|shard| shard.tend());
+            self.watch.round(&cluster, now);
+        }
+        // A new process waits for this node's report, and this node for its receipt.
+        if cluster.peers.processes.take_newcomer() {
+            self.next_report = now;
         }
         if now < self.next_report || !cluster.peers.is_in_cluster() {
             return;
@@ -92,6 +103,7 @@ impl Rounds {
         let period = REPORT_PERIOD + Duration::from_millis(hosted.len() as u64);
         self.next_report = now + period.min(REPORT_PERIOD_MAX);
         cluster.send_reports();
+        self.seeker.round(&cluster.peers, now);
         cluster.keep_members();
         self.reports = (self.reports + 1) % STEWARD_REPORTS;
         if self.reports == 0 {

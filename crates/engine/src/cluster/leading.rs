@@ -103,6 +103,7 @@ impl Cluster {
                 "node {own} leads shard {group} and does not know its latest declaration yet; retry"
             )));
         };
+        self.check_clock(envelope.collection)?;
         shard.check_writable()?;
         if !matches!(envelope.kind, Kind::Delete | Kind::DeleteWhere) {
             self.background.disk_room().check_write()?;

@@ -58,6 +58,7 @@ impl Cluster {
         self.is_short_of_room()
             || self.is_slow.load(Ordering::Relaxed)
             || self.is_out_of_service()
+            || self.peers.clocks.check().is_err()
             || self.peers.roster().is_draining(self.peers.own())
             || hosted.get(&group).is_some_and(|hosted| self.problem_of(group, hosted).is_some())
     }

@@ -1,6 +1,7 @@
 //! Makes this node's report, and sends it to the others.
 
 use super::Cluster;
+use super::reception::take_receipt;
 use crate::catalogue::Hosted;
 use crate::peers::format::Call;
 use crate::peers::{MembersReport, ReplicaReport, Report, Standing};
@@ -24,10 +25,12 @@ impl Cluster {
         let (index_builds, build_cpu, indexes_fetched) = self.background.build_figures();
         let report = Report {
             applicant: self.peers.applicant(),
+            process: self.peers.processes.own,
             roster_version: self.peers.roster().version,
             roster: None,
             is_short_of_room: self.is_short_of_room(),
             is_slow: self.is_slow.load(std::sync::atomic::Ordering::Relaxed),
+            has_wrong_clock: self.peers.clocks.check().is_err(),
             is_out_of_service: self.is_out_of_service(),
             index_builds,
             build_cpu,
@@ -43,12 +46,13 @@ impl Cluster {
         for node in roster.nodes.keys().copied().filter(|node| *node != self.peers.own()) {
             let has = self.peers.board.report(node).map(|theirs| theirs.roster_version);
             let roster = (has < Some(roster.version)).then(|| (*roster).clone());
-            let peers = Arc::clone(&self.peers);
+            let (peers, sent) = (Arc::clone(&self.peers), self.clock.now());
             let reply = move |answer: Result<Bytes>| {
                 if answer.as_ref().is_err_and(|error| error.kind() == ErrorKind::Denied) {
                     peers.note_removal();
                 }
                 peers.board.note_call(node, answer.is_ok());
+                take_receipt(&peers, node, sent, answer);
             };
             let call = Call::Report(Box::new(Report { roster, ..report.clone() }));
             self.peers.call(node, &call, REPORT_TIMEOUT, Box::new(reply));
@@ -85,6 +89,7 @@ impl Cluster {
             term: status.term,
             is_leader: status.is_leader && status.stopped.is_none(),
             applied: status.applied,
+            last: (status.term > 0).then_some(status.last),
             members: MembersReport::of(&status.members),
             problem: status.stopped,
             ..unknown

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use vicinal_cluster::Transport;
 use vicinal_shard::Reply;
-use vicinal_types::NodeId;
+use vicinal_types::{Error, NodeId};
 
 /// Carries requests to [`Engine::answer`](crate::Engine::answer) of other nodes, and their answers
 /// back. The receiver must know for certain which node asks.
@@ -23,6 +23,14 @@ pub trait Calls: Send + Sync {
         timeout: Duration,
         done: Reply<Bytes>,
     );
+
+    /// Fetches [`Engine::whereabouts`](crate::Engine::whereabouts) from whichever node of this cluster
+    /// is at an address. It returns at once, and `done` is called exactly once.
+    ///
+    /// The default suits a network that finds nodes by their numbers alone.
+    fn ask_whereabouts(&self, address: &str, done: Reply<Bytes>) {
+        done(Err(Error::unavailable(format!("this network has no way to the address {address}"))));
+    }
 }
 
 /// The kind of a call. A large call must not delay a small one of another lane.
@@ -45,6 +53,10 @@ pub struct ClusterOptions {
     pub calls: Arc<dyn Calls>,
     /// How others reach this node.
     pub contact: Contact,
+    /// Addresses at which to ask for nodes that are not at their known ones.
+    pub join: Vec<String>,
+    /// After its start, a node waits this long for groups without a leader before it is ready.
+    pub ready_wait: Duration,
     /// A follower stands for election after one to two times this long without a leader.
     pub election: Duration,
     /// The replicas of a node that is silent for this long are made again on other nodes.
@@ -62,6 +74,8 @@ impl ClusterOptions {
             transport,
             calls,
             contact,
+            join: Vec::new(),
+            ready_wait: Duration::from_secs(10),
             election: Duration::from_millis(600),
             replace_after: Duration::from_secs(900),
             bounded: Duration::from_secs(1),

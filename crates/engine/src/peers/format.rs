@@ -22,6 +22,8 @@ const LENGTH_BYTES: usize = 4;
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Call {
     Report(Box<Report>),
+    /// Is answered with the number of the node's process.
+    WhichProcess,
     /// Asks a leader to propose a command.
     Propose {
         group: GroupId,
@@ -80,6 +82,7 @@ pub(super) fn encode_call(call: &Call) -> (CallLane, Bytes) {
         Call::Shard { is_bulk: true, request, .. } => (CallLane::Files, request),
         Call::Shard { is_bulk: false, request, .. } => (CallLane::Beat, request),
         Call::Report(_)
+        | Call::WhichProcess
         | Call::AwaitCatalogue { .. }
         | Call::AwaitLatest { .. }
         | Call::CatalogueEnd

@@ -19,6 +19,9 @@ const AWAY_AFTER: Duration = Duration::from_secs(3);
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Report {
     pub(crate) applicant: Applicant,
+    /// Drawn at the start of the process that sends it.
+    #[serde(default)]
+    pub(crate) process: u64,
     pub(crate) roster_version: u64,
     /// Sent along to a node that may have an older one.
     pub(crate) roster: Option<Roster>,
@@ -26,6 +29,9 @@ pub(crate) struct Report {
     pub(crate) is_short_of_room: bool,
     /// Its disk has been slow lately.
     pub(crate) is_slow: bool,
+    /// Its wall clock is far from those of the others.
+    #[serde(default)]
+    pub(crate) has_wrong_clock: bool,
     /// Its log makes no progress, or it is about to stop.
     pub(crate) is_out_of_service: bool,
     pub(crate) index_builds: u64,
@@ -42,6 +48,9 @@ pub(crate) struct ReplicaReport {
     /// It has its group's state and answers reads.
     pub(crate) is_serving: bool,
     pub(crate) applied: u64,
+    /// The last index in its log, once it has read that.
+    #[serde(default)]
+    pub(crate) last: Option<u64>,
     pub(crate) members: MembersReport,
     pub(crate) rows: u64,
     pub(crate) memory_bytes: u64,
@@ -85,7 +94,7 @@ impl MembersReport {
 impl Report {
     /// Whether the node should be given leaderships.
     pub(crate) fn is_fit(&self) -> bool {
-        !self.is_short_of_room && !self.is_slow && !self.is_out_of_service
+        !self.is_short_of_room && !self.is_slow && !self.has_wrong_clock && !self.is_out_of_service
     }
 
     /// Whether the node has finished joining.

@@ -70,7 +70,7 @@ fn micros(duration: Duration) -> u64 {
 }
 
 /// The command that deletes a shard's rows that had expired at `long_past`. `None` if there are no such
-/// rows, if another node leads the shard, or if writes are currently refused.
+/// rows, if another node leads the shard, if this one's clock is wrong, or if writes are currently refused.
 pub(crate) fn purge_command(
     live: &LiveCollection,
     shard: &Arc<Shard>,
@@ -78,7 +78,8 @@ pub(crate) fn purge_command(
     upkeep: &Upkeep,
 ) -> Result<Option<Bytes>> {
     let leads = upkeep.node.status(shard.group).is_some_and(|status| status.is_leader);
-    if !leads || shard.check_writable().is_err() {
+    let has_wrong_clock = upkeep.catalogue.peers().clocks.check().is_err();
+    if !leads || has_wrong_clock || shard.check_writable().is_err() {
         return Ok(None);
     }
     let (spec, time) = (&live.info.spec, upkeep.times.next(shard.applied_micros()));

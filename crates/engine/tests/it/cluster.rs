@@ -1,6 +1,7 @@
 //! Several engines as one database, on real threads.
 
 mod failures;
+mod identity;
 mod layout;
 mod recovery;
 mod rig;

@@ -4,7 +4,8 @@ use super::check::within;
 use super::{Config, ConfigError};
 use serde::{Deserialize, Serialize};
 use std::net::{Ipv6Addr, SocketAddr};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use vicinal_storage::IDENTITY_FILE;
 
 /// The default port of gRPC, which an address in `cluster.join` may leave out.
 pub(crate) const GRPC_PORT: u16 = 7878;
@@ -25,7 +26,7 @@ pub struct ClusterConfig {
     pub advertise: String,
     /// The host, and maybe the port, at which clients reach gRPC.
     pub advertise_client: String,
-    /// Nodes that may let this one in, by their gRPC or peer addresses.
+    /// Nodes that may let this one in, or know where the others are, by their gRPC or peer addresses.
     pub join: Vec<String>,
     /// The file with an invitation.
     pub token_file: PathBuf,
@@ -37,6 +38,8 @@ pub struct ClusterConfig {
     pub election_ms: u64,
     /// How long a node may be silent before its replicas are made anew elsewhere.
     pub replace_after_s: u64,
+    /// How long a node that has started waits for groups without a leader before it is ready.
+    pub ready_wait_s: u64,
     /// The rate at which this node fetches files from others; 0 for no limit.
     pub files_bytes_per_second: u64,
     /// How a read chooses among the replicas of a shard.
@@ -72,6 +75,7 @@ impl Default for ClusterConfig {
             zone: String::new(),
             election_ms: 600,
             replace_after_s: 900,
+            ready_wait_s: 10,
             files_bytes_per_second: 0,
             balance: Balance::Least,
             hedge_percent: 5,
@@ -94,15 +98,17 @@ impl ClusterConfig {
         !self.address.is_empty() || !self.join.is_empty() || self.has_secret()
     }
 
-    fn check_ways_in(&self) -> Result<(), ConfigError> {
+    fn check_ways_in(&self, directory: &Path) -> Result<(), ConfigError> {
+        let may_enter =
+            || self.has_token() || self.has_secret() || directory.join(IDENTITY_FILE).exists();
         let (key, reason) = if self.has_token() && self.has_secret() {
             ("cluster.token_file", "is set, and so is cluster.secret_file; use one of them")
         } else if self.has_token() && self.join.is_empty() {
             ("cluster.token_file", "needs cluster.join (--join), the address of a node to ask")
-        } else if !self.join.is_empty() && !self.has_token() && !self.has_secret() {
+        } else if !self.join.is_empty() && !may_enter() {
             (
                 "cluster.join",
-                "needs cluster.token_file (--token-file) with a token of `vicinal cluster invite`, or cluster.secret_file",
+                "needs cluster.token_file (--token-file) with a token of `vicinal cluster invite`, or cluster.secret_file, while the data directory is empty",
             )
         } else {
             return Ok(());
@@ -134,7 +140,7 @@ impl Config {
 
     pub(super) fn check_cluster(&self) -> Result<(), ConfigError> {
         let cluster = &self.cluster;
-        cluster.check_ways_in()?;
+        cluster.check_ways_in(&self.storage.directory)?;
         if cluster.is_on() {
             self.peer_address()?;
         }
@@ -153,6 +159,7 @@ impl Config {
         }
         within("cluster.election_ms", cluster.election_ms, &(300..=60_000))?;
         within("cluster.replace_after_s", cluster.replace_after_s, &(1..=365 * 86_400))?;
+        within("cluster.ready_wait_s", cluster.ready_wait_s, &(0..=3_600))?;
         within("cluster.hedge_percent", cluster.hedge_percent, &(0..=100))?;
         within("cluster.bounded_ms", cluster.bounded_ms, &(100..=3_600_000))?;
         match cluster.files_bytes_per_second {

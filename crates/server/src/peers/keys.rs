@@ -43,6 +43,8 @@ pub(crate) enum Purpose {
     Requests,
     /// `Init` and `Join`.
     Entrance,
+    /// The question where the other nodes are.
+    Whereabouts,
 }
 
 /// The contents of a certificate.
@@ -85,13 +87,20 @@ impl Seed {
 }
 
 impl Purpose {
-    pub(crate) const ALL: [Self; 3] = [Self::Peers, Self::Requests, Self::Entrance];
+    pub(crate) const ALL: [Self; 4] =
+        [Self::Peers, Self::Requests, Self::Entrance, Self::Whereabouts];
+
+    /// Whether it shows a pass instead of a node's certificate. The gRPC port takes these too.
+    pub(crate) fn shows_pass(self) -> bool {
+        matches!(self, Self::Entrance | Self::Whereabouts)
+    }
 
     pub(crate) fn protocol(self) -> &'static [u8] {
         match self {
             Self::Peers => b"vicinal-peers",
             Self::Requests => b"vicinal-requests",
             Self::Entrance => b"vicinal-entrance",
+            Self::Whereabouts => b"vicinal-whereabouts",
         }
     }
 }

@@ -2,6 +2,7 @@
 
 mod changes;
 mod flags;
+mod fork;
 mod founding;
 mod recover;
 mod status;
@@ -80,6 +81,10 @@ pub(crate) enum Command {
     #[command(after_help = recover::EXAMPLES)]
     Recover(recover::RecoverArgs),
 
+    /// Make a cluster of its own from copies of data directories.
+    #[command(after_help = fork::EXAMPLES)]
+    Fork(fork::ForkArgs),
+
     /// Hold the feature level, so that you can go back to an earlier release.
     #[command(after_help = HOLD_EXAMPLES)]
     Hold {
@@ -107,6 +112,7 @@ pub(crate) fn run(command: &Command) -> Result<(), Failure> {
         Command::Move(args) => block_on(changes::move_replica(args)),
         Command::RestartCheck(args) => block_on(changes::restart_check(args)),
         Command::Recover(args) => recover::run(args),
+        Command::Fork(args) => fork::run(args),
         Command::Hold { level, args } => block_on(hold(*level, args)),
         Command::Upgrade(args) => block_on(upgrade(args)),
     }

@@ -141,11 +141,14 @@ impl<S: StateMachine> LogThread<S> {
 
     /// A message for a group that does not run here is dropped. It never makes a replica.
     fn deliver(&mut self, from: NodeId, messages: Vec<Message>) {
-        let room = self.room();
+        let (room, shared) = (self.room(), Arc::clone(&self.shared));
         for message in messages {
             let id = message.group;
             if self.wake(id).is_some() {
                 self.drive(id, |group| {
+                    group.replica.check_acknowledged(&message).inspect_err(|error| {
+                        shared.lost_entries.get_or_init(|| error.to_string());
+                    })?;
                     group.replica.receive(from, message, room);
                     Ok(())
                 });

@@ -226,7 +226,8 @@ async fn a_node_with_a_wrong_clock_hides_no_rows() {
     cluster.node(0).collections().create_collection(request).await.expect("a collection");
     let mut rows = batch(0..30);
     let in_an_hour = i64::try_from(SystemClock.unix_micros()).expect("a time") + 3_600_000_000;
-    let values = v1::column_values::Values::Timestamps(v1::IntValues { values: vec![in_an_hour; 30] });
+    let values =
+        v1::column_values::Values::Timestamps(v1::IntValues { values: vec![in_an_hour; 30] });
     rows.columns.push(v1::ColumnValues { name, values: Some(values), nulls: Vec::new() });
     insert(cluster.node(0), rows.clone()).await.expect("inserted");
 
