@@ -117,6 +117,12 @@ impl Client {
         &self.shared.address
     }
 
+    /// The given addresses that are not used, because they lead to another cluster than the rest.
+    /// Most often the node there has lost its data directory.
+    pub fn left_out(&self) -> Vec<String> {
+        self.nodes().map(Nodes::left_out).unwrap_or_default()
+    }
+
     pub(crate) fn database(&self) -> String {
         self.database.clone()
     }
@@ -234,7 +240,7 @@ impl Client {
             return Ok(link.clone());
         }
         let check = |link: Link, _| async move {
-            link.clone().check_health().await.map(|()| Response::new(link))
+            link.clone().check_health().await.map(|_| Response::new(link))
         };
         self.call((), check).await
     }
@@ -249,9 +255,18 @@ impl Client {
 
     /// Wraps a message with the time limit of one attempt.
     pub(crate) fn request<Q>(&self, message: Q) -> Request<Q> {
-        let mut request = Request::new(message);
+        let mut request = self.unhurried(message);
         if let Some(timeout) = self.timeout {
             request.set_timeout(timeout);
+        }
+        request
+    }
+
+    /// Wraps a message without a time limit. Only this client's cluster will take it.
+    pub(crate) fn unhurried<Q>(&self, message: Q) -> Request<Q> {
+        let mut request = Request::new(message);
+        if let Some(nodes) = self.nodes() {
+            nodes.address_to_cluster(request.metadata_mut());
         }
         request
     }

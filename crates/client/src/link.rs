@@ -6,6 +6,7 @@ use crate::key_source::KeySource;
 use std::sync::Arc;
 use std::time::Duration;
 use tonic::Status;
+use tonic::metadata::MetadataMap;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Endpoint;
 use tonic_health::pb::health_client::HealthClient;
@@ -131,13 +132,14 @@ impl Link {
         Ok(stub)
     }
 
-    /// Succeeds if the server says that it serves. It needs no right.
-    pub(crate) async fn check_health(self) -> Result<(), Status> {
+    /// Succeeds if the server says that it serves, and returns the answer's headers. It needs no right.
+    pub(crate) async fn check_health(self) -> Result<MetadataMap, Status> {
         use tonic_health::pb::health_check_response::ServingStatus;
         let request = tonic_health::pb::HealthCheckRequest::default();
-        let answer = HealthClient::new(self.channel).check(request).await?.into_inner();
+        let (headers, answer, _) =
+            HealthClient::new(self.channel).check(request).await?.into_parts();
         if answer.status() == ServingStatus::Serving {
-            return Ok(());
+            return Ok(headers);
         }
         Err(Status::unavailable("the node starts or stops, and serves no requests now"))
     }

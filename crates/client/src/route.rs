@@ -5,6 +5,7 @@
 
 mod attempts;
 mod balance;
+mod belonging;
 mod hedging;
 mod node;
 mod nodes;

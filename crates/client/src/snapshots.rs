@@ -4,7 +4,7 @@ use crate::connect::Client;
 use crate::error::{Error, Result};
 use crate::link::Link;
 use tonic::codec::Streaming;
-use tonic::{Request, Response, Status};
+use tonic::{Response, Status};
 use vicinal_api::v1 as proto;
 
 /// One response of a long-running call.
@@ -29,7 +29,7 @@ impl Client {
             request.database = self.database();
         }
         let answers =
-            self.live_link().await?.snapshots().create_snapshot(Request::new(request)).await;
+            self.live_link().await?.snapshots().create_snapshot(self.unhurried(request)).await;
         let step = |answer: proto::CreateSnapshotResponse| step(answer.snapshot, answer.progress);
         self.last(answers, step, progress).await
     }
@@ -57,7 +57,7 @@ impl Client {
         progress: impl FnMut(&proto::SnapshotProgress),
     ) -> Result<Vec<proto::RestoredCollection>> {
         let answers =
-            self.live_link().await?.snapshots().restore_snapshot(Request::new(request)).await;
+            self.live_link().await?.snapshots().restore_snapshot(self.unhurried(request)).await;
         let step = |answer: proto::RestoreSnapshotResponse| step(answer.restored, answer.progress);
         Ok(self.last(answers, step, progress).await?.collections)
     }
@@ -73,7 +73,7 @@ impl Client {
         progress: impl FnMut(&proto::SnapshotProgress),
     ) -> Result<proto::VerifiedSnapshot> {
         let (store, snapshot) = (store.to_owned(), snapshot.to_owned());
-        let request = Request::new(proto::VerifySnapshotRequest { store, snapshot });
+        let request = self.unhurried(proto::VerifySnapshotRequest { store, snapshot });
         let answers = self.live_link().await?.snapshots().verify_snapshot(request).await;
         let step = |answer: proto::VerifySnapshotResponse| step(answer.verified, answer.progress);
         self.last(answers, step, progress).await
@@ -90,7 +90,7 @@ impl Client {
     ) -> Result<proto::DeleteSnapshotResponse> {
         let (store, snapshot) = (store.to_owned(), snapshot.to_owned());
         // No retries: a second attempt would report that the snapshot does not exist.
-        let request = Request::new(proto::DeleteSnapshotRequest { store, snapshot });
+        let request = self.unhurried(proto::DeleteSnapshotRequest { store, snapshot });
         let answer = self.live_link().await?.snapshots().delete_snapshot(request).await;
         let answer = answer.map_err(|status| Error::from_status(&status, self.address()))?;
         Ok(answer.into_inner())

@@ -8,6 +8,7 @@ mod meant;
 mod timeout;
 
 use crate::auth::Auth;
+use crate::belonging::Belonging;
 use crate::body::{Budget, Charge, Held, Metered, Request, Response};
 use crate::call::Context;
 use crate::errand::TOOK_US;
@@ -41,6 +42,7 @@ const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 pub(crate) struct Gate {
     dispatch: Dispatch,
     auth: Arc<Auth>,
+    belonging: Belonging,
     requests: Requests,
     in_flight: Arc<Semaphore>,
     limits: GateLimits,
@@ -64,13 +66,14 @@ impl Gate {
     /// A gate in front of `dispatch`.
     pub(crate) fn new(
         dispatch: Dispatch,
-        auth: Arc<Auth>,
+        (auth, belonging): (Arc<Auth>, Belonging),
         requests: Requests,
         limits: GateLimits,
     ) -> Self {
         Self {
             dispatch,
             auth,
+            belonging,
             requests,
             in_flight: Arc::new(Semaphore::new(limits.requests)),
             limits,
@@ -118,6 +121,9 @@ impl Gate {
         if let Ok(id) = HeaderValue::try_from(format!("{id:016x}")) {
             response.headers_mut().insert(REQUEST_ID, id);
         }
+        if !rpc.is_ours() || response.extensions().get::<Status>().is_some() {
+            self.belonging.tell(response.headers_mut());
+        }
         if record.errand.is_some() {
             let took_us = u64::try_from(record.stopwatch.total().as_micros()).unwrap_or(u64::MAX);
             response.headers_mut().insert(TOOK_US, took_us.into());
@@ -139,7 +145,11 @@ impl Gate {
                 "there is no such service or method; reflection lists those there are",
             ));
         }
-        let key = match self.auth.admit(record, request.headers()).await {
+        let admitted = match self.belonging.check(request.headers()) {
+            Ok(()) => self.auth.admit(record, request.headers()).await,
+            Err(error) => Err(error),
+        };
+        let key = match admitted {
             Ok(key) => key,
             Err(error) => return Err(refuse(record, request.into_body(), &error).await),
         };

@@ -24,6 +24,7 @@
 mod allocator;
 mod audit;
 mod auth;
+mod belonging;
 mod body;
 mod cache;
 mod call;

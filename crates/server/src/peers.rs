@@ -16,7 +16,7 @@ pub(crate) use admission::TOKEN_LIFE;
 pub(crate) use dial::{cause, channel_over, connect};
 pub(crate) use format::{PEER_FILE, PeerFile};
 pub(crate) use hello::{Hello, http2};
-pub(crate) use keys::{Purpose, Seed, random};
+pub(crate) use keys::{Purpose, Seed, hex, random};
 pub(crate) use link::{LaneFigures, MESSAGE_BYTES_MAX, PATIENCE};
 pub(crate) use pass::Pass;
 pub use pass::new_cluster_secret;

@@ -2,6 +2,7 @@
 
 use crate::audit::Audit;
 use crate::auth::{Auth, AuthParts};
+use crate::belonging::Belonging;
 use crate::cache::ResultCache;
 use crate::config::{Config, ConfigError, duration_ms};
 use crate::connections::Connections;
@@ -506,7 +507,8 @@ async fn gate(
         receive_timeout: Duration::from_millis(config.limits.receive_timeout_ms),
     };
     let requests = Requests::new(config.metrics.max_collections);
-    let gate = Gate::new(dispatch, Arc::clone(&node.auth), requests, limits);
+    let checks = (Arc::clone(&node.auth), Belonging::of(&node.engine));
+    let gate = Gate::new(dispatch, checks, requests, limits);
     count_memory(&node.engine, &gate, node.cache.as_ref());
     Ok((Arc::new(gate), health))
 }

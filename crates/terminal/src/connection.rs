@@ -51,7 +51,13 @@ impl Connection {
     /// Connects to the server.
     pub async fn connect(&self) -> Result<Client, Failure> {
         let builder = self.credentials.builder()?.database(&self.database);
-        Ok(builder.on_retry(say_why()).connect(&self.address).await?)
+        let client = builder.on_retry(say_why()).connect(&self.address).await?;
+        for address in client.left_out() {
+            crate::output::note(format_args!(
+                "{address} is left out: it belongs to another cluster than the other addresses"
+            ));
+        }
+        Ok(client)
     }
 }
 

@@ -103,7 +103,11 @@ impl<'a> Attempts<'a> {
             return Step::Fail(Failed { error, retry_after: None });
         }
         let node = self.untried(Node::is_up).or_else(|| self.untried(|_| true));
-        Step::Send(node.expect("a given address is never forgotten"))
+        let none_is_left = || {
+            let reason = "no address leads to this client's cluster any more; check the addresses, and connect again";
+            Step::Fail(Failed { error: Error::Invalid(reason.to_owned()), retry_after: None })
+        };
+        node.map_or_else(none_is_left, Step::Send)
     }
 
     fn untried(&self, suits: impl Fn(&Node) -> bool) -> Option<Arc<Node>> {
@@ -141,6 +145,7 @@ impl<'a> Attempts<'a> {
 
     fn after_failure(&mut self, at: usize, status: &Status) -> Step {
         let node = Arc::clone(&self.open.remove(at).node.0);
+        self.nodes.note_headers(&node, status.metadata());
         let failure = Failed::new(status, &node.address);
         let is_unreachable = matches!(failure.error, Error::Unreachable { .. });
         if is_unreachable {

@@ -1,6 +1,7 @@
 //! One node, as far as the client knows it.
 
 use super::balance::Load;
+use super::belonging::{Claim, Voice};
 use crate::link::Link;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -32,8 +33,10 @@ pub(super) struct Node {
 #[derive(Default)]
 struct State {
     is_up: bool,
-    /// Its number and its cluster, from its own answer.
-    identity: Option<(u64, Vec<u8>)>,
+    /// Its number, from its own answer.
+    id: Option<u64>,
+    /// The cluster that it has named last.
+    claim: Option<Claim>,
     under_way: u32,
     wait_us: Option<(u32, Instant)>,
     failures: u32,
@@ -58,12 +61,28 @@ impl Node {
     }
 
     pub(super) fn id(&self) -> Option<u64> {
-        self.state().identity.as_ref().map(|(id, _)| *id)
+        self.state().id
     }
 
     /// None until it has said which cluster it belongs to.
-    pub(super) fn belongs_to(&self, cluster: &[u8]) -> Option<bool> {
-        self.state().identity.as_ref().map(|(_, own)| own == cluster)
+    pub(super) fn belongs_to(&self, cluster: &Claim) -> Option<bool> {
+        self.state().claim.as_ref().map(|own| own.id == cluster.id)
+    }
+
+    /// Its word on its cluster, unless it has said none or is lost.
+    pub(super) fn voice(&self) -> Option<Voice> {
+        let claim = self.state().claim.clone();
+        let (claim, address) = (claim.filter(|_| !self.is_lost())?, self.address.clone());
+        Some(Voice { address, claim, is_given: self.is_given, is_up: self.is_up() })
+    }
+
+    /// A node of another cluster has another number too.
+    pub(super) fn note_claim(&self, claim: Claim) {
+        let mut state = self.state();
+        if state.claim.as_ref().is_some_and(|before| before.id != claim.id) {
+            state.id = None;
+        }
+        state.claim = Some(claim);
     }
 
     pub(super) fn is_lost(&self) -> bool {
@@ -74,7 +93,7 @@ impl Node {
     pub(super) fn load(&self, now: Instant) -> Load {
         let state = self.state();
         let recent = state.wait_us.filter(|(_, at)| now < *at + WAIT_LIFE);
-        let id = state.identity.as_ref().map_or(0, |(id, _)| *id);
+        let id = state.id.unwrap_or(0);
         Load { id, under_way: state.under_way, wait_us: recent.map(|(wait_us, _)| wait_us) }
     }
 
@@ -89,9 +108,9 @@ impl Node {
     }
 
     /// Notes that the node said who it is.
-    pub(super) fn note_identity(&self, id: u64, cluster: Vec<u8>) {
+    pub(super) fn note_identity(&self, id: u64) {
         let mut state = self.state();
-        (state.is_up, state.identity, state.failures) = (true, Some((id, cluster)), 0);
+        (state.is_up, state.id, state.failures) = (true, Some(id), 0);
         state.next_question = Some(Instant::now() + PAUSE_MIN);
     }
 
@@ -99,7 +118,7 @@ impl Node {
     pub(super) fn note_question(&self, is_up: bool) {
         let mut state = self.state();
         let pause = PAUSE_MIN.saturating_mul(2_u32.saturating_pow(state.failures)).min(PAUSE_MAX);
-        let is_known = is_up && state.identity.is_some();
+        let is_known = is_up && state.id.is_some();
         state.failures = if is_known { 0 } else { state.failures.saturating_add(1) };
         (state.is_up, state.next_question) = (is_up, Some(Instant::now() + pause));
     }

@@ -1,6 +1,7 @@
 //! The nodes that a client knows, and how it learns of them and of their routes.
 
 use super::balance::Choice;
+use super::belonging::{CLUSTER_HEADER, Claim, Decision, decide};
 use super::node::{Node, QUESTION_TIMEOUT};
 use super::target::{Routed, Target, Work, complete_nodes, has_replica};
 use crate::error::{Error, Result};
@@ -8,7 +9,9 @@ use crate::link::LinkOptions;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use tokio::time::{Instant, timeout};
+use tokio::sync::mpsc;
+use tokio::time::{Instant, timeout, timeout_at};
+use tonic::metadata::MetadataMap;
 use tonic::{Code, Status};
 use vicinal_api::v1 as proto;
 use vicinal_types::limits;
@@ -21,6 +24,9 @@ const ROUTES_MAX: usize = 1_024;
 
 /// The addresses that are kept. A node may have a given one, an advertised one and an earlier one.
 const ADDRESSES_MAX: usize = 4 * limits::NODES_MAX;
+
+/// How long a connection waits for the other addresses, once most have named one cluster.
+const STRAGGLERS_WAIT: Duration = Duration::from_millis(200);
 
 /// The caller's settings for a cluster. None means the cluster's setting, or the default.
 #[derive(Clone, Copy, Debug, Default)]
@@ -41,13 +47,51 @@ pub(crate) struct Nodes {
 struct Known {
     /// The given addresses first, in their order.
     nodes: Vec<Arc<Node>>,
-    /// The cluster that a given address has named last.
-    cluster: Vec<u8>,
+    /// The cluster in use.
+    cluster: Claim,
+    /// The addresses have named two clusters of the same weight.
+    is_tied: bool,
     routes: BTreeMap<(String, String), Arc<Routed>>,
 }
 
+impl Known {
+    /// Chooses the cluster anew.
+    fn settle(&mut self) -> Result<()> {
+        let voices: Vec<_> = self.nodes.iter().filter_map(|node| node.voice()).collect();
+        let decision = decide(&voices, &self.cluster);
+        self.is_tied = matches!(decision, Decision::Tie(..));
+        match decision {
+            Decision::Cluster(cluster) => self.cluster = cluster,
+            Decision::Tie(one, other) => {
+                return Err(Error::Invalid(format!(
+                    "the servers at {one} and {other} do not belong to one cluster; give addresses of one cluster only"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    fn hear(&mut self, node: &Node, claim: Claim) {
+        node.note_claim(claim);
+        // The next request reports a tie.
+        let _tie = self.settle();
+    }
+
+    /// How long after the first answer the other addresses are still waited for.
+    fn patience(&self, connect_timeout: Duration) -> Duration {
+        let members = self.nodes.iter().filter(|node| node.belongs_to(&self.cluster) == Some(true));
+        match (self.cluster.has_peers, 2 * members.count() > self.nodes.len()) {
+            (_, true) => STRAGGLERS_WAIT,
+            // It may be a node that has lost its directory.
+            (false, false) if !self.cluster.id.is_empty() => connect_timeout,
+            (_, false) => QUESTION_TIMEOUT,
+        }
+    }
+}
+
 impl Nodes {
-    /// Connects to all addresses at once, and returns as soon as one of them answers.
+    /// Connects to all addresses at once. One must answer, and the others get a moment to say which
+    /// cluster they belong to.
     pub(crate) async fn connect(
         addresses: &[&str],
         options: LinkOptions,
@@ -61,28 +105,75 @@ impl Nodes {
             Ok(Node::new((*address).to_owned(), options.connect_later(address)?, true))
         };
         let nodes = addresses.iter().map(node).collect::<Result<Vec<_>>>()?;
-        let (sender, mut outcomes) = tokio::sync::mpsc::channel(nodes.len());
-        for node in &nodes {
-            let (node, sender, limit) = (Arc::clone(node), sender.clone(), options.connect_timeout);
+        let (sender, mut outcomes) = mpsc::channel(nodes.len());
+        let (limit, known) =
+            (options.connect_timeout, Known { nodes: nodes.clone(), ..Known::default() });
+        let all = Arc::new(Self { options, routing, known: Mutex::new(known) });
+        for node in nodes {
+            let (all, sender) = (Arc::clone(&all), sender.clone());
             tokio::spawn(async move {
-                let outcome = greet(&node, limit).await;
-                // Nobody listens once another node has answered.
+                let outcome = all.greet(&node, limit).await;
+                // Nobody listens once enough nodes have answered.
                 let _closed = sender.send(outcome).await;
             });
         }
         drop(sender);
         let mut reasons = Vec::new();
         while let Some(outcome) = outcomes.recv().await {
-            match outcome {
-                Ok(()) => {
-                    let known = Mutex::new(Known { nodes, ..Known::default() });
-                    return Ok(Arc::new(Self { options, routing, known }));
-                }
-                Err(reason) => reasons.push(reason),
+            if let Err(reason) = outcome {
+                reasons.push(reason);
+                continue;
             }
+            let answered = Instant::now();
+            let end = || answered + all.known().patience(limit);
+            while let Ok(Some(_)) = timeout_at(end(), outcomes.recv()).await {}
+            return Ok(all);
         }
         reasons.sort_unstable();
         Err(Error::Unreachable { address: addresses.join(","), reason: reasons.join(", ") })
+    }
+
+    /// Makes the first contact. A node that answers is reachable, even if it does not serve yet.
+    async fn greet(&self, node: &Node, limit: Duration) -> Result<(), String> {
+        let address = &node.address;
+        let answer = timeout(limit, node.link.clone().check_health()).await;
+        match answer.map_err(|_| format!("{address} does not answer"))? {
+            Ok(headers) => {
+                node.note_request(true);
+                self.note_headers(node, &headers);
+            }
+            Err(status) => {
+                if let Error::Unreachable { reason, .. } = Error::from_status(&status, address) {
+                    return Err(format!("{address}: {reason}"));
+                }
+                node.note_request(is_refusal(&status, node));
+            }
+        }
+        Ok(())
+    }
+
+    /// Notes the cluster that an answer names, if it names one.
+    pub(super) fn note_headers(&self, node: &Node, headers: &MetadataMap) {
+        if let Some(claim) = Claim::of_headers(headers) {
+            self.known().hear(node, claim);
+        }
+    }
+
+    /// Names the cluster in use in a request, so that no other takes it.
+    pub(crate) fn address_to_cluster(&self, headers: &mut MetadataMap) {
+        let id = Arc::clone(&self.known().cluster.id);
+        if let Some(id) = id.parse().ok().filter(|_| !id.is_empty()) {
+            headers.insert(CLUSTER_HEADER, id);
+        }
+    }
+
+    /// The given addresses that lead to another cluster than the one in use.
+    pub(crate) fn left_out(&self) -> Vec<String> {
+        let known = self.known();
+        let is_left_out = |node: &&Arc<Node>| {
+            node.is_given && !known.is_tied && node.belongs_to(&known.cluster) == Some(false)
+        };
+        known.nodes.iter().filter(is_left_out).map(|node| node.address.clone()).collect()
     }
 
     fn known(&self) -> MutexGuard<'_, Known> {
@@ -135,26 +226,18 @@ impl Nodes {
         Arc::clone(routes.entry(key).or_insert(routed))
     }
 
-    /// The given nodes, and the advertised ones that have proved to be of the same cluster.
+    /// The nodes of the cluster in use, and the given ones that have named no cluster.
     pub(super) fn usable(&self) -> Vec<Arc<Node>> {
         let known = self.known();
         let is_usable =
-            |node: &&Arc<Node>| node.is_given || node.belongs_to(&known.cluster) == Some(true);
+            |node: &&Arc<Node>| node.belongs_to(&known.cluster).unwrap_or(node.is_given);
         known.nodes.iter().filter(is_usable).cloned().collect()
     }
 
-    /// Fails if the given addresses lead to servers that do not share their data.
+    /// Fails if the addresses lead to several clusters, and none of them is the one.
     pub(super) fn check_one_cluster(&self) -> Result<()> {
-        let known = self.known();
-        let find = |belongs| {
-            let mut given = known.nodes.iter().filter(|node| node.is_given && node.is_up());
-            given.find(|node| node.belongs_to(&known.cluster) == Some(belongs))
-        };
-        let Some((stranger, member)) = find(false).zip(find(true)) else { return Ok(()) };
-        Err(Error::Invalid(format!(
-            "the servers at {} and {} do not belong to one cluster; give addresses of one cluster only",
-            member.address, stranger.address
-        )))
+        let mut known = self.known();
+        if known.is_tied { known.settle() } else { Ok(()) }
     }
 
     /// Chooses among some nodes: the best ones by the route, then other replicas, then any.
@@ -186,12 +269,16 @@ impl Nodes {
         choice.among(&loads).map(|at| nodes.swap_remove(at))
     }
 
-    /// Asks in the background after the nodes that are down or unknown, and for a route that is
+    /// Asks in the background after the nodes that are down, unknown or left out, and for a route that is
     /// older than `age_max`.
     pub(super) fn survey(self: &Arc<Self>, routed: Option<&Arc<Routed>>, age_max: Duration) {
-        let (now, nodes) = (Instant::now(), self.known().nodes.clone());
+        let (now, (nodes, cluster)) = (Instant::now(), {
+            let known = self.known();
+            (known.nodes.clone(), known.cluster.clone())
+        });
         for node in &nodes {
-            if !node.is_up() || routed.is_some() && node.id().is_none() {
+            let is_left_out = node.is_given && node.belongs_to(&cluster) == Some(false);
+            if !node.is_up() || is_left_out || routed.is_some() && node.id().is_none() {
                 self.question(node, routed);
             }
         }
@@ -221,7 +308,10 @@ impl Nodes {
     async fn ask(self: Arc<Self>, node: Arc<Node>, routed: Option<Arc<Routed>>) {
         let question = async {
             let link = node.link.clone();
-            let Some(routed) = &routed else { return link.check_health().await.map(|()| None) };
+            let Some(routed) = &routed else {
+                self.note_headers(&node, &link.check_health().await?);
+                return Ok::<_, Status>(None);
+            };
             let route = link.cluster().route(routed.request.clone()).await?;
             Ok(Some((routed, route.into_inner())))
         };
@@ -229,20 +319,25 @@ impl Nodes {
             Ok(Ok(Some((routed, route)))) => self.adopt(&node, routed, route),
             Ok(Ok(None)) => node.note_question(true),
             // An older server refuses the question, and so does one without the collection.
-            Ok(Err(status)) => node.note_question(is_refusal(&status, &node)),
+            Ok(Err(status)) => {
+                node.note_question(is_refusal(&status, &node));
+                self.note_headers(&node, status.metadata());
+            }
             Err(_) => node.note_question(false),
         }
     }
 
     fn adopt(&self, from: &Node, routed: &Routed, route: proto::RouteResponse) {
         let mut known = self.known();
-        from.note_identity(route.node_id, route.cluster_id.clone());
-        if from.is_given {
-            known.cluster.clone_from(&route.cluster_id);
+        let claim = Claim::of_route(&route);
+        // The headers of the same cluster say more than a route.
+        if from.belongs_to(&claim) != Some(true) {
+            known.hear(from, claim);
         }
+        from.note_identity(route.node_id);
         // A node that knows no leader may be cut off, and then takes all others for dead.
         let is_informed = route.shards.iter().any(|shard| shard.leader != 0);
-        if route.cluster_id != known.cluster || !is_informed {
+        if from.belongs_to(&known.cluster) != Some(true) || !is_informed {
             return;
         }
         if self.routing.discovers != Some(false) {
@@ -271,21 +366,6 @@ impl Nodes {
             }
         }
     }
-}
-
-/// Makes the first contact. A node that answers is reachable, even if it does not serve yet.
-async fn greet(node: &Node, limit: Duration) -> Result<(), String> {
-    let address = &node.address;
-    let answer = timeout(limit, node.link.clone().check_health()).await;
-    let Err(status) = answer.map_err(|_| format!("{address} does not answer"))? else {
-        node.note_request(true);
-        return Ok(());
-    };
-    if let Error::Unreachable { reason, .. } = Error::from_status(&status, address) {
-        return Err(format!("{address}: {reason}"));
-    }
-    node.note_request(is_refusal(&status, node));
-    Ok(())
 }
 
 /// Says whether a failure comes from a node that serves.

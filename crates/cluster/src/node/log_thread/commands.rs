@@ -95,9 +95,14 @@ impl<S: StateMachine> LogThread<S> {
         let reason = match catch_unwind(AssertUnwindSafe(|| Replica::new(start, options, log))) {
             Ok(Ok(replica)) => {
                 self.queue.add(id, machine, Arc::clone(&shared));
+                let log = self.log.lock();
+                let (first, last) = (log.first_index(id), log.last_index(id));
+                drop(log);
+                // A start returns once the target is reached. A replica that is alone must count as
+                // leader by then.
+                shared.set_log_side(&replica, first..=last);
                 // Later entries of a group with other members need a majority, which may need this
                 // node to be up.
-                let last = self.log.lock().last_index(id);
                 shared.set_target(if replica.is_alone() { last } else { replica.commit() });
                 let first_read = mix(self.options.seed ^ mix(self.shared.clock().unix_micros()));
                 self.groups.insert(id, Group::new(id, replica, shared, Reads::new(first_read)));

@@ -119,10 +119,17 @@ async fn clients_leave_out_a_first_node_that_was_emptied() {
     cluster.node(0).create("docs").await;
     for id in 0..6 {
         let late = Client::connect(&addresses).await.expect("a client");
+        assert!(late.left_out().iter().all(|address| *address == cluster.addresses(0..1)[0]));
         let client = if id % 2 == 0 { &early } else { &late };
         assert_eq!(client.collection("docs").delete(vec![id]).await.expect("deleted").deleted, 1);
         assert_eq!(client.cluster_status().await.expect("a status").nodes.len(), 3);
     }
+
+    let is_noticed = async || {
+        early.cluster_status().await.expect("a status");
+        early.left_out() == cluster.addresses(0..1)
+    };
+    eventually("the client says which address it leaves out", is_noticed).await;
 
     // One member counts for more than a server that has never had a peer.
     cluster.stop(1).await;
