@@ -43,7 +43,8 @@ spec:
   replicas: 3
   # The first pod cannot become ready without the others.
   podManagementPolicy: Parallel
-  # In a rolling update, this is the time for a node to catch up before the next one stops.
+  # A pause between the pods of a rolling update. Kubernetes before 1.34 ignores it for parallel pods,
+  # so the guard is the readiness probe.
   minReadySeconds: 30
   selector:
     matchLabels: {app.kubernetes.io/name: vicinal, app.kubernetes.io/component: node}
@@ -88,6 +89,10 @@ spec:
               value: vicinal-0.vicinal-peers:7880,vicinal-1.vicinal-peers:7880,vicinal-2.vicinal-peers:7880
             - name: VICINAL_CLUSTER__SECRET_FILE
               value: /etc/vicinal-secret/cluster
+            # A pod that hears from no leader counts as ready after this time. It must outlast a stale
+            # DNS entry, which can live for 30 s.
+            - name: VICINAL_CLUSTER__READY_WAIT_S
+              value: "90"
           ports:
             - {name: grpc, containerPort: 7878}
             - {name: http, containerPort: 7879}
@@ -98,7 +103,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # This is about the node alone, so the loss of another does not take it out of service.
+          # A node is ready once it has caught up. The loss of another does not take it out of service.
           readinessProbe:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2
