@@ -142,6 +142,11 @@ fn for_cluster(mut builder: ClientBuilder, settings: &Settings) -> ClientBuilder
 
 #[pymethods]
 impl Connection {
+    /// Returns the given addresses that lead to another cluster than the rest.
+    fn left_out(&self) -> PyResult<Vec<String>> {
+        Ok(self.0.get()?.left_out())
+    }
+
     /// Returns a call whose result is the answer, or a stream of answers.
     fn call(&self, method: &str, request: &Bound<'_, PyAny>) -> PyResult<Call> {
         let client = self.0.get()?;

@@ -59,6 +59,14 @@ def test_a_cluster_spreads_reads_and_outlives_its_leader(
     assert sum(len(page) for page in points.export()) == 31
 
 
+def test_an_address_of_another_cluster_is_left_out(nodes: list[vicinal.LocalDatabase]) -> None:
+    with vicinal.local() as lone:
+        with pytest.warns(RuntimeWarning, match=f"{lone.address} is left out"):
+            db = vicinal.connect([lone.address, nodes[0].address])
+        db.create("points", vector=vicinal.Vector(2, "l2"))
+        assert nodes[1]["points"].count() == 0
+
+
 def test_wrong_settings_name_the_choices(line: vicinal.Collection) -> None:
     wrong: list[tuple[dict[str, Any], str]] = [
         ({"consistency": "strict"}, "strong, session, bounded, eventual"),

@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 import os
 import threading
+import warnings
 import weakref
 from collections.abc import Awaitable, Callable, Generator
 from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
@@ -48,6 +49,9 @@ class Channel:
         if self._connection is None or self._process != os.getpid():
             self._connection = await self.finish(_connect(self.settings))
             self._process = os.getpid()
+            for address in self._connection.left_out():
+                reason = "it belongs to another cluster than the other addresses"
+                warnings.warn(f"{address} is left out: {reason}", RuntimeWarning, stacklevel=2)
         return self._connection
 
     async def call(self, method: str, request: Message) -> Any:

@@ -20,6 +20,7 @@ class Call(Generic[_T_co]):
 
 @final
 class Connection:
+    def left_out(self) -> list[str]: ...
     def call(self, method: str, request: dict[str, Any]) -> Call[Any]: ...
 
 @final

@@ -79,8 +79,12 @@ impl CollectionHandle {
         if consistency == Consistency::Strong && cluster.peers.is_in_cluster() {
             groups.push((GroupId::CATALOGUE, Freshness::Latest));
         }
-        let shards = shards.to_vec();
-        let reply = move |fresh: Result<()>| done(fresh.and_then(|()| engine.positions(&shards)));
+        let (shards, collection) = (shards.to_vec(), self.id);
+        let reply = move |fresh: Result<()>| {
+            // A node that has just started learns of its wrong clock during the wait.
+            let fresh = fresh.and_then(|()| engine.cluster().check_clock(collection));
+            done(fresh.and_then(|()| engine.positions(&shards)));
+        };
         cluster.await_fresh(groups, timeout, Box::new(reply));
     }
 }

@@ -15,7 +15,6 @@ pub(crate) use lease::{Lease, Tokens};
 use crate::config::Config;
 use crate::freshness;
 use crate::peer::Peer;
-use crate::peers::check_member;
 use crate::record::{Record, Records};
 use crate::rpc::Need;
 use crate::watched::Watched;
@@ -92,7 +91,7 @@ impl Auth {
         if record.rpc.need() == Need::Nothing {
             return Ok(None);
         }
-        check_member(self.store.engine())?;
+        self.store.engine().check_serving()?;
         let turn_away = |reason: &str| {
             let mut facts = record.facts.lock();
             (facts.is_turned_away, facts.detail) = (true, Some(reason.to_owned()));

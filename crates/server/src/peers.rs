@@ -269,11 +269,6 @@ impl Drop for Owed {
     }
 }
 
-/// Refuses if this node was removed or cannot speak for its cluster, and says what to do.
-pub(crate) fn check_member(engine: &Engine) -> Result<()> {
-    engine.check_serving()
-}
-
 fn unknown(node: NodeId) -> Error {
     Error::unavailable(format!("the address of node {} is not known here; try again", node.0))
 }

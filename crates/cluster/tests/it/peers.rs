@@ -41,22 +41,25 @@ impl Trio {
     fn start() -> Self {
         let (nodes, disks, journals) = Default::default();
         let mut trio = Self { nodes, disks, journals };
-        for number in 1..=3 {
-            let (id, disk) = (member(number).node, SimDisk::new(1));
-            let transport = Arc::new(Direct { from: id, nodes: Arc::clone(&trio.nodes) });
-            let peering = Peering { cluster: [9; 16], incarnation: [number; 16], transport };
-            let node =
-                start_with(&disk, |options| (options.node, options.peering) = (id, Some(peering)));
-            let node = node.expect("a good disk");
-            node.set_peers((1..=3).map(|number| (member(number).node, [number; 16])).collect());
-            let (counter, journal) = Counter::new();
-            let origin = Origin::Founder((1..=3).map(member).collect());
-            node.add_group(GroupStart { origin, ..GroupStart::empty(ONE) }, counter);
-            trio.nodes.write().insert(id, node);
-            trio.disks.insert(id, disk);
-            trio.journals.insert(id, journal);
-        }
+        (1..=3).for_each(|number| trio.start_empty(number));
         trio
+    }
+
+    /// Starts a node on an empty disk, with the incarnation that the others know.
+    fn start_empty(&mut self, number: u8) {
+        let (id, disk) = (member(number).node, SimDisk::new(1));
+        let transport = Arc::new(Direct { from: id, nodes: Arc::clone(&self.nodes) });
+        let peering = Peering { cluster: [9; 16], incarnation: [number; 16], transport };
+        let node =
+            start_with(&disk, |options| (options.node, options.peering) = (id, Some(peering)));
+        let node = node.expect("a good disk");
+        node.set_peers((1..=3).map(|number| (member(number).node, [number; 16])).collect());
+        let (counter, journal) = Counter::new();
+        let origin = Origin::Founder((1..=3).map(member).collect());
+        node.add_group(GroupStart { origin, ..GroupStart::empty(ONE) }, counter);
+        self.nodes.write().insert(id, node);
+        self.disks.insert(id, disk);
+        self.journals.insert(id, journal);
     }
 
     fn node(&self, id: NodeId) -> Node<Counter> {
@@ -119,6 +122,29 @@ fn a_minority_refuses_strong_reads_and_stops_without_waiting() {
     node.stop();
     assert!(wait(&unanswered).is_err());
     assert!(!texts(&trio.journals[&id]).contains(&"lost".to_owned()));
+}
+
+#[test]
+fn a_heartbeat_shows_that_a_log_has_lost_acknowledged_entries() {
+    let (mut trio, all) = (Trio::start(), [1, 2, 3].map(NodeId));
+    let mut stopped = None;
+    // A new leader knows of no acknowledgement, and lets the node catch up. Then we try again.
+    until("the loss is noticed", || {
+        let leader = trio.on_leader(&all, |node| put(node, ONE, "kept").is_ok());
+        let number = if leader == NodeId(1) { 2 } else { 1 };
+        let id = member(number).node;
+        let index = read(&trio.node(id), PATIENCE).expect("a majority lives");
+        trio.node(id).stop();
+        trio.start_empty(number);
+        until("it stops or catches up", || {
+            let status = trio.node(id).status(ONE).expect("it is known");
+            stopped = status.stopped;
+            stopped.is_some() || status.applied >= index
+        });
+        assert_eq!(trio.node(id).lost_entries(), stopped);
+        stopped.is_some()
+    });
+    assert!(stopped.is_some_and(|reason| reason.contains("put back from an older copy")));
 }
 
 #[test]

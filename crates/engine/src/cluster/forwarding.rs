@@ -115,11 +115,6 @@ impl Cluster {
         command: Bytes,
         done: Reply<Applied>,
     ) {
-        if group != GroupId::CATALOGUE
-            && let Err(error) = self.check_clock(collection)
-        {
-            return done(Err(error));
-        }
         let pending = Pending {
             collection,
             group,
@@ -162,6 +157,12 @@ impl Cluster {
             let dropped = Error::not_found("the collection was dropped before the write was done");
             return self.forwarded.take(id).map_or((), |it| (it.done)(Err(dropped)));
         };
+        // Before each attempt, because a node that has just started knows no other clock yet.
+        if group != GroupId::CATALOGUE
+            && let Err(error) = self.check_clock(collection)
+        {
+            return self.forwarded.take(id).map_or((), |it| it.fail(error));
+        }
         let leader = hint.or_else(|| self.leader_of(group, &nodes));
         let waited = self.clock.now().saturating_duration_since(began);
         let is_with_leader = asked.is_some() && asked == leader;

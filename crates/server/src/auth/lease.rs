@@ -5,7 +5,6 @@
 
 use super::Auth;
 use crate::peer::Peer;
-use crate::peers::check_member;
 use crate::record::Record;
 use crate::status::status;
 use http::header::AUTHORIZATION;
@@ -87,7 +86,7 @@ impl Lease {
     /// `Unauthenticated` or `Denied` if the stream must end.
     pub(crate) async fn check(&self) -> Result<()> {
         let (auth, holder) = (&self.auth, self.holder.lock().clone());
-        check_member(auth.store.engine())?;
+        auth.store.engine().check_serving()?;
         let registry = auth.registry()?;
         let gone = || Error::unauthenticated("the credentials are no longer valid; ask an admin");
         let caller = match holder.caller {

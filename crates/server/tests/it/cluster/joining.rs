@@ -129,8 +129,9 @@ async fn a_removed_node_is_shut_out_and_comes_back_under_a_new_number() {
     cluster.manage(0).remove(request).await.expect("removed");
     // It has missed its removal, and has a valid certificate.
     cluster.restart(3).await;
-    eventually("it knows", async || cluster.node(3).http("/readyz").await.0 == 503).await;
-    says(&cluster.node(3).http("/readyz").await.1, "empty its data directory");
+    let readiness = async || cluster.node(3).http("/readyz").await;
+    eventually("it knows", async || readiness().await.1.contains("empty its data directory")).await;
+    assert_eq!(readiness().await.0, 503);
     let listed =
         cluster.node(3).collections().list_collections(v1::ListCollectionsRequest::default()).await;
     refused(listed, Code::Unavailable, "was removed from its cluster");

@@ -73,10 +73,10 @@ fn a_clock_that_is_ahead_cannot_make_rows_expire() {
         drop(world);
         insert(&run.engine(follower), &[seconds], 0)
     };
-    for seconds in [-3_600, 4] {
-        assert_eq!(insert_ahead(seconds).expect("it is within the limit").inserted, 1);
+    assert_eq!(insert_ahead(4).expect("it is within the limit").inserted, 1);
+    for seconds in [-3_600, 3_600] {
+        let refusal = insert_ahead(seconds).expect_err("it is an hour off");
+        assert_eq!(refusal.kind(), ErrorKind::Unavailable, "{refusal}");
+        assert!(refusal.to_string().contains("synchronise the clocks"), "{refusal}");
     }
-    let refusal = insert_ahead(3_600).expect_err("it is an hour ahead");
-    assert_eq!(refusal.kind(), ErrorKind::Conflict, "{refusal}");
-    assert!(refusal.to_string().contains("synchronise the nodes' clocks"), "{refusal}");
 }
