@@ -71,6 +71,39 @@ impl Client {
         self.answer(self.live_link().await?.cluster().r#move(self.request(request)).await).map(drop)
     }
 
+    /// Lets a shard's replicas stay where they were before the move that is under way, and returns
+    /// their nodes. The call is sent once.
+    ///
+    /// # Errors
+    /// A refusal if nothing moves, if the old replica is gone, or if the cluster would begin the
+    /// move again. `PERMISSION_DENIED` unless the caller is an admin.
+    pub async fn cancel_move(&self, shard: u64) -> Result<Vec<u64>> {
+        let request = self.request(proto::CancelMoveRequest { shard });
+        Ok(self.answer(self.live_link().await?.cluster().cancel_move(request).await)?.nodes)
+    }
+
+    /// Says what [`give_up_shard`](Self::give_up_shard) would lose, and changes nothing.
+    ///
+    /// # Errors
+    /// A refusal if a node that answers has a replica of the shard. `PERMISSION_DENIED` unless the
+    /// caller is an admin.
+    pub async fn lost_shard(&self, shard: u64) -> Result<proto::ShardStatus> {
+        let send = |link: Link, request| async move { link.cluster().give_up_shard(request).await };
+        let shown =
+            self.call(proto::GiveUpShardRequest { shard, accept_loss: false }, send).await?;
+        shown.lost.ok_or_else(|| self.answer_error("it has no shard"))
+    }
+
+    /// Replaces a shard whose nodes are all silent by an empty one. Its rows are lost for good. The
+    /// call is sent once.
+    ///
+    /// # Errors
+    /// As [`lost_shard`](Self::lost_shard), and a refusal below feature level 8.
+    pub async fn give_up_shard(&self, shard: u64) -> Result<proto::GiveUpShardResponse> {
+        let request = self.request(proto::GiveUpShardRequest { shard, accept_loss: true });
+        self.answer(self.live_link().await?.cluster().give_up_shard(request).await)
+    }
+
     /// Lists the reasons why a node should not stop now. `None` checks the node that answers.
     ///
     /// # Errors

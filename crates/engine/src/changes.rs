@@ -9,7 +9,6 @@ use crate::request::Done;
 use std::sync::mpsc;
 use std::time::Duration;
 use vicinal_cluster::Freshness;
-use vicinal_planner::Placement;
 use vicinal_types::{CollectionId, Error, GroupId, RequestId, Result};
 
 impl Engine {
@@ -87,7 +86,7 @@ impl Engine {
         let cluster = self.cluster();
         let is_hold = matches!(command, CatalogueCommand::HoldLevel { .. });
         let request = request.or_else(|| (!is_hold).then(|| cluster.new_request_id()));
-        let command = self.placed(command);
+        let command = self.placed(command)?;
         self.catalogue().read(|state| state.check(&command, request))?;
         let (to, data) =
             ((CollectionId::default(), GroupId::CATALOGUE), cluster.encode(&command, request));
@@ -98,21 +97,17 @@ impl Engine {
     }
 
     /// Chooses the first voters of a new collection. A restore's files are on this node.
-    fn placed(&self, command: CatalogueCommand) -> CatalogueCommand {
+    fn placed(&self, command: CatalogueCommand) -> Result<CatalogueCommand> {
         let founders = if let CatalogueCommand::Create { spec, .. } = &command {
-            let overview = self.cluster().overview();
-            let shards = overview.shard_facts();
-            let mut placement = Placement::new(&overview.nodes, &shards);
             let count = spec.shards.min(vicinal_types::limits::SHARDS_MAX);
-            let or_here =
-                |nodes: Vec<_>| if nodes.is_empty() { vec![self.node_id()] } else { nodes };
-            (0..count).map(|_| or_here(placement.found(spec.replicas))).collect()
+            self.cluster().founders(spec.replicas, count)?
         } else if let CatalogueCommand::Restore { restored, .. } = &command {
             vec![vec![self.node_id()]; restored.shards().len()]
         } else {
-            return command;
+            return Ok(command);
         };
-        CatalogueCommand::Cluster(ClusterCommand::Placed { founders, command: Box::new(command) })
+        let command = Box::new(command);
+        Ok(CatalogueCommand::Cluster(ClusterCommand::Placed { founders, command }))
     }
 
     /// Waits until every living node has applied a change, so that the caller's next request finds

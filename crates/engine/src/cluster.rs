@@ -15,7 +15,7 @@ mod steward;
 mod waits;
 mod whereabouts;
 
-pub(crate) use facts::ShardOverview;
+pub(crate) use facts::{Overview, ShardOverview};
 pub(crate) use keeper::Keeper;
 pub(crate) use leading::Applied;
 

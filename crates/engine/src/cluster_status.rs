@@ -1,7 +1,7 @@
 //! The state of a cluster, as one node sees it.
 
 use crate::catalogue::{Duty, ReplicaEntry};
-use crate::cluster::{Cluster, ShardOverview};
+use crate::cluster::{Cluster, Overview, ShardOverview};
 use crate::engine::Engine;
 use crate::peers::{Contact, KnownNode, MembersReport, ReplicaReport};
 use std::time::Duration;
@@ -13,12 +13,16 @@ use vicinal_types::{GroupId, NodeId, ReplicaId, ShardId, SlotRange};
 pub struct ClusterStatus {
     /// The node that tells.
     pub node: NodeId,
+    /// The id of its cluster.
+    pub cluster_id: [u8; 16],
     /// All nodes, by number.
     pub nodes: Vec<NodeStatus>,
     /// The catalogue's group, and then all shards.
     pub shards: Vec<ShardStatus>,
     /// The replicas that are coming or going.
     pub moves: Vec<MoveStatus>,
+    /// The shards with fewer copies than declared. A whole cluster with too few nodes has some.
+    pub shortages: Vec<Shortage>,
     /// Every node is up, and every group has a leader and all the replicas that the nodes allow.
     pub is_whole: bool,
 }
@@ -52,6 +56,8 @@ pub struct NodeStatus {
     pub build_cpu: Duration,
     /// Indexes that it has fetched instead.
     pub indexes_fetched: u64,
+    /// The later node that answers at its address, while it is silent itself.
+    pub successor: Option<NodeId>,
 }
 
 /// The state of a node.
@@ -80,8 +86,8 @@ pub struct ShardStatus {
     pub slots: SlotRange,
     /// The node that leads it.
     pub leader: Option<NodeId>,
-    /// Its rows.
-    pub rows: u64,
+    /// Its rows, as last reported. None if no replica with rows has reported to this node.
+    pub rows: Option<u64>,
     /// Whether most of its voters are up.
     pub has_majority: bool,
     /// Its replicas, by number.
@@ -131,6 +137,25 @@ pub struct MoveStatus {
     pub to: Option<NodeId>,
     /// Why.
     pub reason: String,
+    /// Bytes of files that have reached the new replica.
+    pub bytes_copied: u64,
+    /// Bytes of files that it needs in all; 0 until it has begun to fetch them.
+    pub bytes_total: u64,
+}
+
+/// A shard with fewer copies than declared. Broken replicas and those of lost nodes do not count.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Shortage {
+    /// The shard.
+    pub shard: ShardId,
+    /// Its copies that vote.
+    pub voters: u32,
+    /// The declared number of them, or the default for this many nodes.
+    pub voters_declared: u32,
+    /// Its other copies.
+    pub readers: u32,
+    /// The declared number of them.
+    pub readers_declared: u32,
 }
 
 impl Engine {
@@ -161,7 +186,10 @@ impl Engine {
                     && facts.iter().all(|shard| shard.is_settled)
                     && Placement::new(&overview.nodes, &facts).repairs().is_empty()));
         let moves = overview.shards.iter().flat_map(moves_of).collect();
-        ClusterStatus { node: self.node_id(), nodes, shards, moves, is_whole }
+        let shortage = |shard| shortage_of(cluster, &overview, shard);
+        let shortages = overview.shards.iter().filter_map(shortage).collect();
+        let (node, cluster_id) = (self.node_id(), cluster.peers.identity.cluster_id);
+        ClusterStatus { node, cluster_id, nodes, shards, moves, shortages, is_whole }
     }
 }
 
@@ -196,6 +224,7 @@ fn of_node(cluster: &Cluster, known: &KnownNode, shards: &[ShardStatus]) -> Node
         index_builds: report.map_or(0, |it| it.index_builds),
         build_cpu: report.map(|it| it.build_cpu).unwrap_or_default(),
         indexes_fetched: report.map_or(0, |it| it.indexes_fetched),
+        successor: cluster.successor_of(node),
     }
 }
 
@@ -226,13 +255,13 @@ fn of_catalogue(cluster: &Cluster, known: &[KnownNode]) -> ShardStatus {
         collection: String::new(),
         slots: SlotRange::ALL,
         leader: cluster.peers.board.leader(group, &nodes).map(|(_, node)| node),
-        rows: 0,
+        rows: Some(0),
         has_majority: has_majority(&replicas),
         replicas,
     }
 }
 
-fn of_shard(cluster: &Cluster, shard: &ShardOverview) -> ShardStatus {
+pub(crate) fn of_shard(cluster: &Cluster, shard: &ShardOverview) -> ShardStatus {
     let role = |replica: &(ReplicaEntry, Option<ReplicaReport>)| match replica.0.duty {
         Duty::Leaves => ReplicaRole::Leaving,
         Duty::Votes | Duty::Reads if shard.is_coming(replica) => ReplicaRole::Joining,
@@ -240,13 +269,14 @@ fn of_shard(cluster: &Cluster, shard: &ShardOverview) -> ShardStatus {
         Duty::Reads => ReplicaRole::Reader,
     };
     let replicas = of_replicas(cluster, &shard.members, &shard.replicas, role);
+    let counted = shard.reports().filter_map(|it| Some((it.applied, it.known_rows()?)));
     ShardStatus {
         shard: shard.place.group,
         database: shard.live.info.database.clone(),
         collection: shard.live.info.spec.name.clone(),
         slots: shard.place.slots,
         leader: shard.leader,
-        rows: shard.reports().max_by_key(|it| it.applied).map_or(0, |it| it.rows),
+        rows: counted.max().map(|(_, rows)| rows),
         has_majority: has_majority(&replicas),
         replicas,
     }
@@ -295,12 +325,48 @@ fn has_majority(replicas: &[ReplicaStatus]) -> bool {
 fn moves_of(shard: &ShardOverview) -> Vec<MoveStatus> {
     let copies = &shard.place.copies;
     let mut leaving = copies.all.iter().filter(|it| it.duty == Duty::Leaves).map(|it| it.node);
-    let mut coming = shard.replicas.iter().filter(|it| shard.is_coming(it)).map(|(it, _)| it.node);
-    let next = || match (leaving.next(), coming.next()) {
-        (None, None) => None,
-        (from, to) => {
-            Some(MoveStatus { shard: shard.place.group, from, to, reason: copies.reason.clone() })
-        }
+    let mut coming = shard.replicas.iter().filter(|it| shard.is_coming(it));
+    let next = || {
+        let (from, to) = (leaving.next(), coming.next());
+        let (bytes_copied, bytes_total) = match to.and_then(|(_, report)| report.as_ref()) {
+            Some(report) if report.is_serving => (report.disk_bytes, report.disk_bytes),
+            report => report.and_then(|it| it.seed_bytes).unwrap_or_default(),
+        };
+        (from.is_some() || to.is_some()).then(|| MoveStatus {
+            shard: shard.place.group,
+            from,
+            to: to.map(|(entry, _)| entry.node),
+            reason: copies.reason.clone(),
+            bytes_copied,
+            bytes_total,
+        })
     };
     std::iter::from_fn(next).collect()
+}
+
+fn shortage_of(cluster: &Cluster, overview: &Overview, shard: &ShardOverview) -> Option<Shortage> {
+    let (roster, members, facts) = (cluster.peers.roster(), &shard.members, shard.facts());
+    let (mut voters, mut readers) = (0, 0);
+    for replica @ (entry, report) in &shard.replicas {
+        let is_gone = roster.was_removed(entry.node)
+            || overview.is_lost(entry.node)
+            || shard.is_out(entry)
+            || shard.place.copies.on(entry.node) != Some(entry)
+            || report.as_ref().is_some_and(|it| it.problem.is_some());
+        let is_in_place = entry.duty != Duty::Leaves && !shard.is_coming(replica);
+        if is_gone {
+            continue;
+        }
+        if members.votes(entry.replica) || (is_in_place && entry.duty == Duty::Votes) {
+            voters += 1;
+        } else if report.as_ref().map_or(is_in_place, |it| it.is_serving) {
+            readers += 1;
+        }
+    }
+    let staying = overview.nodes.iter().filter(|it| !it.is_draining).count();
+    let voters_declared = u32::try_from(facts.voters_promised(staying)).unwrap_or(u32::MAX);
+    let (shard, readers_declared) = (facts.group, facts.readers_declared);
+    let is_short =
+        voters < voters_declared || voters + readers < voters_declared + readers_declared;
+    is_short.then_some(Shortage { shard, voters, voters_declared, readers, readers_declared })
 }

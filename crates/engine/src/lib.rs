@@ -59,6 +59,7 @@ mod joining;
 mod levels;
 mod marks;
 mod membership;
+mod moves;
 mod opening;
 mod options;
 mod outdated;
@@ -73,6 +74,7 @@ mod recovery;
 mod release;
 mod request;
 mod resources;
+mod restarts;
 mod routes;
 mod row_rule;
 mod rows;
@@ -91,6 +93,7 @@ pub use aggregate::{Aggregate, Aggregated, Figure, Function, Group, GroupColumn,
 pub use catalogue::AccessRecords;
 pub use cluster_status::{
     ClusterStatus, MoveStatus, NodeState, NodeStatus, ReplicaRole, ReplicaStatus, ShardStatus,
+    Shortage,
 };
 pub use engine::{Engine, EngineThread};
 pub use explanation::{
@@ -114,6 +117,7 @@ pub use request::{
     SearchReport, SegmentDescription, SegmentIndexDescription, SegmentState, ShardDescription,
     Stats, Summary, ValueSpread,
 };
+pub use restarts::Obstacle;
 pub use routes::{Consistency, ShardRoute};
 pub use search::merge_pages;
 pub use snapshot::{Pinned, PinnedFile, RestoreAs, SnapshotCollection, StagedFile, Staging};

@@ -1,8 +1,8 @@
 //! The engine's part in a cluster: the calls of other nodes, and changes of the list of nodes.
 
-use crate::catalogue::{CatalogueCommand, CatalogueOutcome, ClusterCommand, Duty};
-use crate::cluster::{ShardOverview, title};
-use crate::cluster_status::{NodeState, ShardStatus};
+use crate::catalogue::{CatalogueCommand, CatalogueOutcome, ClusterCommand};
+use crate::cluster::ShardOverview;
+use crate::cluster_status::NodeState;
 use crate::engine::Engine;
 use crate::peers::format::encode_answer;
 use crate::peers::{Applicant, KnownNode, Standing, Welcome};
@@ -11,13 +11,10 @@ use bytes::Bytes;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_storage::Identity;
-use vicinal_types::{Error, NodeId, Result, ShardId};
+use vicinal_types::{Error, NodeId, Result};
 
 /// Pause between two looks at the leaderships that are being handed over.
 const HAND_OVER_PAUSE: Duration = Duration::from_millis(20);
-
-/// A voter that lacks more entries would hold up writes if they needed it.
-const LAG_MAX: u64 = 1_000;
 
 impl Engine {
     /// The cluster and node that the data directory belongs to.
@@ -130,72 +127,10 @@ impl Engine {
         }
         if let Some(obstacle) = self.restart_check(node)?.first() {
             return Err(Error::invalid(format!(
-                "node {node} cannot be removed: {obstacle}; bring the nodes back, drop that collection, or see `vicinal cluster recover`"
+                "node {node} cannot be removed: {obstacle}; bring the nodes back, or see `vicinal cluster give-up` and `vicinal cluster recover`"
             )));
         }
         self.change_cluster(ClusterCommand::Remove { node }).map(drop)
-    }
-
-    /// Moves a shard's replica from one node to another. It returns when the move has begun.
-    ///
-    /// # Errors
-    /// `NotFound` for the shard or a node, `Invalid` if the move is impossible, and those of a write.
-    pub fn move_replica(&self, shard: ShardId, from: NodeId, to: NodeId) -> Result<()> {
-        self.catch_up()?;
-        self.check_node(to)?;
-        let overview = self.cluster().overview();
-        let found = overview.shards.iter().find(|it| it.place.group == shard).ok_or_else(|| {
-            Error::not_found(format!(
-                "there is no shard {shard}; `vicinal cluster status` lists them"
-            ))
-        })?;
-        let has = |node| found.place.copies.on(node).is_some_and(|it| it.duty != Duty::Leaves);
-        let obstacle = if !has(from) {
-            format!("node {from} has no replica of it")
-        } else if has(to) {
-            format!("node {to} has a replica of it already")
-        } else if !self.cluster().peers.board.is_alive(to) {
-            format!("node {to} is away")
-        } else if self.cluster().peers.roster().is_draining(to) {
-            format!("node {to} is draining")
-        } else {
-            let wish = found.facts().moved(from, to, "an admin asked for it".to_owned());
-            let changes = vec![found.change(wish.into())];
-            return self.change_cluster(ClusterCommand::Replicas(changes)).map(drop);
-        };
-        Err(Error::invalid(format!("shard {shard} cannot be moved: {obstacle}; name other nodes")))
-    }
-
-    /// Why a node should not be stopped now. Without any reason, every group keeps a majority.
-    ///
-    /// # Errors
-    /// `NotFound` for the node.
-    pub fn restart_check(&self, node: NodeId) -> Result<Vec<String>> {
-        self.check_node(node)?;
-        let of_group = |shard: &ShardStatus| {
-            let voters = || shard.replicas.iter().filter(|it| it.votes);
-            let sound = voters().filter(|it| it.problem.is_none() && it.lag <= LAG_MAX);
-            let (all, others) = (voters().count(), sound.filter(|it| it.node != node).count());
-            // Any replica may have a vote that the reports do not show yet.
-            let is_needed = shard.replicas.iter().any(|it| it.node == node) && 2 * others <= all;
-            let is_only = match all {
-                0 => shard.replicas.iter().all(|it| it.node == node),
-                _ => voters().all(|it| it.node == node),
-            };
-            let name = match shard.collection.as_str() {
-                "" => title(shard.shard),
-                collection => format!("shard {} of collection `{collection}`", shard.shard),
-            };
-            match all {
-                _ if !is_needed => None,
-                _ if is_only => Some(format!("node {node} has the only voter of {name}")),
-                0 => Some(format!("no voter of {name} has reported")),
-                _ => {
-                    Some(format!("only {others} of the {all} voters of {name} would be up to date"))
-                }
-            }
-        };
-        Ok(self.cluster_status().shards.iter().filter_map(of_group).collect())
     }
 
     /// Gives away every leadership that another node can take, before a stop.
@@ -225,7 +160,7 @@ impl Engine {
         Ok(())
     }
 
-    fn check_node(&self, node: NodeId) -> Result<()> {
+    pub(crate) fn check_node(&self, node: NodeId) -> Result<()> {
         if self.known_nodes().iter().any(|known| known.node == node) {
             return Ok(());
         }
@@ -234,7 +169,7 @@ impl Engine {
         )))
     }
 
-    fn change_cluster(&self, command: ClusterCommand) -> Result<CatalogueOutcome> {
+    pub(crate) fn change_cluster(&self, command: ClusterCommand) -> Result<CatalogueOutcome> {
         self.change(CatalogueCommand::Cluster(command), None)
     }
 }

@@ -3,6 +3,7 @@
 use crate::catalogue::{Duty, Place};
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
+use crate::peers::ReplicaReport;
 use crate::request::Done;
 use std::time::Duration;
 use vicinal_cluster::Freshness;
@@ -34,8 +35,8 @@ pub struct ShardRoute {
     pub nodes: Vec<NodeId>,
     /// The nodes whose replicas cannot.
     pub away: Vec<NodeId>,
-    /// Its rows, as last reported.
-    pub rows: u64,
+    /// Its rows, as last reported. None if no replica with rows has reported to this node.
+    pub rows: Option<u64>,
 }
 
 impl CollectionHandle {
@@ -99,7 +100,7 @@ impl Engine {
             leader,
             nodes: vec![],
             away: vec![],
-            rows: 0,
+            rows: None,
         };
         // After this much silence, the others would have replaced it as a leader.
         let silence_max = 2 * cluster.setting(|options| options.election);
@@ -108,7 +109,7 @@ impl Engine {
             let report = peers.board.report(entry.node);
             let of_group = report.as_ref().and_then(|it| it.replicas.get(group));
             let of_group = of_group.filter(|it| it.replica == entry.replica);
-            route.rows = route.rows.max(of_group.map_or(0, |it| it.rows));
+            route.rows = route.rows.max(of_group.and_then(ReplicaReport::known_rows));
             let can_answer = if entry.node == peers.own() {
                 self.positions(&[*group]).is_ok()
             } else {

@@ -19,6 +19,10 @@ const REPLICA_BYTES: u64 = 16 << 20;
 /// Replicas are moved once the emptiest node has this part less than the fullest.
 const GAP_PART: u64 = 10;
 
+/// Leaderships that are handed over in one step. Each holds up its shard's writes for a round trip,
+/// and costs its voters a sync.
+const HAND_OVERS_MAX: usize = 32;
+
 /// A node, as placement sees it.
 #[derive(Clone, Debug)]
 pub struct NodeFacts {
@@ -60,10 +64,14 @@ pub struct ShardFacts {
     pub readers: Vec<NodeId>,
     /// Nodes whose replica cannot go on.
     pub broken: Vec<NodeId>,
+    /// Nodes whose replica the group has removed, although it is wished.
+    pub dropped: Vec<NodeId>,
     /// Nodes whose replica has not caught up yet.
     pub incoming: Vec<NodeId>,
     /// Whether the group's members are the wished ones.
     pub is_settled: bool,
+    /// Its replicas are not moved just to even out the nodes.
+    pub is_pinned: bool,
     /// Its leader. A group without one cannot change its members.
     pub leader: Option<NodeId>,
 }
@@ -109,6 +117,13 @@ impl ShardFacts {
         self.replicas_declared.map_or(VOTERS_DEFAULT, |count| count as usize)
     }
 
+    /// The number of voters that it should have among so many nodes. Without a declaration that is
+    /// as many as the nodes allow.
+    pub fn voters_promised(&self, node_count: usize) -> usize {
+        let default = || odd(node_count.clamp(1, VOTERS_DEFAULT));
+        self.replicas_declared.map_or_else(default, |count| count as usize)
+    }
+
     /// The present wish, with one node in the place of another.
     pub fn moved(&self, from: NodeId, to: NodeId, reason: String) -> Wish {
         let swap =
@@ -130,14 +145,26 @@ impl<'a> Placement<'a> {
         Self { nodes, shards, loads }
     }
 
-    /// The first voters of a new shard. The first of them should lead. Nodes that are away are
-    /// taken only where there are no others, so the shard has its voters once they are back.
+    /// The first voters of a new shard. The first of them should lead.
+    ///
+    /// Nodes that are away, even lost ones, are taken where there are no others. With fewer voters
+    /// a write would be acknowledged on fewer disks. A declared number takes draining nodes too.
     pub fn found(&mut self, replicas: Option<u32>) -> Vec<NodeId> {
         let asked = ShardFacts { replicas_declared: replicas, ..ShardFacts::default() };
+        let nodes = self.nodes;
+        let able = || nodes.iter().filter(|it| !it.is_draining || replicas.is_some());
+        let present = able().filter(|it| it.health != Health::Lost).count();
+        // Beyond three, lost nodes are left out before they cost the majority.
+        let room = match present {
+            0 => 0,
+            _ => able().count().min((2 * present - 1).max(VOTERS_DEFAULT)),
+        };
         let mut voters = Vec::new();
-        for _ in 0..odd(asked.voters_asked().min(self.usable().count())) {
-            let free = self.usable().filter(|it| !voters.contains(&it.node));
-            let best = free.min_by_key(|it| (it.health != Health::Fit, self.rank(it, &voters)));
+        for _ in 0..odd(asked.voters_asked().min(room)) {
+            let best = able().filter(|it| !voters.contains(&it.node)).min_by_key(|it| {
+                let flaws = (it.health == Health::Lost, it.is_draining, it.health != Health::Fit);
+                (flaws, self.rank(it, &voters))
+            });
             voters.extend(best.map(|it| it.node));
         }
         let is_unfit = |node: &NodeId| !self.is_fit(*node);
@@ -182,7 +209,8 @@ impl<'a> Placement<'a> {
         let gap = bytes(&full) - bytes(&empty);
         let is_movable = |shard: &&ShardFacts| {
             let others: Vec<_> = shard.holders().filter(|node| *node != full.node).collect();
-            shard.holders().any(|node| node == full.node)
+            !shard.is_pinned
+                && shard.holders().any(|node| node == full.node)
                 && !others.contains(&empty.node)
                 && self.neighbours(empty, &others) <= self.neighbours(full, &others)
                 // The gap must shrink by a tenth of the shard, or growing shards would go to and fro.
@@ -196,29 +224,51 @@ impl<'a> Placement<'a> {
         Some((shard.group, shard.moved(from, to, reason)))
     }
 
-    /// A shard, its leader, and a voter that leads at least two shards fewer.
-    pub fn leader_move(&self) -> Option<(GroupId, NodeId, NodeId)> {
+    /// The next hand-overs, each with a shard, its leader, and a voter that leads at least two
+    /// shards fewer. There are none during an election, which would make the counts wrong.
+    pub fn leader_moves(&mut self) -> Vec<(GroupId, NodeId, NodeId)> {
+        let is_electing = |shard: &ShardFacts| {
+            let fit = shard.voters.iter().filter(|node| self.is_fit(**node)).count();
+            shard.leader.is_none() && 2 * fit > shard.voters.len()
+        };
+        let mut moves = Vec::new();
+        if self.shards.iter().any(is_electing) {
+            return moves;
+        }
+        let mut left: Vec<_> = self.shards.iter().filter(|shard| shard.is_settled).collect();
+        while moves.len() < HAND_OVERS_MAX
+            && let Some((group, from, to)) = self.leader_move(&left)
+        {
+            left.retain(|shard| shard.group != group);
+            self.loads.entry(from).or_default().leads -= 1;
+            self.loads.entry(to).or_default().leads += 1;
+            moves.push((group, from, to));
+        }
+        moves
+    }
+
+    /// The hand-over that closes the widest gap.
+    fn leader_move(&self, shards: &[&ShardFacts]) -> Option<(GroupId, NodeId, NodeId)> {
         let leads = |node: NodeId| self.load(node).leads;
-        let of_shard = |shard: &ShardFacts| {
+        let of_shard = |shard: &&ShardFacts| {
             let from = shard.leader?;
             let fit = shard.voters.iter().copied().filter(|node| self.is_fit(*node));
             let to = fit.min_by_key(|node| leads(*node))?;
             (leads(from) >= leads(to) + 2).then_some((shard.group, from, to))
         };
-        self.shards
-            .iter()
-            .filter_map(of_shard)
-            .max_by_key(|(_, from, to)| leads(*from) - leads(*to))
+        shards.iter().filter_map(of_shard).max_by_key(|(_, from, to)| leads(*from) - leads(*to))
     }
 
-    /// Begins a broken replica anew. That drops its data, so the other voters must be a majority.
+    /// Begins a broken replica anew. That drops its data, so the other voters must be a majority,
+    /// unless the group does without it already.
     fn renewal(&self, shard: &ShardFacts) -> Option<Wish> {
         let is_sound = |node: &&NodeId| {
             self.is_fit(**node) && !shard.broken.contains(node) && !shard.incoming.contains(node)
         };
         let has_majority = 2 * shard.voters.iter().filter(is_sound).count() > shard.voters.len();
         let is_due = |node: &&NodeId| self.is_fit(**node) && shard.leader != Some(**node);
-        let node = *shard.broken.iter().filter(|_| has_majority).find(is_due)?;
+        let broken = shard.broken.iter().filter(|_| has_majority);
+        let node = *shard.dropped.iter().chain(broken).find(is_due)?;
         let reason = format!("the replica on node {node} is broken");
         Some(Wish { renewed: vec![node], ..shard.moved(node, node, reason) })
     }

@@ -85,6 +85,8 @@ const TABLE: &[Row] = &[
     unary("Cluster.Drain", OnEverything(Admin), Manages),
     unary("Cluster.Remove", OnEverything(Admin), Manages),
     unary("Cluster.Move", OnEverything(Admin), Manages),
+    unary("Cluster.CancelMove", OnEverything(Admin), Manages),
+    unary("Cluster.GiveUpShard", OnEverything(Admin), Manages),
     unary("Cluster.RestartCheck", OnEverything(Admin), Reads),
     unary("Cluster.HoldLevel", OnEverything(Admin), Manages),
     unary("Cluster.Upgrade", OnEverything(Admin), Manages),

@@ -154,7 +154,10 @@ impl Cluster {
             return;
         };
         let Some(nodes) = self.nodes_of(collection, group) else {
-            let dropped = Error::not_found("the collection was dropped before the write was done");
+            let dropped = match self.catalogue.names().numbered(collection) {
+                Some(_) => Error::unavailable(format!("shard {group} was given up; retry")),
+                None => Error::not_found("the collection was dropped before the write was done"),
+            };
             return self.forwarded.take(id).map_or((), |it| (it.done)(Err(dropped)));
         };
         // Before each attempt, because a node that has just started knows no other clock yet.

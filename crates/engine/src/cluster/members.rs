@@ -5,7 +5,7 @@
 //! replica becomes a voter only if it answers.
 
 use super::Cluster;
-use crate::catalogue::{Copies, Duty};
+use crate::catalogue::{Copies, Duty, Place, ReplicaEntry};
 use std::sync::atomic::Ordering;
 use vicinal_cluster::{GroupStatus, MemberChange, ProposeError};
 use vicinal_planner::catalogue_voters;
@@ -29,7 +29,9 @@ impl Cluster {
         }
         for place in self.catalogue.names().all().flat_map(|live| live.places()) {
             if let Some(status) = led(place.group) {
-                self.keep(place.group, &status, wanted_of_shard(&place.copies));
+                let mut wanted = wanted_of_shard(&place.copies);
+                wanted.learners.extend(self.lingering_readers(place, &status.members));
+                self.keep(place.group, &status, wanted);
             }
         }
     }
@@ -90,6 +92,21 @@ impl Cluster {
             Err(error) => tracing::debug!(%group, "{error}"),
         };
         self.node.change_members(group, change, Box::new(note));
+    }
+
+    /// The leaving readers, for as long as a new one is on its way.
+    fn lingering_readers(&self, place: &Place, members: &Members) -> Vec<Member> {
+        let with = |duty: Duty| {
+            let living = place.copies.running().filter(|it| self.peers.board.is_alive(it.node));
+            living.filter(move |it| it.duty == duty)
+        };
+        let serves =
+            |it: &&ReplicaEntry| self.report_of(place.group, it).is_some_and(|it| it.is_serving);
+        if with(Duty::Reads).all(|it| serves(&it)) {
+            return Vec::new();
+        }
+        let leaving = with(Duty::Leaves).filter(serves).map(ReplicaEntry::member);
+        leaving.filter(|it| members.learners.contains(it)).collect()
     }
 
     /// Every node has a replica of the catalogue, with the node's own number.

@@ -77,6 +77,8 @@ impl Cluster {
             rows: holding.rows,
             memory_bytes: holding.memory_bytes,
             disk_bytes: holding.disk_bytes,
+            awaits_seed: hosted.opened.is_ok() && hosted.seeded().is_none(),
+            seed_bytes: hosted.opened.as_ref().ok().and_then(|shard| shard.seed_progress()),
             problem,
             ..self.of_group(group, hosted.fellows.replica)
         }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use vicinal_planner::{Placement, Wish};
-use vicinal_types::{GroupId, ReplicaId};
+use vicinal_types::GroupId;
 
 /// Bytes are balanced once nothing has needed repair for this long, or for `replace_after` if that
 /// is shorter. A rolling restart then moves nothing.
@@ -66,20 +66,22 @@ impl Steward {
             self.disturbed = now;
             return wished(&overview, repairs);
         }
-        if !placement.are_shards_settled() {
-            return None;
-        }
         let calm = now.saturating_duration_since(self.disturbed);
         let has_waited = |wait: Duration| calm >= wait.min(cluster.setting(|it| it.replace_after));
-        if let Some(step) = placement.balancing_move().filter(|_| has_waited(BALANCE_AFTER)) {
+        let may_move = placement.are_shards_settled() && has_waited(BALANCE_AFTER);
+        if let Some(step) = placement.balancing_move().filter(|_| may_move) {
             return wished(&overview, vec![step]);
         }
-        let (group, from, to) = placement.leader_move().filter(|_| has_waited(LEADERS_AFTER))?;
-        if from == cluster.peers.own() {
-            cluster.hand_over_to(group, to);
-        } else {
-            // If the call is lost, the next round finds the same.
-            cluster.peers.ask(from, &Call::HandOver { group, to }, Box::new(drop));
+        if !has_waited(LEADERS_AFTER) {
+            return None;
+        }
+        for (group, from, to) in placement.leader_moves() {
+            if from == cluster.peers.own() {
+                cluster.hand_over_to(group, to);
+            } else {
+                // If the call is lost, the next round finds the same.
+                cluster.peers.ask(from, &Call::HandOver { group, to }, Box::new(drop));
+            }
         }
         None
     }
@@ -94,14 +96,9 @@ fn described_anew(cluster: &Cluster) -> Option<ClusterCommand> {
     })
 }
 
-/// The leaving replicas that may drop their data. Most voters must have the members without them,
-/// or a voter that is still joint could need their votes.
+/// The leaving replicas that may drop their data.
 fn forgotten(shard: &ShardOverview) -> Option<ShardChange> {
     let members = &shard.members;
-    let knows = |replica: &&ReplicaId| {
-        shard.reports().any(|it| it.replica == **replica && it.members.index == members.index)
-    };
-    let is_known = 2 * members.voters.iter().filter(knows).count() > members.voters.len();
     let leaving =
         shard.replicas.iter().map(|(entry, _)| entry).filter(|it| it.duty == Duty::Leaves);
     // One that the group never had is out as well, once the others are in place.
@@ -109,7 +106,7 @@ fn forgotten(shard: &ShardOverview) -> Option<ShardChange> {
     let is_complete = staying.all(|replica| shard.has_arrived(replica));
     let out = leaving.filter(|it| shard.is_out(it) || (is_complete && !members.has(it.replica)));
     let out: Vec<_> = out.map(|entry| entry.replica).collect();
-    (is_known && !out.is_empty()).then(|| shard.change(CopiesChange::Forget(out)))
+    (shard.are_members_known() && !out.is_empty()).then(|| shard.change(CopiesChange::Forget(out)))
 }
 
 fn wished(overview: &Overview, wishes: Vec<(GroupId, Wish)>) -> Option<ClusterCommand> {

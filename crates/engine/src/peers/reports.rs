@@ -55,6 +55,12 @@ pub(crate) struct ReplicaReport {
     pub(crate) rows: u64,
     pub(crate) memory_bytes: u64,
     pub(crate) disk_bytes: u64,
+    /// It is open, and has never had its group's state.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) awaits_seed: bool,
+    /// The bytes of a seed that it has fetched, and those that it needs in all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) seed_bytes: Option<(u64, u64)>,
     /// Why it cannot go on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) problem: Option<String>,
@@ -68,6 +74,13 @@ pub(crate) struct MembersReport {
     pub(crate) voters: Vec<ReplicaId>,
     pub(crate) outgoing: Vec<ReplicaId>,
     pub(crate) learners: Vec<ReplicaId>,
+}
+
+impl ReplicaReport {
+    /// Its rows. A replica that is not open reports none, whatever it has.
+    pub(crate) fn known_rows(&self) -> Option<u64> {
+        (self.is_serving || self.rows > 0).then_some(self.rows)
+    }
 }
 
 impl MembersReport {

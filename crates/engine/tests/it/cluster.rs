@@ -1,8 +1,10 @@
 //! Several engines as one database, on real threads.
 
+mod copies;
 mod failures;
 mod identity;
 mod layout;
+mod moves;
 mod recovery;
 mod rig;
 mod seeds;

@@ -29,6 +29,66 @@ fn repaired(nodes: &[NodeFacts], shard: ShardFacts) -> Option<Wish> {
     Placement::new(nodes, &[shard]).repairs().pop().map(|(_, wish)| wish)
 }
 
+/// Hands over until the leaders are even, and counts the steps.
+fn balance_leaders(nodes: &[NodeFacts], shards: &mut [ShardFacts]) -> usize {
+    let mut steps = 0;
+    loop {
+        let moves = Placement::new(nodes, shards).leader_moves();
+        if moves.is_empty() {
+            return steps;
+        }
+        for (group, _, to) in moves {
+            shards.iter_mut().find(|it| it.group == group).expect("a shard").leader = Some(to);
+        }
+        steps += 1;
+    }
+}
+
+#[test]
+fn a_new_shard_gets_its_voters_although_nodes_are_lost() {
+    let check = |letters: &str, replicas: Option<u32>, expected: &[u64]| {
+        let mut voters = Placement::new(&nodes(letters), &[]).found(replicas);
+        voters.sort();
+        assert_eq!(voters, ids(expected), "{letters}");
+    };
+    check("ffl", None, &[1, 2, 3]);
+    check("lff", Some(3), &[1, 2, 3]);
+    check("lff", Some(1), &[2]);
+    check("lfuf", Some(3), &[2, 3, 4]);
+    check("fffll", Some(5), &[1, 2, 3, 4, 5]);
+    check("fffllll", Some(7), &[1, 2, 3, 4, 5]);
+    check("ffd", None, &[1]);
+    check("ffd", Some(3), &[1, 2, 3]);
+    check("ffld", Some(3), &[1, 2, 4]);
+    check("ff", Some(3), &[1]);
+    check("dl", None, &[]);
+}
+
+#[test]
+fn the_leaders_of_many_shards_are_even_after_a_few_steps() {
+    let of = |number| {
+        let leader = Some(NodeId(if number < 31 { 1 + number % 2 } else { 3 }));
+        ShardFacts { group: GroupId(number), leader, ..shard(&[1, 2, 3], &[]) }
+    };
+    let (nodes, mut shards) = (nodes("fffl"), (0..200).map(of).collect::<Vec<_>>());
+    shards[0].leader = None;
+    assert_eq!(balance_leaders(&nodes, &mut shards), 0, "an election is under way");
+    // Neither a lost shard nor a move holds up the others.
+    (shards[0].voters, shards[1].is_settled) = (ids(&[4]), false);
+    assert_eq!(balance_leaders(&nodes, &mut shards), 4);
+    let placement = Placement::new(&nodes, &shards);
+    assert!((1..=3).all(|node| (66..=67).contains(&placement.load(NodeId(node)).leads)));
+}
+
+#[test]
+fn a_pinned_shard_is_not_moved_for_balance() {
+    let moved = |is_pinned| {
+        let shards = vec![ShardFacts { is_pinned, ..shard(&[1], &[]) }; 3];
+        Placement::new(&nodes("ff"), &shards).balancing_move().is_some()
+    };
+    assert_eq!((moved(false), moved(true)), (true, false));
+}
+
 #[test]
 fn repairs_bring_a_shard_to_its_declaration() {
     let check = |letters: &str, shard: ShardFacts, expected: Option<(&[u64], &[u64])>| {
@@ -109,9 +169,7 @@ fn balancing_fills_a_new_node_and_comes_to_rest() {
         moves += 1;
         assert!(moves <= 12, "it goes to and fro");
     }
-    while let Some((group, _, to)) = Placement::new(&nodes, &shards).leader_move() {
-        shards.iter_mut().find(|shard| shard.group == group).expect("a shard").leader = Some(to);
-    }
+    balance_leaders(&nodes, &mut shards);
     let placement = Placement::new(&nodes, &shards);
     let loads: Vec<_> = nodes.iter().map(|facts| placement.load(facts.node)).collect();
     let bytes = || loads.iter().map(|load| load.bytes);

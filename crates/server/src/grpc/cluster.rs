@@ -74,6 +74,33 @@ impl Node {
         Ok(v1::MoveResponse {})
     }
 
+    pub(super) async fn cancel_move(
+        &self,
+        request: Request<v1::CancelMoveRequest>,
+    ) -> Result<v1::CancelMoveResponse> {
+        let (call, v1::CancelMoveRequest { shard }) = Call::open(request)?;
+        let cancel = move |engine: &Engine| engine.cancel_move(GroupId(shard));
+        let nodes = self.manage(&call, format!("shard {shard}"), cancel).await?;
+        Ok(v1::CancelMoveResponse { nodes: nodes.iter().map(|node| node.0).collect() })
+    }
+
+    pub(super) async fn give_up_shard(
+        &self,
+        request: Request<v1::GiveUpShardRequest>,
+    ) -> Result<v1::GiveUpShardResponse> {
+        let (call, v1::GiveUpShardRequest { shard, accept_loss }) = Call::open(request)?;
+        let detail = format!("shard {shard}{}", if accept_loss { "" } else { ", only shown" });
+        let give_up = move |engine: &Engine| {
+            if accept_loss {
+                engine.give_up_shard(GroupId(shard)).map(|(lost, new)| (lost, new.0))
+            } else {
+                engine.lost_shard(GroupId(shard)).map(|lost| (lost, 0))
+            }
+        };
+        let (lost, new_shard) = self.manage(&call, detail, give_up).await?;
+        Ok(v1::GiveUpShardResponse { lost: Some(overview::shard_out(lost)), new_shard })
+    }
+
     pub(super) async fn restart_check(
         &self,
         request: Request<v1::RestartCheckRequest>,
@@ -81,18 +108,21 @@ impl Node {
         let (call, request) = Call::open(request)?;
         let node =
             if request.node_id == 0 { self.engine.node_id() } else { NodeId(request.node_id) };
-        let check = move |engine: &Engine, _: &_| engine.restart_check(node);
+        let check = move |engine: &Engine, _: &_| engine.restart_obstacles(node);
         let obstacles = self.blocking(&call, &self.cancel(&call, 0), check).await?;
-        Ok(v1::RestartCheckResponse { node_id: node.0, obstacles })
+        let outages =
+            obstacles.iter().filter(|it| it.is_lasting).map(|it| it.text.clone()).collect();
+        let obstacles = obstacles.into_iter().map(|it| it.text).collect();
+        Ok(v1::RestartCheckResponse { node_id: node.0, obstacles, outages })
     }
 
     /// Runs a change, with its description for the audit log.
-    async fn manage(
+    async fn manage<T: Send + 'static>(
         &self,
         call: &Call,
         detail: String,
-        change: impl FnOnce(&Engine) -> Result<()> + Send + 'static,
-    ) -> Result<()> {
+        change: impl FnOnce(&Engine) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
         call.record().facts.lock().detail = Some(detail);
         self.changing(call, &self.cancel(call, 0), change).await
     }

@@ -60,6 +60,8 @@ const METHODS: &[(&str, Method)] = &[
     method!("Cluster.Drain", unary, 0.drain),
     method!("Cluster.Remove", unary, 0.remove),
     method!("Cluster.Move", unary, 0.move_replica),
+    method!("Cluster.CancelMove", unary, 0.cancel_move),
+    method!("Cluster.GiveUpShard", unary, 0.give_up_shard),
     method!("Cluster.RestartCheck", unary, 0.restart_check),
     method!("Cluster.HoldLevel", unary, 0.hold),
     method!("Cluster.Upgrade", unary, 0.upgrade),

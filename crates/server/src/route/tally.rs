@@ -110,7 +110,7 @@ impl Tally {
             }
             // A list has no place to say that rows are left out, so it gives the last known number.
             Fields::Total(rows) if !is_ruled => {
-                *rows += gaps.iter().map(|gap| gap.route.rows).sum::<u64>();
+                *rows += gaps.iter().filter_map(|gap| gap.route.rows).sum::<u64>();
             }
             Fields::Total(_) | Fields::Nothing => {}
         }
@@ -143,9 +143,10 @@ impl Gap {
         let ShardRoute { shard, slots, rows, .. } = &route;
         let reason = failure.map_or("no replica is ready", |failure| &failure.reason);
         // Counts, and the ids in a report of damage, would tell of hidden rows.
-        let mut line = match collection.row_rule() {
-            Some(_) => format!("shard {shard}, with slots {slots}, is missing"),
-            None => {
+        let mut line = match (collection.row_rule(), rows) {
+            (Some(_), _) => format!("shard {shard}, with slots {slots}, is missing"),
+            (None, None) => format!("shard {shard}, with slots {slots}, is missing ({reason})"),
+            (None, Some(rows)) => {
                 format!("shard {shard}, with slots {slots} and {rows} rows, is missing ({reason})")
             }
         };

@@ -5,6 +5,8 @@ mod flags;
 mod fork;
 mod founding;
 mod recover;
+mod restart;
+mod shards;
 mod status;
 mod waiting;
 
@@ -70,12 +72,20 @@ pub(crate) enum Command {
     Remove(changes::RemoveArgs),
 
     /// Move a shard's replica to another node.
-    #[command(after_help = changes::MOVE_EXAMPLES)]
-    Move(changes::MoveArgs),
+    #[command(after_help = shards::MOVE_EXAMPLES)]
+    Move(shards::MoveArgs),
+
+    /// Let a shard's replicas stay where they were before a move.
+    #[command(after_help = shards::CANCEL_EXAMPLES)]
+    CancelMove(shards::CancelArgs),
+
+    /// Replace a shard whose nodes are lost by an empty one.
+    #[command(after_help = shards::GIVE_UP_EXAMPLES)]
+    GiveUp(shards::GiveUpArgs),
 
     /// Check whether a node can stop now.
-    #[command(after_help = changes::RESTART_EXAMPLES)]
-    RestartCheck(changes::RestartArgs),
+    #[command(after_help = restart::EXAMPLES)]
+    RestartCheck(restart::RestartArgs),
 
     /// Let stopped nodes go on after a majority is lost for good.
     #[command(after_help = recover::EXAMPLES)]
@@ -109,8 +119,10 @@ pub(crate) fn run(command: &Command) -> Result<(), Failure> {
         Command::Init(args) => founding::init(args),
         Command::Drain(args) => block_on(changes::drain(args)),
         Command::Remove(args) => block_on(changes::remove(args)),
-        Command::Move(args) => block_on(changes::move_replica(args)),
-        Command::RestartCheck(args) => block_on(changes::restart_check(args)),
+        Command::Move(args) => block_on(shards::move_replica(args)),
+        Command::CancelMove(args) => block_on(shards::cancel_move(args)),
+        Command::GiveUp(args) => block_on(shards::give_up(args)),
+        Command::RestartCheck(args) => block_on(restart::run(args)),
         Command::Recover(args) => recover::run(args),
         Command::Fork(args) => fork::run(args),
         Command::Hold { level, args } => block_on(hold(*level, args)),

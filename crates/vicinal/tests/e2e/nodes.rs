@@ -9,12 +9,14 @@ struct Desk {
     directory: tempfile::TempDir,
     nodes: Vec<Option<Server>>,
     addresses: Vec<String>,
+    /// The rate at which the nodes that join from now on fetch files.
+    files_rate: u64,
 }
 
 impl Desk {
     fn new() -> Self {
         let directory = tempfile::tempdir().expect("a directory");
-        let mut desk = Self { directory, nodes: Vec::new(), addresses: Vec::new() };
+        let mut desk = Self { directory, nodes: Vec::new(), addresses: Vec::new(), files_rate: 0 };
         desk.add();
         desk
     }
@@ -32,6 +34,7 @@ impl Desk {
             write_file(&token, self.run("cluster invite"));
             setup = setup.with("CLUSTER__TOKEN_FILE", token.display());
             setup = setup.with("CLUSTER__JOIN", self.addresses.join(","));
+            setup = setup.with("CLUSTER__FILES_BYTES_PER_SECOND", self.files_rate);
         }
         let server = setup.start();
         self.addresses.push(server.address());
@@ -112,4 +115,53 @@ fn commands_grow_a_cluster_replace_a_node_and_pass_over_a_dead_one() {
     assert!(one_line(&desk.output("cluster restart-check 2")).contains("should not stop"));
     let waited = desk.output("cluster status --wait whole --timeout 1s");
     assert!(one_line(&waited).contains("gave up"));
+}
+
+#[test]
+fn commands_cancel_a_move_and_give_up_a_lost_shard() {
+    let mut desk = Desk::new();
+    let vectors = "vectors:\n  - { name: v, dimension: 4096, metric: l2 }\n";
+    write_file(&desk.path("c.yaml"), format!("collection: c\nreplicas: 1\n{vectors}"));
+    write_file(&desk.path("d.yaml"), format!("collection: d\nreplicas: 5\nreaders: 2\n{vectors}"));
+    // At the lowest rate, copying these takes most of a minute.
+    let rows = (0..200).map(|id| json!({ "id": id, "v": vec![id; 4_096] }).to_string() + "\n");
+    write_file(&desk.path("rows.jsonl"), rows.collect::<String>());
+    desk.run("apply -f c.yaml");
+    desk.run("import -c c rows.jsonl");
+    let id = desk.json("cluster status")["cluster_id"].as_str().expect("an id").to_owned();
+    desk.add();
+    desk.files_rate = 65_536;
+    desk.add();
+    desk.whole(3);
+    desk.run("apply -f d.yaml");
+    let shown = desk.run(&format!("cluster status --wait whole -A {}", desk.addresses[2]));
+    assert!(shown.contains("shard 2 (default/d) has 3 of 5 voting replicas and 0 of 2 readers"));
+    assert!(shown.contains(&format!("cluster id {id}")) && id.len() == 32, "{shown}");
+
+    assert!(one_line(&desk.output("cluster restart-check 1 --wait")).contains("--accept-outage"));
+    let accepted = desk.json("cluster restart-check 1 --wait --accept-outage --timeout 120s");
+    assert_eq!(
+        accepted["outages"],
+        json!(["node 1 has the only voter of shard 1 of collection `c`"])
+    );
+
+    let mut mover =
+        vicinal("cluster move --shard 1 --from 1 --to 3 --wait --timeout 120s".split(' '));
+    mover.env("VICINAL_ADDRESS", &desk.addresses[0]).stderr(std::process::Stdio::piped());
+    let waiting = mover.spawn().expect("the binary starts");
+    until("a part is copied", || desk.run("cluster status").contains(" % of ").then_some(()));
+    assert_eq!(desk.json("cluster cancel-move --shard 1"), json!({ "shard": 1, "nodes": [1] }));
+    let waited = waiting.wait_with_output().expect("an end");
+    assert!(String::from_utf8_lossy(&waited.stderr).contains("no longer moves"), "{waited:?}");
+    assert_eq!(holders(&desk.whole(3)), [1]);
+
+    assert!(one_line(&desk.output("cluster give-up --shard 1")).contains("is not lost"));
+    desk.nodes[0].take().expect("it runs").kill();
+    until("it is lost", || desk.output("cluster give-up --shard 1").status.success().then_some(()));
+    assert!(desk.run("cluster give-up --shard 1").contains("with 200 rows\nnothing was changed"));
+    assert_eq!(desk.json("cluster give-up --shard 1 --accept-loss")["new_shard"], 3);
+    assert_eq!(desk.run("count -c c").trim(), "0");
+    desk.run("import -c c rows.jsonl");
+    assert_eq!(desk.run("count -c c").trim(), "200");
+    desk.run("cluster remove 1");
 }

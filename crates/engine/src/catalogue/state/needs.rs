@@ -24,6 +24,8 @@ const SHARDS: Need = Need { level: 6, feature: "collections with several shards"
 
 const CLUSTER: Need = Need { level: 7, feature: "nodes, replicas and readers" };
 
+const GIVING_UP: Need = Need { level: 8, feature: "shards that are given up" };
+
 pub(super) const LEVELS: Need = Need { level: 6, feature: "held levels" };
 
 impl CatalogueCommand {
@@ -57,6 +59,12 @@ impl CatalogueCommand {
                 | ClusterCommand::Secrets { version: _, text: _ }
                 | ClusterCommand::Replicas(_),
             ) => CLUSTER,
+            Self::Cluster(ClusterCommand::GiveUp {
+                collection: _,
+                group: _,
+                version: _,
+                founders: _,
+            }) => GIVING_UP,
         }
     }
 }

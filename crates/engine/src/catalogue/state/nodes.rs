@@ -37,6 +37,14 @@ pub(crate) enum ClusterCommand {
     },
     /// Changes the replicas of shards, all or none.
     Replicas(Vec<ShardChange>),
+    /// Gives the slots of a lost shard to a new, empty one with these first voters.
+    GiveUp {
+        collection: CollectionId,
+        group: GroupId,
+        /// The version of the replicas that were found to be lost.
+        version: u64,
+        founders: Vec<NodeId>,
+    },
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -91,6 +99,11 @@ impl State {
                 self.secrets = Secrets { version: version + 1, text };
             }
             ClusterCommand::Replicas(changes) => self.change_replicas(changes)?,
+            ClusterCommand::GiveUp { collection, group, version, founders } => {
+                self.check_copies(collection, group, version)?;
+                self.check_nodes(&founders)?;
+                self.found_anew(group, founders);
+            }
         }
         Ok(CatalogueOutcome::ClusterChanged)
     }
@@ -154,15 +167,16 @@ impl State {
         Ok(outcome)
     }
 
-    fn change_replicas(&mut self, changes: Vec<ShardChange>) -> Result<()> {
-        for ShardChange { collection, group, version, .. } in &changes {
-            let mut places = self.entry(*collection)?.places.iter();
-            if !places.any(|place| place.group == *group && place.copies.version == *version) {
-                return Err(Error::conflict(format!(
-                    "the replicas of shard {group} changed meanwhile; try again"
-                )));
-            }
+    fn check_copies(&self, collection: CollectionId, group: GroupId, version: u64) -> Result<()> {
+        let mut places = self.entry(collection)?.places.iter();
+        if places.any(|place| place.group == group && place.copies.version == version) {
+            return Ok(());
         }
+        Err(Error::conflict(format!("the replicas of shard {group} changed meanwhile; try again")))
+    }
+
+    fn change_replicas(&mut self, changes: Vec<ShardChange>) -> Result<()> {
+        changes.iter().try_for_each(|it| self.check_copies(it.collection, it.group, it.version))?;
         for ShardChange { collection, group, change, .. } in changes {
             let shared = self.collections.get_mut(&collection).expect("it was just found");
             let mut places = Arc::make_mut(&mut shared.0).places.iter_mut();

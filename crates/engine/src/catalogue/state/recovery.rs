@@ -1,4 +1,4 @@
-//! The changes that a recovery makes to the documents, outside the log.
+//! The changes that a loss makes to the documents. A recovery makes them outside the log.
 
 use super::copies::Copies;
 use super::{Entry, Place, State};
@@ -71,6 +71,11 @@ impl State {
 
     /// Gives the slots of a shard to a new, empty one on a node.
     pub(crate) fn begin_anew(&mut self, group: GroupId, node: NodeId) {
+        self.found_anew(group, vec![node]);
+    }
+
+    /// Gives the slots of a shard to a new, empty one with these first voters.
+    pub(super) fn found_anew(&mut self, group: GroupId, founders: Vec<NodeId>) {
         // The new shard must not look for the files of a snapshot. The others have theirs.
         if let Some(entry) = self.entry_of(group) {
             entry.restored = None;
@@ -78,7 +83,7 @@ impl State {
         let new = GroupId(self.next_group);
         self.next_group += 1;
         if let Some(place) = self.place_of(group) {
-            (place.group, place.copies) = (new, Copies::founded(vec![node]));
+            (place.group, place.copies) = (new, Copies::founded(founders));
         }
     }
 

@@ -126,3 +126,11 @@ fn the_number_of_a_database_is_never_given_again() {
     state.create("second".into(), spec()).expect("a collection");
     assert_eq!(state.database("second"), DatabaseId(2));
 }
+
+#[test]
+fn the_command_that_gives_up_a_shard_keeps_its_form() {
+    let text = r#"{"cluster":{"give_up":{"collection":1,"group":2,"version":3,"founders":[4]}}}"#;
+    let command: CatalogueCommand = serde_json::from_str(text).expect("a command");
+    assert_eq!(serde_json::to_string(&command).expect("JSON"), text);
+    assert_eq!(command.need().level, 8);
+}

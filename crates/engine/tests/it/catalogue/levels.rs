@@ -101,7 +101,10 @@ fn writes_to_shards_ask_for_the_level_too() {
 fn a_level_is_not_held_below_what_may_be_written_nor_beyond_the_nodes() {
     let (_, engine) = engine();
     for level in [0, FEATURE_LEVEL + 1] {
-        refused(engine.hold_level(level), "is not between 1 and 7, the highest that all nodes");
+        refused(
+            engine.hold_level(level),
+            &format!("is not between 1 and {FEATURE_LEVEL}, the highest that all nodes"),
+        );
     }
     refused(engine.hold_level(4), "the writes that collections may have had need level 5");
     engine.create_collection("", several(), None).expect("a right declaration");

@@ -7,11 +7,11 @@ use std::time::Duration;
 use vicinal_engine::{ApplyMode, EngineOptions, NodeState, ReplicaRole, Standing};
 use vicinal_types::{CollectionSpec, ErrorKind, NodeId, Result};
 
-fn impatient(options: &mut EngineOptions) {
+pub(super) fn impatient(options: &mut EngineOptions) {
     options.cluster.as_mut().expect("a peer port").replace_after = Duration::from_secs(4);
 }
 
-fn loaded(cluster: &Cluster, spec: CollectionSpec) -> Vec<(i64, i64)> {
+pub(super) fn loaded(cluster: &Cluster, spec: CollectionSpec) -> Vec<(i64, i64)> {
     cluster.any().create_collection("", spec, None).expect("a collection");
     insert(&cluster.any(), &range(0..50), 0).expect("a write");
     (0..50).map(|id| (id, 0)).collect()
@@ -19,7 +19,7 @@ fn loaded(cluster: &Cluster, spec: CollectionSpec) -> Vec<(i64, i64)> {
 
 /// Waits until a group has exactly these voters and readers. Group 0 is the catalogue.
 #[track_caller]
-fn wait_places(cluster: &Cluster, group: usize, voters: &[u64], readers: &[u64]) {
+pub(super) fn wait_places(cluster: &Cluster, group: usize, voters: &[u64], readers: &[u64]) {
     until(&format!("group {group} has the voters {voters:?} and the readers {readers:?}"), || {
         let replicas = cluster.any().cluster_status().shards.swap_remove(group).replicas;
         let with = |role| {
@@ -35,7 +35,7 @@ fn wait_places(cluster: &Cluster, group: usize, voters: &[u64], readers: &[u64])
 }
 
 #[track_caller]
-fn refused(outcome: Result<()>, reason: &str) {
+pub(super) fn refused(outcome: Result<()>, reason: &str) {
     let error = outcome.expect_err(reason);
     assert!(error.kind() == ErrorKind::Invalid && error.to_string().contains(reason), "{error}");
 }

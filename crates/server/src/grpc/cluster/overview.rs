@@ -4,6 +4,7 @@ use std::time::Duration;
 use vicinal_api::v1;
 use vicinal_engine::{
     ClusterStatus, MoveStatus, NodeState, NodeStatus, ReplicaRole, ReplicaStatus, ShardStatus,
+    Shortage,
 };
 use vicinal_types::NodeId;
 
@@ -16,6 +17,8 @@ pub(super) fn status_out(status: ClusterStatus) -> v1::StatusResponse {
         shards: status.shards.into_iter().map(shard_out).collect(),
         moves: status.moves.into_iter().map(move_out).collect(),
         is_whole: status.is_whole,
+        cluster_id: status.cluster_id.to_vec(),
+        shortages: status.shortages.into_iter().map(shortage_out).collect(),
     }
 }
 
@@ -42,10 +45,11 @@ fn node_out(node: NodeStatus) -> v1::ClusterNode {
         index_builds: node.index_builds,
         build_cpu_ms: ms(node.build_cpu),
         indexes_fetched: node.indexes_fetched,
+        successor: number(node.successor),
     }
 }
 
-fn shard_out(shard: ShardStatus) -> v1::ShardStatus {
+pub(super) fn shard_out(shard: ShardStatus) -> v1::ShardStatus {
     v1::ShardStatus {
         shard: shard.shard.0,
         database: shard.database,
@@ -53,7 +57,8 @@ fn shard_out(shard: ShardStatus) -> v1::ShardStatus {
         first_slot: shard.slots.first().into(),
         last_slot: shard.slots.last().into(),
         leader: number(shard.leader),
-        rows: shard.rows,
+        rows: shard.rows.unwrap_or(0),
+        are_rows_unknown: shard.rows.is_none(),
         has_majority: shard.has_majority,
         replicas: shard.replicas.into_iter().map(replica_out).collect(),
     }
@@ -77,8 +82,14 @@ fn replica_out(replica: ReplicaStatus) -> v1::ReplicaStatus {
 }
 
 fn move_out(step: MoveStatus) -> v1::MoveStatus {
-    let MoveStatus { shard, from, to, reason } = step;
-    v1::MoveStatus { shard: shard.0, from_node: number(from), to_node: number(to), reason }
+    let MoveStatus { shard, from, to, reason, bytes_copied, bytes_total } = step;
+    let (from_node, to_node) = (number(from), number(to));
+    v1::MoveStatus { shard: shard.0, from_node, to_node, reason, bytes_copied, bytes_total }
+}
+
+fn shortage_out(shortage: Shortage) -> v1::Shortage {
+    let Shortage { shard, voters, voters_declared, readers, readers_declared } = shortage;
+    v1::Shortage { shard: shard.0, voters, voters_declared, readers, readers_declared }
 }
 
 fn number(node: Option<NodeId>) -> u64 {

@@ -28,6 +28,8 @@ pub(super) fn cluster(text: &mut Text, status: &ClusterStatus) {
     text.one("vicinal_shards_without_leader", "Shards that no node leads.", leaderless);
     let stuck = shards(|shard| !shard.has_majority);
     text.one("vicinal_shards_without_majority", "Shards with too few live voters.", stuck);
+    let short = status.shortages.len();
+    text.one("vicinal_shards_short_of_copies", "Shards with fewer copies than declared.", short);
 
     let own = status.shards.iter().filter_map(|shard| {
         let replica = shard.replicas.iter().find(|replica| replica.node == status.node)?;

@@ -13,7 +13,7 @@ use crate::shard::Shard;
 use crate::shard::files::{
     Body, FileKind, SEED_DIRECTORY, decode_state, is_index, open_state, remove_folder,
 };
-use crate::transfers::{self, Fetch, FileInfo, unusable};
+use crate::transfers::{self, Ask, Fetch, FileInfo, FileRequest, unusable};
 use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -43,6 +43,8 @@ pub(super) struct Incoming {
     failure: Option<(Instant, String)>,
     /// Set once a seed did not open. A file of this replica may be the cause.
     keeps_nothing: bool,
+    /// The bytes that the latest attempt has fetched, and those that it needs in all.
+    progress: Option<(u64, u64)>,
 }
 
 /// One attempt to stage a seed.
@@ -59,7 +61,8 @@ struct Attempt {
 
 impl Incoming {
     pub(super) fn new(staged: Option<Staged>, has_folder: bool, asked_at: Instant) -> Self {
-        Self { staged, running: None, has_folder, asked_at, failure: None, keeps_nothing: false }
+        let (running, failure, progress) = (None, None, None);
+        Self { staged, running, has_folder, asked_at, failure, keeps_nothing: false, progress }
     }
 }
 
@@ -102,6 +105,11 @@ impl Shard {
         self.seeds.incoming.lock().staged.as_ref().map(|staged| staged.body.applied())
     }
 
+    /// The bytes of a seed that are here, and those that have to come in all.
+    pub fn seed_progress(&self) -> Option<(u64, u64)> {
+        self.seeds.incoming.lock().progress
+    }
+
     /// Stops the work on a seed that nobody offers, and removes one that is of no use any more.
     pub(super) fn tend_staging(self: &Arc<Self>, now: Instant) {
         if !self.seeds.incoming.lock().has_folder {
@@ -132,7 +140,7 @@ impl Shard {
         remove_folder(&*self.disk, &self.dir.join(SEED_DIRECTORY));
         self.spare_only(BTreeSet::new());
         let mut incoming = self.seeds.incoming.lock();
-        (incoming.running, incoming.has_folder) = (None, false);
+        (incoming.running, incoming.has_folder, incoming.progress) = (None, false, None);
     }
 
     /// Spares these files from removal. Those that were spared only for an earlier seed go.
@@ -220,18 +228,41 @@ impl Attempt {
     }
 
     fn go_on(self) {
+        let bytes = |files: &[FileInfo]| files.iter().map(|file| file.bytes).sum::<u64>();
+        let (before, all) = (bytes(&self.missing[..self.fetched]), bytes(&self.missing));
+        self.shard.seeds.incoming.lock().progress = Some((before, all));
         let Some(file) = self.missing.get(self.fetched).cloned() else {
             let staged = self.finish();
             return self.done.send(staged);
         };
         let (shard, dir, cancel) = (Arc::clone(&self.shard), self.dir(), self.cancel.clone());
-        let (ask, Some(background)) = (shard.files_of(self.from), shard.background.upgrade())
+        let (ask, Some(background)) = (self.counting_ask(before), shard.background.upgrade())
         else {
             return;
         };
         let (disk, clock) = (Arc::clone(&shard.disk), Arc::clone(&shard.clock));
         let done = transfers::Reply::new(move |outcome| self.take(outcome));
         background.transfers().fetch(Fetch { file, ask, disk, dir, clock, cancel, done });
+    }
+
+    /// Asks for the chunks of a file, and adds those that arrive to the bytes of the files `before`.
+    fn counting_ask(&self, before: u64) -> Ask {
+        let (ask, shard) = (self.shard.files_of(self.from), Arc::downgrade(&self.shard));
+        Arc::new(move |request, done| {
+            let FileRequest::Chunk { offset, bytes, .. } = request else {
+                return ask(request, done);
+            };
+            let shard = shard.clone();
+            let arrived = move |answer: Result<Bytes>| {
+                if let Some(shard) = shard.upgrade().filter(|_| answer.is_ok())
+                    && let Some((here, _)) = &mut shard.seeds.incoming.lock().progress
+                {
+                    *here = (before + offset + bytes).max(*here);
+                }
+                done(answer);
+            };
+            ask(request, Box::new(arrived));
+        })
     }
 
     fn take(mut self, outcome: Result<()>) {

@@ -7,7 +7,7 @@ use crate::output::{self, Align, Grid};
 use serde_json::{Value, json};
 use vicinal_client::proto::{
     ClusterNode, FeatureLevel, MoveStatus, NodeState, ReplicaRole, ReplicaStatus, ShardStatus,
-    StatusResponse,
+    Shortage, StatusResponse,
 };
 
 pub(super) const EXAMPLES: &str = "\
@@ -58,13 +58,18 @@ pub(super) async fn run(args: &StatusArgs) -> Result<(), Failure> {
     }
     if status.nodes.iter().all(|node| node.peer_address.is_empty()) {
         print_lone_node(&status)?;
+        shortages(&status).try_for_each(output::line)?;
     } else {
         print_tables(&status)?;
     }
     if args.builds {
         print_builds(&status.nodes)?;
     }
-    output::line(format_args!("\n{}", level_line(&status)))
+    output::line("")?;
+    if let Some(id) = cluster_id(&status) {
+        output::line(format_args!("cluster id {id}"))?;
+    }
+    output::line(level_line(&status))
 }
 
 /// Says what keeps the cluster from being whole with this many live nodes.
@@ -86,12 +91,12 @@ pub(crate) fn print_tables(status: &StatusResponse) -> Result<(), Failure> {
         output::line("")?;
         print_moves(&status.moves)?;
     }
-    output::line(if status.is_whole {
-        "\nthe cluster is whole"
-    } else {
-        "\nthe cluster is not whole"
+    output::line(match (status.is_whole, status.shortages.is_empty()) {
+        (true, true) => "\nthe cluster is whole",
+        (true, false) => "\nthe cluster is whole, but has fewer copies than declared",
+        (false, _) => "\nthe cluster is not whole",
     })?;
-    findings(status).into_iter().try_for_each(output::line)?;
+    findings(status).into_iter().chain(shortages(status)).try_for_each(output::line)?;
     if status.nodes.len() == 2 {
         output::line("two nodes have no fail-over: the second only holds a copy; add a third")?;
     }
@@ -100,25 +105,35 @@ pub(crate) fn print_tables(status: &StatusResponse) -> Result<(), Failure> {
 
 /// One line for each thing that is wrong or under way, the worst first.
 fn findings(status: &StatusResponse) -> Vec<String> {
+    let is_away =
+        |id| status.nodes.iter().any(|node| node.node_id == id && node.state() == NodeState::Away);
     let mut found = Vec::new();
     for shard in &status.shards {
         let name = format!("shard {} ({})", shard.shard, owner(shard));
-        if !shard.has_majority {
+        let is_lost = shard.replicas.iter().all(|of| is_away(of.node_id));
+        if is_lost && shard.shard != 0 {
+            found.push(format!(
+                "{name} has no majority and no replica that answers; if its nodes are lost, see `vicinal cluster give-up`"
+            ));
+        } else if !shard.has_majority {
             found.push(format!("{name} has no majority, and refuses writes and strong reads"));
         } else if shard.leader == 0 {
             found.push(format!("{name} has no leader"));
         }
     }
     for node in &status.nodes {
-        if node.state() == NodeState::Away {
+        if node.successor != 0 {
+            let (old, new) = (node.node_id, node.successor);
+            found.push(format!(
+                "node {old} is away, and node {new} has its address; if it was emptied, run `vicinal cluster remove {old}`"
+            ));
+        } else if node.state() == NodeState::Away {
             found.push(format!("node {} is away", node.node_id));
         }
         if node.is_short_of_room {
             found.push(format!("node {} is short of disk space or memory", node.node_id));
         }
     }
-    let is_away =
-        |id| status.nodes.iter().any(|node| node.node_id == id && node.state() == NodeState::Away);
     for ShardStatus { shard, replicas, .. } in &status.shards {
         let troubled = replicas.iter().filter(|of| !of.problem.is_empty() && !is_away(of.node_id));
         found.extend(
@@ -131,6 +146,33 @@ fn findings(status: &StatusResponse) -> Vec<String> {
         count => found.push(format!("{count} moves are under way")),
     }
     found
+}
+
+/// One line for each shard with fewer copies than declared.
+fn shortages(status: &StatusResponse) -> impl Iterator<Item = String> {
+    status.shortages.iter().map(|of| {
+        let Shortage { shard, voters, voters_declared, readers, readers_declared } = *of;
+        let owner =
+            status.shards.iter().find(|of| of.shard == shard).map(owner).unwrap_or_default();
+        let mut line =
+            format!("shard {shard} ({owner}) has {voters} of {voters_declared} voting replicas");
+        if readers_declared > 0 {
+            line += &format!(" and {readers} of {readers_declared} readers");
+        }
+        line
+    })
+}
+
+/// How much of a move is copied, once that has begun.
+pub(super) fn progress(step: &MoveStatus) -> Option<String> {
+    let percent = step.bytes_copied.saturating_mul(100).checked_div(step.bytes_total)?;
+    Some(format!("{percent} % of {}", output::bytes(step.bytes_total)))
+}
+
+/// In hexadecimal digits. None if the server's release does not tell it.
+fn cluster_id(status: &StatusResponse) -> Option<String> {
+    let digits: Vec<_> = status.cluster_id.iter().map(|byte| format!("{byte:02x}")).collect();
+    (!digits.is_empty()).then(|| digits.concat())
 }
 
 fn print_lone_node(status: &StatusResponse) -> Result<(), Failure> {
@@ -193,7 +235,11 @@ fn print_shards(shards: &[ShardStatus]) -> Result<(), Failure> {
         grid.row([
             shard.shard.to_string(),
             owner(shard),
-            if shard.shard == 0 { String::new() } else { output::count(shard.rows) },
+            match shard.shard {
+                0 => String::new(),
+                _ if shard.are_rows_unknown => "unknown".to_owned(),
+                _ => output::count(shard.rows),
+            },
             node_name(shard.leader),
             replicas.into_iter().map(replica_text).collect::<Vec<_>>().join(", "),
         ]);
@@ -217,11 +263,18 @@ fn print_moves(moves: &[MoveStatus]) -> Result<(), Failure> {
         ("shard", Align::Right),
         ("moves from", Align::Right),
         ("to", Align::Right),
+        ("copied", Align::Right),
         ("why", Align::Left),
     ]);
     for of in moves {
         let (from, to) = (node_name(of.from_node), node_name(of.to_node));
-        grid.row([of.shard.to_string(), from, to, of.reason.clone()]);
+        grid.row([
+            of.shard.to_string(),
+            from,
+            to,
+            progress(of).unwrap_or_default(),
+            of.reason.clone(),
+        ]);
     }
     grid.print()
 }
@@ -253,7 +306,7 @@ fn level_line(status: &StatusResponse) -> String {
     format!("feature level {in_force}, {state}")
 }
 
-fn owner(shard: &ShardStatus) -> String {
+pub(super) fn owner(shard: &ShardStatus) -> String {
     if shard.shard == 0 {
         return "the catalogue".to_owned();
     }
@@ -294,7 +347,7 @@ fn json_of(status: &StatusResponse) -> Value {
             "state": state_name(of), "silent_ms": of.silent_ms, "replicas": of.replicas,
             "leads": of.leads, "disk_bytes": of.disk_bytes, "is_short_of_room": of.is_short_of_room,
             "index_builds": of.index_builds, "build_cpu_ms": of.build_cpu_ms,
-            "indexes_fetched": of.indexes_fetched,
+            "indexes_fetched": of.indexes_fetched, "successor": or_null(of.successor),
         })
     };
     let replica = |of: &ReplicaStatus| {
@@ -307,17 +360,28 @@ fn json_of(status: &StatusResponse) -> Value {
         json!({
             "shard": of.shard, "database": of.database, "collection": of.collection,
             "first_slot": of.first_slot, "last_slot": of.last_slot, "leader": or_null(of.leader),
-            "rows": of.rows, "has_majority": of.has_majority,
+            "rows": of.rows, "are_rows_unknown": of.are_rows_unknown,
+            "has_majority": of.has_majority,
             "replicas": of.replicas.iter().map(replica).collect::<Value>(),
         })
     };
     let moved = |of: &MoveStatus| {
         let (from, to) = (or_null(of.from_node), or_null(of.to_node));
-        json!({ "shard": of.shard, "from": from, "to": to, "reason": of.reason })
+        json!({
+            "shard": of.shard, "from": from, "to": to, "reason": of.reason,
+            "bytes_copied": of.bytes_copied, "bytes_total": of.bytes_total,
+        })
+    };
+    let shortage = |of: &Shortage| {
+        json!({
+            "shard": of.shard, "voters": of.voters, "voters_declared": of.voters_declared,
+            "readers": of.readers, "readers_declared": of.readers_declared,
+        })
     };
     json!({
         "node_id": status.node_id, "level": in_force, "is_held": is_held,
-        "is_whole": status.is_whole,
+        "is_whole": status.is_whole, "cluster_id": cluster_id(status),
+        "shortages": status.shortages.iter().map(shortage).collect::<Value>(),
         "nodes": status.nodes.iter().map(node).collect::<Value>(),
         "shards": status.shards.iter().map(shard).collect::<Value>(),
         "moves": status.moves.iter().map(moved).collect::<Value>(),

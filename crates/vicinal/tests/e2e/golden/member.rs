@@ -4,7 +4,7 @@
 //! it holds the stored forms of a cluster, and one process can open it.
 
 use super::{GOLDEN, copy, versions};
-use crate::process::{Server, Setup, free_address, write_file};
+use crate::process::{Server, Setup, free_address, until, write_file};
 use std::path::Path;
 
 const DECLARATION: &str = "\
@@ -42,6 +42,25 @@ fn join(member: &Server, directory: &Path) -> (Setup, Server) {
     let server = setup.start();
     server.run(&["cluster", "status", "--wait", "whole"]);
     (setup, server)
+}
+
+/// Lets a third node take the only replica of another collection, and loses that node.
+fn give_up_a_shard(member: &Server, directory: &Path) {
+    let (home, file) = (tempfile::tempdir().expect("a directory"), directory.join("lost.yaml"));
+    let (_, third) = join(member, home.path());
+    write_file(&file, DECLARATION.replace("points", "lost").replace("shards: 2", "replicas: 1"));
+    member.run(&["apply", "-f", text(&file)]);
+    // The cluster may have chosen that node by itself.
+    member
+        .command(&["cluster", "move", "--shard", "3", "--from", "2", "--to", "3"])
+        .output()
+        .expect("it runs");
+    member.run(&["cluster", "status", "--wait", "whole"]);
+    third.kill();
+    let mut give_up = member.command(&["cluster", "give-up", "--shard", "3", "--accept-loss"]);
+    until("the shard is given up", || give_up.output().ok()?.status.success().then_some(()));
+    member.run(&["cluster", "remove", "3"]);
+    member.run(&["cluster", "status", "--wait", "whole"]);
 }
 
 /// All rows, one a line.
@@ -85,6 +104,7 @@ async fn one_of_everything_moves_to_another_node_and_survives_a_kill() {
     second.run(&["cluster", "drain", "1", "--wait"]);
     second.run(&["cluster", "remove", "1"]);
     first.stop();
+    give_up_a_shard(&second, root);
     import(&second, root, 100..200);
     second.run(&["flush", "-c", "points"]);
     // These stay in the log, with a fence.
