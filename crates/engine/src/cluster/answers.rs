@@ -38,6 +38,10 @@ impl Cluster {
                     Box::new(reply),
                 );
             }
+            // Its log may be an older one, until the other node has accepted this process.
+            Ok(Call::CatalogueEnd) if !self.peers.processes.may_speak_to(from) => {
+                done(Err(Error::unavailable("this process is not accepted yet; ask the leader")));
+            }
             Ok(Call::CatalogueEnd) => done(self.catalogue_end().map(|end| to_json(&end))),
             Ok(Call::HandOver { group, to }) => {
                 self.hand_over_to(group, to);
