@@ -27,7 +27,7 @@ fn with_older_disk() -> (Cluster, SimDisk) {
     until("the others know that node 3 has all rows", || {
         [1, 2].into_iter().all(|node| {
             let shard = cluster.node(node).cluster_status().shards.remove(1);
-            shard.rows == 10 && shard.replicas.iter().all(|replica| replica.lag == 0)
+            shard.rows == Some(10) && shard.replicas.iter().all(|replica| replica.lag == 0)
         })
     });
     cluster.stop(3);
