@@ -1,5 +1,6 @@
 """Keys, passwords and TLS."""
 
+import asyncio
 import json
 import pickle
 import subprocess
@@ -82,7 +83,7 @@ async def test_a_key_is_renewed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
         deadline = time.monotonic() + 30
         while threading.active_count() > threads:
             assert time.monotonic() < deadline, "the threads of closed connections end"
-            time.sleep(0.01)
+            await asyncio.sleep(0.01)
 
 
 def test_an_export_goes_on_with_a_new_key(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -153,7 +153,7 @@ def _give_keys(line: KeyLine, fetch: Callable[[], object]) -> None:
                 line.give(key)
             else:
                 line.fail(f"the function must return a str, not {type(key).__name__}")
-        except Exception as error:
+        except Exception as error:  # noqa: BLE001 - the call that waits for the key reports it
             line.fail(f"{type(error).__name__}: {error}")
 
 
