@@ -31,6 +31,7 @@ pub struct Client {
 struct Shared {
     servers: Servers,
     key_source: Option<Arc<KeySource>>,
+    shows_certificate: bool,
     address: String,
     message_bytes: usize,
     retry: Retry,
@@ -200,7 +201,7 @@ impl Client {
             };
             let failure = match outcome {
                 Ok(answer) => return Ok(answer.into_inner()),
-                Err(failure) => failure,
+                Err(failure) => Failed { error: self.explained(failure.error), ..failure },
             };
             if let Some((of, version)) =
                 key.filter(|_| failure.error.code() == Code::Unauthenticated)
@@ -275,7 +276,14 @@ impl Client {
     pub(crate) fn answer<A>(&self, outcome: Result<Response<A>, Status>) -> Result<A> {
         outcome
             .map(Response::into_inner)
-            .map_err(|status| Error::from_status(&status, self.address()))
+            .map_err(|status| self.explained(Error::from_status(&status, self.address())))
+    }
+
+    fn explained(&self, mut error: Error) -> Error {
+        if self.shared.shows_certificate {
+            error.doubt_certificate();
+        }
+        error
     }
 
     pub(crate) fn answer_error(&self, reason: impl Into<String>) -> Error {
@@ -454,15 +462,23 @@ impl ClientBuilder {
         if let Some(source) = &key_source {
             source.refresh().await?;
         }
+        let shows_certificate = self.link.credentials.identity.is_some();
         let servers = if address.contains(',') || self.routing.discovers == Some(true) {
             let addresses: Vec<_> = address.split(',').map(str::trim).collect();
-            Servers::Several(Nodes::connect(&addresses, self.link.clone(), self.routing).await?)
+            Nodes::connect(&addresses, self.link.clone(), self.routing).await.map(Servers::Several)
         } else {
-            Servers::One(self.link.connect(address).await?)
+            self.link.connect(address).await.map(Servers::One)
         };
+        let servers = servers.map_err(|mut error| {
+            if shows_certificate {
+                error.doubt_certificate();
+            }
+            error
+        })?;
         let shared = Arc::new(Shared {
             servers,
             key_source,
+            shows_certificate,
             address: address.to_owned(),
             message_bytes: self.link.message_bytes,
             retry: self.retry,

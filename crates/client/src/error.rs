@@ -66,6 +66,19 @@ impl Error {
         }
     }
 
+    /// Adds a likely cause for a client that shows a certificate. Under TLS 1.3 the server refuses it
+    /// after the client's handshake has ended, and hyper often reports only the closed connection.
+    pub(crate) fn doubt_certificate(&mut self) {
+        if let Self::Unreachable { reason, .. } = self
+            && tls_hint(reason).is_none()
+            && ["closed", "Broken pipe", "reset"].iter().any(|sign| reason.contains(sign))
+        {
+            reason.push_str(
+                " (the server may have refused the client certificate; its log says why)",
+            );
+        }
+    }
+
     /// Distinguishes errors from the server from transport errors.
     ///
     /// A status received over the wire has no source. A status created by tonic has the connection

@@ -27,7 +27,7 @@ fn both_sides_say_why_a_client_certificate_is_refused() {
         .with("SERVER__TLS__CLIENTS", "required")
         .start();
     let line = "whoami --ca tls.pem --certificate own.pem";
-    desk.check(server.command(&[]), line, "error: clientAuth");
+    desk.check(server.command(&[]), line, "error: the client certificate");
     let mut lines = server.stop().lines;
     lines.retain(|line| line.contains("certificate was refused"));
     // The command has tried six times.
