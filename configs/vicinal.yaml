@@ -160,9 +160,9 @@ search:
 gpu:
   # auto: those that there are; off; required: the server does not start without one.
   enabled: auto
-  # Which, by their places among those that can be used, as in [0, 2]. []: all.
+  # Which, by the numbers that `vicinal machine` shows, as in [0, 2]. []: all.
   devices: []
-  # Percent of each one's memory that vectors may take. 1 to 95.
+  # Percent of each one's free memory at the start that vectors may take. 1 to 95.
   memory_percent: 80
   # Bytes of it instead. 0: by the percentage.
   memory_bytes: 0
