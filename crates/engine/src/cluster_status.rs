@@ -50,6 +50,8 @@ pub struct NodeStatus {
     pub disk_bytes: u64,
     /// Its disk or memory is too full for writes.
     pub is_short_of_room: bool,
+    /// Its clock is far from those of the other nodes.
+    pub has_wrong_clock: bool,
     /// Indexes that it has built since its start.
     pub index_builds: u64,
     /// The CPU time of these builds.
@@ -221,6 +223,7 @@ fn of_node(cluster: &Cluster, known: &KnownNode, shards: &[ShardStatus]) -> Node
         leads: count(&|shard| shard.leader == Some(node)),
         disk_bytes: report.map_or(0, |it| it.replicas.values().map(|it| it.disk_bytes).sum()),
         is_short_of_room: report.is_some_and(|it| it.is_short_of_room),
+        has_wrong_clock: report.is_some_and(|it| it.has_wrong_clock),
         index_builds: report.map_or(0, |it| it.index_builds),
         build_cpu: report.map(|it| it.build_cpu).unwrap_or_default(),
         indexes_fetched: report.map_or(0, |it| it.indexes_fetched),

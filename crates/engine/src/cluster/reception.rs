@@ -69,7 +69,7 @@ impl Cluster {
         match answering {
             Some(process) if process != report.process => {
                 let first = self.peers.address_of(from).unwrap_or_default();
-                if processes.count_refusal(from, report.process, now) {
+                if processes.note_rival(from, report.process, now) {
                     let second = &report.applicant.contact.peer_address;
                     tracing::error!(
                         "node {from} runs twice: it answers at {first}, so the process that says it is at {second} is refused"

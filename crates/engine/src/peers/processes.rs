@@ -5,7 +5,7 @@
 
 use bytes::Bytes;
 use parking_lot::RwLock;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -19,8 +19,8 @@ pub(crate) const UNNUMBERED: u64 = 0;
 /// is more than the longest pause between two reports, so one lost call does not displace it.
 const SILENCE_MIN: Duration = Duration::from_millis(1_500);
 
-/// The log hears of a second process at this refusal. A single one may be a dead one's late report.
-const REFUSALS_TOLD: u32 = 3;
+/// The other processes of a node that are remembered, so that the log hears of each only once.
+const OTHERS_MAX: usize = 8;
 
 pub(crate) struct Processes {
     /// The number of this process.
@@ -56,8 +56,8 @@ struct Seat {
     process: Option<u64>,
     /// The time of that process's last report, or of the first claim to an empty seat.
     heard: Instant,
-    /// The last process that was refused, and how often.
-    rival: (u64, u32),
+    /// The last ones that were refused or replaced. A report of a replaced one may arrive late.
+    others: VecDeque<u64>,
 }
 
 /// Sends frames only to the nodes that have accepted this process.
@@ -88,7 +88,9 @@ impl Processes {
         let mut seats = self.seats.write();
         let seat = seats.entry(node).or_insert_with(|| Seat::empty(now));
         seat.heard = now;
-        if seat.process.replace(process) != Some(process) {
+        let earlier = seat.process.replace(process);
+        if earlier != Some(process) {
+            earlier.into_iter().for_each(|earlier| seat.remember(earlier));
             self.has_newcomer.store(true, Ordering::Relaxed);
         }
     }
@@ -99,12 +101,15 @@ impl Processes {
         now.saturating_duration_since(heard) >= SILENCE_MIN
     }
 
-    /// Counts the refusal of a second process. Says whether the log should hear of it now.
-    pub(crate) fn count_refusal(&self, node: NodeId, process: u64, now: Instant) -> bool {
+    /// Notes that a second process was refused, and says whether it is news.
+    pub(crate) fn note_rival(&self, node: NodeId, process: u64, now: Instant) -> bool {
         let mut seats = self.seats.write();
-        let rival = &mut seats.entry(node).or_insert_with(|| Seat::empty(now)).rival;
-        *rival = (process, if rival.0 == process { rival.1.saturating_add(1) } else { 1 });
-        rival.1 == REFUSALS_TOLD
+        let seat = seats.entry(node).or_insert_with(|| Seat::empty(now));
+        let is_news = !seat.others.contains(&process);
+        if is_news {
+            seat.remember(process);
+        }
+        is_news
     }
 
     /// Says whether a process was seated since the last call.
@@ -189,7 +194,12 @@ impl Processes {
 
 impl Seat {
     fn empty(now: Instant) -> Self {
-        Self { process: None, heard: now, rival: (UNNUMBERED, 0) }
+        Self { process: None, heard: now, others: VecDeque::new() }
+    }
+
+    fn remember(&mut self, process: u64) {
+        self.others.truncate(OTHERS_MAX - 1);
+        self.others.push_front(process);
     }
 }
 

@@ -42,6 +42,7 @@ fn node_out(node: NodeStatus) -> v1::ClusterNode {
         leads: node.leads,
         disk_bytes: node.disk_bytes,
         is_short_of_room: node.is_short_of_room,
+        has_wrong_clock: node.has_wrong_clock,
         index_builds: node.index_builds,
         build_cpu_ms: ms(node.build_cpu),
         indexes_fetched: node.indexes_fetched,

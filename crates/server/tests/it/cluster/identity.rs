@@ -245,7 +245,11 @@ async fn a_node_with_a_wrong_clock_hides_no_rows() {
             assert_eq!(count(cluster.node(at), Consistency::Strong).await.expect("a count"), 30);
         }
         refused(insert(cluster.node(2), rows.clone()).await, Code::Unavailable, "clock");
-        eventually("it leads nothing", async || cluster.status(0).await.nodes[2].leads == 0).await;
+        let is_set_aside = async || {
+            let node = cluster.status(0).await.nodes.remove(2);
+            node.has_wrong_clock && node.leads == 0
+        };
+        eventually("the status shows it, and it leads nothing", is_set_aside).await;
         cluster.until_ready(0).await;
     }
     clock.0.store(0, Ordering::Relaxed);

@@ -133,6 +133,9 @@ fn findings(status: &StatusResponse) -> Vec<String> {
         if node.is_short_of_room {
             found.push(format!("node {} is short of disk space or memory", node.node_id));
         }
+        if node.has_wrong_clock {
+            found.push(format!("node {} has a wrong clock; synchronise it", node.node_id));
+        }
     }
     for ShardStatus { shard, replicas, .. } in &status.shards {
         let troubled = replicas.iter().filter(|of| !of.problem.is_empty() && !is_away(of.node_id));
@@ -346,6 +349,7 @@ fn json_of(status: &StatusResponse) -> Value {
             "client_address": of.client_address, "peer_address": of.peer_address, "zone": of.zone,
             "state": state_name(of), "silent_ms": of.silent_ms, "replicas": of.replicas,
             "leads": of.leads, "disk_bytes": of.disk_bytes, "is_short_of_room": of.is_short_of_room,
+            "has_wrong_clock": of.has_wrong_clock,
             "index_builds": of.index_builds, "build_cpu_ms": of.build_cpu_ms,
             "indexes_fetched": of.indexes_fetched, "successor": or_null(of.successor),
         })
