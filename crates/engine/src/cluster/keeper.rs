@@ -87,6 +87,7 @@ impl Rounds {
         let (cluster, now) = (Arc::clone(&self.cluster), self.cluster.clock.now());
         self.watch_log(now);
         cluster.forward_again();
+        cluster.widen_poll();
         let hosted = cluster.catalogue.hosted();
         if now >= self.next_tend {
             self.next_tend = now + TEND_PERIOD;

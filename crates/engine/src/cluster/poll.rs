@@ -9,6 +9,7 @@ use super::Cluster;
 use crate::peers::format::{Call, from_json};
 use bytes::Bytes;
 use parking_lot::Mutex;
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -16,7 +17,7 @@ use vicinal_cluster::{Freshness, GroupStatus};
 use vicinal_shard::Reply;
 use vicinal_types::{Error, ErrorKind, GroupId, NodeId, Result};
 
-/// The requests that wait for the voters' answers. None waits longer than two calls.
+/// The requests that wait for the voters' answers. None waits much longer than two calls.
 #[derive(Default)]
 pub(super) struct Poll {
     /// Rank: before a group's status and the board.
@@ -27,6 +28,8 @@ pub(super) struct Poll {
 struct State {
     /// The number of the latest request.
     last: u64,
+    /// Requests up to this number ask all voters. Later ones ask only as many as make a majority.
+    overdue: u64,
     waiting: VecDeque<Request>,
     voters: BTreeMap<NodeId, Voter>,
 }
@@ -72,6 +75,14 @@ impl Cluster {
         });
     }
 
+    /// Lets the waiting requests ask all voters, since one may hang. Call this every few tens of
+    /// milliseconds.
+    pub(super) fn widen_poll(self: &Arc<Self>) {
+        if !self.poll.state.lock().waiting.is_empty() {
+            self.poll_voters(|state| state.overdue = state.last);
+        }
+    }
+
     /// The last index in this node's log of the catalogue. The status has it before any
     /// acknowledgement leaves the node.
     pub(super) fn catalogue_end(&self) -> Result<u64> {
@@ -103,8 +114,7 @@ impl Cluster {
         while let Some(number) = state.waiting.front().map(|request| request.number) {
             let says: Vec<_> = voters.iter().map(|it| say(&state, it.node, number)).collect();
             let Some(decision) = decide(applied, &says) else {
-                let awaited = voters.iter().zip(says).filter(|(_, say)| *say == Say::Awaited);
-                unasked.extend(awaited.map(|(voter, _)| voter.node));
+                unasked = state.choose(number, voters.iter().map(|it| it.node).zip(says).collect());
                 break;
             };
             decided.extend(state.waiting.pop_front().map(|request| (request, decision)));
@@ -142,6 +152,21 @@ impl Cluster {
     }
 }
 
+impl State {
+    /// The voters whose answers an undecided request needs. Those that answered last come first.
+    fn choose(&self, number: u64, mut says: Vec<(NodeId, Say)>) -> Vec<NodeId> {
+        let level = says.iter().filter(|(_, say)| matches!(say, Say::End(_))).count();
+        let count = if number <= self.overdue { says.len() } else { says.len() / 2 + 1 - level };
+        let last_end = |node: &NodeId| {
+            let answer = self.voters.get(node).and_then(|voter| voter.answer);
+            answer.filter(|(_, say)| matches!(say, Say::End(_))).map(|(latest, _)| latest)
+        };
+        says.retain(|(_, say)| *say == Say::Awaited);
+        says.sort_by_key(|(node, _)| Reverse(last_end(node)));
+        says.into_iter().take(count).map(|(node, _)| node).collect()
+    }
+}
+
 fn is_running(status: &GroupStatus) -> bool {
     status.stopped.is_none() && !status.members.voters.is_empty()
 }
@@ -170,7 +195,7 @@ fn decide(applied: u64, says: &[Say]) -> Option<Decision> {
 mod tests {
     use super::Decision::{AskLeader, Fresh};
     use super::Say::{Awaited, Away, End, Unable};
-    use super::decide;
+    use super::{NodeId, State, Voter, decide};
 
     #[test]
     fn only_a_majority_without_later_entries_spares_the_leader() {
@@ -184,5 +209,14 @@ mod tests {
         check(&[End(7), Unable, Awaited], Some(AskLeader));
         check(&[End(7), Away, Away], Some(AskLeader));
         check(&[], Some(AskLeader));
+    }
+
+    #[test]
+    fn a_request_asks_no_more_voters_than_it_needs_until_it_is_overdue() {
+        let mut state = State { overdue: 5, ..State::default() };
+        state.voters.insert(NodeId(3), Voter { is_asked: false, answer: Some((4, End(7))) });
+        let says = || (1..).map(NodeId).zip([End(7), Awaited, Awaited]).collect();
+        assert_eq!(state.choose(6, says()), [NodeId(3)]);
+        assert_eq!(state.choose(5, says()), [NodeId(3), NodeId(2)]);
     }
 }
