@@ -2,7 +2,7 @@
 //! the operator and the order of all steps.
 //!
 //! [`world`] moves the time on. Meanwhile [`clients`] write and read, [`errands`] change the cluster,
-//! and [`faults`] strike. At the [`ending`] every answer is held against the [`history`].
+//! and [`faults`] strike. Each run also has one of the operator's [`mishaps`]. At the [`ending`] every answer is held against the [`history`].
 
 mod cases;
 mod clients;
@@ -12,10 +12,13 @@ mod errands;
 mod faults;
 mod history;
 mod host;
+mod mishaps;
 mod network;
+mod rivals;
 mod run;
 mod world;
 
+use mishaps::Mishap;
 use run::{Run, Setting};
 use vicinal_cluster_tests::{Trace, check_repeats, sweep};
 
@@ -31,14 +34,8 @@ fn without_faults_a_cluster_grows_changes_and_stays_whole() {
 #[test]
 fn seeds_find_nothing() {
     let events = [clients::EVENTS, errands::EVENTS, faults::EVENTS, network::EVENTS, world::EVENTS];
-    sweep("cluster of engines", 100, &events.concat(), run);
-}
-
-/// The second of two voters needs a seed, and the leader's files are older than the members. Sealing
-/// them takes a commit, and so that voter.
-#[test]
-fn a_voter_that_every_commit_needs_gets_its_seed() {
-    run(303, &mut Trace::default());
+    let expected = [&events.concat(), rivals::EVENTS, &Mishap::ALL.map(Mishap::event)].concat();
+    sweep("cluster of engines", 100, &expected, run);
 }
 
 #[test]

@@ -1,12 +1,13 @@
 //! Small cases in a simulated cluster, some of which a seed has found.
 
+use super::columns::with_expiry;
 use super::errands::Errand;
 use super::run::{Run, Setting};
 use crate::crash::step::Stop;
-use crate::fixture::{NAME, insert};
+use crate::fixture::{insert, range};
 use std::sync::atomic::Ordering;
-use vicinal_engine::Engine;
-use vicinal_types::{CollectionSpec, Column, ColumnId, ErrorKind, NodeId, ScalarType, Schema, Ttl};
+use vicinal_engine::{Engine, JobKind};
+use vicinal_types::{CollectionSpec, ErrorKind, NodeId};
 
 impl Run {
     /// A node with a collection of one shard, which should have three voters.
@@ -15,7 +16,7 @@ impl Run {
         let mut world = run.0.lock();
         (world.spec.shards, world.spec.replicas, world.spec.readers) = (1, None, 0);
         declare(&mut world.spec);
-        world.operator.errands.push_back(Errand::Create(NAME));
+        world.operator.errands.push_back(Errand::Create);
         drop(world);
         run.wait_for_requests();
         let mut world = run.0.lock();
@@ -26,14 +27,9 @@ impl Run {
     }
 
     fn join_two(&self) {
-        self.0.lock().operator.errands.extend([Errand::Join, Errand::Join]);
-        self.wait_for_requests();
+        let addresses = [(); 2].map(|()| self.0.lock().new_address());
+        self.carry_out(addresses.map(Errand::Join));
         self.pass(4_000);
-    }
-
-    fn pass(&self, time: u64) {
-        let until = self.0.lock().now + time;
-        self.wait("time passes", |world| world.now >= until);
     }
 
     fn engine(&self, node: u64) -> Engine {
@@ -57,12 +53,7 @@ fn a_node_is_not_removed_while_nobody_knows_that_it_has_the_only_voter() {
 
 #[test]
 fn a_clock_that_is_ahead_cannot_make_rows_expire() {
-    let run = Run::alone(|spec| {
-        let until = Column::scalar(ColumnId(4), "until", ScalarType::Timestamp, true);
-        let columns = spec.schema.columns().iter().cloned().chain([until]).collect();
-        spec.schema = Schema::new(spec.schema.id_type(), columns).expect("a right schema");
-        spec.ttl = Some(Ttl { column: "until".to_owned() });
-    });
+    let run = Run::alone(|spec| *spec = with_expiry(spec.clone()));
     run.join_two();
     let leader = run.engine(1).cluster_status().shards[1].leader.expect("a leader");
     let follower = leader.0 % 3 + 1;
@@ -79,4 +70,46 @@ fn a_clock_that_is_ahead_cannot_make_rows_expire() {
         assert_eq!(refusal.kind(), ErrorKind::Unavailable, "{refusal}");
         assert!(refusal.to_string().contains("synchronise the clocks"), "{refusal}");
     }
+}
+
+/// The second of two voters needs a seed, and the leader's files are older than the members. Sealing
+/// them takes a commit, and so that voter.
+#[test]
+fn a_voter_that_every_commit_needs_gets_its_seed() {
+    let run = Run::alone(|spec| {
+        (spec.segments.max_rows, spec.segments.max_interval_s) = (40, 1_000_000);
+    });
+    run.join_two();
+    let leader = run.engine(1).cluster_status().shards[1].leader.expect("a leader").0;
+    let (behind, other) = (NodeId(leader % 3 + 1), NodeId((leader + 1) % 3 + 1));
+    run.0.lock().end_process(behind, Stop::Kill, u64::MAX / 2);
+    // The leader drops the entries that only a silent follower lacks.
+    run.pass(35_000);
+    insert(&run.engine(leader), &range(0..50), 0).expect("two of three");
+    run.pass(3_000);
+    insert(&run.engine(leader), &[50], 0).expect("two of three");
+    // A new learner changes the members. Without jobs it never gets far enough to vote.
+    let address = run.0.lock().new_address();
+    run.carry_out([Errand::Join(address)]);
+    run.wait("the new node runs", |world| world.host(NodeId(4)).engine.is_some());
+    run.0.lock().host(NodeId(4)).paces.clear();
+    run.0.lock().host(NodeId(leader)).paces.retain(|(kind, _)| *kind == JobKind::Transfer);
+    run.pass(3_000);
+    run.0.lock().end_process(other, Stop::Kill, u64::MAX / 2);
+    run.0.lock().host(behind).until.down = 0;
+    run.pass(10_000);
+    insert(&run.engine(leader), &[51], 0).expect("the voter has its seed");
+}
+
+/// Neither of two nodes can tell whose clock is wrong, so the leader goes by its own.
+#[test]
+fn a_leader_refuses_a_write_from_ahead_of_its_clock() {
+    let run = Run::alone(|spec| *spec = with_expiry(spec.clone()));
+    let address = run.0.lock().new_address();
+    run.carry_out([Errand::Join(address)]);
+    run.pass(2_000);
+    run.0.lock().host(NodeId(2)).set_clock(3_600_000_000, 0);
+    let refusal = insert(&run.engine(2), &[1], 0).expect_err("it is an hour ahead");
+    assert_eq!(refusal.kind(), ErrorKind::Conflict, "{refusal}");
+    assert!(refusal.to_string().contains("synchronise the nodes' clocks"), "{refusal}");
 }

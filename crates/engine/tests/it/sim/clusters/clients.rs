@@ -10,6 +10,7 @@ use crate::crash::world::{Collection, World as Shape};
 use crate::fixture::{NAME, range};
 use crate::sim::draw::IDS;
 use crate::sim::events::of_step;
+use std::collections::BTreeSet;
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::Duration;
 use vicinal_engine::{Consistency, Count, Done, Get, WriteOutcome};
@@ -21,6 +22,7 @@ pub(super) const EVENTS: &[&str] = &[
     "conditional update", "update by filter",
     "write on a node without a replica", "write retried", "write answered twice",
     "update meets the drop of its column",
+    "dropped key meets a node that still has it", "rights checked",
     "strong read", "session read", "bounded read", "eventual read", "old state read",
 ];
 
@@ -30,7 +32,18 @@ const OPEN_MAX: usize = 6;
 /// A client waits this long before it sends its write to another node.
 const PATIENCE: Millis = 2_000;
 
+/// The time in which a node that has started hears from the others.
+const FIRST_REPORTS: Millis = 300;
+
+/// Rows that no read may find. The filters of clients leave negative ids alone.
+pub(super) const EXPIRED: i64 = -1;
+pub(super) const WRITTEN_TO_A_COPY: i64 = -2;
+
 pub(super) struct Clients {
+    /// The version of the rights after the last change that was acknowledged.
+    pub(super) rights: u64,
+    /// The nodes on which a request waits for the check of its rights.
+    admitting: BTreeSet<NodeId>,
     requests: Vec<Request>,
     /// The places of the requests that have no outcome yet.
     pub(super) open: Vec<usize>,
@@ -50,6 +63,10 @@ struct Request {
 enum Answer {
     Write(usize, Result<WriteOutcome>),
     Fresh(Asked, Result<Vec<(ShardId, u64)>>),
+    /// A node may check a request's rights. It began after the change to that version.
+    Admitted(NodeId, u64, Result<()>),
+    /// The outcome of an update of the expired row.
+    Revived(Result<WriteOutcome>),
 }
 
 /// A read that waits for its replica.
@@ -59,12 +76,16 @@ struct Asked {
     level: &'static str,
     /// The position that its level promises.
     promised: u64,
+    /// The version of the rights that it promises.
+    rights: u64,
+    began: Millis,
 }
 
 impl Default for Clients {
     fn default() -> Self {
         let (sender, answers) = mpsc::channel();
-        Self { requests: Vec::new(), open: Vec::new(), sender, answers }
+        let (requests, open, admitting) = (Vec::new(), Vec::new(), BTreeSet::new());
+        Self { rights: 0, admitting, requests, open, sender, answers }
     }
 }
 
@@ -85,15 +106,28 @@ impl World {
                 Answer::Write(at, Err(error)) => self.refuse(at, &error),
                 Answer::Fresh(asked, Ok(positions)) => self.read(&asked, positions[0].1),
                 Answer::Fresh(_, Err(error)) => check_cause(&error),
+                Answer::Revived(outcome) => {
+                    assert!(!outcome.is_ok_and(|it| it.replaced > 0), "an expired row is updated");
+                }
+                Answer::Admitted(node, rights, outcome) => {
+                    self.clients.admitting.remove(&node);
+                    match outcome {
+                        Ok(()) => self.check_rights(node, rights),
+                        Err(error) => check_cause(&error),
+                    }
+                }
             }
         }
         if self.now < self.calm_at && !self.history.owners.is_empty() {
             if self.clients.open.len() < OPEN_MAX && self.draw.one_in(4) {
                 self.draw_write();
             }
-            if self.draw.one_in(8) {
-                self.ask();
+            if self.draw.one_in(8)
+                && let Some((node, _)) = self.any_serving()
+            {
+                self.ask(node);
             }
+            self.try_dropped_keys();
         }
         for at in self.clients.open.clone() {
             if self.clients.requests[at].next_attempt.is_none_or(|next| next <= self.now) {
@@ -102,7 +136,8 @@ impl World {
         }
     }
 
-    pub(super) fn begin_write(&mut self, change: Change) {
+    /// Returns the write's place among all.
+    pub(super) fn begin_write(&mut self, change: Change) -> usize {
         let columns = self.columns.live.keys().cloned().collect();
         let seen = |shard| (shard, self.history.seen_by(self.now, shard));
         let after = self.history.shards().into_iter().map(seen).collect();
@@ -111,6 +146,7 @@ impl World {
         self.clients.open.push(at);
         let request = Request { change, columns, after, next_attempt: None, outcome: None };
         self.clients.requests.push(request);
+        at
     }
 
     /// Notes all rows of a node's replica, with its position. None if it has none that can answer.
@@ -127,11 +163,26 @@ impl World {
             Err(error) => panic!("node {node} cannot read shard {shard}: {error}"),
         };
         let rows = self.columns.rows(&batch, &part.spec.schema);
+        if count != rows.len() as u64 {
+            let ids = Ids::Int(vec![EXPIRED, WRITTEN_TO_A_COPY]);
+            let get = Get { ids, columns: Vec::new(), partial_ok: false };
+            let found = part.get(&get, &Cancel::never()).expect("it was just read").rows.ids;
+            assert!(found.is_empty(), "node {node} has {found:?}: expired, or written to a copy");
+        }
         assert_eq!(count, rows.len() as u64, "an id has two rows in shard {shard} on node {node}");
         let place = format!("node {node} at {} ms", self.now);
         self.history.reads.push(Read { place, shard, index, rows });
         self.history.see(self.now, (shard, index));
         Some(index)
+    }
+
+    /// Sends a node an update of the row that has expired. It must not find that row.
+    pub(super) fn try_to_revive(&mut self, node: NodeId) {
+        let Some(engine) = self.hosts[&node].serving(self.now) else { return };
+        let write =
+            Change::Update(vec![EXPIRED], 0, None).write(engine, NAME).expect("it is there");
+        let collection = engine.collection("", NAME).expect("it is there");
+        collection.write(write, None, self.clients.done(Answer::Revived));
     }
 
     fn draw_write(&mut self) {
@@ -178,7 +229,8 @@ impl World {
         request.next_attempt = Some(next);
         let has_lost_column = matches!(&request.change, Change::UpdateWhere(_, name, _)
             if !self.columns.live.contains_key(name));
-        if !has_lost_column {
+        let is_for_clocks = self.spec.ttl.is_some() && error.to_string().contains("clock");
+        if !has_lost_column && !is_for_clocks {
             check_cause(error);
         }
     }
@@ -205,9 +257,32 @@ impl World {
         }
     }
 
-    /// Begins a read at any level, on any replica.
-    fn ask(&mut self) {
-        let Some((node, _)) = self.any_serving() else { return };
+    /// Sends a request to each node that has not heard of the last change of rights. As in the
+    /// server, the node refreshes its catalogue before it checks them.
+    fn try_dropped_keys(&mut self) {
+        let rights = self.clients.rights;
+        for (node, host) in &self.hosts {
+            let engine = host.serving(self.now).filter(|it| it.access_version() < rights);
+            if let Some(engine) = engine.filter(|_| self.clients.admitting.insert(*node)) {
+                self.trace.count("dropped key meets a node that still has it");
+                let node = *node;
+                let done = self.clients.done(move |it| Answer::Admitted(node, rights, it));
+                engine.fresh_catalogue(Duration::from_secs(3), done);
+            }
+        }
+    }
+
+    fn check_rights(&mut self, node: NodeId, promised: u64) {
+        let Some(engine) = self.hosts[&node].serving(self.now).filter(|_| promised > 0) else {
+            return;
+        };
+        let has = engine.access_version();
+        assert!(has >= promised, "node {node} takes a dropped key: rights {has} < {promised}");
+        self.trace.count("rights checked");
+    }
+
+    /// Begins a read at any level, on a node's replica.
+    pub(super) fn ask(&mut self, node: NodeId) {
         let Some(collection) = self.collection(node) else { return };
         let shard = self.draw.pick(&self.history.shards());
         let latest = self.history.seen_by(self.now, shard);
@@ -218,14 +293,26 @@ impl World {
             ("bounded read", Consistency::Bounded, bounded),
             ("eventual read", Consistency::Eventual, 0),
         ]);
-        let asked = Asked { node, shard, level, promised };
+        let rights = if consistency == Consistency::Strong { self.clients.rights } else { 0 };
+        let asked = Asked { node, shard, level, promised, rights, began: self.now };
         let done = self.clients.done(move |fresh| Answer::Fresh(asked, fresh));
         collection.fresh(&[shard], consistency, Duration::from_secs(3), done);
     }
 
-    fn read(&mut self, &Asked { node, shard, level, promised }: &Asked, fresh: u64) {
+    fn read(&mut self, asked: &Asked, fresh: u64) {
+        let &Asked { node, shard, level, promised, rights, began } = asked;
         assert!(fresh >= promised, "{level} of shard {shard} on node {node}: {fresh} < {promised}");
         self.note(format_args!("node {node}: {level} of shard {shard} at {fresh}"));
+        self.check_rights(node, rights);
+        let host = &self.hosts[&node];
+        // A node knows nothing of its clock before it has heard another, and a strong read needs one.
+        let is_unwarned = level != "strong read" && began < host.started_at + FIRST_REPORTS;
+        if self.spec.ttl.is_some()
+            && host.has_wrong_clock()
+            && (began <= host.clock_set_at || is_unwarned)
+        {
+            return;
+        }
         let latest = self.history.seen_by(self.now, shard);
         if let Some(index) = self.read_replica(node, shard) {
             self.trace.count(level);

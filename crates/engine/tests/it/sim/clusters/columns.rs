@@ -2,24 +2,55 @@
 
 use crate::crash::change::{Change, extra_value};
 use crate::crash::world::{Row, rows_of};
-use crate::fixture::{DIM, NAME};
+use crate::fixture::{DIM, NAME, rows};
 use arrow_array::Int64Array;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use vicinal_engine::{Engine, RowFilter, Selection, Write};
 use vicinal_filter::Expression;
 use vicinal_types::{
-    Column, ColumnId, ColumnType, ElementType, Metric, RowBatch, ScalarType, ScalarValue, Schema,
-    VectorInput, VectorType,
+    CollectionSpec, Column, ColumnId, ColumnType, ElementType, Metric, RowBatch, ScalarType,
+    ScalarValue, Schema, TestClock, Ttl, VectorInput, VectorType,
 };
 
 /// The value of a row that was written without a column: the default, or no vector.
 pub(super) const ABSENT: i64 = 0;
 
+/// The column that says when a row expires.
+const UNTIL: (ColumnId, &str) = (ColumnId(4), "until");
+
+/// Rows expire this long after or before the run. A clock that is an hour off crosses that time.
+const HALF_HOUR_MICROS: i64 = 1_800_000_000;
+
 /// The columns whose addition is acknowledged and whose drop has not begun. A name is used once.
 #[derive(Default)]
 pub(super) struct Columns {
     pub(super) live: BTreeMap<String, Column>,
+}
+
+/// The declaration with a `ttl`. The rows of clients outlive the run.
+pub(super) fn with_expiry(spec: CollectionSpec) -> CollectionSpec {
+    if spec.ttl.is_some() {
+        return spec;
+    }
+    let default = Some(ScalarValue::Int(TestClock::EPOCH_MICROS.cast_signed() + HALF_HOUR_MICROS));
+    let until =
+        Column { default, ..Column::scalar(UNTIL.0, UNTIL.1, ScalarType::Timestamp, false) };
+    CollectionSpec { ttl: Some(Ttl { column: UNTIL.1.to_owned() }), ..with_column(spec, until) }
+}
+
+pub(super) fn with_column(spec: CollectionSpec, column: Column) -> CollectionSpec {
+    let columns = spec.schema.columns().iter().cloned().chain([column]).collect();
+    let schema = Schema::new(spec.schema.id_type(), columns).expect("a right schema");
+    CollectionSpec { schema, ..spec }
+}
+
+/// A row that expired before the run.
+pub(super) fn expired_row(id: i64) -> RowBatch {
+    let until = vec![TestClock::EPOCH_MICROS.cast_signed() - HALF_HOUR_MICROS];
+    let mut batch = rows(&[id], 0);
+    batch.scalars.push((UNTIL.0, Arc::new(Int64Array::from(until))));
+    batch
 }
 
 /// A column to add.
@@ -70,6 +101,8 @@ impl Columns {
 
     /// The rows of an answer, with their values in the live columns.
     pub(super) fn rows(&self, batch: &RowBatch, schema: &Schema) -> BTreeMap<i64, Row> {
+        let columns = schema.columns().iter().filter(|it| it.name != UNTIL.1).cloned().collect();
+        let schema = &Schema::new(schema.id_type(), columns).expect("a right schema");
         let mut rows = rows_of(batch, schema);
         for (column, _) in schema.vectors().skip(1) {
             let (_, vectors) =

@@ -1,5 +1,6 @@
 //! The checks after the faults have ended.
 
+use super::network::contact_at;
 use super::run::Run;
 use super::world::World;
 use crate::crash::check::is_sound;
@@ -8,7 +9,7 @@ use crate::fixture::NAME;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::time::Duration;
-use vicinal_engine::{ClusterStatus, SegmentState};
+use vicinal_engine::{ClusterStatus, Contact, Engine, SegmentState};
 use vicinal_types::{Cancel, Clock as _, NodeId, SegmentId, ShardId};
 
 /// A new replica may have to fetch the indexes of dozens of segments, with a second for each job.
@@ -19,9 +20,7 @@ type Layout = Vec<(SegmentId, u64, u64, Option<u64>)>;
 
 impl Run {
     pub(super) fn end(&self) {
-        self.wait_for_requests();
-        self.wait("the cluster is whole", World::is_whole);
-        self.0.lock().check_voters();
+        self.settle();
         self.flush();
         self.wait("replicas have the same segments", |world| world.is_whole() && world.is_even());
         let mut world = self.0.lock();
@@ -35,6 +34,17 @@ impl Run {
             world.end_process(node, Stop::Clean, 0);
             world.check_files(node);
         }
+    }
+
+    /// Ends the faults and the clients' requests, and waits until the cluster has healed.
+    pub(super) fn settle(&self) {
+        let mut world = self.0.lock();
+        (world.calm_at, world.is_lull) = (world.now, false);
+        world.tick();
+        drop(world);
+        self.wait_for_requests();
+        self.wait("the cluster is whole", World::is_whole);
+        self.0.lock().check_voters();
     }
 
     /// Seals the rest, so that the digests cover every row and its version.
@@ -62,6 +72,8 @@ impl World {
         let mut text =
             format!("errands {:?}, writes {:?}", self.operator.errands, self.clients.open);
         for node in self.members() {
+            let readiness = self.hosts[&node].engine.as_ref().map(Engine::check_ready);
+            write!(text, "\nnode {node} is ready: {readiness:?}").expect("a string");
             let Some(status) = self.status(node) else { continue };
             let nodes: Vec<_> = status.nodes.iter().map(|it| (it.node.0, it.state)).collect();
             write!(text, "\nnode {node} sees {nodes:?}, {:?}", status.moves).expect("a string");
@@ -74,7 +86,7 @@ impl World {
         text
     }
 
-    fn status(&self, node: NodeId) -> Option<ClusterStatus> {
+    pub(super) fn status(&self, node: NodeId) -> Option<ClusterStatus> {
         Some(self.hosts[&node].serving(self.now)?.cluster_status())
     }
 
@@ -84,11 +96,21 @@ impl World {
         let is_whole = |status: ClusterStatus| {
             let mut replicas = status.shards.iter().flat_map(|shard| &shard.replicas);
             status.is_whole
+                && status.nodes.iter().all(|it| self.is_at(it.node, &it.contact))
                 && status.nodes.iter().map(|it| it.node).eq(members.iter().copied())
                 && replicas.all(|replica| replica.lag == 0)
         };
         self.now.is_multiple_of(200)
+            && members.iter().all(|node| self.is_ready(*node))
             && members.iter().all(|node| self.status(*node).is_some_and(is_whole))
+    }
+
+    pub(super) fn is_ready(&self, node: NodeId) -> bool {
+        self.hosts[&node].serving(self.now).is_some_and(|engine| engine.check_ready().is_ok())
+    }
+
+    pub(super) fn is_at(&self, node: NodeId, contact: &Contact) -> bool {
+        self.hosts.get(&node).is_some_and(|host| *contact == contact_at(host.address))
     }
 
     /// The replicas of the clients' collection.

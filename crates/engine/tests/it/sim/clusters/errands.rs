@@ -1,9 +1,10 @@
 //! The operator, which changes nodes, columns and segments. It does one errand at a time, on any
 //! node, and repeats it until it is done.
 
-use super::clients::check_cause;
-use super::columns::new_column;
-use super::network::Millis;
+use super::clients::{EXPIRED, check_cause};
+use super::columns::{expired_row, new_column};
+use super::network::{Address, Millis, contact_at};
+use super::rivals::{Declaration, Rivals};
 use super::world::World;
 use crate::crash::step::Stop;
 use crate::fixture::{NAME, range};
@@ -11,7 +12,9 @@ use crate::sim::draw::IDS;
 use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::time::Duration;
-use vicinal_engine::{Applicant, Contact, Engine, NodeState, ShardStatus, Welcome, join};
+use vicinal_engine::{
+    Applicant, Applied, ApplyMode, Engine, NodeState, ShardStatus, Welcome, Write, join,
+};
 use vicinal_types::{
     Cancel, Clock as _, CollectionSpec, Column, Error, ErrorKind, Ids, NodeId, RequestId, Result,
     ShardId,
@@ -19,11 +22,9 @@ use vicinal_types::{
 
 #[rustfmt::skip]
 pub(super) const EVENTS: &[&str] = &[
-    "create", "drop", "add column", "drop column", "flush", "compact",
+    "create", "apply", "drop", "add column", "drop column", "flush", "compact", "drop a key",
     "join", "drain", "drained", "remove", "remove by force", "move", "hand over", "disk lost",
 ];
-
-const SIDE: &str = "side";
 
 /// Added columns that may live at once.
 const COLUMNS_MAX: usize = 3;
@@ -32,22 +33,27 @@ const COLUMNS_MAX: usize = 3;
 pub(super) struct Operator {
     pub(super) errands: VecDeque<Errand>,
     /// Errands done so far. It makes request ids and names.
-    count: u64,
+    pub(super) count: u64,
     next_attempt: Millis,
-    has_side: bool,
+    pub(super) rivals: Rivals,
     has_lost_disk: bool,
     has_removed: bool,
 }
 
 #[derive(Clone, Debug)]
 pub(super) enum Errand {
-    Create(&'static str),
-    DropSide,
+    Create,
+    /// Writes a row that has expired already.
+    WriteExpired,
+    /// Declares a second collection, as other clients do at the same time.
+    Apply(Declaration),
+    Drop(String),
+    DropKey,
     AddColumn(Column),
     DropColumn(String),
     Flush,
     Compact,
-    Join,
+    Join(Address),
     Drain(NodeId),
     AwaitDrained(NodeId),
     Remove {
@@ -67,8 +73,10 @@ pub(super) enum Errand {
 enum Effect {
     None,
     Created(Vec<ShardId>),
+    Applied(Applied),
     Added(Column),
-    Admitted(Box<Welcome>),
+    Rights(u64),
+    Admitted(Box<Welcome>, Address),
 }
 
 /// The things that an errand needs while the world is not locked.
@@ -94,13 +102,25 @@ impl Attempt {
     fn run(&self) -> Result<Effect> {
         let (engine, request) = (&self.engine, Some(self.request));
         match &self.errand {
-            Errand::Create(name) => {
-                let spec = CollectionSpec { name: (*name).to_owned(), ..self.spec.clone() };
-                engine.create_collection("", spec, request)?;
-                let owners = engine.collection("", name)?.shards_of(&Ids::Int(range(0..IDS)))?;
-                return Ok(if *name == NAME { Effect::Created(owners) } else { Effect::None });
+            Errand::Create => {
+                engine.create_collection("", self.spec.clone(), request)?;
+                let owners = engine.collection("", NAME)?.shards_of(&Ids::Int(range(0..IDS)))?;
+                return Ok(Effect::Created(owners));
             }
-            Errand::DropSide => engine.drop_collection("", SIDE, request)?,
+            Errand::WriteExpired => {
+                engine.write_blocking("", NAME, Write::Upsert(expired_row(EXPIRED)), request)?;
+            }
+            Errand::Apply(declaration) => {
+                let (spec, mode) = (declaration.spec(&self.spec), ApplyMode::default());
+                return engine.apply_collection("", spec, mode, request).map(Effect::Applied);
+            }
+            Errand::Drop(name) => engine.drop_collection("", name, request)?,
+            Errand::DropKey => {
+                // The engine does not read the records. Each version stands for another key.
+                let version = engine.access_version();
+                let edits = [("key".to_owned(), Some(version.to_string()))].into();
+                return engine.change_access(version, edits).map(Effect::Rights);
+            }
             Errand::AddColumn(column) => {
                 let id = engine.add_column("", NAME, column.clone(), request)?;
                 return Ok(Effect::Added(Column { id, ..column.clone() }));
@@ -108,9 +128,9 @@ impl Attempt {
             Errand::DropColumn(name) => engine.drop_column("", NAME, name, request)?,
             Errand::Flush => engine.flush("", NAME, false, &self.cancel).map(drop)?,
             Errand::Compact => engine.compact("", NAME, &self.cancel).map(drop)?,
-            Errand::Join => {
-                let welcome = engine.admit(Applicant::new(self.request.0, Contact::default()))?;
-                return Ok(Effect::Admitted(Box::new(welcome)));
+            Errand::Join(address) => {
+                let welcome = engine.admit(Applicant::new(self.request.0, contact_at(*address)))?;
+                return Ok(Effect::Admitted(Box::new(welcome), *address));
             }
             Errand::Drain(node) => engine.drain(*node, true)?,
             Errand::AwaitDrained(node) => {
@@ -134,13 +154,16 @@ impl Attempt {
 impl Errand {
     fn event(&self) -> &'static str {
         match self {
-            Self::Create(_) => "create",
-            Self::DropSide => "drop",
+            Self::Create => "create",
+            Self::WriteExpired => "write an expired row",
+            Self::Apply(_) => "apply",
+            Self::Drop(_) => "drop",
+            Self::DropKey => "drop a key",
             Self::AddColumn(_) => "add column",
             Self::DropColumn(_) => "drop column",
             Self::Flush => "flush",
             Self::Compact => "compact",
-            Self::Join => "join",
+            Self::Join(_) => "join",
             Self::Drain(_) => "drain",
             Self::AwaitDrained(_) => "drained",
             Self::Remove { force: false, .. } => "remove",
@@ -151,12 +174,17 @@ impl Errand {
     }
 }
 
+/// Whether a group keeps its majority without any one of its voters.
+pub(super) fn can_bear_a_loss(group: &ShardStatus) -> bool {
+    group.replicas.iter().filter(|it| it.votes).count() >= 3
+}
+
 impl World {
     /// Gives the operator something to do.
     pub(super) fn plan_errand(&mut self) {
         let (count, live) =
             (self.operator.count, Vec::from_iter(self.columns.live.keys().cloned()));
-        let errand = match self.draw.within(0..24) {
+        let errand = match self.draw.within(0..30) {
             0..12 if live.len() == COLUMNS_MAX || (!live.is_empty() && self.draw.one_in(2)) => {
                 let name = self.draw.pick(&live);
                 self.columns.live.remove(&name);
@@ -166,11 +194,9 @@ impl World {
             12 => Errand::Flush,
             13..15 => Errand::Compact,
             15 => Errand::HandOver,
-            16 => {
-                self.operator.has_side ^= true;
-                if self.operator.has_side { Errand::Create(SIDE) } else { Errand::DropSide }
-            }
-            17 if self.members().len() < 5 => Errand::Join,
+            16 | 24..26 => self.plan_declaration(),
+            26..30 => Errand::DropKey,
+            17 if self.members().len() < 5 => Errand::Join(self.new_address()),
             17..20 => return self.plan_move(),
             20..22 => return self.plan_removal(),
             _ => return self.lose_disk(),
@@ -211,19 +237,25 @@ impl World {
     fn lose_disk(&mut self) {
         let Some((_, engine)) = self.any_serving() else { return };
         let status = engine.cluster_status();
-        let can_bear = |of: &ShardStatus| of.replicas.iter().filter(|it| it.votes).count() >= 3;
-        let is_safe = status.is_whole && status.shards.iter().all(can_bear);
+        let is_safe = status.is_whole && status.shards.iter().all(can_bear_a_loss);
         let Operator { has_lost_disk, has_removed, .. } = self.operator;
         if !is_safe || has_lost_disk || has_removed || self.history.owners.is_empty() {
             return;
         }
         let members = self.members();
-        let (node, now) = (self.draw.pick(&members), self.now);
+        let (node, address) = (self.draw.pick(&members), self.new_address());
         self.happen("disk lost", node);
+        self.operator.has_lost_disk = true;
+        self.replace(node, address);
+    }
+
+    /// Turns a node off for good, and has an empty one join in its place.
+    pub(super) fn replace(&mut self, node: NodeId, address: Address) {
+        let now = self.now;
         let host = self.host(node);
         (host.is_member, host.gone_at) = (false, Some(now));
-        self.operator.has_lost_disk = true;
-        self.operator.errands.extend([Errand::Join, Errand::Remove { node, force: false }]);
+        let errands = [Errand::Join(address), Errand::Remove { node, force: false }];
+        self.operator.errands.extend(errands);
     }
 
     fn begin_attempt(&mut self) -> Option<Attempt> {
@@ -231,21 +263,22 @@ impl World {
             self.operator.errands.front().filter(|_| self.now >= self.operator.next_attempt);
         let (errand, (node, engine)) = (errand?.clone(), self.any_serving()?);
         self.note(format_args!("node {node} is asked for {errand:?}"));
-        self.busy = Some(node);
+        self.busy.push(node);
         let clock = self.hosts[&node].clock.clone();
         let deadline = clock.now() + Duration::from_millis(1_500);
         Some(Attempt {
             errand,
             node,
             engine,
-            request: RequestId(u128::from(self.operator.count + 1).to_le_bytes()),
+            // The clients count from the other end.
+            request: RequestId((!u128::from(self.operator.count)).to_le_bytes()),
             spec: self.spec.clone(),
             cancel: Cancel::new(clock, Some(deadline)),
         })
     }
 
     fn end_attempt(&mut self, errand: &Errand, node: NodeId, outcome: Result<Effect>) {
-        self.busy = None;
+        self.busy.pop();
         match outcome {
             Ok(effect) => {
                 self.happen(errand.event(), node);
@@ -257,7 +290,7 @@ impl World {
                 let is_refusal = matches!(
                     error.kind(),
                     ErrorKind::NotFound | ErrorKind::Invalid | ErrorKind::Conflict
-                );
+                ) && !matches!(errand, Errand::Apply(_));
                 if !is_refusal && !self.hosts[&node].is_troubled {
                     check_cause(&error);
                 }
@@ -275,11 +308,13 @@ impl World {
         match effect {
             Effect::None => {}
             Effect::Created(owners) => self.history.owners = owners,
+            Effect::Applied(applied) => self.operator.rivals.end(&applied),
+            Effect::Rights(version) => self.clients.rights = version,
             Effect::Added(column) => drop(self.columns.live.insert(column.name.clone(), column)),
-            Effect::Admitted(welcome) => {
+            Effect::Admitted(welcome, address) => {
                 let disk = self.new_disk();
                 join(&disk, &self.options.directory, &welcome).expect("an empty disk");
-                self.add_host(welcome.node, disk);
+                self.add_host(welcome.node, address, disk);
             }
         }
         if let Errand::Remove { node, .. } = errand {

@@ -22,9 +22,10 @@ pub(super) const EVENTS: &[&str] = &[
     "cut off",
     "cut off one way",
     "link cut",
+    "restart at a new address",
 ];
 
-const HOUR_MICROS: i64 = 3_600_000_000;
+pub(super) const HOUR_MICROS: i64 = 3_600_000_000;
 
 /// A fault strikes in one of so many ticks.
 const FAULT_ONE_IN: u64 = 45;
@@ -32,7 +33,7 @@ const FAULT_ONE_IN: u64 = 45;
 impl World {
     /// Draws how unreliable the network is until the faults end.
     pub(super) fn draw_weather(&mut self) {
-        if matches!(self.setting, Setting::Calm) {
+        if !self.has_faults() {
             return;
         }
         self.network.lock().weather = Weather {
@@ -56,7 +57,7 @@ impl World {
         }
         if self.now >= self.calm_at {
             self.heal();
-        } else if !matches!(self.setting, Setting::Calm) && self.draw.one_in(FAULT_ONE_IN) {
+        } else if self.has_faults() && !self.is_lull && self.draw.one_in(FAULT_ONE_IN) {
             self.strike();
         }
     }
@@ -64,6 +65,10 @@ impl World {
     /// How long a node stays down.
     pub(super) fn downtime(&mut self) -> Millis {
         self.draw.pick(&[20, 20, 500, 2_000, 7_000])
+    }
+
+    fn has_faults(&self) -> bool {
+        !matches!(self.setting, Setting::Calm)
     }
 
     fn heal(&mut self) {
@@ -78,7 +83,7 @@ impl World {
     }
 
     /// Half of the faults go for a leader.
-    fn victim(&mut self) -> NodeId {
+    pub(super) fn victim(&mut self) -> NodeId {
         let any = self.members();
         let any = self.draw.pick(&any);
         let Some((_, engine)) = self.any_serving().filter(|_| self.draw.one_in(2)) else {
@@ -92,8 +97,8 @@ impl World {
         let node = self.victim();
         let until = self.now + self.draw.pick(&[300, 1_500, 3_000, 6_000]);
         let (kind, ahead, down) =
-            (self.draw.within(0..25), self.draw.within(1..60), self.downtime());
-        let is_idle = self.busy != Some(node);
+            (self.draw.within(0..26), self.draw.within(1..60), self.downtime());
+        let (is_idle, address) = (!self.busy.contains(&node), self.new_address());
         let host = self.host(node);
         let event = match kind {
             _ if host.engine.is_none() => return,
@@ -124,6 +129,11 @@ impl World {
                 });
                 "crash of all nodes"
             }
+            25 => {
+                (host.is_troubled, host.address) = (true, address);
+                host.disk.power_off();
+                "restart at a new address"
+            }
             10..18 => self.hinder(node, kind - 10, until),
             _ => self.part(node, until),
         };
@@ -133,26 +143,28 @@ impl World {
     /// Hinders a node that keeps running.
     fn hinder(&mut self, node: NodeId, kind: u64, until: Millis) -> &'static str {
         let (room, jump) = (self.draw.within(0..20_000), self.draw.pick(&[1, -1]) * HOUR_MICROS);
+        // Rows expire by the clocks of most nodes, so those must be right.
+        let may_jump = self.spec.ttl.is_none();
         let host = self.host(node);
         let (event, ends) = match kind {
             0 => ("pause", &mut host.until.paused),
             1 => ("disk hangs", &mut host.until.disk_hangs),
-            2..5 => ("apply hangs", &mut host.until.apply_hangs),
             5..7 => {
                 host.disk.set_capacity(Some(host.disk.used_bytes() + room));
                 ("disk is full", &mut host.until.disk_full)
             }
-            _ => {
+            7 if may_jump => {
                 host.clock.wall_offset_micros.fetch_add(jump, Ordering::Relaxed);
                 return "clock jumps";
             }
+            _ => ("apply hangs", &mut host.until.apply_hangs),
         };
         *ends = until;
         event
     }
 
     /// Cuts a node off from all others, or from one of them.
-    fn part(&mut self, node: NodeId, until: Millis) -> &'static str {
+    pub(super) fn part(&mut self, node: NodeId, until: Millis) -> &'static str {
         let others: Vec<_> = self.hosts.keys().copied().filter(|other| *other != node).collect();
         let both_ways = |other: &NodeId| [(node, *other), (*other, node)];
         let way = self.draw.pick(&[0, 1]);

@@ -1,4 +1,6 @@
 //! A network that loses, delays and repeats frames and calls.
+//!
+//! A packet goes to the address that its sender knows, whoever listens there.
 
 use crate::sim::draw::Draw;
 use bytes::Bytes;
@@ -7,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_cluster_tests::Trace;
-use vicinal_engine::{CallLane, Calls, Done, Lane, Transport};
+use vicinal_engine::{CallLane, Calls, Contact, Done, KnownNode, Lane, Transport};
 use vicinal_types::{Error, NodeId, Result};
 
 pub(super) const EVENTS: &[&str] = &[
@@ -21,12 +23,27 @@ pub(super) const EVENTS: &[&str] = &[
 /// Milliseconds since the run began.
 pub(super) type Millis = u64;
 
+/// The place of a host among all hosts of the run. Two hosts may have the same node's directory.
+pub(super) type Machine = usize;
+
+/// Where a host listens.
+pub(super) type Address = u64;
+
 #[derive(Clone)]
 pub(super) struct Packet {
     pub(super) from: NodeId,
     pub(super) to: NodeId,
+    pub(super) sender: Machine,
+    pub(super) target: Target,
     pub(super) kind: Kind,
     pub(super) bytes: Bytes,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Target {
+    Address(Address),
+    /// An answer goes back over the connection of its request.
+    Caller(Machine),
 }
 
 /// A request and its answer carry the number of their call.
@@ -34,6 +51,8 @@ pub(super) struct Packet {
 pub(super) enum Kind {
     Frame,
     Request(u64, CallLane),
+    /// Asks whichever node is at an address where the others are.
+    Whereabouts(u64),
     Answer(u64),
 }
 
@@ -59,10 +78,14 @@ pub(super) struct Network {
     sent: Vec<Packet>,
     flying: BTreeMap<(Millis, u64), Packet>,
     calls: BTreeMap<u64, OpenCall>,
+    /// The addresses that each machine has for the other nodes.
+    books: BTreeMap<Machine, Arc<[KnownNode]>>,
+    /// The node that last started at each address. A partition goes by it.
+    pub(super) residents: BTreeMap<Address, NodeId>,
 }
 
 struct OpenCall {
-    from: NodeId,
+    from: Machine,
     deadline: Millis,
     done: Done<Bytes>,
 }
@@ -71,30 +94,48 @@ struct OpenCall {
 #[derive(Clone)]
 pub(super) struct Port {
     pub(super) node: NodeId,
+    pub(super) machine: Machine,
     pub(super) network: Arc<Mutex<Network>>,
 }
 
 impl Transport for Port {
     fn send(&self, to: NodeId, _: Lane, bytes: Bytes) -> bool {
-        self.network.lock().sent.push(Packet { from: self.node, to, kind: Kind::Frame, bytes });
-        true
+        self.network.lock().post(self, to, Kind::Frame, bytes)
     }
 }
 
 impl Calls for Port {
     fn call(&self, to: NodeId, lane: CallLane, bytes: Bytes, timeout: Duration, done: Done<Bytes>) {
-        let (network, from) = (&mut *self.network.lock(), self.node);
+        let network = &mut *self.network.lock();
         network.count += 1;
-        let deadline = network.now + Millis::try_from(timeout.as_millis()).expect("a short time");
-        network.calls.insert(network.count, OpenCall { from, deadline, done });
-        network.sent.push(Packet { from, to, kind: Kind::Request(network.count, lane), bytes });
+        let call = network.count;
+        let is_sent = network.post(self, to, Kind::Request(call, lane), bytes);
+        let timeout = Millis::try_from(timeout.as_millis()).expect("a short time");
+        let deadline = network.now + if is_sent { timeout } else { 0 };
+        network.calls.insert(call, OpenCall { from: self.machine, deadline, done });
+    }
+
+    fn ask_whereabouts(&self, address: &str, done: Done<Bytes>) {
+        let network = &mut *self.network.lock();
+        network.count += 1;
+        let (call, deadline) = (network.count, network.now + 2_000);
+        network.calls.insert(call, OpenCall { from: self.machine, deadline, done });
+        network.sent.push(Packet {
+            from: self.node,
+            to: network.residents.get(&parse(address)).copied().unwrap_or_default(),
+            sender: self.machine,
+            target: Target::Address(parse(address)),
+            kind: Kind::Whereabouts(call),
+            bytes: Bytes::new(),
+        });
     }
 }
 
 impl Port {
     /// Sends the answer to another node's call.
-    pub(super) fn answer(&self, to: NodeId, call: u64, bytes: Bytes) {
-        let packet = Packet { from: self.node, to, kind: Kind::Answer(call), bytes };
+    pub(super) fn answer(&self, (to, caller): (NodeId, Machine), call: u64, bytes: Bytes) {
+        let (target, kind) = (Target::Caller(caller), Kind::Answer(call));
+        let packet = Packet { from: self.node, to, sender: self.machine, target, kind, bytes };
         self.network.lock().sent.push(packet);
     }
 }
@@ -119,6 +160,17 @@ impl Network {
         std::mem::replace(&mut self.flying, later).into_values().collect()
     }
 
+    /// Takes the addresses that a machine's engine knows now.
+    pub(super) fn follow(&mut self, machine: Machine, nodes: Arc<[KnownNode]>) {
+        self.books.insert(machine, nodes);
+    }
+
+    /// Drops the packets that a machine has sent and that have not arrived.
+    pub(super) fn silence(&mut self, machine: Machine) {
+        self.sent.retain(|packet| packet.sender != machine);
+        self.flying.retain(|_, packet| packet.sender != machine);
+    }
+
     /// Lets a packet arrive after a delay.
     pub(super) fn delay(&mut self, packet: Packet, delay: Millis) {
         self.count += 1;
@@ -127,7 +179,10 @@ impl Network {
 
     /// A packet that is lost takes its connection with it, so the caller soon hears of it.
     pub(super) fn lose(&mut self, packet: &Packet, noticed_after: Millis) {
-        let (Kind::Request(call, _) | Kind::Answer(call)) = packet.kind else { return };
+        let (Kind::Request(call, _) | Kind::Whereabouts(call) | Kind::Answer(call)) = packet.kind
+        else {
+            return;
+        };
         if let Some(open) = self.calls.get_mut(&call) {
             open.deadline = open.deadline.min(self.now + noticed_after);
         }
@@ -138,11 +193,22 @@ impl Network {
         self.calls.remove(&call).map(|open| open.done)
     }
 
-    /// The callbacks of the calls whose time is up, and of those that a node made before it ended.
-    pub(super) fn take_failed(&mut self, ended: Option<NodeId>) -> Vec<Done<Bytes>> {
+    /// The callbacks of the calls whose time is up, and of those that a machine made before it ended.
+    pub(super) fn take_failed(&mut self, ended: Option<Machine>) -> Vec<Done<Bytes>> {
         let now = self.now;
         let has_failed = |_: &u64, it: &mut OpenCall| it.deadline <= now || Some(it.from) == ended;
         self.calls.extract_if(.., has_failed).map(|(_, open)| open.done).collect()
+    }
+
+    /// Says whether the sender has an address of the receiver.
+    fn post(&mut self, port: &Port, to: NodeId, kind: Kind, bytes: Bytes) -> bool {
+        let book = self.books.get(&port.machine);
+        let Some(known) = book.and_then(|book| book.iter().find(|it| it.node == to)) else {
+            return false;
+        };
+        let target = Target::Address(parse(&known.contact.peer_address));
+        self.sent.push(Packet { from: port.node, to, sender: port.machine, target, kind, bytes });
+        true
     }
 
     fn send_off(&mut self, packet: Packet, draw: &mut Draw, trace: &mut Trace) {
@@ -163,6 +229,14 @@ impl Network {
             self.delay(packet.clone(), delay);
         }
     }
+}
+
+pub(super) fn contact_at(address: Address) -> Contact {
+    Contact { peer_address: address.to_string(), ..Contact::default() }
+}
+
+fn parse(address: &str) -> Address {
+    address.parse().expect("an address is a number")
 }
 
 /// The outcome of a call without an answer.

@@ -1,18 +1,20 @@
-//! One run: a node grows into a cluster, faults strike it, and it heals.
+//! One run: a node grows into a cluster, faults strike it, its operator has a mishap, faults strike
+//! again, and it heals.
 
 use super::errands::{Errand, try_errand};
+use super::mishaps::Mishap;
 use super::network::Millis;
 use super::world::World;
 use crate::crash::change::Change;
-use crate::fixture::{NAME, range};
+use crate::fixture::range;
 use crate::sim::draw::IDS;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use vicinal_cluster_tests::Trace;
 use vicinal_types::NodeId;
 
-/// How long faults strike.
-const STORM: Millis = 16_000;
+/// How long faults strike before the mishap, and after it.
+const STORMS: [Millis; 2] = [11_000, 4_000];
 
 /// The longest wait for anything once the faults have ended.
 const HEALING_MAX: Millis = 40_000;
@@ -37,8 +39,8 @@ impl Run {
     pub(super) fn new(seed: u64, setting: Setting) -> Self {
         Self(Arc::new_cyclic(|this| {
             let mut world = World::new(seed, setting, this.clone());
-            let disk = world.new_disk();
-            world.add_host(NodeId(1), disk);
+            let (address, disk) = (world.new_address(), world.new_disk());
+            world.add_host(NodeId(1), address, disk);
             Mutex::new(world)
         }))
     }
@@ -48,14 +50,40 @@ impl Run {
         let run = Self::new(seed, setting);
         let _listening = tracing::subscriber::set_default(run.0.lock().warnings.clone());
         run.begin();
-        run.storm();
+        run.storm(STORMS[0]);
+        if matches!(setting, Setting::Faults) {
+            run.settle();
+            let mishap = run.0.lock().draw_mishap();
+            run.suffer(mishap);
+        }
+        run.storm(STORMS[1]);
         run.end();
         std::mem::swap(trace, &mut run.0.lock().trace);
     }
 
+    /// Plays a run whose only fault is one mishap.
+    pub(super) fn play_only(seed: u64, mishap: Mishap) {
+        let run = Self::new(seed, Setting::Calm);
+        let _listening = tracing::subscriber::set_default(run.0.lock().warnings.clone());
+        run.0.lock().prepare_for(mishap);
+        run.begin();
+        run.settle();
+        run.suffer(mishap);
+        run.end();
+    }
+
     /// Goes on until something holds.
-    pub(super) fn wait(&self, claim: &str, mut holds: impl FnMut(&mut World) -> bool) {
-        let until = self.0.lock().now + HEALING_MAX;
+    pub(super) fn wait(&self, claim: &str, holds: impl FnMut(&mut World) -> bool) {
+        self.wait_within(HEALING_MAX, claim, holds);
+    }
+
+    pub(super) fn wait_within(
+        &self,
+        time: Millis,
+        claim: &str,
+        mut holds: impl FnMut(&mut World) -> bool,
+    ) {
+        let until = self.0.lock().now + time;
         while !holds(&mut self.0.lock()) {
             let mut world = self.0.lock();
             assert!(world.now < until, "it never holds that {claim}: {}", world.describe());
@@ -65,8 +93,19 @@ impl Run {
         }
     }
 
-    pub(super) fn wait_for_requests(&self) {
+    pub(super) fn pass(&self, time: Millis) {
+        let until = self.0.lock().now + time;
+        self.wait("time passes", |world| world.now >= until);
+    }
+
+    /// Gives the operator some errands, and waits until all are done.
+    pub(super) fn carry_out(&self, errands: impl IntoIterator<Item = Errand>) {
+        self.0.lock().operator.errands.extend(errands);
         self.wait("all errands are done", |world| world.operator.errands.is_empty());
+    }
+
+    pub(super) fn wait_for_requests(&self) {
+        self.carry_out([]);
         self.wait("all writes are answered", |world| world.clients.open.is_empty());
     }
 
@@ -74,25 +113,27 @@ impl Run {
     /// their replicas amid the faults.
     fn begin(&self) {
         let mut world = self.0.lock();
-        let joins = vec![Errand::Join; world.draw.pick(&[2, 2, 3, 3, 4])];
+        let count = world.draw.pick(&[2, 2, 3, 3, 4]);
+        let joins: Vec<_> = (0..count).map(|_| Errand::Join(world.new_address())).collect();
         let (early, late) = if world.draw.one_in(2) { (joins, vec![]) } else { (vec![], joins) };
-        world.operator.errands.extend(early.into_iter().chain([Errand::Create(NAME)]));
+        let expired = world.spec.ttl.is_some().then_some(Errand::WriteExpired);
         drop(world);
-        self.wait_for_requests();
+        self.carry_out(early.into_iter().chain([Errand::Create]).chain(expired));
         self.0.lock().begin_write(Change::Insert(range(0..IDS / 3), 0));
         self.wait_for_requests();
         self.0.lock().operator.errands.extend(late);
     }
 
-    fn storm(&self) {
+    fn storm(&self, time: Millis) {
         let mut world = self.0.lock();
-        world.calm_at = world.now + STORM;
+        (world.calm_at, world.is_lull) = (world.now + time, false);
         world.draw_weather();
         drop(world);
         self.wait("the faults end", |world| {
             if world.operator.errands.is_empty() && world.draw.one_in(ERRAND_ONE_IN) {
                 world.plan_errand();
             }
+            world.back_up_now_and_then();
             world.now >= world.calm_at
         });
     }

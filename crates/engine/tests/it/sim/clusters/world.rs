@@ -1,11 +1,12 @@
 //! The hosts and the network, and the tick that moves them all on.
 
 use super::clients::Clients;
-use super::columns::Columns;
+use super::columns::{Columns, with_expiry};
 use super::errands::Operator;
 use super::history::History;
 use super::host::{Host, TICK};
-use super::network::{Kind, Millis, Network, Packet, Port, unreached};
+use super::network::{Address, Kind, Machine, Millis, Network, Packet, Port, unreached};
+use super::rivals::try_rival;
 use super::run::Setting;
 use crate::crash::step::Stop;
 use crate::fixture::NAME;
@@ -21,7 +22,8 @@ use vicinal_engine::{CollectionHandle, Engine, EngineOptions, JobKind};
 use vicinal_storage::SimDisk;
 use vicinal_types::{CollectionSpec, NodeId, SegmentId, ShardId};
 
-pub(super) const EVENTS: &[&str] = &["flush job", "merge job", "build job", "digests compared"];
+pub(super) const EVENTS: &[&str] =
+    &["flush job", "merge job", "build job", "digests compared", "packet reaches another node"];
 
 /// A run that takes longer hangs.
 const RUN_MAX: Millis = 200_000;
@@ -37,8 +39,18 @@ pub(super) struct World {
     pub(super) spec: CollectionSpec,
     pub(super) network: Arc<Mutex<Network>>,
     pub(super) hosts: BTreeMap<NodeId, Host>,
-    /// The node on which the operator's call waits. Its process cannot end meanwhile.
-    pub(super) busy: Option<NodeId>,
+    /// Processes that do not belong to the cluster, such as copies of its nodes.
+    pub(super) strays: Vec<Host>,
+    /// Earlier copies of the nodes' disks.
+    pub(super) backups: BTreeMap<NodeId, SimDisk>,
+    /// The id of the first node's cluster.
+    pub(super) cluster: Option<[u8; 16]>,
+    machines: Machine,
+    addresses: Address,
+    /// The nodes on which calls of the operator wait. Their processes cannot end meanwhile.
+    pub(super) busy: Vec<NodeId>,
+    /// While this holds, faults neither strike nor end by themselves.
+    pub(super) is_lull: bool,
     /// Faults strike and clients begin requests until then.
     pub(super) calm_at: Millis,
     pub(super) partition_until: Millis,
@@ -64,6 +76,9 @@ impl World {
         spec.replicas = draw.pick(&[None, None, None, None, Some(3), Some(1)]);
         spec.readers = draw.pick(&[0, 0, 1]);
         spec.segments.max_interval_s = draw.pick(&[3, 1_000_000]);
+        if draw.one_in(3) {
+            spec = with_expiry(spec);
+        }
         Self {
             this,
             setting,
@@ -74,7 +89,13 @@ impl World {
             spec,
             network: Arc::default(),
             hosts: BTreeMap::new(),
-            busy: None,
+            strays: Vec::new(),
+            backups: BTreeMap::new(),
+            cluster: None,
+            machines: 0,
+            addresses: 0,
+            busy: Vec::new(),
+            is_lull: false,
             calm_at: 0,
             partition_until: 0,
             clients: Clients::default(),
@@ -123,11 +144,35 @@ impl World {
         disk
     }
 
+    /// An address that nobody has had.
+    pub(super) fn new_address(&mut self) -> Address {
+        self.addresses += 1;
+        self.addresses
+    }
+
     /// Adds a machine, whose engine starts with the next tick.
-    pub(super) fn add_host(&mut self, node: NodeId, disk: SimDisk) {
-        let host = Host::new(Port { node, network: Arc::clone(&self.network) }, disk);
-        host.clock.even.advance(Duration::from_millis(self.now));
+    pub(super) fn add_host(&mut self, node: NodeId, address: Address, disk: SimDisk) {
+        let host = self.new_host(node, address, disk);
         assert!(self.hosts.insert(node, host).is_none(), "number {node} is given twice");
+    }
+
+    /// Starts a process that the cluster should do without. It is told to join the strays before it.
+    pub(super) fn add_stray(&mut self, node: NodeId, address: Address, disk: SimDisk) {
+        let mut host = self.new_host(node, address, disk);
+        host.join = self.strays.iter().map(|it| it.address).collect();
+        let waits = || panic!("nobody makes a call that waits on a stray");
+        host.start(&self.options, &mut self.draw, waits).expect("a sound directory");
+        self.note(format_args!("a stray node {node} starts at address {address}"));
+        self.strays.push(host);
+    }
+
+    pub(super) fn end_strays(&mut self) {
+        for mut host in std::mem::take(&mut self.strays) {
+            Stop::Kill.end(&host.disk, host.engine.take());
+            let failed = self.network.lock().take_failed(Some(host.port.machine));
+            failed.into_iter().for_each(|done| done(unreached()));
+        }
+        self.warnings.take();
     }
 
     /// Ends a node's process. It starts again after a while, unless it is gone.
@@ -139,7 +184,8 @@ impl World {
             host.disk.kill();
         }
         (host.until.down, host.until.paused, host.is_troubled) = (now + down, 0, false);
-        let failed = self.network.lock().take_failed(Some(node));
+        let machine = host.port.machine;
+        let failed = self.network.lock().take_failed(Some(machine));
         failed.into_iter().for_each(|done| done(unreached()));
         // Work that was under way has complained about the lost disk.
         self.warnings.take();
@@ -148,7 +194,7 @@ impl World {
     pub(super) fn tick(&mut self) {
         self.now += TICK;
         assert!(self.now < RUN_MAX, "a call still waits, on node {:?}", self.busy);
-        self.hosts.values().for_each(|host| host.clock.even.advance(Duration::from_millis(TICK)));
+        self.machines().for_each(|host| host.clock.even.advance(Duration::from_millis(TICK)));
         self.tick_faults();
         let arrivals = self.network.lock().advance(self.now, &mut self.draw, &mut self.trace);
         arrivals.into_iter().for_each(|packet| self.deliver(packet));
@@ -157,31 +203,73 @@ impl World {
         for node in self.hosts.keys().copied().collect::<Vec<_>>() {
             self.tick_host(node);
         }
+        self.tick_strays();
         self.tick_clients();
     }
 
+    fn machines(&self) -> impl Iterator<Item = &Host> {
+        self.hosts.values().chain(&self.strays)
+    }
+
+    fn new_host(&mut self, node: NodeId, address: Address, disk: SimDisk) -> Host {
+        self.machines += 1;
+        let port = Port { node, machine: self.machines, network: Arc::clone(&self.network) };
+        let host = Host::new(port, address, disk);
+        host.clock.even.advance(Duration::from_millis(self.now));
+        host
+    }
+
     fn deliver(&mut self, packet: Packet) {
-        let host = self.hosts.get(&packet.to).filter(|host| !host.disk.is_off());
+        let host = self.hosts.values().chain(&self.strays).find(|it| it.listens_at(packet.target));
         let Some((host, engine)) = host.and_then(|host| Some((host, host.engine.as_ref()?))) else {
             return self.network.lock().lose(&packet, self.draw.pick(&[0, 0, 2_000]));
         };
         if self.now < host.until.paused {
             return self.network.lock().delay(packet, host.until.paused - self.now);
         }
-        let Packet { from, kind, bytes, .. } = packet;
+        // The server's handshake ends such a connection. Frames name both of their ends as well.
+        let is_meant = host.node() == packet.to || matches!(packet.kind, Kind::Whereabouts(_));
+        if !is_meant || Some(engine.identity().cluster_id) != self.cluster {
+            let is_taken = matches!(packet.kind, Kind::Frame)
+                && engine.receive_frame(packet.from, packet.bytes.clone()).is_ok();
+            assert!(!is_taken, "address {} takes a frame for node {}", host.address, packet.to);
+            self.trace.count("packet reaches another node");
+            return self.network.lock().lose(&packet, 0);
+        }
+        let Packet { from, sender, kind, bytes, .. } = packet;
         match kind {
             // Frames of nodes that it does not know, or no longer knows, are refused.
             Kind::Frame => drop(engine.receive_frame(from, bytes)),
             Kind::Request(call, _) => {
                 let port = host.port.clone();
                 let done = move |answer: vicinal_types::Result<_>| {
-                    port.answer(from, call, answer.expect("errors travel inside the answer"));
+                    let answer = answer.expect("errors travel inside the answer");
+                    port.answer((from, sender), call, answer);
                 };
                 engine.answer(from, bytes, Box::new(done));
             }
+            Kind::Whereabouts(call) => match engine.whereabouts() {
+                Ok(answer) => host.port.answer((from, sender), call, answer),
+                Err(error) => {
+                    let done = self.network.lock().take_call(call);
+                    if let Some(done) = done {
+                        done(Err(error));
+                    }
+                }
+            },
             Kind::Answer(call) => {
                 let done = self.network.lock().take_call(call);
                 done.into_iter().for_each(|done| done(Ok(bytes.clone())));
+            }
+        }
+    }
+
+    fn tick_strays(&mut self) {
+        for at in 0..self.strays.len() {
+            self.strays[at].step(self.now, &mut self.draw);
+            let node = self.strays[at].node();
+            for text in self.warnings.take() {
+                self.note(format_args!("the stray node {node} logs: {text}"));
             }
         }
     }
@@ -197,12 +285,15 @@ impl World {
         }
         let host = &self.hosts[&node];
         let jobs = host.step(self.now, &mut self.draw);
-        let (is_off, is_troubled) = (host.disk.is_off(), host.is_troubled);
+        let is_outdated = host.engine.as_ref().is_some_and(Engine::is_outdated);
+        let is_wronged = is_outdated && !host.is_put_back;
+        let (is_off, has_cause) = (host.disk.is_off(), host.is_troubled || host.is_put_back);
         for text in self.warnings.take() {
             self.note(format_args!("node {node} logs: {text}"));
             // Another replica would take its place, and so hide the fault.
-            assert!(is_troubled || !text.contains("gives up"), "node {node} logs: {text}");
+            assert!(has_cause || !text.contains("gives up"), "node {node} logs: {text}");
         }
+        assert!(!is_wronged, "node {node} takes its directory for an old one");
         for (kind, event) in [
             (JobKind::Flush, "flush job"),
             (JobKind::Merge, "merge job"),
@@ -213,7 +304,7 @@ impl World {
                 self.compare_digests(node);
             }
         }
-        if (is_off || is_gone) && self.busy != Some(node) {
+        if (is_off || is_gone) && !self.busy.contains(&node) {
             let (crash, down) = (self.draw.crash(), self.downtime());
             self.note(format_args!("node {node} is off"));
             self.end_process(node, crash, down);
@@ -225,10 +316,17 @@ impl World {
         let tick = move || {
             let world = this.upgrade().expect("engines end with their world");
             world.try_lock().expect("no step of an engine waits").tick();
+            try_rival(&world);
         };
+        let join = self.hosts.values().filter(|it| it.is_member).map(|it| it.address).collect();
         let host = self.hosts.get_mut(&node).expect("hosts are never forgotten");
+        (host.join, host.started_at) = (join, self.now);
         match host.start(&self.options, &mut self.draw, tick) {
-            Ok(()) => self.note(format_args!("node {node} starts")),
+            Ok(()) => {
+                let (address, engine) = (host.address, host.engine.as_ref().expect("it started"));
+                self.cluster.get_or_insert(engine.identity().cluster_id);
+                self.note(format_args!("node {node} starts at address {address}"));
+            }
             Err(error) => {
                 let has_cause = host.is_troubled || host.until.disk_full != 0;
                 assert!(has_cause, "node {node} does not start: {error}");
@@ -257,8 +355,9 @@ impl World {
 impl Drop for World {
     /// Callbacks in the network hold parts of engines, which hold the network.
     fn drop(&mut self) {
-        self.hosts.values().for_each(|host| host.disk.power_off());
+        self.machines().for_each(|host| host.disk.power_off());
         self.hosts.clear();
+        self.strays.clear();
         let network = std::mem::take(&mut *self.network.lock());
         drop(network);
     }
