@@ -62,12 +62,13 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("fuzz", &["types", "storage", "filter", "index", "scalar", "engine"]),
     ("kernels", &["types", "distance", "index", "gpu"]),
     ("recall", &["types", "index"]),
+    ("released", &["client"]),
 ];
 
 /// Additional dependencies that only tests may have.
 const TEST_LAYERS: &[(&str, &[&str])] = &[
     ("server", &["client"]),
-    ("vicinal", &["api", "engine", "exec", "machine", "cluster"]),
+    ("vicinal", &["api", "engine", "exec", "machine", "cluster", "released"]),
     ("bench", &["kernels"]),
     ("cluster-tests", &["storage", "cluster"]),
     ("engine", &["cluster-tests"]),
@@ -80,7 +81,7 @@ const TESTS: &str = "vicinal-tests";
 const WIRE: [&str; 4] = ["prost", "protobuf", "protox", "tonic"];
 
 /// Our crates that may use the protobuf crates.
-const WIRE_HOMES: [&str; 4] = ["api", "client", "python", "server"];
+const WIRE_HOMES: [&str; 5] = ["api", "client", "python", "released", "server"];
 
 /// One entry of a manifest's dependencies.
 struct Arrow<'a> {

@@ -27,7 +27,8 @@ pub(crate) fn aim_read(client: &Client, request: &mut DynamicMessage) -> Aim {
     if options != given
         && let Some(Value::Message(message)) = request.get_field_by_name_mut("options")
     {
-        *message = DynamicMessage::new(message.descriptor());
+        // A merge keeps the options that the client's frozen message lacks. It appends to lists.
+        message.clear_field_by_name("session");
         message.transcode_from(&options).expect("both come from the same proto/");
     }
     aim

@@ -1,6 +1,6 @@
 //! The generated gRPC code of Vicinal, from proto/.
 //!
-//! Only `server` and `client` use it. The server's `convert` turns messages into the types of
+//! It grows with the API, and users never see it: `client` shows them a form that stays. The server's `convert` turns messages into the types of
 //! `vicinal-types`.
 
 mod codec;

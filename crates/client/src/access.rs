@@ -5,7 +5,7 @@
 use crate::connect::Client;
 use crate::error::Result;
 use crate::link::Link;
-use vicinal_api::v1 as proto;
+use crate::proto;
 
 impl Client {
     /// Describes the caller: name, roles and claims.

@@ -4,8 +4,8 @@ use crate::collection::Collection;
 use crate::error::Result;
 use crate::filter::Filter;
 use crate::link::Link;
+use crate::proto;
 use crate::rows::Value;
-use vicinal_api::v1 as proto;
 
 /// An aggregation, created by [`Collection::aggregate`]. By default it treats all rows as one
 /// group.

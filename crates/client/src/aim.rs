@@ -3,9 +3,9 @@
 use crate::connect::Client;
 use crate::error::Result;
 use crate::link::Link;
+use crate::proto;
 use crate::route::{Target, Work};
 use tonic::{Request, Response, Status};
-use vicinal_api::v1 as proto;
 
 /// Says which nodes of a cluster suit a request. The default suits any node.
 ///

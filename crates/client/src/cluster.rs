@@ -4,7 +4,7 @@ use crate::collection::Collection;
 use crate::connect::Client;
 use crate::error::Result;
 use crate::link::Link;
-use vicinal_api::v1 as proto;
+use crate::proto;
 
 /// Whether a node that still has replicas may be removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

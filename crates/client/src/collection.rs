@@ -5,9 +5,9 @@ use crate::convert;
 use crate::error::Result;
 use crate::filter::Filter;
 use crate::link::Link;
+use crate::proto;
 use crate::rows::Rows;
 use crate::spec::{CollectionSpec, ColumnSpec, VectorSpec};
-use vicinal_api::v1 as proto;
 use vicinal_types::Ids;
 
 /// A handle to a collection by name or alias. [`Client::collection`] creates it without checking

@@ -4,6 +4,7 @@ use crate::credentials::Credentials;
 use crate::error::{Error, Result};
 use crate::key_source::KeySource;
 use crate::link::{Link, LinkOptions};
+use crate::proto;
 use crate::retry::{Failed, Listener, Retry};
 use crate::route::{Attempts, Nodes, Routing, Target};
 use crate::session::Session;
@@ -14,7 +15,6 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::transport::{Certificate, Identity};
 use tonic::{Code, Request, Response, Status};
-use vicinal_api::v1 as proto;
 use vicinal_types::{RequestId, limits};
 
 /// A connection to a server, or to the nodes of a cluster. Clones are cheap, and share the

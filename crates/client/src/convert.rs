@@ -2,8 +2,8 @@
 
 mod indexes;
 
+use crate::proto;
 pub(crate) use indexes::{index, index_back};
-use vicinal_api::v1 as proto;
 use vicinal_types::{
     ColumnIndex, ElementType, IdType, Ids, Metric, Nearer, ScalarType, ScalarValue, SegmentLimits,
 };

@@ -6,9 +6,9 @@ use crate::connect::Client;
 use crate::error::{Error, Result};
 use crate::filter::Filter;
 use crate::link::Link;
+use crate::proto;
 use crate::renewal::Renewed;
 use crate::rows::Rows;
-use vicinal_api::v1 as proto;
 
 /// The declaration and the rows of a collection as they were when the export began.
 /// Dropping it ends the export. So does the end of the caller's key or rights, unless

@@ -1,7 +1,7 @@
 //! Conditions on rows.
 
+use crate::proto;
 use std::collections::HashMap;
-use vicinal_api::v1 as proto;
 
 /// A condition in the filter language, with values for its parameters.
 ///

@@ -67,6 +67,7 @@ mod upsert;
 mod writer;
 
 mod convert;
+pub mod proto;
 
 pub use aggregate::{Aggregate, Group, Groups};
 pub use aim::Aim;
@@ -88,7 +89,6 @@ pub use spec::{
 pub use tonic::Code;
 pub use update::UpdateWhere;
 pub use upsert::UpsertIf;
-pub use vicinal_api::v1 as proto;
 pub use vicinal_types::{
     ArrayItem, ColumnIndex, Effort, ElementType, IdType, Ids, IndexCodes, IndexEngine, IndexKind,
     IndexLayout, IndexObjective, IndexSpec, Metric, Nearer, RecallTarget, RowId, ScalarType,

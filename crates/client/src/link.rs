@@ -3,6 +3,7 @@
 use crate::credentials::{Authorization, Credentials};
 use crate::error::{Error, Result, root, with_tls_hint};
 use crate::key_source::KeySource;
+use crate::proto;
 use std::sync::Arc;
 use std::time::Duration;
 use tonic::Status;
@@ -10,7 +11,6 @@ use tonic::metadata::MetadataMap;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Endpoint;
 use tonic_health::pb::health_client::HealthClient;
-use vicinal_api::v1 as proto;
 
 /// Bytes in flight on a stream before the receiver has to confirm: a batch of
 /// rows or hits fits, so no transfer waits for a round trip in the middle.

@@ -2,12 +2,12 @@
 
 use crate::key_source::KeySource;
 use crate::link::Link;
+use crate::proto;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::task::AbortHandle;
 use tonic::codec::Streaming;
 use tonic::{Code, Request, Response, Status};
-use vicinal_api::v1 as proto;
 
 /// The time between two looks for a new key. A server accepts a token for 30 s after its end, so
 /// even one that is replaced only then arrives in time.

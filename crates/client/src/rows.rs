@@ -8,10 +8,10 @@ pub use value::Value;
 
 use crate::convert;
 use crate::error::{Error, Result};
+use crate::proto;
 use bytes::{Bytes, BytesMut};
 use half::{bf16, f16};
 use std::ops::Range;
-use vicinal_api::v1 as proto;
 use vicinal_types::{ElementType, Ids};
 
 /// Rows, built column by column; every column has one value for each id.

@@ -4,8 +4,8 @@ use crate::collection::Collection;
 use crate::error::Result;
 use crate::filter::Filter;
 use crate::link::Link;
+use crate::proto;
 use crate::rows::Rows;
-use vicinal_api::v1 as proto;
 
 /// Pages through all rows of a collection. A row that exists from the first page to the last is
 /// returned exactly once.

@@ -10,10 +10,10 @@ use crate::convert;
 use crate::error::Result;
 use crate::filter::Filter;
 use crate::link::Link;
+use crate::proto;
 use crate::rows::{Rows, Value, Vectors};
 use std::marker::PhantomData;
 use std::ops::Range;
-use vicinal_api::v1 as proto;
 use vicinal_types::{Effort, Nearer};
 
 /// Marks a [`Search`] for one vector.

@@ -1,7 +1,7 @@
 //! The positions that a client has seen, for reads with the consistency `SESSION`.
 
+use crate::proto;
 use std::collections::BTreeMap;
-use vicinal_api::v1 as proto;
 use vicinal_types::limits;
 
 /// The latest position of each shard that was written or read.

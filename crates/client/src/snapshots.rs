@@ -3,9 +3,9 @@
 use crate::connect::Client;
 use crate::error::{Error, Result};
 use crate::link::Link;
+use crate::proto;
 use tonic::codec::Streaming;
 use tonic::{Response, Status};
-use vicinal_api::v1 as proto;
 
 /// One response of a long-running call.
 enum Step<T> {

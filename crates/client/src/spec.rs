@@ -2,7 +2,7 @@
 
 use crate::convert;
 use crate::error::{Error, Result};
-use vicinal_api::v1 as proto;
+use crate::proto;
 use vicinal_types::{
     ColumnIndex, IdType, IndexSpec, ScalarType, ScalarValue, SegmentLimits, VectorType,
 };

@@ -4,7 +4,7 @@ use crate::collection::Collection;
 use crate::convert;
 use crate::error::Result;
 use crate::link::Link;
-use vicinal_api::v1 as proto;
+use crate::proto;
 use vicinal_types::IndexSpec;
 
 impl Collection {

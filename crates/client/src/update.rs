@@ -4,8 +4,8 @@ use crate::collection::Collection;
 use crate::error::Result;
 use crate::filter::Filter;
 use crate::link::Link;
+use crate::proto;
 use crate::rows::{Rows, Scalars, Vectors};
-use vicinal_api::v1 as proto;
 use vicinal_types::Ids;
 
 /// An update of all rows that pass a filter, created by [`Collection::update_where`].

@@ -4,8 +4,8 @@ use crate::collection::Collection;
 use crate::error::Result;
 use crate::filter::Filter;
 use crate::link::Link;
+use crate::proto;
 use crate::rows::Rows;
-use vicinal_api::v1 as proto;
 
 /// An upsert that replaces existing rows only if they pass a condition, created by
 /// [`Collection::upsert_if`].

@@ -1,6 +1,6 @@
 //! Index parameters as the messages of proto/, and back.
 
-use vicinal_api::v1 as proto;
+use crate::proto;
 use vicinal_types::{
     IndexCodes, IndexEngine, IndexKind, IndexLayout, IndexObjective, IndexSpec, RecallTarget,
 };

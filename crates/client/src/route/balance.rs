@@ -1,7 +1,7 @@
 //! Choosing among the replicas that can answer a read.
 
+use crate::proto;
 use prost::Message as _;
-use vicinal_api::v1 as proto;
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64_with_seed};
 
 /// Waits that differ by less than this count as equal, so that idle nodes take turns.

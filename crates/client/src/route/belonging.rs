@@ -1,8 +1,8 @@
 //! Decides which cluster a client uses when its addresses name several.
 
+use crate::proto;
 use std::sync::Arc;
 use tonic::metadata::MetadataMap;
-use vicinal_api::v1 as proto;
 
 /// The header with a cluster's id. A server refuses a request that names another one than its own.
 pub(super) const CLUSTER_HEADER: &str = "vicinal-cluster";

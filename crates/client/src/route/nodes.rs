@@ -6,6 +6,7 @@ use super::node::{Node, QUESTION_TIMEOUT};
 use super::target::{Routed, Target, Work, complete_nodes, has_replica};
 use crate::error::{Error, Result};
 use crate::link::LinkOptions;
+use crate::proto;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -13,7 +14,6 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout, timeout_at};
 use tonic::metadata::MetadataMap;
 use tonic::{Code, Status};
-use vicinal_api::v1 as proto;
 use vicinal_types::limits;
 
 /// The age at which a route that is in use is asked for again.

@@ -2,9 +2,9 @@
 
 use super::balance::{self, Choice};
 use super::hedging::Hedging;
+use crate::proto;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::time::Instant;
-use vicinal_api::v1 as proto;
 use vicinal_types::SlotRange;
 use xxhash_rust::xxh3::xxh3_64;
 

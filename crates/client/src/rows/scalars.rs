@@ -3,8 +3,8 @@
 mod flat;
 
 use super::Value;
+use crate::proto;
 use flat::Flat;
-use vicinal_api::v1 as proto;
 
 /// Values of one scalar column, in row order, with nulls if they came as options.
 #[derive(Clone, Debug, PartialEq)]

@@ -1,7 +1,7 @@
 //! One value of one row.
 
+use crate::proto;
 use std::fmt;
-use vicinal_api::v1 as proto;
 
 /// A value of a row, borrowed from its column.
 #[derive(Clone, Debug, PartialEq)]

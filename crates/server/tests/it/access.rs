@@ -13,7 +13,7 @@ mod tls;
 use crate::serving::{TestServer, config, connect};
 use std::path::Path;
 use std::sync::Arc;
-use vicinal_api::v1::{self, Right};
+use vicinal_client::proto::{self as v1, Right};
 use vicinal_client::{Client, ClientBuilder, Code, Retry};
 use vicinal_server::{Config, Server};
 use vicinal_storage::{FileDisk, replace_file};

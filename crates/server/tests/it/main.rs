@@ -7,6 +7,7 @@ mod cluster;
 mod door;
 mod filters;
 mod health;
+mod later_settings;
 mod limits;
 mod rows;
 mod search;

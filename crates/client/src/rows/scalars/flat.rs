@@ -1,9 +1,9 @@
 //! A flat list of a column's values, or of the items of its arrays.
 
+use crate::proto;
+use crate::proto::array_values::Items;
+use crate::proto::column_values::Values;
 use crate::rows::Value;
-use vicinal_api::v1 as proto;
-use vicinal_api::v1::array_values::Items;
-use vicinal_api::v1::column_values::Values;
 
 /// Values of one type, as messages hold them.
 #[derive(Clone, Debug, PartialEq)]

@@ -5,8 +5,8 @@ use crate::serving::nearest;
 use serde_json::Value;
 use std::path::Path;
 use std::sync::Arc;
-use vicinal_api::v1::{self, Right};
 use vicinal_client::Client;
+use vicinal_client::proto::{self as v1, Right};
 use vicinal_storage::{Disk as _, FileDisk};
 use vicinal_types::SystemClock;
 

@@ -7,7 +7,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ring::hmac;
 use std::sync::Arc;
 use std::time::Duration;
-use vicinal_api::v1;
+use vicinal_client::proto as v1;
 use vicinal_client::{Client, Code};
 use vicinal_types::{SystemClock, TestClock};
 

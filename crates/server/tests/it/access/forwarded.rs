@@ -8,7 +8,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
 use ring::hmac;
 use std::sync::{Arc, OnceLock};
-use vicinal_api::v1::{self, Right};
+use vicinal_api::v1 as wire;
+use vicinal_client::proto::{self as v1, Right};
 use vicinal_client::{Client, Code};
 use vicinal_server::ClientCertificates;
 
@@ -28,8 +29,8 @@ async fn cluster() -> (TestCluster, Arc<OnceLock<Authority>>) {
         jwt.claims.insert("below".into(), "below".into());
     })
     .await;
-    let spec = Some(v1::CollectionSpec { shards: 2, replicas: 1, ..docs("docs") });
-    let request = v1::CreateCollectionRequest { spec, ..Default::default() };
+    let spec = Some(wire::CollectionSpec { shards: 2, replicas: 1, ..docs("docs") });
+    let request = wire::CreateCollectionRequest { spec, ..Default::default() };
     cluster.node(0).collections().create_collection(request).await.unwrap();
     cluster.node(0).insert(0..60).await;
     authority.get_or_init(|| Authority::new("ours"));
@@ -91,7 +92,7 @@ async fn every_kind_of_caller_keeps_its_row_rule_on_other_nodes() {
         "wait": {"secs": 1, "nanos": 0}, "is_lenient": false,
     });
     let mut request =
-        tonic::Request::new(v1::CountRequest { collection: "docs".into(), ..Default::default() });
+        tonic::Request::new(wire::CountRequest { collection: "docs".into(), ..Default::default() });
     let header = STANDARD_NO_PAD.encode(errand.to_string()).try_into().unwrap();
     request.metadata_mut().insert("vicinal-errand", header);
     let on_public_port = cluster.node(0).rows().count(request).await;

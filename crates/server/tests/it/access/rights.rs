@@ -9,7 +9,8 @@ use std::sync::Arc;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::{Code, Request, Status};
-use vicinal_api::v1::{self, Right};
+use vicinal_api::v1 as wire;
+use vicinal_client::proto::{self as v1, Right};
 use vicinal_types::SystemClock;
 
 /// These answer a caller with the right elsewhere, but leave `docs` out.
@@ -133,7 +134,7 @@ async fn every_rpc_refuses_nobody_a_lower_right_and_the_right_elsewhere() {
     }
     let elsewhere =
         it.key("else", &["others", "shop/*", "shop/docs"].map(|to| on(Right::Admin, to))).await;
-    let apply = v1::ApplyCollectionRequest { spec: Some(docs("docs")), ..Default::default() }
+    let apply = wire::ApplyCollectionRequest { spec: Some(docs("docs")), ..Default::default() }
         .encode_to_vec();
     let (files, mut walked) =
         (FileDescriptorSet::decode(vicinal_api::DESCRIPTORS).unwrap().file, 0);

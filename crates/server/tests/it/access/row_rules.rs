@@ -7,7 +7,8 @@ use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use vicinal_api::v1::{self, Right};
+use vicinal_api::v1 as wire;
+use vicinal_client::proto::{self as v1, Right};
 use vicinal_client::{
     Client, Code, Collection, Explain, Filter, FilterValue, FlushUntil, Ids, Rows, Value,
 };
@@ -287,10 +288,10 @@ async fn tenants_do_not_share_request_ids() {
     let (it, keys) = tenants().await;
     it.grant("tenant", ruled("id >= 0")).await;
     for (tenant, id, left) in [(0, 0, 9), (1, 1, 8), (1, 2, 8)] {
-        let mut request = tonic::Request::new(v1::DeleteRequest {
+        let mut request = tonic::Request::new(wire::DeleteRequest {
             collection: "docs".into(),
             ids: crate::serving::ids([id]),
-            options: Some(v1::WriteOptions { request_id: vec![7; 16], timeout_ms: 0 }),
+            options: Some(wire::WriteOptions { request_id: vec![7; 16], timeout_ms: 0 }),
             ..Default::default()
         });
         let header = format!("Bearer {}", keys[tenant]).parse().unwrap();

@@ -6,11 +6,13 @@ use crate::serving::{TestServer, config, connect, docs, refused};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use parking_lot::Mutex;
+use prost::Message as _;
 use ring::hmac;
 use std::sync::Arc;
 use std::time::Duration;
+use vicinal_api::v1 as wire;
 use vicinal_api::v1::access_client::AccessClient;
-use vicinal_api::v1::{self, Right};
+use vicinal_client::proto::{self as v1, Right};
 use vicinal_client::{Client, ClientBuilder, Code, Export, Rows};
 use vicinal_server::Server;
 use vicinal_types::{Clock as _, TestClock, limits};
@@ -87,7 +89,8 @@ fn signed<T>(message: T, token: &str) -> tonic::Request<T> {
     request
 }
 
-async fn fill(admin: &Client, spec: v1::CollectionSpec) {
+async fn fill(admin: &Client, spec: wire::CollectionSpec) {
+    let spec = v1::CollectionSpec::decode(&*spec.encode_to_vec()).unwrap();
     admin.create(spec.into()).await.unwrap();
     let word = "x".repeat(60_000);
     for first in (0..ROWS).step_by(100) {
@@ -211,14 +214,14 @@ async fn a_client_that_renews_its_token_goes_on() {
 #[tokio::test]
 async fn only_its_own_caller_with_the_same_rows_renews_an_export() {
     let it = Rig::start().await;
-    let message = v1::ExportRequest { collection: "docs".into(), ..Default::default() };
+    let message = wire::ExportRequest { collection: "docs".into(), ..Default::default() };
     let request = signed(message, &it.token("bob", "app", 100));
     // On a connection of its own, whose window it fills.
-    let mut rows = v1::rows_client::RowsClient::new(connect(it.server.running.grpc_addr()));
+    let mut rows = wire::rows_client::RowsClient::new(connect(it.server.running.grpc_addr()));
     let export = rows.export(request).await.unwrap();
     let request_id = export.metadata().get("x-request-id").unwrap().to_str().unwrap();
     let renew = async |subject, role| {
-        let message = v1::RenewExportRequest { request_id: request_id.into() };
+        let message = wire::RenewExportRequest { request_id: request_id.into() };
         let request = signed(message, &it.token(subject, role, 1_000));
         AccessClient::new(it.server.channel.clone()).renew_export(request).await
     };
@@ -250,7 +253,7 @@ async fn a_snapshot_job_outlives_its_token_but_not_its_grant() {
 async fn an_export_from_several_nodes_ends_with_its_key() {
     let cluster = TestCluster::start(2).await;
     let open = client(cluster.node(0), Client::builder()).await;
-    fill(&open, v1::CollectionSpec { shards: 2, replicas: 1, ..docs("docs") }).await;
+    fill(&open, wire::CollectionSpec { shards: 2, replicas: 1, ..docs("docs") }).await;
     let root = open.create_key(new_key("root", "admin")).await.unwrap();
     let admin = client(cluster.node(0), Client::builder().key(root)).await;
     let key = admin.create_key(new_key("k", "reader")).await.unwrap();

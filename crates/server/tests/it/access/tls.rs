@@ -12,7 +12,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
-use vicinal_api::v1;
+use vicinal_client::proto as v1;
 use vicinal_client::{Client, ClientBuilder, Code, Retry};
 use vicinal_server::{ClientCertificates, Config};
 

@@ -154,7 +154,7 @@ fn findings(status: &StatusResponse) -> Vec<String> {
 /// One line for each shard with fewer copies than declared.
 fn shortages(status: &StatusResponse) -> impl Iterator<Item = String> {
     status.shortages.iter().map(|of| {
-        let Shortage { shard, voters, voters_declared, readers, readers_declared } = *of;
+        let Shortage { shard, voters, voters_declared, readers, readers_declared, .. } = *of;
         let owner =
             status.shards.iter().find(|of| of.shard == shard).map(owner).unwrap_or_default();
         let mut line =

@@ -1,0 +1,55 @@
+//! Generates the module `proto` of the client: today's API, with the types of 0.11.0 unchanged.
+
+#[path = "build/released.rs"]
+mod released;
+
+use prost_build::{Config, Service, ServiceGenerator};
+use released::Released;
+use std::path::Path;
+
+fn main() -> Result<(), Box<dyn std::error::Error>> {
+    // Read at run time: another checkout that shares the target directory may have compiled this.
+    let root = Path::new(&std::env::var("CARGO_MANIFEST_DIR")?).join("../../proto");
+    println!("cargo::rerun-if-changed={}", root.display());
+    let files = std::fs::read_dir(root.join("vicinal/v1"))?.map(|file| file.map(|of| of.path()));
+    let mut files = files.collect::<Result<Vec<_>, _>>()?;
+    files.retain(|file| file.extension().is_some_and(|extension| extension == "proto"));
+    files.sort();
+    let mut descriptors = protox::compile(files, [&root])?;
+
+    let released = Released::parse(include_str!("build/released.txt"));
+    let mut config = Config::new();
+    for file in &mut descriptors.file {
+        for path in released.freeze(file) {
+            config.type_attribute(path, "#[non_exhaustive]");
+        }
+    }
+    let tonic = || tonic_prost_build::configure().codec_path("vicinal_api::SizedCodec");
+    let clients = tonic().build_server(false).service_generator();
+    let servers = tonic().build_client(false).service_generator();
+    config.service_generator(Box::new(Services { clients, servers, released }));
+    config.bytes([".vicinal.v1.Vectors.packed"]).compile_fds(descriptors)?;
+    Ok(())
+}
+
+/// Clients get every method. The trait of a server gets no new one, because users implement it.
+struct Services {
+    clients: Box<dyn ServiceGenerator>,
+    servers: Box<dyn ServiceGenerator>,
+    released: Released<'static>,
+}
+
+impl ServiceGenerator for Services {
+    fn generate(&mut self, mut service: Service, code: &mut String) {
+        self.clients.generate(service.clone(), code);
+        if let Some(methods) = self.released.members(&service.proto_name) {
+            service.methods.retain(|method| methods.contains(&method.proto_name.as_str()));
+            self.servers.generate(service, code);
+        }
+    }
+
+    fn finalize(&mut self, code: &mut String) {
+        self.clients.finalize(code);
+        self.servers.finalize(code);
+    }
+}

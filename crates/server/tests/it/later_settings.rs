@@ -1,0 +1,64 @@
+//! An apply that leaves out a setting which 0.11.0 did not know keeps its value. Otherwise each
+//! start of an older program would reset what somebody else has declared.
+
+use crate::serving::{TestServer, docs};
+use prost::Message as _;
+use prost_types::FileDescriptorSet;
+use std::collections::BTreeSet;
+use vicinal_api::v1;
+
+type Setting = fn(&mut v1::CollectionSpec);
+
+/// Each field that declarations have gained, with a value that is not its default.
+const LATER: &[(&str, Setting)] = &[];
+
+const RELEASED: &str = include_str!("../../../client/build/released.txt");
+
+/// The fields within declarations that a list of released messages lacks.
+fn later_fields(released: &str) -> BTreeSet<String> {
+    let files = FileDescriptorSet::decode(vicinal_api::DESCRIPTORS).expect("descriptors").file;
+    let messages: Vec<_> = files.iter().flat_map(|file| &file.message_type).collect();
+    let (mut waiting, mut seen) = (vec!["CollectionSpec"], BTreeSet::new());
+    let mut later = BTreeSet::new();
+    while let Some(name) = waiting.pop() {
+        let message = messages.iter().find(|of| of.name() == name && seen.insert(name));
+        let line = released.lines().find_map(|line| line.strip_prefix(&format!("message {name} ")));
+        for field in message.iter().flat_map(|message| &message.field) {
+            if line.unwrap_or_default().split(' ').any(|known| known == field.name()) {
+                waiting.extend(field.type_name().strip_prefix(".vicinal.v1."));
+            } else {
+                later.insert(format!("{name}.{}", field.name()));
+            }
+        }
+    }
+    later
+}
+
+#[test]
+fn every_later_setting_has_a_case() {
+    let cases: BTreeSet<_> = LATER.iter().map(|(name, _)| name.to_string()).collect();
+    assert_eq!(later_fields(RELEASED), cases, "add the new field to LATER");
+    let earlier = RELEASED.replace(" flat_below_rows", "");
+    assert!(later_fields(&earlier).contains("IndexSpec.flat_below_rows"));
+}
+
+#[tokio::test]
+async fn an_apply_keeps_the_later_settings_that_it_leaves_out() {
+    let server = TestServer::start().await;
+    // The number of shards is older, and follows the same rule for the programs of 0.1.0.
+    let shards: (&str, Setting) = ("CollectionSpec.shards", |spec| spec.shards = 3);
+    for &(name, set) in LATER.iter().chain([&shards]) {
+        let apply = async |spec| {
+            let request = v1::ApplyCollectionRequest { spec: Some(spec), ..Default::default() };
+            let applied = server.collections().apply_collection(request).await.expect(name);
+            let collection = name.to_owned();
+            let request = v1::DescribeCollectionRequest { collection, ..Default::default() };
+            let described = server.collections().describe_collection(request).await.expect(name);
+            (applied.into_inner().changes, described.into_inner().spec)
+        };
+        let mut spec = docs(name);
+        set(&mut spec);
+        let (_, declared) = apply(spec).await;
+        assert_eq!(apply(docs(name)).await, (Vec::new(), declared), "{name}");
+    }
+}
