@@ -10,6 +10,7 @@ mod messages;
 mod recovery;
 mod relay;
 mod rig;
+mod upgrade;
 
 use crate::message::rows_stub;
 use disks::Mount;

@@ -17,13 +17,24 @@ pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
 /// The polling interval.
 pub(crate) const POLL: Duration = Duration::from_millis(5);
 
-/// A command for the binary, or for the released one that `BINARY` names. It inherits no settings
-/// from the test environment.
+/// The binary under test, or the released one that `BINARY` names.
+pub(crate) fn built_program() -> PathBuf {
+    std::env::var_os("BINARY").unwrap_or(env!("CARGO_BIN_EXE_vicinal").into()).into()
+}
+
+/// A command for the binary under test.
 pub(crate) fn vicinal<S: AsRef<std::ffi::OsStr>>(
     arguments: impl IntoIterator<Item = S>,
 ) -> Command {
-    let binary = std::env::var_os("BINARY").unwrap_or(env!("CARGO_BIN_EXE_vicinal").into());
-    let mut command = Command::new(binary);
+    command_of(&built_program(), arguments)
+}
+
+/// A command that inherits no settings from the test environment.
+pub(crate) fn command_of<S: AsRef<std::ffi::OsStr>>(
+    program: &Path,
+    arguments: impl IntoIterator<Item = S>,
+) -> Command {
+    let mut command = Command::new(program);
     command.args(arguments).stdin(Stdio::null());
     for (name, _) in std::env::vars_os() {
         if name.to_string_lossy().starts_with("VICINAL_") {
@@ -50,6 +61,7 @@ pub(crate) fn until<T>(what: &str, mut ask: impl FnMut() -> Option<T>) -> T {
 /// How a server is started: its data directory and its settings.
 #[derive(Clone, Debug)]
 pub(crate) struct Setup {
+    pub(crate) program: PathBuf,
     directory: PathBuf,
     settings: Vec<(String, String)>,
 }
@@ -79,7 +91,11 @@ impl Setup {
     /// A server with its data below `directory`, free ports, few threads and no minimum of free
     /// disk space.
     pub(crate) fn new(directory: &Path) -> Self {
-        let setup = Self { directory: directory.join("data"), settings: Vec::new() };
+        let setup = Self {
+            program: built_program(),
+            directory: directory.join("data"),
+            settings: Vec::new(),
+        };
         setup
             .with("SERVER__ADDRESS", "127.0.0.1:0")
             .with("HTTP__ADDRESS", "127.0.0.1:0")
@@ -107,7 +123,7 @@ impl Setup {
 
     /// Starts the process without waiting for it.
     pub(crate) fn spawn(&self) -> Starting {
-        let mut command = vicinal(["serve"]);
+        let mut command = command_of(&self.program, ["serve"]);
         command.env("VICINAL_STORAGE__DIRECTORY", &self.directory);
         for (key, value) in &self.settings {
             command.env(format!("VICINAL_{key}"), value);

@@ -3,9 +3,10 @@
 use super::disks::Mount;
 use super::relay::Relay;
 use crate::message::{collections_stub, ints, rows_stub, scalar_column, vector_column};
-use crate::process::{Server, Setup, write_file};
+use crate::process::{Server, Setup, built_program, write_file};
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::path::Path;
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 use tempfile::TempDir;
@@ -44,6 +45,11 @@ struct Node {
 impl Rig {
     /// Starts the nodes one after another. Each keeps its data on its disk, if there is one.
     pub(super) fn start(nodes: usize, shards: u32, disks: &[Mount]) -> Self {
+        Self::start_as(&built_program(), nodes, shards, disks)
+    }
+
+    /// Like [`Rig::start`], with the program of any release.
+    pub(super) fn start_as(program: &Path, nodes: usize, shards: u32, disks: &[Mount]) -> Self {
         let (directory, mut runtime) = (
             tempfile::tempdir().expect("a directory"),
             tokio::runtime::Builder::new_multi_thread(),
@@ -60,6 +66,7 @@ impl Rig {
                 .with("STORAGE__DISK_RESERVE_BYTES", 8 << 20)
                 .with("CLUSTER__ADDRESS", peer)
                 .with("CLUSTER__ADVERTISE", rig.relay.open(&rig.runtime, node, peer));
+            program.clone_into(&mut setup.program);
             if node > 0 {
                 let token = root.join(format!("token-{node}"));
                 write_file(&token, rig.server(node - 1).run(&["cluster", "invite"]));
@@ -82,7 +89,7 @@ impl Rig {
         self.nodes[node].server.as_ref().expect("a running node")
     }
 
-    pub(super) fn data(&self, node: usize) -> &std::path::Path {
+    pub(super) fn data(&self, node: usize) -> &Path {
         self.nodes[node].setup.data()
     }
 
@@ -101,6 +108,13 @@ impl Rig {
     /// Kills a node, and returns the lines that it has logged since its start.
     pub(super) fn kill_for_log(&mut self, node: usize) -> Vec<String> {
         self.nodes[node].server.take().expect("a running node").kill().lines
+    }
+
+    /// Stops a node cleanly, and starts another program on its data.
+    pub(super) fn replace(&mut self, node: usize, program: &Path) {
+        self.nodes[node].server.take().expect("a running node").stop();
+        program.clone_into(&mut self.nodes[node].setup.program);
+        self.restart(node);
     }
 
     pub(super) fn restart(&mut self, node: usize) {
