@@ -94,7 +94,8 @@ pub(super) fn fit(points: &[(f64, f64)]) -> Line {
     }
     let unit_nanos = (w * wxy - wx * wy) / (w * wxx - wx * wx);
     let base_nanos = (wy - unit_nanos * wx) / w;
-    if base_nanos < 0.0 {
+    // On a busy machine, the small sizes may have taken longer than the large ones.
+    if base_nanos < 0.0 || unit_nanos <= 0.0 {
         return Line { base_nanos: 0.0, unit_nanos: wxy / wxx };
     }
     Line { base_nanos, unit_nanos }
@@ -139,6 +140,12 @@ mod tests {
         let sample = Watch { clock: &clock, cancel: &cancel }.repeat(|| calls += 1);
         assert_eq!(sample, Ok(Sample { nanos: 0.0, spread: 0.0 }));
         assert!(calls < 1 << 12, "{calls}");
+    }
+
+    #[test]
+    fn disturbed_times_that_fall_with_the_size_still_give_a_time_for_each_unit() {
+        let line = fit(&[(1.0, 30.0), (2.0, 20.0), (3.0, 10.0)]);
+        assert!(line.base_nanos == 0.0 && line.unit_nanos > 0.0, "{line:?}");
     }
 
     #[test]

@@ -200,10 +200,12 @@ pub(super) fn check_header(file: &[u8], file_number: u64) -> Result<(), Bad> {
 /// Checks that a range of the file is zero.
 pub(super) fn check_zeros(file: &[u8], range: Range<usize>) -> Result<(), Bad> {
     let zeros = file.get(range.clone()).ok_or(Bad::Table)?;
-    match zeros.iter().position(|byte| *byte != 0) {
-        None => Ok(()),
-        Some(at) => Err(Bad::Reserved { offset: to_u64(range.start + at) }),
+    // Without an early end, the loop takes many bytes at once.
+    if zeros.iter().fold(0, |bits, byte| bits | byte) == 0 {
+        return Ok(());
     }
+    let at = zeros.iter().take_while(|byte| **byte == 0).count();
+    Err(Bad::Reserved { offset: to_u64(range.start + at) })
 }
 
 /// Encodes the table and trailer of a file whose table starts at `table_offset`.

@@ -21,6 +21,8 @@ fn load(nodes: u64) -> Cluster {
         assert!(node(turn + 1).describe("", NAME).expect("it is there").fully_indexed);
     }
     delete(&node(0), &range(0..10)).expect("a delete");
+    // A merge leaves out only the deletions that the leader's files hold when it decides.
+    (0..3).for_each(|turn| assert_eq!(flush(&node(turn)), 3));
     for turn in [1, 2, 0] {
         assert_eq!(node(turn).compact("", NAME, &Cancel::never()).expect("merges"), 1);
     }

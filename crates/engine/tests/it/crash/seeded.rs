@@ -4,7 +4,7 @@ use super::failures::fail_everywhere;
 use super::points::{Caught, crash_everywhere, record};
 use super::say;
 use super::script::Script;
-use std::panic::{AssertUnwindSafe, catch_unwind, set_hook, take_hook};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use vicinal_storage::{Bug, Failure, SimDisk};
 
 struct Row {
@@ -50,8 +50,6 @@ fn every_seeded_bug_is_caught() {
         Script::index(),
     ];
     let restores = [Script::snapshot()];
-    let hook = take_hook();
-    set_hook(Box::new(|_| {})); // panics are what is looked for
     let mut rows = Vec::new();
     let mut missed = Vec::new();
     for bug in Bug::ALL {
@@ -67,7 +65,6 @@ fn every_seeded_bug_is_caught() {
             None => missed.push(bug),
         }
     }
-    set_hook(hook);
     say(&format!("{:<22} {:<10} {:>5}  how", "seeded bug", "caught by", "call"));
     for Row { bug, script, caught } in &rows {
         let bug = format!("{bug:?}");

@@ -10,8 +10,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant};
 use vicinal_engine::{
-    Aggregate, ApplyMode, Engine, EngineOptions, GroupOrder, Missing, RowFilter, Selection, Update,
-    UpsertCondition, Write, WriteOutcome,
+    Aggregate, ApplyMode, Engine, EngineOptions, EngineThread, GroupOrder, Missing, RowFilter,
+    Selection, Update, UpsertCondition, Write, WriteOutcome,
 };
 use vicinal_filter::{Expression, Parameters, Value};
 use vicinal_storage::SimDisk;
@@ -390,6 +390,23 @@ proptest! {
     fn rows_are_found_until_they_expire(steps in steps()) {
         run(steps);
     }
+}
+
+#[test]
+fn a_purge_right_after_a_start_deletes_what_is_due() {
+    let world = World::new();
+    world.write(Write::Insert(until(&range(0..7), 0, Some(world.now()))));
+    let World { disk, clock, engine } = world;
+    engine.close();
+    drop(engine);
+    // By hand, the log's first round has not ended when the start returns.
+    let options = EngineOptions { clock: clock.clone(), ..options(Arc::new(disk)) };
+    let engine = Engine::open_by_hand(options, |engine| {
+        assert!(engine.step(EngineThread::Log) | engine.step(EngineThread::Apply));
+    });
+    let collection = engine.and_then(|engine| engine.collection("", NAME)).expect("a restart");
+    clock.advance(Duration::from_secs(2 * 3_600));
+    assert_eq!(collection.purge_expired().expect("a purge"), 7);
 }
 
 #[test]

@@ -266,9 +266,12 @@ async fn every_replica_sees_a_write_at_once_also_through_the_cache() {
         let reader = cluster.node(round % 3);
         let search =
             |options| v1::SearchRequest { params, options: Some(options), ..nearest(1e3, 1) };
-        reader.found(search(placed(Consistency::Strong))).await;
-        let cached = reader.found(search(placed(Consistency::Strong))).await;
-        assert!(cached.report.expect("a report").from_cache);
+        // A new view between two searches, as after a flush, leaves the second without an answer.
+        let is_cached = async || {
+            let found = reader.found(search(placed(Consistency::Strong))).await;
+            found.report.expect("a report").from_cache
+        };
+        eventually("the answer is cached", is_cached).await;
         let session = cluster.node((round + 1) % 3).insert([id]).await.positions;
         let options = match round % 2 {
             0 => placed(Consistency::Strong),
