@@ -19,7 +19,7 @@ BUILD  := $(LINTED) cargo build --workspace --profile test --locked --test tidy
 export PROPTEST_RNG_SEED ?= 1
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build program test t test-build test-repeat test-features release-check upgrade-check released-check crash sim fuzz fuzz-check gpu-compile demo cluster-demo fmt lint lint-python test-python build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes-check check-moving clean
+.PHONY: help deps build program test t test-build test-repeat test-features release-check upgrade-check released-check crash sim fuzz fuzz-check gpu-compile gpu-check demo cluster-demo fmt lint lint-python test-python build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes-check check-moving clean
 
 help: ## Lists these commands
 	@echo 'Vicinal: a vector similarity search database server.'
@@ -64,10 +64,17 @@ test-features: ## Tests the engine faiss
 	$(TESTS) --workspace --features vicinal/faiss --no-fail-fast --test index --test engine \
 		-- conformance engines every_index
 
+released-check: deps ## Compiles the programs of earlier releases against the client alone
+	cargo check -p vicinal-released --locked
+
 release-check: build-all ## Runs the demo and the end-to-end tests on the shipped profile
 	$(VICINAL) demo
 	$(VICINAL) demo --cluster
 	cargo test --workspace --release --locked --no-fail-fast --test e2e
+
+upgrade-check: deps ## Upgrades three nodes under load from OLD=PROGRAM, goes back, upgrades again
+	@[ -x '$(OLD)' ] || { echo 'name the program of the release before: make upgrade-check OLD=PROGRAM' >&2; exit 2; }
+	OLD='$(abspath $(OLD))' $(TESTS) --workspace --test e2e -- --nocapture rolling_upgrade
 
 crash: deps ## Crashes at every disk call, prints the counts, looks for bugs planted on purpose
 	$(TESTS) --workspace --test engine -- --nocapture crash::points crash::seeded
@@ -77,7 +84,7 @@ SIMULATED := $(if $(filter engine,$(ONLY)),,--test cluster-tests) $(if $(filter 
 sim: deps ## Simulates clusters and engines: SEED= SEEDS= MINUTES= ONLY=cluster|engine TRACE=1 BUGS=all
 	@case '$(ONLY)' in '' | cluster | engine) ;; *) echo 'ONLY is cluster or engine' >&2; exit 2 ;; esac
 	VICINAL_SIM_SEED=$(SEED) VICINAL_SIM_SEEDS=$(SEEDS) VICINAL_SIM_MINUTES=$(MINUTES) VICINAL_SIM_TRACE=$(TRACE) \
-		$(TESTS) --workspace $(SIMULATED) -- --nocapture $(if $(BUGS),seeded,seeds_find_nothing)
+		$(TESTS) --workspace $(SIMULATED) -- --nocapture --test-threads=1 $(if $(BUGS),seeded,seeds_find_nothing)
 
 fuzz: deps ## Looks for stored bytes that break a decoder, FUZZ_SECONDS=60 for each target
 	tests/fuzz/run.sh $(or $(FUZZ_SECONDS),60)
@@ -88,6 +95,9 @@ fuzz-check: deps ## Compiles the fuzz targets without running them
 gpu-compile: deps ## Compiles the kernels for sm_80, sm_90 and sm_100 without a GPU (NVRTC from PyPI)
 	$(BUILD) --example compile
 	kernels/compile.sh 80 90 100
+
+gpu-check: program ## Runs servers against a stand-in for the CUDA driver (NVRTC from PyPI)
+	tests/cuda/check.sh $(TESTED)
 
 cluster-demo: DEMO_FLAGS = --cluster
 cluster-demo: demo ## Starts three nodes, kills the leader under load, checks every row, cleans up
