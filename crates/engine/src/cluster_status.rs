@@ -166,7 +166,7 @@ impl Engine {
         let cluster = self.cluster();
         cluster.post_report();
         let overview = cluster.overview();
-        let catalogue = of_catalogue(cluster, &self.known_nodes());
+        let (catalogue, is_settled) = of_catalogue(cluster, &self.known_nodes());
         let voters: Vec<_> =
             catalogue.replicas.iter().filter(|it| it.votes).map(|it| it.node).collect();
         let wanted =
@@ -184,7 +184,8 @@ impl Engine {
             .all(|it| matches!(it.state, NodeState::Up | NodeState::Drained))
             && shards.iter().all(|it| it.leader.is_some() && it.replicas.iter().all(is_in_place))
             && (overview.nodes.is_empty()
-                || (wanted.len() == voters.len()
+                || (is_settled
+                    && wanted.len() == voters.len()
                     && facts.iter().all(|shard| shard.is_settled)
                     && Placement::new(&overview.nodes, &facts).repairs().is_empty()));
         let moves = overview.shards.iter().flat_map(moves_of).collect();
@@ -231,8 +232,9 @@ fn of_node(cluster: &Cluster, known: &KnownNode, shards: &[ShardStatus]) -> Node
     }
 }
 
-/// A removed node stays in the list for as long as its vote counts.
-fn of_catalogue(cluster: &Cluster, known: &[KnownNode]) -> ShardStatus {
+/// A removed node stays in the list for as long as its vote counts. Also says whether every
+/// node has ended the last change of voters. Until then it needs a majority of the former ones too.
+fn of_catalogue(cluster: &Cluster, known: &[KnownNode]) -> (ShardStatus, bool) {
     let group = GroupId::CATALOGUE;
     let with_report = |node: NodeId| {
         let entry = ReplicaEntry { replica: ReplicaId(node.0), node, duty: Duty::Reads };
@@ -251,8 +253,10 @@ fn of_catalogue(cluster: &Cluster, known: &[KnownNode]) -> ShardStatus {
         Some(report) if report.is_serving => ReplicaRole::Reader,
         Some(_) | None => ReplicaRole::Joining,
     };
+    let mut reports = replicas.iter().filter_map(|(_, report)| report.as_ref());
+    let is_settled = reports.all(|it| it.members.outgoing.is_empty());
     let replicas = of_replicas(cluster, &members, &replicas, role);
-    ShardStatus {
+    let status = ShardStatus {
         shard: group,
         database: String::new(),
         collection: String::new(),
@@ -261,7 +265,8 @@ fn of_catalogue(cluster: &Cluster, known: &[KnownNode]) -> ShardStatus {
         rows: Some(0),
         has_majority: has_majority(&replicas),
         replicas,
-    }
+    };
+    (status, is_settled)
 }
 
 pub(crate) fn of_shard(cluster: &Cluster, shard: &ShardOverview) -> ShardStatus {
