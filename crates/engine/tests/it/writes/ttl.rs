@@ -397,9 +397,10 @@ fn a_purge_right_after_a_start_deletes_what_is_due() {
     let world = World::new();
     world.write(Write::Insert(until(&range(0..7), 0, Some(world.now()))));
     let World { disk, clock, engine } = world;
+    flush(&engine);
     engine.close();
     drop(engine);
-    // By hand, the log's first round has not ended when the start returns.
+    // With nothing to replay, the start returns before the log's first round has ended.
     let options = EngineOptions { clock: clock.clone(), ..options(Arc::new(disk)) };
     let engine = Engine::open_by_hand(options, |engine| {
         assert!(engine.step(EngineThread::Log) | engine.step(EngineThread::Apply));

@@ -90,7 +90,10 @@ impl Run {
             let disk = &world.hosts[&node].disk;
             disk.set_capacity(Some(disk.used_bytes() + room));
         };
-        self.wait_for_hand_over(node, take_space);
+        // Without a reserve, only a failed write shows the shortage. An idle shard keeps its leader.
+        if reserve > 0 {
+            self.wait_for_hand_over(node, take_space);
+        }
         self.expect_progress(take_space);
         self.0.lock().operator.errands.push_back(Errand::DropKey);
         self.wait("the key is dropped", |world| {
