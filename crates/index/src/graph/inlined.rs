@@ -316,7 +316,12 @@ impl Graph {
         scratch.stored.resize(self.stored.row_bytes(), 0);
         stored::convert(kind, query, self.stored, &mut scratch.stored);
         let passes = |vertex| reach.passes.is_none_or(|passes| passes(vertex));
-        for (key, vertex) in self.landmarks.nearest(kernels, &scratch.query, passes) {
+        let mut seeds = self.landmarks.nearest(kernels, &scratch.query, passes);
+        // A walk that leaves out the only landmark of a small graph begins at another vertex.
+        if reach.without == Some(seeds[0].1) && seeds[1].0 == f32::INFINITY {
+            seeds[0].1 = u32::from(seeds[0].1 == 0);
+        }
+        for (key, vertex) in seeds {
             if key < f32::INFINITY && (vertex as usize) < vertices {
                 scratch.offer(kernels, key, vertex);
             }

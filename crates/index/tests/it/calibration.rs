@@ -141,3 +141,15 @@ fn every_index_is_measured_among_some_of_its_rows() {
         }
     }
 }
+
+#[test]
+fn a_tiny_graph_reaches_full_recall_38() {
+    let graph = IndexParams::Graph(GraphParams { m: 16, ef_construction: 32, seed: 42 });
+    for rows in (2..20).chain([40, 70, 130]) {
+        let vectors = store(l2(8), &clustered(rows, 8, 1, 3));
+        for index in [build_as(graph, &vectors, 1), build(&vectors, 16, 32, 1)] {
+            let curve = recall_curve(&index, &vectors, 1, 256);
+            assert!(curve.last().is_some_and(|last| last.1 > 0.995), "{rows} rows: {curve:?}");
+        }
+    }
+}
