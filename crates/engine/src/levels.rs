@@ -45,10 +45,9 @@ impl Engine {
             )));
         }
         if self.level().held != Some(level) {
-            self.change(
-                CatalogueCommand::HoldLevel { level, of_rows: Need::ROWS_LEVEL_MAX },
-                None,
-            )?;
+            let is_long = self.catalogue().shards().iter().any(|shard| shard.has_long_texts());
+            let of_rows = if is_long { Need::LONG_TEXTS.level } else { Need::ROWS_LEVEL_MAX };
+            self.change(CatalogueCommand::HoldLevel { level, of_rows }, None)?;
         }
         // An earlier release cannot replay this command, so the documents must have it.
         self.catalogue().save().map_err(|error| {

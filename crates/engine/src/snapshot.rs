@@ -13,8 +13,8 @@ use crate::handle::CollectionHandle;
 use bytes::Bytes;
 use replicas::RemoteFile;
 use serde::{Deserialize, Serialize};
-use vicinal_shard::document::{CLUSTER, Feature};
-use vicinal_shard::{PinnedShard, is_of_replicas};
+use vicinal_shard::document::{CLUSTER, Feature, LONG_TEXTS};
+use vicinal_shard::{PinnedShard, is_of_long_texts, is_of_replicas};
 use vicinal_storage::SectionFile;
 use vicinal_types::{Cancel, CollectionSpec, Error, Result, SlotRange};
 
@@ -90,10 +90,17 @@ impl ShardPin {
 impl SnapshotCollection {
     /// The feature that a program needs to restore it, if any.
     pub fn needs(&self) -> Option<Feature> {
+        if self.has_long_texts() {
+            return Some(LONG_TEXTS);
+        }
         if self.states().into_iter().any(|(_, state)| is_of_replicas(state)) {
             return Some(CLUSTER);
         }
         declaration::needs(&self.spec)
+    }
+
+    fn has_long_texts(&self) -> bool {
+        self.states().into_iter().any(|(_, state)| is_of_long_texts(state))
     }
 
     /// The slots and the manifest of each shard.

@@ -8,8 +8,8 @@ use crate::postings::{Builder, Merge, Postings};
 use crate::words;
 use arrow_array::{Array, StringArray};
 
-/// Pairs of trigram and row that are gathered before they are sorted: 64 MiB.
-const GATHERED_MAX: usize = 8 << 20;
+/// From this length on a string repeats so many trigrams that they are first made distinct.
+const LONG_BYTES_MIN: usize = 256;
 /// Rows that go into a container together.
 const CHUNK_ROWS: usize = 1 << 16;
 /// Checking one string costs as much as reading this many rows of postings. Further trigrams are
@@ -27,18 +27,25 @@ fn of(text: &[u8]) -> impl Iterator<Item = u32> + '_ {
 /// [`BuildError::TooLarge`].
 pub(crate) fn build(texts: &StringArray) -> Result<(Vec<u32>, Postings), BuildError> {
     let mut builder = Builder::default();
-    let mut pairs: Vec<u64> = Vec::new();
+    let (mut pairs, mut of_row) = (Vec::<u64>::new(), Vec::new());
     for start in (0..texts.len()).step_by(CHUNK_ROWS) {
         let rows = start..(start + CHUNK_ROWS).min(texts.len());
         pairs.clear();
         for row in rows.filter(|row| texts.is_valid(*row)) {
-            if pairs.len() > GATHERED_MAX {
-                compact(&mut pairs);
+            let (text, low) = (texts.value(row).as_bytes(), row as u64);
+            let pair = |code| u64::from(code) << 32 | low;
+            if text.len() < LONG_BYTES_MIN {
+                pairs.extend(of(text).map(pair));
+                continue;
             }
-            let low = row as u64;
-            pairs.extend(of(texts.value(row).as_bytes()).map(|code| u64::from(code) << 32 | low));
+            of_row.clear();
+            of_row.extend(of(text));
+            of_row.sort_unstable();
+            of_row.dedup();
+            pairs.extend(of_row.iter().copied().map(pair));
         }
-        compact(&mut pairs);
+        pairs.sort_unstable();
+        pairs.dedup();
         let mut rows = Vec::new();
         for of_code in pairs.chunk_by(|a, b| a >> 32 == b >> 32) {
             rows.clear();
@@ -47,11 +54,6 @@ pub(crate) fn build(texts: &StringArray) -> Result<(Vec<u32>, Postings), BuildEr
         }
     }
     builder.finish()
-}
-
-fn compact(pairs: &mut Vec<u64>) {
-    pairs.sort_unstable();
-    pairs.dedup();
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "it is the half that is wanted")]

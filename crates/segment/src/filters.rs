@@ -10,6 +10,7 @@ use crate::memory::{MemoryView, PlacedChunk};
 use crate::rows::Rows;
 use crate::sealed::{FilterHistory, PartialIndex, SealedView};
 use crate::view::{SegmentView, View};
+use arrow_array::cast::AsArray as _;
 use arrow_array::{Array as _, ArrayRef, BooleanArray};
 use cache::{Kept, Part};
 use std::fmt;
@@ -18,6 +19,9 @@ use vicinal_filter::{Begun, ColumnRef, Columns, EvaluateError, Filter, Leaf, Row
 use vicinal_types::{
     Bitmap, Cancel, Column, ColumnId, ColumnType, Density, Error, Result, ScalarType, Schema,
 };
+
+/// Bytes of a text or document up to which the estimates of a filter hold.
+const USUAL_TEXT_BYTES: usize = 1_024;
 
 /// Minimum rows of a chunk for its filter result to be cached. Smaller chunks are evaluated in
 /// microseconds.
@@ -131,17 +135,32 @@ impl CompiledFilter {
             SegmentView::Memory(memory) => {
                 let parts =
                     memory.chunks.iter().filter(|placed| !self.is_kept(part_of(memory, placed)));
-                let rows = parts.map(|placed| u64::from(placed.chunk.len())).sum();
-                self.filter.nanos(rows, &|_| false)
+                let (rows, of_texts) = parts.fold((0, 0), |(count, nanos), placed| {
+                    let rows = &placed.chunk.rows;
+                    (count + u64::from(rows.len()), nanos + self.long_text_nanos(rows))
+                });
+                self.filter.nanos(rows, &|_| false) + of_texts
             }
             SegmentView::Sealed(sealed) if self.is_kept(whole(sealed)) => 0,
             SegmentView::Sealed(sealed) => {
-                let rows = sealed.file.rows.len().into();
-                self.filter.nanos(rows, &|leaf| is_answered(sealed, leaf))
+                let rows = &sealed.file.rows;
+                let of_rows =
+                    self.filter.nanos(rows.len().into(), &|leaf| is_answered(sealed, leaf));
+                of_rows + self.long_text_nanos(rows)
             }
         };
         let nanos: u64 = view.segments.iter().map(nanos).sum();
         nanos.saturating_add(self.also.as_ref().map_or(0, |also| also.estimated_nanos(view)))
+    }
+
+    /// The time for text that the costs of a row do not cover, at a nanosecond a byte.
+    fn long_text_nanos(&self, rows: &Rows) -> u64 {
+        let columns = self.columns.iter().filter_map(|column| rows.scalars(column.id));
+        let texts = columns.filter_map(|values| values.as_string_opt::<i32>());
+        let beyond = texts.map(|texts| {
+            texts.value_data().len().saturating_sub(texts.len() * USUAL_TEXT_BYTES) as u64
+        });
+        beyond.sum()
     }
 
     /// Whether the result for a sealed segment is cached.

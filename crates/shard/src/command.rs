@@ -79,7 +79,8 @@ pub fn encode_rows(header: &Header, kind: Kind, rows: &CheckedRows, guard: Vec<P
     let mut parts = vec![part(PartKind::Ids, ColumnId(0), &ids_to_array(&rows.ids))];
     push_columns(&mut parts, &rows.vectors, &rows.scalars);
     parts.extend(guard);
-    format::encode(&header.envelope(kind, rows.ids.len()), &parts)
+    let level = need::level_of_values(&rows.scalars);
+    format::encode(&Envelope { level, ..header.envelope(kind, rows.ids.len()) }, &parts)
 }
 
 fn push_columns(

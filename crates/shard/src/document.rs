@@ -17,7 +17,7 @@ use vicinal_types::{Error, Result};
 pub const VERSION: u32 = 1;
 
 /// The document features that this program supports.
-const FEATURES: [Feature; 4] = [ACCESS, VECTOR_OPTIONS, SHARDS, CLUSTER];
+const FEATURES: [Feature; 5] = [ACCESS, VECTOR_OPTIONS, SHARDS, CLUSTER, LONG_TEXTS];
 
 /// An older program would ignore them and serve everybody.
 pub const ACCESS: Feature = Feature { feature: "users, keys and roles", since: "0.8.0" };
@@ -31,6 +31,9 @@ pub const SHARDS: Feature = Feature { feature: "collections with several shards"
 
 /// An older program would take this node's replicas for the only ones.
 pub const CLUSTER: Feature = Feature { feature: "nodes and replicas", since: "0.10.0" };
+
+/// An older program could hand them out, but not take them back.
+pub const LONG_TEXTS: Feature = Feature { feature: "texts of more than 64 KiB", since: "0.13.0" };
 
 /// Something in a document that older programs must not ignore.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -115,6 +118,20 @@ pub fn check_document(name: &str, bytes: &[u8]) -> Result<()> {
 
 fn unreadable(name: &str, error: serde_json::Error) -> Error {
     Error::corrupt(format!("{name} cannot be read")).caused_by(error)
+}
+
+/// The `needs` of a shard's manifest, as whether they name [`LONG_TEXTS`].
+pub(crate) mod long_texts {
+    use super::{LONG_TEXTS, Need};
+    use serde::{Deserialize as _, Deserializer, Serializer};
+
+    pub(crate) fn serialize<S: Serializer>(is_needed: &bool, to: S) -> Result<S::Ok, S::Error> {
+        to.collect_seq(is_needed.then_some(LONG_TEXTS))
+    }
+
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<bool, D::Error> {
+        Ok(Vec::<Need>::deserialize(from)?.iter().any(|need| need.feature == LONG_TEXTS.feature))
+    }
 }
 
 /// Whether a number is zero. Documents then omit the field, as those of version 0.1.0 do.

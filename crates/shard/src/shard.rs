@@ -18,7 +18,7 @@ mod write;
 
 pub use files::{
     LoggedSchema, PinnedShard, RemotePin, RemoteShard, ShardFiles, Space, applied, check_staged,
-    install, is_of_replicas, last_schema, staged_names,
+    install, is_of_long_texts, is_of_replicas, last_schema, staged_names,
 };
 pub use indexes::{Build, Shadow, params_of};
 pub use recall::{AskedFor, RecallDrift, RecordedQuery};
@@ -156,6 +156,8 @@ pub struct Shard {
     deletions: Deletions,
     /// The ordering timestamp of the last applied command.
     applied_micros: AtomicU64,
+    /// Whether the manifest or a command since has had a long text.
+    has_long_texts: AtomicBool,
     /// The last command that is applied, or is being applied.
     applied_index: AtomicU64,
     /// A flush of this shard is queued or runs; there is one at a time.
@@ -222,6 +224,12 @@ impl Shard {
     /// The ordering timestamp of the last applied command.
     pub fn applied_micros(&self) -> u64 {
         self.applied_micros.load(Ordering::Acquire)
+    }
+
+    /// Whether it has ever been given a text that needs [a later feature
+    /// level](crate::command::Need::LONG_TEXTS).
+    pub fn has_long_texts(&self) -> bool {
+        self.has_long_texts.load(Ordering::Acquire)
     }
 
     /// An index at or after every write that a view has shown.

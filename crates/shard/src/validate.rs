@@ -343,14 +343,14 @@ mod tests {
         };
         let floats: ArrayRef = Arc::new(Float32Array::from(vec![0.5, f32::NAN]));
         check(ScalarType::Float32, floats, "`c` holds NaN or an infinity in row 1");
-        let texts: ArrayRef = Arc::new(StringArray::from(vec!["x".repeat(65_537)]));
-        check(ScalarType::String, texts.clone(), "65536 bytes a value, row 0 has 65537");
+        let texts: ArrayRef = Arc::new(StringArray::from(vec!["x".repeat(4_194_305)]));
+        check(ScalarType::String, texts.clone(), "4194304 bytes a value, row 0 has 4194305");
         let lists = |item: ArrayItem, items: ArrayRef, lengths: [usize; 2]| -> ArrayRef {
             let offsets = OffsetBuffer::from_lengths(lengths);
             Arc::new(ListArray::new(item.field(), offsets, items, None))
         };
         let (item, array) = (ArrayItem::String, ScalarType::Array(ArrayItem::String));
-        check(array, lists(item, texts, [0, 1]), "row 1, item 0 has 65537");
+        check(array, lists(item, texts, [0, 1]), "row 1, item 0 has 4194305");
         let (item, array) = (ArrayItem::Float64, ScalarType::Array(ArrayItem::Float64));
         let floats: ArrayRef = Arc::new(Float64Array::from(vec![0.5, f64::INFINITY]));
         check(array, lists(item, floats, [2, 0]), "an infinity in row 0, item 1");

@@ -25,8 +25,12 @@ pub const NAME_BYTES_MAX: usize = 128;
 /// Bytes of a string primary id.
 pub const ID_BYTES_MAX: usize = 512;
 
-/// Bytes of a string or JSON value.
-pub const STRING_BYTES_MAX: usize = 64 * 1024;
+/// Bytes of a string or JSON value: a whole book. A page or a batch still holds several.
+pub const STRING_BYTES_MAX: usize = 4 * 1024 * 1024;
+
+/// Bytes of a string or JSON value that every feature level allows. Defaults keep to it, since the
+/// catalogue holds them.
+pub const SHORT_STRING_BYTES_MAX: usize = 64 * 1024;
 
 /// Levels of nesting in a JSON value.
 pub const JSON_DEPTH_MAX: usize = 64;
@@ -165,6 +169,7 @@ pub const FRAME_BYTES_MAX: usize = 64 * 1024 * 1024;
 const _: () = assert!(COMMAND_BYTES_MAX < FRAME_BYTES_MAX, "a command travels in one frame");
 const _: () = assert!(COMMAND_BYTES_MAX < MESSAGE_BYTES_MAX, "a command came in one message");
 const _: () = assert!(COMMAND_BYTES_MAX < PROPOSAL_BYTES_WAITING_MAX, "one command must fit");
+const _: () = assert!(8 * STRING_BYTES_MAX < COMMAND_BYTES_MAX, "a row may have several");
 const _: () = assert!(UPDATED_BYTES_MAX < COLUMN_BYTES_MAX / 2, "and it must fit");
 const _: () = assert!(SEGMENT_ROWS_MAX <= u32::MAX as usize, "offsets are 32 bits");
 const _: () = assert!(FILTER_DEPTH_MAX < 90, "room for the messages around a tree");

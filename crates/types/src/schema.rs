@@ -127,11 +127,23 @@ impl Column {
             }
         };
         let wrong = |reason| Error::invalid(format!("the default of column `{name}`: {reason}"));
+        let (len, max) = (longest_text(default), limits::SHORT_STRING_BYTES_MAX);
+        if len > max {
+            return Err(wrong(format!("a text has at most {max} bytes there, this one has {len}")));
+        }
         let stored = scalar.value(default.clone()).map_err(|error| wrong(error.to_string()))?;
         if stored != *default {
             return Err(wrong(format!("{default} is stored as {stored}; declare that")));
         }
         Ok(())
+    }
+}
+
+fn longest_text(value: &ScalarValue) -> usize {
+    match value {
+        ScalarValue::Text(text) => text.len(),
+        ScalarValue::Array(items) => items.iter().map(longest_text).max().unwrap_or(0),
+        ScalarValue::Bool(_) | ScalarValue::Int(_) | ScalarValue::Float(_) => 0,
     }
 }
 

@@ -92,7 +92,7 @@ pub(crate) enum CatalogueCommand {
     /// releases could not read its remembered outcome.
     HoldLevel {
         level: u32,
-        /// The highest level of shards' commands in the program that proposed it.
+        /// The highest level that the commands of shards may have had.
         of_rows: u32,
     },
     /// Changes the nodes, or the places of replicas.

@@ -271,7 +271,7 @@ fn commands_of_the_first_version_are_applied_as_before_and_written_the_same() {
 #[test]
 fn a_command_of_a_later_program_is_refused_with_the_version_that_it_needs() {
     let check = |reason: &str| {
-        let expected = "the command needs feature level 9, which Vicinal has since version 0.7.1";
+        let expected = "the command needs feature level 99, which Vicinal has since version 0.7.1";
         assert!(reason.contains(expected) && !reason.contains("panicked"), "{reason}");
     };
     for (name, step) in steps().iter().filter(|(name, _)| ["add_column", "insert"].contains(name)) {
@@ -279,7 +279,7 @@ fn a_command_of_a_later_program_is_refused_with_the_version_that_it_needs() {
         let engine = open(&disk, &clock).expect("an empty disk");
         engine.create_collection("d", spec("c"), None).expect("a right declaration");
         let mut command = encode(&engine, step);
-        command[4..8].copy_from_slice(&9_u32.to_le_bytes());
+        command[4..8].copy_from_slice(&99_u32.to_le_bytes());
         command[60..63].copy_from_slice(&[0, 7, 1]);
         let error = propose(&engine, step, command).err().expect(name);
         check(&error.to_string());

@@ -97,10 +97,10 @@ async fn wrong_rows_are_refused() {
     null.columns[2].nulls = vec![1];
     refused(rows.insert(insert(null)).await, invalid, "year");
     let mut long = batch([1]);
-    let words = vec!["x".repeat(64 * 1024 + 1)];
+    let words = vec!["x".repeat((4 << 20) + 1)];
     long.columns[1].values = Some(Values::Strings(v1::StringValues { values: words }));
     long.columns[1].nulls = Vec::new();
-    refused(rows.insert(insert(long)).await, invalid, "65536");
+    refused(rows.insert(insert(long)).await, invalid, "4194304");
     let mut strings = batch([1]);
     let values = vec!["one".to_owned()];
     strings.ids = Some(v1::Ids { kind: Some(v1::ids::Kind::Strings(v1::StringIds { values })) });

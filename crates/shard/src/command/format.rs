@@ -10,7 +10,7 @@
 //! |        |       | has a part of kind 10, 4 if it                          |
 //! |        |       | has parts 7 to 9,    3 for an update, 2 for a delete by |
 //! |        |       | filter, 7 for a fence or layout, else 1; more if the    |
-//! |        |       | content of its parts needs more                         |
+//! |        |       | content of its parts needs more: 9 for a long text      |
 //! |      8 |     4 | database                                                |
 //! |     12 |     4 | collection                                              |
 //! |     16 |     4 | schema version of the rows                              |
@@ -48,12 +48,12 @@ use vicinal_types::{Bitmap, CollectionId, ColumnId, DatabaseId, RequestId};
 pub const VERSION: u16 = 1;
 
 /// The highest feature level that this node can apply. The catalogue decides which may be written.
-pub const FEATURE_LEVEL: u32 = 8;
+pub const FEATURE_LEVEL: u32 = 9;
 
 /// The first Vicinal version that supports each feature level, starting at level 1. A new level
 /// gets the next release's version. Levels of the first release have zeros.
 const SINCE: [[u8; 3]; FEATURE_LEVEL as usize] =
-    [[0; 3], [0; 3], [0; 3], [0; 3], [0, 8, 0], [0, 9, 0], [0, 10, 0], [0, 12, 0]];
+    [[0; 3], [0; 3], [0; 3], [0; 3], [0, 8, 0], [0, 9, 0], [0, 10, 0], [0, 12, 0], [0, 13, 0]];
 
 const FORMAT: Range<usize> = 0..2;
 const KIND: usize = FORMAT.end;

@@ -1,7 +1,10 @@
 //! The feature level that a command needs, with the name of the feature for messages.
 
 use super::format;
-use vicinal_types::{Error, Result};
+use arrow_array::cast::AsArray as _;
+use arrow_array::{Array as _, ArrayRef};
+use vicinal_types::limits::SHORT_STRING_BYTES_MAX;
+use vicinal_types::{ColumnId, Error, Result};
 
 /// A feature and its level. Of two needs, the greater has the higher level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,14 +25,17 @@ const OF_ROWS: [&str; 5] = [
 ];
 
 impl Need {
-    /// The highest level that a command of a shard can need.
+    /// Values that exceed [`SHORT_STRING_BYTES_MAX`]. A shard records whether it has had any.
+    pub const LONG_TEXTS: Self = Self { level: 9, feature: "texts of more than 64 KiB" };
+
+    /// The highest level that a write can need without a record of it in its shard.
     #[expect(clippy::cast_possible_truncation, reason = "the list is short")]
     pub const ROWS_LEVEL_MAX: u32 = OF_ROWS.len() as u32;
 
     /// The need of a shard's command that this program has encoded.
     pub fn of_rows(command: &[u8]) -> Self {
         let level = format::level_of(command);
-        Self { level, feature: OF_ROWS[level as usize - 1] }
+        OF_ROWS.get(level as usize - 1).map_or(Self::LONG_TEXTS, |&feature| Self { level, feature })
     }
 
     /// Checks that the feature may be written at the level in force.
@@ -45,4 +51,17 @@ impl Need {
             "{feature} need feature level {level}, but the level is held at {in_force}; raise it with `vicinal cluster upgrade`, which ends the way back to an earlier release"
         )))
     }
+}
+
+/// The feature level that the values of a write need.
+pub(super) fn level_of_values(scalars: &[(ColumnId, ArrayRef)]) -> u32 {
+    let has_long_text = |values: &ArrayRef| {
+        let values = values.as_list_opt::<i32>().map_or(values, |lists| lists.values());
+        values.as_string_opt::<i32>().is_some_and(|texts| {
+            let is_long = |(row, len)| len > SHORT_STRING_BYTES_MAX && texts.is_valid(row);
+            texts.value_data().len() > SHORT_STRING_BYTES_MAX
+                && texts.offsets().lengths().enumerate().any(is_long)
+        })
+    };
+    if scalars.iter().any(|(_, values)| has_long_text(values)) { Need::LONG_TEXTS.level } else { 1 }
 }

@@ -3,6 +3,7 @@
 use super::filter::{self, decode_filter};
 use super::format::{self, CommandError, Envelope, Kind, Part, PartKind};
 use super::guard::{Guard, decode_guard};
+use super::need::level_of_values;
 use super::nulls::NullVectors;
 use super::{Header, Parts, decode_ids, part, push_columns};
 use crate::write::Selection;
@@ -92,7 +93,8 @@ pub fn encode_update(
     };
     push_columns(&mut parts, &update.vectors, &update.scalars);
     parts.extend(guard);
-    Ok(format::encode(&header.envelope(Kind::Update, count), &parts))
+    let level = level_of_values(&update.scalars);
+    Ok(format::encode(&Envelope { level, ..header.envelope(Kind::Update, count) }, &parts))
 }
 
 /// Reads an update. The schema may be newer than the one that it was checked against:

@@ -30,7 +30,7 @@ pub(crate) use manifest::{
 pub use pins::PinnedShard;
 pub use remote::{RemotePin, RemoteShard};
 pub(crate) use restore::decode_state;
-pub use restore::{check_staged, install, is_of_replicas, staged_names};
+pub use restore::{check_staged, install, is_of_long_texts, is_of_replicas, staged_names};
 pub(crate) use seeded_bugs::misopen;
 pub(crate) use space::Retired;
 pub use space::Space;

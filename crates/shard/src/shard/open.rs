@@ -59,6 +59,7 @@ impl Shard {
             replicas,
             sealing: Mutex::default(),
             counted: Counted::new(manifest.body.queries),
+            has_long_texts: AtomicBool::new(manifest.body.has_long_texts),
             manifest: Mutex::new(manifest),
             view: ArcSwap::from_pointee(state.view()),
             deletions: state.deletions.clone(),

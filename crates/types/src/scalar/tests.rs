@@ -60,7 +60,7 @@ fn wrong_values_are_refused_with_the_limit() {
     check(ScalarType::Float64, Float(f64::NAN), "NaN is no finite float64");
     check(ScalarType::Timestamp, text("today"), "\"today\" is no timestamp");
     check(ScalarType::Json, text("{a: 1}"), "is not JSON");
-    check(ScalarType::String, text(&"x".repeat(65_537)), "at most 65536 bytes");
+    check(ScalarType::String, text(&"x".repeat(4_194_305)), "at most 4194304 bytes");
     let shorts = ScalarType::Array(ArrayItem::Int8);
     check(shorts, Array(vec![Int(1), Int(128)]), "item 1: 128 is not between");
     check(shorts, Array(vec![Array(vec![])]), "item 0: [] is no int8");

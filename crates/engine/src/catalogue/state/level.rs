@@ -54,10 +54,13 @@ impl State {
         Ok(CatalogueOutcome::LevelHeld)
     }
 
-    /// The most that the documents and the shards' logs may need. Nobody records which commands a
-    /// shard has had, so each may have had all.
+    /// The most that the documents and the shards' logs may need. `of_rows` is the most that a
+    /// shard may have been given.
     fn written(&self, of_rows: u32) -> Option<Need> {
-        let rows = Need { level: of_rows, feature: "the writes that collections may have had" };
+        let mut rows = Need { level: of_rows, feature: "the writes that collections may have had" };
+        if of_rows == Need::LONG_TEXTS.level {
+            rows = Need::LONG_TEXTS;
+        }
         let declared = self.collections.values().map(|entry| needs::of_declaration(&entry.spec));
         let access = (!self.access.is_empty()).then_some(needs::ACCESS);
         declared.map(|declared| declared.max(rows)).chain(access).max()

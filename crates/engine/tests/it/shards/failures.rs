@@ -126,7 +126,7 @@ fn an_update_by_filter_names_the_shard_that_refused() {
     let many = ids_of(&engine, 2, &range(0..12_000));
     insert(&engine, &many, 0).expect("rows");
     insert(&engine, &ids_of(&engine, 3, &range(0..30)), 0).expect("rows");
-    // With the longest word, one update may write about 3,000 rows.
+    // With a word of 64 KiB, one update may write about 3,000 rows.
     let word = arrow_array::StringArray::from(vec!["x".repeat(65_536)]);
     let update = Update {
         rows: Selection::Where(filter("id >= 0")),

@@ -67,7 +67,7 @@ fn wrong_scalars_are_refused_whole() {
     let long = "x".repeat(limits::STRING_BYTES_MAX + 1);
     let with_word =
         |word: String| -> Arc<arrow_array::StringArray> { Arc::new(vec![Some(word), None].into()) };
-    refused(change(&|b| b.scalars[0].1 = with_word(long.clone())), "at most 65536 bytes a value");
+    refused(change(&|b| b.scalars[0].1 = with_word(long.clone())), "at most 4194304 bytes a value");
     let swap = |b: &mut RowBatch| b.scalars[1].1 = Arc::clone(&b.scalars[0].1);
     refused(change(&swap), "column `number` holds int64 values");
     refused(Write::Delete(Ids::Int(vec![])), "1 to 65536 ids");

@@ -13,7 +13,7 @@ use vicinal_engine::{Engine, RowFilter, Selection, Update, Write, WriteOutcome};
 use vicinal_filter::Expression;
 use vicinal_storage::SimDisk;
 use vicinal_types::{
-    Cancel, ColumnId, ErrorKind, Ids, Metric, RequestId, Result, RowBatch, VectorInput, limits,
+    Cancel, ColumnId, ErrorKind, Ids, Metric, RequestId, Result, RowBatch, VectorInput,
 };
 
 /// Which form each column of a row has; the word may be null instead.
@@ -400,7 +400,7 @@ fn an_update_by_a_filter_that_too_many_rows_pass_is_refused_whole() {
 fn an_update_that_would_write_too_many_bytes_is_refused_whole() {
     const ROWS: usize = 3_200;
     let (_, engine) = engine();
-    let long: ArrayRef = Arc::new(StringArray::from(vec!["x".repeat(limits::STRING_BYTES_MAX)]));
+    let long: ArrayRef = Arc::new(StringArray::from(vec!["x".repeat(65_536)]));
     insert(&engine, &range(0..ROWS as i64), 0).expect("an insert");
     let refused = |update: Update, expected: &str| {
         let error = engine.write_blocking("", NAME, Write::Update(update), None);

@@ -31,6 +31,10 @@ pub(crate) struct Manifest {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Body {
     version: u32,
+    /// Whether a write has ever brought a long text.
+    #[serde(rename = "needs", with = "document::long_texts")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_long_texts: bool,
     pub(crate) collection: CollectionId,
     applied_index: u64,
     applied_term: u64,
@@ -171,6 +175,7 @@ impl Body {
     pub(crate) fn empty(collection: CollectionId) -> Self {
         Self {
             version: document::VERSION,
+            has_long_texts: false,
             collection,
             applied_index: 0,
             applied_term: 0,

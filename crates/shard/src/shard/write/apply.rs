@@ -5,8 +5,8 @@ use super::state::State;
 use super::update::apply_update;
 use crate::command::format::{self, Envelope, Kind, Part};
 use crate::command::{
-    Guard, NullVectors, Updated, UpdatedRows, decode_filter, decode_guard, decode_ids, decode_rows,
-    decode_text, decode_update,
+    Guard, Need, NullVectors, Updated, UpdatedRows, decode_filter, decode_guard, decode_ids,
+    decode_rows, decode_text, decode_update,
 };
 use crate::shard::{Fence, Settings, Shard};
 use crate::write::WriteOutcome;
@@ -70,6 +70,9 @@ impl Shard {
         for (command, (envelope, write)) in commands.iter().zip(decoded) {
             if state.all_growing().any(|growing| is_too_much(growing, &write, &settings)) {
                 state.freeze();
+            }
+            if envelope.level == Need::LONG_TEXTS.level {
+                self.has_long_texts.store(true, Ordering::Release);
             }
             let position = LogPosition { index: command.index, term: command.term };
             outcomes.push(self.apply_one(&mut state, position, &envelope, write, &settings));

@@ -218,6 +218,19 @@ async fn models(server: &Server, client: &Client, directory: &Path) {
     models.insert(both(8..12)).await.expect("rows for the log");
 }
 
+/// Texts of more than 64 KiB, in a file and in the log.
+async fn books(server: &Server, client: &Client, directory: &Path) {
+    declare(server, directory, "default", &NOTES.replace("notes", "books"));
+    let book = |id: i64| {
+        let text = format!("page {id}. ").repeat(8_200);
+        Rows::new([id]).vectors("v", &[1.0, id as f32]).column("text", vec![text])
+    };
+    let books = client.collection("books");
+    books.insert(book(1)).await.expect("a row for a file");
+    books.flush(FlushUntil::Sealed).await.expect("a segment");
+    books.insert(book(2)).await.expect("a row for the log");
+}
+
 /// A collection of three shards, with rows in files, in the log and in the snapshot that follows.
 async fn pieces(server: &Server, tenant: &Client, directory: &Path) {
     declare(server, directory, "tenant", &NOTES.replace("notes", "pieces\nshards: 3"));
@@ -242,6 +255,7 @@ pub(crate) async fn live(server: &Server, data: &Path, directory: &Path) {
     all_things(server, &client, directory).await;
     requests(server, &client, directory).await;
     models(server, &client, directory).await;
+    books(server, &client, directory).await;
     let tenant = client.clone().with_database("tenant");
     declare(server, directory, "tenant", NOTES);
     let all = tenant.collection("notes");

@@ -9,10 +9,10 @@ use vicinal_filter::{Expression, RowFilter};
 use vicinal_shard::command::CommandTime;
 use vicinal_shard::{Selection, Update};
 use vicinal_storage::SimDisk;
-use vicinal_types::limits::STRING_BYTES_MAX;
+use vicinal_types::limits::SHORT_STRING_BYTES_MAX;
 use vicinal_types::{Column, ColumnId, RowBatch, ScalarType, ScalarValue};
 
-/// With the longest string in each, these rows are just within the limit of an update.
+/// With the longest default in each, these rows are just within the limit of an update.
 const ROWS: i64 = 3_060;
 
 fn twins() -> Twins {
@@ -48,7 +48,7 @@ impl Twins {
     }
 
     fn add_long_default(&mut self) {
-        let default = Some(ScalarValue::Text("x".repeat(STRING_BYTES_MAX)));
+        let default = Some(ScalarValue::Text("x".repeat(SHORT_STRING_BYTES_MAX)));
         let column = Column::scalar(ColumnId::default(), "long", ScalarType::String, false);
         self.declared.add(Column { default, ..column });
         self.declare();
