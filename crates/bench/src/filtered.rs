@@ -48,7 +48,7 @@ pub(crate) struct Args {
     how: EffortArgs,
 
     /// The vector column, if there are several.
-    #[arg(long, default_value = "", value_name = "NAME")]
+    #[arg(long, default_value = "", hide_default_value = true, value_name = "NAME")]
     vector_column: String,
 
     /// Number of closed-loop clients, each with its own connection.

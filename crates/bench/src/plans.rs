@@ -47,7 +47,7 @@ pub(crate) struct Args {
     min_recall: f32,
 
     /// The vector column, if there are several.
-    #[arg(long, default_value = "", value_name = "NAME")]
+    #[arg(long, default_value = "", hide_default_value = true, value_name = "NAME")]
     vector_column: String,
 
     /// How many times each plan is run.

@@ -35,7 +35,8 @@ pub struct BadRow {
     pub id: Option<RowId>,
     /// The fault, with the column that has it.
     pub reason: String,
-    /// The row as a text file has it. For other files, its imported columns as JSON.
+    /// The row as a text file has it. For other files, its imported columns as JSON, without
+    /// values that are too long for a column.
     pub content: String,
 }
 

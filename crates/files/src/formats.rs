@@ -2,6 +2,7 @@
 
 mod arrays;
 mod arrow;
+mod binary_words;
 mod csv;
 mod json;
 mod table;
@@ -12,10 +13,13 @@ pub(crate) use table::{Field, Header, Table};
 use crate::error::{FileError, Result};
 use crate::input::Input;
 use crate::input::text::{self, Text};
-use crate::options::{Format, ReadOptions};
+use crate::options::{Format, ReadOptions, Side};
 use crate::values::packed::NumberType;
 use arrays::vecs::Framing;
-use encoding_rs::Encoding;
+use encoding_rs::{Encoding, UTF_8};
+
+/// Bytes from which a binary format is recognised. They hold the schema of an Arrow stream.
+const HEAD_BYTES: u64 = 128 << 10;
 
 /// First bytes of the formats that have a mark.
 const MARKS: [(&[u8], Format); 6] = [
@@ -28,7 +32,10 @@ const MARKS: [(&[u8], Format); 6] = [
 ];
 
 /// First bytes of formats that are not read, each with the way out.
-const FOREIGN: [(&[u8], &str); 12] = [
+const FOREIGN: [(&[u8], &str); 15] = [
+    (b"\xba\x16\x4f\x2f", "a model of fastText; import its .vec file"),
+    (b"GGUF", "a model in GGUF; save its embeddings with np.save"),
+    (b"\x80\x02", PICKLE),
     (b"\x80\x03", PICKLE),
     (b"\x80\x04", PICKLE),
     (b"\x80\x05", PICKLE),
@@ -52,12 +59,15 @@ pub(crate) struct DataFile {
 }
 
 enum Kind {
+    Empty,
     Parquet,
     ArrowFile,
     ArrowStream,
     Npy,
     Npz,
     Hdf5,
+    Safetensors,
+    BinaryWords,
     Vecs(NumberType, Framing),
     Csv(&'static Encoding, csv::Dialect),
     Json(&'static Encoding, json::Shape),
@@ -65,8 +75,16 @@ enum Kind {
 }
 
 impl DataFile {
-    pub(crate) fn detect(mut input: Input, options: &ReadOptions) -> Result<Self> {
-        let head = input.head(64)?;
+    /// An input without bytes. Only a text can have no rows in that way.
+    pub(crate) fn empty(input: Input, options: &ReadOptions) -> Result<Self> {
+        if !options.format.or(Format::of_ending(&input.name)).is_none_or(Format::is_text) {
+            return Err(FileError::new("it is empty; export or copy it again"));
+        }
+        Ok(Self { input, kind: Kind::Empty })
+    }
+
+    pub(crate) fn detect(mut input: Input, options: &ReadOptions, side: Side) -> Result<Self> {
+        let head = input.head(HEAD_BYTES)?;
         if head.starts_with(b"version https://git-lfs") {
             return Err(FileError::new(
                 "it is only a pointer of Git LFS; fetch the data with `git lfs pull`",
@@ -75,14 +93,18 @@ impl DataFile {
         let marked =
             MARKS.iter().find(|(mark, _)| head.starts_with(mark)).map(|(_, format)| *format);
         let by_ending = Format::of_ending(&input.name).filter(|format| !format.is_text());
-        let kind = match options.format.or(marked).or(by_ending) {
+        let unmarked = unmarked(&head);
+        let kind = match options.format.or(marked).or(by_ending).or(unmarked) {
             Some(Format::Parquet) => Kind::Parquet,
             Some(Format::Arrow) if head.starts_with(b"ARROW1") => Kind::ArrowFile,
-            Some(Format::Arrow) if marked == Some(Format::Arrow) => Kind::ArrowStream,
+            Some(Format::Arrow) if marked.or(unmarked) == Some(Format::Arrow) => Kind::ArrowStream,
             Some(Format::Arrow) => return Err(unknown(&head)),
             Some(Format::Npy) => Kind::Npy,
             Some(Format::Npz) => Kind::Npz,
             Some(Format::Hdf5) => Kind::Hdf5,
+            Some(Format::Safetensors) => Kind::Safetensors,
+            Some(Format::BinaryWords) => Kind::BinaryWords,
+            Some(Format::Words) if unmarked == Some(Format::BinaryWords) => Kind::BinaryWords,
             Some(Format::Fvecs) => Kind::Vecs(NumberType::F32, Framing::EachRow),
             Some(Format::Bvecs) => Kind::Vecs(NumberType::U8, Framing::EachRow),
             Some(Format::Ivecs) => Kind::Vecs(NumberType::I32, Framing::EachRow),
@@ -91,10 +113,11 @@ impl DataFile {
             Some(Format::I8bin) => Kind::Vecs(NumberType::I8, Framing::Once),
             Some(Format::Ibin) => Kind::Vecs(NumberType::I32, Framing::Once),
             Some(Format::Csv | Format::Tsv | Format::Json | Format::Words) | None => {
-                text_kind(&input, options)?
+                text_kind(&input, options, side)?
             }
         };
-        if !matches!(kind, Kind::ArrowStream | Kind::Csv(..) | Kind::Json(..) | Kind::Words(..)) {
+        let is_text = matches!(kind, Kind::Csv(..) | Kind::Json(..) | Kind::Words(..));
+        if !is_text && !matches!(kind, Kind::ArrowStream | Kind::BinaryWords) {
             input.make_seekable()?;
         }
         Ok(Self { input, kind })
@@ -104,22 +127,37 @@ impl DataFile {
         matches!(self.kind, Kind::Parquet)
     }
 
+    /// Whether the line that was taken as the header could as well be a row.
+    pub(crate) fn has_doubtful_header(&self) -> bool {
+        matches!(&self.kind, Kind::Csv(_, dialect) if dialect.has_doubtful_header)
+    }
+
+    /// Whether quotes could as well be part of the text.
+    pub(crate) fn has_doubtful_quotes(&self) -> bool {
+        matches!(&self.kind, Kind::Csv(_, dialect) if dialect.has_doubtful_quotes)
+    }
+
     /// Whether columns may turn up that the survey could not see.
     pub(crate) fn may_grow(&self) -> bool {
         self.input.is_pipe() && matches!(self.kind, Kind::Json(..))
     }
 
     /// Opens the file in front of its first row.
-    pub(crate) fn open(&self, options: &ReadOptions) -> Result<Box<dyn Table>> {
+    pub(crate) fn open(&self, options: &ReadOptions, side: Side) -> Result<Box<dyn Table>> {
         let input = &self.input;
         Ok(match &self.kind {
+            Kind::Empty => Box::new(words::WordTable::empty(Text::open(input, UTF_8)?)),
+            Kind::BinaryWords => Box::new(binary_words::BinaryWordTable::open(input.stream()?)?),
+            Kind::Safetensors => {
+                Box::new(arrays::safetensors::open(&input.file()?, options, side)?)
+            }
             Kind::Parquet => Box::new(arrow::parquet(input.file()?, options)?),
             Kind::ArrowFile => Box::new(arrow::file(input.file()?, options)?),
             Kind::ArrowStream => Box::new(arrow::stream(input.stream()?, options)?),
             Kind::Npy => Box::new(arrays::npy::open(input.file()?)?),
-            Kind::Npz => Box::new(arrays::npz::open(&input.file()?, options)?),
+            Kind::Npz => Box::new(arrays::npz::open(&input.file()?, options, side)?),
             #[cfg(feature = "hdf5")]
-            Kind::Hdf5 => Box::new(arrays::hdf5::open(input.file()?, options)?),
+            Kind::Hdf5 => Box::new(arrays::hdf5::open(input.file()?, options, side)?),
             #[cfg(not(feature = "hdf5"))]
             Kind::Hdf5 => {
                 return Err(FileError::new(
@@ -133,7 +171,8 @@ impl DataFile {
                 Box::new(csv::CsvTable::open(Text::open(input, encoding)?, dialect)?)
             }
             Kind::Json(encoding, shape) => {
-                Box::new(json::JsonTable::open(&|| Text::open(input, encoding), shape, options)?)
+                let text = || Text::open(input, encoding);
+                Box::new(json::JsonTable::open(&text, shape, options, side)?)
             }
             Kind::Words(encoding, shape) => {
                 Box::new(words::WordTable::open(Text::open(input, encoding)?, *shape)?)
@@ -142,7 +181,17 @@ impl DataFile {
     }
 }
 
-fn text_kind(input: &Input, options: &ReadOptions) -> Result<Kind> {
+/// The binary formats whose first bytes vary.
+fn unmarked(head: &[u8]) -> Option<Format> {
+    let formats = [
+        (arrays::safetensors::begins(head), Format::Safetensors),
+        (arrow::begins_old_stream(head), Format::Arrow),
+        (binary_words::begins(head), Format::BinaryWords),
+    ];
+    formats.into_iter().find_map(|(begins, format)| begins.then_some(format))
+}
+
+fn text_kind(input: &Input, options: &ReadOptions, side: Side) -> Result<Kind> {
     let encoding = text::encoding(input, options.encoding.as_deref())?;
     let mut text = Text::open(input, encoding)?;
     text.fill_head()?;
@@ -153,16 +202,26 @@ fn text_kind(input: &Input, options: &ReadOptions) -> Result<Kind> {
     }
     let head = String::from_utf8_lossy(text.window());
     let is_open = options.format.is_none() && options.separator.is_none();
-    let is_json = json::begins(&head) || Format::of_ending(&input.name) == Some(Format::Json);
+    let ending = Format::of_ending(&input.name);
+    // A label like `[PAD]` or `Room 101` must not pass for another format.
+    let may_be_labels =
+        side == Side::Beside && matches!(ending, Some(Format::Tsv | Format::Words | Format::Csv));
+    let is_json = json::begins(&head) && !(may_be_labels && head.starts_with('['))
+        || ending == Some(Format::Json);
     if options.format == Some(Format::Json) || is_open && is_json {
-        return Ok(Kind::Json(encoding, json::Shape::detect(&head, Text::open(input, encoding)?)?));
+        let text = || Text::open(input, encoding);
+        return Ok(Kind::Json(encoding, json::Shape::detect(&head, &text, options, side)?));
     }
     if options.format == Some(Format::Words) {
         return Ok(Kind::Words(encoding, words::Shape::detect(&head).unwrap_or_default()));
     }
-    match words::Shape::detect(&head).filter(|_| is_open) {
+    let may_be_words = is_open
+        && side == Side::Main
+        && options.has_header != Some(true)
+        && options.skipped_lines.is_none();
+    match words::Shape::detect(&head).filter(|_| may_be_words) {
         Some(shape) => Ok(Kind::Words(encoding, shape)),
-        None => Ok(Kind::Csv(encoding, csv::Dialect::detect(&text, options)?)),
+        None => Ok(Kind::Csv(encoding, csv::Dialect::detect(&mut text, options, side)?)),
     }
 }
 

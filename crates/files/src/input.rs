@@ -1,5 +1,6 @@
 //! The bytes of a file or a pipe, which can be read from the start several times.
 
+mod lakes;
 pub(crate) mod paths;
 pub(crate) mod text;
 
@@ -10,12 +11,17 @@ use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 use std::sync::Arc;
 
+/// Bytes that a copy leaves free on its disk, or half of what is free if that is less.
+const RESERVE_BYTES: u64 = 1 << 30;
+
 /// Bytes in order.
 pub(crate) type Stream = Box<dyn Read + Send>;
 
 /// One file or pipe. It hides gzip and zstd.
 pub(crate) struct Input {
     pub(crate) name: Arc<Path>,
+    /// The columns and values that the names of its folders give to all its rows.
+    pub(crate) partition: Vec<(String, Option<String>)>,
     origin: Origin,
     compression: Option<Compression>,
 }
@@ -39,6 +45,7 @@ struct Pipe {
     rest: Stream,
     copy: File,
     copied_bytes: u64,
+    room_bytes: u64,
     is_last_pass: bool,
 }
 
@@ -67,13 +74,15 @@ impl Input {
     }
 
     pub(crate) fn of_stream(name: &Path, rest: Stream) -> io::Result<Self> {
-        let pipe =
-            Pipe { rest, copy: temporary(Cursor::new([]))?, copied_bytes: 0, is_last_pass: false };
+        let copy = temporary(Cursor::new([]))?;
+        let room_bytes = room_bytes(&copy)?;
+        let pipe = Pipe { rest, copy, copied_bytes: 0, room_bytes, is_last_pass: false };
         Self::new(name, Origin::Pipe(Arc::new(Mutex::new(pipe))))
     }
 
     fn new(name: &Path, origin: Origin) -> io::Result<Self> {
-        let mut input = Self { name: name.into(), origin, compression: None };
+        let mut input =
+            Self { name: name.into(), partition: Vec::new(), origin, compression: None };
         // The row count at the start of an .fbin file can be any four bytes.
         let is_bare = name.to_string_lossy().to_ascii_lowercase().ends_with("bin");
         input.compression = match input.head(4)?[..] {
@@ -138,15 +147,35 @@ impl Input {
 }
 
 /// A file without a name that holds these bytes.
-pub(crate) fn temporary(mut bytes: impl Read) -> io::Result<File> {
-    let mut copy = || {
-        let mut file = tempfile::tempfile()?;
-        io::copy(&mut bytes, &mut file)?;
-        file.rewind().map(|()| file)
-    };
-    copy().map_err(|error: io::Error| {
+pub(crate) fn temporary(bytes: impl Read) -> io::Result<File> {
+    let copied = tempfile::tempfile().and_then(|file| {
+        let room_bytes = room_bytes(&file)?;
+        copy_within(bytes, file, room_bytes)
+    });
+    copied.map_err(|error: io::Error| {
         io::Error::new(error.kind(), format!("{error}, while copying it to a file in TMPDIR"))
     })
+}
+
+fn copy_within(bytes: impl Read, mut file: File, room_bytes: u64) -> io::Result<File> {
+    if io::copy(&mut bytes.take(room_bytes + 1), &mut file)? > room_bytes {
+        return Err(no_room(room_bytes));
+    }
+    file.rewind().map(|()| file)
+}
+
+/// The bytes that a copy in this file may have.
+fn room_bytes(file: &File) -> io::Result<u64> {
+    let disk = rustix::fs::fstatvfs(file)?;
+    let free = disk.f_bavail.saturating_mul(disk.f_frsize);
+    Ok(free - RESERVE_BYTES.min(free / 2))
+}
+
+fn no_room(room_bytes: u64) -> io::Error {
+    io::Error::other(format!(
+        "it has more than the {} MiB that there is room for; unpack or save it yourself, or set TMPDIR to a larger disk",
+        room_bytes >> 20
+    ))
 }
 
 impl Read for FileReader {
@@ -169,10 +198,28 @@ impl Read for PipeReader {
             pipe.copy.read_at(buffer, self.offset)?
         };
         if is_new && (has_other_readers || !pipe.is_last_pass) {
+            if pipe.copied_bytes > pipe.room_bytes {
+                return Err(no_room(pipe.room_bytes));
+            }
             pipe.copy.write_all_at(&buffer[..len], self.offset)?;
             pipe.copied_bytes += len as u64;
         }
         self.offset += len as u64;
         Ok(len)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_copy_ends_where_its_room_does_38() {
+        let copy = |bytes: u64| {
+            copy_within(io::repeat(0).take(bytes), tempfile::tempfile().unwrap(), 1 << 20)
+        };
+        assert_eq!(copy(1 << 20).unwrap().metadata().unwrap().len(), 1 << 20);
+        let error = copy(u64::MAX).unwrap_err().to_string();
+        assert!(error.contains("more than the 1 MiB that there is room for"), "{error}");
     }
 }

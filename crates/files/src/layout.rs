@@ -2,6 +2,7 @@
 
 mod draft;
 mod ids;
+mod packing;
 mod scalars;
 mod vectors;
 
@@ -9,6 +10,7 @@ pub use ids::IdSource;
 
 use crate::error::Result;
 use crate::source::Source;
+use crate::values::packed::NumberType;
 use draft::Draft;
 use vicinal_client::{CollectionSpec, proto};
 use vicinal_filter::DateOrder;
@@ -30,6 +32,8 @@ pub struct Choices {
     pub metric: Option<Metric>,
     /// The element type of a new collection.
     pub element: Option<ElementType>,
+    /// The type of the numbers in vectors that are bytes or base64.
+    pub packed: Option<NumberType>,
 }
 
 /// Vectors that the user names.
@@ -80,6 +84,9 @@ pub struct VectorColumn {
     pub is_nullable: bool,
     /// One column of the files, or one for each number.
     pub(crate) from: Vec<usize>,
+    /// The type of the numbers in values that are bytes or base64.
+    pub(crate) packed: NumberType,
+    pub(crate) is_base64: bool,
 }
 
 /// A scalar column of the collection.
@@ -127,7 +134,8 @@ impl Layout {
             && source.options.rows_max != Some(0)
             && purpose.spec().is_none()
         {
-            return Err(source.error("it has no rows to make a collection from; export it again, or declare the collection with `vicinal apply`"));
+            let state = if source.is_empty() { "it is empty, so it has" } else { "it has" };
+            return Err(source.error(format_args!("{state} no rows to make a collection from; export it again, or declare the collection with `vicinal apply`")));
         }
         let mut draft = Draft::new(source, ids.column(), choices, purpose)?;
         let vectors = vectors::choose(&mut draft)?;

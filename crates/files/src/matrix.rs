@@ -2,9 +2,9 @@
 
 use crate::error::{FileError, Result, listed};
 use crate::layout::{Choices, VectorChoice, VectorColumn, vectors_only};
-use crate::options::{Format, ReadOptions};
+use crate::options::{Format, ReadOptions, Side};
 use crate::reader::read_vector;
-use crate::source::{Side, Source};
+use crate::source::Source;
 use crate::values::{literal, scalar};
 use std::path::Path;
 use vicinal_types::{ElementType, Metric};

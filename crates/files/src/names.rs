@@ -1,6 +1,4 @@
-//! Names of columns: their usual meanings, and the spelling that a collection allows.
-
-use vicinal_types::limits::NAME_BYTES_MAX;
+//! The usual meanings of the names of columns.
 
 /// The column of ids.
 pub(crate) const ID: &str = "id";
@@ -10,6 +8,9 @@ pub(crate) const VECTOR: &str = "vector";
 
 /// Columns without a name get this one, followed by their position from 1.
 pub(crate) const UNNAMED: &str = "column";
+
+/// Lists of this many floats are vectors whatever their name. Shorter ones are often coordinates.
+pub(crate) const LONG_DIM_MIN: usize = 16;
 
 /// Whether programs commonly call a column of vectors so.
 pub(crate) fn suggests_vectors(name: &str) -> bool {
@@ -31,12 +32,10 @@ pub(crate) fn is_made_up(name: &str) -> bool {
     numbered(name).is_some_and(|(stem, _)| [UNNAMED, "arr_"].contains(&stem))
 }
 
-/// The name itself if a collection allows it, else a similar one in ASCII.
-pub(crate) fn allowed(name: &str) -> String {
-    let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "_-.".contains(letter);
-    let ascii = deunicode::deunicode(name);
-    let words = ascii.split(|letter| !is_allowed(letter)).filter(|word| !word.is_empty());
-    let mut name = words.collect::<Vec<_>>().join("_").trim_start_matches(['-', '.']).to_owned();
-    name.truncate(NAME_BYTES_MAX);
-    if name.is_empty() { UNNAMED.to_owned() } else { name }
+/// Whether a name like `dim_12` is that of one number of a vector, and not that of a row.
+pub(crate) fn is_dimension(name: &str) -> bool {
+    const STEMS: [&str; 9] = ["dim", "d", "x", "f", "feat", "feature", "col", "pc", "component"];
+    numbered(name).is_some_and(|(stem, _)| {
+        STEMS.iter().any(|known| stem.trim_end_matches('_').eq_ignore_ascii_case(known))
+    })
 }

@@ -13,6 +13,16 @@ pub struct ReadOptions {
     pub encoding: Option<String>,
     /// The byte between the fields of CSV.
     pub separator: Option<u8>,
+    /// The quotes of CSV.
+    pub quote: Option<Quote>,
+    /// Whether the first line of a CSV table has the names of its columns.
+    pub has_header: Option<bool>,
+    /// The lines above a CSV table.
+    pub skipped_lines: Option<usize>,
+    /// How JSON and archives of arrays hold their rows.
+    pub arrangement: Option<Arrangement>,
+    /// The keys that lead to the rows in a JSON document.
+    pub rows_path: Vec<String>,
     /// The decimal mark of numbers in CSV.
     pub decimal: Option<Decimal>,
     /// The meaning of dates like 01/02/2024.
@@ -29,6 +39,36 @@ pub struct ReadOptions {
     pub arrays: Vec<String>,
     /// Only the first rows are wanted.
     pub rows_max: Option<u64>,
+}
+
+/// The files that a column is in.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Side {
+    Main,
+    /// Those that give ids and scalar columns to the vectors of the main ones.
+    Beside,
+}
+
+/// What encloses a field of CSV.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Quote {
+    /// `"text"`.
+    Double,
+    /// `'text'`.
+    Single,
+    /// Nothing: quotes are part of the text.
+    None,
+}
+
+/// How a document holds its rows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Arrangement {
+    /// Each object is a row.
+    Objects,
+    /// Each member of an object is a row, and its key is the id.
+    Keyed,
+    /// Each list or array is a column.
+    Columns,
 }
 
 /// How a text file writes numbers.
@@ -59,12 +99,16 @@ pub enum Format {
     Json,
     /// A word and its numbers on each line, as GloVe and word2vec write them.
     Words,
+    /// The binary form of word2vec.
+    BinaryWords,
     /// One array of NumPy.
     Npy,
     /// Several arrays of NumPy.
     Npz,
     /// HDF5.
     Hdf5,
+    /// Hugging Face's file of tensors.
+    Safetensors,
     /// Vectors of f32, each behind its dimension.
     Fvecs,
     /// The same of u8.
@@ -82,16 +126,18 @@ pub enum Format {
 }
 
 /// The names of each format, which are also the endings of its files.
-const NAMES: [(Format, &[&str]); 16] = [
+const NAMES: [(Format, &[&str]); 18] = [
     (Format::Parquet, &["parquet", "pq", "parq"]),
     (Format::Arrow, &["arrow", "arrows", "feather", "ipc"]),
     (Format::Csv, &["csv"]),
     (Format::Tsv, &["tsv", "tab"]),
     (Format::Json, &["json", "jsonl", "ndjson"]),
     (Format::Words, &["glove", "word2vec", "vec", "txt"]),
+    (Format::BinaryWords, &["w2v"]),
     (Format::Npy, &["npy"]),
     (Format::Npz, &["npz"]),
     (Format::Hdf5, &["hdf5", "h5"]),
+    (Format::Safetensors, &["safetensors"]),
     (Format::Fvecs, &["fvecs"]),
     (Format::Bvecs, &["bvecs"]),
     (Format::Ivecs, &["ivecs"]),

@@ -1,14 +1,19 @@
 //! The kinds of values that a column has, and the type that follows from them.
 
 use crate::error::shown;
+use crate::values::bytes::{ByteSample, from_base64, is_hexadecimal};
 use crate::values::cell::Cell;
 use crate::values::number::{self, NumberError};
+use crate::values::packed::NumberType;
 use crate::values::{literal, moment, scalar, vector};
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use vicinal_filter::{DateOrder, TimestampError};
-use vicinal_types::limits::{ARRAY_ITEMS_MAX, STRING_BYTES_MAX};
+use vicinal_types::limits::{ARRAY_ITEMS_MAX, DIM_MAX, STRING_BYTES_MAX};
 use vicinal_types::{IdType, ScalarType};
+
+/// The first values of a column, which get a closer look.
+const FIRST_VALUES: u64 = 1_000;
 
 /// The narrowest reading of one value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,6 +48,8 @@ pub(crate) struct Examples {
     pub(crate) rounded: Option<String>,
     /// A number in a local spelling, and how it is read.
     pub(crate) respelled: Option<String>,
+    /// A number whose spelling may matter, like `1.10` or `12E3`, and how it is read.
+    pub(crate) code: Option<String>,
     /// A date that can only begin with its day.
     pub(crate) day_first: Option<String>,
     /// A date that can only begin with its month.
@@ -58,6 +65,18 @@ pub(crate) struct Profile {
     pub(crate) items: Counts,
     /// How many values are vectors, by their length. Blobs count bytes.
     pub(crate) lengths: BTreeMap<usize, u64>,
+    /// How many of the first values are base64, by the number of their bytes.
+    base64_lengths: BTreeMap<usize, u64>,
+    /// The first blobs, or the bytes of the first texts in base64.
+    pub(crate) bytes: ByteSample,
+    /// Whether vectors are written in a way that other values often are, like `1|2`.
+    pub(crate) has_rare_vectors: bool,
+    /// Whether a list of numbers is too long for an array, or holds what none can.
+    pub(crate) has_unfit_list: bool,
+    /// How many values are like `12E3`.
+    powers: u64,
+    /// The different integers among the first values.
+    first_integers: HashSet<i64>,
     pub(crate) has_empty_text: bool,
     pub(crate) has_zero_vector: bool,
     /// Whether a value is too large for a scalar column.
@@ -97,6 +116,18 @@ impl Counts {
     }
 }
 
+/// Whether an array can hold these numbers.
+fn fits_array(number: NumberType, bytes: &[u8]) -> bool {
+    let fits = |one| {
+        let cell = Cell::number(number, one);
+        matches!(cell, Cell::Int(_))
+            || matches!(cell, Cell::Float32(value) if value.is_finite())
+            || matches!(cell, Cell::Float64(value) if value.is_finite())
+    };
+    let mut numbers = bytes.chunks_exact(number.bytes());
+    numbers.len() <= ARRAY_ITEMS_MAX && numbers.all(fits)
+}
+
 fn keep(example: &mut Option<String>, cell: &Cell<'_>) {
     example.get_or_insert_with(|| shown(&cell.to_text()));
 }
@@ -114,6 +145,9 @@ impl Profile {
         };
         self.values.0[kind as usize] += 1;
         self.is_oversized |= cell.as_str().is_some_and(|text| text.len() > STRING_BYTES_MAX);
+        if self.values.total() <= FIRST_VALUES {
+            self.look_closer(cell, kind);
+        }
         if matches!(kind, Kind::Text | Kind::List | Kind::Document | Kind::Blob) {
             keep(&mut self.examples.text, cell);
             if let Some(len) = self.vector_len(cell, kind).filter(|len| *len > 0) {
@@ -122,8 +156,42 @@ impl Profile {
         }
     }
 
+    fn look_closer(&mut self, cell: &Cell<'_>, kind: Kind) {
+        if kind == Kind::Int {
+            self.first_integers.extend(scalar::integer(cell).ok());
+        } else if let (Cell::Bytes(bytes), Kind::Blob) = (cell, kind) {
+            self.bytes.add(bytes);
+        } else if kind == Kind::Text
+            && cell.size() <= 8 * 2 * DIM_MAX as usize
+            && let Some(text) = cell.as_str().filter(|text| !is_hexadecimal(text))
+            && let Some(bytes) = from_base64(text).filter(|it| !it.is_empty())
+        {
+            *self.base64_lengths.entry(bytes.len()).or_default() += 1;
+            self.bytes.add(&bytes);
+        }
+    }
+
+    /// The bytes that most of the first values have, if they are base64.
+    pub(crate) fn base64_length(&self) -> Option<usize> {
+        let (len, count) = self.base64_lengths.iter().max_by_key(|(_, count)| **count)?;
+        (count * 2 > self.values.total().min(FIRST_VALUES)).then_some(*len)
+    }
+
+    /// Whether a tenth or more of the first values, all integers, repeat an earlier one.
+    pub(crate) fn repeats_often(&self) -> bool {
+        self.first_integers.len() as u64 * 10 <= self.values.total().min(FIRST_VALUES) * 9
+    }
+
+    /// Whether all values are like `12E3`, as the numbers of parts are.
+    pub(crate) fn has_only_powers(&self) -> bool {
+        self.powers > 0 && self.powers == self.values.total()
+    }
+
     /// The type that holds all values.
     pub(crate) fn scalar(&self) -> ScalarType {
+        if self.has_only_powers() {
+            return ScalarType::String;
+        }
         if self.values.are_all(&[Kind::List]) && self.items.total() > 0 {
             let item = self.items.scalar();
             let is_mixed = self.items.of(&[Kind::List, Kind::Document]) > 0;
@@ -168,7 +236,9 @@ impl Profile {
             }
             _ => {
                 let text = cell.as_str().filter(|text| vector::may_be_vector(text))?;
-                vector::parse_vector(text).ok().map(|vector| vector.len())
+                let vector = vector::parse_vector(text).ok()?;
+                self.has_rare_vectors |= text.contains('|') || vector::is_by_position(text);
+                Some(vector.len())
             }
         }
     }
@@ -204,7 +274,8 @@ impl Profile {
             Cell::Text(text) => self.text_kind(text),
             Cell::Field(text, _) => self.field_kind(cell, text.trim()),
             Cell::Json(_) | Cell::List(_) => self.list_kind(cell).unwrap_or(Kind::Document),
-            Cell::Numbers(number, _) => {
+            Cell::Numbers(number, bytes) => {
+                self.has_unfit_list = self.has_unfit_list || !fits_array(*number, bytes);
                 self.items.0[if number.is_float() { Kind::Float } else { Kind::Int } as usize] += 1;
                 Kind::List
             }
@@ -228,6 +299,7 @@ impl Profile {
                         format!("{} is read as {}", shown(text), shown(&plain))
                     });
                 }
+                self.note_code(text);
                 self.number_kind(cell, &plain)
             }
             Err(NumberError::Ambiguous) => Kind::Float,
@@ -237,6 +309,17 @@ impl Profile {
                 Kind::Bool
             }
             Err(_) => self.text_kind(text),
+        }
+    }
+
+    fn note_code(&mut self, text: &str) {
+        let is_power = number::is_power(text);
+        self.powers += u64::from(is_power);
+        if self.examples.code.is_none()
+            && (is_power || number::has_trailing_zero(text))
+            && let Ok(value) = text.parse::<f64>()
+        {
+            self.examples.code = Some(format!("{} is read as {value:?}", shown(text)));
         }
     }
 

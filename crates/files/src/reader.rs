@@ -2,9 +2,10 @@
 
 use crate::error::{BadRow, Place, Result};
 use crate::layout::{Layout, ScalarColumn, VectorColumn};
+use crate::options::Side;
 use crate::repeats::Repeats;
-use crate::source::{Side, Source};
-use crate::values::cell::Cell;
+use crate::source::Source;
+use crate::values::cell::{Cell, ROW_BYTES_MAX};
 use crate::values::{scalar, scalars, vector};
 use std::collections::{BTreeMap, HashSet};
 use vicinal_client::{Rows, Vectors};
@@ -59,6 +60,7 @@ struct Row {
     /// Empty where the row has no vector.
     vectors: Vec<Vec<f32>>,
     scalars: Vec<Option<ScalarValue>>,
+    scalar_bytes: usize,
 }
 
 /// A batch in the making.
@@ -108,10 +110,8 @@ impl Reader {
             rows += 1;
             match self.convert() {
                 Ok(id) => {
-                    let scalars =
-                        self.row.scalars.iter().map(|value| value.as_ref().map_or(8, value_bytes));
                     let id_bytes = if let RowId::Str(id) = &id { id.len() } else { 8 };
-                    bytes += id_bytes + vector_bytes + scalars.sum::<usize>();
+                    bytes += id_bytes + vector_bytes + self.row.scalar_bytes;
                     let builder = builders
                         .entry(self.row.unset.clone())
                         .or_insert_with(|| Builder::new(&self.layout));
@@ -175,9 +175,16 @@ impl Reader {
                 read_vector(source, column, floats)?;
             }
         }
+        row.scalar_bytes = 0;
         for column in &layout.scalars {
+            let fault = |reason| Fault { column: column.from, reason };
             let value = if is_set(column.from) { read_scalar(source, column) } else { Ok(None) };
-            row.scalars.push(value.map_err(|reason| Fault { column: column.from, reason })?);
+            let value = value.map_err(fault)?;
+            row.scalar_bytes += value.as_ref().map_or(8, value_bytes);
+            if row.scalar_bytes > ROW_BYTES_MAX {
+                return Err(fault(format!("the row has more than {} MiB", ROW_BYTES_MAX >> 20)));
+            }
+            row.scalars.push(value);
         }
         match (self.known_columns..source.columns.all.len()).find(|at| !source.cell(*at).is_null())
         {
@@ -198,7 +205,8 @@ pub(crate) fn read_vector(
 ) -> Result<(), Fault> {
     let fault = |column| move |reason| Fault { column, reason };
     if let [only] = column.from[..] {
-        vector::floats(&source.cell(only), column.kind, floats).map_err(fault(only))?;
+        vector::floats(&source.cell(only), column.packed, column.is_base64, floats)
+            .map_err(fault(only))?;
     } else {
         floats.clear();
         for at in &column.from {

@@ -1,20 +1,22 @@
 //! All files of one command as a single table.
 
 mod columns;
+mod labels;
 mod sequence;
 mod survey;
 
-pub(crate) use columns::{Column, Side};
+pub(crate) use columns::Column;
 
 use crate::error::{BadRow, FileError, Place, Result};
 use crate::input::{Input, paths};
-use crate::options::ReadOptions;
+use crate::options::{ReadOptions, Side};
 use crate::values::cell::{Cell, object};
 use columns::Columns;
 use sequence::Sequence;
 use std::collections::HashSet;
 use std::io::Read;
 use std::path::{Path, PathBuf};
+use vicinal_types::limits::STRING_BYTES_MAX;
 use vicinal_types::{Metric, RowId};
 
 /// Files whose rows follow each other. They can be read several times.
@@ -40,7 +42,7 @@ impl Source {
     /// The first file that is missing or of no known format.
     pub fn open(paths: &[PathBuf], options: ReadOptions) -> Result<Self> {
         let mut notes = Vec::new();
-        let inputs = inputs(paths, &mut notes)?;
+        let inputs = paths::open(paths, options.format, &mut notes)?;
         Self::new(inputs, notes, options)
     }
 
@@ -63,9 +65,7 @@ impl Source {
         let mut main = Sequence::open(files, Side::Main, &mut columns, &options)?;
         let mut beside = None;
         if let Some(path) = &options.columns_from {
-            let files = inputs(std::slice::from_ref(path), &mut notes)?;
-            let options = ReadOptions { format: None, ..options.clone() };
-            let files = Sequence::open(files, Side::Beside, &mut columns, &options)?;
+            let files = labels::open(path, &mut columns, &options, &mut notes)?;
             if let (Some(found), Some(wanted)) = (files.header.rows, main.header.rows)
                 && found != wanted
             {
@@ -115,6 +115,11 @@ impl Source {
     /// The rows that will be read, bad ones included. A pipe may leave that open.
     pub fn rows(&self) -> Option<u64> {
         self.rows.into_iter().chain(self.options.rows_max).min()
+    }
+
+    /// Whether the survey found neither rows nor columns, as in an export of nothing.
+    pub fn is_empty(&self) -> bool {
+        self.rows == Some(0) && self.columns.all.is_empty()
     }
 
     /// The names of all files.
@@ -218,7 +223,7 @@ impl Source {
         {
             let (rows, more) = (self.rows_read, if has_row { "fewer" } else { "more" });
             let reason = format!(
-                "it has {more} rows than the file of vectors: one of them ends after {rows}; both need the same rows in the same order"
+                "it has {more} rows than the file of vectors: one of them ends after {rows}; both need the same rows in the same order; --header, --no-header and --quote say how its lines are read"
             );
             return Err(FileError(reason).of(&beside.files[0].input.name));
         }
@@ -264,24 +269,12 @@ impl Source {
                 let columns =
                     self.columns.all.iter().enumerate().filter(|(_, column)| column.is_wanted);
                 let cells = columns.map(|(at, column)| (&column.field.name, self.cell(at)));
-                object(cells.filter(|(_, cell)| !matches!(cell, Cell::Broken(_)))).to_json()
+                let is_shown = |cell: &Cell<'_>| {
+                    !matches!(cell, Cell::Broken(_)) && cell.size() <= STRING_BYTES_MAX
+                };
+                object(cells.filter(|(_, cell)| is_shown(cell))).to_json()
             }
         };
         BadRow { place: self.place(side), id, reason, content }
     }
-}
-
-fn inputs(paths: &[PathBuf], notes: &mut Vec<String>) -> Result<Vec<Input>> {
-    let mut inputs = Vec::new();
-    for path in paths {
-        for file in paths::expand(path, notes).map_err(|error| error.of(path))? {
-            let input = Input::open(&file);
-            inputs.push(
-                input.map_err(|error| {
-                    FileError(format!("cannot read {}: {error}", file.display()))
-                })?,
-            );
-        }
-    }
-    Ok(inputs)
 }

@@ -1,5 +1,6 @@
 //! Single values: as files hold them, as people type them, and as columns take them.
 
+pub(crate) mod bytes;
 pub(crate) mod cell;
 pub(crate) mod literal;
 pub mod moment;

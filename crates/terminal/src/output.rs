@@ -1,10 +1,14 @@
 //! Everything that is printed: lines, tables, JSON, progress bars, the error line.
 
+mod grid;
+
+pub use grid::{Align, Grid};
+
 use crate::failure::Failure;
-use comfy_table::{Cell, CellAlignment, ContentArrangement, Row, Table};
 use console::Term;
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
+use std::borrow::Cow;
 use std::io::{ErrorKind, Write as _};
 use std::time::Duration;
 use vicinal_client::Value;
@@ -31,7 +35,10 @@ impl From<bool> for Form {
 
 /// Prints a line to standard output.
 pub fn line(text: impl std::fmt::Display) -> Result<(), Failure> {
-    match writeln!(std::io::stdout(), "{text}") {
+    let text = text.to_string();
+    let shown =
+        if text.contains(steers) && is_terminal() { harmless(&text) } else { (&text).into() };
+    match writeln!(std::io::stdout(), "{shown}") {
         Ok(()) => Ok(()),
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Err(Failure::OutputClosed),
         Err(error) => Err(Failure::new(format!("cannot write to standard output: {error}"))),
@@ -48,7 +55,25 @@ pub fn json(value: &impl Serialize) -> Result<(), Failure> {
 /// Prints a note to standard error, apart from the result.
 pub fn note(text: impl std::fmt::Display) {
     // If standard error is closed, there is nowhere to report that.
-    let _closed = writeln!(std::io::stderr(), "{text}");
+    let _closed = writeln!(std::io::stderr(), "{}", harmless(&text.to_string()));
+}
+
+/// Whether a terminal would act on the character: it begins an escape sequence, or changes the
+/// direction of the text behind it.
+fn steers(letter: char) -> bool {
+    letter.is_control() && !matches!(letter, '\n' | '\t')
+        || matches!(letter, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
+/// Spells such characters out, in the way that JSON does.
+fn harmless(text: &str) -> Cow<'_, str> {
+    if !text.contains(steers) {
+        return text.into();
+    }
+    let spelled = |letter: char| {
+        if steers(letter) { format!("\\u{:04x}", u32::from(letter)) } else { letter.to_string() }
+    };
+    text.chars().map(spelled).collect()
 }
 
 /// Whether standard output is a terminal.
@@ -72,63 +97,6 @@ pub fn cut(text: &str, others: usize) -> String {
     let mut start: String = text.chars().take(room - 1).collect();
     start.push('…');
     start
-}
-
-/// The alignment of a [`Grid`] column.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Align {
-    /// For text.
-    Left,
-    /// For numbers.
-    Right,
-}
-
-/// A table of aligned columns, cut to the width of the terminal if there is one.
-pub struct Grid {
-    table: Table,
-    aligns: Vec<Align>,
-}
-
-impl Grid {
-    /// An empty table with these headings.
-    pub fn new(columns: &[(&str, Align)]) -> Self {
-        let mut table = Table::new();
-        table.load_style(comfy_table::presets::NOTHING);
-        if let Some(width) = terminal_width() {
-            table.set_content_arrangement(ContentArrangement::Dynamic).set_width(width);
-        } else {
-            // Do not truncate piped output.
-            table.set_content_arrangement(ContentArrangement::Disabled);
-        }
-        let aligns: Vec<_> = columns.iter().map(|(_, align)| *align).collect();
-        let mut grid = Self { table, aligns };
-        let header = grid.cells(columns.iter().map(|(name, _)| name.to_uppercase()));
-        grid.table.set_header(header);
-        grid
-    }
-
-    /// Adds a row. Cells are truncated to keep it on one line.
-    pub fn row(&mut self, cells: impl IntoIterator<Item = String>) {
-        let mut row = self.cells(cells);
-        row.max_height(1);
-        self.table.add_row(row);
-    }
-
-    /// Prints the table to standard output.
-    pub fn print(&self) -> Result<(), Failure> {
-        line(self.table.trim_fmt())
-    }
-
-    fn cells(&self, cells: impl IntoIterator<Item = String>) -> Row {
-        let cells = cells.into_iter().zip(&self.aligns).map(|(text, align)| {
-            let text = text.replace(char::is_control, " ");
-            Cell::new(text).set_alignment(match align {
-                Align::Left => CellAlignment::Left,
-                Align::Right => CellAlignment::Right,
-            })
-        });
-        Row::from(cells.collect::<Vec<_>>())
-    }
 }
 
 /// A bar with rate and remaining time; hidden when standard error is not a terminal.
@@ -236,6 +204,11 @@ pub fn bytes(bytes: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_text_cannot_steer_the_terminal_38() {
+        assert_eq!(harmless("a\x1b[2J\u{202e}\u{9b}\r\nä"), "a\\u001b[2J\\u202e\\u009b\\u000d\nä");
+    }
 
     #[test]
     fn values_are_short_and_exact() {

@@ -2,11 +2,13 @@
 
 use crate::commands::access::{audit, keys, roles, users, whoami};
 use crate::commands::{
-    aggregate, apply, calibrate, cluster, count, delete, demo, describe, drop, explain, export,
-    flush, get, health, import, inspect, list, machine, scroll, search, serve, snapshot, stats,
-    tune, update, verify,
+    aggregate, alias, apply, calibrate, cluster, count, delete, demo, describe, drop, explain,
+    export, flush, get, health, import, inspect, list, machine, scroll, search, serve, snapshot,
+    stats, tune, update, verify,
 };
 use crate::failure::Failure;
+use crate::output;
+use clap::{CommandFactory as _, FromArgMatches as _};
 
 /// Vicinal: a vector similarity search database server.
 #[derive(Debug, clap::Parser)]
@@ -23,6 +25,23 @@ Examples:
   vicinal import -c words --metric cosine words.parquet
   vicinal search -c words --id 42 -k 5
   vicinal help import                                 all flags of a command";
+
+const COMPLETIONS_EXAMPLES: &str = "\
+Examples:
+  vicinal completions bash        save it as ~/.local/share/bash-completion/completions/vicinal
+  vicinal completions zsh         save it as _vicinal in a folder of $fpath
+  vicinal completions fish        save it as ~/.config/fish/completions/vicinal.fish";
+
+/// The headings of the help, each with its commands.
+const GROUPS: [(&str, &[&str]); 7] = [
+    ("Start", &["demo", "serve", "completions"]),
+    ("Collections", &["apply", "list", "describe", "alias", "flush", "drop"]),
+    ("Write", &["import", "inspect", "update", "delete"]),
+    ("Read", &["search", "explain", "get", "scroll", "count", "aggregate", "export"]),
+    ("Operate", &["health", "stats", "snapshot", "cluster", "verify"]),
+    ("Access", &["whoami", "users", "keys", "roles", "audit"]),
+    ("Measure", &["tune", "bench", "machine", "calibrate"]),
+];
 
 #[derive(Debug, clap::Subcommand)]
 enum Command {
@@ -90,6 +109,10 @@ enum Command {
     #[command(after_help = list::EXAMPLES)]
     List(list::Args),
 
+    /// Give collections second names that can be moved.
+    #[command(subcommand, alias = "aliases", after_help = alias::EXAMPLES)]
+    Alias(alias::Command),
+
     /// Drop a collection with its rows, files and aliases.
     #[command(after_help = drop::EXAMPLES)]
     Drop(drop::Args),
@@ -153,9 +176,48 @@ enum Command {
     /// Measure an index in process, or a server under load.
     #[command(after_help = vicinal_bench::EXAMPLES)]
     Bench(vicinal_bench::Args),
+
+    /// Print a script that lets a shell complete commands and flags.
+    #[command(after_help = COMPLETIONS_EXAMPLES)]
+    Completions {
+        /// The shell.
+        #[arg(ignore_case = true)]
+        shell: clap_complete::Shell,
+    },
+}
+
+/// The template of the help, with the commands in their groups. clap has one heading for all.
+fn grouped_help(all: &clap::Command) -> String {
+    let style = all.get_styles().get_header();
+    let groups = GROUPS.map(|(heading, names)| {
+        let commands = names.iter().filter_map(|name| {
+            Some(clap::Command::new(*name).about(all.find_subcommand(name)?.get_about()?.clone()))
+        });
+        let group = clap::Command::new(heading).disable_help_subcommand(true).max_term_width(100);
+        let list = group.subcommands(commands).help_template("\n{subcommands}").render_help();
+        format!("{style}{heading}:{style:#}\n{}", list.ansi())
+    });
+    let groups = groups.join("\n");
+    format!(
+        "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{groups}\n{style}Options:{style:#}\n{{options}}{{after-help}}"
+    )
+}
+
+fn completions(shell: clap_complete::Shell) -> Result<(), Failure> {
+    let mut script = Vec::new();
+    clap_complete::generate(shell, &mut Cli::command(), "vicinal", &mut script);
+    output::line(String::from_utf8_lossy(&script).trim_end())
 }
 
 impl Cli {
+    /// Reads the arguments. Ends the process after a help or a wrong usage.
+    pub(crate) fn from_arguments() -> Self {
+        let command = Self::command();
+        let template = grouped_help(&command);
+        let matches = command.help_template(template).get_matches();
+        Self::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
+    }
+
     pub(crate) fn run(self) -> Result<(), Failure> {
         match self.command {
             Command::Serve(args) => serve::run(&args),
@@ -174,6 +236,8 @@ impl Cli {
             Command::Delete(args) => delete::run(&args),
             Command::Describe(args) => describe::run(&args),
             Command::List(args) => list::run(&args),
+            Command::Alias(command) => alias::run(&command),
+            Command::Completions { shell } => completions(shell),
             Command::Drop(args) => drop::run(&args),
             Command::Flush(args) => flush::run(&args),
             Command::Stats(args) => stats::run(&args),
@@ -197,7 +261,6 @@ impl Cli {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use clap::CommandFactory as _;
 
     /// Every command with its full name, leaves only.
     fn leaves(command: &clap::Command, path: &str) -> Vec<(String, clap::Command)> {
@@ -211,6 +274,16 @@ mod tests {
             }
         }
         found
+    }
+
+    #[test]
+    fn every_command_is_in_one_group_of_the_help() {
+        let all = Cli::command();
+        let mut names: Vec<_> = all.get_subcommands().map(clap::Command::get_name).collect();
+        let mut grouped = GROUPS.map(|(_, names)| names).concat();
+        names.sort_unstable();
+        grouped.sort_unstable();
+        assert_eq!(grouped, names);
     }
 
     #[test]

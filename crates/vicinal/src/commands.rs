@@ -2,6 +2,7 @@
 
 pub(crate) mod access;
 pub(crate) mod aggregate;
+pub(crate) mod alias;
 pub(crate) mod apply;
 pub(crate) mod calibrate;
 pub(crate) mod cluster;

@@ -3,14 +3,18 @@
 use crate::failure::Failure;
 use std::path::PathBuf;
 use vicinal_client::{ElementType, Metric, ScalarType};
-use vicinal_files::{Choices, DateOrder, Decimal, Format, ReadOptions, Source, VectorChoice};
+use vicinal_files::{
+    Arrangement, Choices, DateOrder, Decimal, Format, NumberType, Quote, ReadOptions, Source,
+    VectorChoice,
+};
 use vicinal_terminal::flags::{parse_element, parse_metric, parse_name};
 
 /// Files and their columns.
 #[derive(Debug, clap::Args)]
 pub(crate) struct FileArgs {
     /// Files, folders or patterns; `-` is standard input. Parquet, CSV, TSV, JSON, JSON Lines,
-    /// Arrow, .npy, .npz, HDF5, .fvecs, .fbin and GloVe text are read, also gzipped.
+    /// Arrow, .npy, .npz, HDF5, safetensors, .fvecs, .fbin, GloVe and word2vec are read, also
+    /// gzipped.
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
 
@@ -31,8 +35,8 @@ pub(crate) struct FileArgs {
     #[arg(long, value_name = "COLUMN", help_heading = "Columns")]
     id: Option<String>,
 
-    /// Take vectors from this column, or from the columns FIRST..LAST with one number each. NAME
-    /// is the column in the collection. May be repeated.
+    /// Take vectors from this column, from OUTER.INNER inside an object, or from the columns
+    /// FIRST..LAST with one number each. NAME is the column in the collection. May be repeated.
     #[arg(long, value_name = "COLUMN[=NAME]", value_parser = vector, help_heading = "Columns")]
     vector: Vec<VectorChoice>,
 
@@ -66,6 +70,22 @@ pub(crate) struct FileArgs {
     #[arg(long, value_name = "CHARACTER", value_parser = separator, help_heading = DETECTED)]
     separator: Option<u8>,
 
+    /// The quotes around fields of CSV. With `none`, quotes are text.
+    #[arg(long, value_name = "double|single|none", value_parser = quote, help_heading = DETECTED)]
+    quote: Option<Quote>,
+
+    /// The first line of CSV has the names of the columns.
+    #[arg(long, help_heading = DETECTED)]
+    header: bool,
+
+    /// The first line of CSV is a row.
+    #[arg(long, conflicts_with = "header", help_heading = DETECTED)]
+    no_header: bool,
+
+    /// The number of lines above a table in CSV.
+    #[arg(long, value_name = "N", help_heading = DETECTED)]
+    skip_lines: Option<usize>,
+
     /// The decimal mark of numbers in CSV.
     #[arg(long, value_name = "point|comma", value_parser = decimal, help_heading = DETECTED)]
     decimal: Option<Decimal>,
@@ -77,6 +97,19 @@ pub(crate) struct FileArgs {
     /// Keep the spaces around text in CSV fields without quotes.
     #[arg(long, help_heading = DETECTED)]
     keep_spaces: bool,
+
+    /// How JSON holds its rows: an object for each, one object with a member for each id, or a
+    /// list for each column.
+    #[arg(long, value_name = "objects|keyed|columns", value_parser = arrangement, help_heading = DETECTED)]
+    rows_as: Option<Arrangement>,
+
+    /// The keys that lead to the rows in a JSON document.
+    #[arg(long, value_name = "OUTER.INNER", value_delimiter = '.', help_heading = DETECTED)]
+    rows_in: Vec<String>,
+
+    /// The type of the little-endian numbers in vectors that are bytes or base64.
+    #[arg(long, value_name = "f32|f16|bf16|f64|i8|u8", help_heading = DETECTED)]
+    bytes: Option<NumberType>,
 }
 
 const DETECTED: &str = "Format (usually found out)";
@@ -88,6 +121,11 @@ impl FileArgs {
             format: self.format,
             encoding: self.encoding.clone(),
             separator: self.separator,
+            quote: self.quote,
+            has_header: (self.header || self.no_header).then_some(self.header),
+            skipped_lines: self.skip_lines,
+            arrangement: self.rows_as,
+            rows_path: self.rows_in.clone(),
             decimal: self.decimal,
             date_order: self.date_order,
             keeps_spaces: self.keep_spaces,
@@ -108,6 +146,7 @@ impl FileArgs {
             types: self.types.clone(),
             metric: self.metric,
             element: self.element,
+            packed: self.bytes,
         }
     }
 }
@@ -144,6 +183,24 @@ fn separator(text: &str) -> Result<u8, &'static str> {
         b"tab" | b"TAB" | b"\\t" => Ok(b'\t'),
         [byte] if !b"\"'\r\n".contains(byte) => Ok(*byte),
         _ => Err("it is one ASCII character other than a quote, or `tab`"),
+    }
+}
+
+fn quote(text: &str) -> Result<Quote, &'static str> {
+    match text.to_ascii_lowercase().as_str() {
+        "double" | "\"" => Ok(Quote::Double),
+        "single" | "'" => Ok(Quote::Single),
+        "none" | "" => Ok(Quote::None),
+        _ => Err("it is double, single or none"),
+    }
+}
+
+fn arrangement(text: &str) -> Result<Arrangement, &'static str> {
+    match text.to_ascii_lowercase().as_str() {
+        "objects" => Ok(Arrangement::Objects),
+        "keyed" => Ok(Arrangement::Keyed),
+        "columns" => Ok(Arrangement::Columns),
+        _ => Err("it is objects, keyed or columns"),
     }
 }
 

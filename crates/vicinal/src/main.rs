@@ -14,13 +14,12 @@ mod filter;
 mod reading;
 mod recall;
 
-use clap::Parser as _;
 use failure::Failure;
 use std::process::ExitCode;
 use vicinal_terminal::{connection, failure, indexing, output};
 
 fn main() -> ExitCode {
-    match cli::Cli::parse().run() {
+    match cli::Cli::from_arguments().run() {
         Ok(()) | Err(Failure::OutputClosed) => ExitCode::SUCCESS,
         Err(failure) => {
             output::note(format_args!("error: {failure}"));

@@ -7,11 +7,10 @@ pub(crate) fn told(recall: &ExpectedRecall) -> String {
     let ExpectedRecall { mean, at_least, queries, .. } = recall;
     let grounds = match recall.grounds() {
         RecallGrounds::Exact => return "recall 1: all rows that pass are compared".to_owned(),
-        RecallGrounds::Codes => "by codes, until all segments have their index".to_owned(),
         RecallGrounds::Queries => format!("by {queries} queries"),
         RecallGrounds::Rows => format!("by {queries} rows as queries"),
-        RecallGrounds::Nothing | RecallGrounds::Unspecified => {
-            "as is usual: not all segments were measured yet".to_owned()
+        RecallGrounds::Codes | RecallGrounds::Nothing | RecallGrounds::Unspecified => {
+            return format!("expected recall about {mean:.2}, not measured yet");
         }
     };
     format!("mean recall about {mean:.3}, at least {at_least:.3} in 95 of 100 cases, {grounds}")
@@ -30,8 +29,8 @@ mod tests {
         };
         check(RecallGrounds::Rows, "at least 0.950 in 95 of 100 cases, by 256 rows as queries");
         check(RecallGrounds::Queries, "by 256 queries");
-        check(RecallGrounds::Codes, "by codes, until all segments have their index");
-        check(RecallGrounds::Nothing, "not all segments were measured yet");
+        check(RecallGrounds::Codes, "expected recall about 0.97, not measured yet");
+        check(RecallGrounds::Nothing, "expected recall about 0.97, not measured yet");
         check(RecallGrounds::Exact, "recall 1: all rows that pass are compared");
     }
 }

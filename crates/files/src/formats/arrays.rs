@@ -4,12 +4,13 @@
 pub(super) mod hdf5;
 pub(super) mod npy;
 pub(super) mod npz;
+pub(super) mod safetensors;
 pub(super) mod vecs;
 
 use super::table::{Field, Header, Table};
 use crate::error::{FileError, Result, listed};
-use crate::names::suggests_vectors;
-use crate::options::ReadOptions;
+use crate::names::{is_dimension, suggests_vectors};
+use crate::options::{Arrangement, ReadOptions, Side};
 use crate::values::cell::Cell;
 use crate::values::packed::NumberType;
 use std::ops::Range;
@@ -21,6 +22,10 @@ const BLOCK_BYTES: usize = 4 << 20;
 
 /// The arrays of ann-benchmarks. They are never columns of the same rows.
 const BENCHMARK_ARRAYS: [&str; 4] = ["train", "test", "neighbors", "distances"];
+
+/// The way out for a file with an array for each row.
+const STACK: &str =
+    "save them as np.savez(file, ids=list(arrays), vectors=np.stack(list(arrays.values())))";
 
 /// Reads some rows of an array. The ranges follow each other from row 0 on.
 type ReadBlock = Box<dyn FnMut(Range<u64>) -> Result<Block> + Send>;
@@ -108,6 +113,23 @@ impl Array {
     }
 }
 
+/// Whether each array seems to be one row's vector, under that row's id.
+fn are_rows(arrays: &[Array]) -> bool {
+    let is_vector = |array: &Array| {
+        let (Shape { rows, dim }, first) = (array.shape, arrays[0].shape);
+        matches!(array.item, Item::Number(number) if number.is_float() || number.bytes() == 1)
+            && (rows, dim) == (first.rows, first.dim)
+            && (dim.is_none() || rows == 1)
+    };
+    let is_column = |array: &&Array| match array.shape.dim {
+        None => is_dimension(&array.name),
+        Some(_) => suggests_vectors(&array.name) || BENCHMARK_ARRAYS.contains(&&*array.name),
+    };
+    arrays.len() > 1
+        && arrays.iter().all(is_vector)
+        && arrays.iter().filter(is_column).count() * 2 < arrays.len()
+}
+
 fn row_count(rows: &Range<u64>) -> usize {
     usize::try_from(rows.end - rows.start).expect("a block is small")
 }
@@ -129,9 +151,25 @@ impl ArrayTable {
 
     /// The array that most likely holds the vectors, with the others of its length. `notes` name
     /// the arrays that could not be opened.
-    fn choose(arrays: Vec<Array>, mut notes: Vec<String>, options: &ReadOptions) -> Result<Self> {
+    fn choose(
+        arrays: Vec<Array>,
+        mut notes: Vec<String>,
+        options: &ReadOptions,
+        side: Side,
+    ) -> Result<Self> {
         let named =
             options.arrays.iter().find_map(|name| arrays.iter().find(|array| array.name == *name));
+        let is_stated = named.is_some()
+            || side == Side::Beside
+            || options.arrays.iter().any(|name| name.contains(".."));
+        if options
+            .arrangement
+            .map_or(!is_stated && are_rows(&arrays), |it| it == Arrangement::Keyed)
+        {
+            return Err(FileError(format!(
+                "each of its arrays seems to be one vector; {STACK}, or give --rows-as columns if they are columns"
+            )));
+        }
         let likely = arrays.iter().max_by_key(|array| {
             let Shape { rows, dim } = array.shape;
             (dim.is_some(), array.name == "train", suggests_vectors(&array.name), rows)

@@ -1,20 +1,21 @@
 //! Parquet and Arrow's own formats, which all come as batches of Arrow arrays.
 
 mod cells;
-mod int96;
+mod read_types;
 
 use super::table::{Field, Header, Table};
-use crate::error::{FileError, Result};
+use crate::error::{FileError, Result, shown};
 use crate::input::Stream;
 use crate::names::suggests_vectors;
 use crate::options::ReadOptions;
-use crate::values::cell::{Cell, object};
+use crate::values::cell::{Cell, ROW_BYTES_MAX, object};
 use arrow_array::cast::AsArray as _;
 use arrow_array::{Array as _, ArrayRef, RecordBatch, RecordBatchReader};
 use arrow_ipc::reader::{FileReader, StreamReader};
-use arrow_schema::{ArrowError, DataType, Schema};
+use arrow_schema::{DataType, Schema};
 use parquet::arrow::ProjectionMask;
 use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
+use parquet::file::metadata::{ColumnChunkMetaData, RowGroupMetaData};
 use std::fs::File;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -24,7 +25,7 @@ const DECLARATION: &str = "vicinal.declaration";
 /// Decoded bytes of a batch from Parquet, about.
 const BATCH_BYTES: u64 = 4 << 20;
 
-/// Rows of such a batch. A dictionary can hide how long their strings are.
+/// Rows of such a batch.
 const BATCH_ROWS_MAX: usize = 1_024;
 
 /// Batches as rows.
@@ -55,7 +56,7 @@ enum Part {
 }
 
 pub(super) fn parquet(file: File, options: &ReadOptions) -> Result<ArrowTable> {
-    let metadata = guarded(|| int96::metadata(&file))?;
+    let metadata = guarded(|| read_types::metadata(&file))?;
     let mut table = ArrowTable::new(metadata.schema(), options);
     let footer = metadata.metadata().file_metadata();
     let rows = u64::try_from(footer.num_rows()).map_err(FileError::damaged)?;
@@ -63,14 +64,52 @@ pub(super) fn parquet(file: File, options: &ReadOptions) -> Result<ArrowTable> {
         footer.key_value_metadata().into_iter().flatten().find(|pair| pair.key == DECLARATION);
     table.header.declaration = pair.and_then(|pair| pair.value.clone());
     table.header.rows = Some(rows);
-    let chunks = metadata.metadata().row_groups().iter().flat_map(|group| group.columns());
-    let bytes =
-        chunks.map(|chunk| chunk.uncompressed_size().max(chunk.num_values().saturating_mul(8)));
-    let row_bytes = bytes.fold(0, i64::saturating_add).unsigned_abs() / rows.max(1);
+    let row_bytes = metadata.metadata().row_groups().iter().map(row_bytes).max().unwrap_or(0);
     let batch_rows = usize::try_from(BATCH_BYTES / row_bytes.max(1)).unwrap_or(1);
     let builder = ParquetRecordBatchReaderBuilder::new_with_metadata(file, metadata);
     table.unopened = Some(builder.with_batch_size(batch_rows.clamp(1, BATCH_ROWS_MAX)));
     Ok(table)
+}
+
+/// The decoded bytes of a row of this group, on average.
+fn row_bytes(group: &RowGroupMetaData) -> u64 {
+    let bytes = group.columns().iter().map(decoded_bytes).fold(0, u64::saturating_add);
+    bytes / group.num_rows().unsigned_abs().max(1)
+}
+
+fn decoded_bytes(chunk: &ColumnChunkMetaData) -> u64 {
+    let of_texts = chunk.unencoded_byte_array_data_bytes().unwrap_or(0);
+    chunk.uncompressed_size().max(of_texts).max(chunk.num_values().saturating_mul(8)).unsigned_abs()
+}
+
+/// Refuses to decode a column whose rows the footer shows to be far too large.
+fn check_size(
+    builder: &ParquetRecordBatchReaderBuilder<File>,
+    mask: &ProjectionMask,
+) -> Result<()> {
+    for group in builder.metadata().row_groups() {
+        let chunks = group.columns().iter().enumerate().filter(|(at, _)| mask.leaf_included(*at));
+        for (_, chunk) in chunks {
+            let bytes = decoded_bytes(chunk) / group.num_rows().unsigned_abs().max(1);
+            if bytes > ROW_BYTES_MAX as u64 {
+                let name = shown(chunk.column_path().parts().first().map_or("", String::as_str));
+                let (found, limit) = (bytes >> 20, ROW_BYTES_MAX >> 20);
+                return Err(FileError(format!(
+                    "column {name} has {found} MiB a row, and a row has at most {limit}; write the file again without it"
+                )));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Whether the bytes begin like a stream from before Arrow 0.15: a length, then the schema.
+pub(super) fn begins_old_stream(head: &[u8]) -> bool {
+    let message = head
+        .split_first_chunk()
+        .and_then(|(len, rest)| rest.get(..u32::from_le_bytes(*len) as usize));
+    let message = message.and_then(|bytes| arrow_ipc::root_as_message(bytes).ok());
+    message.is_some_and(|message| message.header_as_schema().is_some())
 }
 
 pub(super) fn file(file: File, options: &ReadOptions) -> Result<ArrowTable> {
@@ -99,12 +138,13 @@ impl ArrowTable {
         table
     }
 
-    fn next_batch(&mut self) -> Result<Option<RecordBatch>, ArrowError> {
+    fn next_batch(&mut self) -> Result<Option<RecordBatch>> {
         if let Some(builder) = self.unopened.take() {
             let mask = ProjectionMask::roots(builder.parquet_schema(), self.selected.clone());
-            self.batches = Some(Box::new(builder.with_projection(mask).build()?));
+            check_size(&builder, &mask)?;
+            self.batches = Some(Box::new(guarded(|| builder.with_projection(mask).build())?));
         }
-        self.batches.as_mut().and_then(Iterator::next).transpose()
+        guarded(|| self.batches.as_mut().and_then(Iterator::next).transpose())
     }
 }
 
@@ -180,7 +220,7 @@ impl Table for ArrowTable {
         self.row += 1;
         while self.row >= self.batch_rows {
             self.arrays.fill(None);
-            let Some(batch) = guarded(|| self.next_batch())? else { return Ok(false) };
+            let Some(batch) = self.next_batch()? else { return Ok(false) };
             for (column, array) in self.selected.iter().zip(batch.columns()) {
                 self.arrays[*column] = Some(array.clone());
             }

@@ -1,7 +1,9 @@
 //! CSV and TSV.
 
 mod dialect;
+mod heading;
 mod record;
+mod sample;
 
 pub(super) use dialect::Dialect;
 
@@ -9,7 +11,7 @@ use super::table::{Field, Header, Table};
 use crate::error::Result;
 use crate::input::text::{Text, TextRow};
 use crate::values::cell::Cell;
-use record::Record;
+use record::{Record, line_ends};
 
 /// Records as rows.
 pub(super) struct CsvTable {
@@ -87,6 +89,7 @@ impl Table for CsvTable {
 
     fn advance(&mut self) -> Result<bool> {
         let is_plain = loop {
+            self.text.consume(line_ends(self.text.window()));
             let plain = self.split_plain();
             let window = self.text.window();
             let len = plain.unwrap_or_else(|| self.record.split(window, self.dialect.syntax));
@@ -102,6 +105,7 @@ impl Table for CsvTable {
                 break plain.is_some();
             }
         };
+        self.text.note_content();
         if !is_plain && self.row.fault.is_none() {
             self.row.fault = self.fault();
         }

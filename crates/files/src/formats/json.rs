@@ -1,51 +1,44 @@
-//! JSON and JSON Lines, also as vector databases export them.
+//! JSON and JSON Lines, also as vector databases and embedding services write them.
 
 mod cursor;
+mod holder;
+mod joining;
+mod keys;
 mod shape;
 mod syntax;
 
 pub(super) use shape::{Shape, begins};
 
-use super::table::{Field, Header, Table};
-use crate::error::{FileError, Result, shown};
+use super::table::{Header, Table};
+use crate::error::{FileError, Result};
 use crate::input::text::{Text, TextRow};
-use crate::names::{ID, VECTOR, suggests_vectors};
-use crate::options::ReadOptions;
-use crate::values::cell::{Cell, json_string};
+use crate::names::UNNAMED;
+use crate::options::{ReadOptions, Side};
+use crate::values::cell::Cell;
 use cursor::Cursor;
-use std::collections::HashMap;
-use std::ops::Range;
-use syntax::{Member, members};
-
-/// Objects that hold the columns of a row in Qdrant, Elasticsearch, Weaviate and Milvus.
-const ENVELOPES: [&str; 6] = ["payload", "_source", "properties", "_additional", "entity", "$meta"];
-
-/// Different keys of all rows. Each of them costs time in every row.
-const KEYS_MAX: usize = 8_192;
+use joining::{Batch, Keyed, next_of_columns};
+use keys::Keys;
+use shape::{Part, Places};
+use syntax::KEYS_MAX;
 
 /// Objects as rows.
 pub(super) struct JsonTable {
     rows: Rows,
     row: TextRow,
     keys: Keys,
-    options: ReadOptions,
 }
 
 enum Rows {
     Lines(Text),
     /// Elasticsearch's bulk format: a line with the id, then a line with the document.
     Bulk(Text),
+    Batch(Text, Batch),
     Values(Cursor),
+    /// The values of one column.
+    Column(Cursor),
     /// A list for each column, with the column's name.
     Columns(Vec<(String, Cursor)>),
-}
-
-/// The keys seen so far, and where the current row has their values.
-#[derive(Default)]
-struct Keys {
-    header: Header,
-    fields: HashMap<String, usize>,
-    values: Vec<Option<Range<usize>>>,
+    Keyed(Keyed),
 }
 
 impl JsonTable {
@@ -53,93 +46,32 @@ impl JsonTable {
         text: &dyn Fn() -> Result<Text>,
         shape: &Shape,
         options: &ReadOptions,
+        side: Side,
     ) -> Result<Self> {
-        let rows = match shape {
-            Shape::Lines => Rows::Lines(text()?),
-            Shape::Bulk => Rows::Bulk(text()?),
-            Shape::Sequence => Rows::Values(Cursor::new(text()?, None)),
-            Shape::List(path) => Rows::Values(Cursor::new(text()?, Some(path.clone()))),
-            Shape::Columns(keys) => {
-                let column = |key: &String| {
-                    let is_plural =
-                        ["ids", "embeddings", "documents", "metadatas", "uris"].contains(&&**key);
-                    let name = &key[..key.len() - usize::from(is_plural)];
-                    Ok((name.to_owned(), Cursor::new(text()?, Some(vec![key.clone()]))))
-                };
-                Rows::Columns(keys.iter().map(column).collect::<Result<_>>()?)
-            }
+        let cursors = |parts: &[Part], new: fn(Text, Vec<String>) -> Cursor| {
+            let cursor = |part: &Part| Ok((part.name.clone(), new(text()?, part.path.clone())));
+            parts.iter().map(cursor).collect::<Result<Vec<_>>>()
         };
-        Ok(Self { rows, row: TextRow::default(), keys: Keys::default(), options: options.clone() })
-    }
-
-    /// Finds the values of the current row.
-    fn split(&mut self) -> Result<(), String> {
-        let text = self.row.text.trim_end().trim_end_matches(',');
-        let text_start = text.len() - text.trim_start_matches('\u{feff}').len();
-        if text.starts_with('[') {
-            return self.keys.set(VECTOR, 0..text.len());
-        }
-        let top = members(text, text_start..text.len()).whole()?;
-        let has = |key: &str| top.iter().any(|member| member.key == key);
-        for Member { key, value } in &top {
-            let is_named =
-                |name: &String| name.split_once('.').is_some_and(|(outer, _)| outer == key);
-            let is_envelope = ENVELOPES.contains(&&**key);
-            let may_unfold = text[value.clone()].starts_with('{')
-                && !self.options.whole.iter().any(|name| name == key)
-                && (is_envelope
-                    || key == ID
-                    || key == "_id"
-                    || suggests_vectors(key)
-                    || self.options.arrays.iter().any(is_named));
-            let inner = if may_unfold { members(text, value.clone()).whole()? } else { Vec::new() };
-            let has_vectors =
-                inner.iter().any(|member| syntax::is_numbers(&text[member.value.clone()]))
-                    && inner.iter().all(|member| member.key != "indices");
-            if let [only] = &inner[..]
-                && only.key == "$oid"
-            {
-                self.keys.set(key, only.value.clone())?;
-            } else if may_unfold && (is_envelope || has_vectors) {
-                for Member { key: name, value } in inner {
-                    let is_taken =
-                        has(&name) || name == ID && has("_id") || self.keys.is_set(&name);
-                    match &*name {
-                        "" => self.keys.set(key, value)?,
-                        name if is_envelope && !is_taken => self.keys.set(name, value)?,
-                        name => self.keys.set(&format!("{key}.{name}"), value)?,
-                    }
-                }
-            } else {
-                self.keys.set(key, value.clone())?;
-            }
-        }
-        Ok(())
-    }
-}
-
-impl Keys {
-    fn is_set(&self, key: &str) -> bool {
-        self.fields.get(key).is_some_and(|field| self.values[*field].is_some())
-    }
-
-    fn set(&mut self, key: &str, value: Range<usize>) -> Result<(), String> {
-        let field = self.fields.get(key).copied().unwrap_or_else(|| {
-            self.fields.insert(key.to_owned(), self.values.len());
-            self.header.fields.push(Field::untyped(key));
-            self.values.push(None);
-            self.values.len() - 1
-        });
-        match self.values[field].replace(value) {
-            None => Ok(()),
-            Some(_) => Err(format!("it has the key {} twice; remove one", shown(key))),
-        }
+        let of_list = |text, path| Cursor::of_items(text, Some(path));
+        let rows = match &shape.places {
+            Places::Lines => Rows::Lines(text()?),
+            Places::Bulk => Rows::Bulk(text()?),
+            Places::Batch => Rows::Batch(text()?, Batch::default()),
+            Places::Sequence => Rows::Values(Cursor::of_items(text()?, None)),
+            Places::List(path) => Rows::Values(of_list(text()?, path.clone())),
+            Places::Column(path) => Rows::Column(of_list(text()?, path.clone())),
+            Places::Columns(parts) => Rows::Columns(cursors(parts, of_list)?),
+            Places::Keyed(parts) => Rows::Keyed(Keyed::new(cursors(parts, Cursor::of_members)?)),
+        };
+        let keys = Keys::new(shape.notes.clone(), options, side);
+        Ok(Self { rows, row: TextRow::default(), keys })
     }
 }
 
 fn next_line(text: &mut Text, row: &mut TextRow) -> Result<bool> {
     while text.take_line(row)? {
         if !syntax::is_remark(&row.text) {
+            text.note_content();
             return Ok(true);
         }
     }
@@ -161,24 +93,15 @@ fn next_of_bulk(text: &mut Text, row: &mut TextRow) -> Result<bool> {
     Ok(true)
 }
 
-/// Joins the next item of each list into one object.
-fn next_of_columns(columns: &mut [(String, Cursor)], row: &mut TextRow) -> Result<bool> {
-    let (mut members, mut ended, mut fault) = (Vec::new(), None, None);
-    for (name, cursor) in columns {
-        if cursor.next(row)? {
-            members.push(format!("{}:{}", json_string(name), row.text));
-            fault = fault.or(row.fault.take());
-        } else {
-            ended = Some(shown(name));
-        }
+fn next_of_batch(text: &mut Text, batch: &mut Batch, row: &mut TextRow) -> Result<bool> {
+    if batch.next(row) {
+        row.fault = None;
+    } else if next_line(text, row)? {
+        batch.begin_line(row);
+    } else {
+        return Ok(false);
     }
-    if let Some(name) = ended.filter(|_| !members.is_empty()) {
-        return Err(FileError(format!(
-            "the list for {name} is shorter than the others; each list needs one item a row"
-        )));
-    }
-    (row.text, row.fault) = (format!("{{{}}}", members.join(",")), fault);
-    Ok(!members.is_empty())
+    Ok(true)
 }
 
 impl Table for JsonTable {
@@ -187,19 +110,26 @@ impl Table for JsonTable {
     }
 
     fn advance(&mut self) -> Result<bool> {
-        let has_row = match &mut self.rows {
-            Rows::Lines(text) => next_line(text, &mut self.row)?,
-            Rows::Bulk(text) => next_of_bulk(text, &mut self.row)?,
-            Rows::Values(cursor) => cursor.next(&mut self.row)?,
-            Rows::Columns(columns) => next_of_columns(columns, &mut self.row)?,
+        let Self { rows, row, keys } = self;
+        let has_row = match rows {
+            Rows::Lines(text) => next_line(text, row)?,
+            Rows::Bulk(text) => next_of_bulk(text, row)?,
+            Rows::Batch(text, batch) => next_of_batch(text, batch, row)?,
+            Rows::Values(cursor) | Rows::Column(cursor) => cursor.next(row)?,
+            Rows::Columns(columns) => next_of_columns(columns, row)?,
+            Rows::Keyed(keyed) => keyed.next(row)?,
         };
-        self.keys.values.fill(None);
-        if has_row && self.row.fault.is_none() {
-            self.row.fault = self.split().err();
+        keys.values.fill(None);
+        if has_row && row.fault.is_none() {
+            row.fault = if matches!(rows, Rows::Column(_)) {
+                keys.set(&format!("{UNNAMED}1"), 0..row.text.len()).err()
+            } else {
+                keys.split(&row.text).err()
+            };
         }
-        if self.keys.values.len() > KEYS_MAX {
+        if keys.values.len() > KEYS_MAX {
             return Err(FileError(format!(
-                "its rows have more than {KEYS_MAX} different keys; keep the object that holds them in one column, as with --type payload=json"
+                "its rows have more than {KEYS_MAX} different keys; keep the object that holds them in one column, as with --type payload=json, or give --rows-as keyed if the keys are ids"
             )));
         }
         Ok(has_row)

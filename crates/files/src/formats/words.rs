@@ -5,6 +5,7 @@ use crate::error::{FileError, Result};
 use crate::input::text::{Text, TextRow};
 use crate::names::{ID, VECTOR};
 use crate::values::cell::Cell;
+use std::collections::HashSet;
 
 /// The variant of the format. The default is GloVe's.
 #[derive(Clone, Copy, Debug, Default)]
@@ -12,6 +13,8 @@ pub(super) struct Shape {
     /// The number of rows, if a first line gives it.
     rows: Option<u64>,
     has_only_numbers: bool,
+    /// Whether the words are whole numbers, which could also belong to the vectors.
+    is_numbered: bool,
 }
 
 /// Such lines as rows. The words are their ids.
@@ -40,7 +43,7 @@ impl Shape {
             && dim.parse() == Ok(second.len() - 1)
             && second.len() > 2
         {
-            return Some(Self { rows: Some(rows), has_only_numbers: false });
+            return Some(Self { rows: Some(rows), ..Self::default() });
         }
         // A title like `Sales 2023 2024` is followed by lines of another kind.
         let has_numbers =
@@ -54,10 +57,12 @@ impl Shape {
         let is_numbered = |line: &Vec<&str>| {
             line[0].parse::<u64>().is_ok() && line[1..].iter().all(|word| word.contains('.'))
         };
+        let firsts: HashSet<_> = lines.iter().map(|line| line[0]).collect();
         let has_ids =
-            lines.len() > 1 && lines[0][0] != lines[1][0] && lines.iter().all(is_numbered);
+            lines.len() > 1 && firsts.len() * 10 > lines.len() * 9 && lines.iter().all(is_numbered);
         Some(Self {
             rows: None,
+            is_numbered: has_ids,
             has_only_numbers: !has_ids && lines.iter().all(|line| is_number(line[0])),
         })
     }
@@ -65,13 +70,21 @@ impl Shape {
 
 impl WordTable {
     pub(super) fn open(mut text: Text, shape: Shape) -> Result<Self> {
-        let mut row = TextRow::default();
         if shape.rows.is_some() {
-            text.take_line(&mut row)?;
+            text.take_line(&mut TextRow::default())?;
         }
         let mut header = Header { fields: vec![Field::untyped(VECTOR)], ..Header::default() };
         header.fields.extend((!shape.has_only_numbers).then(|| Field::untyped(ID)));
-        Ok(Self { header, shape, text, row, rows_read: 0, word_bytes: 0 })
+        header.notes.extend(shape.is_numbered.then(|| {
+            "the first number of each line is its id; --separator ' ' gives each number a column, which --vector FIRST..LAST can name".to_owned()
+        }));
+        Ok(Self { header, shape, ..Self::empty(text) })
+    }
+
+    /// A table without columns, for a text without lines.
+    pub(super) fn empty(text: Text) -> Self {
+        let (header, shape, row) = Default::default();
+        Self { header, shape, text, row, rows_read: 0, word_bytes: 0 }
     }
 }
 
@@ -90,6 +103,7 @@ impl Table for WordTable {
                 ))),
             };
         }
+        self.text.note_content();
         self.rows_read += 1;
         if !self.shape.has_only_numbers {
             // Some words of GloVe have spaces in them.

@@ -2,6 +2,7 @@
 
 use super::{Input, Stream};
 use crate::error::{FileError, Result};
+use crate::values::cell::ROW_BYTES_MAX;
 use encoding_rs::{Decoder, DecoderResult, Encoding, UTF_8, UTF_16BE, UTF_16LE};
 use std::io::Read as _;
 
@@ -10,9 +11,6 @@ const READ_BYTES: usize = 256 << 10;
 
 /// Bytes from which the format and its dialect are found out: two rows of the longest vectors.
 const HEAD_BYTES: usize = 2 << 20;
-
-/// Bytes of one row. A quote that is never closed would otherwise pull the file into memory.
-const ROW_BYTES_MAX: usize = 32 << 20;
 
 /// The unread part of a text.
 pub(crate) struct Text {
@@ -24,6 +22,8 @@ pub(crate) struct Text {
     is_complete: bool,
     line: u64,
     is_behind_return: bool,
+    /// Bytes that were passed since the last row.
+    idle_bytes: usize,
 }
 
 /// The text of the current row.
@@ -69,6 +69,7 @@ impl Text {
             is_complete: false,
             line: 1,
             is_behind_return: false,
+            idle_bytes: 0,
         })
     }
 
@@ -96,6 +97,12 @@ impl Text {
     pub(crate) fn fill(&mut self) -> Result<bool> {
         if self.is_complete {
             return Ok(false);
+        }
+        if self.idle_bytes > ROW_BYTES_MAX {
+            let (line, limit) = (self.line, ROW_BYTES_MAX >> 20);
+            return Err(FileError(format!(
+                "there is no row in the {limit} MiB before line {line}; remove the empty lines"
+            )));
         }
         let is_first = self.buffer.is_empty();
         self.buffer.drain(..std::mem::take(&mut self.start));
@@ -146,6 +153,12 @@ impl Text {
         }
         self.is_behind_return = bytes.last().map_or(self.is_behind_return, |last| *last == b'\r');
         self.start += len;
+        self.idle_bytes += len;
+    }
+
+    /// Notes that the bytes so far were of use. A file must not go on for long without any.
+    pub(crate) fn note_content(&mut self) {
+        self.idle_bytes = 0;
     }
 
     /// Moves the first bytes of the window into a row.

@@ -2,9 +2,11 @@
 
 use super::{Choices, Purpose};
 use crate::error::{Result, listed, shown};
-use crate::names::{self, ID};
-use crate::source::{Column, Side, Source};
+use crate::names::ID;
+use crate::options::Side;
+use crate::source::{Column, Source};
 use std::collections::{BTreeMap, BTreeSet};
+use vicinal_client::column_name;
 use vicinal_types::ScalarType;
 use vicinal_types::limits::NAME_BYTES_MAX;
 
@@ -35,7 +37,7 @@ pub(super) fn lookup(source: &Source, name: &str, side: Side) -> Option<usize> {
 
 /// How near a name in a file is to a wanted one; 0 is the same.
 fn likeness(found: &str, wanted: &str) -> Option<usize> {
-    let allowed = names::allowed(found);
+    let allowed = column_name(found);
     let alike = [
         found == wanted,
         allowed == wanted,
@@ -123,7 +125,7 @@ impl<'a> Draft<'a> {
 
     /// Takes a name for the new collection. It is changed if it is not allowed or not free.
     pub(super) fn take_name(&mut self, wanted: &str) -> String {
-        let stem = names::allowed(wanted);
+        let stem = column_name(wanted);
         let is_free = |name: &String| {
             !self.names.contains(name)
                 && (name == wanted || self.free.iter().all(|at| self.name(*at) != name))

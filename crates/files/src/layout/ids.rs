@@ -10,7 +10,7 @@ use crate::values::scalar;
 use vicinal_types::{IdType, RowId, ScalarType};
 
 /// The names of ids in other programs, in any letter case, the most likely first.
-const USUAL: [&str; 6] = ["_id", "pk", ID, "doc_id", "ids", "uuid"];
+const USUAL: [&str; 7] = ["_id", "pk", ID, "doc_id", "ids", "uuid", "#id"];
 
 /// The names that the index of a pandas table has in Parquet and in CSV.
 const INDEXES: [&str; 2] = ["__index_level_0__", "column1"];
@@ -64,6 +64,7 @@ impl IdSource {
                 && column.profile.nulls == 0
                 && !column.profile.values.are_all(&[Kind::Float])
                 && !column.is_surely_vectors()
+                && !column.is_base64_of_floats()
                 && if choices.vectors.is_empty() {
                     !series.contains(&at)
                 } else {

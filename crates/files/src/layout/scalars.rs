@@ -4,8 +4,8 @@ use super::draft::Draft;
 use super::{Purpose, ScalarColumn};
 use crate::error::{FileError, Result, listed, shown};
 use crate::names::{self, ID};
+use crate::options::Side;
 use crate::profile::{Kind, NUMBERS};
-use crate::source::Side;
 use vicinal_client::{default_value, proto, scalar_type};
 use vicinal_types::limits::STRING_BYTES_MAX;
 use vicinal_types::{ArrayItem, ScalarType};
@@ -58,6 +58,7 @@ fn for_new(draft: &mut Draft<'_>) -> Vec<ScalarColumn> {
         }
         if !is_id {
             tell_mixture(draft, at);
+            tell_widening(draft, at);
         }
         let name = draft.take_name(&name);
         columns.push(ScalarColumn {
@@ -164,6 +165,22 @@ fn for_existing(draft: &mut Draft<'_>, spec: &proto::CollectionSpec) -> Result<V
     Ok(columns)
 }
 
+/// Tells of a column whose values do not fit the type that its file suggests.
+fn tell_widening(draft: &mut Draft<'_>, at: usize) {
+    let column = draft.column(at);
+    let (name, scalar) = (&column.field.name, column.scalar());
+    if column.field.scalar.is_some_and(|own| own != scalar) && !draft.types.contains_key(&at) {
+        let reason = if scalar == ScalarType::Json {
+            "some of its lists are too long for an array, or hold a null or a number that none takes"
+        } else {
+            "some of its numbers are beyond int64"
+        };
+        draft.notes.push(format!(
+            "column `{name}` becomes {scalar}, as {reason}; --type gives another type"
+        ));
+    }
+}
+
 /// Tells of a column that becomes text because of a few values.
 fn tell_mixture(draft: &mut Draft<'_>, at: usize) {
     let column = draft.column(at);
@@ -171,7 +188,11 @@ fn tell_mixture(draft: &mut Draft<'_>, at: usize) {
     let others =
         values.of(&NUMBERS) + values.of(&[Kind::Bool, Kind::Moment, Kind::List, Kind::Document]);
     let is_guessed = column.field.scalar.is_none() && !draft.types.contains_key(&at);
-    if is_guessed
+    if is_guessed && column.profile.has_only_powers() {
+        draft.notes.push(format!(
+            "column `{name}` becomes text, as its values look like codes; --type {name}=float64 reads them as numbers"
+        ));
+    } else if is_guessed
         && column.scalar() == ScalarType::String
         && others > 0
         && others * 2 >= values.total()
@@ -209,6 +230,7 @@ fn tell_changes(draft: &mut Draft<'_>, column: &ScalarColumn) {
         examples.missing.as_ref().map(|word| format!("{word} is read as null")),
         rounded.map(|number| format!("{number} loses digits as float64; {as_text}")),
         examples.respelled.as_ref().map(|reading| format!("{reading}; {as_text}")),
+        examples.code.as_ref().map(|reading| format!("{reading}; {as_text}")),
         date.map(|date| format!("all dates are read with day and month in the order of {date}")),
     ];
     draft

@@ -1,11 +1,14 @@
 //! Finds the vectors among the columns.
 
 use super::draft::{Draft, find, lookup};
+use super::packing::number_type;
 use super::{Purpose, VectorChoice, VectorColumn};
 use crate::error::{FileError, Result, listed, shown};
 use crate::names::{self, VECTOR, suggests_vectors};
+use crate::options::Side;
 use crate::profile::Kind;
-use crate::source::{Column, Side};
+use crate::source::Column;
+use crate::values::packed::NumberType;
 use crate::values::vector::{numbers_of, parse_vector};
 use vicinal_client::{proto, vector_type};
 use vicinal_types::{ElementType, Metric, VectorType};
@@ -39,9 +42,9 @@ pub(super) fn choose(draft: &mut Draft<'_>) -> Result<Vec<VectorColumn>> {
     }
     let mut columns = Vec::new();
     for candidate in candidates {
-        let kind = new_type(draft, &candidate)?;
+        let (kind, packed) = new_type(draft, &candidate)?;
         let name = draft.take_name(&candidate.name(draft));
-        columns.push(candidate.place(draft, name, kind));
+        columns.push(candidate.place(draft, name, kind, packed));
     }
     Ok(columns)
 }
@@ -68,7 +71,8 @@ fn metric(draft: &Draft<'_>) -> Metric {
     draft.choices.metric.or(draft.source.metric()).unwrap_or(Metric::L2)
 }
 
-/// The columns that look like vectors; else a series of columns; else the longest lists.
+/// The columns that look like vectors; else base64 of floats; else a series of columns or the
+/// longest lists.
 fn guess(draft: &Draft<'_>) -> Vec<Candidate> {
     let is_open = |at: &usize| {
         let is_spoken_for = draft.types.contains_key(at)
@@ -97,6 +101,10 @@ fn guess(draft: &Draft<'_>) -> Vec<Candidate> {
     };
     let mut found: Vec<_> = open().filter(is_vectors).map(|at| vec![at]).collect();
     if found.is_empty() {
+        found
+            .extend(open().filter(|at| draft.column(*at).is_base64_of_floats()).map(|at| vec![at]));
+    }
+    if found.is_empty() {
         let length = |at: usize| {
             let (column, (len, share)) =
                 (draft.column(at), draft.column(at).profile.usual_length()?);
@@ -117,6 +125,17 @@ fn tell_guess(draft: &mut Draft<'_>, candidates: &[Candidate]) {
         let names = listed(candidates.iter().map(|candidate| candidate.origin(draft)));
         draft.notes.push(format!(
             "vectors are taken from {names}; --vector takes them from other columns"
+        ));
+    }
+    let [Candidate { from, .. }] = candidates else { return };
+    let (name, profile) = (draft.name(from[0]), &draft.column(from[0]).profile);
+    if from.len() > 1
+        && names::is_made_up(name)
+        && !profile.may_repeat
+        && profile.values.total() > 2
+    {
+        draft.notes.push(format!(
+            "the vectors begin with ascending whole numbers, which may be ids; --id {name} takes them out"
         ));
     }
 }
@@ -143,12 +162,19 @@ fn none_found(draft: &Draft<'_>) -> FileError {
             .map(|at| draft.column(*at))
             .find(|column| column.profile.lengths.len() > 1)
     };
-    if let Some(column) = faulty(draft).or_else(uneven) {
+    let free = || draft.free.iter().map(|at| draft.column(*at));
+    let has_text = |column: &&Column| {
+        suggests_vectors(&column.field.name) && column.profile.examples.text.is_some()
+    };
+    let named = || free().filter(has_text).min_by_key(|column| column.field.name.len());
+    if let Some(column) = faulty(draft).or_else(uneven).or_else(named) {
         return no_vectors_in(draft, column);
     }
     let names = listed(draft.free.iter().map(|at| draft.name(*at)));
+    let has_objects = free().any(|column| column.profile.values.of(&[Kind::Document]) > 0);
+    let inner = if has_objects { ", with --vector OUTER.INNER inside an object" } else { "" };
     draft.source.error(format_args!(
-        "no vectors were found among its columns: {names}; name them with --vector COLUMN, or with --vector FIRST..LAST if each number has a column"
+        "no vectors were found among its columns: {names}; name them with --vector COLUMN{inner}, or with --vector FIRST..LAST if each number has a column"
     ))
 }
 
@@ -166,27 +192,23 @@ fn no_vectors_in(draft: &Draft<'_>, column: &Column) -> FileError {
     })
 }
 
-fn new_type(draft: &Draft<'_>, candidate: &Candidate) -> Result<VectorType> {
+fn new_type(draft: &Draft<'_>, candidate: &Candidate) -> Result<(VectorType, NumberType)> {
     let (metric, column) = (metric(draft), draft.column(candidate.from[0]));
-    let element = draft.choices.element.unwrap_or(match column.field.element {
+    let stated = draft.choices.packed.filter(|_| candidate.is_packed(draft));
+    let own = stated.map(NumberType::element).or(column.field.element);
+    let element = draft.choices.element.unwrap_or(match own {
         _ if matches!(metric, Metric::Hamming | Metric::Jaccard) => ElementType::Binary,
-        Some(ElementType::F16) => ElementType::F16,
+        Some(half @ (ElementType::F16 | ElementType::Bf16)) => half,
         Some(ElementType::I8) if metric != Metric::Cosine => ElementType::I8,
         // Unsigned bytes are how such files are packed, not how people want to search.
         Some(_) | None => ElementType::F32,
     });
     let len = candidate.len(draft).ok_or_else(|| no_vectors_in(draft, column))?;
-    let dim = match element {
-        ElementType::Binary => len * 8,
-        ElementType::F32 | ElementType::F16 | ElementType::Bf16 if column.is_blob() => len / 4,
-        ElementType::F32
-        | ElementType::F16
-        | ElementType::Bf16
-        | ElementType::I8
-        | ElementType::U8 => len,
-    };
+    let packed = number_type(draft, candidate.from[0], element, None)?;
+    let numbers = if candidate.is_packed(draft) { len / packed.bytes() } else { len };
+    let dim = if element == ElementType::Binary { numbers * 8 } else { numbers };
     let kind = VectorType::new(dim.try_into().unwrap_or(u32::MAX), element, metric);
-    kind.map_err(|error| {
+    kind.map(|kind| (kind, packed)).map_err(|error| {
         draft.source.error(format_args!("column `{}`: {error}", candidate.origin(draft)))
     })
 }
@@ -219,7 +241,9 @@ fn for_existing(
             Some(candidate) => {
                 check(draft, &candidate, kind)
                     .map_err(|reason| FileError(format!("collection `{}` {reason}", spec.name)))?;
-                let placed = candidate.place(draft, column.name.clone(), kind);
+                let packed =
+                    number_type(draft, candidate.from[0], kind.element(), Some(kind.dim()))?;
+                let placed = candidate.place(draft, column.name.clone(), kind, packed);
                 columns.push(VectorColumn { is_nullable: column.nullable, ..placed });
             }
             None if is_update => {}
@@ -288,7 +312,7 @@ fn check(draft: &Draft<'_>, candidate: &Candidate, kind: VectorType) -> Result<(
         ));
     }
     let (column, wanted) = (draft.column(candidate.from[0]), numbers_of(kind));
-    let may_fit = column.is_blob() || column.profile.lengths.contains_key(&wanted);
+    let may_fit = candidate.is_packed(draft) || column.profile.lengths.contains_key(&wanted);
     match candidate.len(draft).filter(|len| *len != wanted && !may_fit) {
         Some(len) => Err(format!(
             "takes {wanted} numbers a vector, and `{}` of the file has {len} dimensions; {other}",
@@ -316,29 +340,42 @@ impl Candidate {
     /// The usual count of numbers, or of a blob's bytes.
     fn len(&self, draft: &Draft<'_>) -> Option<usize> {
         match self.from[..] {
-            [only] => draft.column(only).profile.usual_length().map(|(len, _)| len),
+            [only] => {
+                let profile = &draft.column(only).profile;
+                profile.usual_length().map(|(len, _)| len).or_else(|| profile.base64_length())
+            }
             _ => Some(self.from.len()),
         }
     }
 
-    fn place(self, draft: &mut Draft<'_>, name: String, kind: VectorType) -> VectorColumn {
-        let column = draft.column(self.from[0]);
+    fn is_packed(&self, draft: &Draft<'_>) -> bool {
+        matches!(self.from[..], [only] if draft.column(only).packed_bytes().is_some())
+    }
+
+    fn place(
+        self,
+        draft: &mut Draft<'_>,
+        name: String,
+        kind: VectorType,
+        packed: NumberType,
+    ) -> VectorColumn {
+        let (column, is_packed) = (draft.column(self.from[0]), self.is_packed(draft));
+        let is_base64 = is_packed && !column.is_blob();
         let sent = match kind.element() {
             ElementType::F16 if column.field.element == Some(ElementType::F16) => ElementType::F16,
             ElementType::F32 | ElementType::F16 | ElementType::Bf16 => ElementType::F32,
             bytes @ (ElementType::I8 | ElementType::U8 | ElementType::Binary) => bytes,
         };
-        if column.is_blob() && draft.purpose.spec().is_none() {
-            let note = format!(
-                "the bytes of `{}` are read as {} little-endian {sent} elements",
-                column.field.name,
-                kind.dim()
-            );
-            draft.notes.push(note);
+        if is_packed && draft.choices.packed.is_none() {
+            let (name, count) = (&column.field.name, numbers_of(kind));
+            let form = if is_base64 { ", in base64," } else { "" };
+            draft.notes.push(format!(
+                "the bytes of `{name}`{form} are read as {count} little-endian {packed} numbers; --bytes names another type"
+            ));
         }
         for at in &self.from {
             draft.free.remove(at);
         }
-        VectorColumn { name, kind, sent, is_nullable: false, from: self.from }
+        VectorColumn { name, kind, sent, is_nullable: false, from: self.from, packed, is_base64 }
     }
 }

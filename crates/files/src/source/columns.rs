@@ -1,21 +1,11 @@
 //! The columns of all files together. Fields of the same name are one column.
 
 use crate::formats::Field;
-use crate::names::{self, UNNAMED, suggests_vectors};
+use crate::names::{self, LONG_DIM_MIN, UNNAMED, suggests_vectors};
+use crate::options::Side;
 use crate::profile::{Kind, NUMBERS, Profile};
 use std::collections::{BTreeMap, HashMap};
 use vicinal_types::{ElementType, IdType, ScalarType};
-
-/// Lists of this many floats are vectors whatever their name. Shorter ones are often coordinates.
-const LONG_DIM_MIN: usize = 16;
-
-/// The files that a column is in.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Side {
-    Main,
-    /// Those that give ids and scalar columns to the vectors of the main ones.
-    Beside,
-}
 
 /// A column with everything that is known of it.
 pub(crate) struct Column {
@@ -39,7 +29,16 @@ pub(crate) struct Columns {
 impl Column {
     /// The type that a new collection gives it as a scalar column.
     pub(crate) fn scalar(&self) -> ScalarType {
-        self.field.scalar.unwrap_or_else(|| self.profile.scalar())
+        let Profile { values, has_unfit_list, .. } = &self.profile;
+        match self.field.scalar {
+            None => self.profile.scalar(),
+            // Unsigned integers, of which some are beyond the signed ones.
+            Some(ScalarType::Int64) if values.of(&[Kind::Float]) > 0 => ScalarType::String,
+            Some(ScalarType::Array(_)) if *has_unfit_list || values.of(&[Kind::Document]) > 0 => {
+                ScalarType::Json
+            }
+            Some(declared) => declared,
+        }
     }
 
     pub(crate) fn id_type(&self) -> Option<IdType> {
@@ -54,11 +53,28 @@ impl Column {
         self.profile.values.of(&[Kind::Blob]) > 0
     }
 
+    /// The usual number of bytes of its values, if they are blobs or base64.
+    pub(crate) fn packed_bytes(&self) -> Option<usize> {
+        match self.profile.usual_length() {
+            Some((len, _)) => self.is_blob().then_some(len),
+            None => self.profile.base64_length(),
+        }
+    }
+
+    /// Whether it is base64 of floats. Keys and hashes are often base64 of something else.
+    pub(crate) fn is_base64_of_floats(&self) -> bool {
+        let (profile, name) = (&self.profile, &self.field.name);
+        let bytes_min = if suggests_vectors(name) { 8 } else { 4 * LONG_DIM_MIN };
+        profile.base64_length().is_some_and(|len| len >= bytes_min)
+            && profile.bytes.likely().is_some_and(|number| profile.bytes.fits(number))
+    }
+
     /// Whether its name or the length of its lists leaves no doubt that it holds vectors.
     pub(crate) fn is_surely_vectors(&self) -> bool {
         let Some((len, share)) = self.profile.usual_length() else { return false };
-        let may_be_floats =
-            !self.is_blob() && !self.profile.items.are_all(&[Kind::Int, Kind::Text]);
+        let may_be_floats = !self.is_blob()
+            && !self.profile.has_rare_vectors
+            && !self.profile.items.are_all(&[Kind::Int, Kind::Text]);
         self.side == Side::Main
             && (suggests_vectors(&self.field.name) && share >= 0.5
                 || len >= LONG_DIM_MIN && share >= 0.8 && may_be_floats)
@@ -120,16 +136,21 @@ impl Columns {
         }
         let series = by_stem.into_iter().filter_map(|(stem, mut series)| {
             series.sort_unstable();
-            // Without a header, integers in front of floats or of a text are ids.
+            // Without a header, integers in front of a text are ids. In front of floats they are too,
+            // unless they repeat.
             if let [(1, first), (next, second), ..] = series[..]
                 && stem == UNNAMED
                 && values(first).are_all(&[Kind::Int])
-                && (next > 2 || !values(second).are_all(&[Kind::Int]))
+                && (next > 2
+                    || !values(second).are_all(&[Kind::Int])
+                        && !self.all[first].profile.repeats_often())
             {
                 series.remove(0);
             }
             let is_series = series.len() > 1
-                && (stem == UNNAMED || series[0].0 <= 1)
+                && (stem == UNNAMED
+                    || series[0].0 <= 1
+                    || stem.is_empty() && series.len() >= LONG_DIM_MIN)
                 && series.windows(2).all(|pair| pair[1].0 - pair[0].0 == 1)
                 && series.iter().filter(|(_, at)| has_numbers(*at)).count() * 2 > series.len();
             is_series.then(|| series.into_iter().map(|(_, at)| at).collect::<Vec<_>>())

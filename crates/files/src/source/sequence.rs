@@ -1,11 +1,11 @@
 //! Files that are read one after the other.
 
-use super::columns::{Columns, Side};
+use super::columns::Columns;
 use crate::error::{FileError, Place, Result, shown};
 use crate::formats::{DataFile, Field, Header, Table};
 use crate::input::Input;
 use crate::input::text::TextRow;
-use crate::options::ReadOptions;
+use crate::options::{Decimal, ReadOptions, Side};
 use crate::values::cell::Cell;
 use std::sync::Arc;
 
@@ -22,6 +22,8 @@ pub(super) struct Sequence {
     fields: Vec<Option<usize>>,
     /// For each field of the current table, whether the pass reads it.
     wanted: Vec<bool>,
+    /// For each folder with a value in its name, its column, unless the file has that itself.
+    folders: Vec<Option<usize>>,
     rows_of_file: u64,
 }
 
@@ -34,40 +36,89 @@ impl Sequence {
         options: &ReadOptions,
     ) -> Result<Self> {
         let header = Header { rows: Some(0), ..Header::default() };
-        let (files, fields, wanted) = Default::default();
-        let mut sequence =
-            Self { files, header, side, file: 0, table: None, fields, wanted, rows_of_file: 0 };
-        let first = inputs.first().map(|input| Arc::clone(&input.name));
-        let first = first.ok_or_else(|| FileError::new("no file is named"))?;
+        let (files, fields, wanted, folders) = Default::default();
+        let mut sequence = Self {
+            files,
+            header,
+            side,
+            file: 0,
+            table: None,
+            fields,
+            wanted,
+            folders,
+            rows_of_file: 0,
+        };
+        let (is_alone, mut empty) = (inputs.len() == 1, None);
         for input in inputs {
             let name = Arc::clone(&input.name);
-            sequence.add(input, columns, options).map_err(|error| error.of(&name))?;
+            let is_empty =
+                input.head(1).map_err(|error| FileError::from(error).of(&name))?.is_empty();
+            if !is_empty {
+                sequence.add(input, columns, options).map_err(|error| error.of(&name))?;
+                continue;
+            }
+            sequence
+                .header
+                .notes
+                .extend((!is_alone).then(|| format!("{} is empty", name.display())));
+            empty.get_or_insert(input);
         }
         if sequence.files.is_empty() {
-            return Err(FileError::new("it is empty; export or copy it again").of(&first));
+            let input = empty.ok_or_else(|| FileError::new("no file is named"))?;
+            let name = Arc::clone(&input.name);
+            sequence.files.push(DataFile::empty(input, options).map_err(|error| error.of(&name))?);
         }
         Ok(sequence)
     }
 
     fn add(&mut self, input: Input, columns: &mut Columns, options: &ReadOptions) -> Result<()> {
-        if input.head(1)?.is_empty() {
-            self.header.notes.push(format!("{} is empty", input.name.display()));
-            return Ok(());
-        }
-        let file = DataFile::detect(input, options)?;
-        let table = file.open(options)?;
-        let header = table.header();
+        self.files.push(DataFile::detect(input, options, self.side)?);
+        self.file = self.files.len() - 1;
+        let Header { rows, declaration, metric, .. } =
+            self.open_table(columns, options)?.header().clone();
         self.header.rows =
-            self.header.rows.zip(header.rows).map(|(before, more)| before.saturating_add(more));
-        if self.files.is_empty() {
-            (self.header.declaration, self.header.metric) =
-                (header.declaration.clone(), header.metric);
+            self.header.rows.zip(rows).map(|(before, more)| before.saturating_add(more));
+        if self.file == 0 {
+            (self.header.declaration, self.header.metric) = (declaration, metric);
         }
+        self.rewind();
+        Ok(())
+    }
+
+    /// Opens the current file, and places its columns.
+    fn open_table(&mut self, columns: &mut Columns, options: &ReadOptions) -> Result<&dyn Table> {
+        let table = self.files[self.file].open(options, self.side)?;
+        let keys = self.files[self.file].input.partition.iter().map(|(key, _)| key.clone());
+        let is_new = |key: &String| table.header().fields.iter().all(|field| field.name != *key);
+        let keys: Vec<_> = keys.map(|key| Some(key).filter(is_new)).collect();
         self.table = Some(table);
         self.place_new_fields(columns);
-        self.close_table();
-        self.files.push(file);
-        Ok(())
+        for key in keys {
+            self.header.notes.extend(key.iter().map(|key| {
+                format!(
+                    "column {} is taken from the names of folders; --leave-out skips it",
+                    shown(key)
+                )
+            }));
+            self.folders.push(key.map(|key| columns.expect(&key, self.side)));
+        }
+        Ok(self.table.as_deref().expect("it was just opened"))
+    }
+
+    /// Counts all rows, and the malformed ones among them.
+    pub(super) fn count(
+        &mut self,
+        columns: &mut Columns,
+        options: &ReadOptions,
+    ) -> Result<(u64, u64)> {
+        let (mut rows, mut malformed) = (0, 0);
+        columns.select(&[]);
+        self.rewind();
+        while self.advance(columns, options)? {
+            rows += 1;
+            malformed += u64::from(self.text_row().is_some_and(|row| row.fault.is_some()));
+        }
+        Ok((rows, malformed))
     }
 
     pub(super) fn rewind(&mut self) {
@@ -81,6 +132,7 @@ impl Sequence {
         }
         self.fields.clear();
         self.wanted.clear();
+        self.folders.clear();
         self.rows_of_file = 0;
     }
 
@@ -102,8 +154,7 @@ impl Sequence {
         if let Some(table) = &mut self.table {
             return table.advance();
         }
-        self.table = Some(self.files[self.file].open(options)?);
-        self.place_new_fields(columns);
+        self.open_table(columns, options)?;
         let table = self.table.as_mut().expect("it was just opened");
         table.select(&self.wanted);
         table.advance()
@@ -134,8 +185,16 @@ impl Sequence {
     pub(super) fn cell(&self, column: usize) -> Cell<'_> {
         match (&self.table, self.fields.get(column)) {
             (Some(table), Some(Some(field))) => table.cell(*field),
-            _ => Cell::Absent,
+            _ => self.folder_cell(column),
         }
+    }
+
+    fn folder_cell(&self, column: usize) -> Cell<'_> {
+        let Some(at) = self.folders.iter().rposition(|folder| *folder == Some(column)) else {
+            return Cell::Absent;
+        };
+        let value = self.files[self.file].input.partition[at].1.as_deref();
+        value.map_or(Cell::Null, |value| Cell::Field(value.into(), Decimal::Plain))
     }
 
     pub(super) fn text_row(&self) -> Option<&TextRow> {

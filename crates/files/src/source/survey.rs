@@ -23,6 +23,7 @@ impl Source {
     /// # Errors
     /// A file that is damaged or cut off.
     pub fn survey(&mut self) -> Result<()> {
+        self.fit_labels()?;
         self.survey_first_rows()?;
         let all = 0..self.columns.all.len();
         let mut vectors: Vec<_> =

@@ -2,12 +2,15 @@
 
 use super::packed::NumberType;
 use crate::options::Decimal;
-use half::f16;
+use half::{bf16, f16};
 use std::borrow::Cow;
 use vicinal_filter::print_timestamp;
 
 /// How programs write a missing value. In a column of strings these are text.
 const MISSING: [&str; 10] = ["", "null", "none", "nan", "nat", "na", "n/a", "#n/a", "<na>", "\\n"];
+
+/// Bytes of one row. A quote that is never closed would otherwise pull a file into memory.
+pub(crate) const ROW_BYTES_MAX: usize = 32 << 20;
 
 /// One value of one row.
 #[derive(Clone, Debug, PartialEq)]
@@ -55,8 +58,33 @@ impl Cell<'_> {
                 value.try_into().map_or_else(|_| Self::Digits(value.to_string().into()), Self::Int)
             }
             NumberType::F16 => Self::Float32(f16::from_le_bytes(first(bytes)).to_f32()),
+            NumberType::Bf16 => Self::Float32(bf16::from_le_bytes(first(bytes)).to_f32()),
             NumberType::F32 => Self::Float32(f32::from_le_bytes(first(bytes))),
             NumberType::F64 => Self::Float64(f64::from_le_bytes(first(bytes))),
+        }
+    }
+
+    /// Stands for a value that no row can hold.
+    pub(crate) fn too_large() -> Self {
+        Self::Broken(format!("the value has more than {} MiB", ROW_BYTES_MAX >> 20))
+    }
+
+    /// The bytes of its texts and numbers, at least.
+    pub(crate) fn size(&self) -> usize {
+        match self {
+            Self::Digits(text) | Self::Text(text) | Self::Field(text, _) | Self::Json(text) => {
+                text.len()
+            }
+            Self::Numbers(_, bytes) | Self::Bytes(bytes) => bytes.len(),
+            Self::List(items) => items.iter().map(Self::size).sum(),
+            Self::Absent
+            | Self::Null
+            | Self::Bool(_)
+            | Self::Int(_)
+            | Self::Float32(_)
+            | Self::Float64(_)
+            | Self::Timestamp(_)
+            | Self::Broken(_) => 1,
         }
     }
 
@@ -130,10 +158,14 @@ pub(crate) fn json_string(text: &str) -> String {
 
 /// A JSON object with these members. It is broken if one of them is.
 pub(crate) fn object<'a>(members: impl Iterator<Item = (impl AsRef<str>, Cell<'a>)>) -> Cell<'a> {
-    let mut texts = Vec::new();
+    let (mut texts, mut size) = (Vec::new(), 0);
     for (key, cell) in members {
         if matches!(cell, Cell::Broken(_)) {
             return cell;
+        }
+        size += key.as_ref().len() + cell.size();
+        if size > ROW_BYTES_MAX {
+            return Cell::too_large();
         }
         texts.push(format!("{}:{}", json_string(key.as_ref()), cell.to_json()));
     }

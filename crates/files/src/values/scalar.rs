@@ -8,8 +8,8 @@ use crate::options::Decimal;
 use std::borrow::Cow;
 use vicinal_client::Scalars;
 use vicinal_filter::{DateOrder, TimestampError};
-use vicinal_types::limits::ID_BYTES_MAX;
-use vicinal_types::{ArrayItem, IdType, RowId, ScalarType, ScalarValue};
+use vicinal_types::limits::{ID_BYTES_MAX, STRING_BYTES_MAX};
+use vicinal_types::{ArrayItem, IdType, RowId, ScalarType, ScalarValue, ValueError};
 
 /// Reads a value as people type it. `null` is none, and text in double quotes is a string.
 ///
@@ -53,6 +53,11 @@ fn checked(
     if let Cell::Broken(reason) = cell {
         return Err(reason.clone());
     }
+    // A long value is not copied just to be refused.
+    let is_long = |text: &&str| text.len() > STRING_BYTES_MAX && scalar == ScalarType::String;
+    if let Some(text) = cell.as_str().filter(is_long) {
+        return Err(ValueError::Bytes { len: text.len() }.to_string());
+    }
     let value = match scalar {
         ScalarType::Bool => ScalarValue::Bool(boolean(cell)?),
         ScalarType::Int8 | ScalarType::Int16 | ScalarType::Int32 | ScalarType::Int64 => {
@@ -83,14 +88,19 @@ pub(crate) fn id(cell: &Cell<'_>, id_type: IdType) -> Result<RowId, String> {
     if id_type == IdType::Int64 {
         let id = integer(cell)?;
         // Spreadsheets shorten long ids to 1.23457E+11.
-        if cell.as_str().is_some_and(|text| text.contains(['e', 'E'])) {
+        let is_short = |text: &str| text.contains(['e', 'E']) && number::whole(text).is_none();
+        if cell.as_str().is_some_and(|text| is_short(text.trim())) {
             return Err(is_not(cell, "an id with all its digits"));
         }
         return Ok(RowId::Int(id));
     }
+    let too_long = |len| Err(format!("the id has {len} bytes, the limit is {ID_BYTES_MAX}"));
+    if cell.size() > STRING_BYTES_MAX {
+        return too_long(cell.size());
+    }
     match string(cell)? {
         id if id.len() <= ID_BYTES_MAX => Ok(RowId::Str(id)),
-        id => Err(format!("the id has {} bytes, the limit is {ID_BYTES_MAX}", id.len())),
+        id => too_long(id.len()),
     }
 }
 

@@ -1,5 +1,6 @@
 //! Vectors: from cells and typed text to floats, and from floats to a column's elements.
 
+use super::bytes::from_base64;
 use super::cell::Cell;
 use super::number::ascii;
 use super::packed::NumberType;
@@ -13,8 +14,8 @@ const LENGTH_MAX: f64 = 9.2e18;
 
 /// Reads a vector as people type it and programs print it.
 ///
-/// Commas, spaces or semicolons separate the numbers. A comma is a decimal comma only where
-/// semicolons or spaces separate them.
+/// Commas, spaces, semicolons or vertical bars separate the numbers. A comma is a decimal comma only
+/// where one of the others separates them.
 ///
 /// # Errors
 /// The part that is no number, and how a vector is written.
@@ -30,14 +31,17 @@ pub fn parse_vector(text: &str) -> Result<Vec<f32>, String> {
 /// Whether a text is worth parsing as a vector. This is much faster than trying.
 pub(crate) fn may_be_vector(text: &str) -> bool {
     let text = text.trim_ascii();
-    let is_part = |byte: u8| byte.is_ascii_digit() || b"+-.eE,; \t\r\n".contains(&byte);
+    let is_part = |byte: u8| byte.is_ascii_digit() || b"+-.eE,;| \t\r\n".contains(&byte);
     ["[", "{", "(", "array(", "tensor("].iter().any(|start| text.starts_with(start))
-        || text.bytes().all(is_part) && text.contains([',', ';', ' '])
+        || text.bytes().all(is_part) && text.contains([',', ';', '|', ' '])
 }
 
 /// Replaces the contents of `out` by the numbers of a text.
 pub(crate) fn parse(text: &str, out: &mut Vec<f32>) -> Result<(), String> {
     out.clear();
+    if is_by_position(text) {
+        return parse_by_position(text, out);
+    }
     let inner = text.strip_prefix('[').and_then(|text| text.strip_suffix(']')).unwrap_or(text);
     let mut start = 0;
     for end in memchr::memchr_iter(b',', inner.as_bytes()).chain([inner.len()]) {
@@ -48,6 +52,32 @@ pub(crate) fn parse(text: &str, out: &mut Vec<f32>) -> Result<(), String> {
         out.push(number);
         start = end + 1;
     }
+    Ok(())
+}
+
+/// Whether a text begins like `{"0": 0.5, "1": -1}`, as JavaScript writes a typed array.
+pub(crate) fn is_by_position(text: &str) -> bool {
+    let after = |text: &'_ str, start: &str| {
+        let rest = text.strip_prefix(start)?;
+        Some(text.len() - rest.trim_ascii_start().len())
+    };
+    let value =
+        ["{", "\"0\"", ":"].iter().try_fold(text, |text, it| Some(&text[after(text, it)?..]));
+    value.is_some_and(|value| value.starts_with(|first: char| matches!(first, '-' | '0'..='9')))
+}
+
+fn parse_by_position(text: &str, out: &mut Vec<f32>) -> Result<(), String> {
+    let inner = text[1..].trim_ascii_end().trim_end_matches('}');
+    let mut numbers = vec![None; inner.split(',').count()];
+    for member in inner.split(',') {
+        let (key, number) = member.split_once(':').unwrap_or_default();
+        let place = key.trim_ascii().trim_matches('"').parse::<usize>().ok();
+        let Some(place @ None) = place.and_then(|at| numbers.get_mut(at)) else {
+            return Err("the keys of the vector are not 0, 1, 2 and so on".to_owned());
+        };
+        *place = Some(element(number.trim_ascii())?);
+    }
+    out.extend(numbers.into_iter().flatten());
     Ok(())
 }
 
@@ -75,7 +105,8 @@ fn parse_any(text: &str, out: &mut Vec<f32>) -> Result<(), String> {
     let is_spaced = !text.contains('.')
         && text.contains(char::is_whitespace)
         && text.split_ascii_whitespace().all(is_one_number);
-    let separator = if is_spaced || text.contains(';') { ';' } else { ',' };
+    let rare = ['|', ';'].into_iter().find(|separator| text.contains(*separator));
+    let separator = rare.unwrap_or(if is_spaced { ';' } else { ',' });
     for part in text.split(separator).filter(|_| !text.is_empty()) {
         if part.trim_ascii().is_empty() {
             return Err(format!("number {} of the vector is missing", out.len() + 1));
@@ -98,8 +129,19 @@ fn element(word: &str) -> Result<f32, String> {
     parsed.map_err(|_| format!("{} is not a number; write a vector like [0.1, 0.2]", shown(word)))
 }
 
-/// Replaces the contents of `out` by the numbers of a cell. `kind` tells how to read bare bytes.
-pub(crate) fn floats(cell: &Cell<'_>, kind: VectorType, out: &mut Vec<f32>) -> Result<(), String> {
+/// Replaces the contents of `out` by the numbers of a cell. `packed` is the type in bytes and base64.
+pub(crate) fn floats(
+    cell: &Cell<'_>,
+    packed: NumberType,
+    is_base64: bool,
+    out: &mut Vec<f32>,
+) -> Result<(), String> {
+    let unpack = |bytes: &[u8], out: &mut Vec<f32>| {
+        out.clear();
+        packed.decode(bytes, out);
+        let is_whole = bytes.len().is_multiple_of(packed.bytes()).then_some(());
+        is_whole.ok_or_else(|| format!("{} bytes are not a vector of {packed}", bytes.len()))
+    };
     out.clear();
     if let Cell::Numbers(number, bytes) = cell {
         number.decode(bytes, out);
@@ -109,30 +151,16 @@ pub(crate) fn floats(cell: &Cell<'_>, kind: VectorType, out: &mut Vec<f32>) -> R
         return Err("the vector is missing".to_owned());
     } else if let Cell::List(items) = cell {
         *out = items.iter().map(float32).collect::<Result<_, _>>()?;
+    } else if let Some(bytes) = cell.as_str().filter(|_| is_base64).and_then(from_base64) {
+        unpack(&bytes, out)?;
     } else if let Cell::Bytes(bytes) = cell {
-        if cell.as_str().is_some_and(|text| may_be_vector(text) && parse(text, out).is_ok()) {
-            return Ok(());
+        if !cell.as_str().is_some_and(|text| may_be_vector(text) && parse(text, out).is_ok()) {
+            unpack(bytes, out)?;
         }
-        out.clear();
-        blob_type(bytes.len(), kind)?.decode(bytes, out);
     } else {
         parse(&cell.to_text(), out)?;
     }
     Ok(())
-}
-
-fn blob_type(len: usize, kind: VectorType) -> Result<NumberType, String> {
-    match kind.element() {
-        ElementType::U8 | ElementType::Binary => Ok(NumberType::U8),
-        ElementType::I8 => Ok(NumberType::I8),
-        ElementType::F16 if len == kind.row_bytes() => Ok(NumberType::F16),
-        ElementType::F32 | ElementType::F16 | ElementType::Bf16 if len.is_multiple_of(4) => {
-            Ok(NumberType::F32)
-        }
-        ElementType::F32 | ElementType::F16 | ElementType::Bf16 => {
-            Err(format!("{len} bytes are not a vector of 32-bit floats"))
-        }
-    }
 }
 
 /// The numbers that a file has for one vector. Binary vectors come as bytes.

@@ -159,10 +159,11 @@ fn types_of_parquet_become_those_of_columns() {
 #[test]
 fn numbers_beyond_their_columns_are_bad_rows_and_do_not_wrap() {
     let outcome = open("beyond.parquet");
-    assert_eq!(outcome.ids(), "101 111 116");
-    assert_eq!(outcome.column("millis"), "timestamp: 1000|0|0");
-    assert_eq!(outcome.column("day"), "timestamp: 86400000000|0|0");
-    assert_eq!(outcome.column("nanos"), "timestamp: -1|-1|-1");
+    assert_eq!(outcome.ids(), "101 102 111 116");
+    assert_eq!(outcome.column("count"), "string: 0|18446744073709551615|0|0");
+    assert_eq!(outcome.column("millis"), "timestamp: 1000|0|0|0");
+    assert_eq!(outcome.column("day"), "timestamp: 86400000000|0|0|0");
+    assert_eq!(outcome.column("nanos"), "timestamp: -1|-1|-1|-1");
 }
 
 #[test]

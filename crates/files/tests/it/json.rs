@@ -90,7 +90,7 @@ fn broken_json_is_named_with_its_line() {
     refused(document("{\"rows\": [A]}\n{\"error\": 1}", ROW), "line 2 has no list `rows`");
     refused("{'id': 1, 'vector': [1, 2]}", "a key in double quotes");
     refused(r#"{"id": 1, "id": 2, "vector": [1, 2]}"#, "the key `id` twice");
-    refused(r#"{"id": {"0": 7}, "vector": {"0": [1, 2]}}"#, "orient=\"records\"");
+    refused(r#"{"id": {"0": 7}, "title": {"0": "lamp"}}"#, "orient=\"records\"");
     refused(r#"{"ids": [1, 2], "embeddings": [[1, 2]]}"#, "shorter than the others");
     refused(r#"{"id": 1, "vector": null}"#, "export the rows with their vectors");
 }

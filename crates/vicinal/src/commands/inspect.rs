@@ -38,6 +38,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     let mut bad = BadRows::new(&on_bad_row, &source)?;
     let options = Options { choices: args.files.choices(), on_bad_row, ..Options::default() };
     let bar = show_progress(&mut source);
+    source.survey()?;
     let (mut layout, repeats) = block_on(lay_out(&mut source, None, &options))?;
     if source.declaration().is_some() {
         layout.notes.push(

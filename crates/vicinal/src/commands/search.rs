@@ -101,7 +101,7 @@ pub(crate) struct SearchArgs {
     columns: Vec<String>,
 
     /// The vector column, if there are several.
-    #[arg(long, default_value = "", value_name = "NAME")]
+    #[arg(long, default_value = "", hide_default_value = true, value_name = "NAME")]
     vector_column: String,
 }
 

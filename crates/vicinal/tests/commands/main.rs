@@ -9,6 +9,7 @@ use std::process::{Command, Output};
 fn vicinal(arguments: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_vicinal"));
     command.args(arguments).env_remove("VICINAL_ADDRESS").env_remove("VICINAL_DATABASE");
+    command.env_remove("COLUMNS");
     command.output().expect("the binary starts")
 }
 
@@ -62,6 +63,37 @@ fn help_is_as_recorded() {
     }
     let recorded = std::fs::read_to_string(&golden).expect("UPDATE=1 writes the golden file");
     assert_eq!(found, recorded, "run with UPDATE=1 if the help was meant to change");
+}
+
+#[test]
+fn help_is_wrapped_to_the_terminal_38() {
+    for command in COMMANDS {
+        let mut help = Command::new(env!("CARGO_BIN_EXE_vicinal"));
+        let output =
+            help.args(command.split_whitespace()).arg("--help").env("COLUMNS", "72").output();
+        let help = String::from_utf8(output.expect("the binary starts").stdout).expect("UTF-8");
+        let is_long = |line: &&str| line.chars().count() > 72 && !line.starts_with("Usage:");
+        assert_eq!(help.lines().find(is_long), None, "{command}");
+        assert!(!help.contains("[default: \"\"]"), "{command}");
+    }
+}
+
+#[test]
+fn bash_completes_commands_and_flags_38() {
+    let script = vicinal(&["completions", "bash"]).stdout;
+    let complete = |words: &[&str]| {
+        let (line, at) = (words.join(" "), words.len());
+        let asking = format!(
+            "COMP_WORDS=(vicinal {line}); COMP_CWORD={at}; _vicinal vicinal {} ''; echo ${{COMPREPLY[@]}}",
+            words[at - 1]
+        );
+        let all = format!("{}\n{asking}", text(&script));
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        std::io::Write::write_all(&mut file.as_file(), all.as_bytes()).expect("written");
+        let output = Command::new("bash").arg(file.path()).output().expect("bash starts");
+        text(&output.stdout).trim().to_owned()
+    };
+    assert_eq!([complete(&["imp"]), complete(&["import", "--no-h"])], ["import", "--no-header"]);
 }
 
 #[test]

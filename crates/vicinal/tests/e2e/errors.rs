@@ -226,8 +226,8 @@ async fn wrong_rows_are_refused_and_not_written() {
     let other_ids = proto::RowBatch { ids: names(&["a", "b"]), ..batch([21, 22]) };
     let words = "collection `docs` has int64 ids, the request has string ids";
     docs.refuses(other_ids, words).await;
-    let long = || "x".repeat(64 * 1024 + 1);
-    let words = "column `word` takes at most 65536 bytes a value, row 1 has 65537";
+    let long = || "x".repeat((4 << 20) + 1);
+    let words = "column `word` takes at most 4194304 bytes a value, row 1 has 4194305";
     docs.refuses(with(column("word", strings(["a".to_owned(), long()]))), words).await;
     let deep = |levels: usize| format!("{}1{}", "[".repeat(levels), "]".repeat(levels));
     let words = "column `more` row 1 is JSON nested deeper than 64 levels";
@@ -235,7 +235,7 @@ async fn wrong_rows_are_refused_and_not_written() {
     docs.refuses(json(&"[".repeat(60_000)), words).await;
     docs.refuses(json(&r#"{"a":"#.repeat(10_000)), words).await;
     docs.refuses(json("{a: 1}"), "row 1 is not JSON").await;
-    docs.refuses(json(&format!("\"{}\"", long())), "takes at most 65536 bytes").await;
+    docs.refuses(json(&format!("\"{}\"", long())), "takes at most 4194304 bytes").await;
     for weight in [f64::NAN, f64::INFINITY] {
         let values = Values::Doubles(proto::DoubleValues { values: vec![0.0, weight] });
         let words = "column `weight` holds NaN or an infinity in row 1";

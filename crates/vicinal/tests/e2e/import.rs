@@ -205,9 +205,8 @@ fn a_new_collection_has_arrays_and_what_is_left_out_is_said() {
     assert!(said.contains(left_out), "{said}");
     let holes = two(array(StringArray::from(vec![Some("a"), None])));
     let file = desk.file("holes.parquet", parquet(vec![("v", vectors()), ("tags", holes)]));
-    let error = desk.server.fails(&["import", "-c", "holes", &file]);
-    assert!(error.contains("an item is null") && error.contains("--leave-out"), "{error}");
-    assert!(desk.server.fails(&["count", "-c", "holes"]).contains("`holes`"), "none was made");
+    desk.import("whole", &file);
+    assert_eq!(desk.json(&["get", "-c", "whole", "0"])[0]["tags"], json!(["a", null]));
     desk.server.run(&["import", "-c", "holes", "--leave-out", "tags", &file]);
     assert!(desk.json(&["get", "-c", "holes", "0"])[0].get("tags").is_none());
     let error = desk.server.fails(&["import", "-c", "holes", "--leave-out", "tag", &file]);

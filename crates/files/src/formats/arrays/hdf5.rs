@@ -1,23 +1,34 @@
 //! HDF5 as ann-benchmarks writes it: data sets at the top level, and the metric as an attribute.
 
-use super::{Array, ArrayTable, Block, Item, Shape, row_count};
+use super::{Array, ArrayTable, Block, Item, STACK, Shape, row_count};
 use crate::error::{FileError, Result, listed, shown};
-use crate::options::ReadOptions;
+use crate::options::{ReadOptions, Side};
 use crate::values::cell::Cell;
 use crate::values::packed::NumberType;
-use hdf5_pure::{DType, Dataset, Datatype, DatatypeByteOrder, Error, FormatError, ReadSeekSource};
+use hdf5_pure::{
+    DType, Dataset, Datatype, DatatypeByteOrder, Error, FormatError, Layout, ReadSeekSource,
+};
 use std::fs::File;
 use std::ops::Range;
 use vicinal_types::Metric;
+use vicinal_types::limits::DIM_MAX;
 
 /// Bytes that a string is assumed to have when the size of a block is chosen.
 const TEXT_BYTES: usize = 4_096;
 
-pub(in crate::formats) fn open(file: File, options: &ReadOptions) -> Result<ArrayTable> {
+pub(in crate::formats) fn open(
+    file: File,
+    options: &ReadOptions,
+    side: Side,
+) -> Result<ArrayTable> {
     let source = ReadSeekSource::new(file).map_err(FileError::damaged)?;
     let root = hdf5_pure::File::from_source(source).map_err(unread)?.root();
     let (mut arrays, mut notes) = (Vec::new(), Vec::new());
-    for name in root.datasets().map_err(unlisted)? {
+    let names = root.datasets().map_err(unlisted)?;
+    if names.len() > DIM_MAX as usize {
+        return Err(FileError(format!("it has more than {DIM_MAX} arrays; {STACK}")));
+    }
+    for name in names {
         match array(&name, root.dataset(&name).map_err(unread)?) {
             Ok(array) => arrays.push(array),
             Err(error) => notes.push(format!("array {} is left out: {error}", shown(&name))),
@@ -30,7 +41,7 @@ pub(in crate::formats) fn open(file: File, options: &ReadOptions) -> Result<Arra
             listed(groups)
         ));
     }
-    let mut table = ArrayTable::choose(arrays, notes, options)?;
+    let mut table = ArrayTable::choose(arrays, notes, options, side)?;
     let attributes = root.attrs().map_err(unread)?;
     table.header.metric = match attributes.get("distance").and_then(|value| value.as_str()) {
         Some("euclidean") => Some(Metric::L2),
@@ -42,11 +53,9 @@ pub(in crate::formats) fn open(file: File, options: &ReadOptions) -> Result<Arra
 }
 
 #[expect(clippy::wildcard_enum_match_arm, reason = "HDF5's types are a foreign set")]
-fn array(name: &str, dataset: Dataset) -> Result<Array> {
-    let shape = Shape::new(&dataset.shape().map_err(unread)?)?;
-    let datatype = dataset.datatype().map_err(unread)?;
-    let is_half = matches!(&datatype, Datatype::FloatingPoint { size: 2, layout, .. } if layout.exponent_size == 5);
-    let item = match dataset.dtype().map_err(unread)? {
+fn item(dataset: &Dataset, datatype: &Datatype, shape: Shape) -> Result<Item> {
+    let is_half = matches!(datatype, Datatype::FloatingPoint { size: 2, layout, .. } if layout.exponent_size == 5);
+    Ok(match dataset.dtype().map_err(unread)? {
         _ if is_half => Item::Number(NumberType::F16),
         DType::F32 => Item::Number(NumberType::F32),
         DType::F64 => Item::Number(NumberType::F64),
@@ -70,7 +79,13 @@ fn array(name: &str, dataset: Dataset) -> Result<Array> {
                 shown(&other.to_string())
             )));
         }
-    };
+    })
+}
+
+fn array(name: &str, dataset: Dataset) -> Result<Array> {
+    let shape = Shape::new(&dataset.shape().map_err(unread)?)?;
+    let datatype = dataset.datatype().map_err(unread)?;
+    let item = item(&dataset, &datatype, shape)?;
     let is_big_endian = matches!(
         datatype,
         Datatype::FloatingPoint { byte_order: DatatypeByteOrder::BigEndian, .. }
@@ -93,11 +108,35 @@ fn array(name: &str, dataset: Dataset) -> Result<Array> {
             }
             (bytes.len() == count * item.bytes() * shape.dim.unwrap_or(1), Block::Packed(bytes))
         };
+        if rows.start == 0 {
+            let named = |error| FileError(format!("array {shown_name}: {error}"));
+            check_written(&dataset).map_err(named)?;
+        }
         is_whole
             .then_some(block)
             .ok_or_else(|| FileError::damaged("an array does not fit its shape"))
     };
     Ok(Array { name: name.to_owned(), shape, item, read: Box::new(read) })
+}
+
+/// Refuses a data set with parts that were never written. They would be read as zeros.
+#[expect(clippy::wildcard_enum_match_arm, reason = "the library's layouts are a foreign set")]
+fn check_written(dataset: &Dataset) -> Result<()> {
+    let (stored, needed) = match dataset.layout().map_err(unread)? {
+        Layout::Contiguous { address, .. } => (u64::from(address.is_some()), 1),
+        Layout::Chunked { chunk_shape, .. } => {
+            let sizes = dataset.shape().map_err(unread)?.into_iter().zip(chunk_shape);
+            let needed = sizes.map(|(size, chunk)| size.div_ceil(chunk.max(1)));
+            (dataset.chunks().map_err(unread)?.len() as u64, needed.fold(1, u64::saturating_mul))
+        }
+        _ => return Ok(()),
+    };
+    if stored >= needed {
+        return Ok(());
+    }
+    Err(FileError(format!(
+        "only {stored} of its {needed} chunks were ever written; write all its rows, or resize it to those that were"
+    )))
 }
 
 /// Why the top level cannot be listed. A soft link has the undefined address, all ones, and the

@@ -1,10 +1,10 @@
 //! NumPy's archives: a zip file of .npy files.
 
-use super::ArrayTable;
 use super::npy::Description;
+use super::{ArrayTable, STACK};
 use crate::error::{FileError, Result, shown};
 use crate::input::{FileReader, Stream};
-use crate::options::ReadOptions;
+use crate::options::{ReadOptions, Side};
 use flate2::CrcReader;
 use flate2::read::DeflateDecoder;
 use std::fs::File;
@@ -19,7 +19,11 @@ struct Member {
     checksum: u32,
 }
 
-pub(in crate::formats) fn open(file: &File, options: &ReadOptions) -> Result<ArrayTable> {
+pub(in crate::formats) fn open(
+    file: &File,
+    options: &ReadOptions,
+    side: Side,
+) -> Result<ArrayTable> {
     let mut archive = ZipArchive::new(file).map_err(FileError::damaged)?;
     let (mut arrays, mut notes) = (Vec::new(), Vec::new());
     for at in 0..archive.len() {
@@ -31,9 +35,7 @@ pub(in crate::formats) fn open(file: &File, options: &ReadOptions) -> Result<Arr
             ));
         };
         if at == COLUMNS_MAX {
-            return Err(FileError(format!(
-                "it has more than {COLUMNS_MAX} arrays; put the vectors into one with np.stack"
-            )));
+            return Err(FileError(format!("it has more than {COLUMNS_MAX} arrays; {STACK}")));
         }
         let raw = FileReader { file: file.try_clone()?, offset }.take(entry.compressed_size());
         let is_stored = entry.compression() == CompressionMethod::Stored;
@@ -50,7 +52,7 @@ pub(in crate::formats) fn open(file: &File, options: &ReadOptions) -> Result<Arr
             Err(error) => notes.push(format!("array {} is left out: {error}", shown(name))),
         }
     }
-    ArrayTable::choose(arrays, notes, options)
+    ArrayTable::choose(arrays, notes, options, side)
 }
 
 impl Read for Member {

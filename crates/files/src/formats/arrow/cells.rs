@@ -3,7 +3,7 @@
 #![expect(clippy::wildcard_enum_match_arm, reason = "Arrow's types are a foreign set that grows")]
 
 use crate::formats::table::Field;
-use crate::values::cell::{Cell, object};
+use crate::values::cell::{Cell, ROW_BYTES_MAX, object};
 use crate::values::packed::NumberType;
 use arrow_array::cast::AsArray as _;
 use arrow_array::types::{
@@ -213,9 +213,15 @@ fn items(values: &dyn Array, span: Range<usize>) -> Cell<'_> {
         let bytes = span.start * number.bytes()..span.end * number.bytes();
         return Cell::Numbers(number, &packed(values)[bytes]);
     }
-    let items: Vec<_> = span.map(|at| cell(values, at)).collect();
-    if let Some(broken) = items.iter().find(|item| matches!(item, Cell::Broken(_))) {
-        return broken.clone();
+    let (mut items, mut size) = (Vec::new(), 0);
+    for item in span.map(|at| cell(values, at)) {
+        size += item.size() + size_of::<Cell<'_>>();
+        if matches!(item, Cell::Broken(_)) {
+            return item;
+        } else if size > ROW_BYTES_MAX {
+            return Cell::too_large();
+        }
+        items.push(item);
     }
     let list = Cell::List(items);
     if values.data_type().is_nested() { Cell::Json(list.to_json().into()) } else { list }

@@ -1,16 +1,14 @@
 //! Finds out separator, quotes, header and decimal mark from the first records.
 
-use super::record::{Record, Syntax};
+use super::heading::{Heading, has_row_names, may_be_row};
+use super::record::{NO_QUOTE, Syntax};
+use super::sample::{Sample, is_number, samples, usual_width};
 use crate::error::{FileError, Result, shown};
 use crate::input::text::{Text, not_utf8};
-use crate::names::{ID, UNNAMED, VECTOR};
-use crate::options::{Decimal, Format, ReadOptions};
-use crate::values::number::{self, NumberError};
-use crate::values::vector;
-use std::collections::{BTreeMap, BTreeSet};
-
-/// Records that are looked at.
-const RECORDS_MAX: usize = 1_000;
+use crate::names::UNNAMED;
+use crate::options::{Decimal, Format, Quote, ReadOptions, Side};
+use crate::values::cell::ROW_BYTES_MAX;
+use crate::values::number;
 
 /// Separators, the rarest within values first: it wins where several fit.
 const SEPARATORS: [u8; 4] = *b"\t;|,";
@@ -31,54 +29,71 @@ pub(in crate::formats) struct Dialect {
     /// Bytes in front of the first row.
     pub(super) data_offset: usize,
     pub(super) notes: Vec<String>,
-}
-
-/// One of the first records.
-struct Sample<'a> {
-    offset: usize,
-    bytes: &'a [u8],
-    record: Record,
-    syntax: Syntax,
+    /// Whether the header could as well be a row.
+    pub(in crate::formats) has_doubtful_header: bool,
+    /// Whether quotes could as well be part of the text.
+    pub(in crate::formats) has_doubtful_quotes: bool,
 }
 
 impl Dialect {
-    pub(in crate::formats) fn detect(head: &Text, options: &ReadOptions) -> Result<Self> {
-        let syntax = syntax(head, options);
-        let samples = samples(head, syntax);
+    pub(in crate::formats) fn detect(
+        head: &mut Text,
+        options: &ReadOptions,
+        side: Side,
+    ) -> Result<Self> {
+        let start = skip_lines(head, options.skipped_lines.unwrap_or(0))?;
+        let plain = Syntax { separator: b',', quote: b'"', escape: b'"', keeps_spaces: true };
+        // Rows with whole documents in them are longer than the usual head.
+        while samples(head, start, plain).len() < 2
+            && head.window().len() < ROW_BYTES_MAX / 2
+            && head.fill()?
+        {}
+        let syntax = syntax(head, start, options, side);
+        let samples = samples(head, start, syntax);
         let width = usual_width(&samples);
-        let header = header(&samples, width);
-        let first = header
-            .or_else(|| samples.iter().position(|sample| !sample.is_title(width)))
-            .unwrap_or(0);
-        let rows = &samples[header.map_or(first, |header| header + 1)..];
+        let Heading { titles, header } = Heading::find(&samples, width, options);
+        let rows = &samples[titles + usize::from(header.is_some())..];
         let mut dialect = Self {
             syntax,
             decimal: options.decimal.unwrap_or_else(|| decimal(rows, syntax)),
             names: vec![String::new(); width],
             fields_min: width,
             header_line: String::new(),
-            data_offset: samples.get(first).map_or(0, |sample| sample.offset),
+            data_offset: samples.get(titles).map_or(start, |sample| sample.offset),
             notes: Vec::new(),
+            has_doubtful_header: false,
+            has_doubtful_quotes: options.quote.is_none() && syntax.separator == b'\t',
         };
-        if first > 0 {
+        if titles > 0 {
             let title = shown(String::from_utf8_lossy(samples[0].bytes).trim());
-            dialect
-                .notes
-                .push(format!("lines above the table are skipped: {first}, from {title} on"));
+            dialect.notes.push(format!(
+                "lines above the table are skipped: {titles}, from {title} on; --skip-lines gives their number"
+            ));
         }
         match header {
-            Some(header) => dialect.take_header(&samples[header])?,
+            Some(header) => dialect.take_header(&header, rows, options.has_header.is_none())?,
+            None if options.has_header.is_some() || samples.is_empty() => {}
             None => dialect.notes.push(format!(
-                "there is no header, so the columns are called `{UNNAMED}1` to `{UNNAMED}{width}`; --rename names them"
+                "there is no header, so the columns are called `{UNNAMED}1` to `{UNNAMED}{width}`; --rename names them, and --header takes the names from the first line"
             )),
         }
+        dialect.names.truncate(if samples.is_empty() && head.is_complete() {
+            0
+        } else {
+            usize::MAX
+        });
         for (at, name) in dialect.names.iter_mut().enumerate().filter(|(_, name)| name.is_empty()) {
             *name = format!("{UNNAMED}{}", at + 1);
         }
         Ok(dialect)
     }
 
-    fn take_header(&mut self, header: &Sample<'_>) -> Result<()> {
+    fn take_header(
+        &mut self,
+        header: &Sample<'_>,
+        rows: &[Sample<'_>],
+        is_guessed: bool,
+    ) -> Result<()> {
         let wrong = |fault: &str| FileError(format!("the header: {fault}"));
         let line = str::from_utf8(header.bytes)
             .map_err(|error| wrong(&not_utf8(header.bytes[error.valid_up_to()])))?;
@@ -88,38 +103,65 @@ impl Dialect {
         self.header_line = line.trim_ascii().to_owned();
         self.names = header.fields().collect();
         self.fields_min = header.record.filled_len();
-        self.data_offset += header.bytes.len();
-        if self.names.iter().all(|name| is_number(name)) {
-            self.notes
-                .push(format!("the line {} is taken as the header", shown(&self.header_line)));
-            // A row can have these numbers, too.
+        self.data_offset = header.offset + header.bytes.len();
+        self.has_doubtful_header = is_guessed && may_be_row(header, rows);
+        let numbers = self.names.iter().filter(|name| is_number(name)).count();
+        if is_guessed && (numbers * 2 > self.names.len() || self.has_doubtful_header) {
+            let line = shown(&self.header_line);
+            self.notes.push(format!(
+                "the line {line} is taken as the header; --no-header makes it a row"
+            ));
+        }
+        if numbers == self.names.len() || self.names.len() == 1 {
+            // A row can have these values, too.
             self.header_line.clear();
+        }
+        if has_row_names(header, rows) {
+            self.names.insert(0, String::new());
+            self.fields_min += 1;
+            self.notes.push(format!(
+                "the header has one name fewer than the rows have fields, so the first is `{UNNAMED}1`, as R writes it; --skip-lines 1 --no-header leaves the header out"
+            ));
         }
         Ok(())
     }
 }
 
+/// The offset behind some lines.
+fn skip_lines(head: &Text, count: usize) -> Result<usize> {
+    let window = head.window();
+    let ends = memchr::memchr2_iter(b'\n', b'\r', window);
+    let ends = ends.filter(|at| !window[*at..].starts_with(b"\r\n")).map(|at| at + 1);
+    std::iter::once(0).chain(ends).nth(count).ok_or_else(|| {
+        let within = if head.is_complete() { "" } else { " within its first 2 MiB" };
+        FileError(format!("it does not have {count} lines{within}; give a smaller --skip-lines"))
+    })
+}
+
 /// The syntax under which the most records are well-formed and equally long.
-fn syntax(head: &Text, options: &ReadOptions) -> Syntax {
+fn syntax(head: &Text, start: usize, options: &ReadOptions, side: Side) -> Syntax {
     let for_excel = head.window().strip_prefix(b"sep=").and_then(|rest| rest.first().copied());
     let of_format = (options.format == Some(Format::Tsv)).then_some(b'\t');
     let known = options.separator.or(of_format).or(for_excel.filter(u8::is_ascii));
-    let keeps_spaces = options.keeps_spaces;
-    let mut best =
-        Syntax { separator: known.unwrap_or(b','), quote: b'"', escape: b'"', keeps_spaces };
-    let mut best_share = 0.0;
-    for [quote, escape] in QUOTES {
+    let quotes = match options.quote {
+        None => &QUOTES[..],
+        Some(Quote::Double) => &QUOTES[..2],
+        Some(Quote::Single) => &QUOTES[2..],
+        Some(Quote::None) => &[[NO_QUOTE; 2]],
+    };
+    let (keeps_spaces, [quote, escape]) = (options.keeps_spaces, quotes[0]);
+    let first = Syntax { separator: known.unwrap_or(b','), quote, escape, keeps_spaces };
+    let (mut best, mut best_share) = (first, 0.0);
+    for &[quote, escape] in quotes {
         for separator in known.map_or(SEPARATORS.to_vec(), |known| vec![known]) {
             let syntax = Syntax { separator, quote, escape, keeps_spaces };
-            let samples = samples(head, syntax);
+            let samples = samples(head, start, syntax);
             let width = usual_width(&samples);
             let spans = || samples.iter().flat_map(|sample| &sample.record.spans);
             let fitting = samples.iter().filter(|sample| sample.fits(width)).count();
             let share = fitting as f64 / samples.len().max(1) as f64;
-            if width > 1
-                && share > best_share
-                && (quote == b'"' || spans().any(|span| span.is_quoted))
-            {
+            let is_used = quote == first.quote || spans().any(|span| span.is_quoted);
+            if width > 1 && share > best_share && is_used {
                 (best, best_share) = (syntax, share);
             }
         }
@@ -127,70 +169,32 @@ fn syntax(head: &Text, options: &ReadOptions) -> Syntax {
             break;
         }
     }
-    best
+    let spaced = Syntax { separator: b' ', ..first };
+    let is_single = |sample: &Sample<'_>| sample.record.spans.len() == 1;
+    let rows = samples(head, start, best);
+    let is_one_column = rows.iter().filter(|row| is_single(row)).count() * 2 > rows.len();
+    match side {
+        _ if known.is_some() || !is_one_column => best,
+        _ if is_spaced_table(&samples(head, start, spaced)) => spaced,
+        // Labels may have commas in them.
+        Side::Beside => Syntax { separator: b'\t', ..first },
+        Side::Main => best,
+    }
 }
 
-fn samples(head: &Text, syntax: Syntax) -> Vec<Sample<'_>> {
-    let (mut samples, mut offset, window) = (Vec::new(), 0, head.window());
-    while offset < window.len() && samples.len() < RECORDS_MAX {
-        let mut record = Record::default();
-        let bytes = &window[offset..][..record.split(&window[offset..], syntax)];
-        let is_cut = record.has_open_quote || offset + bytes.len() == window.len();
-        if is_cut && !head.is_complete() {
-            break;
-        }
-        if !record.is_blank() {
-            samples.push(Sample { offset, bytes, record, syntax });
-        }
-        offset += bytes.len();
-    }
-    samples
-}
-
-/// The most common number of fields. Single fields are titles unless there is nothing else.
-fn usual_width(samples: &[Sample<'_>]) -> usize {
-    let mut counts = BTreeMap::new();
-    for sample in samples.iter().filter(|sample| sample.record.spans.len() > 1) {
-        *counts.entry(sample.record.spans.len()).or_insert(0) += 1;
-    }
-    counts.into_iter().max_by_key(|(_, count)| *count).map_or(1, |(width, _)| width)
-}
-
-/// The header is among the records above the first one with numbers in it. It is the first with a
-/// well-known name, else the first with about the most names.
-fn header(samples: &[Sample<'_>], width: usize) -> Option<usize> {
-    let mut names = Vec::new();
-    for (at, sample) in samples.iter().enumerate().filter(|(_, sample)| !sample.is_title(width)) {
-        let fields: Vec<_> = sample.fields().filter(|field| !field.is_empty()).collect();
-        let numbers: Vec<_> = fields.iter().filter(|field| is_number(field)).collect();
-        let is_known = |field: &String| [ID, VECTOR, "embedding"].contains(&&*field.to_lowercase());
-        // pandas calls columns 0, 1, 2 and so on.
-        let is_counting = numbers.len() > 1
-            && numbers.iter().enumerate().all(|(at, number)| **number == at.to_string());
-        let is_full = fields.len() * 2 > width;
-        if fields.iter().any(|field| is_vector(field)) {
-            break;
-        }
-        if names.is_empty() && is_counting
-            || fields.iter().any(is_known)
-                && numbers.len() * 2 < fields.len()
-                && (is_full || numbers.is_empty())
-        {
-            let is_better = names.iter().all(|(_, count)| *count < fields.len());
-            if is_better && sample.record.filled_len() == fields.len() || is_counting {
-                return Some(at);
-            }
-        } else if is_full && !numbers.is_empty() {
-            break;
-        }
-        if is_full || numbers.is_empty() {
-            names.push((at, fields.iter().collect::<BTreeSet<_>>().len()));
-        }
-    }
-    let most = names.iter().map(|(_, count)| *count).max()?;
-    // The first column of a header often has no name.
-    let unnamed = |at: usize| usize::from(samples[at].record.spans[0].range.is_empty());
-    names.into_iter().find(|(at, count)| count + unnamed(*at) >= most).map(|(at, _)| at)
+/// Whether records that are split at spaces are a header and rows of numbers.
+fn is_spaced_table(samples: &[Sample<'_>]) -> bool {
+    let width = usual_width(samples);
+    let has_numbers = |row: &Sample<'_>| {
+        row.fits(width) && row.fields().filter(|it| is_number(it)).count() * 3 >= 2 * width
+    };
+    let Some(first_row) = samples.iter().position(has_numbers) else { return false };
+    // Names may be numbers, and then look like a row.
+    let (header, rows) = (&samples[first_row.saturating_sub(1)], &samples[first_row.max(1)..]);
+    let has_names = header.uncommented(width).is_some()
+        || !header.is_remark()
+            && (header.record.spans.len() == width || has_row_names(header, rows));
+    width > 2 && has_names && rows.iter().filter(|row| has_numbers(row)).count() * 2 > rows.len()
 }
 
 fn decimal(rows: &[Sample<'_>], syntax: Syntax) -> Decimal {
@@ -201,42 +205,5 @@ fn decimal(rows: &[Sample<'_>], syntax: Syntax) -> Decimal {
         (false, true, separator) if separator != b',' => Decimal::Comma,
         (_, _, b';') => Decimal::Unknown,
         _ => Decimal::Plain,
-    }
-}
-
-fn is_number(field: &str) -> bool {
-    field.ends_with(|last: char| last.is_numeric() || last == '.')
-        && number::plain(field, Decimal::Unknown) != Err(NumberError::NoNumber)
-}
-
-fn is_vector(field: &str) -> bool {
-    vector::may_be_vector(field) && vector::parse_vector(field).is_ok_and(|vector| vector.len() > 1)
-}
-
-impl Sample<'_> {
-    fn fields(&self) -> impl Iterator<Item = String> {
-        self.record.spans.iter().map(|span| {
-            let text = String::from_utf8_lossy(&self.bytes[span.range.clone()]);
-            span.content(&text, self.syntax).trim().to_owned()
-        })
-    }
-
-    /// Whether the record is a remark, or a single text above a wider table.
-    fn is_title(&self, width: usize) -> bool {
-        ["# ", "```", "sep="].iter().any(|start| self.bytes.starts_with(start.as_bytes()))
-            || width > 1 && self.record.filled_len() == 1
-    }
-
-    /// Whether the record has this width, and no field still looks quoted.
-    fn fits(&self, width: usize) -> bool {
-        let mut bare = self
-            .record
-            .spans
-            .iter()
-            .filter(|span| !span.is_quoted)
-            .map(|span| &self.bytes[span.range.clone()]);
-        let is_quoted =
-            |field: &[u8]| matches!(field, [b'\'', .., b'\''] | [.., b']', b'"' | b'\'']);
-        self.record.fault.is_none() && self.record.spans.len() == width && !bare.any(is_quoted)
     }
 }

@@ -11,7 +11,10 @@ use vicinal_types::limits::{COLUMNS_MAX, DIM_MAX};
 /// Fields of a record: the longest vector with a column for each number, and all other columns.
 pub(super) const FIELDS_MAX: usize = DIM_MAX as usize + COLUMNS_MAX;
 
-/// The bytes that structure a file. All are ASCII.
+/// The quote of a file without quotes. UTF-8 never has this byte.
+pub(super) const NO_QUOTE: u8 = 0xff;
+
+/// The bytes that structure a file. All are ASCII, but for [`NO_QUOTE`].
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Syntax {
     pub(super) separator: u8,
@@ -66,12 +69,16 @@ impl Record {
         let mut at = 0;
         loop {
             let first = at + spaces(&bytes[at..], syntax);
-            let is_quoted = bytes.get(first) == Some(&syntax.quote) && self.fault.is_none();
+            // In a list of words, a quote between tabs is a word.
+            let is_word = syntax.separator == b'\t' && bytes.get(first + 1) == Some(&b'\t');
+            let is_quoted =
+                bytes.get(first) == Some(&syntax.quote) && self.fault.is_none() && !is_word;
             let end = if is_quoted { self.quoted(bytes, first + 1, syntax) } else { None };
             at = end.unwrap_or_else(|| self.bare(bytes, at..first, syntax));
             if self.spans.len() > FIELDS_MAX {
                 self.spans.pop();
                 self.fault = Some("it has more fields than a row can have numbers and columns");
+                at += memchr2(b'\n', b'\r', &bytes[at..]).unwrap_or(bytes.len() - at);
             }
             match bytes[at..] {
                 [] => return at,
@@ -89,7 +96,9 @@ impl Record {
         loop {
             let Some(found) = bytes.get(at..).and_then(|rest| memchr2(quote, escape, rest)) else {
                 self.has_open_quote = true;
-                self.fault = Some("a quote is not closed; is the file whole?");
+                self.fault = Some(
+                    "a quote is not closed; is the file whole? With --quote none, quotes are text",
+                );
                 return None;
             };
             at += found;
@@ -106,7 +115,7 @@ impl Record {
         // Many programs write TSV without any quoting, so a quote is then part of the text.
         if separator != b'\t' || bytes[at - 1] == b'\\' {
             self.fault = Some(
-                "a quote is not closed, or text follows it; write a quote within quotes twice",
+                "a quote is not closed, or text follows it; write a quote within quotes twice, or give --quote none",
             );
         }
         None
@@ -158,6 +167,11 @@ impl Record {
     pub(super) fn is_blank(&self) -> bool {
         self.fault.is_none() && self.filled_len() == 0
     }
+}
+
+/// The line ends at the start of some bytes.
+pub(super) fn line_ends(bytes: &[u8]) -> usize {
+    bytes.iter().take_while(|byte| matches!(byte, b'\n' | b'\r')).count()
 }
 
 fn spaces(bytes: &[u8], syntax: Syntax) -> usize {

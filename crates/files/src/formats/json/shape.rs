@@ -1,32 +1,65 @@
 //! Finds out where a JSON file has its rows.
 
-use super::cursor::Cursor;
-use super::syntax::{Scanner, first_of_list, is_numbers, is_remark, members};
-use crate::error::{FileError, Result};
+use super::cursor::{Cursor, Outlined};
+use super::holder::{self, Holder, Pairs, is_vectors};
+use super::joining::Batch;
+use super::syntax::{Scanner, first_of_list, first_value, is_numbers, is_remark, pairs};
+use crate::error::{FileError, Result, listed, shown};
 use crate::input::text::Text;
-use crate::names::{ID, suggests_vectors};
+use crate::names::{ID, VECTOR, suggests_vectors};
+use crate::options::{Arrangement, ReadOptions, Side};
+use crate::values::vector::is_by_position;
 use vicinal_types::limits::COLUMNS_MAX;
 
-/// Objects around a list of rows. Weaviate has three: `data.Get.Article`.
-const DEPTH_MAX: usize = 4;
+/// The names of columns in Chroma, Cohere and LlamaIndex, and ours for them.
+const COLUMN_NAMES: [(&str, &str); 8] = [
+    ("ids", ID),
+    ("embeddings", "embedding"),
+    ("documents", "document"),
+    ("metadatas", "metadata"),
+    ("uris", "uri"),
+    ("embedding_dict", "embedding"),
+    ("metadata_dict", "metadata"),
+    ("text_id_to_ref_doc_id", "ref_doc_id"),
+];
 
-/// The keys under which exports have their rows.
-const ROW_LISTS: [&str; 6] = ["rows", "points", "hits", "objects", "data", "result"];
-
-/// Where the rows are.
+/// Where the rows are, and what the user should hear of that.
 #[derive(Clone, Debug)]
-pub(in crate::formats) enum Shape {
+pub(in crate::formats) struct Shape {
+    pub(super) places: Places,
+    pub(super) notes: Vec<String>,
+}
+
+/// Where the rows are. Several documents with the same paths may follow each other.
+#[derive(Clone, Debug)]
+pub(super) enum Places {
     /// One on each line.
     Lines,
     /// One on every second line, as Elasticsearch's bulk API takes them.
     Bulk,
+    /// Some on each line, as the batch API of OpenAI gives them.
+    Batch,
     /// One after the other, over several lines each.
     Sequence,
-    /// In the list that these keys lead to. Several such documents may follow each other.
+    /// In the list that these keys lead to.
     List(Vec<String>),
-    /// Each of these keys has a list with one column, as Chroma gives them.
-    Columns(Vec<String>),
+    /// The same, but each item is a single value.
+    Column(Vec<String>),
+    /// Each part is a list with one column, as Chroma gives them.
+    Columns(Vec<Part>),
+    /// The first part is an object with a row under each id. The others have further columns so.
+    Keyed(Vec<Part>),
 }
+
+/// A column, and the keys that lead to its values.
+#[derive(Clone, Debug)]
+pub(super) struct Part {
+    pub(super) name: String,
+    pub(super) path: Vec<String>,
+}
+
+/// Opens the file at its start.
+type Open<'a> = &'a dyn Fn() -> Result<Text>;
 
 /// Whether a text begins like JSON. A row of CSV can begin with a vector, too.
 pub(in crate::formats) fn begins(head: &str) -> bool {
@@ -49,85 +82,206 @@ fn without_remarks(mut head: &str) -> &str {
     }
 }
 
-fn first_value(head: &str) -> &str {
-    &head[..Scanner::default().end(head.as_bytes()).unwrap_or(head.len())]
-}
-
-/// Keys and values of an object that may be cut off.
-fn pairs(object: &str) -> Vec<(String, &str)> {
-    let found = members(object, 0..object.len()).found.into_iter();
-    found.map(|member| (member.key.into_owned(), &object[member.value])).collect()
+impl From<Places> for Shape {
+    fn from(places: Places) -> Self {
+        Self { places, notes: Vec::new() }
+    }
 }
 
 impl Shape {
-    /// `text` is the whole file, of which `head` is the start.
-    pub(in crate::formats) fn detect(head: &str, text: Text) -> Result<Self> {
+    /// `head` is the start of the file.
+    pub(in crate::formats) fn detect(
+        head: &str,
+        text: Open<'_>,
+        options: &ReadOptions,
+        side: Side,
+    ) -> Result<Self> {
         let head = without_remarks(head);
-        if head.starts_with('[') {
-            return Ok(if is_numbers(head) { Self::Sequence } else { Self::List(Vec::new()) });
-        }
         let first = first_value(head);
-        let top = pairs(first);
-        let is_by_index =
-            |value: &str| pairs(value).first().is_some_and(|(key, _)| key.parse::<i64>().is_ok());
-        let is_split =
-            ["columns", "data"].iter().all(|wanted| top.iter().any(|(key, _)| key == wanted))
-                && !is_row(&top);
-        if is_split || !top.is_empty() && top.iter().all(|(_, value)| is_by_index(value)) {
-            return Err(FileError::new(
-                "it has no object for each row; in pandas, write it with to_json(orient=\"records\")",
-            ));
+        let rest = head[first.len()..].trim_start_matches([' ', '\t', '\r', '\n', ',']);
+        let next = Some(first_value(without_remarks(rest))).filter(|next| !next.is_empty());
+        if head.starts_with('[') {
+            let is_column = side == Side::Beside && next.is_none();
+            let is_vector = is_numbers(head) && !is_column;
+            return Ok(if is_vector { Places::Sequence } else { of_list(first, Vec::new()) }.into());
         }
-        let is_column = |key: &str, value: &str| {
-            [ID, "ids"].contains(&key) && value.starts_with('[')
-                || suggests_vectors(key) && first_of_list(value) == Some('[')
-        };
-        if !is_row(&top) && top.iter().any(|(key, value)| is_column(key, value)) {
-            let mut keys = Cursor::new(text, None).keys_of_lists(COLUMNS_MAX)?;
-            // Chroma lists here which columns were asked for.
-            keys.retain(|key| key != "included");
-            return Ok(Self::Columns(keys));
+        let (top, path) = (pairs(first), options.rows_path.clone());
+        match options.arrangement {
+            Some(Arrangement::Keyed) => return keyed(text, path, false),
+            Some(Arrangement::Columns) => return columns(text, path),
+            Some(Arrangement::Objects) | None if !path.is_empty() => return stated(text, path),
+            Some(Arrangement::Objects) => return Ok(of_objects(head, first).into()),
+            None => {}
         }
-        if let Some(path) = path_to_rows(first, 0) {
-            return Ok(Self::List(path));
+        if Batch::is_line(&top) {
+            let note = "the ids are those of `custom_id`, followed by `-0`, `-1` and so on where a request has several vectors; --rows-as objects takes each line as it is";
+            return Ok(Self { places: Places::Batch, notes: vec![note.to_owned()] });
         }
-        if bulk_id(first).is_some() {
-            return Ok(Self::Bulk);
+        let has = |wanted: &str| top.iter().any(|(key, _)| key == wanted);
+        if has("columns") && has("data") && !has(ID) && next.is_none() {
+            return Err(no_objects());
         }
-        let mut lines = head.split(['\n', '\r']).filter(|line| !line.trim().is_empty());
-        let is_line =
-            lines.next().is_some_and(|line| line.trim_end().trim_end_matches(',') == first);
-        let is_lines = is_line || lines.next().is_some_and(|line| line.starts_with('{'));
-        Ok(if is_lines { Self::Lines } else { Self::Sequence })
+        let mut found = holder::find(&top, next);
+        // A long value may hide the keys behind it.
+        if found.is_none() && rest.is_empty() && !is_whole(first) {
+            found =
+                holder::find(&starts(&Cursor::of_members(text()?, Vec::new()).outline()?), None);
+        }
+        match found {
+            Some((Holder::List, path)) => Ok(of_rows(path, &top)),
+            Some((Holder::Keyed, path)) => keyed(text, path, true),
+            Some((Holder::Columns, path)) => columns(text, path),
+            None if is_by_index(&top) => Err(no_objects()),
+            None if bulk_id(first).is_some() => Ok(Places::Bulk.into()),
+            None => Ok(of_objects(head, first).into()),
+        }
     }
 }
 
-/// Whether an object has an id or a vector of its own.
-fn is_row(pairs: &[(String, &str)]) -> bool {
-    pairs.iter().any(|(key, value)| {
-        [ID, "_id", "pk"].contains(&&*key.to_lowercase()) && !value.starts_with('[')
-            || suggests_vectors(key) && is_numbers(value)
-    })
+fn is_whole(value: &str) -> bool {
+    Scanner::default().end(value.as_bytes()).is_some()
 }
 
-fn path_to_rows(object: &str, depth: usize) -> Option<Vec<String>> {
-    let mut pairs = pairs(object);
-    if depth == DEPTH_MAX || is_row(&pairs) || pairs.iter().any(|(_, value)| is_numbers(value)) {
-        return None;
-    }
-    // Under any other key, a list has to show that it holds rows and not the parts of one.
-    let holds_rows = |key: &str, list: &str| match first_of_list(list) {
-        Some('{' | ']') if ROW_LISTS.contains(&key) => true,
-        Some('{') => suggests_vectors(first_value(list[1..].trim_start())) || suggests_vectors(key),
-        Some(_) | None => false,
+fn no_objects() -> FileError {
+    FileError::new(
+        "it has no object for each row; in pandas, write it with to_json(orient=\"records\"), or say how it holds its rows with --rows-as",
+    )
+}
+
+/// Whether each member has its values by row number, as pandas writes them by default.
+fn is_by_index(top: &Pairs<'_>) -> bool {
+    let is_column = |(key, value): &(String, &str)| {
+        pairs(value).first().is_some_and(|(row, _)| row.parse::<i64>().is_ok())
+            && !(suggests_vectors(key) && is_by_position(value))
     };
-    pairs.sort_by_key(|(key, _)| !ROW_LISTS.contains(&&**key));
-    pairs.into_iter().find_map(|(key, value)| {
-        let mut path =
-            if holds_rows(&key, value) { Vec::new() } else { path_to_rows(value, depth + 1)? };
-        path.insert(0, key);
-        Some(path)
-    })
+    !top.is_empty() && top.iter().all(is_column)
+}
+
+fn starts(outline: &[Outlined]) -> Vec<(String, &str)> {
+    outline.iter().map(|member| (member.key.clone(), &*member.start)).collect()
+}
+
+/// Each document is a row.
+fn of_objects(head: &str, first: &str) -> Places {
+    let mut lines = head.split(['\n', '\r']).filter(|line| !line.trim().is_empty());
+    let is_line = lines.next().is_some_and(|line| line.trim_end().trim_end_matches(',') == first);
+    let is_lines = is_line || lines.next().is_some_and(|line| line.starts_with('{'));
+    if is_lines { Places::Lines } else { Places::Sequence }
+}
+
+fn of_list(start: &str, path: Vec<String>) -> Places {
+    match first_of_list(start) {
+        Some('{' | '[' | ']' | '/' | '#') | None => Places::List(path),
+        Some(_) => Places::Column(path),
+    }
+}
+
+fn of_rows(path: Vec<String>, top: &Pairs<'_>) -> Shape {
+    let others = top.iter().filter(|(key, value)| *key != path[0] && *value != "null");
+    let others: Vec<_> = others.map(|(key, _)| key).collect();
+    let notes = (!others.is_empty()).then(|| {
+        format!(
+            "the rows are those of the list {}; left out: {}; --rows-in names another list, and --rows-as objects makes each document a row",
+            shown(&path.join(".")),
+            listed(others)
+        )
+    });
+    Shape { places: Places::List(path), notes: Vec::from_iter(notes) }
+}
+
+/// The rows are in the list or object that the user named.
+fn stated(text: Open<'_>, path: Vec<String>) -> Result<Shape> {
+    let (key, outer) = path.split_last().expect("a path was given");
+    let outline = Cursor::of_members(text()?, outer.to_vec()).outline()?;
+    let Some(Outlined { start, .. }) = outline.iter().find(|member| member.key == *key) else {
+        let (key, keys) = (shown(key), listed(outline.iter().map(|member| &member.key)));
+        return Err(FileError(format!("it has no key {key} for --rows-in, but {keys}")));
+    };
+    match holder::find(&pairs(start), None) {
+        _ if start.starts_with('[') => Ok(of_list(start, path).into()),
+        Some((Holder::Columns, inner)) if inner.is_empty() => columns(text, path),
+        Some(_) | None => keyed(text, path, false),
+    }
+}
+
+fn part(outer: &[String], keys: &[&str]) -> Part {
+    let name = keys.join(".");
+    let usual = COLUMN_NAMES.iter().find(|(theirs, _)| *theirs == name);
+    Part {
+        name: usual.map_or(name, |(_, ours)| (*ours).to_owned()),
+        path: outer.iter().cloned().chain(keys.iter().map(|key| (*key).to_owned())).collect(),
+    }
+}
+
+/// Tells of the members that give no column. Empty ones are no loss.
+fn left_out(others: &[&Outlined], reason: &str) -> Option<String> {
+    let others = others.iter().filter(|it| !["null", "{}", "[]"].contains(&&*it.start));
+    let keys: Vec<_> = others.map(|member| &member.key).collect();
+    (!keys.is_empty()).then(|| format!("left out, as they {reason}: {}", listed(keys)))
+}
+
+/// The object at a path has a row under each id. Those beside it may have more columns.
+fn keyed(text: Open<'_>, path: Vec<String>, is_guessed: bool) -> Result<Shape> {
+    let place = if path.is_empty() { "the document".to_owned() } else { shown(&path.join(".")) };
+    let mut notes = Vec::from_iter(is_guessed.then(|| {
+        format!("each member of {place} is a row, and its key the id; --rows-as objects makes each document one row")
+    }));
+    let Some((key, outer)) = path.split_last() else {
+        return Ok(Shape {
+            places: Places::Keyed(vec![Part { name: VECTOR.to_owned(), path }]),
+            notes,
+        });
+    };
+    let outline = Cursor::of_members(text()?, outer.to_vec()).outline()?;
+    let (main, others): (Vec<_>, Vec<_>) = outline.iter().partition(|member| member.key == *key);
+    let ids = main.first().map(|main| pairs(&main.start)).unwrap_or_default();
+    let has_ids = |member: &&Outlined| {
+        let own = pairs(&member.start);
+        own.iter().take(64).any(|(key, _)| ids.iter().any(|(id, _)| id == key))
+    };
+    let (columns, others): (Vec<_>, Vec<_>) = others.into_iter().partition(has_ids);
+    notes.extend(left_out(&others, "are not keyed by the same ids"));
+    let keys = std::iter::once(key).chain(columns.iter().map(|member| &member.key));
+    Ok(Shape { places: Places::Keyed(keys.map(|key| part(outer, &[key])).collect()), notes })
+}
+
+/// The lists of the object at a path are columns, if they are as long as that of the vectors.
+fn columns(text: Open<'_>, path: Vec<String>) -> Result<Shape> {
+    let outline = Cursor::of_members(text()?, path.clone()).outline()?;
+    let mut lists = Vec::new();
+    for member in &outline {
+        if let Some(count) = member.count {
+            // Chroma lists in `included` which columns were asked for.
+            let is_column = !["included", "shape"].contains(&&*member.key);
+            lists.extend(is_column.then(|| (part(&path, &[&member.key]), count, member)));
+        } else if suggests_vectors(&member.key) && member.start.starts_with('{') {
+            let inner = Cursor::of_members(text()?, part(&path, &[&member.key]).path).outline()?;
+            let inner = inner.iter().filter_map(|it| Some((&it.key, it.count.filter(|n| *n > 0)?)));
+            lists.extend(
+                inner.map(|(key, count)| (part(&path, &[&member.key, key]), count, member)),
+            );
+        }
+    }
+    if lists.len() > COLUMNS_MAX {
+        return Err(FileError(format!(
+            "it has more than {COLUMNS_MAX} lists; write one object for each row, or give --rows-as keyed if their keys are ids"
+        )));
+    }
+    let is_vectors = |member: &Outlined| member.count.is_none() || is_vectors(&member.start);
+    let main = lists
+        .iter()
+        .max_by_key(|(part, count, member)| (is_vectors(member), part.name == ID, *count));
+    let rows = main.map(|(_, count, _)| *count);
+    // A list that is surely a column stays, and its other length is then an error.
+    let is_sure =
+        |name: &str| COLUMN_NAMES.iter().any(|(_, ours)| *ours == name) || name == "texts";
+    lists.retain(|(part, count, _)| Some(*count) == rows || *count > 0 && is_sure(&part.name));
+    let is_used = |member: &Outlined| lists.iter().any(|(.., used)| used.key == member.key);
+    let others: Vec<_> = outline.iter().filter(|it| !is_used(it) && it.key != "included").collect();
+    let notes = left_out(&others, "do not have one item for each row")
+        .map(|note| format!("{note}; --rows-as objects makes each document one row"));
+    let parts = lists.iter().map(|(part, ..)| part.clone()).collect();
+    Ok(Shape { places: Places::Columns(parts), notes: Vec::from_iter(notes) })
 }
 
 /// The id in an action of the bulk API, as JSON; none if the line is no such action.

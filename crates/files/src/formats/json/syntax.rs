@@ -3,11 +3,15 @@
 //! `serde_json` reads strings and checks documents. It cannot cut the rows: it refuses the `NaN`
 //! that Python writes, and it rounds numbers before their column's type is known.
 
-use super::KEYS_MAX;
 use crate::error::shown;
+use crate::names::{LONG_DIM_MIN, suggests_vectors};
 use crate::values::cell::Cell;
+use crate::values::vector::is_by_position;
 use std::borrow::Cow;
 use std::ops::Range;
+
+/// Different keys of all rows. Each of them costs time in every row.
+pub(super) const KEYS_MAX: usize = 8_192;
 
 /// Looks for the end of one value, whose bytes may come in pieces.
 #[derive(Default)]
@@ -103,6 +107,40 @@ pub(super) fn members(text: &str, part: Range<usize>) -> Members<'_> {
         rest => format!("it is not JSON: {expected} is expected at {}", shown(rest)),
     });
     Members { found, fault }
+}
+
+/// The places of the items of the list that fills this part of a text, up to its first fault.
+pub(super) fn items(text: &str, part: Range<usize>) -> impl Iterator<Item = Range<usize>> {
+    let mut rest = text[part.clone()].strip_prefix('[').unwrap_or_default();
+    std::iter::from_fn(move || {
+        rest = rest.trim_start_matches([' ', '\t', '\r', '\n', ',']);
+        let len = Scanner::default().end(rest.as_bytes()).unwrap_or(rest.len());
+        let start = part.end - rest.len();
+        rest = &rest[len..];
+        (len > 0).then_some(start..start + len)
+    })
+}
+
+/// The keys and values of an object that may be cut off.
+pub(super) fn pairs(object: &str) -> Vec<(String, &str)> {
+    let found = members(object, 0..object.len()).found.into_iter();
+    found.map(|member| (member.key.into_owned(), &object[member.value])).collect()
+}
+
+/// The value at the start of a text, or all of the text if it is cut off.
+pub(super) fn first_value(text: &str) -> &str {
+    &text[..Scanner::default().end(text.as_bytes()).unwrap_or(text.len())]
+}
+
+/// Whether a value is a list of numbers, or a typed array of JavaScript.
+pub(super) fn is_vector(value: &str) -> bool {
+    is_numbers(value) || is_by_position(value)
+}
+
+/// Whether a member holds a vector, by its name or by its length.
+pub(super) fn holds_vector(key: &str, value: &str) -> bool {
+    let is_long = || value.bytes().filter(|byte| *byte == b',').nth(LONG_DIM_MIN - 2).is_some();
+    is_vector(value) && suggests_vectors(key) || is_numbers(value) && (key == "values" || is_long())
 }
 
 /// The content of a string with its quotes.

@@ -25,7 +25,7 @@ pub(crate) struct BadRows {
 /// The failure of an import that a bad row stops.
 pub(super) fn refusal(row: &BadRow) -> Failure {
     let column = if row.reason.starts_with("column") && row.id.is_some() {
-        ", --leave-out a column"
+        ", --leave-out a column, and --type gives it another type"
     } else {
         ""
     };

@@ -3,7 +3,7 @@
 use super::bad_rows::BadRows;
 use super::ids::Existing;
 use super::options::{CHUNK, Mode, Options};
-use super::preparation::{create, existing, lay_out};
+use super::preparation::{create, existing, lay_out, survey};
 use super::writing::{Destination, Loaded, Writing};
 use crate::failure::Failure;
 use crate::{indexing, output};
@@ -29,13 +29,35 @@ struct Feed {
 pub(crate) async fn load(
     client: &Client,
     name: &str,
-    mut source: Source,
+    source: Source,
     options: &Options,
 ) -> Result<Loaded, Failure> {
-    let started = SystemClock.now();
+    let (started, collection) = (SystemClock.now(), client.collection(name));
+    let mut loaded = send(client, name, source, options, started).await?;
+    if options.wait_indexed {
+        collection.flush(FlushUntil::Sealed).await?;
+        indexing::wait(&collection).await?;
+        loaded.indexed_s = Some(seconds_since(started));
+    }
+    Ok(loaded)
+}
+
+async fn send(
+    client: &Client,
+    name: &str,
+    mut source: Source,
+    options: &Options,
+    started: Instant,
+) -> Result<Loaded, Failure> {
     let bad = BadRows::new(&options.on_bad_row, &source)?;
     let existing = existing(client, name, &source, options).await?;
     let bar = show_progress(&mut source);
+    survey(&mut source, existing.as_ref()).inspect_err(|_| bar.finish_and_clear())?;
+    if existing.is_some() && source.is_empty() {
+        bar.finish_and_clear();
+        output::note("there are no rows to import");
+        return Ok(Loaded { seconds: seconds_since(started), ..Loaded::default() });
+    }
     let laid_out = lay_out(&mut source, existing.as_ref(), options).await;
     bar.finish_and_clear();
     let (layout, repeats) = laid_out?;
@@ -57,8 +79,7 @@ pub(crate) async fn load(
     }
     let (collection, rows) =
         (client.collection(name), existing.as_ref().map_or(0, |existing| existing.rows));
-    let writing =
-        Writing::new(Destination { collection: collection.clone(), rows, size }, &layout, options);
+    let writing = Writing::new(Destination { collection, rows, size }, &layout, options);
     let bar = output::rows_bar(total, "importing");
     let written = write(&mut feed, writing, &bar, options.rate).await;
     bar.finish_and_clear();
@@ -75,11 +96,6 @@ pub(crate) async fn load(
         .map_err(|_| Failure::new("reading stopped before the end of the files"))?;
     later_notes.iter().filter(|note| !notes.contains(note)).for_each(output::note);
     (loaded.bad_rows, loaded.seconds) = (feed.bad.finish(), seconds_since(started));
-    if options.wait_indexed {
-        collection.flush(FlushUntil::Sealed).await?;
-        indexing::wait(&collection).await?;
-        loaded.indexed_s = Some(seconds_since(started));
-    }
     Ok(loaded)
 }
 

@@ -89,16 +89,20 @@ fn declared(
     file.spec().map(Some)
 }
 
-/// Surveys the files, and decides which of their columns go where.
+/// Reads the files once, to learn their columns.
+pub(super) fn survey(source: &mut Source, existing: Option<&Existing>) -> Result<(), Failure> {
+    if let Some(existing) = existing {
+        source.keep_whole(existing.spec.columns.iter().map(|column| column.name.clone()).collect());
+    }
+    Ok(source.survey()?)
+}
+
+/// Decides which columns of surveyed files go where.
 pub(crate) async fn lay_out(
     source: &mut Source,
     existing: Option<&Existing>,
     options: &Options,
 ) -> Result<(Layout, Repeats), Failure> {
-    if let Some(existing) = existing {
-        source.keep_whole(existing.spec.columns.iter().map(|column| column.name.clone()).collect());
-    }
-    source.survey()?;
     if let Some(row) = source.first_malformed().filter(|_| options.on_bad_row == OnBadRow::Stop) {
         return Err(refusal(row));
     }

@@ -106,3 +106,58 @@ fn a_file_with_a_declaration_makes_that_collection_even_without_rows() {
         assert_eq!(desk.ask("describe -c", &[name])[0]["vectors"][0]["metric"], "ip");
     }
 }
+
+#[test]
+fn an_export_of_no_rows_imports_as_none_38() {
+    let desk = Desk::new();
+    desk.ask("import -c c", &[&desk.file("a.csv", "id,word,vector\na,x,[1 0]\n")]);
+    for name in ["none.jsonl", "none.csv", "none.parquet"] {
+        let file = desk.directory.path().join(name).display().to_string();
+        desk.server.run(&["export", "-c", "c", "--filter", "false", &file]);
+        for command in ["import -c c", "import -c c --update"] {
+            assert_eq!(desk.ask(command, &[&file])[0]["rows"], 0, "{name}");
+        }
+    }
+    let error = desk.server.fails(&["import", "-c", "new", &desk.file("empty.jsonl", "")]);
+    assert!(error.contains("it is empty, so it has no rows"), "{error}");
+}
+
+#[test]
+fn the_longest_texts_come_back_from_every_export_38() {
+    let desk = Desk::new();
+    let (long, json) = ("é, \"x\"\n".repeat(1 << 19), json!({ "a": "x".repeat((4 << 20) - 8) }));
+    let row = |id: i32| json!({ "id": id, "text": long, "meta": json, "vector": [id, 0] });
+    let rows: String = (0..3).map(|id| format!("{}\n", row(id))).collect();
+    desk.ask("import -c c", &[&desk.file("long.jsonl", rows)]);
+    for name in ["jsonl", "csv", "parquet"] {
+        let file = desk.directory.path().join(format!("out.{name}")).display().to_string();
+        desk.server.run(&["export", "-c", "c", &file]);
+        assert_eq!(desk.ask("import -c", &[name, &file])[0]["rows"], 3);
+        let found = &desk.ask("search -k 1 --vector 2,0 -c", &[name])[0];
+        assert!(found["text"] == long && found["meta"] == json, "{name}");
+    }
+}
+
+#[test]
+fn the_name_of_a_file_cannot_steer_the_terminal_38() {
+    let desk = Desk::new();
+    let file = desk.file("a\x1b[2J\u{202e}.csv", "id,vector\n1,[1 0]\n2,\n");
+    let error = desk.server.fails(&["import", "-c", "c", &file]);
+    assert!(error.contains("a\\u001b[2J\\u202e.csv: row 1"), "{error:?}");
+}
+
+#[test]
+fn an_alias_is_set_moved_listed_and_dropped() {
+    let desk = Desk::new();
+    desk.ask("import -c one", &[&desk.file("a.csv", "vector\n[1 0]\n")]);
+    desk.ask("import -c two", &[&desk.file("b.csv", "vector\n[1 0]\n[2 0]\n")]);
+    assert_eq!(desk.ask("alias set live one", &[])[0]["previous"], Json::Null);
+    let moved = desk.server.run(&["alias", "set", "live", "two"]);
+    assert_eq!(moved.trim(), "`live` means `two`, no longer `one`");
+    assert_eq!(desk.server.run(&["count", "-c", "live"]).trim(), "2");
+    assert_eq!(desk.ask("alias list", &[]), [json!({ "alias": "live", "collection": "two" })]);
+    assert!(desk.server.fails(&["alias", "set", "live", "three"]).contains("`three`"));
+    desk.server.run(&["alias", "drop", "live"]);
+    assert!(desk.ask("aliases list", &[]).is_empty());
+    assert!(desk.server.fails(&["alias", "drop", "live"]).contains("`live`"));
+}

@@ -1,7 +1,8 @@
-//! Reads the 96-bit timestamps written by Spark, Hive and Impala as microseconds.
+//! The types in which the columns of Parquet are read, where the library's own choice would harm.
 //!
-//! By default the reader converts them to nanoseconds, which can overflow 64 bits. For example
-//! 9999-12-31, which stands for "no end", would become a day in 1816.
+//! * The 96-bit timestamps of Spark, Hive and Impala become microseconds. As nanoseconds they can
+//!   overflow 64 bits: 9999-12-31, which stands for "no end", would become a day in 1816.
+//! * Strings and blobs become views. Otherwise a long value of a dictionary is copied for each row.
 
 use arrow_schema::{DataType, Field, FieldRef, Schema, TimeUnit};
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions};
@@ -18,26 +19,29 @@ pub(super) fn metadata<R: ChunkReader>(input: &R) -> Result<ArrowReaderMetadata>
     let metadata = ArrowReaderMetadata::load(input, options.clone())?;
     let columns = metadata.parquet_schema().columns();
     let mut leaves = columns.iter().map(|column| column.physical_type());
-    if leaves.clone().all(|leaf| leaf != PhysicalType::INT96) {
+    let is_changed = |leaf| matches!(leaf, PhysicalType::INT96 | PhysicalType::BYTE_ARRAY);
+    if !leaves.clone().any(is_changed) {
         return Ok(metadata);
     }
-    let fields = metadata.schema().fields().iter().map(|field| in_micros(field, &mut leaves));
+    let fields = metadata.schema().fields().iter().map(|field| as_read(field, &mut leaves));
     let schema = Arc::new(Schema::new(fields.collect::<Vec<_>>()));
     ArrowReaderMetadata::try_new(Arc::clone(metadata.metadata()), options.with_schema(schema))
 }
 
-/// Changes every 96-bit timestamp in the field to microseconds. `leaves` yields the physical types
-/// of this field's leaves, then those of later fields.
-fn in_micros(field: &FieldRef, leaves: &mut impl Iterator<Item = PhysicalType>) -> FieldRef {
+/// The field with the types to read. `leaves` yields the physical types of its leaves, then those
+/// of later fields.
+fn as_read(field: &FieldRef, leaves: &mut impl Iterator<Item = PhysicalType>) -> FieldRef {
     #[expect(clippy::wildcard_enum_match_arm, reason = "Arrow's other types hold no fields")]
     let kind = match field.data_type() {
-        DataType::List(item) => DataType::List(in_micros(item, leaves)),
-        DataType::Map(entries, sorted) => DataType::Map(in_micros(entries, leaves), *sorted),
+        DataType::List(item) => DataType::List(as_read(item, leaves)),
+        DataType::Map(entries, sorted) => DataType::Map(as_read(entries, leaves), *sorted),
         DataType::Struct(fields) => {
-            DataType::Struct(fields.iter().map(|field| in_micros(field, leaves)).collect())
+            DataType::Struct(fields.iter().map(|field| as_read(field, leaves)).collect())
         }
         single => match leaves.next() {
             Some(PhysicalType::INT96) => DataType::Timestamp(TimeUnit::Microsecond, None),
+            Some(PhysicalType::BYTE_ARRAY) if *single == DataType::Utf8 => DataType::Utf8View,
+            Some(PhysicalType::BYTE_ARRAY) if *single == DataType::Binary => DataType::BinaryView,
             Some(_) | None => single.clone(),
         },
     };
