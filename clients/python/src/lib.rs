@@ -30,6 +30,12 @@ mod _native {
     #[pymodule_export]
     use crate::key_line::KeyLine;
 
+    /// The name itself if a column may have it, else a similar one in ASCII.
+    #[pyo3::pyfunction]
+    fn column_name(wanted: &str) -> String {
+        vicinal_client::column_name(wanted)
+    }
+
     #[pymodule_export]
     const VERSION: &str = env!("CARGO_PKG_VERSION");
 }

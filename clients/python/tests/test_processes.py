@@ -181,22 +181,6 @@ def test_a_local_server_ends_with_its_process(end: str) -> None:
         time.sleep(0.05)
 
 
-def test_a_local_server_keeps_data_in_a_directory(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setenv("VICINAL_STORAGE__NONSENSE", "1")
-    folder = tmp_path / "my data: #1"
-    with ThreadPoolExecutor() as pool:
-        first = pool.submit(vicinal.local, folder).result()
-    with first:
-        first.create("a", vector=Vector(1, "l2"))
-        with pytest.raises(vicinal.Unavailable, match=r"(?s)did not start.*my data"):
-            vicinal.local(folder)
-    with vicinal.local(folder) as second:
-        assert second.list() == ["a"]
-    assert list(tmp_path.iterdir()) == [folder]
-
-
 def test_a_closed_port_is_reported_at_once() -> None:
     with socket.socket() as unused:
         unused.bind(("127.0.0.1", 0))

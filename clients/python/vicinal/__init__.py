@@ -11,7 +11,7 @@ print(words.search([0.9, 0.1], k=1, columns=["word"]))
 from ._asynchronous import AsyncCollection, AsyncDatabase, connect_async
 from ._blocking import Collection, Database, connect
 from ._data.declaration import Column, Vector
-from ._data.rows import Hits, Rows
+from ._data.rows import Hits, Pages, Rows
 from ._local import LocalDatabase, local
 from ._native import VERSION as _VERSION
 from .errors import (
@@ -50,6 +50,7 @@ __all__ = [
     "InvalidArgument",
     "LocalDatabase",
     "NotFound",
+    "Pages",
     "PermissionDenied",
     "ResourceExhausted",
     "Rows",

@@ -2,14 +2,14 @@
 
 import os
 from collections.abc import Generator, Sequence
-from typing import Any, Self, Unpack
+from typing import Any, NoReturn, Self, Unpack
 
-from ._api import backups, catalogue, reading, searching, writing
+from ._api import backups, catalogue, creating, reading, searching, writing
 from ._api.handles import CollectionHandle, DatabaseHandle
 from ._channel import AsyncChannel
 from ._data.declaration import Declaration
 from ._settings import resolve
-from .types import ConnectOptions
+from .types import ConnectOptions, Metric, Progress
 
 
 class AsyncCollection(CollectionHandle):
@@ -31,19 +31,37 @@ class AsyncCollection(CollectionHandle):
     scroll = reading.scroll
     export = reading.export
     aggregate = reading.aggregate
+    to_pandas = reading.to_pandas
+    to_polars = reading.to_polars
+    to_arrow = reading.to_arrow
 
     search = searching.search
     search_batch = searching.search_batch
     search_pages = searching.search_pages
     explain = searching.explain
 
+    def __len__(self) -> NoReturn:
+        raise TypeError("`len` cannot wait for the server; use `await collection.count()`")
+
 
 class AsyncDatabase(DatabaseHandle):
     """A `Database` whose methods are awaited. It is not tied to one event loop."""
 
-    async def create(self, name: str, **declared: Unpack[Declaration]) -> AsyncCollection:
+    async def create(
+        self,
+        name: str,
+        data: object = None,
+        *,
+        ids: object = None,
+        metric: Metric | None = None,
+        exist_ok: bool = False,
+        progress: Progress = None,
+        **declared: Unpack[Declaration],
+    ) -> AsyncCollection:
         """Creates a collection. See `Database.create`."""
-        await catalogue.create(self, name, declared)
+        await creating.create(
+            self, name, data, declared, ids=ids, metric=metric, exist_ok=exist_ok, progress=progress
+        )
         return self.collection(name)
 
     def collection(self, name: str) -> AsyncCollection:
@@ -51,6 +69,11 @@ class AsyncDatabase(DatabaseHandle):
         return AsyncCollection(self._channel, name)
 
     __getitem__ = collection
+
+    def __contains__(self, name: str) -> NoReturn:
+        raise TypeError(
+            f"`in` cannot wait for the server; use `{name!r} in await connection.list()`"
+        )
 
     apply = catalogue.apply
     list = catalogue.list_collections

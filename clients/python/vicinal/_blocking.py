@@ -6,18 +6,19 @@ import sys
 from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Sequence
 from typing import Any, ParamSpec, Self, TypeVar, Unpack
 
-from ._api import backups, catalogue, reading, searching, writing
+from ._api import backups, catalogue, creating, reading, searching, writing
 from ._api.handles import CollectionHandle, DatabaseHandle
 from ._channel import Channel
 from ._data.declaration import Declaration
+from ._data.rows import Pages
 from ._settings import resolve
-from .types import ConnectOptions
+from .types import ConnectOptions, Metric, Progress
 
 P = ParamSpec("P")
 T = TypeVar("T")
 
 
-def _run(coroutine: Coroutine[Any, Any, T]) -> T:
+def run(coroutine: Coroutine[Any, Any, T]) -> T:
     """Runs an operation on a blocking channel, where it ends in its first step."""
     try:
         coroutine.send(None)
@@ -30,32 +31,33 @@ def _run(coroutine: Coroutine[Any, Any, T]) -> T:
 def _blocking(operation: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, T]:
     @functools.wraps(operation)
     def method(*args: P.args, **kwargs: P.kwargs) -> T:
-        return _run(operation(*args, **kwargs))
+        return run(operation(*args, **kwargs))
 
     return method
 
 
-def _iterating(
-    operation: Callable[P, AsyncGenerator[T, None]],
-) -> Callable[P, Generator[T, None, None]]:
+def _iterating(operation: Callable[P, AsyncGenerator[T, None]]) -> Callable[P, Pages[T]]:
     @functools.wraps(operation)
-    def method(*args: P.args, **kwargs: P.kwargs) -> Generator[T, None, None]:
-        pages = operation(*args, **kwargs)
-        # A running asyncio loop would adopt the generator, and close it when the loop ends.
-        hooks = sys.get_asyncgen_hooks()
-        sys.set_asyncgen_hooks(None, None)
-        step = pages.asend(None)
-        sys.set_asyncgen_hooks(*hooks)
-        try:
-            while True:
-                yield _run(step)
-                step = pages.asend(None)
-        except StopAsyncIteration:
-            return
-        finally:
-            _run(pages.aclose())
+    def method(*args: P.args, **kwargs: P.kwargs) -> Pages[T]:
+        return Pages(_stepped(operation(*args, **kwargs)))
 
     return method
+
+
+def _stepped(pages: AsyncGenerator[T, None]) -> Generator[T, None, None]:
+    # A running asyncio loop would adopt the generator, and close it when the loop ends.
+    hooks = sys.get_asyncgen_hooks()
+    sys.set_asyncgen_hooks(None, None)
+    step = pages.asend(None)
+    sys.set_asyncgen_hooks(*hooks)
+    try:
+        while True:
+            yield run(step)
+            step = pages.asend(None)
+    except StopAsyncIteration:
+        return
+    finally:
+        run(pages.aclose())
 
 
 class Collection(CollectionHandle):
@@ -77,19 +79,39 @@ class Collection(CollectionHandle):
     scroll = _iterating(reading.scroll)
     export = _iterating(reading.export)
     aggregate = _blocking(reading.aggregate)
+    to_pandas = _blocking(reading.to_pandas)
+    to_polars = _blocking(reading.to_polars)
+    to_arrow = _blocking(reading.to_arrow)
 
     search = _blocking(searching.search)
     search_batch = _blocking(searching.search_batch)
     search_pages = _iterating(searching.search_pages)
     explain = _blocking(searching.explain)
 
+    def __len__(self) -> int:
+        return self.count()
+
 
 class Database(DatabaseHandle):
     """A connection to a database of a server. `db["words"]` is one of its collections."""
 
-    def create(self, name: str, **declared: Unpack[Declaration]) -> Collection:
-        """Creates a collection.
+    def create(
+        self,
+        name: str,
+        data: object = None,
+        *,
+        ids: object = None,
+        metric: Metric | None = None,
+        exist_ok: bool = False,
+        progress: Progress = None,
+        **declared: Unpack[Declaration],
+    ) -> Collection:
+        """Creates a collection, from a declaration or from its first rows.
 
+        data, ids, progress: rows to insert, as in `Collection.insert`. They show the columns that
+            are not declared. Without ids, they are numbered from 0.
+        metric: the metric of the vectors in `data`, by default "l2".
+        exist_ok: open the collection if it exists with the declared columns.
         vector: a `Vector` for the column named "vector".
         columns: a type, a `Column` or a `Vector` for each further column.
         id: `int` (the default) or `str`.
@@ -100,7 +122,18 @@ class Database(DatabaseHandle):
         replicas: the voting copies of each shard in a cluster: 1, 3, 5 or 7. By default at most 3.
         readers: further copies that only answer reads.
         """
-        _run(catalogue.create(self, name, declared))
+        run(
+            creating.create(
+                self,
+                name,
+                data,
+                declared,
+                ids=ids,
+                metric=metric,
+                exist_ok=exist_ok,
+                progress=progress,
+            )
+        )
         return self.collection(name)
 
     def collection(self, name: str) -> Collection:
@@ -156,5 +189,5 @@ def connect(
     discover: also use the addresses that nodes advertise. It is the default with several addresses.
     """
     channel = Channel(resolve(address, options, os.environ))
-    _run(channel.connection())
+    run(channel.connection())
     return Database(channel)

@@ -5,13 +5,13 @@ from __future__ import annotations
 import itertools
 import os
 import threading
-import warnings
 import weakref
 from collections.abc import Awaitable, Callable, Generator
 from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
 
 from ._native import Bell, Call, Connection, KeyLine, connect
 from ._settings import Settings
+from ._warning import warn
 from .errors import InvalidArgument
 from .types import Message
 
@@ -51,7 +51,7 @@ class Channel:
             self._process = os.getpid()
             for address in self._connection.left_out():
                 reason = "it belongs to another cluster than the other addresses"
-                warnings.warn(f"{address} is left out: {reason}", RuntimeWarning, stacklevel=2)
+                warn(f"{address} is left out: {reason}", RuntimeWarning)
         return self._connection
 
     async def call(self, method: str, request: Message) -> Any:

@@ -1,84 +1,244 @@
 """A collection of texts with metadata, for the vector stores of LangChain and LlamaIndex."""
 
 import contextlib
-from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Unpack
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from typing import Any, NamedTuple, TypeAlias, TypeVar
 
-from ._blocking import Database
+from ._api.handles import channel_of, remote_of
+from ._asynchronous import AsyncDatabase
+from ._blocking import Database, connect, run
+from ._channel import Channel
+from ._conditions import ALWAYS, Bindings, Condition, Place
 from ._data.declaration import Vector
 from ._data.frames import SLICE_ROWS
+from ._data.schema import Schema
+from ._data.values import JsonString, is_mapping, shown
+from ._names import suggestion
+from ._warning import warn
 from .errors import AlreadyExists, InvalidArgument, NotFound
-from .types import Message, Metric, Parameters, SearchOptions
+from .types import Message, Metric
+
+T = TypeVar("T")
+
+Connection: TypeAlias = Database | AsyncDatabase | str | None
+"""A connection of either kind, an address, or None for the default address."""
+
+Selection: TypeAlias = "Callable[[Keys], Condition] | None"
+"""Builds a filter once the collection's columns are known."""
+
+
+class Names(NamedTuple):
+    """The columns of a store."""
+
+    text: str
+    metadata: str
+    vector: str | None
+
+
+class Entry(NamedTuple):
+    """A document, or a hit."""
+
+    id: str
+    text: str
+    metadata: Message
+    vector: Any = None
+    more: Mapping[str, Any] = {}
+    """The further columns of a store. A collection may lack them."""
+    added_keys: Collection[str] = ()
+    """The keys of the metadata that are the framework's, and need no column."""
+    similarity: float = 0.0
+
+
+class Keys:
+    """Finds the keys of metadata in a collection, for one filter."""
+
+    def __init__(self, schema: Schema, names: Names) -> None:
+        self._schema, self._names, self.bindings = schema, names, Bindings()
+
+    def __getitem__(self, key: str) -> Place:
+        if self._names.metadata in self._schema.scalars:
+            return self.column(self._names.metadata).below(key, key)
+        is_path = "." in key and key not in self._schema.scalars
+        return Place(key, None, self.bindings) if is_path else self.column(key)
+
+    def column(self, name: str) -> Place:
+        return Place(name, self._schema.scalar(name), self.bindings)
+
+    def has_id(self, ids: Iterable[object]) -> Condition:
+        test = f"id in {self.bindings.value(_keys(ids, self._schema))}"
+        return Condition(test, f"not ({test})")
 
 
 class Documents:
-    """The first write creates the collection, since it shows the dimension. Until then it is empty."""
+    """The first write creates the collection, since it shows the dimension. Until then it is empty.
+
+    In a collection without the column for metadata, the other scalar columns are the metadata.
+    """
 
     def __init__(
-        self, database: Database, name: str, metric: Metric, columns: Mapping[str, object]
+        self,
+        database: Connection,
+        name: str,
+        metric: Metric,
+        names: Names,
+        more: Mapping[str, object] | None = None,
     ) -> None:
-        self.database, self.collection = database, database[name]
+        self.database = _blocking(database)
+        self.collection = self.database[name]
         self._metric: Metric = metric
-        self._columns = columns
+        self._names, self._more = names, more or {}
 
-    def upsert(self, rows: Sequence[Message]) -> None:
+    def upsert(self, entries: Sequence[Entry]) -> None:
+        def attempt(schema: Schema) -> None:
+            self.collection.upsert([self._row(entry, schema) for entry in entries])
+
+        if not entries:
+            return
         try:
-            self.collection.upsert(rows)
+            self._with_schema(attempt)
         except NotFound:
-            vector = Vector(len(rows[0]["vector"]), self._metric)
+            text, metadata, vector = self._names
+            embedding = Vector(len(entries[0].vector), self._metric)
+            columns = {vector or "vector": embedding, text: str, metadata: dict, **self._more}
             with contextlib.suppress(AlreadyExists):
-                self.database.create(
-                    self.collection.name, id=str, vector=vector, columns=self._columns
-                )
-            self.collection.upsert(rows)
+                self.database.create(self.collection.name, id=str, columns=columns)
+            run(remote_of(self.collection).fresh_schema())
+            self._with_schema(attempt)
 
-    def search(self, vector: object, k: int, **options: Unpack[SearchOptions]) -> list[Message]:
-        """Adds a `similarity` to each row, which is higher for nearer rows under every metric."""
-        options.setdefault("columns", "*")
-        try:
+    def search(self, vector: object, k: int, selection: Selection, given: Message) -> list[Entry]:
+        """The similarity is higher for nearer rows under every metric."""
+
+        def attempt(schema: Schema) -> list[Entry]:
+            options: Message = {"columns": "*", "vector_column": self._names.vector}
+            options |= given | self._filter(selection, schema)
             hits = self.collection.search(vector, k, **options)
+            scores = hits.scores if hits.higher_is_nearer else 1 / (1 + hits.scores.astype(float))
+            pairs = zip(hits, scores.tolist(), strict=True)
+            return [self._entry(row, schema)._replace(similarity=score) for row, score in pairs]
+
+        try:
+            return self._with_schema(attempt)
+        except NotFound as error:
+            warn(f"nothing is found, since {error}", RuntimeWarning)
+            return []
+
+    def get(self, ids: Iterable[object]) -> list[Entry]:
+        ids = list(ids)
+
+        def pages(schema: Schema) -> Iterable[Iterable[Message]]:
+            keys = _keys(ids, schema)
+            starts = range(0, len(keys), SLICE_ROWS)
+            return (self.collection.get(keys[start : start + SLICE_ROWS]) for start in starts)
+
+        return self._read(pages)
+
+    def where(self, selection: Selection) -> list[Entry]:
+        return self._read(lambda schema: self.collection.scroll(**self._filter(selection, schema)))
+
+    def delete(self, ids: Any, selection: Selection, given: Message) -> None:
+        def attempt(schema: Schema) -> None:
+            options = self._filter(selection, schema)
+            if selection and not options and ids is None:
+                raise InvalidArgument(
+                    "the filter, or one of its alternatives, has no test and would delete everything"
+                )
+            keys = ids if ids is None else _keys([ids] if isinstance(ids, str) else ids, schema)
+            self.collection.delete(keys, **given | options)
+
+        with contextlib.suppress(NotFound):
+            self._with_schema(attempt)
+
+    def _with_schema(self, attempt: Callable[[Schema], T]) -> T:
+        async def checked(schema: Schema) -> T:
+            if self._names.text not in schema.scalars:
+                hint = suggestion(self._names.text, schema.scalars)
+                raise InvalidArgument(
+                    f"collection `{self.collection.name}` has no column `{self._names.text}`; "
+                    f"name the one with the texts by `text_column`: {hint}"
+                )
+            return attempt(schema)
+
+        return run(remote_of(self.collection).with_schema(checked))
+
+    def _filter(self, selection: Selection, schema: Schema) -> Message:
+        keys = Keys(schema, self._names)
+        return keys.bindings.options(selection(keys) if selection else ALWAYS)
+
+    def _read(self, pages: Callable[[Schema], Iterable[Iterable[Message]]]) -> list[Entry]:
+        try:
+            return self._with_schema(
+                lambda schema: [self._entry(row, schema) for page in pages(schema) for row in page]
+            )
         except NotFound:
             return []
-        return [
-            row | {"similarity": row["score"] if hits.higher_is_nearer else 1 / (1 + row["score"])}
-            for row in hits
-        ]
 
-    def get(self, ids: Sequence[str]) -> list[Message]:
-        parts = (ids[start : start + SLICE_ROWS] for start in range(0, len(ids), SLICE_ROWS))
-        return _rows(map(self.collection.get, parts))
+    def _row(self, entry: Entry, schema: Schema) -> Message:
+        text, metadata, vector = self._names
+        row = {name: value for name, value in entry.more.items() if name in schema.scalars}
+        own = {"id": _key(entry.id, schema), schema.vector(vector)["name"]: entry.vector}
+        if own["id"] is None:
+            raise InvalidArgument(f"the ids of `{self.collection.name}` are integers: {entry.id!r}")
+        own[text] = entry.text
+        if metadata in schema.scalars:
+            return row | own | {metadata: entry.metadata}
+        for key, value in entry.metadata.items():
+            if key in schema.scalars and key not in own:
+                is_text = isinstance(value, str) and schema.scalars[key]["type"] == "json"
+                row[key] = JsonString(value) if is_text else value
+            elif key not in entry.added_keys:
+                raise InvalidArgument(
+                    f"`{self.collection.name}` has no column for the key `{key}` of id {entry.id!r}; "
+                    "add one, or leave the key out"
+                )
+        return row | own
 
-    def where(self, filter: str | None, parameters: Parameters) -> list[Message]:
-        return _rows(self.collection.scroll(filter, parameters=parameters))
-
-    def delete(
-        self, ids: object = None, *, filter: str | None = None, parameters: Parameters | None = None
-    ) -> None:
-        with contextlib.suppress(NotFound):
-            self.collection.delete(ids, filter=filter, parameters=parameters)
-
-
-class Bindings(dict[str, Any]):
-    """The parameters of a filter that is being built. Keys and values never enter its text."""
-
-    def value(self, value: object) -> str:
-        name = f"p{len(self)}"
-        self[name] = value
-        return f"{{{name}}}"
-
-    def metadata(self, key: str) -> str:
-        # JSON paths have no escapes.
-        quote = '"' if "'" in key else "'"
-        if quote in key:
-            raise InvalidArgument(
-                f"cannot filter by the key {key!r}, which has both kinds of quotes"
-            )
-        path = self.value(f"$[{quote}{key}{quote}]")
-        return f"json_get(metadata, {path})"
+    def _entry(self, row: Message, schema: Schema) -> Entry:
+        text, column, vector = self._names
+        more = {name: row[name] for name in self._more if name in row}
+        if column in schema.scalars:
+            found = row.get(column)
+            metadata = found if is_mapping(found) else {} if found is None else {column: found}
+        else:
+            names = (name for name in schema.scalars if name != text and name not in more)
+            metadata = {name: row[name] for name in names if name in row}
+        embedding = row.get(schema.vector(vector)["name"])
+        return Entry(str(row["id"]), str(row.get(text) or ""), dict(metadata), embedding, more)
 
 
-def _rows(pages: Iterable[Iterable[Message]]) -> list[Message]:
+def check_text(key: str, text: object) -> None:
+    """Refuses what the server would, before a model is paid to embed it."""
+    if not isinstance(text, str):
+        raise InvalidArgument(f"the text of id {key!r} is {shown(text)}; give a string")
     try:
-        return [row for page in pages for row in page]
-    except NotFound:
-        return []
+        text.encode()
+    except UnicodeEncodeError as error:
+        raise InvalidArgument(
+            f"the `text` of id {key!r} has half a surrogate pair at character {error.start}; "
+            "remove it with text.encode(errors='ignore').decode()"
+        ) from None
+
+
+def _blocking(database: object) -> Database:
+    if isinstance(database, AsyncDatabase):
+        return Database(Channel(channel_of(database).settings))
+    if database is None or isinstance(database, str):
+        return connect(database)
+    if not isinstance(database, Database):
+        raise InvalidArgument(
+            f"`database` is {shown(database)}; give an address, or the result of `vicinal.connect`"
+        )
+    return database
+
+
+def _key(given: object, schema: Schema) -> str | int | None:
+    """The frameworks' ids are strings, also where those of the collection are integers."""
+    if schema.id_type == "string":
+        return str(given)
+    try:
+        return int(str(given))
+    except ValueError:
+        return None
+
+
+def _keys(ids: Iterable[object], schema: Schema) -> list[str | int]:
+    return [key for given in ids if (key := _key(given, schema)) is not None]

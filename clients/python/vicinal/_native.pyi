@@ -1,6 +1,6 @@
 from typing import Any, Generic, Self, TypeVar, final
 
-__all__ = ["VERSION", "Bell", "Call", "Connection", "KeyLine", "Stream", "connect"]
+__all__ = ["VERSION", "Bell", "Call", "Connection", "KeyLine", "Stream", "column_name", "connect"]
 
 _T_co = TypeVar("_T_co", covariant=True)
 
@@ -34,4 +34,5 @@ class KeyLine:
 class Stream:
     def next(self) -> Call[dict[str, Any] | None]: ...
 
+def column_name(wanted: str) -> str: ...
 def connect(settings: object, keys: KeyLine | None = None) -> Call[Connection]: ...

@@ -86,8 +86,10 @@ def resolve(
         if not address:
             raise InvalidArgument("the list of addresses is empty; give at least one")
         address = ",".join(address)
+    address = address or variable("ADDRESS") or "127.0.0.1:7878"
     return Settings(
-        address=(address or variable("ADDRESS") or "127.0.0.1:7878").strip(),
+        # The address of a local server keeps it running, so it must stay the same object.
+        address=address if address == address.strip() else address.strip(),
         database=options.get("database") or variable("DATABASE") or "",
         timeout=timeout,
         retries=retries,

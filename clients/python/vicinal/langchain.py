@@ -1,7 +1,8 @@
 """A vector store for LangChain. It needs the extra `langchain`."""
 
+import asyncio
 import uuid
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Self
 
 import numpy as np
@@ -10,26 +11,20 @@ from langchain_core.embeddings import Embeddings
 from langchain_core.vectorstores import VectorStore
 from langchain_core.vectorstores.utils import maximal_marginal_relevance
 
-from ._blocking import Database, connect
-from ._data.values import is_many, is_mapping
-from ._documents import Bindings, Documents
+from ._blocking import Collection
+from ._data.values import is_mapping, is_null, json_value, shown
+from ._dictionary_filter import condition
+from ._documents import Connection, Documents, Entry, Names, Selection, check_text
 from .errors import InvalidArgument
 from .types import Message, Metric
 
-_OPERATORS = {
-    "$eq": "=",
-    "$ne": "!=",
-    "$lt": "<",
-    "$lte": "<=",
-    "$gt": ">",
-    "$gte": ">=",
-    "$in": "in",
-    "$nin": "not in",
-}
+_Metadatas = Iterable[dict[str, Any]] | None
 
 
 class VicinalVectorStore(VectorStore):
     """Documents in a collection with the columns `vector`, `text` and `metadata`.
+
+    In a collection without a column for metadata, the other scalar columns are the metadata.
 
     Searches take the options of `Collection.search`. `filter` can also be a dictionary over
     the metadata, like {"source": "a.pdf", "page": {"$lt": 5}}.
@@ -39,27 +34,34 @@ class VicinalVectorStore(VectorStore):
         self,
         embedding: Embeddings,
         *,
-        database: Database | None = None,
+        database: Connection = None,
         collection: str = "langchain",
         metric: Metric = "cosine",
+        text_column: str = "text",
+        metadata_column: str = "metadata",
+        vector_column: str | None = None,
     ) -> None:
         self._embedding = embedding
-        self._documents = Documents(
-            database or connect(), collection, metric, {"text": str, "metadata": dict}
-        )
+        names = Names(text_column, metadata_column, vector_column)
+        self._documents = Documents(database, collection, metric, names)
 
     @property
     def embeddings(self) -> Embeddings:
         return self._embedding
+
+    @property
+    def collection(self) -> Collection:
+        """The collection of the documents. A new one exists from the first write on."""
+        return self._documents.collection
 
     @classmethod
     def from_texts(
         cls,
         texts: list[str],
         embedding: Embeddings,
-        metadatas: list[dict[str, Any]] | None = None,
+        metadatas: _Metadatas = None,
         *,
-        ids: list[str] | None = None,
+        ids: Iterable[Any] | None = None,
         **kwargs: Any,
     ) -> Self:
         store = cls(embedding, **kwargs)
@@ -69,34 +71,40 @@ class VicinalVectorStore(VectorStore):
     def add_texts(
         self,
         texts: Iterable[str],
-        metadatas: list[dict[str, Any]] | None = None,
+        metadatas: _Metadatas = None,
         *,
-        ids: list[str] | None = None,
+        ids: Iterable[Any] | None = None,
         **kwargs: Any,
     ) -> list[str]:
-        texts = list(texts)
-        ids = [given or str(uuid.uuid4()) for given in ids or [""] * len(texts)]
-        metadatas = metadatas or [{} for _ in texts]
-        if not len(texts) == len(ids) == len(metadatas):
-            raise InvalidArgument(
-                f"there are {len(ids)} ids and {len(metadatas)} metadatas for {len(texts)} texts"
-            )
-        vectors = self._embedding.embed_documents(texts) if texts else []
-        self._documents.upsert(
-            [
-                {"id": key, "vector": vector, "text": text, "metadata": metadata or {}}
-                for key, vector, text, metadata in zip(ids, vectors, texts, metadatas, strict=True)
-            ]
-        )
-        return ids
+        entries = _entries(texts, metadatas, ids)
+        texts = [entry.text for entry in entries]
+        return self._add(entries, self._embedding.embed_documents(texts) if texts else [])
+
+    def add_embeddings(
+        self,
+        texts: Iterable[Any] | None = None,
+        embeddings: Iterable[Any] | None = None,
+        metadatas: _Metadatas = None,
+        ids: Iterable[Any] | None = None,
+        *,
+        text_embeddings: Iterable[tuple[str, Any]] | None = None,
+    ) -> list[str]:
+        """Adds texts whose vectors are known: as two lists, or as one of (text, vector) pairs."""
+        if texts is None or embeddings is None:
+            given = texts if text_embeddings is None else text_embeddings
+            pairs = [] if given is None else list(given)
+            if given is None or any(isinstance(pair, str) or len(pair) != 2 for pair in pairs):
+                raise InvalidArgument("give texts and their embeddings, or pairs of both")
+            texts, embeddings = [text for text, _ in pairs], [vector for _, vector in pairs]
+        return self._add(_entries(texts, metadatas, ids), list(embeddings))
 
     def delete(self, ids: list[str] | None = None, **kwargs: Any) -> bool:
         """Deletes by `ids` or by `filter`."""
-        self._documents.delete(ids, **_options(kwargs))
+        self._documents.delete(ids, *_selection(kwargs))
         return True
 
     def get_by_ids(self, ids: Sequence[str], /) -> list[Document]:
-        return [_document(row) for row in self._documents.get(ids)]
+        return [_document(entry) for entry in self._documents.get(ids)]
 
     def similarity_search(self, query: str, k: int = 4, **kwargs: Any) -> list[Document]:
         return self.similarity_search_by_vector(self._embedding.embed_query(query), k, **kwargs)
@@ -104,14 +112,19 @@ class VicinalVectorStore(VectorStore):
     def similarity_search_by_vector(
         self, embedding: list[float], k: int = 4, **kwargs: Any
     ) -> list[Document]:
-        return [_document(row) for row in self._search(embedding, k, kwargs)]
+        return [_document(entry) for entry in self._search(embedding, k, kwargs)]
 
     def similarity_search_with_score(
         self, query: str, k: int = 4, **kwargs: Any
     ) -> list[tuple[Document, float]]:
         """Scores are higher for nearer documents. A distance d becomes 1 / (1 + d)."""
-        rows = self._search(self._embedding.embed_query(query), k, kwargs)
-        return [(_document(row), row["similarity"]) for row in rows]
+        vector = self._embedding.embed_query(query)
+        return self.similarity_search_with_score_by_vector(vector, k, **kwargs)
+
+    def similarity_search_with_score_by_vector(
+        self, embedding: list[float], k: int = 4, **kwargs: Any
+    ) -> list[tuple[Document, float]]:
+        return [(_document(it), it.similarity) for it in self._search(embedding, k, kwargs)]
 
     def _select_relevance_score_fn(self) -> Callable[[float], float]:
         return lambda similarity: min(1.0, max(0.0, similarity))
@@ -132,46 +145,106 @@ class VicinalVectorStore(VectorStore):
         lambda_mult: float = 0.5,
         **kwargs: Any,
     ) -> list[Document]:
-        rows = self._search(embedding, max(k, fetch_k), kwargs | {"columns": "**"})
-        vectors = [row["vector"] for row in rows]
+        entries = self._search(embedding, max(k, fetch_k), kwargs | {"columns": "**"})
+        vectors = [entry.vector for entry in entries]
         chosen = maximal_marginal_relevance(np.array(embedding), vectors, lambda_mult, k)
-        return [_document(rows[place]) for place in chosen]
+        return [_document(entries[place]) for place in chosen]
 
-    def _search(self, vector: list[float], k: int, given: Message) -> list[Message]:
-        options = _options(given)
+    # The base class would call the model's blocking methods.
+
+    @classmethod
+    async def afrom_texts(
+        cls,
+        texts: list[str],
+        embedding: Embeddings,
+        metadatas: _Metadatas = None,
+        *,
+        ids: Iterable[Any] | None = None,
+        **kwargs: Any,
+    ) -> Self:
+        store = await asyncio.to_thread(cls, embedding, **kwargs)
+        await store.aadd_texts(texts, metadatas, ids=ids)
+        return store
+
+    async def aadd_texts(
+        self,
+        texts: Iterable[str],
+        metadatas: _Metadatas = None,
+        *,
+        ids: Iterable[Any] | None = None,
+        **kwargs: Any,
+    ) -> list[str]:
+        entries = _entries(texts, metadatas, ids)
+        texts = [entry.text for entry in entries]
+        vectors = await self._embedding.aembed_documents(texts) if texts else []
+        return await asyncio.to_thread(self._add, entries, vectors)
+
+    async def asimilarity_search(self, query: str, k: int = 4, **kwargs: Any) -> list[Document]:
+        vector = await self._embedding.aembed_query(query)
+        return await self.asimilarity_search_by_vector(vector, k, **kwargs)
+
+    async def asimilarity_search_with_score(
+        self, query: str, k: int = 4, **kwargs: Any
+    ) -> list[tuple[Document, float]]:
+        vector = await self._embedding.aembed_query(query)
+        search = self.similarity_search_with_score_by_vector
+        return await asyncio.to_thread(search, vector, k, **kwargs)
+
+    async def amax_marginal_relevance_search(
+        self, query: str, k: int = 4, fetch_k: int = 20, lambda_mult: float = 0.5, **kwargs: Any
+    ) -> list[Document]:
+        vector = await self._embedding.aembed_query(query)
+        return await self.amax_marginal_relevance_search_by_vector(
+            vector, k, fetch_k, lambda_mult, **kwargs
+        )
+
+    def _add(self, entries: list[Entry], vectors: Sequence[object]) -> list[str]:
+        if len(vectors) != len(entries):
+            raise InvalidArgument(f"there are {len(vectors)} embeddings for {len(entries)} texts")
+        pairs = zip(entries, vectors, strict=True)
+        self._documents.upsert([entry._replace(vector=vector) for entry, vector in pairs])
+        return [entry.id for entry in entries]
+
+    def _search(self, vector: list[float], k: int, given: Message) -> list[Entry]:
+        selection, options = _selection(given)
         least = options.pop("score_threshold", None)
-        rows = self._documents.search(vector, k, **options)
-        return [row for row in rows if least is None or row["similarity"] >= least]
+        entries = self._documents.search(vector, k, selection, options)
+        return [entry for entry in entries if least is None or entry.similarity >= least]
 
 
-def _document(row: Message) -> Document:
-    return Document(id=row["id"], page_content=row["text"], metadata=row["metadata"])
+def _entries(texts: Iterable[str], metadatas: _Metadatas, ids: Iterable[Any] | None) -> list[Entry]:
+    if isinstance(texts, str) or isinstance(ids, str):
+        raise InvalidArgument("texts and ids are lists, also if there is only one")
+    texts = list(texts)
+    keys: list[Any] = ([] if ids is None else list(ids)) or [None] * len(texts)
+    given: list[Any] = ([] if metadatas is None else list(metadatas)) or [None] * len(texts)
+    if not len(texts) == len(keys) == len(given):
+        raise InvalidArgument(
+            f"there are {len(keys)} ids and {len(given)} metadatas for {len(texts)} texts"
+        )
+    return list(map(_entry, keys, texts, given))
 
 
-def _options(given: Message) -> Message:
-    if not is_mapping(given.get("filter")):
-        return dict(given)
-    bindings = Bindings()
-    return given | {"filter": _condition(given["filter"], bindings) or None, "parameters": bindings}
+def _entry(given: object, text: str, metadata: object) -> Entry:
+    key = str(uuid.uuid4() if is_null(given) or given == "" else given)
+    check_text(key, text)
+    try:
+        stored = json_value(metadata)
+    except TypeError as error:
+        raise InvalidArgument(f"the `metadata` of id {key!r} cannot be stored: {error}") from None
+    if stored is not None and not is_mapping(stored):
+        raise InvalidArgument(f"the `metadata` of id {key!r} is {shown(metadata)}, no dictionary")
+    return Entry(key, text, dict(stored or {}))
 
 
-def _condition(filter: Mapping[str, Any], bindings: Bindings) -> str:
-    terms: list[str] = []
-    for key, wanted in filter.items():
-        if key in ("$and", "$or"):
-            parts = [_condition(part, bindings) or "true" for part in wanted]
-            terms.append(f" {key[1:]} ".join(parts) or str(key == "$and").lower())
-        elif key == "$not":
-            raise InvalidArgument("a filter has no `$not`; use `$ne`, `$nin` or a filter text")
-        elif wanted is None:
-            terms.append(f"{bindings.metadata(key)} is null")
-        else:
-            tests = wanted if is_mapping(wanted) else {"$in" if is_many(wanted) else "$eq": wanted}
-            terms += [_test(key, operator, value, bindings) for operator, value in tests.items()]
-    return " and ".join(f"({term})" for term in terms)
+def _document(entry: Entry) -> Document:
+    return Document(id=entry.id, page_content=entry.text, metadata=entry.metadata)
 
 
-def _test(key: str, operator: str, value: object, bindings: Bindings) -> str:
-    if operator not in _OPERATORS:
-        raise InvalidArgument(f"a filter has no `{operator}`; choose from {', '.join(_OPERATORS)}")
-    return f"{bindings.metadata(key)} {_OPERATORS[operator]} {bindings.value(value)}"
+def _selection(given: Message) -> tuple[Selection, Message]:
+    """Separates a filter that is a dictionary from the other options."""
+    options = dict(given)
+    if not is_mapping(options.get("filter")):
+        return None, options
+    filter = options.pop("filter")
+    return lambda keys: condition(filter, keys), options

@@ -2,15 +2,12 @@
 
 import asyncio
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, cast
 
-from llama_index.core.schema import BaseNode, MetadataMode, TextNode
-from llama_index.core.vector_stores import utils
+from llama_index.core.indices.query import embedding_utils
+from llama_index.core.schema import BaseNode
 from llama_index.core.vector_stores.types import (
     BasePydanticVectorStore,
-    FilterCondition,
-    FilterOperator,
-    MetadataFilter,
     MetadataFilters,
     VectorStoreQuery,
     VectorStoreQueryMode,
@@ -18,35 +15,38 @@ from llama_index.core.vector_stores.types import (
 )
 from pydantic import PrivateAttr
 
-from ._blocking import Database, connect
-from ._data.values import is_many
-from ._documents import Bindings, Documents
+from ._blocking import Collection, Database
+from ._conditions import ALWAYS, Condition, all_of
+from ._documents import Connection, Documents, Entry, Keys, Names, Selection
+from ._llama_filter import condition
+from ._llama_nodes import COLUMNS, entry_of, node_of
 from .errors import InvalidArgument
 from .types import Message, Metric
 
-_COLUMNS: dict[str, object] = {"text": str, "metadata": dict, "document": str | None, "node": dict}
-_LIST_TESTS = {
-    FilterOperator.IN: "{} in {}",
-    FilterOperator.NIN: "{} not in {}",
-    FilterOperator.ANY: "contains_any({}, {})",
-    FilterOperator.ALL: "contains_all({}, {})",
-}
+_MMR_PREFETCH_FACTOR = 4
 
 
 class VicinalVectorStore(BasePydanticVectorStore):
-    """Nodes in a collection. Queries take the effort options of `Collection.search`."""
+    """Nodes in a collection. Queries take the effort options of `Collection.search`.
+
+    In a collection without a column for metadata, the other scalar columns are the metadata.
+    """
 
     _documents: Documents = PrivateAttr()
 
     def __init__(
         self,
-        database: Database | None = None,
+        database: Connection = None,
         *,
         collection: str = "llama_index",
         metric: Metric = "cosine",
+        text_column: str = "text",
+        metadata_column: str = "metadata",
+        vector_column: str | None = None,
     ) -> None:
         super().__init__(stores_text=True)
-        self._documents = Documents(database or connect(), collection, metric, _COLUMNS)
+        names = Names(text_column, metadata_column, vector_column)
+        self._documents = Documents(database, collection, metric, names, COLUMNS)
 
     @classmethod
     def class_name(cls) -> str:
@@ -56,19 +56,24 @@ class VicinalVectorStore(BasePydanticVectorStore):
     def client(self) -> Database:
         return self._documents.database
 
+    @property
+    def collection(self) -> Collection:
+        """The collection of the nodes. A new one exists from the first write on."""
+        return self._documents.collection
+
     def add(self, nodes: Sequence[BaseNode], **kwargs: Any) -> list[str]:
-        self._documents.upsert([_row(node) for node in nodes])
+        self._documents.upsert([entry_of(node) for node in nodes])
         return [node.node_id for node in nodes]
 
     def get_nodes(
         self, node_ids: list[str] | None = None, filters: MetadataFilters | None = None
     ) -> list[BaseNode]:
         if node_ids is not None and filters is None:
-            return [_node(row) for row in self._documents.get(node_ids)]
-        return [_node(row) for row in self._documents.where(**_selection(filters, id=node_ids))]
+            return [node_of(entry) for entry in self._documents.get(node_ids)]
+        return [node_of(entry) for entry in self._documents.where(_selection(filters, node_ids))]
 
     def delete(self, ref_doc_id: str, **delete_kwargs: Any) -> None:
-        self._documents.delete(**_selection(None, document=[ref_doc_id]))
+        self._documents.delete(None, _selection(None, None, [ref_doc_id]), {})
 
     def delete_nodes(
         self,
@@ -77,28 +82,42 @@ class VicinalVectorStore(BasePydanticVectorStore):
         **delete_kwargs: Any,
     ) -> None:
         if filters and filters.filters:
-            self._documents.delete(**_selection(filters, id=node_ids))
+            self._documents.delete(None, _selection(filters, node_ids), {})
         elif node_ids:
-            self._documents.delete(node_ids)
+            self._documents.delete(node_ids, None, {})
 
     def clear(self) -> None:
-        self._documents.delete(filter="true")
+        self._documents.delete(None, None, {"filter": "true"})
 
     def query(self, query: VectorStoreQuery, **kwargs: Any) -> VectorStoreQueryResult:
-        if query.mode != VectorStoreQueryMode.DEFAULT:
-            raise InvalidArgument(f"the store has only the default query mode, not {query.mode}")
         # A retriever passes empty lists when it means no restriction.
-        selection = _selection(
-            query.filters, id=query.node_ids or None, document=query.doc_ids or None
-        )
-        rows = self._documents.search(
-            query.query_embedding, query.similarity_top_k, **selection, **kwargs
-        )
+        selection = _selection(query.filters, query.node_ids or None, query.doc_ids or None)
+        if query.mode == VectorStoreQueryMode.DEFAULT:
+            k = query.similarity_top_k
+            entries = self._documents.search(query.query_embedding, k, selection, kwargs)
+        elif query.mode == VectorStoreQueryMode.MMR:
+            entries = self._diverse(query, selection, kwargs)
+        else:
+            raise InvalidArgument(f"the store has the modes default and mmr, not {query.mode}")
         return VectorStoreQueryResult(
-            nodes=[_node(row) for row in rows],
-            similarities=[row["similarity"] for row in rows],
-            ids=[row["id"] for row in rows],
+            nodes=[node_of(entry) for entry in entries],
+            similarities=[entry.similarity for entry in entries],
+            ids=[entry.id for entry in entries],
         )
+
+    def _diverse(
+        self, query: VectorStoreQuery, selection: Selection, given: Message
+    ) -> list[Entry]:
+        vector, k = query.query_embedding, query.similarity_top_k
+        threshold = given.pop("mmr_threshold", query.mmr_threshold)
+        factor = given.pop("mmr_prefetch_factor", _MMR_PREFETCH_FACTOR)
+        fetched = max(k, given.pop("mmr_prefetch_k", int(k * factor)))
+        entries = self._documents.search(vector, fetched, selection, given | {"columns": "**"})
+        choose = cast(Any, embedding_utils).get_top_k_mmr_embeddings
+        vectors = [entry.vector for entry in entries]
+        scores, places = choose(vector, vectors, similarity_top_k=k, mmr_threshold=threshold)
+        pairs = zip(list[int](places), scores, strict=True)
+        return [entries[place]._replace(similarity=float(score)) for place, score in pairs]
 
     # The base class would run the methods above on the event loop, and block it.
 
@@ -128,64 +147,14 @@ class VicinalVectorStore(BasePydanticVectorStore):
         return await asyncio.to_thread(self.query, query, **kwargs)
 
 
-def _row(node: BaseNode) -> Message:
-    metadata = utils.node_to_metadata_dict(node, remove_text=isinstance(node, TextNode))
-    return {
-        "id": node.node_id,
-        "vector": node.get_embedding(),
-        "text": node.get_content(MetadataMode.NONE),
-        "document": node.ref_doc_id,
-        "node": {key: metadata.pop(key) for key in ("_node_content", "_node_type")},
-        # LlamaIndex adds keys like `doc_id`. Filters should see the user's own value of these.
-        "metadata": metadata | node.model_dump(mode="json", include={"metadata"})["metadata"],
-    }
+def _selection(
+    filters: MetadataFilters | None, ids: list[str] | None, documents: list[str] | None = None
+) -> Selection:
+    def build(keys: Keys) -> Condition:
+        of_ids = ALWAYS if ids is None else keys.has_id(ids)
+        of_filters = condition(filters, keys) if filters else ALWAYS
+        if documents is None:
+            return of_ids & of_filters
+        return all_of([of_ids, of_filters, keys.column("document").is_among(documents)])
 
-
-def _node(row: Message) -> BaseNode:
-    node = utils.metadata_dict_to_node(row["node"])  # pyright: ignore[reportUnknownMemberType]
-    if isinstance(node, TextNode):
-        node.set_content(row["text"])
-    return node
-
-
-def _selection(filters: MetadataFilters | None, **allowed: list[str] | None) -> Message:
-    bindings = Bindings()
-    terms = [
-        f"{column} in {bindings.value(ids)}" for column, ids in allowed.items() if ids is not None
-    ]
-    if filters:
-        terms.append(_condition(filters, bindings))
-    return {"filter": " and ".join(terms) or None, "parameters": bindings}
-
-
-def _condition(filter: MetadataFilters | MetadataFilter, bindings: Bindings) -> str:
-    if isinstance(filter, MetadataFilter):
-        return f"({_test(filter, bindings)})"
-    terms = [_condition(part, bindings) for part in filter.filters]
-    if not terms:
-        return "true"
-    if filter.condition == FilterCondition.NOT:
-        return f"(not ({' or '.join(terms)}))"
-    return f"({(' or ' if filter.condition == FilterCondition.OR else ' and ').join(terms)})"
-
-
-def _test(filter: MetadataFilter, bindings: Bindings) -> str:
-    key, operator, value = bindings.metadata(filter.key), filter.operator, filter.value
-    if operator == FilterOperator.IS_EMPTY:
-        return f"{key} is null or length({key}) = 0"
-    if operator in _LIST_TESTS:
-        test = _LIST_TESTS[operator].format(
-            key, bindings.value(value if is_many(value) else [value])
-        )
-    elif operator == FilterOperator.CONTAINS:
-        test = f"contains({key}, {bindings.value(value)})"
-    elif operator in (FilterOperator.TEXT_MATCH, FilterOperator.TEXT_MATCH_INSENSITIVE):
-        flags = "" if operator == FilterOperator.TEXT_MATCH else "(?i)"
-        literal = "".join(f"\\x{{{ord(letter):x}}}" for letter in str(value))
-        test = f"{key} matches {bindings.value(flags + literal)}"
-    else:
-        test = f"{key} {operator.value} {bindings.value(value)}"
-    # In LlamaIndex a test of a missing key is true or false, never unknown as in SQL.
-    if operator in (FilterOperator.NE, FilterOperator.NIN):
-        return f"{key} is null or {test}"
-    return f"{key} is not null and {test}"
+    return build

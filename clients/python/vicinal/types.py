@@ -59,6 +59,14 @@ class SearchOptions(TypedDict, total=False):
     balance: Balance | None
 
 
+class FrameOptions(TypedDict, total=False):
+    """The keyword arguments of `to_pandas` and its kin."""
+
+    columns: Names
+    parameters: Parameters | None
+    progress: Progress
+
+
 class Written(NamedTuple):
     """The outcome of an insert, an upsert or an update."""
 
@@ -67,6 +75,11 @@ class Written(NamedTuple):
     """Rows that were replaced or changed."""
     skipped: list[int | str]
     """Ids that existed in an insert, were missing in an update, or failed the condition."""
+
+    def __repr__(self) -> str:
+        first, more = self.skipped[:10], len(self.skipped) - 10
+        skipped = f"{repr(first)[:-1]}, … {more:,} more]" if more > 0 else repr(first)
+        return f"Written(inserted={self.inserted}, updated={self.updated}, skipped={skipped})"
 
 
 class Applied(TypedDict):

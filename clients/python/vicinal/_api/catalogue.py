@@ -5,17 +5,24 @@ from typing import Any, Unpack
 from .._data.declaration import (
     Declaration,
     Vector,
+    allowed_name,
     collection_message,
     scalar_message,
     vector_message,
 )
-from ..errors import NotFound
+from ..errors import AlreadyExists, NotFound
 from ..types import Applied, Description, Message
 from .handles import CollectionHandle, DatabaseHandle, channel_of, remote_of
 
 
 async def create(self: DatabaseHandle, name: str, declared: Declaration) -> None:
-    await _call(self, "CreateCollection", {"spec": collection_message(name, declared)})
+    try:
+        await _call(self, "CreateCollection", {"spec": collection_message(name, declared)})
+    except AlreadyExists as error:
+        if str(error).startswith("collection "):
+            advice = "give `exist_ok=True` to open it, or change it with `apply`"
+            error.args = (f"{str(error).partition(';')[0]}; {advice}",)
+        raise
 
 
 async def apply(
@@ -72,6 +79,7 @@ async def describe(self: CollectionHandle) -> Description:
 
 async def add_column(self: CollectionHandle, name: str, column: object) -> None:
     """Adds a `Vector`, a `Column` or a type. Existing rows get its default, or null."""
+    name = allowed_name(name)
     if isinstance(column, Vector):
         request = {"vector": vector_message(name, column) | {"nullable": True}}
     else:

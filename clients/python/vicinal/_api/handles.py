@@ -26,6 +26,9 @@ class Remote:
         self._schema = Schema((await self.call("Collections/DescribeCollection", {}))["spec"])
         return self._schema
 
+    async def schema(self) -> Schema:
+        return self._schema or await self.fresh_schema()
+
     async def with_schema(self, attempt: Callable[[Schema], Awaitable[T]]) -> T:
         """Runs a request, and runs it again if it was refused and the schema has changed."""
         known = self._schema
@@ -68,6 +71,10 @@ class CollectionHandle:
     def name(self) -> str:
         """The collection's name or alias."""
         return str(self._remote.fields["collection"])
+
+    def __bool__(self) -> bool:
+        """True also without rows, so that `if collection:` asks whether there is a handle."""
+        return True
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r} at {self._remote.channel.settings.address}>"

@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+import re
+import time
 from collections import deque
+from collections.abc import Awaitable, Callable
 from typing import Any, NamedTuple
 
-from .._channel import Started
+from .._channel import AsyncChannel, Started
 from .._data.encoding import checked_ids, encode_column, ids_message
 from .._data.schema import Schema
-from .._data.tables import UNNAMED, Source, Table
+from .._data.tables import BATCH_BYTES, HELD_S, UNNAMED, Source, Table, without_repeats
 from .._progress import Meter
-from ..errors import InvalidArgument
+from ..errors import Error, InvalidArgument
 from ..types import Message, Progress, Written
 from .handles import Remote
 
 # As in the Rust client's writer: while one batch is synced, the next ones are on the wire.
-_BATCH_BYTES = 2 << 20
 _BATCHES_IN_FLIGHT = 4
 _ELEMENT_BYTES_MAX = 4
 
@@ -33,34 +35,52 @@ class _Flight(NamedTuple):
 class Load:
     """One insert, upsert or update."""
 
-    def __init__(self, remote: Remote, method: str, fields: Message) -> None:
+    def __init__(self, remote: Remote, method: str, fields: Message, source: Source) -> None:
+        if source.is_async and not isinstance(remote.channel, AsyncChannel):
+            raise InvalidArgument("an async iterator needs a connection from `connect_async`")
+        self._source = source
         self._remote, self._method, self._fields = remote, method, remote.fields | fields
         self._flights: deque[_Flight] = deque()
         self._schema: Schema | None = None
         self._row_bytes = 1
         self._row_count = self._inserted = self._updated = 0
         self._skipped: list[int | str] = []
+        self._is_slow = False
+        self._failure_of_source: BaseException | None = None
 
-    async def run(self, source: Source, progress: Progress) -> Written:
+    async def run(self, progress: Progress, convert: Callable[[Table], Table] = dict) -> Written:
         try:
             with Meter(progress, self._fields["collection"], "rows") as meter:
-                for table in source:
-                    await self._keep_order(table)
-                    start = 0
-                    while start < len(table["id"]):
-                        start += await self._send(table, start)
-                        meter.show(self._row_count, source.row_count)
+                while table := await self._take():
+                    for part in without_repeats(convert(table)):
+                        await self._keep_order(part)
+                        start = 0
+                        while start < len(part["id"]):
+                            start += await self._send(part, start)
+                            meter.show(self._row_count, self._source.row_count)
                 await self._land(leave=0)
-                meter.show(self._row_count, source.row_count)
+                meter.show(self._row_count, self._source.row_count)
         except BaseException as error:
             for flight in self._flights:
                 flight.answer.cancel()
             if self._row_count:
-                error.add_note(
-                    f"{self._row_count:,} rows were acknowledged. More may have been written."
-                )
+                more = "" if error is self._failure_of_source else " More may have been written."
+                error.add_note(f"{self._row_count:,} rows were acknowledged.{more}")
             raise
         return Written(self._inserted, self._updated, self._skipped)
+
+    async def _take(self) -> Table | None:
+        """Returns the next table. If the source fails, the rows before are seen through first."""
+        began = time.monotonic()
+        try:
+            table = await self._source.take()
+        except (Exception, KeyboardInterrupt) as error:
+            await self._land(leave=0)
+            self._failure_of_source = error
+            raise
+        # Nothing is gained by leaving batches in flight while a slow source makes the next.
+        self._is_slow = time.monotonic() - began > HELD_S / 2
+        return table
 
     async def _keep_order(self, table: Table) -> None:
         """Waits for earlier rows of the same ids, since batches in flight may pass each other."""
@@ -76,7 +96,7 @@ class Load:
         # The first batch goes alone. It shows whether the known schema still holds.
         async def first(schema: Schema) -> int:
             batch = self._cut(table, start, schema)
-            self._count(batch.ids, await channel.call(self._method, batch.request))
+            await self._count(batch.ids, channel.call(self._method, batch.request))
             self._schema = schema
             return len(batch.ids)
 
@@ -86,10 +106,13 @@ class Load:
             batch = self._cut(table, start, self._schema)
         except InvalidArgument:
             # These rows may have a new column that the first batch did not have.
+            await self._land(leave=0)
             return await self._remote.with_schema(first)
         call = (await channel.connection()).call(self._method, batch.request)
         await self._land(leave=_BATCHES_IN_FLIGHT - 1)
         self._flights.append(_Flight(batch.ids, channel.start(call)))
+        if self._is_slow:
+            await self._land(leave=0)
         return len(batch.ids)
 
     def _cut(self, table: Table, start: int, schema: Schema) -> _Batch:
@@ -97,11 +120,11 @@ class Load:
         # An update rewrites all vectors of its rows, so they count even if they are not sent.
         vector_bytes = _ELEMENT_BYTES_MAX * sum(of["dimension"] for of in schema.vectors.values())
         while True:
-            rows = slice(start, start + max(1, _BATCH_BYTES // max(self._row_bytes, vector_bytes)))
+            rows = slice(start, start + max(1, BATCH_BYTES // max(self._row_bytes, vector_bytes)))
             ids = checked_ids(table["id"][rows], schema)
             columns = [
                 encode_column(
-                    schema.vector(None)["name"] if name == UNNAMED else name,
+                    schema.vector(None)["name"] if name == UNNAMED else schema.name_of(name),
                     values[rows],
                     schema,
                     ids,
@@ -111,7 +134,7 @@ class Load:
             ]
             size = sum(column.size for column in columns)
             self._row_bytes = size // len(ids)
-            if size <= 2 * _BATCH_BYTES or len(ids) == 1:
+            if size <= 2 * BATCH_BYTES or len(ids) == 1:
                 break
         batch: Message = {
             "ids": ids_message(ids, schema),
@@ -123,16 +146,29 @@ class Load:
 
     async def _land(self, leave: int) -> None:
         while len(self._flights) > leave:
-            flight = self._flights.popleft()
-            try:
-                self._count(flight.ids, await flight.answer)
-            except InvalidArgument as error:
-                error.add_note(f"The rows of this batch are counted from id {flight.ids[0]!r}.")
-                raise
+            await self._count(*self._flights.popleft())
 
-    def _count(self, ids: list[Any], answer: Message) -> None:
+    async def _count(self, ids: list[Any], call: Awaitable[Message]) -> None:
+        try:
+            answer = await call
+        except Error as error:
+            error.args = (_with_id(str(error), ids),)
+            raise
         self._row_count += len(ids)
         self._inserted += answer.get("inserted", 0)
         self._updated += answer.get("replaced", 0) + answer.get("updated", 0)
         for field in ("already_exists", "left_out", "missing"):
             self._skipped += [ids[place] for place in answer.get(field, ())]
+
+
+def _with_id(refusal: str, ids: list[Any]) -> str:
+    """The server names a row by its place in the batch, which the caller never sees."""
+
+    def named(found: re.Match[str]) -> str:
+        place = int(found["row"] or found["vector"])
+        if place >= len(ids):
+            return found[0]
+        return f"id {ids[place]!r}" if found["row"] else f"the vector of id {ids[place]!r} in"
+
+    pattern = r"\brow (?P<row>\d+)(?: of the batch)?|\bvector (?P<vector>\d+) of"
+    return re.sub(pattern, named, refusal, count=1)

@@ -1,19 +1,26 @@
 """Reads without a query vector. In `columns`, "*" is all scalar columns and "**" adds vectors."""
 
+from __future__ import annotations
+
 import re
 from collections.abc import AsyncGenerator
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal, Unpack
 
 from .._data.encoding import checked_ids, ids_message
-from .._data.frames import column_values
-from .._data.rows import Rows
+from .._data.frames import SLICE_ROWS, column_values
+from .._data.rows import Rows, of_pages
 from .._data.schema import Schema
 from .._data.values import filter_message, from_message, is_many
-from .._names import listed
+from .._names import check_keywords, listed
 from .._progress import Meter
 from ..errors import Internal, InvalidArgument
-from ..types import Consistency, Message, Names, Parameters, Progress
+from ..types import Consistency, FrameOptions, Message, Names, Parameters, Progress
 from .handles import CollectionHandle, remote_of
+
+if TYPE_CHECKING:
+    import pandas
+    import polars
+    import pyarrow
 
 # The server refuses an aggregation with more groups, so this limit never cuts an answer short.
 _GROUPS_MAX = 65_536
@@ -118,6 +125,41 @@ async def export(
         del stream
     if received != head["row_count"]:
         raise Internal(f"an export of {head['row_count']} rows ended after {received}")
+
+
+async def to_pandas(
+    self: CollectionHandle, filter: str | None = None, **options: Unpack[FrameOptions]
+) -> pandas.DataFrame:
+    """Returns all rows, or those that pass a filter, as one frame in the order of their ids.
+
+    columns: the columns to read, by default all. With all, the rows are those of one moment.
+    parameters, progress: as in `export`.
+    """
+    return (await _all(self, filter, options)).to_pandas()
+
+
+async def to_polars(
+    self: CollectionHandle, filter: str | None = None, **options: Unpack[FrameOptions]
+) -> polars.DataFrame:
+    """Like `to_pandas`, for polars."""
+    return (await _all(self, filter, options)).to_polars()
+
+
+async def to_arrow(
+    self: CollectionHandle, filter: str | None = None, **options: Unpack[FrameOptions]
+) -> pyarrow.Table:
+    """Like `to_pandas`, for pyarrow."""
+    return (await _all(self, filter, options)).to_arrow()
+
+
+async def _all(self: CollectionHandle, filter: str | None, options: FrameOptions) -> Rows:
+    check_keywords(options, FrameOptions.__annotations__)
+    columns, parameters = options.get("columns", "**"), options.get("parameters")
+    if columns == "**":
+        pages = export(self, filter, parameters=parameters, progress=options.get("progress"))
+    else:
+        pages = scroll(self, filter, parameters=parameters, columns=columns, page_rows=SLICE_ROWS)
+    return of_pages([page async for page in pages] or [await get(self, [], columns=columns)])
 
 
 async def aggregate(

@@ -19,9 +19,10 @@ async def insert(
     """Adds rows, and skips those whose ids exist.
 
     `data` is a frame of pandas, polars, pyarrow or DuckDB, a dictionary of columns, a dictionary
-    for one row, an array of vectors, or any iterable of these. Give `ids` if it has no column `id`.
+    or an object with named fields for one row, vectors, or any iterable of these. Give `ids` if it
+    has no column `id`.
     """
-    return await Load(remote_of(self), "Rows/Insert", {}).run(Source(data, ids), progress)
+    return await Load(remote_of(self), "Rows/Insert", {}, Source(data, ids)).run(progress)
 
 
 async def upsert(
@@ -39,7 +40,7 @@ async def upsert(
         "condition": filter_message(condition, parameters),
         "existing_only": existing_only,
     }
-    return await Load(remote_of(self), "Rows/Upsert", fields).run(Source(data, ids), progress)
+    return await Load(remote_of(self), "Rows/Upsert", fields, Source(data, ids)).run(progress)
 
 
 async def update(
@@ -53,7 +54,7 @@ async def update(
 ) -> Written:
     """Sets the given columns of existing rows, if they pass `condition`. Other columns stay."""
     fields = {"filter": filter_message(condition, parameters)}
-    return await Load(remote_of(self), "Rows/Update", fields).run(Source(data, ids), progress)
+    return await Load(remote_of(self), "Rows/Update", fields, Source(data, ids)).run(progress)
 
 
 async def update_where(

@@ -1,5 +1,6 @@
 """Declarations of columns and collections."""
 
+import re
 import typing
 from collections.abc import Mapping
 from datetime import datetime
@@ -7,6 +8,8 @@ from types import NoneType, UnionType
 from typing import Any, TypedDict
 
 from .._names import check_keywords
+from .._native import column_name
+from .._warning import warn
 from ..errors import InvalidArgument
 from ..types import Element, Message, Metric
 from .values import CONVERTERS, MISFITS, is_many, shown
@@ -18,6 +21,19 @@ _TYPES: dict[object, str] = {
     str: "string",
     datetime: "timestamp",
     dict: "json",
+}
+# The types of numpy, pandas, polars and Arrow that have another name here.
+_FRAME_TYPES = {
+    "uint8": "int16",
+    "uint16": "int32",
+    "uint32": "int64",
+    "uint64": "int64",
+    **dict.fromkeys(["float", "float16", "halffloat"], "float32"),
+    **dict.fromkeys(["double", "decimal", "decimal128"], "float64"),
+    "boolean": "bool",
+    **dict.fromkeys(["str", "object", "category", "categorical", "large_string"], "string"),
+    **dict.fromkeys(["datetime64", "datetime", "date", "date32"], "timestamp"),
+    "struct": "json",
 }
 _VALUE_FIELDS: dict[object, str] = {bool: "bool_value", int: "int_value", float: "double_value"}
 
@@ -86,19 +102,25 @@ class Declaration(TypedDict, total=False):
     readers: int
 
 
-def collection_message(name: str, declared: Declaration) -> Message:
+def collection_message(name: str, declared: Declaration, *, needs_vectors: bool = True) -> Message:
     check_keywords(declared, Declaration.__annotations__)
-    columns = list(declared.get("columns", {}).items())
+    given = dict(declared.get("columns", {}))
+    # The types of a frame's columns include those of its ids and vectors.
+    own_ids = frame_type(given.get("id"))
+    for name_of_frame in ("id", "vector") if "vector" in declared else ("id",):
+        if _is_of_frames(given.get(name_of_frame)):
+            del given[name_of_frame]
+    columns = [(allowed_name(key), of) for key, of in given.items()]
     if "vector" in declared:
         columns.insert(0, ("vector", declared["vector"]))
     vectors = [vector_message(key, of) for key, of in columns if isinstance(of, Vector)]
-    if not vectors:
+    if needs_vectors and not vectors:
         raise InvalidArgument('a collection needs vectors: vector=vicinal.Vector(384, "cosine")')
     if declared.get("shards") == 0:
         raise InvalidArgument("`shards` cannot be 0; a collection has at least one")
     if declared.get("replicas") == 0:
         raise InvalidArgument("`replicas` cannot be 0; give 1, 3, 5 or 7")
-    id_type = declared.get("id", int)
+    id_type = declared.get("id", str if own_ids == "string" else int)
     return {
         "name": name,
         "id_type": _TYPES.get(id_type, id_type),
@@ -111,6 +133,24 @@ def collection_message(name: str, declared: Declaration) -> Message:
         "replicas": declared.get("replicas"),
         "readers": declared.get("readers"),
     }
+
+
+def allowed_name(wanted: str) -> str:
+    """Returns the name that a column gets, and warns if it is another."""
+    name = column_name(str(wanted)) if wanted != "" else wanted
+    if name != wanted:
+        warn(f"column {wanted!r} is called `{name}` in the collection")
+    return name
+
+
+def _is_of_frames(of: object) -> bool:
+    return type(of).__module__.partition(".")[0] in ("numpy", "pandas", "polars", "pyarrow")
+
+
+def frame_type(of: object) -> str | None:
+    """Returns our name for a type of numpy, pandas, polars or Arrow, if we have one."""
+    name = re.split(r"[\[(<]", str(of).lower())[0] if _is_of_frames(of) else None
+    return name if name in CONVERTERS else _FRAME_TYPES.get(name or "")
 
 
 def vector_message(name: str, vector: Vector) -> Message:
@@ -138,6 +178,8 @@ def scalar_message(name: str, declared: object) -> Message:
     elif isinstance(of, str) and of.startswith("array<") and of.endswith(">"):
         of, is_array = of[len("array<") : -1], True
     kind = _TYPES.get(typing.get_origin(of) or of, getattr(of, "__name__", str(of)).lower())
+    if kind not in CONVERTERS and (own := frame_type(of)):
+        kind, nullable = own, True
     if kind not in CONVERTERS:
         raise InvalidArgument(
             f"column `{name}` cannot have the type {column.type!r}; choose from bool, int, float, "

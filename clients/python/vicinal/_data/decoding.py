@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from .._lazy import np, optional
 from ..types import Message
 from .schema import Schema
-from .values import Array, from_microseconds
+from .values import Array, JsonString, from_microseconds
 
 _PACKED = {"ints": "<i8", "floats": "<f4", "doubles": "<f8", "timestamps": "<M8[us]"}
 _FIELDS = (*_PACKED, "strings", "bools", "json")
@@ -38,7 +38,7 @@ class Decoded(NamedTuple):
                 None if null else value for value, null in zip(values, self.nulls, strict=True)
             ]
         if self.is_json:
-            return [None if text is None else json.loads(text) for text in values]
+            return [None if text is None else _from_json(text) for text in values]
         return values
 
     def to_numpy(self) -> Array:
@@ -95,6 +95,28 @@ class Decoded(NamedTuple):
     def _portable_items(self) -> Array:
         """Widens half floats, which DuckDB cannot read."""
         return self.items.astype(np.float32) if self.items.dtype == np.float16 else self.items
+
+
+def joined(parts: list[Decoded], order: Array) -> Decoded:
+    """Returns the column of several pages, with its rows in the given order."""
+    items = np.concatenate([part.items for part in parts if len(part.items)] or [parts[0].items])
+    counts = [len(part.items) if part.offsets is None else len(part.offsets) - 1 for part in parts]
+    pairs = zip(parts, counts, strict=True)
+    flags = [np.zeros(count, bool) if part.nulls is None else part.nulls for part, count in pairs]
+    nulls: Array = np.concatenate(flags)[order]
+    offsets: list[int] | None = None
+    if parts[0].offsets is not None:
+        lengths: Array = np.concatenate([np.diff(part.offsets or [0]) for part in parts])
+        starts, lengths = (np.cumsum(lengths) - lengths)[order], lengths[order]
+        ends: Array = np.cumsum(lengths)
+        order = np.repeat(starts - (ends - lengths), lengths) + np.arange(len(items))
+        offsets = [0, *ends.tolist()]
+    return Decoded(items[order], nulls if nulls.any() else None, offsets, parts[0].is_json)
+
+
+def _from_json(text: str) -> Any:
+    value = json.loads(text)
+    return JsonString(value) if isinstance(value, str) else value
 
 
 def decode_ids(message: Message | None, schema: Schema) -> Array:

@@ -37,7 +37,14 @@ class Encoded(NamedTuple):
 def checked_ids(ids: Values, schema: Schema) -> list[Any]:
     if is_array(ids) and ids.ndim == 1 and ids.dtype.kind in _WIRE[schema.id_type][2]:
         return list(ids.tolist())
-    return _each(ids, CONVERTERS[schema.id_type], lambda _: "an id of this collection")
+    checked = _each(ids, CONVERTERS[schema.id_type], _an_id)
+    if schema.id_type == "string":
+        _text_bytes(checked, _an_id)
+    return checked
+
+
+def _an_id(_: int) -> str:
+    return "an id of this collection"
 
 
 def ids_message(ids: list[Any], schema: Schema) -> Message:
@@ -66,6 +73,7 @@ def encode_column(name: str, values: Values, schema: Schema, ids: Sequence[objec
         arrays = _each(values, lambda value: () if is_null(value) else array_items(value), place)
         items = [item for array in arrays for item in array]
         message["arrays"] = {"lengths": [len(array) for array in arrays], field: {"values": items}}
+        texts = ["".join(array) for array in arrays] if isinstance(filler, str) else []
     else:
         if is_array(values) and values.dtype.kind == "M" and column["type"] == "timestamp":
             values = values.astype("M8[us]").view(np.int64)
@@ -74,8 +82,24 @@ def encode_column(name: str, values: Values, schema: Schema, ids: Sequence[objec
         else:
             items = _each(values, lambda value: filler if is_null(value) else convert(value), place)
         message[field] = {"values": items}
-    text_size = sum(map(len, items)) if isinstance(filler, str) else 0
-    return Encoded(message, 8 * len(items) + text_size)
+        texts = items if isinstance(filler, str) else []
+    return Encoded(message, 8 * len(items) + _text_bytes(texts, place))
+
+
+def text_bytes(text: str) -> int:
+    """Returns the length of a text in UTF-8."""
+    try:
+        return len(text) if text.isascii() else len(text.encode())
+    except UnicodeEncodeError as error:
+        raise ValueError(
+            f"character {error.start} is half of a surrogate pair, which is no text; "
+            'remove such with text.encode(errors="ignore").decode()'
+        ) from None
+
+
+def _text_bytes(texts: list[str], place: Callable[[int], str]) -> int:
+    are_ascii = all(map(str.isascii, texts))
+    return sum(map(len, texts) if are_ascii else _each(texts, text_bytes, place))
 
 
 def numbers(given: Any) -> Array:
@@ -87,6 +111,8 @@ def numbers(given: Any) -> Array:
         if array.dtype.kind == "O":
             items = array.tolist()
             array = np.array(items, np.float64)
+        elif array.dtype.type.__module__ == "ml_dtypes":
+            array = array.astype(np.float32)
     except MISFITS as error:
         raise InvalidArgument(f"expected vectors of numbers, all of one length: {error}") from None
     if array.dtype.kind not in "fiub" or array.ndim == 0:
@@ -127,7 +153,11 @@ def _vector_column(values: Values, column: Message, place: Callable[[int], str])
 
     nulls = _bitmap(_nulls(values), column, place)
     if is_array(values) and values.ndim == 2:
-        vectors = vectors_message(numbers(values), column)
+        try:
+            vectors = vectors_message(numbers(values), column)
+        except InvalidArgument:
+            _each(values, one, place)  # names the row
+            raise
     else:
         vectors = vectors_message(np.zeros(int(column["dimension"])), column)
         vectors["packed"] = b"".join(row or vectors["packed"] for row in _each(values, one, place))

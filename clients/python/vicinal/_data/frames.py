@@ -16,7 +16,24 @@ SLICE_ROWS = 16_384
 
 
 def is_frame(data: object) -> bool:
-    return hasattr(data, "__arrow_c_stream__") or _is(data, "pandas", "DataFrame")
+    if hasattr(data, "__arrow_c_stream__"):
+        return not is_series(data)
+    return _is(data, "pandas", "DataFrame") or _is(data, "polars", "LazyFrame")
+
+
+def is_series(data: object) -> bool:
+    """Whether the data is one column of a frame."""
+    kinds = [("pandas", "Series"), ("polars", "Series"), ("pyarrow", "ChunkedArray")]
+    return any(_is(data, *kind) for kind in kinds) or _is(data, "pyarrow", "Array")
+
+
+def index_of(frame: Any) -> Values | None:
+    """Returns the index of a pandas frame, if it can give the ids."""
+    if not _is(frame, "pandas", "DataFrame") or "id" in frame.index.names:
+        return None
+    index = frame.index
+    can_be_ids = index.inferred_type in ("integer", "string") and index.is_unique
+    return column_values("the index", index) if can_be_ids and not index.hasnans else None
 
 
 def frame_length(frame: Any) -> int | None:
@@ -34,6 +51,8 @@ def slices(frame: Any) -> Iterator[dict[str, Values]]:
             frame = frame.reset_index("id")
         for start in range(0, len(frame), SLICE_ROWS):
             yield _named(frame.iloc[start : start + SLICE_ROWS].items())
+    elif _is(frame, "polars", "LazyFrame"):
+        yield from slices(frame.collect())
     elif _is(frame, "polars", "DataFrame"):
         for part in frame.iter_slices(SLICE_ROWS):
             yield _named(part.to_dict().items())
@@ -79,9 +98,10 @@ def _is(value: object, library: str, name: str) -> bool:
     return isinstance(value, getattr(sys.modules.get(library), name, ()))
 
 
-def _named(columns: Iterable[tuple[str, Any]]) -> dict[str, Values]:
+def _named(columns: Iterable[tuple[object, Any]]) -> dict[str, Values]:
     named: dict[str, Values] = {}
-    for name, given in columns:
+    for label, given in columns:
+        name = str(label)
         if name in named:
             raise InvalidArgument(f"the frame has two columns named `{name}`; drop one")
         named[name] = column_values(name, given)

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any, overload
+from collections.abc import Generator, Iterator
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, overload
 
 from .._lazy import np, optional
+from ..errors import Conflict, InvalidArgument
 from ..types import Message
-from .decoding import Decoded, decode_column, decode_ids
+from .decoding import Decoded, decode_column, decode_ids, joined
 from .schema import Schema
 from .values import Array, from_message
 
@@ -20,6 +21,8 @@ if TYPE_CHECKING:
 
 _SHOWN_ROWS = 20
 _SHOWN_CHARACTERS = 50
+
+T = TypeVar("T")
 
 
 class Rows:
@@ -40,6 +43,18 @@ class Rows:
         self._batch, self._answer, self._schema = batch, answer, schema
         self.ids = decode_ids(batch["ids"], schema)
         self.missing_rows = answer["missing_rows"]
+
+    @staticmethod
+    def _of_pages(pages: list[Rows]) -> Rows:
+        first = pages[0]
+        if any(page.columns != first.columns for page in pages):
+            raise Conflict("the columns have changed while the rows were read; read them again")
+        rows = Rows(first._batch, first._answer, first._schema)
+        order = np.argsort(np.concatenate([page.ids for page in pages]), kind="stable")
+        parts = {name: [page._columns()[name] for page in pages] for name in first.columns}
+        rows._decoded = {name: joined(columns, order) for name, columns in parts.items()}
+        rows.ids = rows._decoded["id"].items
+        return rows
 
     @property
     def columns(self) -> list[str]:
@@ -101,12 +116,29 @@ class Rows:
         return convert().__arrow_c_stream__(requested_schema)
 
     def __repr__(self) -> str:
-        columns = [[name, *map(_cell, self[name][:_SHOWN_ROWS])] for name in self.columns]
-        padded = [[cell.ljust(max(map(len, cells))) for cell in cells] for cells in columns]
+        padded = [[cell.ljust(max(map(len, cells))) for cell in cells] for cells in self._cells()]
         lines = ["  ".join(cells).rstrip() for cells in zip(*padded, strict=True)]
         if not 0 < len(self) <= _SHOWN_ROWS:
             lines.append(f"({len(self):,} rows)")
         return "\n".join(lines)
+
+    def _repr_html_(self) -> str:
+        """The table that notebooks show."""
+        import html
+
+        def line(tag: str, cells: tuple[str, ...]) -> str:
+            # Notebooks would take the text between two dollar signs for a formula.
+            texts = (html.escape(cell).replace("$", "<span>$</span>") for cell in cells)
+            return f"<tr>{''.join(f'<{tag}>{text}</{tag}>' for text in texts)}</tr>"
+
+        head, *body = zip(*self._cells(), strict=True)
+        rows = "".join(line("td", cells) for cells in body)
+        table = f"<table><thead>{line('th', head)}</thead><tbody>{rows}</tbody></table>"
+        return table if 0 < len(self) <= _SHOWN_ROWS else f"{table}<p>{len(self):,} rows</p>"
+
+    def _cells(self) -> list[list[str]]:
+        """The name and the first values of each column."""
+        return [[name, *map(_cell, self[name][:_SHOWN_ROWS])] for name in self.columns]
 
     def _rows(self) -> list[dict[str, Any]]:
         if self._records is None:
@@ -173,9 +205,34 @@ class Hits(Rows):
         return {"id": Decoded(self.ids), name: Decoded(self.scores)}
 
 
-def _cell(value: object) -> str:
+class Pages(Generator[T, None, None]):
+    """A generator of pages."""
+
+    def __init__(self, pages: Generator[T, None, None]) -> None:
+        self._pages = pages
+
+    def send(self, value: None) -> T:
+        return self._pages.send(value)
+
+    def throw(self, *error: Any) -> T:  # pyright: ignore[reportIncompatibleMethodOverride]
+        return self._pages.throw(*error)
+
+    def __array__(self, *_: object, **__: object) -> NoReturn:
+        """pandas asks for this first. Otherwise it would make one row of each page."""
+        raise InvalidArgument(
+            "these are pages of rows; `collection.to_pandas()` gives all rows as one frame"
+        )
+
+
+def of_pages(pages: list[Rows]) -> Rows:
+    """Returns the rows of one page or more."""
+    return Rows._of_pages(pages)  # pyright: ignore[reportPrivateUsage]
+
+
+def _cell(value: Any) -> str:
     """Cuts a value short, and escapes the characters that a terminal would act on."""
-    text = str(value)
+    is_null = value is None or (hasattr(value, "mask") and value.mask.all())
+    text = "null" if is_null else str(value)
     if len(text) > _SHOWN_CHARACTERS:
         text = text[: _SHOWN_CHARACTERS - 1] + "…"
     return "".join(letter if letter.isprintable() else repr(letter)[1:-1] for letter in text)

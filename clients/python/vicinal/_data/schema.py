@@ -1,6 +1,7 @@
 """A collection's columns, as the server describes them."""
 
 from .._names import suggestion
+from .._native import column_name
 from ..errors import InvalidArgument
 from ..types import Message
 
@@ -27,6 +28,13 @@ class Schema:
                 f"there is no vector column `{name}`; {suggestion(name, self.vectors)}"
             )
         return self.vectors[name]
+
+    def name_of(self, given: str) -> str:
+        """Returns the name that a frame's column has in the collection, like `Grosse` for `Größe`."""
+        if given in self.vectors or given in self.scalars:
+            return given
+        name = column_name(str(given))
+        return name if name in self.vectors or name in self.scalars else given
 
     def scalar(self, name: str) -> Message:
         if name in self.vectors:

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import json
 import math
+import os
 import sys
 from collections.abc import Callable, Iterable, Mapping
-from datetime import UTC, date, datetime, timedelta
-from typing import TYPE_CHECKING, Any, TypeAlias, TypeGuard
+from datetime import UTC, date, datetime, time, timedelta
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any, TypeAlias, TypeGuard, cast
 
 from .._lazy import np
 from ..errors import InvalidArgument
@@ -27,6 +29,12 @@ _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MICROSECOND = timedelta(microseconds=1)
 
 
+class JsonString(str):
+    """A JSON value that is a string, as it is read. Written back, it is not taken for JSON text."""
+
+    __slots__ = ()
+
+
 def is_array(value: object) -> TypeGuard[Array]:
     return isinstance(value, np.ndarray)
 
@@ -38,6 +46,28 @@ def is_mapping(value: object) -> TypeGuard[Mapping[str, Any]]:
 def is_many(value: object) -> TypeGuard[Iterable[Any]]:
     """Whether a value is a list or like one. Texts and dictionaries are single values."""
     return isinstance(value, Iterable) and not isinstance(value, (str, bytes, Mapping))
+
+
+def fields_of(value: Any) -> dict[str, Any] | None:
+    """Returns the fields of a dataclass, a model of pydantic or attrs, or a named tuple."""
+    kind: Any = value.__class__
+    if hasattr(kind, "__dataclass_fields__"):
+        import dataclasses
+
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    if hasattr(kind, "__attrs_attrs__"):
+        return {field.name: getattr(value, field.name) for field in kind.__attrs_attrs__}
+    if hasattr(kind, "model_fields"):
+        return dict(value)
+    if hasattr(kind, "_asdict"):
+        # One of numbers alone, like a point, is a vector.
+        is_row = "id" in value._fields or not all(map(is_number, value))
+        return dict(kind._asdict(value)) if is_row else None
+    return dict(vars(value)) if kind is SimpleNamespace else None
+
+
+def is_number(value: object) -> bool:
+    return isinstance(value, (int, float, np.number))
 
 
 def is_null(value: Any) -> bool:
@@ -94,8 +124,8 @@ def to_string(value: object) -> str:
         return value
     import uuid
 
-    if isinstance(value, uuid.UUID):
-        return str(value)
+    if isinstance(value, (uuid.UUID, os.PathLike)):
+        return str(cast(object, value))
     raise TypeError("expected a string")
 
 
@@ -121,17 +151,46 @@ def from_microseconds(microseconds: int) -> datetime | int:
 
 def to_json(value: object) -> str:
     """A string is JSON text already, as frames and files hold it."""
-    return value if isinstance(value, str) else _JSON.encode(value)
+    if isinstance(value, str) and not isinstance(value, JsonString):
+        return value
+    try:
+        return _JSON.encode(value)
+    except MISFITS:
+        # NaN and unusual keys are rare, and only found by going through all parts.
+        return _JSON.encode(json_value(value))
 
 
-def _json_part(value: object) -> object:
+def json_value(value: Any) -> Any:
+    """Returns a copy made of the types that JSON has. Missing values become None."""
+    value = _json_part(value)
+    if is_mapping(value):
+        return {_json_part(key): json_value(part) for key, part in value.items()}
+    return [json_value(part) for part in value] if is_many(value) else value
+
+
+def _json_part(value: Any) -> Any:
+    """Converts the outermost level of a value."""
+    if is_null(value):
+        return None
     value = plain(value)
-    if isinstance(value, date):
+    if isinstance(value, (str, int, float)):
+        return value
+    if isinstance(value, (date, time)):
         return value.isoformat()
+    if is_mapping(value):
+        return dict(value)
+    if not hasattr(value, "_asdict") and (fields := fields_of(value)) is not None:
+        return fields
     if is_many(value):
         return list(value)
-    if value is None or isinstance(value, (int, float)):
-        return value
+    import decimal
+    import enum
+
+    if isinstance(value, decimal.Decimal):
+        is_whole = value.is_finite() and value == value.to_integral_value()
+        return int(value) if is_whole else _json_part(float(value))
+    if isinstance(value, enum.Enum):
+        return _json_part(value.value)
     try:
         return to_string(value)
     except TypeError:

@@ -1,0 +1,276 @@
+"""Finds the declaration that fits some data, by the rules of `vicinal import`."""
+
+from __future__ import annotations
+
+import itertools
+import re
+from collections import Counter
+from collections.abc import Callable, Iterable
+from datetime import date
+from typing import Any
+
+from .._lazy import np
+from .._native import column_name
+from .._warning import warn
+from ..errors import InvalidArgument
+from ..types import Element, Metric
+from .declaration import Column, Declaration, Vector, frame_type
+from .tables import POSITION, UNNAMED, Table
+from .values import (
+    JsonString,
+    Values,
+    is_array,
+    is_many,
+    is_mapping,
+    is_null,
+    is_number,
+    json_value,
+    plain,
+    shown,
+    to_json,
+)
+
+_ID_NAMES = ("_id", "pk", "id", "doc_id", "ids", "uuid")
+_LONG_DIMENSION = 16
+_ARRAY_ITEMS_MAX = 4096
+_MEASURED_ROWS = 1000
+
+
+class Plan:
+    """The collection for some data, and the way from its tables to the collection's columns."""
+
+    def __init__(
+        self, sample: list[Table], index: Values | None, metric: Metric, declared: Declaration
+    ) -> None:
+        self._parts: dict[str, list[Values]] = {}
+        for table in sample:
+            for name, values in table.items():
+                self._parts.setdefault(name, []).append(values)
+        self._row_count = sum(map(len, self._parts.pop(POSITION, [])))
+        self._index = index
+        self._stated = {column_name(key): of for key, of in declared.get("columns", {}).items()}
+        if "vector" in declared:
+            self._stated["vector"] = declared["vector"]
+        self._names: dict[str, str] = {}
+        self._converters: dict[str, Callable[[Any], object]] = {}
+        self._series: list[str] = []
+        self._id = self._choose_ids(declared.get("id"))
+        self.declaration = declared.copy()
+        self.declaration.pop("vector", None)
+        self.declaration["columns"] = self._choose_columns(metric) | self._stated
+        self.declaration["id"] = self._id_type
+
+    def convert(self, table: Table) -> Table:
+        """Returns a table with the ids, names and values of the collection."""
+        positions = table.pop(POSITION)
+        if self._id is not None:
+            ids = table.get(self._id, [None] * len(positions))
+        else:
+            ids = positions if self._index is None else [self._index[at] for at in positions]
+        converted: Table = {"id": [_text(it) for it in ids] if self._id_type is str else ids}
+        if self._series:
+            converted["vector"] = np.column_stack([table.pop(name) for name in self._series])
+        for name, values in table.items():
+            convert = self._converters.get(name)
+            if convert is not None:
+                values = [None if is_null(value) else convert(value) for value in values]
+            if name != "id":
+                converted[self._names.get(name, name)] = values
+        return converted
+
+    def _values(self, name: str) -> Iterable[Any]:
+        values = itertools.chain.from_iterable(self._parts[name])
+        return (value for value in values if not is_null(value))
+
+    def _choose_ids(self, stated: type[int | str] | None) -> str | None:
+        """The column `id`, or one with a usual name and a value of its own in each row."""
+
+        def can_be_ids(name: str) -> bool:
+            values = [it for it in self._values(name) if not is_many(it) and not is_mapping(it)]
+            return len(set(values)) == self._row_count and not any(map(_has_fraction, values))
+
+        usual = (name for it in _ID_NAMES for name in self._parts if str(name).lower() == it)
+        found = "id" if "id" in self._parts else next(filter(can_be_ids, usual), None)
+        ids = self._values(found) if found else () if self._index is None else self._index
+        if found == "id":
+            ids = list(ids)
+            _check_distinct(ids)
+        is_int = all(is_number(it) and -(2**63) <= plain(it) < 2**63 for it in ids)
+        self._id_type: type[int | str] = stated or (int if is_int else str)
+        return found
+
+    def _choose_columns(self, metric: Metric) -> dict[str, object]:
+        free = [name for name in self._parts if name != "id"]
+        found: dict[str, object] = dict(self._choose_vectors(free, metric))
+        columns: dict[str, object] = {"vector": found.pop("")} if self._series else {}
+        for name in (name for name in free if name not in self._series):
+            stem = "vector" if name == UNNAMED else column_name(str(name))
+            names = itertools.chain([stem], (f"{stem}_{n}" for n in itertools.count(2)))
+            taken = {"id", *columns, *free} - {name}
+            own = self._names.setdefault(name, next(it for it in names if it not in taken))
+            if name not in (own, UNNAMED):
+                warn(f"column {name!r} is called `{own}` in the collection")
+            columns[own] = self._stated.get(own) or found.get(name) or self._scalar(name)
+        return columns
+
+    def _choose_vectors(self, free: list[str], metric: Metric) -> dict[str, Vector]:
+        """Lists with a telling name or of many floats; else the longest lists, or a series."""
+        lengths = {name: length for name in free if (length := self._usual_length(name))}
+        stated = [key for key, of in self._stated.items() if isinstance(of, Vector)]
+        own = [name for name in lengths if (column_name(name) if name else "vector") in stated]
+        lengths = {it: n for it, n in lengths.items() if column_name(it) not in self._stated}
+        sure = own or [name for name in lengths if self._is_surely_vectors(name, lengths[name])]
+        longest = max(lengths, key=lengths.__getitem__, default=None)
+        series = _series([name for name in free if _scalar_type(self._parts[name]) in _NUMBERS])
+        if not sure and len(series) > lengths.get(longest or "\0", 1):
+            self._series = series
+            return {"": Vector(len(series), metric)}
+        sure = sure or ([] if longest is None else [longest])
+        if stated and not own and len(stated) == len(sure) == 1:
+            self._names[sure[0]] = stated[0]
+        if not sure and not stated:
+            raise InvalidArgument(
+                f"no vectors were found among the columns {', '.join(map(repr, free)) or 'of no rows'}"
+                '; declare them, as in vector=vicinal.Vector(384, "cosine")'
+            )
+        return {name: self._vector(name, metric) for name in sure}
+
+    def _usual_length(self, name: str) -> int | None:
+        first = list(itertools.islice(self._values(name), _MEASURED_ROWS))
+        lengths = Counter(map(len, filter(_is_numbers, map(_parsed, first))))
+        length, count = max(lengths.items(), key=lambda pair: pair[1], default=(0, 0))
+        return length if 2 * count > len(first) else None
+
+    def _is_surely_vectors(self, name: str, length: int) -> bool:
+        named = re.search(r"embed|vector|(?<![a-z])(vec|emb)s?(?![a-z])|^$", name.lower())
+        first = np.asarray(_parsed(next(iter(self._values(name)))))
+        return bool(named) or (length >= _LONG_DIMENSION and first.dtype.kind not in "iu")
+
+    def _vector(self, name: str, metric: Metric) -> Vector:
+        first = next(iter(self._values(name)))
+        if isinstance(first, str):
+            self._converters[name] = _parsed
+        dtype, length = np.asarray(_parsed(first)).dtype.name, self._usual_length(name) or 0
+        elements: dict[str, Element] = {"float16": "f16", "bfloat16": "bf16", "int8": "i8"}
+        element = elements.get(dtype, "f32")
+        if metric in ("hamming", "jaccard"):
+            return Vector(length if dtype == "bool" else 8 * length, metric, element="binary")
+        element = "f32" if (element, metric) == ("i8", "cosine") else element
+        is_nullable = sum(1 for _ in self._values(name)) < self._row_count
+        return Vector(length, metric, element=element, nullable=is_nullable)
+
+    def _scalar(self, name: str) -> Column:
+        kind = _scalar_type(self._parts[name])
+        if kind == "mixed":
+            kind, self._converters[name] = "string", _text
+        elif kind == "json":
+            self._converters[name] = lambda it: JsonString(it) if isinstance(it, str) else it
+        return Column(kind, nullable=True)
+
+
+_NUMBERS = ("int8", "int16", "int32", "int64", "float32", "float64")
+
+
+def _scalar_type(parts: list[Values]) -> str:
+    """The type that holds all values. `mixed` is a string that not all of them are."""
+    dtypes = {part.dtype if is_array(part) and part.ndim == 1 else None for part in parts}
+    dtype = dtypes.pop() if len(dtypes) == 1 else None
+    if (
+        dtype is not None
+        and dtype.kind != "O"
+        and dtype != np.uint64
+        and (own := frame_type(dtype))
+    ):
+        return own
+    values = [value for part in parts for value in part if not is_null(value)]
+    kinds = set(map(_kind, values))
+    if kinds == {"list"}:
+        items = [item for value in values for item in value]
+        fit = all(len(value) <= _ARRAY_ITEMS_MAX for value in values) and not any(
+            map(is_null, items)
+        )
+        item = _scalar_type([items]) if items and fit else "json"
+        return "json" if item in ("json", "mixed") or item.startswith("array") else f"array<{item}>"
+    if kinds and kinds <= {"list", "json"}:
+        return "json"
+    if kinds == {"int64", "float64"}:
+        return "float64"
+    return "string" if not kinds else kinds.pop() if len(kinds) == 1 else "mixed"
+
+
+def _kind(given: Any) -> str:
+    value = plain(given)
+    if isinstance(value, bool):
+        return "bool"
+    if isinstance(value, int):
+        return "int64" if -(2**63) <= value < 2**63 else "mixed"
+    if isinstance(value, (str, date)):
+        return "string" if isinstance(value, str) else "timestamp"
+    if hasattr(value, "__float__") and not is_many(value):
+        return "float64"
+    return "json" if is_mapping(value) else "list" if is_many(value) else "mixed"
+
+
+def _text(given: Any) -> object:
+    value = plain(given)
+    if isinstance(value, bytes):
+        return _decoded(value)
+    if is_null(value) or isinstance(value, str):
+        return value
+    try:
+        value = json_value(value)
+    except TypeError:
+        return str(value)
+    return value if isinstance(value, str) else to_json(value)
+
+
+def _decoded(value: bytes) -> object:
+    """Other bytes stay as they are, and are refused with their row."""
+    try:
+        return value.decode()
+    except UnicodeDecodeError:
+        return value
+
+
+def _check_distinct(ids: list[Any]) -> None:
+    try:
+        repeated = [key for key, count in Counter(ids).items() if count > 1]
+    except TypeError:
+        raise InvalidArgument("each id must be one integer or one string") from None
+    if repeated:
+        raise InvalidArgument(
+            f"the id {shown(repeated[0])} comes twice; drop the repeats, "
+            "or rename the column `id` to number the rows"
+        )
+
+
+def _has_fraction(value: Any) -> bool:
+    value = plain(value)
+    return isinstance(value, float) and not value.is_integer()
+
+
+def _parsed(value: Any) -> Any:
+    """Reads a vector that a CSV file had as text. Other values stay."""
+    if not isinstance(value, str) or not value.lstrip().startswith("["):
+        return value
+    try:
+        return [float(word) for word in value.strip().strip("[]").replace(",", " ").split()]
+    except ValueError:
+        return value
+
+
+def _is_numbers(value: Any) -> bool:
+    if is_array(value):
+        return value.ndim == 1 and value.dtype.kind not in "OUSM"
+    return value.__class__ in (list, tuple) and all(map(is_number, value))
+
+
+def _series(names: list[str]) -> list[str]:
+    """The longest series like `dim_0`, `dim_1` and so on."""
+    by_stem: dict[str, dict[int, str]] = {}
+    for name in names:
+        if found := re.fullmatch(r"(.*?)([0-9]+)", name):
+            by_stem.setdefault(found[1], {})[int(found[2])] = name
+    whole = (it for it in by_stem.values() if min(it) <= 1 and max(it) - min(it) + 1 == len(it))
+    longest = max(whole, key=len, default=dict[int, str]())
+    return [longest[number] for number in sorted(longest)]
