@@ -51,12 +51,17 @@ def test_a_cluster_spreads_reads_and_outlives_its_leader(
         answered_by.update(hits.report["nodes"])
     assert answered_by == {1, 2, 3}
 
+    points.add_column("text", str | None)
+    books = [letter * 2**22 for letter in "abc"]
+    points.update({"id": range(3), "text": books})
+
     nodes[status["shards"][1]["leader"] - 1].close()
     points.insert({"id": [30], "vector": [[30, 0]]})
     assert points.count() == points.count(consistency="strong") == 31
     assert len(points.get([0], consistency="bounded")) == 1
     assert len(points.search([0, 0], 3, consistency="eventual", balance="hash")) == 3
     assert sum(len(page) for page in points.export()) == 31
+    assert points.get(range(3))["text"].tolist() == books
 
 
 def test_an_address_of_another_cluster_is_left_out(nodes: list[vicinal.LocalDatabase]) -> None:

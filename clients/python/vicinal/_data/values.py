@@ -62,8 +62,8 @@ def fields_of(value: Any) -> dict[str, Any] | None:
     if hasattr(kind, "_asdict"):
         # One of numbers alone, like a point, is a vector.
         is_row = "id" in value._fields or not all(map(is_number, value))
-        return dict(kind._asdict(value)) if is_row else None
-    return dict(vars(value)) if kind is SimpleNamespace else None
+        return dict(value._asdict()) if is_row else None
+    return dict(value.__dict__) if kind is SimpleNamespace else None
 
 
 def is_number(value: object) -> bool:

@@ -35,9 +35,10 @@ fn figures_of_this_machine_are_in_order() {
     let line_scattered = memory.scattered.nanos(64.0);
     assert!(line_in_a_row < line_scattered, "{memory:?}");
     assert!(line_scattered < memory.dependent_nanos, "{memory:?}");
-    // The pool has only one thread here.
+    // The pool has only one thread here. On a busy machine it may wait long for a core.
     let alone = memory.sequential_byte_nanos;
-    let is_close = |together: f64| (alone / 4.0..alone * 4.0).contains(&together);
+    let most = if measured.is_disturbed() { f64::INFINITY } else { alone * 4.0 };
+    let is_close = |together: f64| (alone / 4.0..most).contains(&together);
     assert!(memory.together_byte_nanos.is_some_and(is_close), "{memory:?}");
     let cost =
         profile.row_cost(VectorType::new(128, ElementType::F32, Metric::L2).expect("a type"));
