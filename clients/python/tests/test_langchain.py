@@ -146,6 +146,15 @@ def test_metadata_and_ids_come_from_a_frame(db: Database) -> None:
     assert found(store, {"path": Path("/a"), "price": float("nan")}) == "b"
 
 
+def test_more_texts_than_fit_an_answer_are_read_by_id(db: Database) -> None:
+    store, texts = (
+        VicinalVectorStore(MODEL, database=db),
+        [it * 2**22 for it in "abcdefghijklmnopq"],
+    )
+    ids = store.add_embeddings(texts, [[1.0]] * len(texts))
+    assert [document.page_content for document in store.get_by_ids(ids)] == texts
+
+
 class AsyncOnly(DeterministicFakeEmbedding):
     def embed_documents(self, texts: list[str]) -> list[list[float]]:
         raise AssertionError

@@ -15,7 +15,7 @@ from ._data.schema import Schema
 from ._data.values import JsonString, is_mapping, shown
 from ._names import suggestion
 from ._warning import warn
-from .errors import AlreadyExists, InvalidArgument, NotFound
+from .errors import AlreadyExists, InvalidArgument, NotFound, ResourceExhausted
 from .types import Message, Metric
 
 T = TypeVar("T")
@@ -126,9 +126,16 @@ class Documents:
         ids = list(ids)
 
         def pages(schema: Schema) -> Iterable[Iterable[Message]]:
-            keys = _keys(ids, schema)
-            starts = range(0, len(keys), SLICE_ROWS)
-            return (self.collection.get(keys[start : start + SLICE_ROWS]) for start in starts)
+            keys, start, count = _keys(ids, schema), 0, SLICE_ROWS
+            while part := keys[start : start + count]:
+                try:
+                    yield self.collection.get(part)
+                    start += count
+                except ResourceExhausted as error:
+                    # An answer has a limit of bytes, which a few long texts reach.
+                    if len(part) == 1 or error.retry_after is not None:
+                        raise
+                    count = len(part) // 2
 
         return self._read(pages)
 
