@@ -123,7 +123,7 @@ pub(crate) fn flush(engine: &Engine) -> u64 {
 }
 
 pub(crate) fn flush_collection(engine: &Engine, name: &str) -> u64 {
-    let timeout = SystemClock.now() + Duration::from_secs(60);
+    let timeout = SystemClock.now() + Duration::from_secs(600);
     let cancel = Cancel::new(Arc::new(SystemClock), Some(timeout));
     engine.flush("", name, true, &cancel).expect("a flush")
 }

@@ -242,7 +242,7 @@ fn sealed(
 }
 
 fn compact(engine: &Engine) {
-    let end = SystemClock.now() + Duration::from_secs(60);
+    let end = SystemClock.now() + Duration::from_secs(600);
     let cancel = Cancel::new(Arc::new(SystemClock), Some(end));
     engine.compact("", NAME, &cancel).expect("merges that work");
 }

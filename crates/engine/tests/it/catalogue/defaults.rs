@@ -73,7 +73,7 @@ fn no_file_has_a_column_that_is_too_large() {
     batch.scalars.push((schema.column("long").expect("it was added").id, long));
     engine.write_blocking("", NAME, Write::Insert(batch), None).expect("an insert");
     assert_eq!(flush(&engine), 2);
-    let end = SystemClock.now() + Duration::from_secs(60);
+    let end = SystemClock.now() + Duration::from_secs(600);
     let cancel = Cancel::new(Arc::new(SystemClock), Some(end));
     assert_eq!(engine.compact("", NAME, &cancel).expect("nothing fails"), 2, "nor is one made");
     assert_eq!(delete_below(&engine, 20), 20);

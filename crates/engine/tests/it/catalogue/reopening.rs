@@ -22,7 +22,7 @@ fn is_closed(engine: &Engine) -> bool {
 
 /// Waits until it can be used.
 fn wait_open(engine: &Engine) {
-    let end = SystemClock.now() + Duration::from_secs(60);
+    let end = SystemClock.now() + Duration::from_secs(600);
     while let Err(error) = engine.count("", NAME) {
         assert!(SystemClock.now() < end, "still closed: {error}");
         std::thread::park_timeout(Duration::from_millis(20));

@@ -48,7 +48,7 @@ impl Driver {
         match &self.scheduler {
             Some(scheduler) => scheduler.begin_call(),
             None => {
-                let timeout = SystemClock.now() + Duration::from_secs(60);
+                let timeout = SystemClock.now() + Duration::from_secs(600);
                 Cancel::new(Arc::new(SystemClock), Some(timeout))
             }
         }

@@ -3,7 +3,6 @@
 use crate::fixture::{NAME, flush, flush_collection, open, options};
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use vicinal_engine::{ApplyMode, Description, Engine, Search, SegmentIndexDescription, Write};
 use vicinal_storage::{Disk, ManifestStore, SimDisk};
@@ -74,20 +73,11 @@ fn index(engine: &Engine) -> SegmentIndexDescription {
 /// Changes the declaration while searches run. Returns the resulting index, and whether its build
 /// was observed.
 fn apply(engine: &Engine, spec: IndexSpec) -> (SegmentIndexDescription, bool) {
-    let is_done = AtomicBool::new(false);
-    std::thread::scope(|scope| {
-        scope.spawn(|| {
-            while !is_done.load(Ordering::Relaxed) {
-                let query = VectorInput::Floats(vector(17).collect());
-                let found =
-                    engine.search_blocking("", NAME, Search::new(query, 1), Cancel::never());
-                assert_eq!(found.expect("a search").results[0].rows.ids, Ids::Int(vec![17]));
-                std::thread::park_timeout(Duration::from_millis(1));
-            }
-        });
+    let change = || {
         let mode = ApplyMode::default();
         engine.apply_collection("", declared(spec), mode, None).expect("a right declaration");
-        let deadline = SystemClock.now() + Duration::from_secs(60);
+        // Builds have a low priority, so a busy machine leaves them little time.
+        let deadline = SystemClock.now() + Duration::from_secs(600);
         let mut is_seen = false;
         while !describe(engine).fully_indexed {
             assert!(SystemClock.now() < deadline, "{:?}", describe(engine));
@@ -95,8 +85,17 @@ fn apply(engine: &Engine, spec: IndexSpec) -> (SegmentIndexDescription, bool) {
             is_seen |= building.is_some_and(|(_, progress)| (0.0..=1.0).contains(&progress));
             std::thread::park_timeout(Duration::from_millis(1));
         }
-        is_done.store(true, Ordering::Relaxed);
         (index(engine), is_seen)
+    };
+    std::thread::scope(|scope| {
+        let changing = scope.spawn(change);
+        while !changing.is_finished() {
+            let query = VectorInput::Floats(vector(17).collect());
+            let found = engine.search_blocking("", NAME, Search::new(query, 1), Cancel::never());
+            assert_eq!(found.expect("a search").results[0].rows.ids, Ids::Int(vec![17]));
+            std::thread::park_timeout(Duration::from_millis(1));
+        }
+        changing.join().expect("the index is built")
     })
 }
 

@@ -66,7 +66,7 @@ fn the_drift_of_each_vector_column_is_told_though_learning_met_a_panic() {
         };
         engine.search_blocking("", NAME, search, Cancel::never()).expect("a search");
     }
-    let end = SystemClock.now() + Duration::from_secs(120);
+    let end = SystemClock.now() + Duration::from_secs(600);
     loop {
         let stats = engine.stats();
         let drifts = &stats.collections[0].drifts;

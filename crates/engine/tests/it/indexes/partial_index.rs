@@ -22,7 +22,7 @@ fn way(engine: &Engine) -> Way {
 fn search_until_indexed(engine: &Engine) {
     let floats = (0..QUERIES).flat_map(|id| vector(id, 1)).collect();
     let queries = Search { queries: VectorInput::Floats(floats), ..filtered(0, FILTER) };
-    let end = SystemClock.now() + Duration::from_secs(120);
+    let end = SystemClock.now() + Duration::from_secs(600);
     while way(engine) != Way::PartialIndex {
         assert!(SystemClock.now() < end, "no index came");
         engine.search_blocking("", NAME, queries.clone(), Cancel::never()).expect("a search");

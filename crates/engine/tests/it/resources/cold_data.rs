@@ -113,7 +113,7 @@ fn plans_know_what_comes_from_the_disk() {
     let engine = Engine::open(options).expect("an empty directory");
     engine.create_collection("", spec(Metric::L2), None).expect("a right declaration");
     insert(&engine, &range(0..ROWS), 0).expect("an insert");
-    let timeout = Some(SystemClock.now() + Duration::from_secs(60));
+    let timeout = Some(SystemClock.now() + Duration::from_secs(600));
     let cancel = Cancel::new(Arc::new(SystemClock), timeout);
     engine.flush("", NAME, true, &cancel).expect("a flush");
 

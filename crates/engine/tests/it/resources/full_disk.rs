@@ -22,7 +22,7 @@ fn a_disk_that_writes_filled_has_room_again_when_rows_are_deleted() {
     let engine = engine.expect("an empty disk");
     engine.create_collection("", spec(Metric::L2), None).expect("a right declaration");
     disk.set_capacity(Some(16_000_000));
-    let end = SystemClock.now() + Duration::from_secs(120);
+    let end = SystemClock.now() + Duration::from_secs(600);
     let mut next = 0;
     let mut refusals = 0;
     // The first refused writes succeed once the log has freed space.

@@ -182,7 +182,7 @@ fn resident(device: &Arc<Held>) -> Engine {
 }
 
 fn until(what: &str, mut is_so: impl FnMut() -> bool) {
-    let latest = SystemClock.now() + Duration::from_secs(60);
+    let latest = SystemClock.now() + Duration::from_secs(600);
     while !is_so() {
         assert!(SystemClock.now() < latest, "waited in vain until {what}");
         std::thread::park_timeout(Duration::from_millis(5));

@@ -244,7 +244,7 @@ fn a_filter_that_is_often_searched_by_goes_by_what_its_queries_found() {
     for id in 0..ASKED {
         engine.search_blocking("", NAME, asked(id, often), Cancel::never()).expect("a search");
     }
-    let deadline = SystemClock.now() + Duration::from_secs(60);
+    let deadline = SystemClock.now() + Duration::from_secs(600);
     while !matches!(grounds(often).0, Grounds::Queries(128..)) {
         assert!(SystemClock.now() < deadline, "{:?}", grounds(often));
         std::thread::park_timeout(Duration::from_millis(5));

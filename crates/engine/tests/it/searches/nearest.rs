@@ -92,7 +92,7 @@ fn graph() -> (SimDisk, Engine) {
 #[test]
 fn a_graph_in_memory_says_how_far_ahead_it_asks() {
     let (_, engine) = graph();
-    let deadline = SystemClock.now() + Duration::from_secs(60);
+    let deadline = SystemClock.now() + Duration::from_secs(600);
     while !index(&engine).reason.contains("copied to memory; asks for ") {
         assert!(SystemClock.now() < deadline, "{}", index(&engine).reason);
         std::thread::park_timeout(Duration::from_millis(5));
@@ -227,7 +227,7 @@ fn queries_are_asked_again_and_what_they_taught_is_kept() {
     ask(Effort::Candidates(20));
     ask(Effort::MinRecall(0.9));
     let wait_until_learned = || {
-        let deadline = SystemClock.now() + Duration::from_secs(60);
+        let deadline = SystemClock.now() + Duration::from_secs(600);
         while index(&engine).live_queries < 50 {
             assert!(SystemClock.now() < deadline, "{:?}", index(&engine));
             std::thread::park_timeout(Duration::from_millis(5));

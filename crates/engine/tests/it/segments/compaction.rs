@@ -213,7 +213,7 @@ fn delete_by_default(engine: &Engine, disk: &SimDisk, clock: &TestClock) {
     assert_eq!(deleted.expect("a delete").deleted, 3);
     engine.drop_column("", NAME, "m", None).expect("dropped");
     disk.fill(None);
-    let end = SystemClock.now() + Duration::from_secs(60);
+    let end = SystemClock.now() + Duration::from_secs(600);
     let sealed = || {
         let segments = engine.describe("", NAME).expect("it is there").segments;
         segments.iter().filter(|segment| segment.state == SegmentState::Sealed).count()

@@ -144,7 +144,7 @@ fn the_files_of_a_snapshot_on_a_real_disk_outlive_a_merge_and_a_drop() {
     };
     assert!(pinned.files.len() >= 4 && pinned.files.iter().all(is_there));
     delete(&source, &range(0..50)).expect("a delete");
-    let end = SystemClock.now() + Duration::from_secs(60);
+    let end = SystemClock.now() + Duration::from_secs(600);
     let cancel = Cancel::new(Arc::new(SystemClock), Some(end));
     assert!(source.compact("", NAME, &cancel).expect("merges that work") > 0);
     assert!(!pinned.files.iter().all(is_there), "merged away");

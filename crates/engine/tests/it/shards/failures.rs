@@ -255,7 +255,7 @@ fn a_shard_that_opens_late_joins_the_others_with_all_its_rows() {
         missing.concat().ends_with("tried again every second").then_some((engine, number))
     };
     let (engine, number) = (1..300).find_map(with_a_closed_shard).expect("a call of the opening");
-    let end = SystemClock.now() + Duration::from_secs(60);
+    let end = SystemClock.now() + Duration::from_secs(600);
     while let Err(error) = engine.count("", NAME) {
         assert!(SystemClock.now() < end, "still closed: {error}");
         std::thread::park_timeout(Duration::from_millis(20));

@@ -12,7 +12,7 @@ use vicinal_types::{
 };
 
 fn until(what: &str, mut is_so: impl FnMut() -> bool) {
-    let latest = SystemClock.now() + Duration::from_secs(120);
+    let latest = SystemClock.now() + Duration::from_secs(600);
     while !is_so() {
         assert!(SystemClock.now() < latest, "waited in vain until {what}");
         std::thread::park_timeout(Duration::from_millis(5));

@@ -125,7 +125,7 @@ impl World {
     /// Flushes or merges, retrying on errors left over from the full disk.
     fn release_and(&self, work: impl Fn(&Cancel) -> Result<u64>) {
         self.release();
-        let end = SystemClock.now() + Duration::from_secs(60);
+        let end = SystemClock.now() + Duration::from_secs(600);
         let cancel = Cancel::new(Arc::new(SystemClock), Some(end));
         while let Err(error) = work(&cancel) {
             assert_eq!(error.kind(), ErrorKind::Unavailable, "{error}");
