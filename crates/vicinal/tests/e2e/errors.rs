@@ -94,8 +94,12 @@ fn collection<T: Default>(set: impl FnOnce(&mut T)) -> T {
 
 impl Docs {
     async fn start() -> Self {
+        Self::with_messages_of(MESSAGE_BYTES).await
+    }
+
+    async fn with_messages_of(bytes: usize) -> Self {
         let directory = tempfile::tempdir().expect("a directory");
-        let setup = Setup::new(directory.path()).with("LIMITS__MESSAGE_BYTES", MESSAGE_BYTES);
+        let setup = Setup::new(directory.path()).with("LIMITS__MESSAGE_BYTES", bytes);
         let server = setup.start();
         let docs = Self { channel: server.channel(), server, _directory: directory };
         docs.create(spec("docs")).await.expect("a collection");
@@ -214,7 +218,7 @@ async fn wrong_vectors_are_refused_and_not_written() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn wrong_rows_are_refused_and_not_written() {
-    let docs = Docs::start().await;
+    let docs = Docs::with_messages_of(8 << 20).await;
     docs.refuses(batch([21, 22, 21]), "id 21 is in rows 0 and 2 of one batch").await;
     let twice = docs.delete(ids([1, 2, 1])).await;
     refused(twice, INVALID, "id 1 is in rows 0 and 2 of one batch");

@@ -369,8 +369,10 @@ fn a_port_in_use_is_named_with_its_setting() {
 
 /// The commands that a help lists, without `help` itself.
 fn listed(help: &str) -> Vec<String> {
-    let lines = help.lines().skip_while(|line| *line != "Commands:").skip(1);
-    let lines = lines.take_while(|line| line.starts_with("  "));
+    let has_commands = |line: &str| line.starts_with("Usage:") && line.contains("COMMAND");
+    let lines = help.lines().skip_while(|line| !has_commands(line));
+    let lines = lines.take_while(|line| !["Arguments:", "Options:"].contains(line));
+    let lines = lines.filter(|line| line.starts_with("  ") && !line.starts_with("   "));
     let names = lines.filter_map(|line| line.split_whitespace().next());
     names.filter(|name| *name != "help").map(str::to_owned).collect()
 }
