@@ -237,7 +237,8 @@ impl Profile {
             _ => {
                 let text = cell.as_str().filter(|text| vector::may_be_vector(text))?;
                 let vector = vector::parse_vector(text).ok()?;
-                self.has_rare_vectors |= text.contains('|') || vector::is_by_position(text);
+                self.has_rare_vectors |=
+                    !text.starts_with('[') && (text.contains('|') || vector::is_by_position(text));
                 Some(vector.len())
             }
         }

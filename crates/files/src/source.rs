@@ -246,6 +246,7 @@ impl Source {
     }
 
     /// A value of the current row, which must not be [malformed](Self::malformed).
+    #[inline]
     pub(crate) fn cell(&self, column: usize) -> Cell<'_> {
         self.sequence(self.columns.all[column].side).cell(column)
     }

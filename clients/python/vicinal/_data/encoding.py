@@ -79,6 +79,8 @@ def encode_column(name: str, values: Values, schema: Schema, ids: Sequence[objec
             values = values.astype("M8[us]").view(np.int64)
         if is_array(values) and values.ndim == 1 and values.dtype.kind in trusted:
             items = np.where(nulls, np.zeros((), values.dtype), values).tolist()
+        elif isinstance(filler, str) and set(map(type, values)) == {str}:
+            items = list(values)
         else:
             items = _each(values, lambda value: filler if is_null(value) else convert(value), place)
         message[field] = {"values": items}
@@ -151,6 +153,7 @@ def _vector_column(values: Values, column: Message, place: Callable[[int], str])
         wide = array.astype(np.float32) if array.dtype == np.float16 else array
         return vectors_message(wide, column)["packed"]
 
+    values = _stacked(values)
     nulls = _bitmap(_nulls(values), column, place)
     if is_array(values) and values.ndim == 2:
         try:
@@ -164,6 +167,15 @@ def _vector_column(values: Values, column: Message, place: Callable[[int], str])
     return Encoded(
         {"name": column["name"], "vectors": vectors, "nulls": nulls}, len(vectors["packed"])
     )
+
+
+def _stacked(values: Values) -> Values:
+    """Joins arrays of one type and length, as frames hold vectors, to convert them at once."""
+    if is_array(values) and values.dtype.kind != "O":
+        return values
+    forms = {(it.dtype.char, it.shape) if it.__class__ is np.ndarray else None for it in values}
+    form = forms.pop() if len(forms) == 1 else None
+    return np.array(list(values)) if form and form[0] in "fd" and len(form[1]) == 1 else values
 
 
 def _exactly(array: Array, dtype: str, column: Message) -> Array:

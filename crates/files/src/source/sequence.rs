@@ -182,6 +182,7 @@ impl Sequence {
         }
     }
 
+    #[inline]
     pub(super) fn cell(&self, column: usize) -> Cell<'_> {
         match (&self.table, self.fields.get(column)) {
             (Some(table), Some(Some(field))) => table.cell(*field),
@@ -189,6 +190,7 @@ impl Sequence {
         }
     }
 
+    #[cold]
     fn folder_cell(&self, column: usize) -> Cell<'_> {
         let Some(at) = self.folders.iter().rposition(|folder| *folder == Some(column)) else {
             return Cell::Absent;

@@ -87,26 +87,30 @@ fn with_mark(text: &str, mark: char) -> Option<String> {
 /// The integer of `12`, `12.0` or `1.20e+01`. Not that of `1.2e+05`, which may be rounded.
 pub(crate) fn whole(plain: &str) -> Option<i64> {
     let (whole, fraction) = plain.split_once('.').unwrap_or((plain, ""));
-    let Some((digits, exponent)) = fraction.split_once(['e', 'E']) else {
-        return whole.parse().ok().filter(|_| fraction.bytes().all(|digit| digit == b'0'));
-    };
-    let beyond = digits.get(exponent.parse::<usize>().ok()?..)?;
-    whole_float(plain.parse().ok()?).filter(|_| beyond.bytes().all(|digit| digit == b'0'))
+    let digit_count = fraction.bytes().take_while(u8::is_ascii_digit).count();
+    let (digits, exponent) = fraction.split_at(digit_count);
+    let are_zeros = |digits: &str| digits.bytes().all(|digit| digit == b'0');
+    if exponent.is_empty() {
+        return are_zeros(digits).then(|| whole.parse().ok())?;
+    }
+    let beyond = digits.get(exponent.strip_prefix(['e', 'E'])?.parse::<usize>().ok()?..)?;
+    whole_float(plain.parse().ok()?).filter(|_| are_zeros(beyond))
 }
 
 /// Whether the text is like `12E3`, which names parts more often than amounts.
 pub(crate) fn is_power(text: &str) -> bool {
+    let (left, rest) = text.split_at(text.bytes().take_while(u8::is_ascii_digit).count());
     let is_digits = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
-    text.split_once('E').is_some_and(|(left, right)| is_digits(left) && is_digits(right))
+    !left.is_empty() && rest.strip_prefix('E').is_some_and(is_digits)
 }
 
 /// Whether the text is like `1.10`, which as a version is not `1.1`.
 pub(crate) fn has_trailing_zero(text: &str) -> bool {
-    let fraction = text.split_once('.').map_or("", |(_, fraction)| fraction);
-    fraction.ends_with('0')
-        && fraction.len() <= 3
-        && fraction.bytes().all(|byte| byte.is_ascii_digit())
-        && fraction.bytes().any(|digit| digit != b'0')
+    match text.as_bytes() {
+        [.., b'.', b'1'..=b'9', b'0'] => true,
+        [.., b'.', first @ b'0'..=b'9', second @ b'0'..=b'9', b'0'] => [*first, *second] != *b"00",
+        _ => false,
+    }
 }
 
 /// The integer that a float stands for, if it cannot be the rounded form of another.

@@ -154,7 +154,13 @@ impl Record {
         (self.fault, self.has_open_quote, self.is_trimmed) = (None, false, false);
         let mut start = 0;
         for end in memchr::memchr_iter(syntax.separator, line).chain([line.len()]).take(fields) {
-            self.push_bare(line, start..end, syntax);
+            match line[start..end] {
+                // Nearly all fields have no spaces to drop.
+                [b'!'..=u8::MAX, .., b'!'..=u8::MAX] => {
+                    self.spans.push(Span { range: start..end, is_quoted: false });
+                }
+                _ => self.push_bare(line, start..end, syntax),
+            }
             start = end + 1;
         }
     }

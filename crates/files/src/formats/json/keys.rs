@@ -23,6 +23,8 @@ pub(super) struct Keys {
     pub(super) header: Header,
     pub(super) values: Vec<Option<Range<usize>>>,
     fields: HashMap<String, usize>,
+    /// The field after the last one. Most rows have their keys in one order, which saves the hash.
+    next: usize,
     options: ReadOptions,
     /// Columns inside objects and lists, like `response.data.0.embedding`.
     inner: Vec<String>,
@@ -35,6 +37,7 @@ impl Keys {
             header: Header { notes, ..Header::default() },
             values: Vec::new(),
             fields: HashMap::new(),
+            next: 0,
             inner: options.arrays.iter().filter(|name| name.contains('.')).cloned().collect(),
             options: options.clone(),
             rows_to_search: if side == Side::Main { SEARCHED_ROWS_MAX } else { 0 },
@@ -139,12 +142,15 @@ impl Keys {
     }
 
     pub(super) fn set(&mut self, key: &str, value: Range<usize>) -> Result<(), String> {
-        let field = self.fields.get(key).copied().unwrap_or_else(|| {
+        let is_next = self.header.fields.get(self.next).is_some_and(|field| field.name == key);
+        let known = if is_next { Some(self.next) } else { self.fields.get(key).copied() };
+        let field = known.unwrap_or_else(|| {
             self.fields.insert(key.to_owned(), self.values.len());
             self.header.fields.push(Field::untyped(key));
             self.values.push(None);
             self.values.len() - 1
         });
+        self.next = if field + 1 < self.values.len() { field + 1 } else { 0 };
         match self.values[field].replace(value) {
             None => Ok(()),
             Some(_) => Err(format!("it has the key {} twice; remove one", shown(key))),
