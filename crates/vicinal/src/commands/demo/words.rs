@@ -16,6 +16,7 @@ impl Words {
     /// Reads the file; it is small.
     pub(super) fn read(mut source: Source) -> Result<Self, Failure> {
         let options = Options::default();
+        source.survey()?;
         let (layout, repeats) = block_on(lay_out(&mut source, None, &options))?;
         let column = layout.vectors.first().map(|vector| vector.name.clone()).unwrap_or_default();
         for needed in ["word", "gloss"] {
