@@ -14,7 +14,9 @@ use super::run::Run;
 use super::world::World;
 use crate::crash::change::Change;
 use crate::fixture::range;
+use std::collections::BTreeMap;
 use vicinal_cluster_tests::first_finding;
+use vicinal_engine::JobKind;
 use vicinal_types::NodeId;
 
 /// The time in which a write is acknowledged while one node is of no use. It allows for an election,
@@ -104,13 +106,29 @@ impl Run {
     }
 
     /// Goes on until a new write to all shards is acknowledged. `meanwhile` runs before each tick.
+    ///
+    /// Slow flushes are another fault, so they pause: a node that has them rightly refuses writes.
     fn expect_progress(&self, mut meanwhile: impl FnMut(&mut World)) {
+        let mut slow = BTreeMap::new();
         let at = self.0.lock().begin_write(Change::Upsert(range(0..12), 1));
         self.wait_within(PROGRESS_MAX, "writes go on", |world| {
             meanwhile(world);
+            for (node, pace) in flush_paces(world).filter(|(_, pace)| **pace > 1) {
+                slow.insert(node, std::mem::replace(pace, 1));
+            }
             !world.clients.open.contains(&at)
         });
+        for (node, pace) in flush_paces(&mut self.0.lock()) {
+            *pace = slow.remove(&node).unwrap_or(*pace);
+        }
     }
+}
+
+fn flush_paces(world: &mut World) -> impl Iterator<Item = (NodeId, &mut u64)> {
+    world.hosts.iter_mut().filter_map(|(node, host)| {
+        let (_, pace) = host.paces.iter_mut().find(|(kind, _)| *kind == JobKind::Flush)?;
+        Some((*node, pace))
+    })
 }
 
 impl World {
