@@ -121,8 +121,7 @@ lint: deps ## Runs clippy alone, warnings are errors
 PYTHON := $(TARGET_DIR)/python
 
 lint-python: ## Checks the types and style of all Python (mypy and ruff from PyPI)
-	@[ -x $(PYTHON)/bin/mypy -a -x $(PYTHON)/bin/ruff ] || { python3 -m venv $(PYTHON) \
-		&& $(PYTHON)/bin/pip install --quiet --disable-pip-version-check mypy==2.5.0 ruff==0.17.8; }
+	@deploy/python-env.sh python tests/lint-requirements.txt >/dev/null
 	find . -name target -prune -o -name '*.py' -print >$(PYTHON)/files
 	@# The client's types depend on its libraries, so `make test-python` checks them.
 	grep -Ev '^./(clients|benches)/python/' $(PYTHON)/files >$(PYTHON)/plain-files
