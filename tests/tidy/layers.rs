@@ -37,11 +37,12 @@ const LAYERS: &[(&str, &[&str])] = &[
             "machine", "cluster", "segment", "shard",
         ],
     ),
+    ("config", &["types", "storage", "access"]),
     (
         "server",
         &[
             "types", "api", "distance", "storage", "exec", "filter", "index", "scalar", "planner",
-            "machine", "cluster", "gpu", "engine", "access",
+            "machine", "cluster", "gpu", "engine", "access", "config",
         ],
     ),
     ("gpu", &["types", "distance", "storage", "index"]),
@@ -54,7 +55,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         "vicinal",
         &[
             "types", "distance", "storage", "filter", "index", "planner", "server", "client",
-            "files", "terminal", "bench", "access",
+            "files", "terminal", "bench", "access", "config",
         ],
     ),
     // Tests of several crates, in folders of tests/.

@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use vicinal_types::{Error, Result};
+use vicinal_types::{Error, Result, limits};
 
 /// The delay of a write just below the mark at which writes are refused.
 const DELAY_MAX: Duration = Duration::from_secs(1);
@@ -44,7 +44,11 @@ pub struct MemoryOptions {
 
 impl Default for MemoryOptions {
     fn default() -> Self {
-        Self { limit_bytes: 0, slow_percent: 80, refuse_percent: 90 }
+        Self {
+            limit_bytes: 0,
+            slow_percent: limits::MEMORY_SLOW_PERCENT,
+            refuse_percent: limits::MEMORY_REFUSE_PERCENT,
+        }
     }
 }
 

@@ -1,6 +1,5 @@
 //! The queue and the thread in front of the audit log.
 
-use crate::config::{AuditConfig, AuditUse, Config};
 use parking_lot::Mutex;
 use std::io;
 use std::sync::Arc;
@@ -9,6 +8,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use vicinal_access::{AuditEntry, AuditLog, AuditOptions};
+use vicinal_config::{AuditConfig, AuditUse, Config};
 use vicinal_storage::FileDisk;
 use vicinal_types::{Clock, limits};
 

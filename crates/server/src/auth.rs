@@ -12,7 +12,6 @@ mod store;
 
 pub(crate) use lease::{Lease, Tokens};
 
-use crate::config::Config;
 use crate::freshness;
 use crate::peer::Peer;
 use crate::record::{Record, Records};
@@ -27,6 +26,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use store::Store;
 use vicinal_access::{Caller, Object, Principal, Refusal, Registry, SignIn, TokenVerifier};
+use vicinal_config::Config;
 use vicinal_engine::{Engine, KeyQuota};
 use vicinal_types::{Clock, Error, Result};
 

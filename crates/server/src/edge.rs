@@ -5,7 +5,6 @@
 
 mod connection;
 
-use crate::config::{Config, duration_ms};
 use crate::connections::Connections;
 use crate::entrance::Entrance;
 use crate::gate::Gate;
@@ -22,6 +21,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
+use vicinal_config::{Config, duration_ms};
 
 /// HTTP/2 window of one stream: a batch of rows arrives without waiting for the reader.
 const STREAM_WINDOW_BYTES: u32 = 4 * 1024 * 1024;

@@ -10,7 +10,6 @@ pub(crate) use asking::{Failure, ask};
 pub use init::{InitOptions, Initialised, init_cluster};
 
 use crate::auth::Auth;
-use crate::config::{GRPC_PORT, with_port};
 use crate::exchange::{Answer, Exchange, unimplemented};
 use crate::peers::{Hello, Pass, Peers, Purpose, Seed, http2, random};
 use crate::status::{answer, code_name, code_of};
@@ -31,6 +30,7 @@ use vicinal_access::{AuditEntry, Secret};
 use vicinal_api::peer::{
     BelongingResponse, Empty, InitRequest, InitResponse, JoinRequest, JoinResponse,
 };
+use vicinal_config::{GRPC_PORT, with_port};
 use vicinal_types::{Clock, Error, Result};
 
 /// How long a handshake may take.

@@ -1,8 +1,8 @@
 //! Waiting until this node has caught up with the cluster.
 
-use crate::config::Config;
 use std::time::Duration;
 use tokio::sync::oneshot;
+use vicinal_config::Config;
 use vicinal_engine::{CollectionHandle, Consistency, Done, Engine};
 use vicinal_types::{Error, ErrorKind, Result, ShardId};
 

@@ -1,9 +1,9 @@
 //! Finds and opens this machine's GPUs according to the settings.
 
-use crate::config::{Config, ConfigError, GpuConfig, GpuUse};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
+use vicinal_config::{Config, ConfigError, GpuConfig, GpuUse};
 use vicinal_engine::DeviceOptions;
 use vicinal_gpu::{Cuda, Device, Devices, KernelFolder, Listed, NoDevices};
 use vicinal_index::Accelerator;

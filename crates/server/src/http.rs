@@ -1,7 +1,6 @@
 //! The HTTP port: /metrics, /healthz, /readyz and nothing else.
 
 use crate::auth::Auth;
-use crate::config::{AuthRequired, Config};
 use crate::entrance::Entrance;
 use crate::grpc::Node;
 use crate::metrics::gauges;
@@ -27,6 +26,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
+use vicinal_config::{AuthRequired, Config};
 use vicinal_types::Error;
 
 /// How long a request's headers may take.

@@ -1,11 +1,11 @@
 //! The files that a running server reads again: certificates and the keys of tokens.
 
-use crate::config::{Config, ConfigError, JwtConfig};
 use crate::tls::Tls;
 use crate::watched::Watched;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_access::{Secret, TokenRules, TokenVerifier};
+use vicinal_config::{Config, ConfigError, JwtConfig};
 use vicinal_types::Clock;
 
 /// The time between two looks at the files.

@@ -14,7 +14,8 @@
 //! # Example
 //! ```no_run
 //! use std::path::Path;
-//! use vicinal_server::{Config, run};
+//! use vicinal_config::Config;
+//! use vicinal_server::run;
 //!
 //! let config = Config::load(Some(Path::new("vicinal.yaml")), std::env::vars())?;
 //! run(config)?; // until SIGTERM
@@ -28,7 +29,6 @@ mod belonging;
 mod body;
 mod cache;
 mod call;
-mod config;
 mod connections;
 mod convert;
 mod edge;
@@ -57,15 +57,8 @@ mod start_error;
 mod status;
 mod tls;
 mod watched;
-mod yaml;
 
 pub use allocator::held_bytes;
-pub use config::{
-    AuditConfig, AuditUse, AuthConfig, AuthRequired, Balance, CacheConfig, ClientCertificates,
-    ClusterConfig, Config, ConfigError, FlushConfig, GpuConfig, GpuUse, HttpConfig, JwtConfig,
-    LimitsConfig, Loaded, LogConfig, LogFormat, MetricsConfig, SearchConfig, ServerConfig,
-    SnapshotsConfig, StorageConfig, TlsConfig,
-};
 pub use entrance::{InitOptions, Initialised, init_cluster};
 pub use gpu::{FoundGpu, NoGpus, find_gpus};
 pub use peers::new_cluster_secret;
@@ -75,4 +68,3 @@ pub use vicinal_engine::{
     FileRole, GroupRecovery, Measured, Recovery, Survey, Verification, VerifiedFile, calibrate,
     fork, give_up_damaged, machine_figures, verify,
 };
-pub use yaml::{parse_yaml, yaml_text};

@@ -1,6 +1,5 @@
 //! Log lines on standard error, for people or for machines.
 
-use crate::config::{LogConfig, LogFormat};
 use crate::start_error::StartError;
 use std::io::IsTerminal as _;
 use tracing::Subscriber;
@@ -8,6 +7,7 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
+use vicinal_config::{LogConfig, LogFormat};
 
 /// The subscriber that turns events into lines.
 type Lines = Box<dyn Subscriber + Send + Sync>;

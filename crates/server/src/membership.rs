@@ -4,7 +4,6 @@ mod joining;
 mod lobby;
 
 use crate::auth::Auth;
-use crate::config::{Config, ConfigError, with_port};
 use crate::entrance::Entrance;
 use crate::gate::Gate;
 use crate::peer_port::PeerPort;
@@ -17,6 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Handle, Runtime};
+use vicinal_config::{Config, ConfigError, with_port};
 use vicinal_engine::{ClusterOptions, Contact, Engine, Standing};
 use vicinal_types::{Clock, Error, Result};
 

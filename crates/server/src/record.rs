@@ -4,7 +4,6 @@
 //! for the request does, so a client that hangs up still leaves its line in the audit log.
 
 use crate::audit::Audit;
-use crate::config::AuditUse;
 use crate::errand::Errand;
 use crate::peer::Peer;
 use crate::rpc::{Effect, Rpc};
@@ -18,6 +17,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use tonic::Code;
 use vicinal_access::{AuditEntry, Caller, Object, Principal, Right, Scope};
+use vicinal_config::AuditUse;
 use vicinal_engine::{Collection, SearchReport};
 use vicinal_types::{Clock, Phase, Stopwatch};
 

@@ -21,7 +21,6 @@ pub(crate) use names::Name;
 
 use crate::auth::Auth;
 use crate::call::{Call, CancelOnDrop};
-use crate::config::{Balance, Config, duration_ms};
 use crate::peers::Peers;
 use crate::{convert, freshness};
 use balance::Loads;
@@ -32,6 +31,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 use vicinal_api::v1;
+use vicinal_config::{Balance, Config, duration_ms};
 use vicinal_engine::{CollectionHandle, Engine, Standing};
 use vicinal_types::{Clock, Error, ErrorKind, NodeId, Result};
 use wish::Wish;

@@ -26,10 +26,10 @@ pub(crate) use restore::{Restore, Restored};
 pub(crate) use store::check as check_store;
 pub(crate) use verify::{Damaged, Verified};
 
-use crate::config::{SnapshotsConfig, StorageConfig, shown_url};
 use std::sync::Arc;
 use store::Store;
 use tokio::sync::Mutex;
+use vicinal_config::{SnapshotsConfig, StorageConfig, shown_url};
 use vicinal_engine::Engine;
 use vicinal_types::{Clock, Error, Result};
 

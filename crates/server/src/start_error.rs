@@ -1,8 +1,8 @@
 //! Reasons why a server does not start.
 
-use crate::config::ConfigError;
 use std::net::SocketAddr;
 use tonic_reflection::server as reflection;
+use vicinal_config::ConfigError;
 use vicinal_types::Error;
 
 /// Why a server does not start, in one line.

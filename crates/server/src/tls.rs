@@ -1,6 +1,5 @@
 //! TLS for both ports: rustls over ring, versions 1.2 and 1.3.
 
-use crate::config::{ClientCertificates, Config, ConfigError, TlsConfig};
 use crate::peer::{Certified, Peer};
 use crate::watched::Watched;
 use parking_lot::Mutex;
@@ -19,6 +18,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use tokio_util::either::Either;
 use vicinal_access::{PasswordMemo, Secret};
+use vicinal_config::{ClientCertificates, Config, ConfigError, TlsConfig};
 use x509_cert::der::Decode as _;
 use x509_cert::ext::pkix::SubjectAltName;
 use x509_cert::ext::pkix::name::GeneralName;

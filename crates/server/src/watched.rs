@@ -1,7 +1,5 @@
 //! Values that are made from files and made again when the files change.
 
-use crate::config::ConfigError;
-use crate::yaml::yaml_text;
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use sha2::{Digest as _, Sha256};
@@ -9,6 +7,8 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use vicinal_access::Secret;
+use vicinal_config::ConfigError;
+use vicinal_config::yaml_text;
 
 /// Far more than a bundle of all public authorities takes.
 const FILE_BYTES_MAX: u64 = 4 << 20;

@@ -88,8 +88,8 @@ pub struct Devices {
 impl Default for DeviceOptions {
     fn default() -> Self {
         Self {
-            gather: Duration::from_micros(100),
-            batch_queries_max: 1_024,
+            gather: Duration::from_micros(limits::DEVICE_GATHER_US),
+            batch_queries_max: limits::DEVICE_BATCH_QUERIES,
             queries_waiting_max: limits::QUERIES_MAX,
         }
     }

@@ -204,3 +204,16 @@ pub const AUDIT_REFUSALS_PER_S_MAX: u32 = 100;
 /// How far the clock of the node that takes a write may be ahead of the leader's, if rows expire.
 /// The write counts rows as expired by its own clock. Synchronised clocks differ by far less.
 pub const CLOCK_AHEAD_MAX: std::time::Duration = std::time::Duration::from_secs(5);
+
+/// The default percent of the memory limit at which caches shrink and writes slow down.
+pub const MEMORY_SLOW_PERCENT: u64 = 80;
+
+/// The default percent of it from which writes are refused. The rest is for work under way.
+pub const MEMORY_REFUSE_PERCENT: u64 = 90;
+const _: () = assert!(MEMORY_SLOW_PERCENT < MEMORY_REFUSE_PERCENT, "writes slow down first");
+
+/// The default microseconds that the first query of a device's batch waits for others.
+pub const DEVICE_GATHER_US: u64 = 100;
+
+/// The default queries of a device's batch.
+pub const DEVICE_BATCH_QUERIES: usize = 1_024;

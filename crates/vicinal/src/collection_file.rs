@@ -10,8 +10,8 @@ use vicinal_client::{
     ArrayItem, CollectionSpec, ColumnIndex, ColumnSpec, ElementType, IdType, IndexSpec, Metric,
     ScalarType, ScalarValue, SegmentLimits, VectorSpec, VectorType,
 };
+use vicinal_config::{parse_yaml, yaml_text};
 use vicinal_files::moment;
-use vicinal_server::{parse_yaml, yaml_text};
 use vicinal_types::limits::SHARDS_MAX;
 
 /// A declared collection; configs/collection.yaml shows every key.

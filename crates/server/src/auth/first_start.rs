@@ -2,8 +2,8 @@
 
 use super::Auth;
 use super::store::Store;
-use crate::config::{AuthRequired, Config};
 use vicinal_access::{AuditEntry, Reset, Secret};
+use vicinal_config::{AuthRequired, Config};
 use vicinal_storage::{FileDisk, replace_file};
 use vicinal_types::{Error, NodeId, Result};
 

@@ -1,7 +1,7 @@
 //! Options of reads and writes.
 
-use crate::config::Balance;
 use vicinal_api::v1;
+use vicinal_config::Balance;
 use vicinal_engine::Consistency as Level;
 use vicinal_types::{Consistency, Error, GroupId, RequestId, Result};
 

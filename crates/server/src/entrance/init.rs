@@ -1,7 +1,6 @@
 //! The caller's side of `Init`.
 
 use super::asking::{Failure, ask};
-use crate::config::{GRPC_PORT, with_port};
 use crate::peers::Pass;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -9,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use vicinal_access::{Key, Reset, Secret};
 use vicinal_api::peer::{InitRequest, InitResponse};
+use vicinal_config::{GRPC_PORT, with_port};
 use vicinal_storage::{Disk as _, FileDisk, read_file, replace_file};
 use vicinal_types::{Clock, Error, ErrorKind, Result, SystemClock};
 

@@ -3,9 +3,9 @@
 use super::balance::Policy;
 use super::method::{Kind, Target};
 use super::names::Name;
-use crate::config::Balance;
 use crate::convert;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use vicinal_config::Balance;
 use vicinal_engine::Consistency;
 use vicinal_types::{NodeId, Result};
 

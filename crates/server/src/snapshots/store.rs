@@ -5,7 +5,6 @@ mod bucket;
 mod unfinished;
 
 use super::job::Job;
-use crate::config::shown_url;
 use bytes::Bytes;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
@@ -15,6 +14,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use tokio_stream::StreamExt as _;
 use url::Url;
+use vicinal_config::shown_url;
 use vicinal_storage::{Disk as _, FileDisk};
 use vicinal_types::{Error, Result};
 

@@ -15,7 +15,8 @@ use std::path::Path;
 use std::sync::Arc;
 use vicinal_client::proto::{self as v1, Right};
 use vicinal_client::{Client, ClientBuilder, Code, Retry};
-use vicinal_server::{Config, Server};
+use vicinal_config::Config;
+use vicinal_server::Server;
 use vicinal_storage::{FileDisk, replace_file};
 use vicinal_types::Clock;
 

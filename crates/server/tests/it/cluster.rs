@@ -16,7 +16,8 @@ use tempfile::TempDir;
 use tonic::transport::Channel;
 use vicinal_api::v1;
 use vicinal_api::v1::cluster_client::ClusterClient;
-use vicinal_server::{Config, Server};
+use vicinal_config::Config;
+use vicinal_server::Server;
 use vicinal_storage::{FileDisk, replace_file};
 use vicinal_types::{Clock, SystemClock};
 

@@ -13,7 +13,8 @@ use vicinal_api::v1::collections_client::CollectionsClient;
 use vicinal_api::v1::column_values::Values;
 use vicinal_api::v1::rows_client::RowsClient;
 use vicinal_api::v1::search_client::SearchClient;
-use vicinal_server::{Config, Running, Server};
+use vicinal_config::Config;
+use vicinal_server::{Running, Server};
 use vicinal_types::SystemClock;
 
 /// Dimensions of the collections that [`TestServer::with_docs`] makes.

@@ -13,8 +13,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tempfile::TempDir;
 use vicinal_client::{Client, Collection, Metric};
+use vicinal_config::Config;
 use vicinal_files::{Choices, ReadOptions, Source};
-use vicinal_server::{Config, Server};
+use vicinal_server::Server;
 use vicinal_types::SystemClock;
 use words::Words;
 

@@ -3,7 +3,7 @@
 use crate::failure::Failure;
 use crate::output;
 use std::path::{Path, PathBuf};
-use vicinal_server::{Config, Loaded};
+use vicinal_config::{Config, Loaded};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:

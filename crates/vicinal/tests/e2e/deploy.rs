@@ -157,7 +157,7 @@ fn check(deployment: Deployment, number: u8) {
     assert_eq!(engine.init(), key, "a second run of the job changes nothing");
     until("a whole cluster again", || engine.is_whole(0, &key).then_some(()));
 
-    let grace_ms = vicinal_server::Config::default().server.shutdown_grace_ms;
+    let grace_ms = vicinal_config::Config::default().server.shutdown_grace_ms;
     assert!(stop_seconds * 1_000 > grace_ms + 2_000, "a stop has time to hand over and to finish");
 }
 

@@ -11,7 +11,7 @@ use std::sync::{Arc, OnceLock};
 use vicinal_api::v1 as wire;
 use vicinal_client::proto::{self as v1, Right};
 use vicinal_client::{Client, Code};
-use vicinal_server::ClientCertificates;
+use vicinal_config::ClientCertificates;
 
 const SIGNING_KEY: [u8; 32] = [1; 32];
 

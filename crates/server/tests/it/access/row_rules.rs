@@ -195,7 +195,7 @@ fn ruled(text: &str) -> v1::Grant {
 async fn tenants() -> (Guarded, Vec<String>) {
     let it = Guarded::start(Arc::new(SystemClock), |config| {
         config.cache.result_bytes = 1 << 20;
-        config.audit.enabled = vicinal_server::AuditUse::Never;
+        config.audit.enabled = vicinal_config::AuditUse::Never;
     })
     .await;
     it.grant("tenant", ruled("word = {claim_word}")).await;

@@ -14,7 +14,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use vicinal_client::proto as v1;
 use vicinal_client::{Client, ClientBuilder, Code, Retry};
-use vicinal_server::{ClientCertificates, Config};
+use vicinal_config::{ClientCertificates, Config};
 
 /// An authority with the folder of a server's files.
 pub(super) struct Authority {

@@ -210,7 +210,7 @@ async fn nodes_that_exchange_their_addresses_find_each_other() {
     cluster.stop_three().await;
     let before: Vec<_> = cluster.nodes.iter().map(|it| it.config.cluster.address.clone()).collect();
     for (at, place) in cluster.nodes.iter_mut().enumerate() {
-        place.config.cluster = vicinal_server::ClusterConfig::default();
+        place.config.cluster = vicinal_config::ClusterConfig::default();
         place.config.cluster.address.clone_from(&before[(at + 1) % 3]);
     }
     cluster.start_each(0..3).await;

@@ -8,7 +8,8 @@ use std::time::Instant;
 use tonic::Code;
 use vicinal_api::v1;
 use vicinal_api::v1::cluster_client::ClusterClient;
-use vicinal_server::{Config, Server};
+use vicinal_config::Config;
+use vicinal_server::Server;
 use vicinal_types::{Clock, SystemClock};
 
 /// The system's clock, with a calendar that a test moves ahead.
@@ -85,7 +86,7 @@ async fn three_nodes_share_a_catalogue_and_show_each_other() {
     let connected = "vicinal_peer_connected{peer=\"3\"}";
     eventually("it is missed", async || gauge(cluster.node(0), connected).await == Some(0)).await;
     assert_eq!(cluster.node(0).http("/readyz").await.0, 200);
-    cluster.nodes[2].config.cluster = vicinal_server::ClusterConfig::default();
+    cluster.nodes[2].config.cluster = vicinal_config::ClusterConfig::default();
     cluster.nodes[2].config.server.address.set_port(0);
     cluster.restart(2).await;
     eventually("it is found", async || gauge(cluster.node(0), connected).await == Some(1)).await;

@@ -14,7 +14,8 @@ use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_client::HealthClient;
 use vicinal_api::v1;
 use vicinal_api::v1::cluster_client::ClusterClient;
-use vicinal_server::{Config, InitOptions, Running, Server, init_cluster, new_cluster_secret};
+use vicinal_config::Config;
+use vicinal_server::{InitOptions, Running, Server, init_cluster, new_cluster_secret};
 use vicinal_types::{ErrorKind, SystemClock};
 
 /// Three nodes' settings, which differ only in addresses and directories.

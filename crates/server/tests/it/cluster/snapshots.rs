@@ -4,7 +4,7 @@ use super::TestCluster;
 use crate::serving::{TestServer, batch, docs};
 use vicinal_api::v1;
 use vicinal_api::v1::snapshots_client::SnapshotsClient;
-use vicinal_server::Config;
+use vicinal_config::Config;
 
 async fn create(server: &TestServer) -> String {
     let mut client = SnapshotsClient::new(server.channel.clone());

@@ -5,7 +5,7 @@ use crate::output;
 use indicatif::ProgressBar;
 use std::path::PathBuf;
 use vicinal_access::{AuditReport, verify_audit};
-use vicinal_server::AuditConfig;
+use vicinal_config::AuditConfig;
 use vicinal_storage::FileDisk;
 
 pub(crate) const EXAMPLES: &str = "\

@@ -7,8 +7,8 @@ use crate::collection_file::CollectionFile;
 use crate::failure::Failure;
 use crate::output;
 use vicinal_client::{Client, Code, CollectionSpec};
+use vicinal_config::parse_yaml;
 use vicinal_files::{Choices, Layout, Repeats, Source};
-use vicinal_server::parse_yaml;
 
 /// Describes the collection. If there is none and the file is an export, it is created first.
 pub(super) async fn existing(

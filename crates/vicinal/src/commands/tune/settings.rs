@@ -6,8 +6,8 @@ use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::path::Path;
 use vicinal_client::{IndexObjective, IndexSpec, VectorType};
+use vicinal_config::{parse_yaml, yaml_text};
 use vicinal_planner::{OnlyWith, Parameter, Point, Strategy};
-use vicinal_server::{parse_yaml, yaml_text};
 
 /// The file that documents every key also supplies the defaults.
 const DEFAULTS: &str = include_str!("../../../../../configs/tune.yaml");

@@ -134,7 +134,8 @@ impl AuditConfig {
 }
 
 impl TlsConfig {
-    pub(crate) fn is_on(&self) -> bool {
+    /// Whether the port speaks TLS.
+    pub fn is_on(&self) -> bool {
         is_set(&self.certificate)
     }
 
@@ -156,7 +157,8 @@ impl TlsConfig {
 }
 
 impl JwtConfig {
-    pub(crate) fn is_on(&self) -> bool {
+    /// Whether tokens are accepted.
+    pub fn is_on(&self) -> bool {
         is_set(&self.keys_file)
     }
 
@@ -175,25 +177,26 @@ impl JwtConfig {
 
 impl Config {
     /// Says whether the settings alone make requests need credentials.
-    pub(crate) fn needs_credentials(&self) -> bool {
+    pub fn needs_credentials(&self) -> bool {
         self.auth.required == AuthRequired::Always
             || self.auth.jwt.is_on()
             || self.cluster.has_secret()
     }
 
-    pub(crate) fn http_tls(&self) -> &TlsConfig {
+    /// The TLS of the HTTP port: its own, or that of gRPC.
+    pub fn http_tls(&self) -> &TlsConfig {
         self.http.tls.as_ref().unwrap_or(&self.server.tls)
     }
 
     /// Lists the ports that other machines can reach: the setting, its value, and the TLS.
-    pub(crate) fn exposed(&self) -> impl Iterator<Item = (&'static str, SocketAddr, &TlsConfig)> {
+    pub fn exposed(&self) -> impl Iterator<Item = (&'static str, SocketAddr, &TlsConfig)> {
         let grpc = ("server.address", self.server.address, &self.server.tls);
         let http = ("http.address", self.http.address, self.http_tls());
         [grpc, http].into_iter().filter(|(_, address, _)| !address.ip().is_loopback())
     }
 
     /// Checks that a server with no user and no key may start.
-    pub(crate) fn check_without_users(&self) -> Result<(), ConfigError> {
+    pub fn check_without_users(&self) -> Result<(), ConfigError> {
         match self.exposed().next() {
             Some((key, address, _)) if !self.server.insecure && !self.needs_credentials() => {
                 let reason = format!(
@@ -207,7 +210,7 @@ impl Config {
 }
 
 /// Returns a URL without its user, password and query, for messages.
-pub(crate) fn shown_url(url: &str) -> String {
+pub fn shown_url(url: &str) -> String {
     let Some((scheme, rest)) = url.split_once("://").filter(|(scheme, _)| *scheme != "file") else {
         return url.to_owned();
     };

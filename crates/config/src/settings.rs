@@ -1,7 +1,4 @@
-//! The settings of a server: a YAML file, then environment variables, checked.
-//!
-//! `configs/vicinal.yaml` documents every setting. A test asserts that its values equal
-//! [`Config::default`].
+//! The sections of the settings, and their defaults.
 
 mod access;
 mod check;
@@ -14,12 +11,12 @@ mod origins;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use access::shown_url;
+pub use access::shown_url;
 pub use access::{
     AuditConfig, AuditUse, AuthConfig, AuthRequired, ClientCertificates, JwtConfig, TlsConfig,
 };
 pub use cluster::{Balance, ClusterConfig};
-pub(crate) use cluster::{GRPC_PORT, with_port};
+pub use cluster::{GRPC_PORT, with_port};
 pub use error::ConfigError;
 pub use gpu::{GpuConfig, GpuUse};
 pub use origins::Loaded;
@@ -28,7 +25,6 @@ use serde::{Deserialize, Serialize};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
-use vicinal_engine::MemoryOptions;
 use vicinal_types::{IndexSpec, Quotas, SegmentLimits, limits};
 
 /// Every setting of a server; a section that is left out has its defaults.
@@ -158,9 +154,9 @@ pub struct SearchConfig {
     pub max_waiting_us: u64,
     /// Maximum queries that share one scan, from one request or from waiting searches.
     pub batch_queries: usize,
-    /// See [`vicinal_engine::EngineOptions::hot_index_bytes`].
+    /// Bytes for copies of indexes in memory with large pages; 0: none are made.
     pub hot_index_bytes: u64,
-    /// See [`vicinal_engine::EngineOptions::partial_index_bytes`].
+    /// Bytes for partial indexes of frequent filters; 0: none are made.
     pub partial_index_bytes: u64,
     /// Bytes of free buffers that each thread keeps for its searches.
     pub scratch_bytes: usize,
@@ -348,8 +344,11 @@ impl Default for FlushConfig {
 
 impl Default for MemoryConfig {
     fn default() -> Self {
-        let MemoryOptions { limit_bytes, slow_percent, refuse_percent } = MemoryOptions::default();
-        Self { limit_bytes, slow_percent, refuse_percent }
+        Self {
+            limit_bytes: 0,
+            slow_percent: limits::MEMORY_SLOW_PERCENT,
+            refuse_percent: limits::MEMORY_REFUSE_PERCENT,
+        }
     }
 }
 
@@ -381,6 +380,6 @@ impl Default for LogConfig {
 }
 
 /// The duration of a `…_ms` setting, or none if it is 0.
-pub(crate) fn duration_ms(ms: u64) -> Option<Duration> {
+pub fn duration_ms(ms: u64) -> Option<Duration> {
     (ms > 0).then(|| Duration::from_millis(ms))
 }

@@ -4,7 +4,6 @@ use super::check::within;
 use super::error::ConfigError;
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
-use vicinal_engine::DeviceOptions;
 use vicinal_types::limits;
 
 /// GPUs used for searches.
@@ -43,16 +42,14 @@ pub enum GpuUse {
 
 impl Default for GpuConfig {
     fn default() -> Self {
-        let DeviceOptions { gather, batch_queries_max, queries_waiting_max } =
-            DeviceOptions::default();
         Self {
             enabled: GpuUse::Auto,
             devices: Vec::new(),
             memory_percent: 80,
             memory_bytes: 0,
-            gather_us: u64::try_from(gather.as_micros()).unwrap_or(u64::MAX),
-            batch_queries: batch_queries_max,
-            max_waiting_queries: queries_waiting_max,
+            gather_us: limits::DEVICE_GATHER_US,
+            batch_queries: limits::DEVICE_BATCH_QUERIES,
+            max_waiting_queries: limits::QUERIES_MAX,
             kernel_directory: PathBuf::new(),
         }
     }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use vicinal_storage::IDENTITY_FILE;
 
 /// The default port of gRPC, which an address in `cluster.join` may leave out.
-pub(crate) const GRPC_PORT: u16 = 7878;
+pub const GRPC_PORT: u16 = 7878;
 
 /// The default peer port lies this far above that of gRPC.
 const PEER_PORT_STEP: u16 = 2;
@@ -85,16 +85,18 @@ impl Default for ClusterConfig {
 }
 
 impl ClusterConfig {
-    pub(crate) fn has_secret(&self) -> bool {
+    /// Whether the cluster's secret is given.
+    pub fn has_secret(&self) -> bool {
         !self.secret_file.as_os_str().is_empty()
     }
 
-    pub(crate) fn has_token(&self) -> bool {
+    /// Whether an invitation is given.
+    pub fn has_token(&self) -> bool {
         !self.token_file.as_os_str().is_empty()
     }
 
     /// Says whether the settings alone ask for a peer port.
-    pub(crate) fn is_on(&self) -> bool {
+    pub fn is_on(&self) -> bool {
         !self.address.is_empty() || !self.join.is_empty() || self.has_secret()
     }
 
@@ -119,7 +121,7 @@ impl ClusterConfig {
 
 impl Config {
     /// The address of the peer port, if this node has one.
-    pub(crate) fn peer_address(&self) -> Result<SocketAddr, ConfigError> {
+    pub fn peer_address(&self) -> Result<SocketAddr, ConfigError> {
         let wrong = |reason| ConfigError::Value { key: "cluster.address", reason };
         let (given, grpc) = (&self.cluster.address, self.server.address);
         let address = match grpc.port().checked_add(PEER_PORT_STEP) {
@@ -170,7 +172,7 @@ impl Config {
 }
 
 /// Returns an address as `host:port`. It may be written with a scheme, and without its port.
-pub(crate) fn with_port(text: &str, default_port: u16) -> Result<String, String> {
+pub fn with_port(text: &str, default_port: u16) -> Result<String, String> {
     let bare = text.split_once("://").map_or(text, |(_, rest)| rest).trim().trim_end_matches('/');
     if let Ok(ip) = bare.trim_matches(['[', ']']).parse::<Ipv6Addr>() {
         return Ok(SocketAddr::from((ip, default_port)).to_string());
