@@ -38,11 +38,12 @@ const LAYERS: &[(&str, &[&str])] = &[
         ],
     ),
     ("config", &["types", "storage", "access"]),
+    ("observe", &["types", "distance", "config"]),
     (
         "server",
         &[
             "types", "api", "distance", "storage", "exec", "filter", "index", "scalar", "planner",
-            "machine", "cluster", "gpu", "engine", "access", "config",
+            "machine", "cluster", "gpu", "engine", "access", "config", "observe",
         ],
     ),
     ("gpu", &["types", "distance", "storage", "index"]),

@@ -2,8 +2,8 @@
 
 use crate::auth::Auth;
 use crate::entrance::Entrance;
+use crate::gauges::gauges;
 use crate::grpc::Node;
-use crate::metrics::gauges;
 use crate::peer::Peer;
 use crate::rpc::{Need, Rpc};
 use crate::status;
@@ -16,7 +16,6 @@ use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
-use metrics_exporter_prometheus::PrometheusHandle;
 use std::convert::Infallible;
 use std::io;
 use std::net::IpAddr;
@@ -27,6 +26,7 @@ use tokio::sync::Semaphore;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use vicinal_config::{AuthRequired, Config};
+use vicinal_observe::{Recorder, Scrape};
 use vicinal_types::Error;
 
 /// How long a request's headers may take.
@@ -56,7 +56,7 @@ pub(crate) struct Observer {
     /// The server's lifecycle phase.
     pub phase: watch::Receiver<Phase>,
     /// The process's counters and histograms.
-    pub recorder: PrometheusHandle,
+    pub recorder: Recorder,
     /// The settings.
     pub config: Config,
 }
@@ -182,11 +182,11 @@ impl Observer {
     async fn metrics(&self) -> Response<Full<Bytes>> {
         let (phase, recorder) = (self.phase.borrow().clone(), self.recorder.clone());
         let render = move || {
-            let mut body = recorder.render();
-            if let Phase::Serving(node) = phase {
-                body.push_str(&gauges(&node)?);
-            }
-            Ok::<_, Error>(body)
+            let scrape = match phase {
+                Phase::Serving(node) => gauges(&node)?,
+                Phase::Opening | Phase::Entering(_) | Phase::Stopping(_) => Scrape::default(),
+            };
+            Ok::<_, Error>(recorder.text(&scrape))
         };
         match tokio::task::spawn_blocking(render).await {
             Ok(Ok(body)) => text(StatusCode::OK, body),
@@ -235,7 +235,7 @@ mod tests {
     #[tokio::test]
     async fn a_server_that_opens_or_stops_is_not_ready_and_says_why() {
         let (phase, receiver) = watch::channel(Phase::Opening);
-        let recorder = crate::metrics::recorder().expect("the process's recorder");
+        let recorder = Recorder::of_process().expect("the process's recorder");
         let observer = Observer { phase: receiver, recorder, config: Config::default() };
         let check = async |expected: &str| {
             let answer = observer.readiness();

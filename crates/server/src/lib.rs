@@ -22,7 +22,6 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-mod allocator;
 mod audit;
 mod auth;
 mod belonging;
@@ -37,18 +36,17 @@ mod errand;
 mod exchange;
 mod freshness;
 mod gate;
+mod gauges;
 mod gpu;
 mod grpc;
 mod http;
 mod key_files;
-mod logs;
 mod membership;
-mod metrics;
 mod peer;
 mod peer_port;
 mod peers;
-mod process;
 mod record;
+mod requests;
 mod route;
 mod rpc;
 mod server;
@@ -58,7 +56,6 @@ mod status;
 mod tls;
 mod watched;
 
-pub use allocator::held_bytes;
 pub use entrance::{InitOptions, Initialised, init_cluster};
 pub use gpu::{FoundGpu, NoGpus, find_gpus};
 pub use peers::new_cluster_secret;
@@ -68,3 +65,4 @@ pub use vicinal_engine::{
     FileRole, GroupRecovery, Measured, Recovery, Survey, Verification, VerifiedFile, calibrate,
     fork, give_up_damaged, machine_figures, verify,
 };
+pub use vicinal_observe::held_bytes;

@@ -19,10 +19,8 @@ use tonic::Code;
 use vicinal_access::{AuditEntry, Caller, Object, Principal, Right, Scope};
 use vicinal_config::AuditUse;
 use vicinal_engine::{Collection, SearchReport};
+use vicinal_observe::PHASE_SECONDS;
 use vicinal_types::{Clock, Phase, Stopwatch};
-
-/// The histogram of phase times.
-pub(crate) const PHASE_SECONDS: &str = "vicinal_request_phase_seconds";
 
 /// Starts records and receives them at their end.
 pub(crate) struct Records {

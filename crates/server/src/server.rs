@@ -12,14 +12,13 @@ use crate::grpc::{Api, Dispatch, Node, RunningExports, RunningTrials, SERVICES};
 use crate::http::{self, Observer, Phase};
 use crate::key_files::KeyFiles;
 use crate::membership::{self, Membership};
-use crate::metrics::{self, Requests};
 use crate::peers::{self, Peers};
 use crate::record::Records;
+use crate::requests::Requests;
 use crate::route::{Router, RouterParts};
 use crate::snapshots::{self, Snapshots};
 use crate::start_error::StartError;
 use crate::tls::Handshakes;
-use crate::{allocator, logs, process};
 use std::hash::{BuildHasher as _, RandomState};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -33,6 +32,7 @@ use tonic_health::server::{HealthReporter, health_reporter};
 use tonic_reflection::server as reflection;
 use vicinal_config::{Config, ConfigError, duration_ms};
 use vicinal_engine::{Compaction, Engine, EngineOptions, MemoryOptions};
+use vicinal_observe::{Recorder, held_bytes, process, start_logs};
 use vicinal_storage::{Disk, FileDisk, SpareDisk, WholeFileDisk};
 use vicinal_types::{Clock, Error, SystemClock};
 
@@ -77,7 +77,7 @@ impl Server {
         let started = clock.now();
         config.check()?;
         vicinal_distance::from_environment()?;
-        let recorder = metrics::recorder()?;
+        let recorder = Recorder::of_process()?;
         let files = KeyFiles::read(&config, Arc::clone(&clock))?;
         let grpc = listen("server.address", config.server.address).await?;
         let http = listen("http.address", config.http.address).await?;
@@ -91,7 +91,7 @@ impl Server {
             Observer { phase: phases, recorder: recorder.clone(), config: config.clone() };
         let mut background = JoinSet::new();
         background.spawn(http::serve(http, observer, Handshakes::new(files.http.clone(), &config)));
-        background.spawn(metrics::keep_up(recorder));
+        background.spawn(recorder.keep_up());
         background.spawn(files.clone().keep_fresh());
         let handshakes = Handshakes::new(files.grpc.clone(), &config);
         let opening = open_guarded(&config, &files, Arc::clone(&clock), membership.as_ref());
@@ -237,7 +237,7 @@ impl Running {
 /// [`StartError`], in one line that says what to do.
 pub fn run(config: Config) -> Result<(), StartError> {
     config.check()?;
-    logs::start(&config.log)?;
+    start_logs(&config.log)?;
     process::raise_open_files(config.limits.max_connections);
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
     if config.server.worker_threads > 0 {
@@ -535,7 +535,7 @@ async fn report_refusals(engine: Engine, health: HealthReporter, phase: watch::R
 
 /// Adds the server's own memory to the engine's accounting.
 fn count_memory(engine: &Engine, gate: &Gate, cache: Option<&ResultCache>) {
-    engine.count_memory("allocator: free and overhead", allocator::held_bytes);
+    engine.count_memory("allocator: free and overhead", held_bytes);
     engine.count_memory("request messages", gate.request_bytes());
     engine.count_process_memory(process::anonymous_bytes);
     if let Some(cache) = cache {

@@ -35,15 +35,12 @@ pub enum StartError {
     /// Threads or signal handlers cannot be set up.
     #[error("cannot start the runtime: {0}")]
     Runtime(std::io::Error),
-    /// Logs cannot be written.
-    #[error("cannot start logging: {0}")]
-    Logs(String),
+    /// Logs or metrics cannot be set up.
+    #[error(transparent)]
+    Observe(#[from] vicinal_observe::SetupError),
     /// The environment asks for an unavailable instruction set.
     #[error(transparent)]
     Isa(#[from] vicinal_distance::SelectError),
-    /// Another recorder is installed in this process.
-    #[error("metrics of this process are recorded by somebody else")]
-    Metrics,
     /// The descriptors of the API cannot be served.
     #[error("cannot serve reflection: {0}")]
     Reflection(#[from] reflection::Error),

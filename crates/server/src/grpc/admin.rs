@@ -2,13 +2,14 @@
 
 use super::{Api, Node, for_each};
 use crate::call::{Call, CancelOnDrop};
+use crate::convert;
 use crate::route::methods::{self, StatsOf};
-use crate::{convert, process};
 use std::sync::Arc;
 use tonic::Request;
 use vicinal_access::{Object, Right};
 use vicinal_api::v1;
 use vicinal_engine::CollectionHandle;
+use vicinal_observe::process;
 use vicinal_types::{ErrorKind, Result};
 
 impl Node {

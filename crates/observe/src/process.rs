@@ -7,7 +7,7 @@ use vicinal_types::{Error, Result};
 
 /// Resident memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct ProcessMemory {
+pub struct ProcessMemory {
     /// Anonymous: heap, stacks, huge pages.
     pub anonymous_bytes: u64,
     /// File-backed: mapped segments and the binary.
@@ -23,7 +23,7 @@ const OTHER_FILES: u64 = 1_024;
 ///
 /// # Errors
 /// [`Internal`](vicinal_types::ErrorKind::Internal) if /proc is not there.
-pub(crate) fn memory() -> Result<ProcessMemory> {
+pub fn memory() -> Result<ProcessMemory> {
     let path = "/proc/self/status";
     let text = std::fs::read_to_string(path)
         .map_err(|error| Error::internal(format!("cannot read {path}")).caused_by(error))?;
@@ -34,7 +34,7 @@ pub(crate) fn memory() -> Result<ProcessMemory> {
 }
 
 /// Reads only the anonymous memory, which is fast.
-pub(crate) fn anonymous_bytes() -> u64 {
+pub fn anonymous_bytes() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     parse_memory(&status, "").map_or(0, |memory| memory.anonymous_bytes)
 }
@@ -53,20 +53,20 @@ fn parse_memory(status: &str, maps: &str) -> Option<ProcessMemory> {
 }
 
 /// User and system time of all threads since the process began.
-pub(crate) fn cpu_time() -> Duration {
+pub fn cpu_time() -> Duration {
     let time = clock_gettime(ClockId::ProcessCPUTime);
     let seconds = u64::try_from(time.tv_sec).unwrap_or(0);
     Duration::new(seconds, u32::try_from(time.tv_nsec).unwrap_or(0))
 }
 
 /// The instruction set of the distance kernels.
-pub(crate) fn isa() -> &'static str {
+pub fn isa() -> &'static str {
     vicinal_distance::kernels().isa().name()
 }
 
 /// Raises the open file limit to its maximum. Connections and mapped segments both count against
 /// it. Warns if it is too low for `connections`.
-pub(crate) fn raise_open_files(connections: usize) {
+pub fn raise_open_files(connections: usize) {
     let limit = getrlimit(Resource::Nofile);
     if limit.current != limit.maximum {
         let raised = rustix::process::Rlimit { current: limit.maximum, maximum: limit.maximum };

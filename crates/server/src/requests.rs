@@ -2,7 +2,7 @@
 
 use crate::rpc::Rpc;
 use crate::status::code_name;
-use metrics::{Counter, Histogram, counter, describe_counter, describe_histogram, histogram};
+use metrics::{Counter, Histogram, counter, histogram};
 use parking_lot::RwLock;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -11,29 +11,11 @@ use tonic::Code;
 use vicinal_engine::Collection;
 use vicinal_types::CollectionId;
 
-/// The histogram of latencies.
-pub(super) const SECONDS: &str = "vicinal_request_seconds";
 const REQUESTS: &str = "vicinal_requests_total";
 const ERRORS: &str = "vicinal_request_errors_total";
 
 /// The label shared by all collections beyond the limit.
 const OTHER: &str = "other";
-
-/// Registers the metrics' help texts.
-pub(super) fn describe() {
-    describe_counter!(REQUESTS, "Requests answered, by RPC and collection.");
-    describe_counter!(ERRORS, "Requests that failed, by RPC, collection and gRPC code.");
-    describe_histogram!(SECONDS, "Seconds from a request's headers to its answer.");
-    describe_histogram!(crate::record::PHASE_SECONDS, "Seconds of requests, by RPC and phase.");
-    describe_counter!("vicinal_auth_failures_total", "Failed sign-ins, by reason.");
-    describe_counter!("vicinal_denied_total", "Requests that lacked a right, by the RPC's right.");
-    describe_counter!("vicinal_audit_dropped_total", "Audit lines that were not written.");
-    describe_counter!("vicinal_reload_failures_total", "Failed reloads of certificates and keys.");
-    metrics::describe_gauge!(
-        "vicinal_tls_certificate_left_seconds",
-        "Seconds until the certificate of a port expires."
-    );
-}
 
 /// Counts requests. Only collections that exist become labels, and at most
 /// `collections_max` of those: clients cannot fill the memory with series.
@@ -119,7 +101,7 @@ impl Entry {
             [("rpc", rpc.name().to_owned()), ("database", database), ("collection", collection)];
         Self {
             requests: counter!(REQUESTS, &labels),
-            seconds: histogram!(SECONDS, &labels),
+            seconds: histogram!(vicinal_observe::REQUEST_SECONDS, &labels),
             labels,
         }
     }

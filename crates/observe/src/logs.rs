@@ -1,6 +1,6 @@
 //! Log lines on standard error, for people or for machines.
 
-use crate::start_error::StartError;
+use crate::error::SetupError;
 use std::io::IsTerminal as _;
 use tracing::Subscriber;
 use tracing_subscriber::filter::Targets;
@@ -12,6 +12,18 @@ use vicinal_config::{LogConfig, LogFormat};
 /// The subscriber that turns events into lines.
 type Lines = Box<dyn Subscriber + Send + Sync>;
 
+/// The target that stands for all crates of the server.
+const SERVER: &str = "vicinal_server";
+
+/// The other crates that it stands for.
+const SERVER_PARTS: [&str; 5] = [
+    "vicinal_gate",
+    "vicinal_observe",
+    "vicinal_service",
+    "vicinal_snapshots",
+    "vicinal_transport",
+];
+
 /// Whether text lines are coloured.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Colours {
@@ -22,20 +34,20 @@ enum Colours {
 /// Starts logging for the whole process.
 ///
 /// # Errors
-/// [`StartError::Logs`] if the filter is invalid, or logging was already started.
-pub(crate) fn start(config: &LogConfig) -> Result<(), StartError> {
+/// [`SetupError::Logs`] if the filter is invalid, or logging was already started.
+pub fn start_logs(config: &LogConfig) -> Result<(), SetupError> {
     let colours = if std::io::stderr().is_terminal() { Colours::On } else { Colours::Off };
     let lines = lines(config, std::io::stderr, colours)?;
-    lines.try_init().map_err(|error| StartError::Logs(error.to_string()))
+    lines.try_init().map_err(|error| SetupError::Logs(error.to_string()))
 }
 
 /// Lines written to `writer`; those inside a request carry its span's fields.
-fn lines<W>(config: &LogConfig, writer: W, colours: Colours) -> Result<Lines, StartError>
+fn lines<W>(config: &LogConfig, writer: W, colours: Colours) -> Result<Lines, SetupError>
 where
     W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
 {
     let filter: Result<Targets, _> = config.level.parse();
-    let filter = filter.map_err(|error| StartError::Logs(error.to_string()))?;
+    let filter = widened(filter.map_err(|error| SetupError::Logs(error.to_string()))?);
     let lines = tracing_subscriber::fmt::layer().with_writer(writer);
     let filtered = tracing_subscriber::registry().with(filter);
     Ok(match config.format {
@@ -46,6 +58,14 @@ where
             Box::new(filtered.with(lines.json().flatten_event(true).with_span_list(false)))
         }
     })
+}
+
+/// Gives the server's level to those of its crates that have none of their own.
+fn widened(filter: Targets) -> Targets {
+    let level_of = |name| filter.iter().find(|(target, _)| *target == name).map(|(_, level)| level);
+    let Some(level) = level_of(SERVER) else { return filter };
+    let parts = SERVER_PARTS.map(|part| (part, level_of(part).unwrap_or(level)));
+    filter.with_targets(parts)
 }
 
 #[cfg(test)]
@@ -97,6 +117,13 @@ mod tests {
         );
         assert_eq!(written("warn", LogFormat::Text).len(), 1);
         assert_eq!(written("debug", LogFormat::Text).len(), 3);
+    }
+
+    #[test]
+    fn the_level_of_the_server_reaches_all_its_crates() {
+        assert_eq!(written("warn,vicinal_server=debug", LogFormat::Text).len(), 3);
+        assert_eq!(written("vicinal_server=debug,vicinal_observe=warn", LogFormat::Text).len(), 1);
+        assert_eq!(written("warn,vicinal_engine=debug", LogFormat::Text).len(), 1);
     }
 
     #[test]

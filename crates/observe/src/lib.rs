@@ -1,0 +1,34 @@
+//! What a process tells of itself: logs, metrics, and its use of memory and CPU.
+//!
+//! It knows no engine and no request. Other crates record through the facades `tracing` and
+//! `metrics`.
+//!
+//! # Invariants
+//! * Every metric is a row of one table. Its help text and the reference page come from there.
+//! * A process has one allocator, one recorder and one subscriber.
+//!
+//! # Example
+//! ```
+//! use vicinal_observe::{Recorder, Scrape};
+//!
+//! let recorder = Recorder::of_process()?;
+//! let mut scrape = Scrape::default();
+//! scrape.count("vicinal_connections", &[], 3);
+//! assert!(recorder.text(&scrape).contains("\nvicinal_connections 3\n"));
+//! # Ok::<(), vicinal_observe::SetupError>(())
+//! ```
+
+mod allocator;
+mod error;
+mod logs;
+pub mod process;
+mod recorder;
+mod scrape;
+mod table;
+
+pub use allocator::held_bytes;
+pub use error::SetupError;
+pub use logs::start_logs;
+pub use recorder::Recorder;
+pub use scrape::Scrape;
+pub use table::{PHASE_SECONDS, REQUEST_SECONDS};
