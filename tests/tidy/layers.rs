@@ -37,13 +37,56 @@ const LAYERS: &[(&str, &[&str])] = &[
             "machine", "cluster", "segment", "shard",
         ],
     ),
-    ("config", &["types", "storage", "access"]),
-    ("observe", &["types", "distance", "config"]),
+    ("config", &["access", "storage", "types"]),
+    ("observe", &["config", "distance", "types"]),
+    ("transport", &["access", "api", "config", "engine", "storage", "types"]),
+    (
+        "gate",
+        &[
+            "access",
+            "api",
+            "config",
+            "engine",
+            "filter",
+            "observe",
+            "storage",
+            "transport",
+            "types",
+        ],
+    ),
+    ("snapshots", &["config", "engine", "storage", "types"]),
+    (
+        "service",
+        &[
+            "access",
+            "api",
+            "config",
+            "engine",
+            "filter",
+            "gate",
+            "observe",
+            "snapshots",
+            "transport",
+            "types",
+        ],
+    ),
     (
         "server",
         &[
-            "types", "api", "distance", "storage", "exec", "filter", "index", "scalar", "planner",
-            "machine", "cluster", "gpu", "engine", "access", "config", "observe",
+            "access",
+            "api",
+            "config",
+            "distance",
+            "engine",
+            "gate",
+            "gpu",
+            "index",
+            "observe",
+            "service",
+            "snapshots",
+            "storage",
+            "transport",
+            "types",
         ],
     ),
     ("gpu", &["types", "distance", "storage", "index"]),
@@ -69,7 +112,8 @@ const LAYERS: &[(&str, &[&str])] = &[
 
 /// Additional dependencies that only tests may have.
 const TEST_LAYERS: &[(&str, &[&str])] = &[
-    ("server", &["client"]),
+    ("service", &["storage"]),
+    ("server", &["client", "filter"]),
     ("vicinal", &["api", "engine", "exec", "machine", "cluster", "released"]),
     ("bench", &["kernels"]),
     ("cluster-tests", &["storage", "cluster"]),
@@ -83,7 +127,8 @@ const TESTS: &str = "vicinal-tests";
 const WIRE: [&str; 4] = ["prost", "protobuf", "protox", "tonic"];
 
 /// Our crates that may use the protobuf crates.
-const WIRE_HOMES: [&str; 5] = ["api", "client", "python", "released", "server"];
+const WIRE_HOMES: [&str; 8] =
+    ["api", "client", "python", "released", "transport", "gate", "service", "server"];
 
 /// One entry of a manifest's dependencies.
 struct Arrow<'a> {

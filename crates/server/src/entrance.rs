@@ -9,10 +9,7 @@ mod init;
 pub(crate) use asking::{Failure, ask};
 pub use init::{InitOptions, Initialised, init_cluster};
 
-use crate::auth::Auth;
-use crate::exchange::{Answer, Exchange, unimplemented};
-use crate::peers::{Hello, Pass, Peers, Purpose, Seed, http2, random};
-use crate::status::{answer, code_name, code_of};
+use crate::exchange::{Exchange, unimplemented};
 use arc_swap::ArcSwapOption;
 use hyper::body::Incoming;
 use hyper::service::service_fn;
@@ -31,6 +28,10 @@ use vicinal_api::peer::{
     BelongingResponse, Empty, InitRequest, InitResponse, JoinRequest, JoinResponse,
 };
 use vicinal_config::{GRPC_PORT, with_port};
+use vicinal_gate::Answer;
+use vicinal_gate::Auth;
+use vicinal_transport::status::{answer, code_name, code_of};
+use vicinal_transport::{Hello, Pass, Peers, PrivateKey, Purpose, http2, random};
 use vicinal_types::{Clock, Error, Result};
 
 /// How long a handshake may take.
@@ -135,7 +136,7 @@ impl Entrance {
             // A node that does not serve cannot judge a token.
             None if self.check_serving().is_err() => return Ok(()),
             // The certificate of a pass that nobody has tells the caller that its own is unknown.
-            None => Pass::Token(Seed::random().map_err(io::Error::other)?),
+            None => Pass::Token(PrivateKey::random().map_err(io::Error::other)?),
         };
         let address = stream.peer_addr()?;
         let accepting = TlsAcceptor::from(pass.tls(&self.clock).server).accept(stream);

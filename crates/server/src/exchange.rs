@@ -7,18 +7,19 @@
 use bytes::Bytes;
 use http_body::Body;
 use prost::Message;
-use std::convert::Infallible;
 use std::task::{Context, Poll};
 use tokio_stream::Stream;
-use tonic::codegen::{BoxFuture, Service, StdError};
+use tonic::codegen::{Service, StdError};
 use tonic::server::Grpc;
 use tonic::{Request, Response, Status, Streaming};
 use vicinal_api::SizedCodec;
-
-pub(crate) type Answer = BoxFuture<crate::body::Response, Infallible>;
+use vicinal_gate::Answer;
 
 /// Answers a request with the state of its service.
-type Handler<S, Q, A> = fn(S, Request<Q>) -> BoxFuture<Response<A>, Status>;
+type Handler<S, Q, F> = fn(S, Request<Q>) -> F;
+
+/// The end of a handler that answers with `A`.
+type Outcome<A> = Result<Response<A>, Status>;
 
 /// A request whose message is still to be read.
 pub(crate) struct Exchange<S, B> {
@@ -34,8 +35,9 @@ where
     B: Body<Data = Bytes, Error: Into<StdError> + Send> + Send + 'static,
 {
     /// One message in, one out.
-    pub(crate) fn unary<Q, A>(self, handler: Handler<S, Q, A>) -> Answer
+    pub(crate) fn unary<Q, A, F>(self, handler: Handler<S, Q, F>) -> Answer
     where
+        F: Future<Output = Outcome<A>> + Send + 'static,
         Q: Message + Default + 'static,
         A: Message + 'static,
     {
@@ -44,8 +46,9 @@ where
     }
 
     /// One message in, many out.
-    pub(crate) fn stream<Q, A, R>(self, handler: Handler<S, Q, R>) -> Answer
+    pub(crate) fn stream<Q, A, R, F>(self, handler: Handler<S, Q, F>) -> Answer
     where
+        F: Future<Output = Outcome<R>> + Send + 'static,
         Q: Message + Default + 'static,
         A: Message + 'static,
         R: Stream<Item = Result<A, Status>> + Send + 'static,
@@ -55,8 +58,9 @@ where
     }
 
     /// Many messages in, one out.
-    pub(crate) fn intake<Q, A>(self, handler: Handler<S, Streaming<Q>, A>) -> Answer
+    pub(crate) fn intake<Q, A, F>(self, handler: Handler<S, Streaming<Q>, F>) -> Answer
     where
+        F: Future<Output = Outcome<A>> + Send + 'static,
         Q: Message + Default + 'static,
         A: Message + 'static,
     {
@@ -81,15 +85,15 @@ pub(crate) fn unimplemented(text: &'static str) -> Answer {
 }
 
 /// A handler with its state, in the form that tonic calls.
-struct Once<S, Q, A> {
+struct Once<S, Q, F> {
     state: Option<S>,
-    handler: Handler<S, Q, A>,
+    handler: Handler<S, Q, F>,
 }
 
-impl<S, Q, A> Service<Request<Q>> for Once<S, Q, A> {
+impl<S, Q, A, F: Future<Output = Outcome<A>>> Service<Request<Q>> for Once<S, Q, F> {
     type Response = Response<A>;
     type Error = Status;
-    type Future = BoxFuture<Response<A>, Status>;
+    type Future = F;
 
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Status>> {
         Poll::Ready(Ok(()))

@@ -1,15 +1,11 @@
-//! The server process: configuration, gRPC, metrics, wiring.
+//! The server process: it starts the parts, wires them, and stops them.
 //!
-//! The database itself is the engine, which gives requests their meaning. This crate validates
-//! network input, converts it to the types of `vicinal-types`, and converts answers back to
-//! messages.
+//! It has the ports, the door for gRPC, and a node's way into its cluster. It gives no request its
+//! meaning. The handlers of `vicinal-service` and the engine do.
 //!
 //! # Invariants
-//! * Only this crate and the client know `async` and protobuf.
-//! * Every request passes the gate: it has an id, a deadline, a place among a
-//!   bounded number in flight, and is counted once with its code.
-//! * Rights are checked in two places: `Auth::admit` for the RPC, and `Call` for its object.
-//! * Errors become gRPC codes in one place.
+//! * Every request passes the gate before it reaches a handler.
+//! * A port is bound before the data directory is opened, so a taken port changes no data.
 //!
 //! # Example
 //! ```no_run
@@ -22,43 +18,18 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-mod audit;
-mod auth;
-mod belonging;
-mod body;
-mod cache;
-mod call;
-mod connections;
-mod convert;
-mod edge;
+mod door;
 mod entrance;
-mod errand;
 mod exchange;
-mod freshness;
-mod gate;
-mod gauges;
 mod gpu;
-mod grpc;
-mod http;
-mod key_files;
 mod membership;
-mod peer;
-mod peer_port;
-mod peers;
-mod record;
-mod requests;
-mod route;
-mod rpc;
+mod options;
+mod ports;
 mod server;
-mod snapshots;
 mod start_error;
-mod status;
-mod tls;
-mod watched;
 
 pub use entrance::{InitOptions, Initialised, init_cluster};
 pub use gpu::{FoundGpu, NoGpus, find_gpus};
-pub use peers::new_cluster_secret;
 pub use server::{Running, Server, check, run};
 pub use start_error::StartError;
 pub use vicinal_engine::{
@@ -66,3 +37,4 @@ pub use vicinal_engine::{
     fork, give_up_damaged, machine_figures, verify,
 };
 pub use vicinal_observe::held_bytes;
+pub use vicinal_transport::new_cluster_secret;

@@ -3,13 +3,10 @@
 mod joining;
 mod lobby;
 
-use crate::auth::Auth;
+use crate::door::GrpcDoor;
 use crate::entrance::Entrance;
-use crate::gate::Gate;
-use crate::peer_port::PeerPort;
-use crate::peers::{PEER_FILE, Pass, Peers, PeersParts};
+use crate::ports::PeerPort;
 use crate::start_error::StartError;
-use crate::tls::Handshakes;
 use arc_swap::ArcSwapOption;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -18,6 +15,9 @@ use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Handle, Runtime};
 use vicinal_config::{Config, ConfigError, with_port};
 use vicinal_engine::{ClusterOptions, Contact, Engine, Standing};
+use vicinal_gate::Auth;
+use vicinal_transport::Handshakes;
+use vicinal_transport::{PEER_FILE, Pass, Peers, PeersParts};
 use vicinal_types::{Clock, Error, Result};
 
 /// Threads of the lanes. One may decrypt a large entry while the other carries heartbeats.
@@ -71,7 +71,7 @@ impl Membership {
         let port = Arc::new(PeerPort {
             peers: Arc::clone(&peers),
             entrance: Arc::clone(&entrance),
-            gate: ArcSwapOption::empty(),
+            door: ArcSwapOption::empty(),
             serving: Handle::current(),
         });
         own.spawn(Arc::clone(&port).serve(listener));
@@ -138,15 +138,15 @@ impl Membership {
     }
 
     /// Begins to take joins, and the requests that other nodes pass on.
-    pub(crate) fn serve(&self, gate: Arc<Gate>, auth: Arc<Auth>) {
-        self.port.gate.store(Some(gate));
+    pub(crate) fn serve(&self, door: Arc<GrpcDoor>, auth: Arc<Auth>) {
+        self.port.door.store(Some(door));
         self.entrance.auth.store(Some(auth));
     }
 
     /// Refuses new joins and requests. The engine's traffic goes on.
     pub(crate) fn stop_serving(&self) {
         "it is shutting down".clone_into(&mut self.entrance.waits_for.lock());
-        self.port.gate.store(None);
+        self.port.door.store(None);
         self.entrance.auth.store(None);
     }
 

@@ -1,39 +1,34 @@
 //! Starting, running and stopping a server.
 
-use crate::audit::Audit;
-use crate::auth::{Auth, AuthParts};
-use crate::belonging::Belonging;
-use crate::cache::ResultCache;
-use crate::connections::Connections;
-use crate::edge::{Edge, Port};
-use crate::gate::{Gate, GateLimits};
+use crate::door::{GrpcDoor, SERVICES};
 use crate::gpu;
-use crate::grpc::{Api, Dispatch, Node, RunningExports, RunningTrials, SERVICES};
-use crate::http::{self, Observer, Phase};
-use crate::key_files::KeyFiles;
 use crate::membership::{self, Membership};
-use crate::peers::{self, Peers};
-use crate::record::Records;
-use crate::requests::Requests;
-use crate::route::{Router, RouterParts};
-use crate::snapshots::{self, Snapshots};
+use crate::options::engine_options;
+use crate::ports::{GrpcPort, GrpcPortParts, HttpPort, Life};
 use crate::start_error::StartError;
-use crate::tls::Handshakes;
 use std::hash::{BuildHasher as _, RandomState};
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
 use tonic_health::ServingStatus;
-use tonic_health::server::{HealthReporter, health_reporter};
-use tonic_reflection::server as reflection;
-use vicinal_config::{Config, ConfigError, duration_ms};
-use vicinal_engine::{Compaction, Engine, EngineOptions, MemoryOptions};
+use tonic_health::server::HealthReporter;
+use vicinal_config::{Config, ConfigError};
+use vicinal_engine::Engine;
+use vicinal_gate::Audit;
+use vicinal_gate::Gate;
+use vicinal_gate::Records;
+use vicinal_gate::{Auth, AuthParts};
 use vicinal_observe::{Recorder, held_bytes, process, start_logs};
-use vicinal_storage::{Disk, FileDisk, SpareDisk, WholeFileDisk};
+use vicinal_service::{Service, ServiceParts};
+use vicinal_snapshots::check_store;
+use vicinal_transport::Connections;
+use vicinal_transport::Handshakes;
+use vicinal_transport::KeyFiles;
+use vicinal_transport::{Peers, random};
 use vicinal_types::{Clock, Error, SystemClock};
 
 /// How long blocking calls may keep a stopped process from exiting.
@@ -57,9 +52,9 @@ pub struct Running {
     auth: Arc<Auth>,
     files: KeyFiles,
     health: HealthReporter,
-    phase: watch::Sender<Phase>,
+    life: watch::Sender<Life>,
     stop: watch::Sender<bool>,
-    edge: JoinHandle<()>,
+    serving: JoinHandle<()>,
     /// Dropping the set ends its tasks.
     background: JoinSet<()>,
     membership: Option<Membership>,
@@ -85,12 +80,10 @@ impl Server {
         let membership = Membership::start(&config, grpc_addr, &clock)?;
         let entrance = membership.as_ref().map(|member| Arc::clone(&member.entrance));
 
-        let (phase, phases) =
-            watch::channel(entrance.clone().map_or(Phase::Opening, Phase::Entering));
-        let observer =
-            Observer { phase: phases, recorder: recorder.clone(), config: config.clone() };
+        let (life, lives) = watch::channel(entrance.clone().map_or(Life::Opening, Life::Entering));
+        let port = HttpPort { life: lives, recorder: recorder.clone(), config: config.clone() };
         let mut background = JoinSet::new();
-        background.spawn(http::serve(http, observer, Handshakes::new(files.http.clone(), &config)));
+        background.spawn(port.serve(http, Handshakes::new(files.http.clone(), &config)));
         background.spawn(recorder.keep_up());
         background.spawn(files.clone().keep_fresh());
         let handshakes = Handshakes::new(files.grpc.clone(), &config);
@@ -99,17 +92,28 @@ impl Server {
             Some(member) => member.enter(&grpc, http_addr, handshakes.clone(), opening).await?,
             None => opening.await?,
         };
-        let node = Arc::new(node(&config, opened, Arc::clone(&clock), started));
-        let (engine, auth) = (node.engine.clone(), Arc::clone(&node.auth));
-        let (gate, health) = gate(&config, &node).await?;
+        let Opened { engine, auth, peers } = opened;
+        let connections = Arc::new(Connections::new(config.limits.max_connections));
+        let parts = ServiceParts {
+            engine: engine.clone(),
+            auth: Arc::clone(&auth),
+            peers,
+            connections: Arc::clone(&connections),
+            clock: Arc::clone(&clock),
+            started,
+        };
+        let service = Arc::new(Service::new(&config, parts));
+        let door = door(&config, &service).await?;
+        let health = door.health.clone();
         if let Some(member) = &membership {
-            member.serve(Arc::clone(&gate), Arc::clone(&auth));
-            background.spawn(report_refusals(engine.clone(), health.clone(), phase.subscribe()));
+            member.serve(Arc::clone(&door), Arc::clone(&auth));
+            background.spawn(report_refusals(engine.clone(), health.clone(), life.subscribe()));
         }
         let (stop, stopped) = watch::channel(false);
-        let port = Port { connections: Arc::clone(&node.connections), handshakes, entrance };
-        let edge = tokio::spawn(Arc::new(Edge::new(gate, &config, port)).serve(grpc, stopped));
-        phase.send_replace(Phase::Serving(node));
+        let port =
+            GrpcPort::new(door, &config, GrpcPortParts { connections, handshakes, entrance });
+        let serving = tokio::spawn(Arc::new(port).serve(grpc, stopped));
+        life.send_replace(Life::Serving(service));
         let running = Running {
             grpc_addr,
             http_addr,
@@ -117,9 +121,9 @@ impl Server {
             auth,
             files,
             health,
-            phase,
+            life,
             stop,
-            edge,
+            serving,
             background,
             membership,
         };
@@ -153,7 +157,7 @@ impl Running {
     /// most the configured grace), closes the engine.
     pub async fn shutdown(mut self) {
         tracing::info!("shutting down");
-        self.phase.send_replace(Phase::Stopping(Arc::downgrade(&self.auth)));
+        self.life.send_replace(Life::Stopping(Arc::downgrade(&self.auth)));
         set_health(&self.health, ServingStatus::NotServing).await;
         let engine = self.engine.clone();
         let handing = tokio::task::spawn_blocking(move || engine.hand_over_all(HAND_OVER_TIMEOUT));
@@ -162,7 +166,7 @@ impl Running {
         }
         self.membership.iter().for_each(Membership::stop_serving);
         self.stop.send_replace(true);
-        if let Err(error) = self.edge.await {
+        if let Err(error) = self.serving.await {
             tracing::error!(%error, "the gRPC port ended in a bug");
         }
         let (engine, membership) = (self.engine, self.membership);
@@ -273,7 +277,7 @@ pub fn check(config: &Config) -> Result<(), StartError> {
     if config.snapshots.store.is_empty() {
         return Ok(());
     }
-    Ok(snapshots::check_store(&config.snapshots.store).map_err(|error| ConfigError::Value {
+    Ok(check_store(&config.snapshots.store).map_err(|error| ConfigError::Value {
         key: "snapshots.store",
         reason: format!("cannot be used: {error}"),
     })?)
@@ -365,70 +369,6 @@ struct Opened {
     peers: Option<Arc<Peers>>,
 }
 
-fn memory(config: &Config) -> MemoryOptions {
-    MemoryOptions {
-        limit_bytes: config.memory.limit_bytes,
-        slow_percent: config.memory.slow_percent,
-        refuse_percent: config.memory.refuse_percent,
-    }
-}
-
-/// A file in the data directory that only reserves space.
-const SPARE_FILE: &str = "SPARE";
-
-/// The spare file's size is `storage.disk_reserve_bytes` divided by this, up to `SPARE_BYTES_MAX`.
-/// That covers the writes of deletes until merges have freed space.
-const SPARE_PART: u64 = 16;
-const SPARE_BYTES_MAX: u64 = 32 << 20;
-
-/// The engine's options, except for its GPUs.
-fn engine_options(config: &Config, clock: Arc<dyn Clock>) -> Result<EngineOptions, ConfigError> {
-    let directory = config.storage.directory.clone();
-    let mut disk: Arc<dyn Disk> =
-        if config.storage.mmap { Arc::new(FileDisk) } else { Arc::new(WholeFileDisk::default()) };
-    let spare = (config.storage.disk_reserve_bytes / SPARE_PART).min(SPARE_BYTES_MAX);
-    if spare > 0 {
-        disk = Arc::new(SpareDisk::new(disk, directory.join(SPARE_FILE), spare));
-    }
-    let mut options = EngineOptions::new(disk, directory, clock);
-    options.search_threads = config.search.threads;
-    options.pin_threads = config.search.pin_threads;
-    if !config.search.cores.is_empty() {
-        let cut = options.topology.only(&config.search.cores);
-        options.topology = cut.map_err(|error| ConfigError::Value {
-            key: "search.cores",
-            reason: error.to_string(),
-        })?;
-    }
-    if !config.search.numa {
-        options.topology = options.topology.as_one_node();
-    }
-    options.searches_waiting_max = Duration::from_micros(config.search.max_waiting_us);
-    options.queries_together_max = config.search.batch_queries;
-    options.writes_waiting_max = config.raft.max_waiting;
-    options.write_bytes_waiting_max = config.raft.max_waiting_bytes;
-    options.build_threads = config.flush.build_threads;
-    options.build_workers = config.flush.build_workers;
-    options.jobs_waiting_max = config.flush.max_waiting;
-    options.flush_workers = config.flush.workers;
-    let is_automatic = config.flush.compaction;
-    options.compaction = if is_automatic { Compaction::Automatic } else { Compaction::OnRequest };
-    options.log_file_bytes = config.storage.log_file_bytes;
-    options.log_waits_for_room = true;
-    options.log_max_bytes = config.storage.log_max_bytes;
-    options.hot_index_bytes = config.search.hot_index_bytes;
-    options.partial_index_bytes = config.search.partial_index_bytes;
-    options.scratch.bytes_max = config.search.scratch_bytes;
-    options.scratch.buffers = config.search.scratch_buffers;
-    options.log_cache_bytes = config.storage.log_cache_bytes;
-    options.disk_reserve_bytes = config.storage.disk_reserve_bytes;
-    options.answer_bytes_max = config.limits.message_bytes;
-    options.memory = memory(config);
-    options.quotas = config.quotas.clone();
-    options.devices = gpu::options(&config.gpu);
-    Ok(options)
-}
-
 async fn open(
     config: &Config,
     clock: Arc<dyn Clock>,
@@ -438,7 +378,7 @@ async fn open(
     let failed = |source| StartError::Open { directory: directory.clone(), source };
     let mut options = engine_options(config, clock)?;
     options.cluster = membership.map(Membership::engine_options);
-    options.entropy = peers::random().map_err(failed)?;
+    options.entropy = random().map_err(failed)?;
     // This may block for a second, but there is no other work yet.
     options.accelerator = gpu::open(&config.gpu, gpu::kernels(config, &options.disk))?;
     // Election timeouts differ from server to server.
@@ -458,59 +398,16 @@ async fn open(
     opened.map_err(failed)
 }
 
-fn node(config: &Config, opened: Opened, clock: Arc<dyn Clock>, started: Instant) -> Node {
-    let Opened { engine, auth, peers } = opened;
-    let (storage, snapshots) = (&config.storage, config.snapshots.clone());
-    let snapshots = Snapshots::new(engine.clone(), Arc::clone(&clock), snapshots, storage);
-    let parts = RouterParts {
-        engine: engine.clone(),
-        auth: Arc::clone(&auth),
-        peers: peers.clone(),
-        clock: Arc::clone(&clock),
-    };
-    Node {
-        router: Router::new(config, parts),
-        snapshots,
-        auth,
-        snapshot_rate: config.snapshots.bytes_per_second,
-        engine,
-        clock,
-        started,
-        segments: config.segments,
-        index: config.index,
-        default_timeout: duration_ms(config.limits.default_timeout_ms),
-        message_bytes: config.limits.message_bytes,
-        trials: RunningTrials::default(),
-        exports: RunningExports::default(),
-        cache: ResultCache::new(config.cache.result_bytes),
-        connections: Arc::new(Connections::new(config.limits.max_connections)),
-        peers,
-    }
-}
-
-/// Puts all services behind a gate, and reports them as healthy.
-async fn gate(
-    config: &Config,
-    node: &Arc<Node>,
-) -> Result<(Arc<Gate>, HealthReporter), StartError> {
-    let (health, health_server) = health_reporter();
-    for service in SERVICES {
-        health.set_service_status(service, ServingStatus::Serving).await;
-    }
-    let dispatch = Dispatch::new(&Api(Arc::clone(node)), config.limits.message_bytes)
-        .with_health(health_server)
-        .with_reflection(reflection().build_v1()?, reflection().build_v1alpha()?);
-    let limits = GateLimits {
-        requests: config.limits.max_requests,
-        request_bytes: config.limits.request_bytes,
-        message_bytes: config.limits.message_bytes,
-        receive_timeout: Duration::from_millis(config.limits.receive_timeout_ms),
-    };
-    let requests = Requests::new(config.metrics.max_collections);
-    let checks = (Arc::clone(&node.auth), Belonging::of(&node.engine));
-    let gate = Gate::new(dispatch, checks, requests, limits);
-    count_memory(&node.engine, &gate, node.cache.as_ref());
-    Ok((Arc::new(gate), health))
+/// Puts the handlers behind a gate, and reports them as healthy.
+async fn door(config: &Config, service: &Arc<Service>) -> Result<Arc<GrpcDoor>, StartError> {
+    let engine = service.engine();
+    let gate = Gate::new(Arc::clone(service.auth()), engine, config);
+    engine.count_memory("allocator: free and overhead", held_bytes);
+    engine.count_memory("request messages", gate.request_bytes());
+    engine.count_process_memory(process::anonymous_bytes);
+    let door = GrpcDoor::new(gate, Arc::clone(service), config.limits.message_bytes)?;
+    set_health(&door.health, ServingStatus::Serving).await;
+    Ok(Arc::new(door))
 }
 
 async fn set_health(health: &HealthReporter, status: ServingStatus) {
@@ -520,9 +417,9 @@ async fn set_health(health: &HealthReporter, status: ServingStatus) {
 }
 
 /// Tells the health service whether the engine refuses requests, until the server stops.
-async fn report_refusals(engine: Engine, health: HealthReporter, phase: watch::Receiver<Phase>) {
+async fn report_refusals(engine: Engine, health: HealthReporter, life: watch::Receiver<Life>) {
     let mut is_serving = true;
-    while !matches!(*phase.borrow(), Phase::Stopping(_)) {
+    while !matches!(*life.borrow(), Life::Stopping(_)) {
         if engine.check_serving().is_ok() != is_serving {
             is_serving = !is_serving;
             let status =
@@ -531,22 +428,4 @@ async fn report_refusals(engine: Engine, health: HealthReporter, phase: watch::R
         }
         tokio::time::sleep(REFUSAL_LOOK).await;
     }
-}
-
-/// Adds the server's own memory to the engine's accounting.
-fn count_memory(engine: &Engine, gate: &Gate, cache: Option<&ResultCache>) {
-    engine.count_memory("allocator: free and overhead", held_bytes);
-    engine.count_memory("request messages", gate.request_bytes());
-    engine.count_process_memory(process::anonymous_bytes);
-    if let Some(cache) = cache {
-        let cache = cache.clone();
-        engine.count_memory("result cache", move || cache.bytes());
-    }
-}
-
-/// Reflection for our services and for health.
-fn reflection<'a>() -> reflection::Builder<'a> {
-    reflection::Builder::configure()
-        .register_encoded_file_descriptor_set(vicinal_api::DESCRIPTORS)
-        .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
 }

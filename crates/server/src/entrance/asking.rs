@@ -1,12 +1,12 @@
 //! One call to the entrance of another node.
 
-use crate::peers::{PATIENCE, Pass, Purpose, cause, channel_over, connect};
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 use vicinal_api::peer::cluster_client::ClusterClient;
+use vicinal_transport::{PATIENCE, Pass, Purpose, cause, channel_over, connect};
 use vicinal_types::Clock;
 
 /// How long a call may take. A join makes three changes of the catalogue.

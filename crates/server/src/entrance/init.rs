@@ -1,7 +1,6 @@
 //! The caller's side of `Init`.
 
 use super::asking::{Failure, ask};
-use crate::peers::Pass;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -10,6 +9,7 @@ use vicinal_access::{Key, Reset, Secret};
 use vicinal_api::peer::{InitRequest, InitResponse};
 use vicinal_config::{GRPC_PORT, with_port};
 use vicinal_storage::{Disk as _, FileDisk, read_file, replace_file};
+use vicinal_transport::Pass;
 use vicinal_types::{Clock, Error, ErrorKind, Result, SystemClock};
 
 /// The pause between two rounds over the addresses.

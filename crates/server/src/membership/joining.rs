@@ -2,12 +2,12 @@
 
 use super::{Membership, read_secret};
 use crate::entrance::{Failure, Stage, ask};
-use crate::peers::{Pass, PeerFile, Seed, random};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 use vicinal_api::peer::{JoinRequest, JoinResponse};
 use vicinal_engine::{Applicant, Welcome};
 use vicinal_storage::{Disk as _, FileDisk};
+use vicinal_transport::{Pass, PeerFile, PrivateKey, random};
 use vicinal_types::{Error, Result};
 
 /// The pause between two rounds over the addresses of `cluster.join`.
@@ -79,7 +79,7 @@ impl Membership {
     }
 
     /// Asks the addresses of `cluster.join` until one lets this node in.
-    async fn apply(&self, pass: &Pass, file: &PeerFile) -> Result<(Welcome, Seed)> {
+    async fn apply(&self, pass: &Pass, file: &PeerFile) -> Result<(Welcome, PrivateKey)> {
         let incarnation = file.applies_as.expect("a node that applies has an incarnation");
         let applicant = Applicant::new(incarnation, self.contact.clone());
         let request = JoinRequest {
@@ -133,9 +133,9 @@ fn all(failures: &[Failure]) -> String {
     failures.iter().map(|failure| failure.reason.as_str()).collect::<Vec<_>>().join("; ")
 }
 
-fn read_answer(answer: &JoinResponse) -> Result<(Welcome, Seed)> {
+fn read_answer(answer: &JoinResponse) -> Result<(Welcome, PrivateKey)> {
     let welcome = serde_json::from_slice(&answer.welcome).ok();
-    welcome.zip(answer.authority[..].try_into().ok().map(Seed)).ok_or_else(|| {
+    welcome.zip(answer.authority[..].try_into().ok().map(PrivateKey)).ok_or_else(|| {
         Error::invalid("the cluster's answer cannot be read; run the same release on all nodes")
     })
 }

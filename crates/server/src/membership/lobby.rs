@@ -1,9 +1,8 @@
 //! The gRPC port of a node that does not serve yet. It answers the entrance and health.
 
+use crate::door::SERVICES;
 use crate::entrance::Entrance;
-use crate::grpc::{HEALTH_BYTES_MAX, SERVICES};
-use crate::status::status;
-use crate::tls::Handshakes;
+use crate::ports::ACCEPT_PAUSE;
 use hyper::body::Incoming;
 use hyper::server::conn::http2;
 use hyper::service::service_fn;
@@ -18,15 +17,15 @@ use tonic::Status;
 use tonic::codegen::Service as _;
 use tonic_health::ServingStatus;
 use tonic_health::server::health_reporter;
+use vicinal_gate::HEALTH_BYTES_MAX;
+use vicinal_transport::Handshakes;
+use vicinal_transport::status::status;
 
 /// Connections at once. Further ones wait to be accepted.
 const CONNECTIONS_MAX: usize = 256;
 
 /// A connection is closed after this long, so that idle ones keep no node out.
 const STAY_MAX: Duration = Duration::from_secs(10);
-
-/// Wait after accept failed (too many open files), so as not to spin.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// Accepts connections until the future is dropped, which closes them.
 pub(super) async fn serve(

@@ -1,0 +1,230 @@
+//! The first check of every request on either port: credentials, the RPC's right, a key's rates.
+//!
+//! It runs before the body is read. The right on a particular collection is checked by `Call`.
+
+mod claimed;
+mod cluster;
+mod credentials;
+mod first_start;
+mod hashing;
+mod lease;
+mod store;
+
+pub use lease::{Lease, Tokens};
+
+use crate::record::{Record, Records};
+use crate::rpc::Requirement;
+use credentials::Credentials;
+use hashing::Hashing;
+use http::HeaderMap;
+use http::header::AUTHORIZATION;
+use lease::Leases;
+use std::sync::Arc;
+use std::time::Duration;
+use store::Store;
+use vicinal_access::{Caller, Object, Principal, Refusal, Registry, SignIn, TokenVerifier};
+use vicinal_config::Config;
+use vicinal_engine::{Engine, KeyQuota};
+use vicinal_transport::Remote;
+use vicinal_transport::freshness;
+use vicinal_transport::watched::Watched;
+use vicinal_types::{Clock, Error, Result};
+
+/// Checks callers, and changes users, keys and roles.
+pub struct Auth {
+    /// The records of requests.
+    pub records: Arc<Records>,
+    /// Hashes passwords.
+    pub hashing: Hashing,
+    store: Store,
+    leases: Leases,
+    tokens: Option<Arc<Watched<TokenVerifier>>>,
+    clock: Arc<dyn Clock>,
+    /// Whether the settings ask for credentials even without users.
+    is_never_open: bool,
+    /// How long a refusal waits for a fresh catalogue.
+    patience: Duration,
+}
+
+/// The parts of a server that [`Auth`] works with.
+pub struct AuthParts {
+    /// Its catalogue has the users, keys and roles.
+    pub engine: Engine,
+    /// The records of requests.
+    pub records: Arc<Records>,
+    /// The keys of tokens, if any are accepted.
+    pub tokens: Option<Arc<Watched<TokenVerifier>>>,
+    /// Time.
+    pub clock: Arc<dyn Clock>,
+}
+
+impl Auth {
+    /// Reads users and keys, and applies a pending reset. This blocks.
+    pub fn open(config: &Config, parts: AuthParts) -> Result<Self> {
+        let AuthParts { engine, records, tokens, clock } = parts;
+        let store = Store::open(engine)?;
+        for entry in first_start::prepare(&store, config, clock.unix_micros())? {
+            drop(records.audit.write(entry));
+        }
+        let hashing = Hashing::new(Arc::clone(&clock))?;
+        Ok(Self {
+            records,
+            hashing,
+            store,
+            leases: Leases::default(),
+            tokens,
+            clock,
+            is_never_open: config.needs_credentials(),
+            patience: freshness::patience(config),
+        })
+    }
+
+    /// Returns the users, keys and roles as they are now.
+    pub fn registry(&self) -> Result<Arc<Registry>> {
+        self.store.registry()
+    }
+
+    /// Lets a request in and notes its caller in the record. Returns the quota of a key that
+    /// has limits.
+    ///
+    /// # Errors
+    /// `Unauthenticated`, `Denied`, or `Exhausted` naming the limit.
+    pub async fn admit(&self, record: &Record, headers: &HeaderMap) -> Result<Option<KeyQuota>> {
+        if record.rpc.requirement() == Requirement::Nothing {
+            return Ok(None);
+        }
+        self.store.engine().check_serving()?;
+        let turn_away = |reason: &str| {
+            let mut facts = record.facts.lock();
+            (facts.is_turned_away, facts.detail) = (true, Some(reason.to_owned()));
+        };
+        let registry = self.registry()?;
+        let mut found = self.principal(Arc::clone(&registry), record, headers).await;
+        if self.may_be_behind(record, &found) {
+            // Boxed, so that other requests do not carry the state of this wait.
+            let newer = Box::pin(self.newer_than(&registry, record, &found)).await;
+            if let Some(newer) = newer.inspect_err(|error| turn_away(error.message()))? {
+                found = Box::pin(self.principal(newer, record, headers)).await;
+            }
+        }
+        let principal = found.inspect_err(|refusal| {
+            metrics::counter!("vicinal_auth_failures_total", "reason" => refusal.reason())
+                .increment(1);
+            turn_away(refusal.reason());
+            let claimed = self.claimed(&record.remote, headers);
+            record.facts.lock().claimed = claimed;
+        })?;
+        let principal = record.principal.get_or_init(|| principal);
+        check_need(principal, record.rpc.requirement())?;
+        let Caller::Key(key) = principal.caller() else { return Ok(None) };
+        let Some(quota) = self.store.quota(key) else { return Ok(None) };
+        // A forwarded request was counted by the node that took it.
+        if record.forwarded.is_none() {
+            quota.admit().inspect_err(|error| turn_away(error.message()))?;
+        }
+        Ok(Some(quota))
+    }
+
+    /// Changes users, keys or roles for a request, and waits until that is durable.
+    ///
+    /// # Errors
+    /// Those of `edit`, and `Invalid` if no admin would be left.
+    pub fn change<T>(
+        &self,
+        record: &Record,
+        edit: impl FnOnce(&mut Registry) -> Result<T>,
+    ) -> Result<T> {
+        self.store.change(|before, registry| {
+            // The body may arrive long after the headers, when the caller has lost the right.
+            let caller = record.principal.get().and_then(|then| before.current(then.caller()));
+            let caller = caller.ok_or(Refusal::Missing)?;
+            check_need(&Principal::new(caller, Arc::clone(before)), record.rpc.requirement())?;
+            let outcome = edit(registry)?;
+            let now_us = self.clock.unix_micros();
+            if self.tokens.is_some() || registry.has_admin(now_us) {
+                return Ok(outcome);
+            }
+            if before.has_admin(now_us) || record.rpc.requirement() != Requirement::SignIn && before.has_callers() {
+                return Err(Error::invalid(
+                    "this would leave the server without an admin; create another one first",
+                ));
+            }
+            if !before.has_callers() && registry.has_callers() {
+                return Err(Error::invalid(
+                    "the first user or key closes the server to all others, so it needs the role `admin`",
+                ));
+            }
+            Ok(outcome)
+        })
+    }
+
+    async fn principal(
+        &self,
+        registry: Arc<Registry>,
+        record: &Record,
+        headers: &HeaderMap,
+    ) -> Result<Principal, Refusal> {
+        let caller = match record.remote.node {
+            Some(_) => self.forwarded_caller(&registry, record)?,
+            None => self.caller(&registry, &record.remote, headers).await?,
+        };
+        Ok(Principal::new(caller, registry))
+    }
+
+    async fn caller(
+        &self,
+        registry: &Registry,
+        remote: &Arc<Remote>,
+        headers: &HeaderMap,
+    ) -> Result<Caller, Refusal> {
+        if remote.skips_tls {
+            return Err(Refusal::Plaintext);
+        }
+        if !self.is_never_open && !registry.has_callers() {
+            return Ok(Caller::Anybody);
+        }
+        let now_us = self.clock.unix_micros();
+        let Some(header) = headers.get(AUTHORIZATION) else {
+            let certificate = remote.certificate.as_ref().ok_or(Refusal::Missing)?;
+            if certificate.expires_us < now_us {
+                return Err(Refusal::Certificate("has expired; connect again with a valid one"));
+            }
+            return registry.caller_of_certificate(&certificate.names);
+        };
+        match Credentials::parse(header).ok_or(Refusal::Malformed)? {
+            Credentials::Key(text) => registry.caller_of_key(text, now_us),
+            Credentials::Token(text) => {
+                let tokens = self.tokens.as_ref();
+                let tokens =
+                    tokens.ok_or(Refusal::Token("cannot be checked: auth.jwt is not set"))?;
+                tokens.get().verify(text, now_us).map(Caller::Token)
+            }
+            Credentials::Password { user, password } => {
+                let user = registry.user(&user).ok();
+                let hash = user.and_then(|user| user.password_hash.clone());
+                let attempt = SignIn { address: remote.address.ip(), hash, password };
+                // Boxed, so that other requests do not carry the state of this wait.
+                Box::pin(self.hashing.check(attempt, remote)).await?;
+                user.cloned().map(Caller::User).ok_or(Refusal::Password)
+            }
+        }
+    }
+}
+
+fn check_need(principal: &Principal, need: Requirement) -> Result<()> {
+    match need {
+        Requirement::OnObject(right) if !principal.has_anywhere(right) => {
+            Err(Error::denied(format!(
+                "{} lacks the right `{right}`; `vicinal whoami` shows your rights",
+                principal.caller()
+            )))
+        }
+        Requirement::OnEverything(right) if !principal.has(right, Object::Everything) => {
+            Err(principal.denial(right, Object::Everything))
+        }
+        Requirement::Nothing
+        | Requirement::SignIn
+        | Requirement::OnObject(_)
+        | Requirement::OnEverything(_) => Ok(()),
+    }
+}

@@ -1,0 +1,233 @@
+//! Request and response bodies. Request bodies count against one budget for all connections, and
+//! must arrive in time. Responses hold their request's slot until they are sent.
+//!
+//! A message is buffered whole before it is decoded: without a budget, clients
+//! that each stay below the limit of one message would fill the memory together.
+
+use crate::record::Record;
+use bytes::Bytes;
+use http_body::{Body, Frame, SizeHint};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+use tokio::time::Sleep;
+use tonic::Status;
+
+/// A response from tonic.
+pub type Response = http::Response<tonic::body::Body>;
+
+/// The bytes of request messages in memory, and their limit.
+pub(crate) struct Budget {
+    bytes: AtomicUsize,
+    bytes_max: usize,
+}
+
+impl Budget {
+    /// A budget of `bytes_max`.
+    pub(crate) fn new(bytes_max: usize) -> Self {
+        Self { bytes: AtomicUsize::new(0), bytes_max }
+    }
+
+    /// Bytes of request messages in memory.
+    pub(crate) fn used(&self) -> u64 {
+        self.bytes.load(Ordering::Relaxed) as u64
+    }
+}
+
+/// One request's share of the budget, released on drop.
+pub(crate) struct Charge {
+    budget: Arc<Budget>,
+    bytes: AtomicUsize,
+}
+
+impl Charge {
+    /// An empty charge.
+    pub(crate) fn new(budget: Arc<Budget>) -> Self {
+        Self { budget, bytes: AtomicUsize::new(0) }
+    }
+
+    /// Bytes of the request's messages so far.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.bytes.load(Ordering::Relaxed) as u64
+    }
+
+    fn take(&self, bytes: usize) -> Result<(), Status> {
+        let before = self.budget.bytes.fetch_add(bytes, Ordering::Relaxed);
+        self.bytes.fetch_add(bytes, Ordering::Relaxed);
+        let max = self.budget.bytes_max;
+        if before.saturating_add(bytes) <= max {
+            return Ok(());
+        }
+        Err(Status::resource_exhausted(format!(
+            "requests in flight hold {before} bytes, and limits.request_bytes allows {max}; try again later"
+        )))
+    }
+}
+
+impl Drop for Charge {
+    fn drop(&mut self) {
+        let bytes = *self.bytes.get_mut();
+        self.budget.bytes.fetch_sub(bytes, Ordering::Relaxed);
+    }
+}
+
+/// A body that charges its bytes to the budget, and must arrive in time.
+pub struct Metered<B> {
+    body: B,
+    charge: Arc<Charge>,
+    arrival: Arrival,
+}
+
+/// How long a request's body may take.
+enum Arrival {
+    /// No limit, because the request is a stream.
+    Unbounded,
+    /// This long, counted from the first time it is waited for.
+    Within(Duration),
+    /// Until this timer fires.
+    Until(Pin<Box<Sleep>>),
+}
+
+impl<B> Metered<B> {
+    /// Counts `body` into `charge`; all of it must come `within` that time.
+    pub(crate) fn new(body: B, charge: Arc<Charge>, within: Option<Duration>) -> Self {
+        let arrival = within.map_or(Arrival::Unbounded, Arrival::Within);
+        Self { body, charge, arrival }
+    }
+}
+
+impl Arrival {
+    /// Ready when the time is over.
+    fn poll_late(&mut self, cx: &mut Context<'_>) -> Poll<Status> {
+        if let Self::Within(time) = self {
+            *self = Self::Until(Box::pin(tokio::time::sleep(*time)));
+        }
+        match self {
+            Self::Until(sleep) => {
+                ready!(sleep.as_mut().poll(cx));
+                Poll::Ready(Status::deadline_exceeded(
+                    "the request's message took longer to arrive than limits.receive_timeout_ms; send less at once",
+                ))
+            }
+            Self::Unbounded | Self::Within(_) => Poll::Pending,
+        }
+    }
+}
+
+impl<B> Body for Metered<B>
+where
+    B: Body<Data = Bytes> + Unpin,
+    B::Error: Into<Box<dyn std::error::Error + Send + Sync>>,
+{
+    type Data = Bytes;
+    type Error = Status;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+        let frame = match Pin::new(&mut self.body).poll_frame(cx) {
+            Poll::Ready(Some(Ok(frame))) => frame,
+            Poll::Ready(Some(Err(error))) => {
+                return Poll::Ready(Some(Err(Status::from_error(error.into()))));
+            }
+            Poll::Ready(None) => return Poll::Ready(None),
+            Poll::Pending => return self.arrival.poll_late(cx).map(|late| Some(Err(late))),
+        };
+        let bytes = frame.data_ref().map_or(0, Bytes::len);
+        Poll::Ready(Some(self.charge.take(bytes).map(|()| frame)))
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.body.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.body.size_hint()
+    }
+}
+
+/// A response chunk of at least this size holds the request's resources itself. The connection
+/// takes the whole chunk at once, but sends it only as fast as the client reads.
+const HELD_BYTES_MIN: usize = 64 << 10;
+
+/// A response body, with a value that is kept alive until it is sent.
+pub struct Held<T> {
+    body: tonic::body::Body,
+    kept: T,
+    /// The record of a stream, whose outcome is in the trailers.
+    stream: Option<Arc<Record>>,
+}
+
+/// A response chunk, with a value that is kept alive until the chunk is dropped.
+struct HeldBytes<T> {
+    bytes: Bytes,
+    _kept: T,
+}
+
+impl<T> AsRef<[u8]> for HeldBytes<T> {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
+
+impl<T> Held<T> {
+    /// Keeps `kept` as long as `body`.
+    pub(crate) fn new(body: tonic::body::Body, kept: T, stream: Option<Arc<Record>>) -> Self {
+        Self { body, kept, stream }
+    }
+}
+
+impl<T: Unpin + Clone + Send + 'static> Body for Held<T> {
+    type Data = Bytes;
+    type Error = Status;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+        let frame = ready!(Pin::new(&mut self.body).poll_frame(cx));
+        if let (Some(record), Some(Ok(frame))) = (&self.stream, &frame)
+            && let Some(status) = frame.trailers_ref().and_then(Status::from_header_map)
+        {
+            drop(record.conclude(status.code()));
+        }
+        let hold = |bytes: Bytes| {
+            if bytes.len() < HELD_BYTES_MIN {
+                return bytes;
+            }
+            Bytes::from_owner(HeldBytes { bytes, _kept: self.kept.clone() })
+        };
+        Poll::Ready(frame.map(|frame| frame.map(|frame| frame.map_data(hold))))
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.body.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.body.size_hint()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_taken_comes_back() {
+        let budget = Arc::new(Budget::new(100));
+        let first = Charge::new(Arc::clone(&budget));
+        first.take(60).expect("60 of 100");
+        first.take(40).expect("100 of 100");
+        let second = Charge::new(Arc::clone(&budget));
+        let refused = second.take(1).expect_err("101 of 100");
+        assert_eq!(refused.code(), tonic::Code::ResourceExhausted);
+        assert!(refused.message().contains("limits.request_bytes allows 100"), "{refused}");
+        drop(first);
+        drop(second);
+        assert_eq!(budget.bytes.load(Ordering::Relaxed), 0);
+    }
+}

@@ -1,0 +1,260 @@
+//! One request inside the gate: its deadline, its rights, its collection, its place.
+
+use crate::auth::Auth;
+use crate::body::Charge;
+use crate::forward_header::ForwardHeader;
+use crate::record::{Demand, Record};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+use tokio::sync::OwnedSemaphorePermit;
+use vicinal_access::{Object, Principal, Right, Scope};
+use vicinal_engine::{AnswerMemory, CollectionHandle, Engine, KeyQuota, Terms};
+use vicinal_filter::RowFilter;
+use vicinal_types::{Cancel, Clock, Error, Phase, Result, check_object_name};
+
+/// The gate's state for one request.
+///
+/// Work that outlives the request's future, such as a queued write or a blocking call, holds the
+/// context. That keeps the request's slot occupied.
+pub struct Context {
+    pub record: Arc<Record>,
+    pub timeout: Option<Duration>,
+    /// The limits of the caller's key, if it has any.
+    pub key: Option<KeyQuota>,
+    pub(crate) charge: Arc<Charge>,
+    pub answer: OnceLock<AnswerMemory>,
+    /// The caller's rights, if they changed while this node caught up with the cluster.
+    pub(crate) renewed: OnceLock<Box<Principal>>,
+    pub _permit: Option<OwnedSemaphorePermit>,
+}
+
+/// A request in a handler.
+#[derive(Clone)]
+pub struct Call {
+    context: Arc<Context>,
+}
+
+impl Call {
+    /// Takes the call out of a request's extensions, once its message has arrived.
+    ///
+    /// # Errors
+    /// [`Internal`](vicinal_types::ErrorKind::Internal) if it did not come through the gate.
+    pub fn take(extensions: &mut http::Extensions) -> Result<Self> {
+        let context = extensions.remove::<Arc<Context>>();
+        let context = context.ok_or_else(|| Error::internal("a request came past the gate"))?;
+        let bytes = context.charge.bytes();
+        if let (Some(key), None) = (&context.key, &context.record.forwarded) {
+            key.charge_bytes(bytes);
+        }
+        context.record.facts.lock().bytes = bytes;
+        context.record.stopwatch.lap(Phase::Receive);
+        Ok(Self { context })
+    }
+
+    /// Resolves a collection by name or alias. The request uses this handle throughout, so it stays
+    /// with one collection even if the name is reassigned. From here on, logs and metrics name the
+    /// collection, and the request counts against its quotas. A forwarded request was counted
+    /// by the node that took it.
+    ///
+    /// # Errors
+    /// `Denied`, `NotFound`, or `Exhausted` naming the quota.
+    pub fn collection(
+        &self,
+        engine: &Engine,
+        database: &str,
+        name: &str,
+    ) -> Result<CollectionHandle> {
+        let (found, record) = (self.granted(engine, database, name)?, self.record());
+        if record.collection.get().is_none() && record.forwarded.is_none() {
+            found.admit(self.context.charge.bytes())?;
+        }
+        let collection = record.collection.get_or_init(|| Arc::clone(found.info()));
+        tracing::Span::current().record("collection", collection.spec.name.as_str());
+        Ok(found)
+    }
+
+    /// Finds a collection and checks the RPC's right on it. The handle carries the caller's row
+    /// rule and limits. Rights follow the collection, never an alias.
+    ///
+    /// # Errors
+    /// `Denied`, whether or not the name exists. Only a caller with the right gets `NotFound`.
+    pub fn granted(&self, engine: &Engine, database: &str, name: &str) -> Result<CollectionHandle> {
+        let (principal, record) = (self.principal(), self.record());
+        let (right, found) = (record.rpc.right(), engine.collection(database, name));
+        let own_name = found.as_ref().map_or(name, |found| &found.spec.name);
+        let (asked, object) =
+            (Object::Collection(database, name), Object::Collection(database, own_name));
+        let rule = if principal.reaches(right, object) {
+            principal.rows(right, object)
+        } else {
+            Err(principal.denial(right, asked))
+        };
+        let rule = rule.inspect_err(|_| self.note_object(asked))?;
+        self.rely_on(right, object, rule.as_ref());
+        if rule.is_some() {
+            record.facts.lock().has_row_rule = true;
+        }
+        Ok(found?.on_terms(Terms {
+            rule: rule.map(Arc::new),
+            key: self.context.key.clone(),
+            stopwatch: Some(Arc::clone(&record.stopwatch)),
+        }))
+    }
+
+    /// Checks the RPC's right on a name or alias, and returns the collection's own name.
+    pub fn own_name(&self, engine: &Engine, database: &str, name: &str) -> Result<String> {
+        let name = self.granted(engine, database, name)?.spec.name.clone();
+        self.require(Object::Collection(database, &name))?;
+        Ok(name)
+    }
+
+    /// Checks the RPC's right on an object that need not exist, and notes it for the audit log.
+    pub fn require(&self, object: Object<'_>) -> Result<()> {
+        self.require_right(self.record().rpc.right(), object)
+    }
+
+    /// Like [`require`](Self::require), with a higher right than the RPC usually needs.
+    pub fn require_right(&self, right: Right, object: Object<'_>) -> Result<()> {
+        self.note_object(object);
+        if self.has(right, object) { Ok(()) } else { Err(self.principal().denial(right, object)) }
+    }
+
+    /// Says whether the caller has the right on all rows of the object.
+    pub fn has(&self, right: Right, object: Object<'_>) -> bool {
+        let has = self.principal().has(right, object);
+        if has {
+            self.rely_on(right, object, None);
+        }
+        has
+    }
+
+    /// Notes a right that a stream must keep while it runs. A later check replaces an earlier one.
+    fn rely_on(&self, right: Right, object: Object<'_>, rule: Option<&RowFilter>) {
+        if self.record().rpc.is_stream() {
+            let (scope, rule) = (Scope::from(object), rule.map(RowFilter::key));
+            let demands = &mut self.record().facts.lock().demands;
+            demands.retain(|old| (old.right, &old.scope) != (right, &scope));
+            demands.push(Demand { right, scope, rule });
+        }
+    }
+
+    /// Says whether a list may show the object to the caller.
+    pub fn may(&self, object: Object<'_>) -> bool {
+        let right = self.record().rpc.right();
+        self.has(right, object) || self.principal().reaches(right, object)
+    }
+
+    /// The caller with its rights.
+    pub fn principal(&self) -> &Principal {
+        let renewed = self.context.renewed.get().map(Box::as_ref);
+        renewed.or(self.record().principal.get()).expect("every RPC of ours needs a caller")
+    }
+
+    /// Takes over the caller's rights as they are now. Call this when the catalogue is fresh.
+    ///
+    /// # Errors
+    /// `Unauthenticated` if the caller was removed.
+    pub fn renew(&self, auth: &Auth) -> Result<()> {
+        // One fresh catalogue has all changes from before the request, so once is enough.
+        if self.context.renewed.get().is_none()
+            && let Some(principal) = auth.renewed(self.principal())?
+        {
+            self.context.renewed.get_or_init(|| Box::new(principal));
+        }
+        Ok(())
+    }
+
+    /// The instructions of the node that forwarded the request, if one did.
+    pub fn forwarded(&self) -> Option<&ForwardHeader> {
+        self.record().forwarded.as_deref()
+    }
+
+    /// The request's record.
+    pub fn record(&self) -> &Record {
+        &self.context.record
+    }
+
+    /// Notes for the audit log which column, alias or snapshot is meant.
+    pub fn note(&self, kind: &'static str, name: &str) {
+        let name = if check_object_name(kind, name).is_ok() { name } else { "?" };
+        self.record().facts.lock().detail = Some(format!("{kind} {name}"));
+    }
+
+    /// Notes how many rows were written or returned.
+    pub fn note_rows(&self, rows: u64) {
+        self.record().facts.lock().rows = Some(rows);
+    }
+
+    fn note_object(&self, object: Object<'_>) {
+        self.record().facts.lock().object = Some(object.to_string());
+    }
+
+    /// The deadline: the earlier of the header's and the options' timeouts, or the default if
+    /// neither is set.
+    pub fn cancel(
+        &self,
+        clock: &Arc<dyn Clock>,
+        timeout_ms: u32,
+        default: Option<Duration>,
+    ) -> CancelOnDrop {
+        let option = (timeout_ms > 0).then(|| Duration::from_millis(timeout_ms.into()));
+        let given = [self.context.timeout, option].into_iter().flatten().min();
+        let deadline = given.or(default).map(|timeout| self.record().stopwatch.start() + timeout);
+        CancelOnDrop { cancel: Cancel::new(Arc::clone(clock), deadline), clock: Arc::clone(clock) }
+    }
+
+    /// Keeps the memory of the answer until it is sent.
+    pub fn keep(&self, memory: AnswerMemory) {
+        // A request has one answer, so a second reservation is released.
+        let _second = self.context.answer.set(memory);
+    }
+
+    /// The context, which work that outlives the request must hold.
+    pub fn place(&self) -> Arc<Context> {
+        Arc::clone(&self.context)
+    }
+}
+
+/// Stops the work when the handler's future is dropped: the client went away.
+pub struct CancelOnDrop {
+    cancel: Cancel,
+    clock: Arc<dyn Clock>,
+}
+
+impl CancelOnDrop {
+    /// The token that the work checks.
+    pub fn cancel(&self) -> &Cancel {
+        &self.cancel
+    }
+
+    /// A token for a part of the work, which can be stopped alone.
+    pub fn part(&self) -> Self {
+        self.keeping_back(Duration::ZERO)
+    }
+
+    /// Like [`part`](Self::part), with a deadline that is earlier by up to `most`.
+    pub fn keeping_back(&self, most: Duration) -> Self {
+        Self { cancel: self.cancel.keeping_back(most).part(), clock: Arc::clone(&self.clock) }
+    }
+
+    /// Waits for the work, but not beyond the deadline.
+    ///
+    /// # Errors
+    /// [`Deadline`](vicinal_types::ErrorKind::Deadline), or the work's own error.
+    pub async fn wait<T>(&self, work: impl Future<Output = Result<T>>) -> Result<T> {
+        let Some(deadline) = self.cancel.deadline() else {
+            return work.await;
+        };
+        let left = deadline.saturating_duration_since(self.clock.now());
+        match tokio::time::timeout(left, work).await {
+            Ok(outcome) => outcome,
+            Err(_) => Err(vicinal_types::Stopped::Deadline.into()),
+        }
+    }
+}
+
+impl Drop for CancelOnDrop {
+    fn drop(&mut self) {
+        self.cancel.cancel();
+    }
+}

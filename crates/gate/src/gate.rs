@@ -1,0 +1,326 @@
+//! What every request passes: a record, the check of its caller, a place among those in flight,
+//! a deadline, a measured end.
+//!
+//! A panic in a handler is caught here and becomes INTERNAL. The connection and all other requests
+//! continue.
+
+mod meant;
+mod timeout;
+
+use crate::auth::Auth;
+use crate::belonging::Belonging;
+use crate::body::{Budget, Charge, Held, Metered, Response};
+use crate::call::Context;
+use crate::forward_header::TOOK_US;
+use crate::record::Record;
+use crate::requests::Requests;
+use crate::rpc::{Requirement, Rpc};
+use bytes::Bytes;
+use http::HeaderValue;
+use http::header::{AUTHORIZATION, HeaderName};
+use http_body::Body;
+use std::any::Any;
+use std::convert::Infallible;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::pin::Pin;
+use std::sync::{Arc, OnceLock};
+use std::task::{self, Poll};
+use std::time::Duration;
+use tokio::sync::Semaphore;
+use tonic::codegen::{BoxFuture, StdError};
+use tonic::{Code, Status};
+use tracing::{Instrument as _, field};
+use vicinal_config::Config;
+use vicinal_engine::Engine;
+use vicinal_transport::Remote;
+use vicinal_transport::status::{code_name, corrected, is_ours, panic_text, status};
+use vicinal_types::{ErrorKind, Phase};
+
+/// A response that holds its request's in-flight slot until it is sent.
+pub type HeldResponse = http::Response<Held<Option<Arc<Context>>>>;
+
+/// A handler's response, once it is made. A failure has its `Status` in the extensions.
+pub type Answer = BoxFuture<Response, Infallible>;
+
+/// A request that needs no credentials may not take much memory. One for health names one service.
+pub const HEALTH_BYTES_MAX: usize = 1_024;
+
+/// The response header with the request id.
+const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
+
+/// The gate in front of all services.
+pub struct Gate {
+    auth: Arc<Auth>,
+    belonging: Belonging,
+    requests: Requests,
+    in_flight: Arc<Semaphore>,
+    limits: GateLimits,
+    budget: Arc<Budget>,
+}
+
+/// The gate's admission limits.
+#[derive(Clone, Copy)]
+struct GateLimits {
+    /// Requests in flight.
+    requests: usize,
+    /// Bytes of request messages.
+    request_bytes: usize,
+    /// Bytes of one request message. Each service enforces this itself.
+    message_bytes: usize,
+    /// Time for one request message to arrive.
+    receive_timeout: Duration,
+}
+
+impl Gate {
+    /// A gate without requests in flight.
+    pub fn new(auth: Arc<Auth>, engine: &Engine, config: &Config) -> Self {
+        let limits = GateLimits {
+            requests: config.limits.max_requests,
+            request_bytes: config.limits.request_bytes,
+            message_bytes: config.limits.message_bytes,
+            receive_timeout: Duration::from_millis(config.limits.receive_timeout_ms),
+        };
+        Self {
+            auth,
+            belonging: Belonging::of(engine),
+            requests: Requests::new(config.metrics.max_collections),
+            in_flight: Arc::new(Semaphore::new(limits.requests)),
+            limits,
+            budget: Arc::new(Budget::new(limits.request_bytes)),
+        }
+    }
+
+    /// Returns a function that reads the current bytes of request messages in memory.
+    pub fn request_bytes(&self) -> impl Fn() -> u64 + Send + Sync + 'static {
+        let budget = Arc::clone(&self.budget);
+        move || budget.used()
+    }
+
+    /// Whether no request is in flight. Health watches do not count.
+    pub fn is_idle(&self) -> bool {
+        self.in_flight.available_permits() == self.limits.requests
+    }
+
+    /// Lets a request in, and has `handle` answer it. Failures also become responses.
+    ///
+    /// `handle` decodes the message, and then takes the request's [`Call`](crate::Call) out of its
+    /// extensions.
+    pub async fn answer<B: Body<Data = Bytes, Error: Into<StdError>>>(
+        &self,
+        rpc: Rpc,
+        request: http::Request<B>,
+        remote: Arc<Remote>,
+        handle: impl FnOnce(http::Request<Metered<B>>) -> Answer,
+    ) -> HeldResponse {
+        let record = Arc::new(self.auth.records.start(rpc, remote, request.headers()));
+        let id = record.id;
+        let span = tracing::error_span!(
+            "request",
+            request_id = %format_args!("{id:016x}"),
+            rpc = rpc.name(),
+            collection = field::Empty,
+        );
+        let (mut response, context) = async {
+            let admitted = self.admit(&record, request).await;
+            record.stopwatch.lap(Phase::Admission);
+            let (response, context) = match admitted {
+                Ok((request, context)) => (self.guarded(handle(request)).await, Some(context)),
+                Err(status) => (status.into_http(), None),
+            };
+            (self.conclude(&record, response).await, context)
+        }
+        .instrument(span)
+        .await;
+        if let Ok(id) = HeaderValue::try_from(format!("{id:016x}")) {
+            response.headers_mut().insert(REQUEST_ID, id);
+        }
+        if !rpc.is_ours() || response.extensions().get::<Status>().is_some() {
+            self.belonging.tell(response.headers_mut());
+        }
+        if record.forwarded.is_some() {
+            let took_us = u64::try_from(record.stopwatch.total().as_micros()).unwrap_or(u64::MAX);
+            response.headers_mut().insert(TOOK_US, took_us.into());
+        }
+        // A health watch holds no in-flight slot, however long it lasts.
+        let kept = context.filter(|_| rpc.is_ours());
+        response.map(|body| Held::new(body, kept, rpc.is_stream().then_some(record)))
+    }
+
+    /// Lets a request in, or says why not.
+    async fn admit<B: Body<Data = Bytes, Error: Into<StdError>>>(
+        &self,
+        record: &Arc<Record>,
+        mut request: http::Request<B>,
+    ) -> Result<(http::Request<Metered<B>>, Arc<Context>), Status> {
+        let rpc = record.rpc;
+        if rpc == Rpc::UNKNOWN {
+            return Err(Status::unimplemented(
+                "there is no such service or method; reflection lists those there are",
+            ));
+        }
+        let admitted = match self.belonging.check(request.headers()) {
+            Ok(()) => self.auth.admit(record, request.headers()).await,
+            Err(error) => Err(error),
+        };
+        let key = match admitted {
+            Ok(key) => key,
+            Err(error) => return Err(refuse(record, request.into_body(), &error).await),
+        };
+        request.headers_mut().remove(AUTHORIZATION);
+        let permit = match Arc::clone(&self.in_flight).try_acquire_owned() {
+            // Strangers may ask for health, so it must not use up the places of others.
+            _ if rpc.requirement() == Requirement::Nothing => None,
+            Ok(permit) => Some(permit),
+            Err(_) if !rpc.is_ours() => None,
+            Err(_) => {
+                let max = self.limits.requests;
+                // UNAVAILABLE makes the node that forwarded it ask another replica.
+                let code = record
+                    .forwarded
+                    .as_ref()
+                    .map_or(Code::ResourceExhausted, |_| Code::Unavailable);
+                return Err(Status::new(
+                    code,
+                    format!(
+                        "{max} requests are in flight, the limit of limits.max_requests; try again later"
+                    ),
+                ));
+            }
+        };
+        let timeout = timeout::grpc_timeout(request.headers())?;
+        let budget = if rpc.requirement() == Requirement::Nothing {
+            Arc::new(Budget::new(HEALTH_BYTES_MAX))
+        } else {
+            Arc::clone(&self.budget)
+        };
+        let charge = Arc::new(Charge::new(budget));
+        let context = Arc::new(Context {
+            record: Arc::clone(record),
+            timeout,
+            key,
+            charge: Arc::clone(&charge),
+            answer: OnceLock::new(),
+            renewed: OnceLock::new(),
+            _permit: permit,
+        });
+        let is_one_message = rpc.is_ours() || rpc.requirement() == Requirement::Nothing;
+        let within = is_one_message.then_some(self.limits.receive_timeout);
+        let mut request = request.map(|body| Metered::new(body, charge, within));
+        request.extensions_mut().insert(Arc::clone(&context));
+        Ok((request, context))
+    }
+
+    /// Audits, counts and logs an answer.
+    async fn conclude(&self, record: &Record, response: Response) -> Response {
+        // tonic leaves the status of a failed call in the extensions.
+        let code = response.extensions().get::<Status>().map_or(Code::Ok, Status::code);
+        let goes_on = code == Code::Ok && record.rpc.is_stream();
+        // A change that outlives its deadline is audited when it ends, with its true outcome.
+        if !goes_on
+            && !record.is_changing()
+            && let Some(written) = record.conclude(code)
+        {
+            written.await;
+        }
+        record.stopwatch.lap(Phase::Handler);
+        self.count(record, response.extensions().get());
+        if code == Code::DataLoss && record.facts.lock().has_row_rule {
+            // The full message names the counts and ids of the damaged rows.
+            return Status::data_loss("the collection is damaged; ask an admin").into_http();
+        }
+        response
+    }
+
+    async fn guarded(&self, answer: Answer) -> Response {
+        match CatchPanic(answer).await {
+            Ok(Ok(response)) => {
+                let status = response.extensions().get::<Status>();
+                let renamed =
+                    status.and_then(|status| corrected(status, self.limits.message_bytes));
+                renamed.map_or(response, Status::into_http)
+            }
+            Ok(Err(never)) => match never {},
+            Err(panic) => {
+                let reason = panic_text(panic.as_ref());
+                tracing::error!(reason, "a handler panicked");
+                Status::internal(
+                    "the request met a bug in the server; report the x-request-id of this answer",
+                )
+                .into_http()
+            }
+        }
+    }
+
+    fn count(&self, record: &Record, status: Option<&Status>) {
+        let (took, code) = (record.stopwatch.total(), status.map_or(Code::Ok, Status::code));
+        self.requests.record(record.rpc, record.collection.get().map(Arc::as_ref), code, took);
+        let took_us = took.as_micros();
+        match status {
+            Some(status) if is_ours(code) => {
+                tracing::warn!(
+                    code = code_name(code),
+                    took_us,
+                    message = status.message(),
+                    "failed"
+                );
+            }
+            // These messages may quote values and filters of the request.
+            Some(_) if matches!(code, Code::InvalidArgument | Code::PermissionDenied) => {
+                tracing::debug!(code = code_name(code), took_us, "refused");
+            }
+            Some(status) => {
+                tracing::debug!(
+                    code = code_name(code),
+                    took_us,
+                    message = status.message(),
+                    "refused"
+                );
+            }
+            None => tracing::debug!(took_us, "ok"),
+        }
+    }
+}
+
+async fn refuse(
+    record: &Record,
+    body: impl Body<Error: Into<StdError>>,
+    error: &vicinal_types::Error,
+) -> Status {
+    if error.kind() == ErrorKind::Denied {
+        // Boxed, so that other requests do not carry the state of this wait.
+        Box::pin(meant::note(record, body)).await;
+    }
+    status(error)
+}
+
+/// A future that returns panics as errors.
+struct CatchPanic<F>(F);
+
+impl<F: Future + Unpin> Future for CatchPanic<F> {
+    type Output = Result<F::Output, Box<dyn Any + Send>>;
+
+    fn poll(mut self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<Self::Output> {
+        // After a panic the future is dropped and nothing it borrowed is used again.
+        match catch_unwind(AssertUnwindSafe(|| Pin::new(&mut self.0).poll(cx))) {
+            Ok(Poll::Ready(output)) => Poll::Ready(Ok(output)),
+            Ok(Poll::Pending) => Poll::Pending,
+            Err(panic) => Poll::Ready(Err(panic)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_panic_becomes_a_value() {
+        let panic = CatchPanic(Box::pin(async { panic!("row {} is gone", 3) })).await;
+        let panic: Box<dyn Any + Send> = match panic {
+            Ok(()) => unreachable!("the future panics"),
+            Err(panic) => panic,
+        };
+        assert_eq!(panic_text(panic.as_ref()), "row 3 is gone");
+        assert!(matches!(CatchPanic(Box::pin(async { 7 })).await, Ok(7)));
+    }
+}

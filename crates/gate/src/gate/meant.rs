@@ -1,0 +1,33 @@
+//! The name in a change of access that was denied before its message was read.
+
+use crate::record::Record;
+use http_body::Body;
+use http_body_util::{BodyExt as _, Limited};
+use prost::Message as _;
+use std::time::Duration;
+use tonic::codegen::StdError;
+use vicinal_api::v1;
+use vicinal_types::limits;
+
+/// The longest time by which a slow message delays the refusal.
+const WAIT_MAX: Duration = Duration::from_secs(1);
+
+/// The bytes before a gRPC message: its compression and its length.
+const PREFIX_BYTES: usize = 5;
+
+/// Notes for the audit log which user, key or role a caller without the right meant to change.
+pub(super) async fn note(record: &Record, body: impl Body<Error: Into<StdError>>) {
+    let kind = match record.rpc.name().strip_prefix("Access.") {
+        Some("CreateUser" | "UpdateUser" | "DropUser") => "user",
+        Some("CreateKey" | "UpdateKey" | "RotateKey" | "DropKey") => "key",
+        Some("GrantRight" | "RevokeRight" | "DropRole") => "role",
+        _ => return,
+    };
+    let body = Limited::new(body, limits::ACCESS_RECORD_BYTES_MAX).collect();
+    let Ok(Ok(body)) = tokio::time::timeout(WAIT_MAX, body).await else { return };
+    // All these messages have the name as their first field, and this one has no other.
+    let named = body.to_bytes().get(PREFIX_BYTES..).map(v1::DropRoleRequest::decode);
+    if let Some(Ok(named)) = named {
+        record.note_meant(kind, &named.name);
+    }
+}

@@ -1,0 +1,39 @@
+//! What every request passes, whichever door it came through.
+//!
+//! The [`Gate`] starts a record, checks the caller, and gives the request a deadline and a place
+//! among those in flight. The handler then gets a [`Call`]. The gate decodes no message and knows
+//! no handler.
+//!
+//! # Invariants
+//! * A path that is not in the table of [`Rpc`] never reaches a handler.
+//! * Rights are checked in two places: [`Auth::admit`] for the RPC, and [`Call`] for its object.
+//! * Every request is counted once with its code, and has at most one line in the audit log.
+//!
+//! # Example
+//! ```
+//! use vicinal_access::Right;
+//! use vicinal_gate::Rpc;
+//!
+//! let rpc = Rpc::of("/vicinal.v1.Rows/Delete");
+//! assert_eq!((rpc.name(), rpc.right()), ("Rows.Delete", Right::Write));
+//! ```
+
+mod audit;
+mod auth;
+mod belonging;
+mod body;
+mod call;
+mod forward_header;
+mod gate;
+mod record;
+mod requests;
+mod rpc;
+
+pub use audit::Audit;
+pub use auth::{Auth, AuthParts, Lease, Tokens};
+pub use body::{Metered, Response};
+pub use call::{Call, CancelOnDrop};
+pub use forward_header::{ForwardHeader, TOOK_US};
+pub use gate::{Answer, Gate, HEALTH_BYTES_MAX, HeldResponse};
+pub use record::Records;
+pub use rpc::{Requirement, Rpc};

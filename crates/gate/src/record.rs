@@ -1,0 +1,249 @@
+//! One record for each request: the caller, the object, the phase times and the outcome.
+//!
+//! Phase metrics, the debug log and the audit log are views of it. It ends when the last work
+//! for the request does, so a client that hangs up still leaves its line in the audit log.
+
+use crate::audit::Audit;
+use crate::forward_header::ForwardHeader;
+use crate::rpc::{Effect, Rpc};
+use http::header::AUTHORIZATION;
+use http::{HeaderMap, HeaderValue};
+use metrics::Histogram;
+use parking_lot::Mutex;
+use std::hash::{BuildHasher as _, RandomState};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+use tonic::Code;
+use vicinal_access::{AuditEntry, Caller, Object, Principal, Right, Scope};
+use vicinal_config::AuditUse;
+use vicinal_engine::{Collection, SearchReport};
+use vicinal_observe::PHASE_SECONDS;
+use vicinal_transport::Remote;
+use vicinal_transport::status::code_name;
+use vicinal_types::{Clock, Phase, Stopwatch};
+
+/// Starts records and receives them at their end.
+pub struct Records {
+    /// The audit log.
+    pub audit: Audit,
+    clock: Arc<dyn Clock>,
+    /// By RPC and phase. A series appears with its first value.
+    phases: Vec<[OnceLock<Histogram>; Phase::ALL.len()]>,
+    /// Request ids are a counter mixed with this seed. They are unique within a process, and differ
+    /// between processes.
+    id_seed: u64,
+    ids: AtomicU64,
+}
+
+/// The record of one request.
+pub struct Record {
+    pub id: u64,
+    pub rpc: Rpc,
+    pub remote: Arc<Remote>,
+    /// Set if another node has forwarded the request.
+    pub forwarded: Option<Box<ForwardHeader>>,
+    pub(crate) stopwatch: Arc<Stopwatch>,
+    /// The header `authorization`, only of a request whose credentials are checked again later.
+    pub credentials: Option<HeaderValue>,
+    /// Set once the credentials are accepted.
+    pub principal: OnceLock<Principal>,
+    /// Set once a collection is handed out. Names that do not exist make no metrics.
+    pub collection: OnceLock<Arc<Collection>>,
+    /// Guards the facts. Rank: a leaf.
+    pub facts: Mutex<Facts>,
+    trace_id: Option<u128>,
+    records: Arc<Records>,
+}
+
+/// The parts of a record that the gate and the handlers fill in as they go.
+#[derive(Default)]
+pub struct Facts {
+    /// The object of a request that gets no collection.
+    pub object: Option<String>,
+    /// The change, or the reason for a refusal.
+    pub detail: Option<String>,
+    /// Whom refused credentials named.
+    pub(crate) claimed: Option<String>,
+    /// The rights that a stream relies on.
+    pub(crate) demands: Vec<Demand>,
+    /// Rows written or returned.
+    pub rows: Option<u64>,
+    /// Bytes of the request's message.
+    pub bytes: u64,
+    /// The work and the expected recall of a search.
+    pub search: Option<SearchReport>,
+    /// Whether credentials or a key's limits kept the request out.
+    pub(crate) is_turned_away: bool,
+    /// Whether a row rule applies.
+    pub(crate) has_row_rule: bool,
+    /// Whether a change of the catalogue is under way.
+    pub is_changing: bool,
+    /// The outcome of that change, even if the client no longer waits for it.
+    pub change_outcome: Option<Code>,
+    is_concluded: bool,
+}
+
+/// A right that a caller had on an object.
+#[derive(Clone)]
+pub(crate) struct Demand {
+    pub right: Right,
+    pub scope: Scope,
+    /// The row rule with its claims, as a text that is equal for equal rules.
+    pub rule: Option<String>,
+}
+
+impl Records {
+    /// Records that end in this audit log.
+    pub fn new(audit: Audit, clock: Arc<dyn Clock>) -> Self {
+        Self {
+            audit,
+            clock,
+            phases: (0..Rpc::COUNT).map(|_| Default::default()).collect(),
+            id_seed: RandomState::new().hash_one("request ids"),
+            ids: AtomicU64::new(0),
+        }
+    }
+
+    /// Starts the record of a request whose headers have arrived.
+    pub fn start(self: &Arc<Self>, rpc: Rpc, remote: Arc<Remote>, headers: &HeaderMap) -> Record {
+        Record {
+            stopwatch: Arc::new(Stopwatch::new(Arc::clone(&self.clock))),
+            id: self.next_id(),
+            rpc,
+            forwarded: remote.node.and_then(|_| ForwardHeader::of(headers)),
+            remote,
+            credentials: rpc
+                .keeps_credentials()
+                .then(|| headers.get(AUTHORIZATION))
+                .flatten()
+                .cloned(),
+            principal: OnceLock::new(),
+            collection: OnceLock::new(),
+            facts: Mutex::default(),
+            trace_id: trace_id(headers),
+            records: Arc::clone(self),
+        }
+    }
+
+    /// A number that looks random and does not repeat (splitmix64's mixer is a bijection).
+    fn next_id(&self) -> u64 {
+        let count = self.ids.fetch_add(1, Ordering::Relaxed);
+        let mut id = self.id_seed.wrapping_add(count.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+        id = (id ^ (id >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        id = (id ^ (id >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        id ^ (id >> 31)
+    }
+}
+
+impl Record {
+    /// Sets the outcome, unless it is set, and writes the audit line if one is due. For a change
+    /// of collections or of access, it returns a future that the answer should wait for.
+    pub fn conclude(&self, code: Code) -> Option<impl Future<Output = ()> + use<>> {
+        let mut facts = self.facts.lock();
+        if facts.is_concluded {
+            return None;
+        }
+        facts.is_concluded = true;
+        let code = facts.change_outcome.unwrap_or(code);
+        let audit = &self.records.audit;
+        if code == Code::PermissionDenied {
+            let right = self.rpc.right().name();
+            metrics::counter!("vicinal_denied_total", "right" => right).increment(1);
+        }
+        if audit.config.enabled == AuditUse::Never {
+            return None;
+        }
+        if facts.is_turned_away || code == Code::PermissionDenied {
+            audit.queue_refusal(self.entry(&facts, code));
+            return None;
+        }
+        // The node that took the request from the client writes its line.
+        if self.forwarded.is_some() {
+            return None;
+        }
+        let is_open = matches!(self.principal.get()?.caller(), Caller::Anybody);
+        let scopes = match self.rpc.effect() {
+            Effect::Reads => &audit.config.reads,
+            Effect::Writes => &audit.config.writes,
+            Effect::Manages if is_open && audit.config.enabled == AuditUse::Auto => return None,
+            Effect::Manages | Effect::ChangesAccess => {
+                return Some(audit.write(self.entry(&facts, code)));
+            }
+        };
+        let object = self.object().unwrap_or(Object::Everything);
+        if scopes.iter().any(|scope: &Scope| scope.covers(object)) {
+            audit.queue(self.entry(&facts, code));
+        }
+        None
+    }
+
+    /// Notes which user, key or role a change is meant for.
+    pub fn note_meant(&self, kind: &str, name: &str) {
+        let name = if vicinal_access::check_name(kind, name).is_ok() { name } else { "?" };
+        self.facts.lock().detail = Some(format!("{kind} {name}"));
+    }
+
+    pub(crate) fn is_changing(&self) -> bool {
+        self.facts.lock().is_changing
+    }
+
+    fn object(&self) -> Option<Object<'_>> {
+        self.collection.get().map(|found| Object::Collection(&found.database, &found.spec.name))
+    }
+
+    fn caller(&self) -> Option<String> {
+        self.principal.get().map(|principal| principal.caller().to_string())
+    }
+
+    fn entry(&self, facts: &Facts, code: Code) -> AuditEntry {
+        AuditEntry {
+            action: self.rpc.name(),
+            outcome: code_name(code),
+            caller: self.caller(),
+            claimed: facts.claimed.clone(),
+            address: Some(self.remote.address.to_string()),
+            object: self.object().map(|object| object.to_string()).or_else(|| facts.object.clone()),
+            detail: facts.detail.clone(),
+            rows: facts.rows,
+            request_id: Some(format!("{:016x}", self.id)),
+            trace_id: self.trace_id.map(|id| format!("{id:032x}")),
+            ..AuditEntry::default()
+        }
+    }
+}
+
+impl Drop for Record {
+    fn drop(&mut self) {
+        drop(self.conclude(Code::Cancelled));
+        if !self.rpc.is_ours() {
+            return;
+        }
+        self.stopwatch.lap(Phase::Send);
+        let (rpc, histograms) = (self.rpc.name(), &self.records.phases[self.rpc.number()]);
+        for ((phase, name), histogram) in Phase::ALL.into_iter().zip(histograms) {
+            let time = self.stopwatch.time(phase);
+            if !time.is_zero() {
+                let new = || metrics::histogram!(PHASE_SECONDS, "rpc" => rpc, "phase" => name);
+                histogram.get_or_init(new).record(time);
+            }
+        }
+        let Facts { rows, bytes, search, .. } = *self.facts.get_mut();
+        tracing::debug!(
+            request_id = %format_args!("{:016x}", self.id),
+            rpc,
+            caller = self.caller(),
+            bytes,
+            rows,
+            distances = search.map(|report| report.distances),
+            recall = search.and_then(|report| report.recall).map(|recall| recall.expected),
+            phases = ?self.stopwatch,
+            "ended"
+        );
+    }
+}
+
+/// Reads the second field of W3C's `traceparent`. A malformed header is ignored, as W3C asks.
+fn trace_id(headers: &HeaderMap) -> Option<u128> {
+    let field = headers.get("traceparent")?.to_str().ok()?.split('-').nth(1)?;
+    u128::from_str_radix(field, 16).ok().filter(|id| *id != 0 && field.len() == 32)
+}

@@ -1,0 +1,162 @@
+//! The door for gRPC: our handlers, health and reflection behind the gate.
+
+use crate::exchange::{Exchange, unimplemented};
+use hyper::body::Incoming;
+use prost::Message;
+use std::convert::Infallible;
+use std::sync::Arc;
+use tokio_stream::StreamExt as _;
+use tonic::Status;
+use tonic::server::NamedService;
+use tonic_health::server::{HealthReporter, health_reporter};
+use tonic_reflection::server as reflection;
+use vicinal_gate::{Answer, Call, Gate, HEALTH_BYTES_MAX, HeldResponse, Metered, Response, Rpc};
+use vicinal_service::{Answers, Door, Handler, Service, offer_handlers};
+use vicinal_transport::Remote;
+use vicinal_transport::status::{answer, status};
+
+/// The names under which health is reported, besides the empty one.
+pub(crate) const SERVICES: [&str; 8] = [
+    vicinal_api::v1::access_server::SERVICE_NAME,
+    vicinal_api::v1::search_server::SERVICE_NAME,
+    vicinal_api::v1::rows_server::SERVICE_NAME,
+    vicinal_api::v1::collections_server::SERVICE_NAME,
+    vicinal_api::v1::admin_server::SERVICE_NAME,
+    vicinal_api::v1::snapshots_server::SERVICE_NAME,
+    vicinal_api::v1::trials_server::SERVICE_NAME,
+    vicinal_api::v1::cluster_server::SERVICE_NAME,
+];
+
+/// A request that the gate has let in.
+type Request = http::Request<Metered<Incoming>>;
+
+/// Decodes a request, calls its handler and encodes the answer.
+type Method = Box<dyn Fn(Request) -> Answer + Send + Sync>;
+
+/// Serves clients on the gRPC port, and forwarded reads on the peer port.
+pub(crate) struct GrpcDoor {
+    pub(crate) gate: Gate,
+    pub(crate) health: HealthReporter,
+    service: Arc<Service>,
+    message_bytes: usize,
+    /// Our methods, by the number of their RPC.
+    ours: Vec<Option<Method>>,
+    /// Health and reflection, by service name.
+    others: [(&'static str, Method); 3],
+}
+
+impl GrpcDoor {
+    /// A door whose messages are at most `message_bytes` long.
+    pub(crate) fn new(
+        gate: Gate,
+        service: Arc<Service>,
+        message_bytes: usize,
+    ) -> Result<Self, reflection::Error> {
+        let (health, health_server) = health_reporter();
+        let others = [
+            other(health_server.max_decoding_message_size(HEALTH_BYTES_MAX)),
+            other(reflection().build_v1()?),
+            other(reflection().build_v1alpha()?),
+        ];
+        let ours = Rpc::all().map(|_| None).collect();
+        let mut door = Self { gate, health, service, message_bytes, ours, others };
+        offer_handlers(&mut door);
+        Ok(door)
+    }
+
+    /// Answers a request. Failures also become responses.
+    pub(crate) fn answer(
+        &self,
+        request: http::Request<Incoming>,
+        remote: Arc<Remote>,
+    ) -> impl Future<Output = HeldResponse> {
+        let rpc = Rpc::of(request.uri().path());
+        self.gate.answer(rpc, request, remote, move |request| self.dispatch(rpc, request))
+    }
+
+    fn dispatch(&self, rpc: Rpc, request: Request) -> Answer {
+        if let Some(method) = &self.ours[rpc.number()] {
+            return method(request);
+        }
+        let service = request.uri().path().split('/').nth(1).unwrap_or_default();
+        match self.others.iter().find(|(name, _)| *name == service) {
+            Some((_, method)) => method(request),
+            None => unimplemented("there is no such service; reflection lists those there are"),
+        }
+    }
+
+    /// Adds the method of an RPC. `serve` gets each request with the handler.
+    fn add<H: Copy + Send + Sync + 'static>(
+        &mut self,
+        name: &str,
+        handler: H,
+        serve: impl Fn(Exchange<(Arc<Service>, H), Metered<Incoming>>) -> Answer + Send + Sync + 'static,
+    ) {
+        let (service, bytes_max) = (Arc::clone(&self.service), self.message_bytes);
+        let rpc = Rpc::all().find(|rpc| rpc.name() == name);
+        let rpc = rpc.expect("a test holds the handlers against the gate's table");
+        self.ours[rpc.number()] = Some(Box::new(move |request| {
+            let state = (Arc::clone(&service), handler);
+            serve(Exchange {
+                state,
+                request,
+                received_bytes_max: bytes_max,
+                sent_bytes_max: bytes_max,
+            })
+        }));
+    }
+}
+
+impl Door for GrpcDoor {
+    fn unary<Q, A>(&mut self, rpc: &'static str, handler: Handler<Q, A>)
+    where
+        Q: Message + Default + 'static,
+        A: Message + 'static,
+    {
+        self.add(rpc, handler, |exchange| exchange.unary(handle));
+    }
+
+    fn stream<Q, A>(&mut self, rpc: &'static str, handler: Handler<Q, Answers<A>>)
+    where
+        Q: Message + Default + 'static,
+        A: Message + 'static,
+    {
+        self.add(rpc, handler, |exchange| {
+            exchange.stream(|state, request| async move {
+                // The connection polls the stream, outside the request's span.
+                let span = tracing::Span::current();
+                let coded = move |item: Result<A, _>| {
+                    item.map_err(|error| span.in_scope(|| status(&error)))
+                };
+                Ok(handle(state, request).await?.map(|answers: Answers<A>| answers.map(coded)))
+            })
+        });
+    }
+}
+
+/// Calls a handler with a request's call and message.
+fn handle<Q, A>(
+    (service, handler): (Arc<Service>, Handler<Q, A>),
+    mut request: tonic::Request<Q>,
+) -> impl Future<Output = Result<tonic::Response<A>, Status>> {
+    let call = Call::take(request.extensions_mut());
+    let work = call.map(|call| handler(service, call, request.into_inner()));
+    async move { answer(work.map_err(|error| status(&error))?.await) }
+}
+
+/// A service that tonic has generated, with its name.
+fn other<S>(service: S) -> (&'static str, Method)
+where
+    S: tonic::codegen::Service<Request, Response = Response, Error = Infallible, Future = Answer>,
+    S: NamedService + Clone + Send + Sync + 'static,
+{
+    // Generated services are always ready.
+    (S::NAME, Box::new(move |request| service.clone().call(request)))
+}
+
+/// Reflection for our services and for health.
+fn reflection<'a>() -> reflection::Builder<'a> {
+    reflection::Builder::configure()
+        .register_encoded_file_descriptor_set(vicinal_api::DESCRIPTORS)
+        .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
+}

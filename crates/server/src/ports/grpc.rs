@@ -1,0 +1,214 @@
+//! The gRPC port: accepts, limits and closes connections.
+//!
+//! We run our own accept loop over hyper. tonic's server reports an expired deadline as CANCELLED,
+//! and limits neither connections nor handshakes.
+
+mod connection;
+
+use super::ACCEPT_PAUSE;
+use crate::door::GrpcDoor;
+use crate::entrance::Entrance;
+use connection::Connection;
+use hyper::server::conn::http2;
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+use vicinal_config::{Config, duration_ms};
+use vicinal_transport::Connections;
+use vicinal_transport::Remote;
+use vicinal_transport::{Handshakes, Stream};
+
+/// HTTP/2 window of one stream: a batch of rows arrives without waiting for the reader.
+const STREAM_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
+
+/// HTTP/2 window of a connection: several such batches in flight.
+const CONNECTION_WINDOW_BYTES: u32 = 16 * 1024 * 1024;
+const _: () = assert!(STREAM_WINDOW_BYTES < CONNECTION_WINDOW_BYTES, "streams share a connection");
+
+/// Largest HTTP/2 frame taken: fewer frames for large batches.
+const FRAME_BYTES_MAX: u32 = 256 * 1024;
+
+/// Streams that a peer may open and reset before they are looked at (rapid reset).
+const RESET_STREAMS_PENDING_MAX: usize = 20;
+
+/// Answers buffered per stream before a slow reader is waited for.
+const SEND_BUFFER_BYTES: usize = 1024 * 1024;
+
+/// How often shutdown checks for requests in flight.
+const QUIET_LOOK: Duration = Duration::from_millis(100);
+
+/// Connections are closed after this many consecutive checks without a request. Responsive peers
+/// have hung up by then.
+const QUIET_LOOKS: u32 = 10;
+
+/// How connections are counted and opened.
+pub(crate) struct GrpcPortParts {
+    pub(crate) connections: Arc<Connections>,
+    pub(crate) handshakes: Handshakes,
+    /// Takes the connections of nodes that want to join, if this one has a peer port.
+    pub(crate) entrance: Option<Arc<Entrance>>,
+}
+
+/// Serves the port until told to stop, then finishes what is in flight.
+pub(crate) struct GrpcPort {
+    door: Arc<GrpcDoor>,
+    http2: http2::Builder<TokioExecutor>,
+    connections: Arc<Connections>,
+    handshakes: Handshakes,
+    entrance: Option<Arc<Entrance>>,
+    age: Option<Duration>,
+    grace: Duration,
+}
+
+impl GrpcPort {
+    /// The port's settings, in front of `door`.
+    pub(crate) fn new(door: Arc<GrpcDoor>, config: &Config, parts: GrpcPortParts) -> Self {
+        let (server, limits) = (&config.server, &config.limits);
+        let mut http2 = http2::Builder::new(TokioExecutor::new());
+        http2
+            .timer(TokioTimer::new())
+            .initial_stream_window_size(STREAM_WINDOW_BYTES)
+            .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
+            .max_frame_size(FRAME_BYTES_MAX)
+            .max_send_buf_size(SEND_BUFFER_BYTES)
+            .max_concurrent_streams(limits.max_streams_per_connection)
+            .max_header_list_size(limits.header_bytes)
+            .max_pending_accept_reset_streams(RESET_STREAMS_PENDING_MAX)
+            .keep_alive_interval(duration_ms(server.keepalive_interval_ms))
+            .keep_alive_timeout(Duration::from_millis(server.keepalive_timeout_ms));
+        Self {
+            door,
+            http2,
+            connections: parts.connections,
+            handshakes: parts.handshakes,
+            entrance: parts.entrance,
+            age: duration_ms(server.connection_age_ms),
+            grace: Duration::from_millis(server.shutdown_grace_ms),
+        }
+    }
+
+    /// Accepts connections until `stop` says true, then lets requests in flight
+    /// finish for at most the configured grace.
+    pub(crate) async fn serve(
+        self: Arc<Self>,
+        listener: TcpListener,
+        mut stop: watch::Receiver<bool>,
+    ) {
+        let mut tasks = JoinSet::new();
+        let for_connections = stop.clone();
+        loop {
+            tokio::select! {
+                accepted = listener.accept() => match accepted {
+                    Ok((stream, _)) => self.open(stream, &for_connections, &mut tasks),
+                    Err(error) => {
+                        tracing::warn!(%error, "cannot accept a connection");
+                        tokio::time::sleep(ACCEPT_PAUSE).await;
+                    }
+                },
+                Some(_) = tasks.join_next(), if !tasks.is_empty() => {}
+                () = stopped(&mut stop) => break,
+            }
+        }
+        drop(listener);
+        let finish = async { while tasks.join_next().await.is_some() {} };
+        tokio::select! {
+            () = finish => {}
+            () = self.quiet() => {
+                let connections = tasks.len();
+                tracing::info!(connections, "connections without requests were closed");
+            }
+            () = tokio::time::sleep(self.grace) => {
+                let (connections, grace_ms) = (tasks.len(), self.grace.as_millis());
+                tracing::warn!(
+                    connections,
+                    grace_ms,
+                    "requests were cut off: server.shutdown_grace_ms is over"
+                );
+            }
+        }
+        tasks.shutdown().await;
+    }
+
+    /// Returns when no request has been in flight for a while. A hung peer would otherwise delay
+    /// shutdown for the whole grace period.
+    async fn quiet(&self) {
+        let mut looks = 0;
+        while looks < QUIET_LOOKS {
+            tokio::time::sleep(QUIET_LOOK).await;
+            looks = if self.door.gate.is_idle() { looks + 1 } else { 0 };
+        }
+    }
+
+    fn open(
+        self: &Arc<Self>,
+        stream: TcpStream,
+        stop: &watch::Receiver<bool>,
+        tasks: &mut JoinSet<()>,
+    ) {
+        let Some(permit) = self.connections.enter() else { return };
+        let (port, mut stop) = (Arc::clone(self), stop.clone());
+        tasks.spawn(async move {
+            let _permit = permit;
+            let accepted = tokio::select! {
+                biased;
+                accepted = port.accept(stream) => accepted,
+                () = stopped(&mut stop) => return,
+            };
+            match accepted {
+                Ok(Some((stream, remote))) => port.converse(stream, Arc::new(remote), stop).await,
+                Ok(None) => {}
+                Err(error) => tracing::debug!(%error, "a connection failed before it was served"),
+            }
+        });
+    }
+
+    /// Opens a client's connection. None if the entrance has dealt with it.
+    async fn accept(&self, mut stream: TcpStream) -> std::io::Result<Option<(Stream, Remote)>> {
+        if let Some(entrance) = &self.entrance {
+            let diverting = Box::pin(entrance.divert(stream, self.handshakes.timeout));
+            let Some(of_client) = diverting.await else { return Ok(None) };
+            stream = of_client;
+        }
+        self.handshakes.accept(stream).await.map(Some)
+    }
+
+    /// Serves one connection until it ends, is too old, or the server stops.
+    async fn converse(&self, stream: Stream, remote: Arc<Remote>, mut stop: watch::Receiver<bool>) {
+        let door = Arc::clone(&self.door);
+        let (age, grace, opened) = (self.age.unwrap_or(Duration::MAX), self.grace, Instant::now());
+        let end = opened.checked_add(age.saturating_add(grace));
+        let service = service_fn(move |request| {
+            let (door, remote) = (Arc::clone(&door), Arc::clone(&remote));
+            async move {
+                // A client may ignore the request to leave, to keep a withdrawn certificate.
+                if end.is_some_and(|end| Instant::now() > end) {
+                    return Err("the connection is older than server.connection_age_ms");
+                }
+                Ok(door.answer(request, remote).await)
+            }
+        });
+        let io = TokioIo::new(Connection::new(stream, self.handshakes.timeout));
+        let mut connection = pin!(self.http2.serve_connection(io, service));
+        let ended = tokio::select! {
+            ended = connection.as_mut() => ended,
+            _ = tokio::time::timeout(age, stopped(&mut stop)) => {
+                connection.as_mut().graceful_shutdown();
+                connection.await
+            }
+        };
+        if let Err(error) = ended {
+            tracing::debug!(%error, "a connection ended early");
+        }
+    }
+}
+
+/// Returns when the server is told to stop, or the sender is dropped.
+async fn stopped(stop: &mut watch::Receiver<bool>) {
+    drop(stop.wait_for(|stop| *stop).await);
+}

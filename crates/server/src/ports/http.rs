@@ -1,0 +1,257 @@
+//! The HTTP port: /metrics, /healthz, /readyz and nothing else.
+
+use super::ACCEPT_PAUSE;
+use crate::entrance::Entrance;
+use ::http::uri::Authority;
+use ::http::{HeaderMap, Method, Request, Response, StatusCode, header};
+use bytes::Bytes;
+use http_body_util::Full;
+use hyper::body::Incoming;
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use std::convert::Infallible;
+use std::io;
+use std::net::IpAddr;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::Semaphore;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use vicinal_config::{AuthRequired, Config};
+use vicinal_gate::Auth;
+use vicinal_gate::{Requirement, Rpc};
+use vicinal_observe::{Recorder, Scrape};
+use vicinal_service::Service;
+use vicinal_transport::Handshakes;
+use vicinal_transport::Remote;
+use vicinal_transport::status;
+use vicinal_types::Error;
+
+/// How long a request's headers may take.
+const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Bytes of a request's headers, with room for a token.
+const HEADER_BYTES_MAX: usize = 16 * 1024;
+
+/// How far the server has come in its life.
+#[derive(Clone)]
+pub(crate) enum Life {
+    /// The engine reads its files and replays the log.
+    Opening,
+    /// A node with a peer port opens its engine, or is not in its cluster yet.
+    Entering(Arc<Entrance>),
+    /// Requests are served.
+    Serving(Arc<Service>),
+    /// No new requests are taken.
+    Stopping(Weak<Auth>),
+}
+
+/// Everything that the port shows.
+pub(crate) struct HttpPort {
+    /// How far the server has come in its life.
+    pub life: watch::Receiver<Life>,
+    /// The process's counters and histograms.
+    pub recorder: Recorder,
+    /// The settings.
+    pub config: Config,
+}
+
+impl HttpPort {
+    /// Serves the port until the task is aborted.
+    pub(crate) async fn serve(self, listener: TcpListener, handshakes: Handshakes) {
+        let config = self.config.http.clone();
+        let port = Arc::new(self);
+        let connections = Arc::new(Semaphore::new(config.max_connections));
+        let mut tasks = JoinSet::new();
+        loop {
+            let stream = tokio::select! {
+                accepted = listener.accept() => match accepted {
+                    Ok((stream, _)) => stream,
+                    Err(error) => {
+                        tracing::warn!(%error, "cannot accept an HTTP connection");
+                        tokio::time::sleep(ACCEPT_PAUSE).await;
+                        continue;
+                    }
+                },
+                Some(_) = tasks.join_next(), if !tasks.is_empty() => continue,
+            };
+            let Ok(permit) = Arc::clone(&connections).try_acquire_owned() else {
+                tracing::warn!(
+                    max = config.max_connections,
+                    "an HTTP connection was refused: http.max_connections are open"
+                );
+                continue;
+            };
+            let port = Arc::clone(&port);
+            let handshakes = handshakes.clone();
+            tasks.spawn(async move {
+                let _permit = permit;
+                if let Err(error) = port.converse(stream, &handshakes).await {
+                    tracing::debug!(%error, "an HTTP connection ended early");
+                }
+            });
+        }
+    }
+
+    async fn converse(&self, stream: TcpStream, handshakes: &Handshakes) -> io::Result<()> {
+        let (stream, remote) = handshakes.accept(stream).await?;
+        // One request for each handshake, so that a withdrawn certificate ends at once.
+        let keeps_alive = remote.certificate.is_none();
+        let remote = &Arc::new(remote);
+        let service = service_fn(|request| async move {
+            Ok::<_, Infallible>(self.answer(&request, remote).await)
+        });
+        let connection = http1::Builder::new()
+            .timer(TokioTimer::new())
+            .keep_alive(keeps_alive)
+            .header_read_timeout(HEADER_TIMEOUT)
+            .max_buf_size(HEADER_BYTES_MAX)
+            .serve_connection(TokioIo::new(stream), service);
+        connection.await.map_err(io::Error::other)
+    }
+
+    async fn answer(
+        &self,
+        request: &Request<Incoming>,
+        remote: &Arc<Remote>,
+    ) -> Response<Full<Bytes>> {
+        if !matches!(*request.method(), Method::GET | Method::HEAD) {
+            return text(StatusCode::METHOD_NOT_ALLOWED, "only GET is answered here\n");
+        }
+        let route = Rpc::route(request.uri().path());
+        if let Err(error) = self.admit(route, request.headers(), remote).await {
+            return refusal(&error);
+        }
+        match route {
+            Rpc::HEALTHZ => text(StatusCode::OK, "ok\n"),
+            Rpc::READYZ => self.readiness(),
+            Rpc::METRICS => self.metrics().await,
+            _ => text(StatusCode::NOT_FOUND, "there are /metrics, /healthz and /readyz\n"),
+        }
+    }
+
+    /// Passes a request through the same check as those of gRPC.
+    async fn admit(
+        &self,
+        route: Rpc,
+        headers: &HeaderMap,
+        remote: &Arc<Remote>,
+    ) -> Result<(), Error> {
+        let Config { http, auth, server, .. } = &self.config;
+        let is_loopback = http.address.ip().is_loopback();
+        let is_local =
+            is_loopback && auth.required == AuthRequired::Auto && names_loopback(headers);
+        if route.requirement() == Requirement::Nothing || (route == Rpc::METRICS && is_local) {
+            return Ok(());
+        }
+        let may_be_open = (is_loopback || server.insecure) && !self.config.needs_credentials();
+        let auth = match &*self.life.borrow() {
+            // Users are not known yet, and no metric names a collection yet.
+            Life::Opening | Life::Entering(_)
+                if route == Rpc::METRICS && may_be_open && !remote.skips_tls =>
+            {
+                return Ok(());
+            }
+            Life::Opening | Life::Entering(_) => None,
+            Life::Serving(service) => Some(Arc::clone(service.auth())),
+            Life::Stopping(auth) => auth.upgrade(),
+        };
+        let auth =
+            auth.ok_or_else(|| Error::unavailable("the server is not ready; see /readyz"))?;
+        let record = auth.records.start(route, Arc::clone(remote), headers);
+        let admitted = auth.admit(&record, headers).await;
+        drop(record.conclude(status::code_of(&admitted)));
+        admitted.map(drop)
+    }
+
+    fn readiness(&self) -> Response<Full<Bytes>> {
+        let reason = match &*self.life.borrow() {
+            Life::Opening => Some("not ready: the data directory is being opened\n".to_owned()),
+            Life::Stopping(_) => Some("not ready: the server is shutting down\n".to_owned()),
+            Life::Entering(entrance) => Some(format!("not ready: {}\n", entrance.waits_for.lock())),
+            Life::Serving(service) => {
+                match (service.engine().failure(), service.engine().check_ready()) {
+                    (Some(reason), _) => Some(format!("not ready: writes are refused: {reason}\n")),
+                    (None, ready) => ready.err().map(|reason| format!("not ready: {reason}\n")),
+                }
+            }
+        };
+        match reason {
+            Some(reason) => text(StatusCode::SERVICE_UNAVAILABLE, reason),
+            None => text(StatusCode::OK, "ready\n"),
+        }
+    }
+
+    async fn metrics(&self) -> Response<Full<Bytes>> {
+        let (life, recorder) = (self.life.borrow().clone(), self.recorder.clone());
+        let render = move || {
+            let scrape = match life {
+                Life::Serving(service) => service.scrape()?,
+                Life::Opening | Life::Entering(_) | Life::Stopping(_) => Scrape::default(),
+            };
+            Ok::<_, Error>(recorder.text(&scrape))
+        };
+        match tokio::task::spawn_blocking(render).await {
+            Ok(Ok(body)) => text(StatusCode::OK, body),
+            Ok(Err(error)) => text(StatusCode::INTERNAL_SERVER_ERROR, format!("{error}\n")),
+            Err(error) => text(StatusCode::INTERNAL_SERVER_ERROR, format!("{error}\n")),
+        }
+    }
+}
+
+/// Says whether the header `Host` names this machine. A web page that points its own name at
+/// loopback still sends that name.
+fn names_loopback(headers: &HeaderMap) -> bool {
+    let host = headers.get(header::HOST).and_then(|host| Authority::try_from(host.as_bytes()).ok());
+    host.is_some_and(|host| {
+        let name = host.host().trim_matches(['[', ']']);
+        name.eq_ignore_ascii_case("localhost")
+            || name.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
+    })
+}
+
+fn refusal(error: &Error) -> Response<Full<Bytes>> {
+    let mut response = text(status::http_code(error.kind()), format!("{}\n", error.message()));
+    if response.status() == StatusCode::UNAUTHORIZED {
+        let schemes = header::HeaderValue::from_static("Basic realm=\"vicinal\", Bearer");
+        response.headers_mut().insert(header::WWW_AUTHENTICATE, schemes);
+    }
+    if let Some(wait) = error.retry_hint() {
+        response.headers_mut().insert(header::RETRY_AFTER, (wait.as_secs() + 1).into());
+    }
+    response
+}
+
+fn text(status: StatusCode, body: impl Into<Bytes>) -> Response<Full<Bytes>> {
+    let mut response = Response::new(Full::new(body.into()));
+    *response.status_mut() = status;
+    let kind = header::HeaderValue::from_static("text/plain; version=0.0.4; charset=utf-8");
+    response.headers_mut().insert(header::CONTENT_TYPE, kind);
+    response
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use http_body_util::BodyExt as _;
+
+    #[tokio::test]
+    async fn a_server_that_opens_or_stops_is_not_ready_and_says_why() {
+        let (life, receiver) = watch::channel(Life::Opening);
+        let recorder = Recorder::of_process().expect("the process's recorder");
+        let port = HttpPort { life: receiver, recorder, config: Config::default() };
+        let check = async |expected: &str| {
+            let answer = port.readiness();
+            assert_eq!(answer.status(), StatusCode::SERVICE_UNAVAILABLE);
+            let body = answer.into_body().collect().await.expect("a body").to_bytes();
+            let text = String::from_utf8_lossy(&body).into_owned();
+            assert!(text.contains(expected), "{text}");
+        };
+        check("is being opened").await;
+        life.send_replace(Life::Stopping(Weak::new()));
+        check("shutting down").await;
+        assert_eq!(port.metrics().await.status(), StatusCode::OK);
+    }
+}

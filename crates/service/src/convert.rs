@@ -1,0 +1,51 @@
+//! Conversions between protobuf and our own types. Each field is converted in one place.
+//!
+//! All parsing happens here. Shapes, lengths, counts and names are checked before anything is
+//! allocated for them, so later code never sees a byte string of the wrong length. The engine
+//! checks what the values mean.
+
+mod access;
+mod aggregate;
+mod choices;
+mod collections;
+mod explain;
+mod filter;
+mod indexes;
+mod options;
+mod rows;
+mod scalar_columns;
+mod scalars;
+mod search;
+mod snapshots;
+mod trials;
+mod vectors;
+
+#[cfg(test)]
+mod tests;
+
+pub(crate) use access::{
+    claims_in, grant_in, grant_out, key_limits_in, key_out, principal_out, right_in, role_out,
+    user_out,
+};
+pub(crate) use aggregate::{aggregate_in, aggregated_in, aggregated_out};
+pub(crate) use collections::{
+    aliases_out, applied_out, collection_stats_out, description_out, gpu_out, new_column_in,
+    node_out, spec_in, spec_out, stats_out, summaries_out,
+};
+pub(crate) use explain::{explain_in, explanation_out, searched_in};
+pub(crate) use filter::filter_in;
+pub(crate) use options::{
+    balance_in, balance_out, consistency_in, level_in, partial_ok_in, request_id_in,
+};
+pub(crate) use rows::{
+    columns_in, fetch_ids_in, positions_out, rows_in, rows_out, scroll_in, update_in, upsert_in,
+    write_ids_in,
+};
+pub(crate) use search::{
+    SearchIn, batch_in, batch_out, recall_in, recall_out, search_in, single_out,
+};
+pub(crate) use snapshots::{
+    create_snapshot_in, created_out, deleted_out, listed_out, progress_out, restore_snapshot_in,
+    restored_out, verified_out,
+};
+pub(crate) use trials::{trial_in, trial_out};

@@ -1,0 +1,144 @@
+//! The handlers, a file for each topic. Each is a thin layer between conversion and the engine.
+
+mod access;
+mod admin;
+mod cluster;
+mod collections;
+mod export;
+mod gauges;
+mod reads;
+mod routes;
+mod snapshot_rights;
+mod snapshots;
+mod writes;
+
+use crate::local::{Local, shutting_down};
+use crate::route::Router;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Instant;
+use tokio::task::JoinSet;
+use tracing::Instrument as _;
+use vicinal_config::Config;
+use vicinal_engine::Engine;
+use vicinal_gate::{Auth, Call, CancelOnDrop};
+use vicinal_snapshots::Snapshots;
+use vicinal_transport::status::code_of;
+use vicinal_transport::{Connections, Peers};
+use vicinal_types::{Cancel, Clock, Error, Result, SegmentLimits};
+
+/// Collections of a list whose figures are fetched from other nodes at once.
+const AT_ONCE_MAX: usize = 16;
+
+/// The state of all handlers.
+pub struct Service {
+    local: Arc<Local>,
+    router: Router,
+    auth: Arc<Auth>,
+    peers: Option<Arc<Peers>>,
+    connections: Arc<Connections>,
+    started: Instant,
+    /// Default segment limits for collections.
+    segments: SegmentLimits,
+    snapshots: Snapshots,
+    /// Maximum bytes per second for each snapshot job; 0 for no limit.
+    snapshot_rate: u64,
+}
+
+/// The parts of a server that handlers work with.
+pub struct ServiceParts {
+    /// The database.
+    pub engine: Engine,
+    /// Users, keys and roles.
+    pub auth: Arc<Auth>,
+    /// The other nodes, if this one has a peer port.
+    pub peers: Option<Arc<Peers>>,
+    /// Connections of the gRPC port.
+    pub connections: Arc<Connections>,
+    /// Time.
+    pub clock: Arc<dyn Clock>,
+    /// When the server started.
+    pub started: Instant,
+}
+
+impl Service {
+    /// Handlers over an open engine.
+    pub fn new(config: &Config, parts: ServiceParts) -> Self {
+        let ServiceParts { engine, auth, peers, connections, clock, started } = parts;
+        let (stores, storage) = (config.snapshots.clone(), &config.storage);
+        let snapshots = Snapshots::new(engine.clone(), Arc::clone(&clock), stores, storage);
+        let local = Arc::new(Local::new(config, engine, clock));
+        Self {
+            router: Router::new(config, Arc::clone(&local), Arc::clone(&auth), peers.clone()),
+            local,
+            auth,
+            peers,
+            connections,
+            started,
+            segments: config.segments,
+            snapshots,
+            snapshot_rate: config.snapshots.bytes_per_second,
+        }
+    }
+
+    /// The database.
+    pub fn engine(&self) -> &Engine {
+        &self.local.engine
+    }
+
+    /// Users, keys and roles.
+    pub fn auth(&self) -> &Arc<Auth> {
+        &self.auth
+    }
+
+    /// Runs a change of the catalogue. Its outcome reaches the audit log even if the client has
+    /// stopped waiting.
+    async fn changing<T: Send + 'static>(
+        &self,
+        call: &Call,
+        cancel: &CancelOnDrop,
+        work: impl FnOnce(&Engine) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        cancel.cancel().check()?;
+        let context = call.place();
+        context.record.facts.lock().is_changing = true;
+        let change = move |engine: &Engine, _: &Cancel| {
+            let outcome = work(engine);
+            let mut facts = context.record.facts.lock();
+            (facts.is_changing, facts.change_outcome) = (false, Some(code_of(&outcome)));
+            outcome
+        };
+        self.local.blocking(call, cancel, change).await
+    }
+}
+
+/// Runs the work for each item, some at a time, and returns the results in the items' order.
+async fn for_each<T, R: Send + 'static, F>(items: Vec<T>, work: impl Fn(T) -> F) -> Result<Vec<R>>
+where
+    F: Future<Output = Result<R>> + Send + 'static,
+{
+    let (mut items, mut running) = (items.into_iter().enumerate(), JoinSet::new());
+    let mut results = BTreeMap::new();
+    loop {
+        for (at, item) in items.by_ref().take(AT_ONCE_MAX - running.len()) {
+            let work = work(item).in_current_span();
+            running.spawn(async move { (at, work.await) });
+        }
+        match running.join_next().await {
+            Some(Ok((at, result))) => results.insert(at, result?),
+            Some(Err(error)) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+            Some(Err(_)) => return Err(shutting_down()),
+            None => return Ok(results.into_values().collect()),
+        };
+    }
+}
+
+/// Extends a write's deadline error to say that the write may still happen.
+fn write_error(error: Error) -> Error {
+    if error.kind() == vicinal_types::ErrorKind::Deadline {
+        return Error::deadline(
+            "the deadline passed before the write was acknowledged; it may still happen: repeat it with the same request_id to learn its outcome",
+        );
+    }
+    error
+}

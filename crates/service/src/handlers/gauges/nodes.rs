@@ -1,0 +1,50 @@
+//! The gauges of a node with a peer port: other nodes, leaders, lag, moves and lanes.
+
+use std::fmt::Display;
+use vicinal_engine::{ClusterStatus, NodeState, ShardStatus};
+use vicinal_observe::Scrape;
+use vicinal_transport::Peers;
+
+/// The cluster as this node sees it. Only its own replicas get series, so that the number of
+/// series does not grow with the square of the nodes.
+pub(super) fn cluster(scrape: &mut Scrape, status: &ClusterStatus) {
+    scrape.count("vicinal_node", &[], status.node.0);
+    for (name, state) in [
+        ("up", NodeState::Up),
+        ("away", NodeState::Away),
+        ("draining", NodeState::Draining),
+        ("drained", NodeState::Drained),
+    ] {
+        let count = status.nodes.iter().filter(|node| node.state == state).count();
+        scrape.count("vicinal_cluster_nodes", &[("state", &name)], count as u64);
+    }
+    let shards =
+        |is_meant: fn(&&ShardStatus) -> bool| status.shards.iter().filter(is_meant).count() as u64;
+    scrape.count("vicinal_cluster_whole", &[], status.is_whole.into());
+    scrape.count("vicinal_cluster_moves", &[], status.moves.len() as u64);
+    scrape.count("vicinal_shards_without_leader", &[], shards(|shard| shard.leader.is_none()));
+    scrape.count("vicinal_shards_without_majority", &[], shards(|shard| !shard.has_majority));
+    scrape.count("vicinal_shards_short_of_copies", &[], status.shortages.len() as u64);
+    for of in &status.shards {
+        let Some(own) = of.replicas.iter().find(|of| of.node == status.node) else { continue };
+        let labels: [(_, &dyn Display); 3] =
+            [("database", &of.database), ("collection", &of.collection), ("shard", &of.shard.0)];
+        scrape.count("vicinal_replica_leads", &labels, (of.leader == Some(status.node)).into());
+        scrape.count("vicinal_replica_lag_entries", &labels, own.lag);
+    }
+}
+
+pub(super) fn connections(scrape: &mut Scrape, peers: &Peers) {
+    for (node, is_connected) in peers.connected() {
+        scrape.count("vicinal_peer_connected", &[("peer", &node.0)], is_connected.into());
+    }
+    for of in peers.lanes() {
+        let labels: [(_, &dyn Display); 2] = [("peer", &of.node.0), ("lane", &of.lane)];
+        scrape.count("vicinal_lane_waiting_bytes", &labels, of.waiting_bytes);
+        scrape.count("vicinal_lane_sent_bytes_total", &labels, of.sent_bytes);
+        scrape.count("vicinal_lane_refused_total", &labels, of.refused);
+    }
+    if let Some(left) = peers.certificate_left() {
+        scrape.count("vicinal_peer_certificate_left_seconds", &[], left.as_secs());
+    }
+}

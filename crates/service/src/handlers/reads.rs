@@ -1,0 +1,143 @@
+//! Reads of one collection. They go to the nodes that have its shards.
+
+use super::Service;
+use crate::convert;
+use crate::route::{Method, methods};
+use vicinal_api::v1;
+use vicinal_gate::Call;
+use vicinal_types::Result;
+
+impl Service {
+    /// Routes a client's read. One that another node has forwarded is answered here.
+    pub(super) async fn read<Q: Clone + Send + Sync, A: Default + Send>(
+        &self,
+        method: &Method<Q, A>,
+        call: &Call,
+        request: Q,
+    ) -> Result<A> {
+        match call.forwarded() {
+            None => self.router.read(method, call, request).await,
+            // Boxed, so that the requests of a lone server do not carry this state.
+            Some(header) => {
+                Box::pin(self.router.answer_forwarded(method, call, header, request)).await
+            }
+        }
+    }
+
+    pub(crate) async fn search(
+        &self,
+        call: &Call,
+        request: v1::SearchRequest,
+    ) -> Result<v1::SearchResponse> {
+        let answer = self.read(&methods::SEARCH, call, request).await?;
+        call.note_rows(hit_count(answer.hits.as_slice()));
+        self.local.fits(answer)
+    }
+
+    pub(crate) async fn search_batch(
+        &self,
+        call: &Call,
+        request: v1::SearchBatchRequest,
+    ) -> Result<v1::SearchBatchResponse> {
+        let answer = self.read(&methods::SEARCH_BATCH, call, request).await?;
+        call.note_rows(hit_count(&answer.results));
+        self.local.fits(answer)
+    }
+
+    pub(crate) async fn explain(
+        &self,
+        call: &Call,
+        request: v1::ExplainRequest,
+    ) -> Result<v1::ExplainResponse> {
+        convert::searched_in(&request)?;
+        self.local.fits(self.read(&methods::EXPLAIN, call, request).await?)
+    }
+
+    pub(crate) async fn get(
+        &self,
+        call: &Call,
+        request: v1::GetRequest,
+    ) -> Result<v1::GetResponse> {
+        let answer = self.read(&methods::GET, call, request).await?;
+        call.note_rows(row_count(answer.rows.as_ref()));
+        self.local.fits(answer)
+    }
+
+    pub(crate) async fn count(
+        &self,
+        call: &Call,
+        request: v1::CountRequest,
+    ) -> Result<v1::CountResponse> {
+        self.read(&methods::COUNT, call, request).await
+    }
+
+    pub(crate) async fn scroll(
+        &self,
+        call: &Call,
+        request: v1::ScrollRequest,
+    ) -> Result<v1::ScrollResponse> {
+        let answer = self.read(&methods::SCROLL, call, request).await?;
+        call.note_rows(row_count(answer.rows.as_ref()));
+        self.local.fits(answer)
+    }
+
+    pub(crate) async fn aggregate(
+        &self,
+        call: &Call,
+        request: v1::AggregateRequest,
+    ) -> Result<v1::AggregateResponse> {
+        self.local.fits(self.read(&methods::AGGREGATE, call, request).await?)
+    }
+
+    pub(crate) async fn flush(
+        &self,
+        call: &Call,
+        request: v1::FlushRequest,
+    ) -> Result<v1::FlushResponse> {
+        self.read(&methods::FLUSH, call, request).await
+    }
+
+    pub(crate) async fn describe_collection(
+        &self,
+        call: &Call,
+        request: v1::DescribeCollectionRequest,
+    ) -> Result<v1::DescribeCollectionResponse> {
+        self.local.fits(self.read(&methods::DESCRIBE, call, request).await?)
+    }
+
+    pub(crate) async fn start_trial(
+        &self,
+        call: &Call,
+        request: v1::StartTrialRequest,
+    ) -> Result<v1::StartTrialResponse> {
+        self.read(&methods::START_TRIAL, call, request).await
+    }
+
+    pub(crate) async fn get_trial(
+        &self,
+        call: &Call,
+        request: v1::GetTrialRequest,
+    ) -> Result<v1::GetTrialResponse> {
+        self.read(&methods::GET_TRIAL, call, request).await
+    }
+
+    pub(crate) async fn cancel_trial(
+        &self,
+        call: &Call,
+        request: v1::CancelTrialRequest,
+    ) -> Result<v1::CancelTrialResponse> {
+        self.read(&methods::CANCEL_TRIAL, call, request).await
+    }
+}
+
+fn hit_count(results: &[v1::Hits]) -> u64 {
+    results.iter().map(|hits| hits.scores.len() as u64).sum()
+}
+
+fn row_count(rows: Option<&v1::RowBatch>) -> u64 {
+    match rows.and_then(|rows| rows.ids.as_ref()?.kind.as_ref()) {
+        Some(v1::ids::Kind::Ints(ids)) => ids.values.len() as u64,
+        Some(v1::ids::Kind::Strings(ids)) => ids.values.len() as u64,
+        None => 0,
+    }
+}

@@ -1,0 +1,95 @@
+//! The rights that snapshots need. A snapshot belongs to the collections in it, by their names.
+
+use super::Service;
+use vicinal_access::{Object, Right};
+use vicinal_gate::Call;
+use vicinal_snapshots::{Create, Listed, ManifestCollection, Restore};
+use vicinal_types::Result;
+
+/// A stored snapshot, as a request names it.
+pub(super) struct Stored<'a> {
+    pub(super) store: &'a str,
+    pub(super) snapshot: &'a str,
+}
+
+impl Service {
+    /// Another store is any path or bucket that the server can reach, so only admins name one.
+    pub(super) fn check_store(&self, call: &Call, store: &str) -> Result<()> {
+        if self.snapshots.is_own_store(store) {
+            return Ok(());
+        }
+        call.require_right(Right::Admin, Object::Everything)
+    }
+
+    /// Also replaces aliases by names, so that a moving alias cannot bring in another collection.
+    pub(super) fn check_create(&self, call: &Call, wanted: &mut Create) -> Result<()> {
+        self.check_store(call, &wanted.store)?;
+        let database = Object::Database(&wanted.database);
+        if wanted.collections.is_empty() || call.may(database) {
+            return call.require(database);
+        }
+        for name in &mut wanted.collections {
+            *name = call.own_name(&self.local.engine, &wanted.database, name)?;
+        }
+        Ok(())
+    }
+
+    /// Requires the right on every collection of a snapshot.
+    pub(super) async fn check_snapshot(&self, call: &Call, stored: Stored<'_>) -> Result<()> {
+        self.check_store(call, stored.store)?;
+        call.note("snapshot", stored.snapshot);
+        if call.may(Object::Everything) {
+            return Ok(());
+        }
+        let manifest = self.snapshots.manifest(stored.store, stored.snapshot).await?;
+        if is_listed(call, &Listed::Whole(manifest)) {
+            Ok(())
+        } else {
+            call.require(Object::Everything)
+        }
+    }
+
+    /// One collection needs manage on its old and new names. A whole snapshot needs admin on the
+    /// old and new databases.
+    pub(super) async fn check_restore(&self, call: &Call, wanted: &Restore) -> Result<()> {
+        self.check_store(call, &wanted.store)?;
+        call.note("snapshot", &wanted.snapshot);
+        if call.has(Right::Admin, Object::Everything) {
+            return Ok(());
+        }
+        let mut chosen =
+            self.snapshots.manifest(&wanted.store, &wanted.snapshot).await?.collections;
+        chosen.retain(|of| {
+            wanted.collection.as_ref().is_none_or(|name| *name == of.collection.spec.name)
+        });
+        if chosen.is_empty() {
+            // The error of the restore would list the snapshot's collections.
+            return call.require(Object::Everything);
+        }
+        for of in &chosen {
+            let database = wanted.to.database.as_ref().unwrap_or(&of.collection.database);
+            if wanted.collection.is_none() {
+                call.require_right(Right::Admin, Object::Database(&of.collection.database))?;
+                call.require_right(Right::Admin, Object::Database(database))?;
+                continue;
+            }
+            call.require(object(of))?;
+            let name = wanted.to.collection.as_ref().unwrap_or(&of.collection.spec.name);
+            let mut names = of.collection.aliases.iter().filter(|_| wanted.aliases).chain([name]);
+            names.try_for_each(|name| call.require(Object::Collection(database, name)))?;
+        }
+        Ok(())
+    }
+}
+
+/// Says whether the caller may see a snapshot.
+pub(super) fn is_listed(call: &Call, listed: &Listed) -> bool {
+    match listed {
+        Listed::Whole(manifest) => manifest.collections.iter().all(|of| call.may(object(of))),
+        Listed::Damaged(..) => call.may(Object::Everything),
+    }
+}
+
+fn object(of: &ManifestCollection) -> Object<'_> {
+    Object::Collection(&of.collection.database, &of.collection.spec.name)
+}

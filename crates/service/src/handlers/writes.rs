@@ -1,0 +1,154 @@
+//! Writing rows.
+
+use super::{Service, write_error};
+use crate::convert;
+use crate::route::Name;
+use vicinal_api::v1;
+use vicinal_engine::{Collection, CollectionHandle, Missing, Write, WriteOutcome};
+use vicinal_gate::{Call, CancelOnDrop};
+use vicinal_types::{Error, RequestId, Result};
+
+/// Where a write goes.
+struct Place {
+    database: String,
+    collection: String,
+}
+
+impl Service {
+    /// Parses a write and waits until it is on stable storage.
+    async fn write(
+        &self,
+        call: &Call,
+        place: &Place,
+        options: Option<&v1::WriteOptions>,
+        parse: impl FnOnce(&Collection) -> Result<Write> + Clone,
+    ) -> Result<WriteOutcome> {
+        let (id, router) = (convert::request_id_in(options)?, &self.router);
+        let cancel = &self.local.cancel(call, options.map_or(0, |options| options.timeout_ms));
+        let name = Name { database: &place.database, name: &place.collection };
+        if router.is_alone() {
+            let collection = call.collection(&self.local.engine, name.database, name.name)?;
+            return self.write_to(call, cancel, &collection, id, parse).await;
+        }
+        // Boxed, so that the writes of a lone server do not carry this state.
+        Box::pin(async move {
+            let collection = router.find_written(call, cancel, name).await?;
+            let now = match self.write_to(call, cancel, &collection, id, parse.clone()).await {
+                Ok(outcome) => return Ok(outcome),
+                Err(error) => {
+                    router
+                        .changed(call, name, &collection, error, router.catch_up(call, cancel))
+                        .await?
+                }
+            };
+            self.write_to(call, cancel, &now, id, parse).await
+        })
+        .await
+    }
+
+    async fn write_to(
+        &self,
+        call: &Call,
+        cancel: &CancelOnDrop,
+        collection: &CollectionHandle,
+        mut request_id: Option<RequestId>,
+        parse: impl FnOnce(&Collection) -> Result<Write>,
+    ) -> Result<WriteOutcome> {
+        if collection.row_rule().is_some() {
+            request_id = request_id.map(|id| call.principal().own_request_id(id));
+        }
+        let write = parse(collection)?;
+        // If the disk cannot keep up, writes are delayed before they start to fail.
+        let delay = collection.write_delay();
+        if !delay.is_zero() {
+            tokio::time::sleep(delay).await;
+            cancel.cancel().check()?;
+        }
+        let outcome =
+            self.local.called_back(call, cancel, |done| collection.write(write, request_id, done));
+        let outcome = outcome.await.map_err(write_error)?;
+        call.note_rows(outcome.inserted + outcome.replaced + outcome.deleted);
+        Ok(outcome)
+    }
+
+    pub(crate) async fn insert(
+        &self,
+        call: &Call,
+        request: v1::InsertRequest,
+    ) -> Result<v1::InsertResponse> {
+        let place = Place { database: request.database, collection: request.collection };
+        let rows = request.rows;
+        let outcome = self
+            .write(call, &place, request.options.as_ref(), |collection| {
+                convert::rows_in(collection, rows).map(Write::Insert)
+            })
+            .await?;
+        Ok(v1::InsertResponse {
+            inserted: outcome.inserted,
+            already_exists: outcome.left_out,
+            positions: convert::positions_out(outcome.positions),
+        })
+    }
+
+    pub(crate) async fn upsert(
+        &self,
+        call: &Call,
+        request: v1::UpsertRequest,
+    ) -> Result<v1::UpsertResponse> {
+        let place = Place { database: request.database, collection: request.collection };
+        let (rows, condition) = (request.rows, request.condition);
+        let missing = if request.existing_only { Missing::LeaveOut } else { Missing::Insert };
+        let outcome = self
+            .write(call, &place, request.options.as_ref(), |collection| {
+                convert::upsert_in(collection, rows, condition, missing)
+            })
+            .await?;
+        Ok(v1::UpsertResponse {
+            inserted: outcome.inserted,
+            replaced: outcome.replaced,
+            positions: convert::positions_out(outcome.positions),
+            left_out: outcome.left_out,
+        })
+    }
+
+    pub(crate) async fn update(
+        &self,
+        call: &Call,
+        request: v1::UpdateRequest,
+    ) -> Result<v1::UpdateResponse> {
+        let v1::UpdateRequest { database, collection, ids, filter, columns, options } = request;
+        let place = Place { database, collection };
+        let outcome = self
+            .write(call, &place, options.as_ref(), |collection| {
+                convert::update_in(collection, ids, filter, columns).map(Write::Update)
+            })
+            .await?;
+        Ok(v1::UpdateResponse {
+            updated: outcome.replaced,
+            missing: outcome.left_out,
+            positions: convert::positions_out(outcome.positions),
+        })
+    }
+
+    pub(crate) async fn delete(
+        &self,
+        call: &Call,
+        request: v1::DeleteRequest,
+    ) -> Result<v1::DeleteResponse> {
+        let place = Place { database: request.database, collection: request.collection };
+        let (ids, filter) = (request.ids, request.filter);
+        let outcome = self
+            .write(call, &place, request.options.as_ref(), |collection| match (ids, filter) {
+                (Some(_), Some(_)) => {
+                    Err(Error::invalid("a delete has ids or a filter; send them one by one"))
+                }
+                (None, Some(filter)) => convert::filter_in(filter).map(Write::DeleteWhere),
+                (ids, None) => convert::write_ids_in(collection, ids).map(Write::Delete),
+            })
+            .await?;
+        Ok(v1::DeleteResponse {
+            deleted: outcome.deleted,
+            positions: convert::positions_out(outcome.positions),
+        })
+    }
+}

@@ -1,0 +1,22 @@
+//! The handlers of all RPCs, and the routing of reads between nodes.
+//!
+//! A handler takes a `Call` and a message of `vicinal_api::v1`, and returns a message. It knows no
+//! protocol. A [`Door`] does, and gets the handlers from [`offer_handlers`].
+//!
+//! `handlers` call `route` for reads of a collection, and `route` calls `local` for this node's
+//! share. `convert` is below them all.
+//!
+//! # Invariants
+//! * Messages are checked and converted in `convert`. The engine gives them their meaning.
+//! * A collection is reached only through the `Call`, so its handle carries the caller's row rule.
+//! * Work that outlives its request keeps the request's place among those in flight.
+
+mod convert;
+mod handlers;
+mod local;
+mod route;
+mod table;
+
+pub use handlers::{Service, ServiceParts};
+pub use local::{Answers, Boxed};
+pub use table::{Door, Handler, offer_handlers};

@@ -1,0 +1,134 @@
+//! Reading rows back, describing and flushing them.
+
+use super::{Local, concealment, missing_rows};
+use crate::convert;
+use vicinal_api::v1;
+use vicinal_engine::{CollectionHandle, Count, Engine, Get};
+use vicinal_gate::{Call, CancelOnDrop};
+use vicinal_types::{Cancel, Result};
+
+/// Asks for the figures of one collection in `Admin.Stats`.
+#[derive(Clone)]
+pub(crate) struct StatsOf {
+    pub(crate) database: String,
+    pub(crate) collection: String,
+}
+
+impl Local {
+    pub(crate) async fn get(
+        &self,
+        call: &Call,
+        cancel: CancelOnDrop,
+        collection: CollectionHandle,
+        request: v1::GetRequest,
+    ) -> Result<v1::GetResponse> {
+        let options = request.options.as_ref();
+        let ids = convert::fetch_ids_in(&collection, request.ids)?;
+        let columns = convert::columns_in(request.columns)?;
+        cancel.cancel().check()?;
+        let get = Get { ids, columns, partial_ok: convert::partial_ok_in(options) };
+        let found = collection.get(&get, cancel.cancel())?;
+        call.keep(found.memory);
+        let missing_rows = missing_rows(&collection, options)?;
+        let rows = Some(convert::rows_out(&collection, found.rows)?);
+        Ok(v1::GetResponse { rows, missing_rows, read_at: Vec::new() })
+    }
+
+    /// Counts the rows of the handle's shards.
+    pub(crate) async fn count(
+        &self,
+        call: &Call,
+        cancel: CancelOnDrop,
+        collection: CollectionHandle,
+        request: v1::CountRequest,
+    ) -> Result<v1::CountResponse> {
+        let options = request.options.as_ref();
+        let filter = request.filter.map(convert::filter_in).transpose()?;
+        let missing_rows = missing_rows(&collection, options)?;
+        let asked = Count { filter, partial_ok: convert::partial_ok_in(options) };
+        let count = |done| collection.count(&asked, cancel.cancel().clone(), done);
+        let rows = self.called_back(call, &cancel, count).await?;
+        Ok(v1::CountResponse { rows, missing_rows, read_at: Vec::new() })
+    }
+
+    pub(crate) async fn scroll(
+        &self,
+        call: &Call,
+        cancel: CancelOnDrop,
+        collection: CollectionHandle,
+        request: v1::ScrollRequest,
+    ) -> Result<v1::ScrollResponse> {
+        let missing_rows = missing_rows(&collection, request.options.as_ref())?;
+        let scroll = convert::scroll_in(request)?;
+        let page = self.called_back(call, &cancel, |done| {
+            collection.scroll(scroll, cancel.cancel().clone(), done);
+        });
+        let page = page.await?;
+        call.keep(page.memory);
+        let rows = Some(convert::rows_out(&collection, page.rows)?);
+        let next = page.next.unwrap_or_default();
+        Ok(v1::ScrollResponse { rows, next, missing_rows, read_at: Vec::new() })
+    }
+
+    pub(crate) async fn aggregate(
+        &self,
+        call: &Call,
+        cancel: CancelOnDrop,
+        collection: CollectionHandle,
+        request: v1::AggregateRequest,
+    ) -> Result<v1::AggregateResponse> {
+        let missing_rows = missing_rows(&collection, request.options.as_ref())?;
+        let asked = convert::aggregate_in(request)?;
+        let answer = self.called_back(call, &cancel, |done| {
+            collection.aggregate(asked, cancel.cancel().clone(), done);
+        });
+        Ok(v1::AggregateResponse { missing_rows, ..convert::aggregated_out(answer.await?) })
+    }
+
+    pub(crate) async fn flush(
+        &self,
+        call: &Call,
+        cancel: CancelOnDrop,
+        collection: CollectionHandle,
+        request: v1::FlushRequest,
+    ) -> Result<v1::FlushResponse> {
+        let flush =
+            move |_: &Engine, cancel: &Cancel| collection.flush(request.wait_indexed, cancel);
+        Ok(v1::FlushResponse { sealed_segments: self.blocking(call, &cancel, flush).await? })
+    }
+
+    pub(crate) async fn describe(
+        &self,
+        call: &Call,
+        cancel: CancelOnDrop,
+        collection: CollectionHandle,
+        _: v1::DescribeCollectionRequest,
+    ) -> Result<v1::DescribeCollectionResponse> {
+        let answer = convert::description_out(collection.describe()?);
+        if collection.row_rule().is_none() {
+            return Ok(answer);
+        }
+        let own = self.count(call, cancel, collection, all_rows("", "")).await?;
+        Ok(concealment::description(answer, own.rows))
+    }
+
+    pub(crate) async fn stats(
+        &self,
+        _: &Call,
+        _: CancelOnDrop,
+        collection: CollectionHandle,
+        _: StatsOf,
+    ) -> Result<v1::CollectionStats> {
+        collection.stats().map(convert::collection_stats_out)
+    }
+}
+
+/// Asks for the number of all rows that can be read.
+pub(crate) fn all_rows(database: &str, collection: &str) -> v1::CountRequest {
+    v1::CountRequest {
+        database: database.to_owned(),
+        collection: collection.to_owned(),
+        options: Some(v1::ReadOptions { partial_ok: true, ..Default::default() }),
+        filter: None,
+    }
+}

@@ -1,0 +1,221 @@
+//! Takes a read to the nodes that have its shards.
+//!
+//! A handler gives the [`Router`] its request, and the RPC's row of `methods`. A server without
+//! peers answers from its own replicas at once. `docs/internals/routing.md` explains the rest.
+
+mod balance;
+mod forward;
+mod hedge;
+mod merge;
+mod method;
+pub(crate) mod methods;
+mod names;
+mod open_shards;
+mod policy;
+mod reading;
+mod share;
+mod tally;
+
+pub(crate) use method::Method;
+pub(crate) use names::Name;
+
+use crate::convert;
+use crate::local::Local;
+use balance::Loads;
+use hedge::Hedges;
+use method::Kind;
+use policy::ReadPolicy;
+use reading::Reading;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::time::Duration;
+use vicinal_api::v1;
+use vicinal_config::{Balance, Config};
+use vicinal_engine::{CollectionHandle, Standing};
+use vicinal_gate::Auth;
+use vicinal_gate::{Call, CancelOnDrop};
+use vicinal_transport::Peers;
+use vicinal_transport::freshness;
+use vicinal_types::{Error, ErrorKind, NodeId, Result};
+
+/// How often a read begins anew because its collection was changed meanwhile.
+const BEGINNINGS_MAX: usize = 4;
+
+/// Chooses replicas for reads, and asks them.
+pub(crate) struct Router {
+    pub(crate) balance: Balance,
+    pub(crate) hedge_percent: u32,
+    pub(crate) counts: Counts,
+    local: Arc<Local>,
+    auth: Arc<Auth>,
+    peers: Option<Arc<Peers>>,
+    /// How long a request waits for a group that has no leader.
+    patience: Duration,
+    loads: Loads,
+    hedges: Hedges,
+}
+
+/// The work of a router since the start.
+#[derive(Default)]
+pub(crate) struct Counts {
+    /// Searches that this node's replicas answered, wholly or in part.
+    pub(crate) answered: AtomicU64,
+    /// Requests sent to other nodes.
+    pub(crate) forwarded: AtomicU64,
+    /// Slow searches that were sent to a second replica.
+    pub(crate) hedged: AtomicU64,
+    /// Requests to a replica that failed, where another replica or a later attempt might not.
+    pub(crate) failed: AtomicU64,
+    /// Shards that no replica answered for.
+    pub(crate) missing: AtomicU64,
+}
+
+/// One request, with everything that stays the same while it is routed.
+struct Job<'a, Q, A> {
+    router: &'a Router,
+    method: &'a Method<Q, A>,
+    call: &'a Call,
+    cancel: &'a CancelOnDrop,
+}
+
+impl Router {
+    pub(crate) fn new(
+        config: &Config,
+        local: Arc<Local>,
+        auth: Arc<Auth>,
+        peers: Option<Arc<Peers>>,
+    ) -> Self {
+        Self {
+            balance: config.cluster.balance,
+            hedge_percent: config.cluster.hedge_percent,
+            counts: Counts::default(),
+            local,
+            auth,
+            peers,
+            patience: freshness::patience(config),
+            loads: Loads::default(),
+            hedges: Hedges::new(config.cluster.hedge_percent),
+        }
+    }
+
+    /// Whether there are no other nodes. This costs one atomic load.
+    pub(crate) fn is_alone(&self) -> bool {
+        matches!(self.local.engine.standing(), Standing::Alone)
+    }
+
+    /// The measured round trip to each node that was asked.
+    pub(crate) fn round_trips(&self) -> Vec<(NodeId, Duration)> {
+        self.loads.round_trips()
+    }
+
+    /// Answers a client's read.
+    pub(crate) async fn read<Q: Clone + Send + Sync, A: Default + Send>(
+        &self,
+        method: &Method<Q, A>,
+        call: &Call,
+        request: Q,
+    ) -> Result<A> {
+        let target = (method.target)(&request);
+        convert::consistency_in(target.options)?;
+        let cancel = self.cancel(method.kind, call, target.options);
+        if self.is_alone() {
+            let collection = call.collection(&self.local.engine, target.database, target.name)?;
+            return (method.local)(&self.local, call, cancel, collection, request).await;
+        }
+        // Boxed, so that the requests of a lone server do not carry this state.
+        Box::pin(Job { router: self, method, call, cancel: &cancel }.answer(request)).await
+    }
+
+    /// Like [`read`](Self::read), for one collection of a list. Its quotas are not charged.
+    pub(crate) async fn read_listed<Q: Clone + Send + Sync, A: Default + Send>(
+        &self,
+        method: &Method<Q, A>,
+        call: &Call,
+        request: Q,
+    ) -> Result<A> {
+        let target = (method.target)(&request);
+        let collection = call.granted(&self.local.engine, target.database, target.name)?;
+        let cancel = self.cancel(method.kind, call, None);
+        if self.is_alone() {
+            return (method.local)(&self.local, call, cancel, collection, request).await;
+        }
+        let policy = ReadPolicy::new(method.kind, &target, self.balance)?;
+        let job = Job { router: self, method, call, cancel: &cancel };
+        job.follow(&policy, collection, request).await
+    }
+
+    fn cancel(&self, kind: Kind, call: &Call, options: Option<&v1::ReadOptions>) -> CancelOnDrop {
+        let default = self.local.default_timeout.filter(|_| kind != Kind::Export);
+        call.cancel(&self.local.clock, options.map_or(0, |options| options.timeout_ms), default)
+    }
+}
+
+impl<Q: Clone + Send + Sync, A: Default + Send> Job<'_, Q, A> {
+    async fn answer(&self, request: Q) -> Result<A> {
+        let Self { router, method, call, cancel, .. } = *self;
+        let policy = ReadPolicy::new(method.kind, &(method.target)(&request), router.balance)?;
+        let collection = if policy.needs_leaders() {
+            router.find(call, cancel, policy.name()).await?
+        } else {
+            call.collection(&router.local.engine, &policy.database, &policy.name)?
+        };
+        let answer = self.follow(&policy, collection, request.clone()).await?;
+        if policy.reaches_all {
+            self.tell_all(&policy, request).await?;
+        }
+        Ok(answer)
+    }
+
+    /// Reads the collection, and begins anew if its name turns out to have changed.
+    async fn follow(
+        &self,
+        policy: &ReadPolicy,
+        mut collection: CollectionHandle,
+        request: Q,
+    ) -> Result<A> {
+        let Self { router, call, cancel, .. } = *self;
+        for _ in 0..BEGINNINGS_MAX {
+            let read = async {
+                Reading::new(self, policy, &collection, &request)?.run(request.clone()).await
+            };
+            let error = match read.await {
+                Ok(answer) => return Ok(answer),
+                Err(error) => error,
+            };
+            collection = if error.kind() == ErrorKind::Conflict {
+                router.catch_up(call, cancel).await?;
+                call.granted(&router.local.engine, &policy.database, &policy.name)?
+            } else {
+                let catch_up = async {
+                    match policy.needs_leaders() {
+                        true => router.catch_up(call, cancel).await,
+                        false => cancel.wait(router.try_to_catch_up(call)).await,
+                    }
+                };
+                router.changed(call, policy.name(), &collection, error, catch_up).await?
+            };
+        }
+        Err(Error::unavailable(format!(
+            "collection `{}` changed {BEGINNINGS_MAX} times while it was read; try again",
+            policy.name
+        )))
+    }
+
+    /// Repeats a request on every live replica. One that fails to answer is left out.
+    async fn tell_all(&self, policy: &ReadPolicy, request: Q) -> Result<()> {
+        let collection =
+            self.call.granted(&self.router.local.engine, &policy.database, &policy.name)?;
+        let mut nodes: Vec<_> = collection.routes()?.into_iter().flat_map(|of| of.nodes).collect();
+        nodes.sort_unstable();
+        nodes.dedup();
+        for node in nodes {
+            match self.follow(&policy.only_on(node), collection.clone(), request.clone()).await {
+                Err(error) if error.kind() == ErrorKind::Unavailable => {
+                    tracing::info!(%node, %error, "a replica was not waited for");
+                }
+                outcome => drop(outcome?),
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,106 @@
+//! Calls the public API of another node over its peer port.
+
+use super::Job;
+use super::method::Line;
+use http::uri::PathAndQuery;
+use prost::Message;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use tokio_stream::{Stream, StreamExt as _};
+use tonic::client::Grpc;
+use tonic::transport::Channel;
+use tonic::{Request, Response, Status};
+use vicinal_api::{SizedCodec, v1};
+use vicinal_gate::{ForwardHeader, TOOK_US};
+use vicinal_transport::status::error_of;
+use vicinal_types::{Cancel, Error, NodeId, Stopped};
+
+/// How a request to a replica ended.
+pub(super) enum Outcome<A> {
+    /// With the mean round trip to the node.
+    Answered(A, Duration),
+    Refused(Error),
+    Unreached,
+}
+
+impl<Q, A> Job<'_, Q, A> {
+    /// Asks another node for its share.
+    pub(super) async fn forward(
+        &self,
+        node: NodeId,
+        header: &ForwardHeader,
+        cancel: &Cancel,
+        request: Q,
+    ) -> Outcome<A> {
+        let router = self.router;
+        let Some(Ok(channel)) = router.peers.as_ref().map(|peers| peers.channel(node)) else {
+            return Outcome::Unreached;
+        };
+        let mut request = Request::new(request);
+        header.put(request.metadata_mut());
+        if cancel.deadline().is_some() {
+            request.set_timeout(cancel.time_left());
+        }
+        router.counts.forwarded.fetch_add(1, Ordering::Relaxed);
+        let (line, sent) = (
+            Line { node, channel, message_bytes: router.local.message_bytes },
+            router.local.clock.now(),
+        );
+        let response = match (self.method.send)(line, request).await {
+            Ok(response) => response,
+            Err(_) if cancel.check().is_err() => {
+                return Outcome::Refused(Stopped::Deadline.into());
+            }
+            Err(status) => return error_of(&status).map_or(Outcome::Unreached, Outcome::Refused),
+        };
+        let there = response.metadata().get(TOOK_US).and_then(|us| us.to_str().ok()?.parse().ok());
+        let network = router
+            .local
+            .clock
+            .now()
+            .saturating_duration_since(sent + Duration::from_micros(there.unwrap_or(0)));
+        Outcome::Answered(response.into_inner(), router.loads.note_round_trip(node, network))
+    }
+}
+
+pub(super) async fn unary<Q, A>(
+    line: Line,
+    path: &'static str,
+    request: Request<Q>,
+) -> Result<Response<A>, Status>
+where
+    Q: Message + 'static,
+    A: Message + Default + 'static,
+{
+    let path = PathAndQuery::from_static(path);
+    ready(line).await?.unary(request, path, SizedCodec::default()).await
+}
+
+/// Begins an export, and returns its first message and the stream of the others.
+pub(super) async fn export(
+    line: Line,
+    request: Request<v1::ExportRequest>,
+) -> Result<Response<(v1::ExportResponse, impl Stream<Item = Page> + Send + 'static)>, Status> {
+    let (node, path) = (line.node, PathAndQuery::from_static("/vicinal.v1.Rows/Export"));
+    let answer = ready(line).await?.server_streaming(request, path, SizedCodec::default()).await?;
+    let (metadata, mut pages, extensions) = answer.into_parts();
+    let head = pages.message().await?;
+    let head = head.ok_or_else(|| Status::unavailable("its export ended before it began"))?;
+    let pages = pages.map(move |page| {
+        let broke = || {
+            Error::unavailable(format!(
+                "the connection to node {node} broke during the export; begin another"
+            ))
+        };
+        page.map_err(|status| error_of(&status).unwrap_or_else(broke))
+    });
+    Ok(Response::from_parts(metadata, (head, pages), extensions))
+}
+
+type Page = Result<v1::ExportResponse, Error>;
+
+async fn ready(line: Line) -> Result<Grpc<Channel>, Status> {
+    let mut grpc = Grpc::new(line.channel).max_decoding_message_size(line.message_bytes);
+    grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
+    Ok(grpc)
+}

@@ -1,0 +1,102 @@
+//! How a request wants to be routed.
+
+use super::balance::Policy;
+use super::method::{Kind, Target};
+use super::names::Name;
+use crate::convert;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use vicinal_config::Balance;
+use vicinal_engine::Consistency;
+use vicinal_types::{NodeId, Result};
+
+/// The parsed options of a read.
+#[derive(Clone)]
+pub(super) struct ReadPolicy {
+    pub(super) kind: Kind,
+    pub(super) database: String,
+    pub(super) name: String,
+    pub(super) level: Consistency,
+    pub(super) balance: Policy,
+    /// Whether shards may be left out.
+    pub(super) partial_ok: bool,
+    /// Whether a slow request may be sent to a second replica.
+    pub(super) is_hedged: bool,
+    pub(super) reach: Reach,
+    /// Whether it is repeated on every live replica.
+    pub(super) reaches_all: bool,
+}
+
+/// The replicas that may be asked.
+#[derive(Clone, Copy)]
+pub(super) enum Reach {
+    Any,
+    /// Those of this node. Shards that it lacks are not read.
+    Own,
+    /// The same for that node.
+    Of(NodeId),
+}
+
+impl ReadPolicy {
+    pub(super) fn new(kind: Kind, target: &Target<'_>, default: Balance) -> Result<Self> {
+        let is_placed = target.options.is_some_and(|options| options.placed);
+        let named = convert::balance_in(target.options)?;
+        let balance = match kind {
+            // Scores may differ in their last bits between machines, so pages stay on one node.
+            Kind::Search if target.is_paged => Some(Balance::Hash),
+            Kind::Search | Kind::Batch | Kind::Explain if !is_placed => named.or(Some(default)),
+            Kind::Rows | Kind::Export if !is_placed => named,
+            Kind::Search
+            | Kind::Batch
+            | Kind::Explain
+            | Kind::Rows
+            | Kind::Export
+            | Kind::Figures
+            | Kind::Trial => None,
+        };
+        let balance = match balance {
+            None if kind == Kind::Trial => Policy::Fixed,
+            None => Policy::Own,
+            Some(Balance::Least) => Policy::Least,
+            Some(Balance::RoundRobin) => Policy::RoundRobin,
+            Some(Balance::Hash) => Policy::Hash(filter_hash(target)?),
+        };
+        Ok(Self {
+            kind,
+            database: target.database.to_owned(),
+            name: target.name.to_owned(),
+            level: convert::level_in(target.options)?,
+            balance,
+            partial_ok: kind == Kind::Figures || convert::partial_ok_in(target.options),
+            is_hedged: matches!(kind, Kind::Search | Kind::Batch) && !is_placed && !target.is_paged,
+            reach: if target.is_local { Reach::Own } else { Reach::Any },
+            reaches_all: target.reaches_all,
+        })
+    }
+
+    /// The same policy for the replicas of one node.
+    pub(super) fn only_on(&self, node: NodeId) -> Self {
+        Self { reach: Reach::Of(node), partial_ok: true, ..self.clone() }
+    }
+
+    pub(super) fn name(&self) -> Name<'_> {
+        Name { database: &self.database, name: &self.name }
+    }
+
+    /// Whether a replica may answer although it is not fresh.
+    pub(super) fn is_lenient(&self) -> bool {
+        matches!(self.kind, Kind::Figures | Kind::Trial)
+    }
+
+    /// Whether it may have to wait for leaders.
+    pub(super) fn needs_leaders(&self) -> bool {
+        !matches!(self.level, Consistency::Eventual)
+    }
+}
+
+/// Equal filters have equal hashes on all nodes that run the same release.
+fn filter_hash(target: &Target<'_>) -> Result<u64> {
+    let filter = target.filter.cloned().map(convert::filter_in).transpose()?;
+    let mut hasher = DefaultHasher::new();
+    filter.map(|filter| filter.key()).hash(&mut hasher);
+    Ok(hasher.finish())
+}

@@ -1,0 +1,184 @@
+//! Asks one replica of each shard, and another if that one fails or is slow.
+
+mod attempts;
+
+use super::Job;
+use super::balance::Choice;
+use super::method::{Ask, Fields, Kind};
+use super::open_shards::{Limits, OpenShards};
+use super::policy::{Reach, ReadPolicy};
+use super::tally::{self, Gap, Tally};
+use crate::convert;
+use attempts::Attempts;
+use parking_lot::Mutex;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+use vicinal_engine::{CollectionHandle, ShardRoute};
+use vicinal_gate::CancelOnDrop;
+use vicinal_types::{Result, ShardId};
+
+/// The time that is kept back to merge and send a partial answer before the deadline.
+const ANSWER_TIME_MAX: Duration = Duration::from_millis(10);
+
+/// One read of one declaration of a collection.
+pub(super) struct Reading<'a, 'j, Q, A> {
+    job: &'a Job<'j, Q, A>,
+    policy: &'a ReadPolicy,
+    collection: &'a CollectionHandle,
+    /// The deadline of the replicas.
+    cancel: CancelOnDrop,
+    start: Instant,
+    choice: Choice,
+    /// The time after which a request is hedged.
+    slow: Option<Duration>,
+    /// Only this read takes these locks, and never across a wait. Rank 1.
+    open: Mutex<OpenShards>,
+    tally: Mutex<Tally>,
+}
+
+/// The form of the answers that are asked for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Form {
+    /// The final answer, from a node that has all shards.
+    Whole,
+    /// Answers to merge.
+    Parts,
+}
+
+impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Reading<'a, 'j, Q, A> {
+    pub(super) fn new(
+        job: &'a Job<'j, Q, A>,
+        policy: &'a ReadPolicy,
+        collection: &'a CollectionHandle,
+        request: &Q,
+    ) -> Result<Self> {
+        let router = job.router;
+        let kept_back = if policy.partial_ok { ANSWER_TIME_MAX } else { Duration::ZERO };
+        let cancel = job.cancel.keeping_back(kept_back);
+        let left = cancel.cancel().deadline().map(|_| cancel.cancel().time_left());
+        let end = left.map(|left| left - left / 5);
+        let limits = Limits { patience: router.patience, end, partial_ok: policy.partial_ok };
+        let turn = match policy.kind {
+            Kind::Search | Kind::Batch => router.loads.search_turn(),
+            Kind::Explain | Kind::Rows | Kind::Export | Kind::Figures | Kind::Trial => {
+                router.loads.other_turn()
+            }
+        };
+        let own = router.local.engine.node_id();
+        let mut reading = Self {
+            job,
+            policy,
+            collection,
+            cancel,
+            start: router.local.clock.now(),
+            choice: Choice { policy: policy.balance, collection: collection.id, own, turn },
+            slow: policy
+                .is_hedged
+                .then(|| router.hedges.begin((collection.id, policy.kind)))
+                .flatten(),
+            open: Mutex::new(OpenShards::new([].into_iter(), limits)),
+            tally: Mutex::default(),
+        };
+        *reading.open.get_mut() = OpenShards::new(reading.needed(request)?.into_iter(), limits);
+        Ok(reading)
+    }
+
+    pub(super) async fn run(&self, request: Q) -> Result<A> {
+        let method = self.job.method;
+        let mut answer = match self.gather(&request, Form::Whole).await?.pop() {
+            Some(whole) => whole,
+            None => {
+                let ask: Ask<'_, Q, A> = &|request| Box::pin(self.parts(request));
+                (method.merge)(self.collection, request, ask).await?
+            }
+        };
+        let (tally, gaps) = (std::mem::take(&mut *self.tally.lock()), self.gaps()?);
+        tally.finish((method.fields)(&mut answer), self.collection, &gaps);
+        // A client that chose this node learns of its load, wherever the search ran.
+        if let Fields::Search(_, report) = (method.fields)(&mut answer) {
+            report.wait_us = tally::wait_us(&self.job.router.local.engine);
+        }
+        Ok(answer)
+    }
+
+    /// The shards that the answer needs.
+    fn needed(&self, request: &Q) -> Result<Vec<ShardId>> {
+        // With `partial_ok` the other shards give an empty answer if these are missing.
+        let ids = (self.job.method.target)(request).ids.filter(|_| !self.policy.partial_ok);
+        if let Some(ids) = ids {
+            let ids = convert::fetch_ids_in(self.collection, Some(ids.clone()))?;
+            return self.collection.shards_of(&ids);
+        }
+        let is_reached = |route: &ShardRoute| match self.policy.reach {
+            Reach::Any => true,
+            Reach::Own | Reach::Of(_) => !route.nodes.is_empty(),
+        };
+        // Ids are hashed, so one shard is a fair sample of the rows for a trial.
+        let count = if self.policy.kind == Kind::Trial { 1 } else { usize::MAX };
+        Ok(self.routes()?.into_iter().filter(is_reached).take(count).map(|of| of.shard).collect())
+    }
+
+    /// All shards of the collection, each with the nodes that this read may ask.
+    fn routes(&self) -> Result<Vec<ShardRoute>> {
+        let mut routes = self.collection.routes()?;
+        let only = match self.policy.reach {
+            Reach::Any => return Ok(routes),
+            Reach::Own => self.choice.own,
+            Reach::Of(node) => node,
+        };
+        routes.iter_mut().for_each(|route| route.nodes.retain(|node| *node == only));
+        Ok(routes)
+    }
+
+    async fn parts(&self, request: Q) -> Result<Vec<A>> {
+        self.open.lock().reopen_all();
+        let answers = self.gather(&request, Form::Parts).await?;
+        if !answers.is_empty() {
+            return Ok(answers);
+        }
+        if self.policy.kind == Kind::Figures || self.open.lock().len() == 0 {
+            return Ok(vec![A::default()]);
+        }
+        Err(tally::refusal(self.collection, &self.gaps()?))
+    }
+
+    /// Asks until every shard has answered or is given up. A whole answer that no node can give
+    /// ends without answers.
+    async fn gather(&self, request: &Q, form: Form) -> Result<Vec<A>> {
+        let mut attempts = Attempts::new(self, request, form);
+        loop {
+            self.job.cancel.cancel().check()?;
+            let goes_on = attempts.start_due()?;
+            if !self.policy.partial_ok && self.open.lock().missing().next().is_some() {
+                return Err(tally::refusal(self.collection, &self.gaps()?));
+            }
+            if goes_on && !attempts.are_over() {
+                attempts.wait().await?;
+            }
+            if !goes_on || attempts.are_over() {
+                return Ok(attempts.into_answers());
+            }
+        }
+    }
+
+    /// Describes and counts the shards that were given up.
+    fn gaps(&self) -> Result<Vec<Gap>> {
+        let open = self.open.lock();
+        if open.missing().next().is_none() {
+            return Ok(Vec::new());
+        }
+        let (router, mut routes) = (self.job.router, self.collection.routes()?);
+        let mut gaps = Vec::new();
+        for (shard, failure) in open.missing() {
+            let at = routes.iter().position(|route| route.shard == shard);
+            let route = routes.swap_remove(at.expect("a collection keeps its shards"));
+            gaps.push(Gap::new(&router.local.engine, self.collection, route, failure));
+        }
+        router.counts.missing.fetch_add(gaps.len() as u64, Ordering::Relaxed);
+        Ok(gaps)
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.job.router.local.clock.now().saturating_duration_since(self.start)
+    }
+}

@@ -1,0 +1,99 @@
+//! Answers a node's share of a read from its own replicas.
+
+use super::method::{Kind, Method};
+use super::{Job, Router, tally};
+use crate::convert;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use vicinal_engine::{CollectionHandle, Consistency};
+use vicinal_gate::ForwardHeader;
+use vicinal_gate::{Call, CancelOnDrop};
+use vicinal_transport::freshness;
+use vicinal_types::{Error, ErrorKind, Result};
+
+impl<Q: Send + Sync, A: Send> Job<'_, Q, A> {
+    /// Answers the share that this node or another has asked for.
+    pub(super) async fn answer_share(
+        &self,
+        header: &ForwardHeader,
+        level: &Consistency,
+        cancel: CancelOnDrop,
+        request: Q,
+    ) -> Result<A> {
+        let Self { router, method, call, .. } = *self;
+        let collection = cancel.wait(router.fresh_collection(call, header, level)).await?;
+        let read = collection.clone();
+        let read = if header.is_part { read.part(&header.shards) } else { read };
+        let mut answer = (method.local)(&router.local, call, cancel, read, request).await?;
+        // The read may have seen later writes than those it waited for.
+        let now = Consistency::Eventual;
+        let read_at = freshness::replicas(&collection, &header.shards, now, Duration::ZERO).await?;
+        tally::stamp((method.fields)(&mut answer), &router.local.engine, read_at);
+        if matches!(method.kind, Kind::Search | Kind::Batch) {
+            router.counts.answered.fetch_add(1, Ordering::Relaxed);
+        }
+        Ok(answer)
+    }
+}
+
+impl Router {
+    /// Answers a read that another node has forwarded.
+    pub(crate) async fn answer_forwarded<Q: Send + Sync, A: Send>(
+        &self,
+        method: &Method<Q, A>,
+        call: &Call,
+        header: &ForwardHeader,
+        request: Q,
+    ) -> Result<A> {
+        let options = (method.target)(&request).options;
+        let (level, cancel) =
+            (convert::level_in(options)?, &self.cancel(method.kind, call, options));
+        let job = Job { router: self, method, call, cancel };
+        job.answer_share(header, &level, cancel.part(), request).await
+    }
+
+    /// Returns the header's collection once its replicas satisfy the level.
+    async fn fresh_collection(
+        &self,
+        call: &Call,
+        header: &ForwardHeader,
+        level: &Consistency,
+    ) -> Result<CollectionHandle> {
+        let collection = match self.meant(call, header) {
+            Ok(collection) => collection,
+            Err(_) => {
+                self.refresh(call, header.wait).await?;
+                self.meant(call, header)?
+            }
+        };
+        let fresh = freshness::replicas(&collection, &header.shards, level.clone(), header.wait);
+        match fresh.await {
+            Err(error) if header.is_lenient && error.kind() == ErrorKind::Unavailable => {
+                Ok(collection)
+            }
+            Err(error) => Err(error),
+            // The catalogue is fresh now, too.
+            Ok(_) if matches!(level, Consistency::Strong) => {
+                call.renew(&self.auth)?;
+                self.meant(call, header)
+            }
+            Ok(_) => Ok(collection),
+        }
+    }
+
+    /// Looks the header's name up, and checks the caller's right.
+    ///
+    /// # Errors
+    /// `Conflict` if the sender means another collection, or columns that would not merge with ours.
+    fn meant(&self, call: &Call, header: &ForwardHeader) -> Result<CollectionHandle> {
+        let found = match call.forwarded() {
+            Some(_) => call.collection(&self.local.engine, &header.database, &header.name)?,
+            None => call.granted(&self.local.engine, &header.database, &header.name)?,
+        };
+        let (own, wanted) = (found.schema_version, header.schema_version);
+        if found.id == header.collection && (own == wanted || own > wanted && !header.is_part) {
+            return Ok(found);
+        }
+        Err(Error::conflict(format!("collection `{}` was changed; try again", header.name)))
+    }
+}

@@ -1,0 +1,107 @@
+//! A node's snapshots, and the store that a request means.
+
+mod create;
+mod delete;
+mod format;
+mod job;
+mod list;
+mod restore;
+mod store;
+mod transfer;
+mod verify;
+
+#[cfg(test)]
+mod tests;
+
+pub use create::{Create, Created};
+pub use delete::Deleted;
+use format::SnapshotId;
+pub use format::{Manifest, ManifestCollection};
+pub use job::Job;
+pub use list::Listed;
+pub use restore::{Restore, Restored};
+pub use store::check as check_store;
+pub use verify::{Damaged, Verified};
+
+use std::sync::Arc;
+use store::Store;
+use tokio::sync::Mutex;
+use vicinal_config::{SnapshotsConfig, StorageConfig, shown_url};
+use vicinal_engine::Engine;
+use vicinal_types::{Clock, Error, Result};
+
+/// Everything about snapshots on this node.
+pub struct Snapshots {
+    engine: Engine,
+    clock: Arc<dyn Clock>,
+    config: SnapshotsConfig,
+    /// Bytes that snapshots leave free on a disk.
+    reserve: u64,
+    /// Held while files are written to or removed from a store, so that a delete cannot remove a
+    /// file that a new snapshot reuses. Held across IO, and no other lock is taken under it.
+    changes: Mutex<()>,
+}
+
+impl Snapshots {
+    /// Snapshots of an engine's collections, in the store of `config`, else below the
+    /// data directory.
+    pub fn new(
+        engine: Engine,
+        clock: Arc<dyn Clock>,
+        mut config: SnapshotsConfig,
+        data: &StorageConfig,
+    ) -> Self {
+        if config.store.is_empty() {
+            let folder = data.directory.join("snapshots");
+            // Without a working directory the relative path is refused when it is used.
+            let folder = std::path::absolute(&folder).unwrap_or(folder);
+            config.store = folder.display().to_string();
+        }
+        let reserve = data.disk_reserve_bytes;
+        Self { engine, clock, config, reserve, changes: Mutex::new(()) }
+    }
+
+    /// Says whether a request's URL means the configured store.
+    pub fn is_own_store(&self, url: &str) -> bool {
+        url.is_empty() || url == self.config.store
+    }
+
+    /// Reads the manifest of one snapshot.
+    pub async fn manifest(&self, store: &str, id: &str) -> Result<Manifest> {
+        list::manifest(&self.open(store).await?, &id_in(id)?).await
+    }
+
+    /// The store of a URL; the configured one for the empty URL.
+    async fn open(&self, url: &str) -> Result<Store> {
+        let configured = self.config.store.as_str();
+        let url = if url.is_empty() { configured } else { url };
+        if url != configured && !self.config.other_stores {
+            let (url, configured) = (shown_url(url), shown_url(configured));
+            return Err(Error::invalid(format!(
+                "store {url} is not this server's, {configured}, and snapshots.other_stores is false; set snapshots.store to it, or leave it out"
+            )));
+        }
+        let url = url.to_owned();
+        blocking(move || Store::open(&url)).await
+    }
+}
+
+/// The id of a snapshot that a request names.
+fn id_in(text: &str) -> Result<SnapshotId> {
+    SnapshotId::parse(text).ok_or_else(|| {
+        Error::invalid(format!(
+            "{text:?} is no snapshot's id, which looks like 20261121T140000Z-1a2b3c4d; `vicinal snapshot list` shows those there are"
+        ))
+    })
+}
+
+/// Runs work on tokio's blocking pool.
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T> + Send + 'static,
+) -> Result<T> {
+    let span = tracing::Span::current();
+    let task = tokio::task::spawn_blocking(move || span.in_scope(work));
+    task.await.unwrap_or_else(|error| {
+        Err(Error::internal("work on a snapshot ended in a bug").caused_by(error))
+    })
+}

@@ -1,0 +1,166 @@
+//! Taking a snapshot.
+
+use super::format::{Manifest, ManifestCollection, SnapshotId};
+use super::job::Job;
+use super::list::{Listed, manifests};
+use super::transfer::{Sent, for_each, send};
+use super::{Snapshots, blocking};
+use std::collections::BTreeSet;
+use std::hash::{BuildHasher as _, RandomState};
+use std::sync::Arc;
+use vicinal_engine::{CollectionHandle, Engine, Pinned, PinnedFile};
+use vicinal_types::{Cancel, Error, ErrorKind, Result};
+
+/// Bytes of a label.
+const LABEL_BYTES_MAX: usize = 1_024;
+
+/// A request to create a snapshot.
+pub struct Create {
+    /// The store's URL; empty for the configured one.
+    pub store: String,
+    /// The database of the collections.
+    pub database: String,
+    /// Empty means all collections of the database.
+    pub collections: Vec<String>,
+    /// The user's words for it.
+    pub label: String,
+}
+
+/// A snapshot that was taken.
+pub struct Created {
+    /// Its manifest.
+    pub manifest: Manifest,
+    /// Files that the store did not have.
+    pub written_files: u64,
+    /// Bytes of those files.
+    pub written_bytes: u64,
+}
+
+impl Snapshots {
+    /// Takes a snapshot; it is in the store, whole, when this returns. A snapshot of all collections
+    /// leaves out those that are dropped before their files are read.
+    ///
+    /// # Errors
+    /// `NotFound` for a collection, `Corrupt` if one of its files is damaged, `Exhausted` if the
+    /// store's disk has no room, or `Unavailable` with the store's error.
+    pub async fn create(&self, wanted: Create, job: Arc<Job>) -> Result<Created> {
+        let Create { store, database, collections, label } = wanted;
+        if label.len() > LABEL_BYTES_MAX {
+            let bytes = label.len();
+            return Err(Error::invalid(format!(
+                "the label has {bytes} bytes, the limit is {LABEL_BYTES_MAX}"
+            )));
+        }
+        let (changes, url) = (self.changes.lock().await, store);
+        let store = self.open(&url).await?;
+        let (engine, cancel) = (self.engine.clone(), job.cancel().clone());
+        let is_of_all = collections.is_empty();
+        let pinning = blocking(move || pin(&engine, &database, collections, &cancel));
+        let (handles, pinned): (Vec<_>, Vec<_>) = pinning.await?.into_iter().unzip();
+        let files = || pinned.iter().flat_map(|pinned| &pinned.files);
+        let bytes = files().map(PinnedFile::bytes_len).sum();
+        job.expect(files().count() as u64, bytes);
+        let new_bytes = new_bytes(&pinned, &manifests(&store).await?);
+        store.check_room(new_bytes, self.reserve)?;
+        let (mut kept, mut seen) = (Vec::new(), BTreeSet::new());
+        let (mut written_files, mut written_bytes) = (0, 0);
+        for (handle, Pinned { collection, files }) in handles.into_iter().zip(pinned) {
+            let sent = for_each(files, |file| send(store.clone(), file, Arc::clone(&job))).await;
+            if sent.is_err() && is_of_all && blocking(move || Ok(is_left_out(&handle))).await? {
+                continue;
+            }
+            let sent = sent?;
+            for Sent { file, is_new } in &sent {
+                if *is_new && seen.insert(file.sha256) {
+                    written_files += 1;
+                    written_bytes += file.bytes;
+                }
+            }
+            let files = sent.into_iter().map(|sent| sent.file).collect();
+            kept.push(ManifestCollection { collection, files });
+        }
+        if kept.is_empty() {
+            return Err(no_collection());
+        }
+        let created_us = self.clock.unix_micros();
+        let random = RandomState::new().hash_one(created_us);
+        let manifest = Manifest {
+            id: SnapshotId::new(created_us, u32::try_from(random >> 32).unwrap_or_default()),
+            created_us,
+            label,
+            server_version: env!("CARGO_PKG_VERSION").to_owned(),
+            collections: kept,
+        };
+        store.put(&manifest.id.key(), manifest.encode().into(), &job).await?;
+        drop(changes);
+        tracing::info!(snapshot = %manifest.id, written_files, written_bytes, "snapshot taken");
+        Ok(Created { manifest, written_files, written_bytes })
+    }
+}
+
+/// Bytes of the files that no earlier snapshot has. Hashes are not known yet, so files are matched
+/// by collection, name and length. That works because files never change.
+fn new_bytes(pinned: &[Pinned], earlier: &[Listed]) -> u64 {
+    let mut known = BTreeSet::new();
+    for listed in earlier {
+        let Listed::Whole(manifest) = listed else { continue };
+        for ManifestCollection { collection, files } in &manifest.collections {
+            let of = (collection.database.as_str(), collection.spec.name.as_str());
+            known.extend(files.iter().map(|file| (of, file.name.as_str(), file.bytes)));
+        }
+    }
+    let of_collection = |Pinned { collection, files }: &Pinned| {
+        let of = (collection.database.as_str(), collection.spec.name.as_str());
+        let new = files.iter().filter(|file| !known.contains(&(of, &file.name, file.bytes_len())));
+        new.map(PinnedFile::bytes_len).sum::<u64>()
+    };
+    pinned.iter().map(of_collection).sum()
+}
+
+/// Pins the collections in quick succession.
+fn pin(
+    engine: &Engine,
+    database: &str,
+    mut names: Vec<String>,
+    cancel: &Cancel,
+) -> Result<Vec<(CollectionHandle, Pinned)>> {
+    // A node that is behind would leave out a new collection without a word.
+    engine.catch_up()?;
+    let is_of_all = names.is_empty();
+    if is_of_all {
+        names = engine.list_collections(database)?.into_iter().map(|known| known.name).collect();
+    }
+    let mut pinned: Vec<(CollectionHandle, Pinned)> = Vec::with_capacity(names.len());
+    for name in names {
+        let collection = match engine.collection(database, &name) {
+            Err(error) if is_of_all && error.kind() == ErrorKind::NotFound => continue,
+            found => found?,
+        };
+        // Pin a collection only once, even if two aliases name it.
+        if pinned.iter().any(|(earlier, _)| earlier.spec.name == collection.spec.name) {
+            continue;
+        }
+        match collection.pin(cancel) {
+            Err(_) if is_of_all && is_left_out(&collection) => {}
+            files => pinned.push((collection, files?)),
+        }
+    }
+    if pinned.is_empty() {
+        return Err(no_collection());
+    }
+    Ok(pinned)
+}
+
+/// Says whether work on a collection has failed because it was dropped. This blocks.
+fn is_left_out(collection: &CollectionHandle) -> bool {
+    let was_dropped = collection.was_dropped();
+    if was_dropped {
+        let collection = &collection.spec.name;
+        tracing::info!(collection, "the snapshot leaves out a collection that was dropped");
+    }
+    was_dropped
+}
+
+fn no_collection() -> Error {
+    Error::not_found("there is no collection to take a snapshot of")
+}

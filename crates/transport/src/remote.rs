@@ -1,0 +1,27 @@
+//! The other end of a connection.
+
+use std::net::SocketAddr;
+use vicinal_access::PasswordMemo;
+use vicinal_types::NodeId;
+
+/// Shared by all requests of one connection.
+pub struct Remote {
+    /// Its address and port.
+    pub address: SocketAddr,
+    /// Whether the port has TLS and the client does not use it. Only health is answered then.
+    pub skips_tls: bool,
+    /// The certificate that the handshake has verified.
+    pub certificate: Option<Certified>,
+    /// The last password that was right, which spares hashing it again.
+    pub last_password: PasswordMemo,
+    /// The member of the cluster that passes these requests on. None on the public ports.
+    pub node: Option<NodeId>,
+}
+
+/// The facts that we read from a certificate.
+pub struct Certified {
+    /// Its subject alternative names: DNS names, URIs and mail addresses.
+    pub names: Vec<String>,
+    /// Microseconds since 1970.
+    pub expires_us: u64,
+}
