@@ -119,7 +119,7 @@ pub use request::{
 };
 pub use restarts::Obstacle;
 pub use routes::{Consistency, ShardRoute};
-pub use search::merge_pages;
+pub use search::{MergedHits, PartHits, Window, merge_hits, merge_pages};
 pub use snapshot::{Pinned, PinnedFile, RestoreAs, SnapshotCollection, StagedFile, Staging};
 pub use terms::{KeyQuota, Terms};
 pub use trial::{Trial, TrialFigures, TrialReport, TrialRequest, TrialState};
@@ -132,6 +132,7 @@ pub use vicinal_machine::Measured;
 pub use vicinal_planner::{
     Candidate, Cost, Grounds, IndexForecast, Prediction, QueryMix, Recall, SearchPlan, Way,
 };
+pub use vicinal_segment::columns::IdRef;
 pub use vicinal_segment::{AnswerMemory, MemoryOptions, Pressure};
 pub use vicinal_shard::command::format::FEATURE_LEVEL;
 pub use vicinal_shard::document::{Feature, check_document, encode_document};

@@ -12,7 +12,9 @@ mod feedback;
 mod gpu;
 mod groups;
 mod pages;
+mod parts;
 mod plan;
+mod ranking;
 mod request;
 mod run;
 mod shared_run;
@@ -22,6 +24,7 @@ mod units;
 
 pub(crate) use dispatch::Dispatcher;
 pub use pages::merge_pages;
+pub use parts::{MergedHits, PartHits, Window, merge_hits};
 pub(crate) use shared_scans::WaitingScans;
 
 use crate::catalogue::LiveCollection;

@@ -51,7 +51,7 @@ pub(crate) fn id_is(array: &ArrayRef, row: usize, id: IdRef<'_>) -> bool {
 }
 
 /// A borrowed primary id.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum IdRef<'a> {
     /// An integer id.
     Int(i64),

@@ -38,11 +38,12 @@ pub(crate) use options::{
     balance_in, balance_out, consistency_in, level_in, partial_ok_in, request_id_in,
 };
 pub(crate) use rows::{
-    columns_in, fetch_ids_in, positions_out, rows_in, rows_out, scroll_in, update_in, upsert_in,
-    write_ids_in,
+    columns_in, fetch_ids_in, ids_of, positions_out, rows_in, rows_out, scroll_in, update_in,
+    upsert_in, write_ids_in,
 };
 pub(crate) use search::{
-    SearchIn, batch_in, batch_out, recall_in, recall_out, search_in, single_out,
+    SearchIn, batch_in, batch_out, group_out, part_hits_in, recall_in, recall_out, search_in,
+    single_out,
 };
 pub(crate) use snapshots::{
     create_snapshot_in, created_out, deleted_out, listed_out, progress_out, restore_snapshot_in,

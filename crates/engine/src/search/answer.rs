@@ -5,7 +5,7 @@
 //! larger share of its own rows; measured, it misses less (`vicinal bench recall --form pages`).
 //! An inner radius drops the rows that are easiest to find, so the recall of the rest is unknown.
 
-use super::{Kind, Plan};
+use super::{Kind, Plan, ranking};
 use crate::request::{QueryHits, SearchAnswer, SearchReport};
 use vicinal_distance::{Comparer, kernels};
 use vicinal_planner::{Recall, SearchPlan};
@@ -43,8 +43,7 @@ impl Plan {
 
     /// Keeps the `k` nearest candidates, in order.
     pub(super) fn keep_first(&self, candidates: &mut Vec<Candidate>) {
-        candidates.sort_unstable_by(by_distance(&self.view));
-        candidates.truncate(self.k);
+        ranking::keep_nearest(candidates, self.k, by_distance(&self.view));
     }
 
     /// The rows of a query's answer. Empty if there is no room for them, which the caller checks

@@ -13,6 +13,7 @@ mod scan;
 
 use super::Plan;
 use super::answer::Output;
+use super::ranking::GroupKey;
 use super::threads::Threads;
 use crate::request::{QueryHits, Search};
 use crate::scalar_column::group_column;
@@ -27,7 +28,7 @@ use vicinal_planner::SearchPlan;
 use vicinal_segment::{
     CompiledFilter, GroupTexts, Passing, Question, SegmentPlan, Source, columns,
 };
-use vicinal_types::{Column, Error, Result, ScalarType, ScalarValue, Schema, VectorInput, limits};
+use vicinal_types::{Column, Error, Result, ScalarType, Schema, VectorInput, limits};
 
 /// Minimum number of rows requested in the first round.
 const FIRST_MIN: usize = 32;
@@ -58,16 +59,6 @@ pub(super) struct Grouping {
     size: usize,
     /// The memory budget for the group keys in the answers of all queries.
     texts: GroupTexts,
-}
-
-/// The value that the rows of a group share.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum GroupKey<'a> {
-    Null,
-    Bool(bool),
-    /// An integer, or a timestamp.
-    Int(i64),
-    Text(&'a str),
 }
 
 /// Which rows can still count.
@@ -183,38 +174,6 @@ impl Grouping {
             }
             GroupKey::Int(value) => Some(Value::Int(value)),
             GroupKey::Text(text) => Some(Value::Text(text.to_owned())),
-        }
-    }
-}
-
-impl<'a> GroupKey<'a> {
-    fn of(value: Option<&'a ScalarValue>) -> Result<Self> {
-        match value {
-            None => Ok(Self::Null),
-            Some(ScalarValue::Bool(value)) => Ok(Self::Bool(*value)),
-            Some(ScalarValue::Int(value)) => Ok(Self::Int(*value)),
-            Some(ScalarValue::Text(text)) => Ok(Self::Text(text)),
-            Some(other @ (ScalarValue::Float(_) | ScalarValue::Array(_))) => Err(Error::invalid(
-                format!("{other} is no key of a group; keys are bools, integers or strings"),
-            )),
-        }
-    }
-
-    /// Bytes of its text.
-    fn text_bytes(self) -> usize {
-        match self {
-            GroupKey::Null | GroupKey::Bool(_) | GroupKey::Int(_) => 0,
-            GroupKey::Text(text) => text.len(),
-        }
-    }
-
-    /// The value; none for null.
-    fn value(self) -> Option<ScalarValue> {
-        match self {
-            GroupKey::Null => None,
-            GroupKey::Bool(value) => Some(ScalarValue::Bool(value)),
-            GroupKey::Int(value) => Some(ScalarValue::Int(value)),
-            GroupKey::Text(text) => Some(ScalarValue::Text(text.to_owned())),
         }
     }
 }

@@ -8,7 +8,8 @@ use std::collections::BTreeSet;
 use vicinal_api::v1;
 use vicinal_api::v1::column_values::Values;
 use vicinal_engine::{
-    Collection, Direction, Missing, OrderBy, Scroll, Selection, Update, UpsertCondition, Write,
+    Collection, Direction, IdRef, Missing, OrderBy, Scroll, Selection, Update, UpsertCondition,
+    Write,
 };
 use vicinal_types::{
     Bitmap, Column, ColumnId, ColumnType, Error, IdType, Ids, Result, RowBatch, ShardId,
@@ -259,4 +260,13 @@ fn column_named<'a>(collection: &'a Collection, name: &str) -> Result<&'a Column
 
 fn column_numbered(collection: &Collection, id: ColumnId) -> Option<&Column> {
     collection.spec.schema.columns().iter().find(|column| column.id == id)
+}
+
+/// Borrows the ids of a message.
+pub(crate) fn ids_of(ids: Option<&v1::Ids>) -> Vec<IdRef<'_>> {
+    match ids.and_then(|ids| ids.kind.as_ref()) {
+        None => Vec::new(),
+        Some(v1::ids::Kind::Ints(ids)) => ids.values.iter().map(|id| IdRef::Int(*id)).collect(),
+        Some(v1::ids::Kind::Strings(ids)) => ids.values.iter().map(|id| IdRef::Str(id)).collect(),
+    }
 }

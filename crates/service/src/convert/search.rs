@@ -1,14 +1,15 @@
 //! Search requests and results.
 
 use super::filter::filter_in;
-use super::rows::{columns_in, ids_out, rows_out};
+use super::rows::{columns_in, ids_of, ids_out, rows_out};
 use super::scalar_columns::{nullable_in, value_out};
 use super::vectors::{Parsed, Target, nearer_out};
 use std::time::Duration;
 use vicinal_api::v1;
 use vicinal_api::v1::search_params::EffortKind;
 use vicinal_engine::{
-    Collection, Grounds, GroupHits, HitGroup, QueryHits, Recall, Search, SearchAnswer, SearchReport,
+    Collection, Grounds, GroupHits, HitGroup, PartHits, QueryHits, Recall, Search, SearchAnswer,
+    SearchReport,
 };
 use vicinal_types::{Effort, Error, Nearer, Result, ScalarValue, VectorInput, limits};
 
@@ -204,7 +205,17 @@ fn hits_out(collection: &Collection, hits: QueryHits) -> Result<v1::Hits> {
     Ok(v1::Hits { ids, scores, columns, groups })
 }
 
-fn group_out(group: HitGroup) -> v1::HitGroup {
+/// Parses the hits that another node has found, without their columns.
+pub(crate) fn part_hits_in(hits: &v1::Hits) -> Result<PartHits<'_>> {
+    let group = |group: &v1::HitGroup| {
+        let key = nullable_in(group.key.clone().unwrap_or_default()).map_err(Error::internal)?;
+        Ok(HitGroup { key, rows: group.rows as usize })
+    };
+    let groups = hits.groups.iter().map(group).collect::<Result<_>>()?;
+    Ok(PartHits { ids: ids_of(hits.ids.as_ref()), scores: &hits.scores, groups })
+}
+
+pub(crate) fn group_out(group: HitGroup) -> v1::HitGroup {
     let HitGroup { key, rows } = group;
     v1::HitGroup { key: key.map(value_out), rows: u32::try_from(rows).unwrap_or(u32::MAX) }
 }

@@ -1,12 +1,11 @@
 //! Merging the answers of a collection's parts into the answer that one node would give.
 //!
-//! A part is the set of shards that one node reads. Each function here gets a request and `ask`.
-//! `ask` sends one request to all parts and returns their answers, in any order. The caller chooses
-//! the nodes, and adds what it knows about them to the merged answer.
+//! A part is the set of shards that one node reads. Each function here gets a request, and says
+//! what to ask all parts and what to do with their answers. It sends nothing itself. The caller
+//! chooses the nodes, and adds what it knows about them to the merged answer.
 
 mod columns;
 mod explain;
-mod hits;
 mod search;
 
 #[cfg(test)]
@@ -16,119 +15,147 @@ pub(crate) use explain::explain;
 pub(crate) use search::{search, search_batch};
 
 use crate::convert;
-use columns::{Block, ids_of};
+use columns::Block;
 use std::collections::HashMap;
 use vicinal_api::v1;
 use vicinal_engine::{CollectionHandle, MergedPage};
 use vicinal_types::{Error, Result};
 
+/// What a merge needs next.
+pub(crate) enum Step<'a, Q, A> {
+    /// Send this request to all parts, and pass on their answers in any order.
+    Ask(Q, Then<'a, Q, A>),
+    Done(A),
+}
+
+type Then<'a, Q, A> = Box<dyn FnOnce(Vec<A>) -> Result<Step<'a, Q, A>> + Send + 'a>;
+
+/// The first step of a merge, unless the request is wrong.
+pub(crate) type Begun<'a, Q, A> = Result<Step<'a, Q, A>>;
+
+/// Asks all parts, and goes on with at least one answer.
+fn ask<'a, Q, A>(
+    request: Q,
+    then: impl FnOnce(Vec<A>) -> Result<Step<'a, Q, A>> + Send + 'a,
+) -> Begun<'a, Q, A> {
+    Ok(Step::Ask(request, Box::new(|answers| then(answered(answers)?))))
+}
+
+/// A merge of one round.
+pub(crate) fn once<'a, Q, A>(
+    request: Q,
+    merge: impl FnOnce(Vec<A>) -> Result<A> + Send + 'a,
+) -> Begun<'a, Q, A> {
+    ask(request, |answers| merge(answers).map(Step::Done))
+}
+
 /// Reads rows by id. Every part gets all ids, and finds those of its own shards.
-pub(crate) async fn get<F: Future<Output = Result<Vec<v1::GetResponse>>>>(
+pub(crate) fn get(
     _: &CollectionHandle,
     request: v1::GetRequest,
-    ask: impl Fn(v1::GetRequest) -> F,
-) -> Result<v1::GetResponse> {
+) -> Begun<'_, v1::GetRequest, v1::GetResponse> {
     let asked = request.ids.clone();
-    let answers = answered(ask(request).await?)?;
-    let blocks: Vec<_> = answers.iter().map(|of| Block::of_rows(of.rows.as_ref())).collect();
-    let mut places = HashMap::new();
-    for (part, block) in blocks.iter().enumerate() {
-        places.extend(block.ids.iter().enumerate().map(|(row, id)| (*id, (part, row))));
-    }
-    let found = ids_of(asked.as_ref()).into_iter().filter_map(|id| places.get(&id).copied());
-    Ok(v1::GetResponse {
-        rows: Some(columns::take(&blocks, &found.collect::<Vec<_>>())?),
-        missing_rows: lines(answers.iter().map(|of| &of.missing_rows)),
-        ..Default::default()
+    once(request, move |answers: Vec<v1::GetResponse>| {
+        let blocks: Vec<_> = answers.iter().map(|of| Block::of_rows(of.rows.as_ref())).collect();
+        let mut places = HashMap::new();
+        for (part, block) in blocks.iter().enumerate() {
+            places.extend(block.ids.iter().enumerate().map(|(row, id)| (*id, (part, row))));
+        }
+        let found =
+            convert::ids_of(asked.as_ref()).into_iter().filter_map(|id| places.get(&id).copied());
+        Ok(v1::GetResponse {
+            rows: Some(columns::take(&blocks, &found.collect::<Vec<_>>())?),
+            missing_rows: lines(answers.iter().map(|of| &of.missing_rows)),
+            ..Default::default()
+        })
     })
 }
 
 /// Counts rows.
-pub(crate) async fn count<F: Future<Output = Result<Vec<v1::CountResponse>>>>(
+pub(crate) fn count(
     _: &CollectionHandle,
     request: v1::CountRequest,
-    ask: impl Fn(v1::CountRequest) -> F,
-) -> Result<v1::CountResponse> {
-    let answers = answered(ask(request).await?)?;
-    Ok(v1::CountResponse {
-        rows: answers.iter().map(|of| of.rows).sum(),
-        missing_rows: lines(answers.iter().map(|of| &of.missing_rows)),
-        ..Default::default()
+) -> Begun<'_, v1::CountRequest, v1::CountResponse> {
+    once(request, move |answers: Vec<v1::CountResponse>| {
+        Ok(v1::CountResponse {
+            rows: answers.iter().map(|of| of.rows).sum(),
+            missing_rows: lines(answers.iter().map(|of| &of.missing_rows)),
+            ..Default::default()
+        })
     })
 }
 
 /// Reads one page of a walk over all rows. Every part reads a page from the same cursor.
-pub(crate) async fn scroll<F: Future<Output = Result<Vec<v1::ScrollResponse>>>>(
+pub(crate) fn scroll(
     collection: &CollectionHandle,
     request: v1::ScrollRequest,
-    ask: impl Fn(v1::ScrollRequest) -> F,
-) -> Result<v1::ScrollResponse> {
+) -> Begun<'_, v1::ScrollRequest, v1::ScrollResponse> {
     let scroll = convert::scroll_in(request.clone())?;
-    let answers = answered(ask(request).await?)?;
-    let marks: Vec<_> = answers.iter().map(|of| &of.next[..]).collect();
-    let MergedPage { rows, next } = collection.merge_scrolled(&scroll, &marks)?;
-    let blocks: Vec<_> = answers.iter().map(|of| Block::of_rows(of.rows.as_ref())).collect();
-    Ok(v1::ScrollResponse {
-        rows: Some(columns::take(&blocks, &rows)?),
-        next: next.unwrap_or_default(),
-        missing_rows: lines(answers.iter().map(|of| &of.missing_rows)),
-        ..Default::default()
+    once(request, move |answers: Vec<v1::ScrollResponse>| {
+        let marks: Vec<_> = answers.iter().map(|of| &of.next[..]).collect();
+        let MergedPage { rows, next } = collection.merge_scrolled(&scroll, &marks)?;
+        let blocks: Vec<_> = answers.iter().map(|of| Block::of_rows(of.rows.as_ref())).collect();
+        Ok(v1::ScrollResponse {
+            rows: Some(columns::take(&blocks, &rows)?),
+            next: next.unwrap_or_default(),
+            missing_rows: lines(answers.iter().map(|of| &of.missing_rows)),
+            ..Default::default()
+        })
     })
 }
 
 /// Computes figures of groups. Every part sends all its groups, and the limit applies here.
-pub(crate) async fn aggregate<F: Future<Output = Result<Vec<v1::AggregateResponse>>>>(
+pub(crate) fn aggregate(
     collection: &CollectionHandle,
     request: v1::AggregateRequest,
-    ask: impl Fn(v1::AggregateRequest) -> F,
-) -> Result<v1::AggregateResponse> {
+) -> Begun<'_, v1::AggregateRequest, v1::AggregateResponse> {
     let aggregate = convert::aggregate_in(request.clone())?;
-    let answers = answered(ask(request).await?)?;
-    let missing_rows = lines(answers.iter().map(|of| &of.missing_rows));
-    let parts = answers.into_iter().map(convert::aggregated_in).collect::<Result<_>>()?;
-    let merged = convert::aggregated_out(aggregate.merge(collection, parts)?);
-    Ok(v1::AggregateResponse { missing_rows, ..merged })
+    once(request, move |answers: Vec<v1::AggregateResponse>| {
+        let missing_rows = lines(answers.iter().map(|of| &of.missing_rows));
+        let parts = answers.into_iter().map(convert::aggregated_in).collect::<Result<_>>()?;
+        let merged = convert::aggregated_out(aggregate.merge(collection, parts)?);
+        Ok(v1::AggregateResponse { missing_rows, ..merged })
+    })
 }
 
 /// Seals the growing segments.
-pub(crate) async fn flush<F: Future<Output = Result<Vec<v1::FlushResponse>>>>(
+pub(crate) fn flush(
     _: &CollectionHandle,
     request: v1::FlushRequest,
-    ask: impl Fn(v1::FlushRequest) -> F,
-) -> Result<v1::FlushResponse> {
-    let answers = answered(ask(request).await?)?;
-    Ok(v1::FlushResponse { sealed_segments: answers.iter().map(|of| of.sealed_segments).sum() })
+) -> Begun<'_, v1::FlushRequest, v1::FlushResponse> {
+    once(request, move |answers: Vec<v1::FlushResponse>| {
+        Ok(v1::FlushResponse { sealed_segments: answers.iter().map(|of| of.sealed_segments).sum() })
+    })
 }
 
 /// Describes a collection. The answer for a shard that was not reached has only `shards`.
-pub(crate) async fn describe<F: Future<Output = Result<Vec<v1::DescribeCollectionResponse>>>>(
+pub(crate) fn describe(
     _: &CollectionHandle,
     request: v1::DescribeCollectionRequest,
-    ask: impl Fn(v1::DescribeCollectionRequest) -> F,
-) -> Result<v1::DescribeCollectionResponse> {
-    let mut answers = answered(ask(request).await?)?;
-    let first = answers.iter().position(|of| of.spec.is_some()).unwrap_or(0);
-    let mut all = answers.swap_remove(first);
-    for part in answers {
-        all.rows += part.rows;
-        all.log_bytes += part.log_bytes;
-        all.fully_indexed &= part.fully_indexed;
-        all.segments.extend(part.segments);
-        all.shards.extend(part.shards);
-        all.queries = all.queries.into_iter().chain(part.queries).reduce(both_mixes);
-    }
-    all.shards.sort_by_key(|shard| shard.first_slot);
-    let slots: HashMap<_, _> = all.shards.iter().map(|of| (of.shard, of.first_slot)).collect();
-    all.segments.sort_by_key(|segment| slots.get(&segment.shard).copied());
-    Ok(all)
+) -> Begun<'_, v1::DescribeCollectionRequest, v1::DescribeCollectionResponse> {
+    once(request, move |mut answers: Vec<v1::DescribeCollectionResponse>| {
+        let first = answers.iter().position(|of| of.spec.is_some()).unwrap_or(0);
+        let mut all = answers.swap_remove(first);
+        for part in answers {
+            all.rows += part.rows;
+            all.log_bytes += part.log_bytes;
+            all.fully_indexed &= part.fully_indexed;
+            all.segments.extend(part.segments);
+            all.shards.extend(part.shards);
+            all.queries = all.queries.into_iter().chain(part.queries).reduce(both_mixes);
+        }
+        all.shards.sort_by_key(|shard| shard.first_slot);
+        let slots: HashMap<_, _> = all.shards.iter().map(|of| (of.shard, of.first_slot)).collect();
+        all.segments.sort_by_key(|segment| slots.get(&segment.shard).copied());
+        Ok(all)
+    })
 }
 
 /// The first message of an export, from the first message of each part.
 ///
 /// # Errors
 /// `Unavailable` if the parts have different columns.
-pub(crate) fn export_head(heads: Vec<v1::ExportResponse>) -> Result<v1::ExportResponse> {
-    let mut heads = answered(heads)?;
+pub(crate) fn export_head(mut heads: Vec<v1::ExportResponse>) -> Result<v1::ExportResponse> {
     if heads.iter().any(|head| head.spec != heads[0].spec) {
         return Err(redeclared());
     }

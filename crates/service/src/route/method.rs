@@ -1,5 +1,6 @@
 //! The facts about an RPC that routing needs.
 
+use super::merge::Begun;
 use crate::local::{Boxed, Local};
 use std::sync::Arc;
 use tonic::transport::Channel;
@@ -13,11 +14,8 @@ use vicinal_types::{NodeId, Result};
 type Here<Q, A> =
     for<'a> fn(&'a Arc<Local>, &'a Call, CancelOnDrop, CollectionHandle, Q) -> Boxed<'a, Result<A>>;
 
-/// Sends a request to one replica of every shard, and returns the answers.
-pub(super) type Ask<'a, Q, A> = &'a (dyn Fn(Q) -> Boxed<'a, Result<Vec<A>>> + Send + Sync);
-
 type Sent<A> = Boxed<'static, Result<Response<A>, Status>>;
-type Merge<Q, A> = for<'a> fn(&'a CollectionHandle, Q, Ask<'a, Q, A>) -> Boxed<'a, Result<A>>;
+type Merge<Q, A> = fn(&CollectionHandle, Q) -> Begun<'_, Q, A>;
 
 /// An RPC with the request `Q` and the answer `A`.
 pub(crate) struct Method<Q, A> {

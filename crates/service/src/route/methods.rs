@@ -2,7 +2,7 @@
 
 use super::forward::{self, unary};
 use super::merge;
-use super::method::{Ask, Fields, Kind, Method, RowFields, Target};
+use super::method::{Fields, Kind, Method, RowFields, Target};
 use crate::local::{Flow, StatsOf};
 use tonic::Request;
 use vicinal_api::v1;
@@ -40,7 +40,7 @@ pub(crate) const SEARCH: Method<v1::SearchRequest, v1::SearchResponse> = Method 
     target: search_target,
     local: local!(search),
     send: |line, request| Box::pin(unary(line, "/vicinal.v1.Search/Search", request)),
-    merge: |collection, request, ask| Box::pin(merge::search(collection, request, ask)),
+    merge: merge::search,
     fields: |answer| Fields::Search(row_fields!(answer), answer.report.get_or_insert_default()),
 };
 
@@ -49,7 +49,7 @@ pub(crate) const SEARCH_BATCH: Method<v1::SearchBatchRequest, v1::SearchBatchRes
     target: |of| target!(of, options: of.options.as_ref(), filter: of.filter.as_ref()),
     local: local!(search_batch),
     send: |line, request| Box::pin(unary(line, "/vicinal.v1.Search/SearchBatch", request)),
-    merge: |collection, request, ask| Box::pin(merge::search_batch(collection, request, ask)),
+    merge: merge::search_batch,
     fields: |answer| Fields::Search(row_fields!(answer), answer.report.get_or_insert_default()),
 };
 
@@ -58,7 +58,7 @@ pub(crate) const EXPLAIN: Method<v1::ExplainRequest, v1::ExplainResponse> = Meth
     target: |of| of.search.as_ref().map(search_target).unwrap_or_default(),
     local: local!(explain),
     send: |line, request| Box::pin(unary(line, "/vicinal.v1.Search/Explain", request)),
-    merge: |collection, request, ask| Box::pin(merge::explain(collection, request, ask)),
+    merge: merge::explain,
     fields: |answer| Fields::Plan(answer),
 };
 
@@ -67,7 +67,7 @@ pub(crate) const GET: Method<v1::GetRequest, v1::GetResponse> = Method {
     target: |of| target!(of, options: of.options.as_ref(), ids: of.ids.as_ref()),
     local: local!(get),
     send: |line, request| Box::pin(unary(line, "/vicinal.v1.Rows/Get", request)),
-    merge: |collection, request, ask| Box::pin(merge::get(collection, request, ask)),
+    merge: merge::get,
     fields: |answer| Fields::Rows(row_fields!(answer)),
 };
 
@@ -76,7 +76,7 @@ pub(crate) const COUNT: Method<v1::CountRequest, v1::CountResponse> = Method {
     target: |of| target!(of, options: of.options.as_ref(), filter: of.filter.as_ref()),
     local: local!(count),
     send: |line, request| Box::pin(unary(line, "/vicinal.v1.Rows/Count", request)),
-    merge: |collection, request, ask| Box::pin(merge::count(collection, request, ask)),
+    merge: merge::count,
     fields: |answer| Fields::Rows(row_fields!(answer)),
 };
 
@@ -89,7 +89,7 @@ pub(crate) const SCROLL: Method<v1::ScrollRequest, v1::ScrollResponse> = Method 
     target: |of| target!(of, options: of.options.as_ref(), filter: of.filter.as_ref()),
     local: local!(scroll),
     send: |line, request| Box::pin(unary(line, "/vicinal.v1.Rows/Scroll", request)),
-    merge: |collection, request, ask| Box::pin(merge::scroll(collection, request, ask)),
+    merge: merge::scroll,
     fields: |answer| Fields::Rows(row_fields!(answer)),
 };
 
@@ -98,7 +98,7 @@ pub(crate) const AGGREGATE: Method<v1::AggregateRequest, v1::AggregateResponse> 
     target: |of| target!(of, options: of.options.as_ref(), filter: of.filter.as_ref()),
     local: local!(aggregate),
     send: |line, request| Box::pin(unary(line, "/vicinal.v1.Rows/Aggregate", request)),
-    merge: |collection, request, ask| Box::pin(merge::aggregate(collection, request, ask)),
+    merge: merge::aggregate,
     fields: |answer| Fields::Rows(row_fields!(answer)),
 };
 
@@ -112,7 +112,7 @@ pub(crate) const EXPORT: Method<v1::ExportRequest, Flow> = Method {
             Ok(begun.map(|(head, pages)| Flow { head, pages: vec![Box::pin(pages)] }))
         })
     },
-    merge: |_, request, ask| Box::pin(joined(request, ask)),
+    merge: |_, request| merge::once(request, joined),
     fields: |answer| Fields::Rows(row_fields!(answer.head)),
 };
 
@@ -121,7 +121,7 @@ pub(crate) const FLUSH: Method<v1::FlushRequest, v1::FlushResponse> = Method {
     target: |of| target!(of, reaches_all: of.wait_indexed),
     local: local!(flush),
     send: |line, request| Box::pin(unary(line, "/vicinal.v1.Rows/Flush", request)),
-    merge: |collection, request, ask| Box::pin(merge::flush(collection, request, ask)),
+    merge: merge::flush,
     fields: |_| Fields::Nothing,
 };
 
@@ -133,7 +133,7 @@ pub(crate) const DESCRIBE: Method<v1::DescribeCollectionRequest, v1::DescribeCol
         send: |line, request| {
             Box::pin(unary(line, "/vicinal.v1.Collections/DescribeCollection", request))
         },
-        merge: |collection, request, ask| Box::pin(merge::describe(collection, request, ask)),
+        merge: merge::describe,
         fields: |answer| Fields::Description(answer),
     };
 
@@ -149,8 +149,8 @@ pub(crate) const STATS: Method<StatsOf, v1::CollectionStats> = Method {
             Ok(answer.map(|mut all: v1::StatsResponse| all.collections.pop().unwrap_or_default()))
         })
     },
-    merge: |_, request, ask| {
-        Box::pin(async move { Ok(ask(request).await?.into_iter().reduce(sum).unwrap_or_default()) })
+    merge: |_, request| {
+        merge::once(request, |all| Ok(all.into_iter().reduce(sum).unwrap_or_default()))
     },
     fields: |answer| Fields::Stats(answer),
 };
@@ -160,7 +160,7 @@ pub(crate) const START_TRIAL: Method<v1::StartTrialRequest, v1::StartTrialRespon
     target: |of| target!(of),
     local: local!(start_trial),
     send: |line, request| Box::pin(unary(line, "/vicinal.v1.Trials/StartTrial", request)),
-    merge: |_, request, ask| Box::pin(only(request, ask)),
+    merge: |_, request| merge::once(request, only),
     fields: |_| Fields::Nothing,
 };
 
@@ -169,7 +169,7 @@ pub(crate) const GET_TRIAL: Method<v1::GetTrialRequest, v1::GetTrialResponse> = 
     target: |of| target!(of),
     local: local!(get_trial),
     send: |line, request| Box::pin(unary(line, "/vicinal.v1.Trials/GetTrial", request)),
-    merge: |_, request, ask| Box::pin(only(request, ask)),
+    merge: |_, request| merge::once(request, only),
     fields: |_| Fields::Nothing,
 };
 
@@ -178,7 +178,7 @@ pub(crate) const CANCEL_TRIAL: Method<v1::CancelTrialRequest, v1::CancelTrialRes
     target: |of| target!(of),
     local: local!(cancel_trial),
     send: |line, request| Box::pin(unary(line, "/vicinal.v1.Trials/CancelTrial", request)),
-    merge: |_, request, ask| Box::pin(only(request, ask)),
+    merge: |_, request| merge::once(request, only),
     fields: |_| Fields::Nothing,
 };
 
@@ -188,13 +188,12 @@ fn search_target(of: &v1::SearchRequest) -> Target<'_> {
 }
 
 /// The answer to a request that needs one shard.
-async fn only<Q, A>(request: Q, ask: Ask<'_, Q, A>) -> Result<A> {
-    ask(request).await?.pop().ok_or_else(|| Error::internal("a request was sent to no node"))
+fn only<A>(mut answers: Vec<A>) -> Result<A> {
+    answers.pop().ok_or_else(|| Error::internal("a request was sent to no node"))
 }
 
-async fn joined(request: v1::ExportRequest, ask: Ask<'_, v1::ExportRequest, Flow>) -> Result<Flow> {
-    let flows = ask(request).await?.into_iter();
-    let (heads, pages): (Vec<_>, Vec<_>) = flows.map(|flow| (flow.head, flow.pages)).unzip();
+fn joined(flows: Vec<Flow>) -> Result<Flow> {
+    let (heads, pages): (Vec<_>, Vec<_>) = flows.into_iter().map(|of| (of.head, of.pages)).unzip();
     Ok(Flow { head: merge::export_head(heads)?, pages: pages.into_iter().flatten().collect() })
 }
 

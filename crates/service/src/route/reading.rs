@@ -4,7 +4,8 @@ mod attempts;
 
 use super::Job;
 use super::balance::Choice;
-use super::method::{Ask, Fields, Kind};
+use super::merge::Step;
+use super::method::{Fields, Kind};
 use super::open_shards::{Limits, OpenShards};
 use super::policy::{Reach, ReadPolicy};
 use super::tally::{self, Gap, Tally};
@@ -87,10 +88,7 @@ impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Reading<'a, 'j, Q, A> {
         let method = self.job.method;
         let mut answer = match self.gather(&request, Form::Whole).await?.pop() {
             Some(whole) => whole,
-            None => {
-                let ask: Ask<'_, Q, A> = &|request| Box::pin(self.parts(request));
-                (method.merge)(self.collection, request, ask).await?
-            }
+            None => self.merged(request).await?,
         };
         let (tally, gaps) = (std::mem::take(&mut *self.tally.lock()), self.gaps()?);
         tally.finish((method.fields)(&mut answer), self.collection, &gaps);
@@ -128,6 +126,17 @@ impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Reading<'a, 'j, Q, A> {
         };
         routes.iter_mut().for_each(|route| route.nodes.retain(|node| *node == only));
         Ok(routes)
+    }
+
+    /// Asks the parts for as many rounds as their merge needs.
+    async fn merged(&self, request: Q) -> Result<A> {
+        let mut step = (self.job.method.merge)(self.collection, request)?;
+        loop {
+            step = match step {
+                Step::Ask(request, then) => then(self.parts(request).await?)?,
+                Step::Done(answer) => return Ok(answer),
+            };
+        }
     }
 
     async fn parts(&self, request: Q) -> Result<Vec<A>> {

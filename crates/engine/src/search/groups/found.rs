@@ -1,8 +1,8 @@
 //! The groups found so far, and their nearest rows.
 
-use super::{Among, GroupKey, Grouping};
+use super::{Among, Grouping};
 use crate::request::HitGroup;
-use std::collections::HashMap;
+use crate::search::ranking::{GroupKey, Groups};
 use vicinal_filter::RowFilter;
 use vicinal_segment::{Candidate, GroupTexts, View, by_distance, source};
 use vicinal_types::{Result, limits};
@@ -14,9 +14,7 @@ use vicinal_types::{Result, limits};
 pub(super) struct Gathered<'a> {
     pub(super) grouping: &'a Grouping,
     view: &'a View,
-    numbers: HashMap<GroupKey<'a>, usize>,
-    groups: Vec<(GroupKey<'a>, Vec<Candidate>)>,
-    is_closed: bool,
+    groups: Groups<'a, Candidate>,
     /// The memory budget for the keys in the narrowing filter.
     texts: GroupTexts,
 }
@@ -24,51 +22,35 @@ pub(super) struct Gathered<'a> {
 impl<'a> Gathered<'a> {
     pub(super) fn new(grouping: &'a Grouping, view: &'a View) -> Self {
         let texts = grouping.texts.others(limits::GROUP_BYTES_MAX);
-        let (numbers, groups) = (HashMap::new(), Vec::new());
-        Self { grouping, view, numbers, groups, is_closed: false, texts }
+        Self { grouping, view, groups: Groups::new(), texts }
     }
 
     /// Adds rows that were found. Some may have been added before.
     pub(super) fn add(&mut self, found: &[Candidate]) {
         for candidate in found {
             let key = self.grouping.key(source(self.view, candidate.segment, candidate.row));
-            match self.numbers.get(&key) {
-                Some(&number) => self.groups[number].1.push(*candidate),
-                None if self.is_closed => {}
-                None => {
-                    self.numbers.insert(key, self.groups.len());
-                    self.groups.push((key, vec![*candidate]));
-                }
-            }
+            self.groups.add(key, *candidate);
         }
-        for (_, rows) in &mut self.groups {
-            rows.sort_unstable_by_key(|row| (row.segment, row.row));
-            rows.dedup_by_key(|row| (row.segment, row.row));
-            keep_nearest(self.view, rows, self.grouping.size);
-        }
-        if !self.is_closed && self.groups.len() >= self.grouping.wanted {
+        self.groups.drop_repeats(|row| (row.segment, row.row));
+        self.groups.trim(self.grouping.size, by_distance(self.view));
+        if !self.is_closed() && self.groups.after(0).len() >= self.grouping.wanted {
             self.close();
         }
     }
 
     /// Keeps the nearest of the known groups, and accepts no new groups.
     pub(super) fn close(&mut self) {
-        self.is_closed = true;
-        let order = by_distance(self.view);
-        self.groups.sort_unstable_by(|(_, a), (_, b)| order(&a[0], &b[0]));
-        self.groups.truncate(self.grouping.wanted);
-        let keys = self.groups.iter().enumerate().map(|(number, (key, _))| (*key, number));
-        self.numbers = keys.collect();
+        self.groups.close(self.grouping.wanted, by_distance(self.view));
     }
 
     /// Whether the groups that are wanted are known.
     pub(super) fn is_closed(&self) -> bool {
-        self.is_closed
+        self.groups.is_closed()
     }
 
     /// Whether all wanted groups are known and full.
     pub(super) fn is_done(&self) -> bool {
-        self.is_closed && self.open().next().is_none()
+        self.is_closed() && self.open().next().is_none()
     }
 
     /// The groups that are not full.
@@ -78,7 +60,8 @@ impl<'a> Gathered<'a> {
 
     fn by_fullness(&self, is_full: bool) -> impl Iterator<Item = GroupKey<'a>> {
         let size = self.grouping.size;
-        let groups = self.groups.iter().filter(move |(_, rows)| (rows.len() == size) == is_full);
+        let groups =
+            self.groups.after(0).iter().filter(move |(_, rows)| (rows.len() == size) == is_full);
         groups.map(|(key, _)| *key)
     }
 
@@ -87,7 +70,7 @@ impl<'a> Gathered<'a> {
     /// # Errors
     /// `Invalid` if the keys of that many groups are too long.
     pub(super) fn filter(&mut self) -> Result<Option<RowFilter>> {
-        let among = if self.is_closed { Among::Only } else { Among::AllBut };
+        let among = if self.is_closed() { Among::Only } else { Among::AllBut };
         let groups: Vec<_> = self.by_fullness(among == Among::AllBut).collect();
         if groups.is_empty() && among == Among::AllBut {
             return Ok(None);
@@ -103,21 +86,14 @@ impl<'a> Gathered<'a> {
     /// `Invalid` if the keys of all queries' groups are too long.
     pub(super) fn finish(mut self) -> Result<(Vec<Candidate>, Vec<HitGroup>)> {
         self.close();
-        let groups = &self.groups[self.grouping.offset.min(self.groups.len())..];
-        self.grouping.texts.hold(text_bytes(groups.iter().map(|(key, _)| key)))?;
-        let group =
-            |(key, rows): &(GroupKey<'_>, Vec<_>)| HitGroup { key: key.value(), rows: rows.len() };
-        let candidates = groups.iter().flat_map(|(_, rows)| rows).copied().collect();
-        Ok((candidates, groups.iter().map(group).collect()))
+        let offset = self.grouping.offset;
+        self.grouping
+            .texts
+            .hold(text_bytes(self.groups.after(offset).iter().map(|(key, _)| key)))?;
+        Ok(self.groups.answer(offset))
     }
 }
 
 fn text_bytes<'k>(keys: impl Iterator<Item = &'k GroupKey<'k>>) -> usize {
     keys.map(|key| key.text_bytes()).sum()
-}
-
-/// Keeps the `count` nearest rows, in order.
-pub(super) fn keep_nearest(view: &View, rows: &mut Vec<Candidate>, count: usize) {
-    rows.sort_unstable_by(by_distance(view));
-    rows.truncate(count);
 }

@@ -2,9 +2,9 @@
 //!
 //! The scan takes two passes, so it only ever holds a few groups or their rows, never all groups.
 
-use super::GroupKey;
-use super::found::{Gathered, keep_nearest};
+use super::found::Gathered;
 use crate::search::Plan;
+use crate::search::ranking::{GroupKey, keep_nearest};
 use crate::search::threads::Threads;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -57,11 +57,11 @@ impl Plan {
                 if let Some(rows) = groups.get_mut(&gathered.grouping.key(source)) {
                     rows.push(candidate);
                     if rows.len() >= 2 * size + SPARE {
-                        keep_nearest(&self.view, rows, size);
+                        keep_nearest(rows, size, by_distance(&self.view));
                     }
                 }
             })?;
-            groups.values_mut().for_each(|rows| keep_nearest(&self.view, rows, size));
+            groups.values_mut().for_each(|rows| keep_nearest(rows, size, by_distance(&self.view)));
             Ok((groups.into_values().flatten().collect(), distances))
         })
     }
@@ -108,8 +108,7 @@ impl<'a> NearestGroups<'a> {
         }
         let mut all: Vec<_> = self.best.drain().collect();
         let order = by_distance(self.view);
-        all.sort_unstable_by(|(_, a), (_, b)| order(a, b));
-        all.truncate(self.wanted);
+        keep_nearest(&mut all, self.wanted, |(_, a), (_, b)| order(a, b));
         self.farthest = all.last().map_or(f32::NEG_INFINITY, |(_, last)| last.key);
         self.best.extend(all);
     }

@@ -1,26 +1,21 @@
 //! Taking rows out of the columns of several answers.
 
 use super::{malformed, redeclared};
+use crate::convert::ids_of;
 use std::mem::discriminant;
 use vicinal_api::v1;
 use vicinal_api::v1::array_values::Items;
 use vicinal_api::v1::column_values::Values;
 use vicinal_api::v1::vectors::Data;
+use vicinal_engine::IdRef;
 use vicinal_types::Result;
 
 /// A row of an answer: the index of a block, and a row of that block.
 pub(super) type Pick = (usize, usize);
 
-/// A borrowed id. Ids sort as they do in the engine.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) enum Id<'a> {
-    Int(i64),
-    Text(&'a str),
-}
-
 /// The rows of one answer.
 pub(super) struct Block<'a> {
-    pub(super) ids: Vec<Id<'a>>,
+    pub(super) ids: Vec<IdRef<'a>>,
     kind: Option<&'a v1::ids::Kind>,
     columns: &'a [v1::ColumnValues],
 }
@@ -53,15 +48,6 @@ impl<'a> Block<'a> {
     }
 }
 
-/// Borrows the ids of a message.
-pub(super) fn ids_of(ids: Option<&v1::Ids>) -> Vec<Id<'_>> {
-    match ids.and_then(|ids| ids.kind.as_ref()) {
-        None => Vec::new(),
-        Some(v1::ids::Kind::Ints(ids)) => ids.values.iter().map(|id| Id::Int(*id)).collect(),
-        Some(v1::ids::Kind::Strings(ids)) => ids.values.iter().map(|id| Id::Text(id)).collect(),
-    }
-}
-
 /// Copies the picked rows into one batch. A column that is being added or dropped may be missing
 /// from some blocks, and is then left out.
 ///
@@ -72,8 +58,8 @@ pub(super) fn take(blocks: &[Block<'_>], picks: &[Pick]) -> Result<v1::RowBatch>
     let (mut ints, mut texts) = (Vec::new(), Vec::new());
     for &(block, row) in picks {
         match blocks.get(block).and_then(|block| block.ids.get(row)).ok_or_else(malformed)? {
-            Id::Int(id) => ints.push(*id),
-            Id::Text(id) => texts.push((*id).to_owned()),
+            IdRef::Int(id) => ints.push(*id),
+            IdRef::Str(id) => texts.push((*id).to_owned()),
         }
     }
     let kind = first.kind.map(|kind| match kind {

@@ -1,43 +1,42 @@
 //! The plan of a search over several parts. Their costs add up, and the slowest sets the latency.
 
 use super::search::{recall_of, without_offset};
-use super::{answered, lines};
+use super::{Begun, lines, once};
 use crate::convert;
 use vicinal_api::v1;
 use vicinal_engine::CollectionHandle;
-use vicinal_types::Result;
 
 /// Explains a search. For groups, it covers the first round.
-pub(crate) async fn explain<F: Future<Output = Result<Vec<v1::ExplainResponse>>>>(
+pub(crate) fn explain(
     _: &CollectionHandle,
     mut request: v1::ExplainRequest,
-    ask: impl Fn(v1::ExplainRequest) -> F,
-) -> Result<v1::ExplainResponse> {
+) -> Begun<'_, v1::ExplainRequest, v1::ExplainResponse> {
     let (mut hits_max, mut skipped) = (0, 0);
     if let Some(search) = &mut request.search {
         hits_max = u64::from(search.k) * u64::from(search.group_size.max(1));
         skipped = if search.group_by.is_empty() { search.offset.into() } else { 0 };
         (search.k, search.offset) = without_offset(search.k, search.offset);
     }
-    let mut answers = answered(ask(request).await?)?;
-    let passing = |of: &v1::ExplainResponse| of.segments.iter().map(|of| of.passing_rows).sum();
-    let recall = recall_of(answers.iter().map(|of| (passing(of), of.recall)));
-    let missing_rows = lines(answers.iter().map(|of| &of.missing_rows));
-    answers.sort_by(|a, b| b.predicted_latency_us.total_cmp(&a.predicted_latency_us));
-    let mut all = answers.remove(0);
-    for part in answers {
-        all.segments.extend(part.segments);
-        all.predicted = all.predicted.zip(part.predicted).map(both_costs);
-        all.predicted_filter_us = all.predicted_filter_us.max(part.predicted_filter_us);
-        all.in_result_cache &= part.in_result_cache;
-        all.analysis = all.analysis.zip(part.analysis).map(both_analyses);
-    }
-    // Shards are numbered in the order of their slots.
-    all.segments.sort_by_key(|segment| segment.shard);
-    if let Some(analysis) = &mut all.analysis {
-        analysis.hits = analysis.hits.saturating_sub(skipped).min(hits_max);
-    }
-    Ok(v1::ExplainResponse { recall: recall.map(convert::recall_out), missing_rows, ..all })
+    once(request, move |mut answers: Vec<v1::ExplainResponse>| {
+        let passing = |of: &v1::ExplainResponse| of.segments.iter().map(|of| of.passing_rows).sum();
+        let recall = recall_of(answers.iter().map(|of| (passing(of), of.recall)));
+        let missing_rows = lines(answers.iter().map(|of| &of.missing_rows));
+        answers.sort_by(|a, b| b.predicted_latency_us.total_cmp(&a.predicted_latency_us));
+        let mut all = answers.remove(0);
+        for part in answers {
+            all.segments.extend(part.segments);
+            all.predicted = all.predicted.zip(part.predicted).map(both_costs);
+            all.predicted_filter_us = all.predicted_filter_us.max(part.predicted_filter_us);
+            all.in_result_cache &= part.in_result_cache;
+            all.analysis = all.analysis.zip(part.analysis).map(both_analyses);
+        }
+        // Shards are numbered in the order of their slots.
+        all.segments.sort_by_key(|segment| segment.shard);
+        if let Some(analysis) = &mut all.analysis {
+            analysis.hits = analysis.hits.saturating_sub(skipped).min(hits_max);
+        }
+        Ok(v1::ExplainResponse { recall: recall.map(convert::recall_out), missing_rows, ..all })
+    })
 }
 
 fn both_costs((a, b): (v1::PlanCost, v1::PlanCost)) -> v1::PlanCost {

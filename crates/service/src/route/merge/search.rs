@@ -4,54 +4,75 @@
 //! list. That settles which groups are nearest. But a group may have more rows in a part where it
 //! is not among the nearest. A second round then asks all parts for just the chosen groups.
 
-use super::hits::{Found, Merged, Window};
-use super::{answered, lines, malformed};
+use super::columns::{self, Block, Pick};
+use super::{Begun, Step, ask, lines, malformed, once};
 use crate::convert;
 use vicinal_api::v1;
-use vicinal_engine::{CollectionHandle, MergedPage, Recall, merge_pages};
-use vicinal_types::{Result, limits};
+use vicinal_engine::{
+    CollectionHandle, MergedHits, MergedPage, Recall, Window, merge_hits, merge_pages,
+};
+use vicinal_types::{Nearer, Result, limits};
 
 /// The fields of a request that differ between the caller's search and that of the parts.
-#[derive(Clone)]
 struct Round {
     k: u32,
     offset: u32,
     only_groups: Vec<v1::GroupKeys>,
 }
 
+/// How an RPC's messages are made from, and turned into, those of a batch.
+struct Form<Q, A> {
+    request: fn(Q, Round) -> Q,
+    as_batch: fn(A) -> v1::SearchBatchResponse,
+    from_batch: fn(v1::SearchBatchResponse) -> Result<A>,
+}
+
+const SINGLE: Form<v1::SearchRequest, v1::SearchResponse> = Form {
+    request: |request, Round { k, offset, mut only_groups }| v1::SearchRequest {
+        k,
+        offset,
+        only_groups: only_groups.pop(),
+        ..request
+    },
+    as_batch,
+    from_batch: |batch| convert::single_out(batch, Vec::new()),
+};
+
+const BATCH: Form<v1::SearchBatchRequest, v1::SearchBatchResponse> = Form {
+    request: |request, Round { k, offset, only_groups }| v1::SearchBatchRequest {
+        k,
+        offset,
+        only_groups,
+        ..request
+    },
+    as_batch: |batch| batch,
+    from_batch: Ok,
+};
+
 /// Finds the nearest rows of one query.
-pub(crate) async fn search<F: Future<Output = Result<Vec<v1::SearchResponse>>>>(
+pub(crate) fn search(
     _: &CollectionHandle,
-    request: v1::SearchRequest,
-    ask: impl Fn(v1::SearchRequest) -> F,
-) -> Result<v1::SearchResponse> {
+    mut request: v1::SearchRequest,
+) -> Begun<'_, v1::SearchRequest, v1::SearchResponse> {
     if request.cursor.is_some() {
         let k = request.k as usize;
-        return page(k, &answered(ask(request).await?)?);
+        return once(request, move |answers| page(k, &answers));
     }
-    let only_groups = request.only_groups.iter().cloned().collect();
+    let only_groups = request.only_groups.take().into_iter().collect();
     let asked = Round { k: request.k, offset: request.offset, only_groups };
-    let ask = |Round { k, offset, mut only_groups }| {
-        let only_groups = only_groups.pop();
-        let answers = ask(v1::SearchRequest { k, offset, only_groups, ..request.clone() });
-        async { Ok(answers.await?.into_iter().map(as_batch).collect()) }
-    };
-    let merged = find(asked, group_size(&request.group_by, request.group_size), ask).await?;
-    convert::single_out(merged, Vec::new())
+    let group_size = group_size(&request.group_by, request.group_size);
+    find(&SINGLE, request, asked, group_size)
 }
 
 /// Finds the nearest rows of many queries.
-pub(crate) async fn search_batch<F: Future<Output = Result<Vec<v1::SearchBatchResponse>>>>(
+pub(crate) fn search_batch(
     _: &CollectionHandle,
     mut request: v1::SearchBatchRequest,
-    ask: impl Fn(v1::SearchBatchRequest) -> F,
-) -> Result<v1::SearchBatchResponse> {
+) -> Begun<'_, v1::SearchBatchRequest, v1::SearchBatchResponse> {
     let only_groups = std::mem::take(&mut request.only_groups);
     let asked = Round { k: request.k, offset: request.offset, only_groups };
-    let ask = |Round { k, offset, only_groups }| {
-        ask(v1::SearchBatchRequest { k, offset, only_groups, ..request.clone() })
-    };
-    find(asked, group_size(&request.group_by, request.group_size), ask).await
+    let group_size = group_size(&request.group_by, request.group_size);
+    find(&BATCH, request, asked, group_size)
 }
 
 /// The `k` and offset for the parts. Wrong ones stay, so that the parts refuse them in the
@@ -71,25 +92,43 @@ pub(super) fn recall_of(
     Some(Recall::of_segments(parts.collect::<Option<Vec<_>>>()?.into_iter()))
 }
 
-async fn find<F: Future<Output = Result<Vec<v1::SearchBatchResponse>>>>(
+fn find<'a, Q: Clone + Send, A>(
+    form: &'a Form<Q, A>,
+    request: Q,
     asked: Round,
     group_size: Option<usize>,
-    ask: impl Fn(Round) -> F,
-) -> Result<v1::SearchBatchResponse> {
+) -> Begun<'a, Q, A> {
     let window = Window { k: asked.k as usize, offset: asked.offset as usize, group_size };
+    let batches = |answers: Vec<A>| answers.into_iter().map(form.as_batch).collect::<Vec<_>>();
     let (k, offset) = without_offset(asked.k, asked.offset);
-    let first = ask(Round { k, offset, only_groups: asked.only_groups }).await?;
-    let (mut answer, unsettled) = merge(first, window)?;
-    if !unsettled.contains(&true) {
-        return Ok(answer);
-    }
-    let keys = |(hits, is_unsettled): (&v1::Hits, &bool)| {
-        let groups = hits.groups.iter().filter(|_| *is_unsettled);
-        v1::GroupKeys { keys: groups.map(|group| group.key.clone().unwrap_or_default()).collect() }
-    };
-    let only_groups = answer.results.iter().zip(&unsettled).map(keys).collect();
-    let second = ask(Round { k: asked.k, offset: 0, only_groups }).await?;
-    let (second, _) = merge(second, Window { offset: 0, ..window })?;
+    let first =
+        (form.request)(request.clone(), Round { k, offset, only_groups: asked.only_groups });
+    ask(first, move |answers| {
+        let (answer, unsettled) = merge(&batches(answers), window)?;
+        if !unsettled.contains(&true) {
+            return (form.from_batch)(answer).map(Step::Done);
+        }
+        let only_groups = answer.results.iter().zip(&unsettled).map(unsettled_keys).collect();
+        let second = (form.request)(request, Round { k: asked.k, offset: 0, only_groups });
+        once(second, move |answers| {
+            let (second, _) = merge(&batches(answers), Window { offset: 0, ..window })?;
+            (form.from_batch)(settled(answer, second, unsettled))
+        })
+    })
+}
+
+/// The groups that the second round asks for. None if the first has settled the query.
+fn unsettled_keys((hits, is_unsettled): (&v1::Hits, &bool)) -> v1::GroupKeys {
+    let groups = hits.groups.iter().filter(|_| *is_unsettled);
+    v1::GroupKeys { keys: groups.map(|group| group.key.clone().unwrap_or_default()).collect() }
+}
+
+/// The answer of the first round, with the second round's hits for the unsettled queries.
+fn settled(
+    mut answer: v1::SearchBatchResponse,
+    second: v1::SearchBatchResponse,
+    unsettled: Vec<bool>,
+) -> v1::SearchBatchResponse {
     // A query's hits come from one round, so a write between the two cannot repeat a row.
     for ((hits, again), is_unsettled) in
         answer.results.iter_mut().zip(second.results).zip(unsettled)
@@ -100,21 +139,24 @@ async fn find<F: Future<Output = Result<Vec<v1::SearchBatchResponse>>>>(
     }
     answer.missing_rows = lines([&answer.missing_rows, &second.missing_rows].into_iter());
     answer.report = answer.report.zip(second.report).map(both_rounds);
-    Ok(answer)
+    answer
 }
 
 /// Merges the answers of one round. Also says for each query whether it needs a second round.
 fn merge(
-    answers: Vec<v1::SearchBatchResponse>,
+    answers: &[v1::SearchBatchResponse],
     window: Window,
 ) -> Result<(v1::SearchBatchResponse, Vec<bool>)> {
-    let answers = answered(answers)?;
+    let is_higher = answers[0].nearer() == v1::Nearer::Higher;
+    let nearer = if is_higher { Nearer::Higher } else { Nearer::Lower };
     let (mut results, mut unsettled) = (Vec::new(), Vec::new());
     for query in 0..answers[0].results.len() {
-        let hits: Option<_> = answers.iter().map(|of| of.results.get(query)).collect();
-        let found = Found::new(hits.ok_or_else(malformed)?, answers[0].nearer())?;
-        let Merged { hits, is_unsettled } = found.merge(window)?;
-        results.push(hits);
+        let hits: Option<Vec<_>> = answers.iter().map(|of| of.results.get(query)).collect();
+        let hits = hits.ok_or_else(malformed)?;
+        let parts = hits.iter().map(|of| convert::part_hits_in(of)).collect::<Result<Vec<_>>>()?;
+        let MergedHits { rows, groups, is_unsettled } = merge_hits(&parts, nearer, window)?;
+        let groups = groups.into_iter().map(convert::group_out).collect();
+        results.push(v1::Hits { groups, ..take(&hits, &rows)? });
         unsettled.push(is_unsettled);
     }
     let merged = v1::SearchBatchResponse {
@@ -132,15 +174,24 @@ fn page(k: usize, answers: &[v1::SearchResponse]) -> Result<v1::SearchResponse> 
     let report = report(answers.iter().filter_map(|of| of.report.as_ref()));
     let marks: Vec<_> = answers.iter().map(|of| &of.next[..]).collect();
     let MergedPage { rows, next } = merge_pages(&marks, k, report.recall.map(convert::recall_in))?;
-    let hits: Option<_> = answers.iter().map(|of| of.hits.as_ref()).collect();
+    let hits: Option<Vec<_>> = answers.iter().map(|of| of.hits.as_ref()).collect();
     Ok(v1::SearchResponse {
-        hits: Some(Found::new(hits.ok_or_else(malformed)?, answers[0].nearer())?.take(&rows)?),
+        hits: Some(take(&hits.ok_or_else(malformed)?, &rows)?),
         nearer: answers[0].nearer,
         report: Some(report),
         next: next.unwrap_or_default(),
         missing_rows: lines(answers.iter().map(|of| &of.missing_rows)),
         ..Default::default()
     })
+}
+
+/// Copies some rows out of the parts' hits.
+fn take(hits: &[&v1::Hits], picks: &[Pick]) -> Result<v1::Hits> {
+    let blocks: Vec<_> = hits.iter().map(|of| Block::new(of.ids.as_ref(), &of.columns)).collect();
+    let v1::RowBatch { ids, columns } = columns::take(&blocks, picks)?;
+    let scores = picks.iter().map(|&(part, row)| hits[part].scores.get(row).copied());
+    let scores = scores.collect::<Option<_>>().ok_or_else(malformed)?;
+    Ok(v1::Hits { ids, scores, columns, groups: Vec::new() })
 }
 
 /// The report of parts that searched at the same time.

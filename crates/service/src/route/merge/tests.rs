@@ -2,22 +2,28 @@
 
 mod rig;
 
+use super::{Begun, Step};
 use rig::{IDS, Rig};
 use std::cell::Cell;
 use std::collections::HashSet;
-use std::future::ready;
 use vicinal_api::v1;
 use vicinal_api::v1::search_params::EffortKind;
 use vicinal_types::{Column, ColumnId, ErrorKind, IdType, Ids, Result, ScalarType, ShardId};
 
+/// Runs a merge to its end. `ask` answers for all parts.
+fn run<Q, A>(begun: Begun<'_, Q, A>, ask: impl Fn(Q) -> Result<Vec<A>>) -> Result<A> {
+    match begun? {
+        Step::Ask(request, then) => run(then(ask(request)?), ask),
+        Step::Done(answer) => Ok(answer),
+    }
+}
+
 /// Answers a request from some parts, with the handler and the merge of one name.
 macro_rules! merged {
     ($rig:expr, $parts:expr, $rpc:ident, $request:expr) => {
-        super::$rpc(&$rig.whole, $request.clone(), |request| {
-            let answers = $parts.iter().map(|part| rig::$rpc(part, Clone::clone(&request)));
-            ready(answers.collect::<Result<Vec<_>>>())
+        run(super::$rpc(&$rig.whole, $request.clone()), |request| {
+            $parts.iter().map(|part| rig::$rpc(part, Clone::clone(&request))).collect()
         })
-        .await
     };
 }
 
@@ -75,8 +81,8 @@ fn found(answer: v1::SearchResponse) -> (Option<v1::Hits>, i32, impl std::fmt::D
     (answer.hits, answer.nearer, outcome(answer.report))
 }
 
-#[tokio::test]
-async fn searches_keep_their_order_offsets_ranges_and_errors() {
+#[test]
+fn searches_keep_their_order_offsets_ranges_and_errors() {
     for id_type in [IdType::Int64, IdType::String] {
         let rig = Rig::new(id_type);
         for (column, filter) in
@@ -104,8 +110,8 @@ async fn searches_keep_their_order_offsets_ranges_and_errors() {
     }
 }
 
-#[tokio::test]
-async fn groups_get_their_rows_from_parts_where_they_are_not_nearest() {
+#[test]
+fn groups_get_their_rows_from_parts_where_they_are_not_nearest() {
     let rig = Rig::new(IdType::Int64);
     let shapes = [(3, 0, 4), (2, 3, 30), (5, 1, 0), (50, 0, 2)];
     for (group_by, filter) in
@@ -139,9 +145,9 @@ async fn groups_get_their_rows_from_parts_where_they_are_not_nearest() {
         let asked = Cell::new(0);
         let ask = |request: v1::SearchRequest| {
             asked.set(asked.get() + 1);
-            ready(rig.cuts[0].iter().map(|part| rig::search(part, request.clone())).collect())
+            rig.cuts[0].iter().map(|part| rig::search(part, request.clone())).collect()
         };
-        super::search(&rig.whole, request, ask).await.expect("hits");
+        run(super::search(&rig.whole, request), ask).expect("hits");
         assert_eq!(asked.get(), rounds, "{k} groups of {group_size}");
     }
 }
@@ -174,8 +180,8 @@ fn a_search_of_named_groups_finds_only_those() {
     }
 }
 
-#[tokio::test]
-async fn pages_of_a_search_go_on_with_any_parts() {
+#[test]
+fn pages_of_a_search_go_on_with_any_parts() {
     let rig = Rig::new(IdType::String);
     for (column, filter) in
         ["v", "w"].into_iter().flat_map(|of| filters().map(|filter| (of, filter)))
@@ -201,8 +207,8 @@ async fn pages_of_a_search_go_on_with_any_parts() {
     }
 }
 
-#[tokio::test]
-async fn scrolls_have_the_same_pages_and_cursors() {
+#[test]
+fn scrolls_have_the_same_pages_and_cursors() {
     let by = |column: &str, direction| Some(v1::OrderBy { column: column.into(), direction });
     for id_type in [IdType::Int64, IdType::String] {
         let rig = Rig::new(id_type);
@@ -234,8 +240,8 @@ async fn scrolls_have_the_same_pages_and_cursors() {
     }
 }
 
-#[tokio::test]
-async fn aggregates_are_exact_and_limited_at_the_end() {
+#[test]
+fn aggregates_are_exact_and_limited_at_the_end() {
     let rig = Rig::new(IdType::Int64);
     let figure = |function, column: &str| v1::Figure { function, column: column.into() };
     let numbers = (1..=5).flat_map(|function| ["huge", "price"].map(|of| figure(function, of)));
@@ -262,8 +268,8 @@ async fn aggregates_are_exact_and_limited_at_the_end() {
     }
 }
 
-#[tokio::test]
-async fn gets_and_counts_add_up() {
+#[test]
+fn gets_and_counts_add_up() {
     for id_type in [IdType::Int64, IdType::String] {
         let rig = Rig::new(id_type);
         for numbers in [(0..IDS).rev().chain([5, 5, 9]).collect(), vec![3], vec![IDS]] {
@@ -280,8 +286,8 @@ async fn gets_and_counts_add_up() {
     }
 }
 
-#[tokio::test]
-async fn flushes_descriptions_plans_and_exports_cover_each_shard_once() {
+#[test]
+fn flushes_descriptions_plans_and_exports_cover_each_shard_once() {
     let rig = Rig::new(IdType::Int64);
     let flush = v1::FlushRequest { wait_indexed: true, ..Default::default() };
     let sealed = rig::flush(&rig.cuts[0][0], flush.clone()).expect("sealed").sealed_segments;
@@ -308,8 +314,8 @@ async fn flushes_descriptions_plans_and_exports_cover_each_shard_once() {
     assert_eq!(super::export_head(heads()).expect("a head"), rig::export_head(&rig.whole));
 }
 
-#[tokio::test]
-async fn parts_with_different_columns_give_those_that_all_have() {
+#[test]
+fn parts_with_different_columns_give_those_that_all_have() {
     let rig = Rig::new(IdType::Int64);
     let request = v1::SearchRequest { columns: vec!["*".into()], ..nearest("v", 20) };
     let before = rig::search(&rig.whole, request.clone()).expect("hits");
@@ -320,9 +326,8 @@ async fn parts_with_different_columns_give_those_that_all_have() {
     rig.engine.add_column("", "c", added, None).expect("a new column");
     let shards: Vec<_> = late.describe().expect("open").shards.iter().map(|of| of.shard).collect();
     let late = rig.engine.collection("", "c").expect("there").part(&shards);
-    let ask =
-        |request| ready(rig::search(&late, request).map(|second| vec![second, first.clone()]));
-    assert_eq!(super::search(&rig.whole, request, ask).await.expect("hits").hits, before.hits);
+    let ask = |request| rig::search(&late, request).map(|second| vec![second, first.clone()]);
+    assert_eq!(run(super::search(&rig.whole, request), ask).expect("hits").hits, before.hits);
     let error = super::export_head(vec![head, rig::export_head(&late)]).expect_err("two schemas");
     assert_eq!(error.kind(), ErrorKind::Unavailable);
 }
