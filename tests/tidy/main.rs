@@ -9,6 +9,7 @@ mod documents;
 mod layers;
 mod modules;
 mod offence;
+mod reference;
 mod scripts;
 mod shape;
 mod source;
@@ -147,6 +148,34 @@ fn every_page_of_the_manual_is_listed() {
         |path| path.starts_with("docs/") && path.ends_with(".md"),
         |path, _| documents::unlisted_page(path, &contents),
     );
+}
+
+#[test]
+fn no_page_names_a_release() {
+    let tree = Tree::read();
+    let releases = words::releases(tree.text("CHANGELOG.md"));
+    check_files(
+        |path| path.ends_with(".md") && path != "CHANGELOG.md",
+        |path, text| words::named_releases(path, text, &releases),
+    );
+}
+
+/// `UPDATE=1` writes the pages.
+#[test]
+fn reference_of_calls_and_settings_is_fresh() {
+    let tree = Tree::read();
+    let protos = tree.files().filter(|(path, _)| path.starts_with("proto/vicinal/v1/"));
+    let rights = tree.files().find(|(path, _)| path.ends_with("/src/rpc.rs")).expect("rpc.rs").1;
+    let calls = reference::calls::page(protos.map(|(_, text)| text), rights);
+    let settings = reference::settings::page(tree.text("configs/vicinal.yaml"));
+    let pages = [("docs/reference/calls.md", calls), ("docs/reference/settings.md", settings)];
+    for (path, made) in pages {
+        if std::env::var_os("UPDATE").is_some() {
+            tree::write(path, &made);
+        } else {
+            assert_none(reference::stale_page(path, tree.text(path), &made));
+        }
+    }
 }
 
 #[test]

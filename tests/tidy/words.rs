@@ -30,6 +30,10 @@ const UNSAFE_HOMES: [&str; 5] = [
 const PUBLIC_FOLDERS: [&str; 9] =
     ["/", "/builds", "/home", "/mnt", "/opt", "/srv", "/tmp", "/usr/src", "/var/tmp"];
 
+/// The page and heading of the tables that say which release brought what.
+const RELEASE_TABLES: [(&str, &str); 2] =
+    [("ARCHITECTURE.md", "## Formats and versions"), ("docs/operating.md", "## Feature levels")];
+
 /// Statements that begin with `matches!(`: the answer is thrown away.
 pub(crate) fn idle_matches(path: &str, text: &str) -> Vec<Offence> {
     let masked = mask(text);
@@ -153,6 +157,32 @@ pub(crate) fn machine_paths(path: &str, text: &str, private: &[String]) -> Vec<O
     })
 }
 
+/// The versions that have a section in the changelog.
+pub(crate) fn releases(changelog: &str) -> Vec<&str> {
+    let headings = changelog.lines().filter_map(|line| line.strip_prefix("## "));
+    headings.filter_map(|heading| heading.split(' ').next()).collect()
+}
+
+/// Releases that a page names outside the tables of formats and levels. The latest counts too,
+/// because it will be a past one.
+pub(crate) fn named_releases(path: &str, text: &str, releases: &[&str]) -> Vec<Offence> {
+    let (mut found, mut heading) = (Vec::new(), "");
+    for (number, line) in (1..).zip(text.lines()) {
+        if line.starts_with("## ") {
+            heading = line;
+        }
+        if line.starts_with('|') && RELEASE_TABLES.contains(&(path, heading)) {
+            continue;
+        }
+        let numbers = line.split(|c: char| !c.is_ascii_digit() && c != '.');
+        if let Some(release) = numbers.map(|n| n.trim_matches('.')).find(|n| releases.contains(n)) {
+            let what = format!("names {release}: describe today, and leave that to CHANGELOG.md");
+            found.push(Offence::new(path, number, what));
+        }
+    }
+    found
+}
+
 fn each_line(path: &str, text: &str, rule: impl Fn(&str) -> Option<String>) -> Vec<Offence> {
     let numbered = text.lines().enumerate();
     numbered.filter_map(|(at, line)| Some(Offence::new(path, at + 1, rule(line)?))).collect()
@@ -199,6 +229,15 @@ mod tests {
         assert!(async_elsewhere("crates/server/src/a.rs", text).is_empty());
         assert_eq!(lines(&unsafe_elsewhere("crates/storage/src/log.rs", text)), [3]);
         assert!(unsafe_elsewhere("crates/distance/src/a.rs", text).is_empty());
+    }
+
+    #[test]
+    fn release_is_found_outside_its_tables() {
+        let releases = releases("# Changelog\n## 0.2.0\n- 0.3.0\n## 0.1.0\n");
+        let text = "Since 0.1.0.\n10.0.1.0, 0.3.0\n## Feature levels\n| 4 | 0.1.0 |\nv0.2.0\n\
+                    ## Other\n| 0.2.0 |";
+        assert_eq!(lines(&named_releases("docs/operating.md", text, &releases)), [1, 5, 7]);
+        assert_eq!(lines(&named_releases("docs/a.md", text, &releases)), [1, 4, 5, 7]);
     }
 
     #[test]

@@ -1,15 +1,17 @@
 //! The binary from outside: its help, its exit codes, its one-line errors.
 
 mod bench;
+mod reference;
 mod tune;
 
-use std::path::Path;
 use std::process::{Command, Output};
 
 fn vicinal(arguments: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_vicinal"));
-    command.args(arguments).env_remove("VICINAL_ADDRESS").env_remove("VICINAL_DATABASE");
-    command.env_remove("COLUMNS");
+    command.args(arguments).env_remove("COLUMNS");
+    for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("VICINAL_")) {
+        command.env_remove(name);
+    }
     command.output().expect("the binary starts")
 }
 
@@ -45,25 +47,6 @@ const COMMANDS: [&str; 25] = [
     "bench load",
     "bench table",
 ];
-
-#[test]
-fn help_is_as_recorded() {
-    let mut found = String::new();
-    for command in COMMANDS {
-        let mut arguments: Vec<_> = command.split_whitespace().collect();
-        arguments.push("--help");
-        let output = vicinal(&arguments);
-        assert!(output.status.success(), "{command}");
-        found.push_str(&format!("$ vicinal {}\n{}\n", arguments.join(" "), text(&output.stdout)));
-    }
-    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/commands/help.txt");
-    if std::env::var_os("UPDATE").is_some() {
-        #[expect(clippy::disallowed_methods, reason = "a golden file is written on demand")]
-        std::fs::write(&golden, &found).expect("the tree is writable");
-    }
-    let recorded = std::fs::read_to_string(&golden).expect("UPDATE=1 writes the golden file");
-    assert_eq!(found, recorded, "run with UPDATE=1 if the help was meant to change");
-}
 
 #[test]
 fn help_is_wrapped_to_the_terminal_38() {
