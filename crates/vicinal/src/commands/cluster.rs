@@ -34,7 +34,7 @@ be written. While it is held, a release with that level can still open the data.
 const HOLD_EXAMPLES: &str = "\
 Examples:
   vicinal cluster hold          at the level in force, before you install a new release
-  vicinal cluster hold 5        at the level of Vicinal 0.8.0
+  vicinal cluster hold 5        so that a release with level 5 can still open the data
 
 Requests that need a higher level are refused until `vicinal cluster upgrade`.";
 
