@@ -9,7 +9,7 @@ use crate::start_error::StartError;
 use std::hash::{BuildHasher as _, RandomState};
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
@@ -92,17 +92,9 @@ impl Server {
             Some(member) => member.enter(&grpc, http_addr, handshakes.clone(), opening).await?,
             None => opening.await?,
         };
-        let Opened { engine, auth, peers } = opened;
+        let (engine, auth) = (opened.engine.clone(), Arc::clone(&opened.auth));
         let connections = Arc::new(Connections::new(config.limits.max_connections));
-        let parts = ServiceParts {
-            engine: engine.clone(),
-            auth: Arc::clone(&auth),
-            peers,
-            connections: Arc::clone(&connections),
-            clock: Arc::clone(&clock),
-            started,
-        };
-        let service = Arc::new(Service::new(&config, parts));
+        let service = opened.service(&config, &connections, &clock, started);
         let door = door(&config, &service).await?;
         let health = door.health.clone();
         if let Some(member) = &membership {
@@ -367,6 +359,21 @@ struct Opened {
     engine: Engine,
     auth: Arc<Auth>,
     peers: Option<Arc<Peers>>,
+}
+
+impl Opened {
+    fn service(
+        self,
+        config: &Config,
+        connections: &Arc<Connections>,
+        clock: &Arc<dyn Clock>,
+        started: Instant,
+    ) -> Arc<Service> {
+        let Self { engine, auth, peers } = self;
+        let (connections, clock) = (Arc::clone(connections), Arc::clone(clock));
+        let parts = ServiceParts { engine, auth, peers, connections, clock, started };
+        Arc::new(Service::new(config, parts))
+    }
 }
 
 async fn open(
