@@ -93,13 +93,16 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("client", &["api", "types"]),
     ("python", &["api", "client"]),
     ("files", &["types", "filter", "client"]),
-    ("terminal", &["types", "filter", "client", "files"]),
+    ("terminal", &["types", "filter", "config", "client", "files"]),
+    ("commands", &["types", "storage", "filter", "access", "client", "files", "terminal"]),
+    ("import", &["types", "access", "client", "files", "terminal"]),
     ("bench", &["types", "storage", "index", "gpu", "planner", "client", "files", "terminal"]),
+    ("tune", &["types", "index", "planner", "config", "client", "files", "terminal", "bench"]),
     (
         "vicinal",
         &[
-            "types", "distance", "storage", "filter", "index", "planner", "server", "client",
-            "files", "terminal", "bench", "access", "config",
+            "types", "storage", "planner", "access", "config", "server", "client", "files",
+            "terminal", "commands", "import", "bench", "tune",
         ],
     ),
     // Tests of several crates, in folders of tests/.

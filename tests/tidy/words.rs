@@ -6,13 +6,16 @@ use crate::offence::Offence;
 use crate::source::{closing, mask, tokens};
 
 /// Where `async` is allowed: at the edge of the process.
-const ASYNC_HOMES: [&str; 8] = [
+const ASYNC_HOMES: [&str; 11] = [
     "clients/",
     "crates/api/",
     "crates/client/",
     "crates/server/",
     "crates/terminal/",
+    "crates/commands/",
+    "crates/import/",
     "crates/bench/",
+    "crates/tune/",
     "crates/vicinal/",
     "tests/",
 ];

@@ -10,6 +10,7 @@ use crate::route::{Attempts, Nodes, Routing, Target};
 use crate::session::Session;
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
+use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -458,6 +459,18 @@ impl ClientBuilder {
     /// # Errors
     /// [`Error::Address`], [`Error::Unreachable`], or [`Error::Invalid`] for the credentials.
     pub async fn connect(self, address: &str) -> Result<Client> {
+        self.connect_boxed(address).await
+    }
+
+    /// The body of an `async fn` is compiled in each crate that calls it. The box keeps it here.
+    fn connect_boxed(
+        self,
+        address: &str,
+    ) -> Pin<Box<dyn Future<Output = Result<Client>> + Send + '_>> {
+        Box::pin(self.reach(address))
+    }
+
+    async fn reach(self, address: &str) -> Result<Client> {
         let key_source = self.link.credentials.source.clone();
         if let Some(source) = &key_source {
             source.refresh().await?;

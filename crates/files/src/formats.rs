@@ -8,6 +8,7 @@ mod json;
 mod table;
 mod words;
 
+pub(crate) use arrow::DECLARATION;
 pub(crate) use table::{Field, Header, Table};
 
 use crate::error::{FileError, Result};

@@ -10,6 +10,8 @@
 //! [`VectorFile`] is the short way for commands that only need vectors. Values typed on the command
 //! line go through the same parsers as values in files: [`parse_vector`] and [`parse_value`].
 //!
+//! [`ParquetWriter`] goes the other way, for exports.
+//!
 //! No step holds a whole file in memory. Nothing here prints or talks to a server.
 
 #![forbid(unsafe_code)]
@@ -26,6 +28,7 @@ mod source;
 
 mod layout;
 mod matrix;
+mod parquet_writer;
 mod reader;
 mod repeats;
 
@@ -33,6 +36,7 @@ pub use error::{BadRow, FileError, Place};
 pub use layout::{Choices, IdSource, Layout, Purpose, ScalarColumn, VectorChoice, VectorColumn};
 pub use matrix::{Matrix, Role, VectorFile};
 pub use options::{Arrangement, Decimal, Format, Quote, ReadOptions};
+pub use parquet_writer::ParquetWriter;
 pub use reader::{Batch, Chunk, ChunkSize, Reader};
 pub use repeats::Repeats;
 pub use source::Source;

@@ -165,3 +165,29 @@ pub fn split_ids(arguments: &[String], spec: &CollectionSpec) -> Vec<String> {
     // An update without ids would mean all rows.
     if ids.is_empty() { arguments.to_vec() } else { ids }
 }
+
+/// Parses a duration into milliseconds.
+pub fn millis(text: &str) -> Result<u32, &'static str> {
+    let number = text.trim_end_matches(|letter: char| letter.is_ascii_alphabetic());
+    let factor = match &text[number.len()..] {
+        "ms" => 1,
+        "s" => 1_000,
+        "min" => 60_000,
+        _ => 0,
+    };
+    let millis = number.parse().ok().and_then(|number: u32| number.checked_mul(factor));
+    millis.filter(|millis| *millis > 0).ok_or("write a whole number of ms, s or min: 50ms")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_has_a_unit() {
+        assert_eq!((millis("50ms"), millis("2s"), millis("1min")), (Ok(50), Ok(2_000), Ok(60_000)));
+        for wrong in ["50", "0s", "-1s", "1.5s", "ms", "", "2 s", "3h", "99999min", "5µs"] {
+            assert!(millis(wrong).is_err(), "{wrong}");
+        }
+    }
+}

@@ -1,11 +1,13 @@
-//! The parts that all commands of `vicinal` share: output, failures, common flags and the
-//! connection to a server.
+//! The parts that all commands of `vicinal` share: output, failures, common flags, the file that
+//! declares a collection, and the connection to a server.
 
 #![forbid(unsafe_code)]
 
+pub mod collection_file;
 pub mod connection;
 pub mod credentials;
 pub mod failure;
+pub mod filter;
 pub mod flags;
 pub mod indexing;
 pub mod output;

@@ -1,14 +1,15 @@
 //! The commands and their help.
 
-use crate::commands::access::{audit, keys, roles, users, whoami};
-use crate::commands::{
-    aggregate, alias, apply, calibrate, cluster, count, delete, demo, describe, drop, explain,
-    export, flush, get, health, import, inspect, list, machine, scroll, search, serve, snapshot,
-    stats, tune, update, verify,
-};
-use crate::failure::Failure;
-use crate::output;
+use crate::commands::{audit, calibrate, cluster, demo, machine, serve, verify};
 use clap::{CommandFactory as _, FromArgMatches as _};
+use vicinal_commands::access::{keys, roles, users, whoami};
+use vicinal_commands::{
+    aggregate, alias, apply, count, delete, describe, drop, explain, export, flush, get, health,
+    list, scroll, search, snapshot, stats, update,
+};
+use vicinal_import::{import, inspect};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output;
 
 /// Vicinal: a vector similarity search database server.
 #[derive(Debug, clap::Parser)]
@@ -170,8 +171,8 @@ enum Command {
     Calibrate(calibrate::Args),
 
     /// Find the best index parameters for a collection or a file of vectors.
-    #[command(after_help = tune::EXAMPLES)]
-    Tune(tune::Args),
+    #[command(after_help = vicinal_tune::EXAMPLES)]
+    Tune(vicinal_tune::Args),
 
     /// Measure an index in process, or a server under load.
     #[command(after_help = vicinal_bench::EXAMPLES)]
@@ -252,7 +253,7 @@ impl Cli {
             Command::Cluster(args) => cluster::run(&args),
             Command::Machine(args) => machine::run(&args),
             Command::Calibrate(args) => calibrate::run(&args),
-            Command::Tune(args) => tune::run(&args),
+            Command::Tune(args) => vicinal_tune::run(&args),
             Command::Bench(args) => vicinal_bench::run(&args, vicinal_server::held_bytes),
         }
     }

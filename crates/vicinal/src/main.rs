@@ -8,15 +8,9 @@
 mod cli;
 mod commands;
 
-mod collection_file;
-mod file_flags;
-mod filter;
-mod reading;
-mod recall;
-
-use failure::Failure;
 use std::process::ExitCode;
-use vicinal_terminal::{connection, failure, indexing, output};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output;
 
 fn main() -> ExitCode {
     match cli::Cli::from_arguments().run() {

@@ -20,7 +20,7 @@ use std::fs::File;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// The key under which an export keeps the collection's YAML.
-const DECLARATION: &str = "vicinal.declaration";
+pub(crate) const DECLARATION: &str = "vicinal.declaration";
 
 /// Decoded bytes of a batch from Parquet, about.
 const BATCH_BYTES: u64 = 4 << 20;

@@ -1,11 +1,11 @@
 //! `vicinal calibrate`.
 
 use super::machine;
-use crate::failure::Failure;
 use std::path::PathBuf;
 use std::sync::Arc;
 use vicinal_server::calibrate;
 use vicinal_storage::{Disk, FileDisk};
+use vicinal_terminal::failure::Failure;
 use vicinal_types::SystemClock;
 
 pub(crate) const EXAMPLES: &str = "\

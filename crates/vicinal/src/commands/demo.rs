@@ -5,17 +5,17 @@ mod measure;
 mod nodes;
 mod words;
 
-use super::import::{self, Loaded};
-use crate::connection::block_on;
-use crate::failure::Failure;
-use crate::output::{self, Align, Grid};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tempfile::TempDir;
 use vicinal_client::{Client, Collection, Metric};
 use vicinal_config::Config;
 use vicinal_files::{Choices, ReadOptions, Source};
+use vicinal_import::plain::{Loaded, load_indexed};
 use vicinal_server::Server;
+use vicinal_terminal::connection::block_on;
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output::{self, Align, Grid};
 use vicinal_types::SystemClock;
 use words::Words;
 
@@ -144,8 +144,7 @@ async fn show(address: &str, data: Option<&Path>, words: &Words) -> Result<(), F
 /// Loads the words, and waits until they are indexed.
 async fn load(client: &Client, data: Option<&Path>) -> Result<Collection, Failure> {
     let choices = Choices { metric: Some(Metric::Cosine), ..Choices::default() };
-    let options = import::Options { choices, wait_indexed: true, ..import::Options::default() };
-    print_loaded(&import::load(client, COLLECTION, open(data)?, &options).await?)?;
+    print_loaded(&load_indexed(client, COLLECTION, open(data)?, choices).await?)?;
     Ok(client.collection(COLLECTION))
 }
 

@@ -2,8 +2,6 @@
 
 mod gpus;
 
-use crate::failure::Failure;
-use crate::output::{self, Align, Grid};
 use gpus::Gpus;
 use serde::Serialize;
 use std::path::PathBuf;
@@ -11,6 +9,8 @@ use vicinal_planner::{KernelTime, MachineProfile};
 use vicinal_server::{Measured, machine_figures};
 use vicinal_storage::FileDisk;
 use vicinal_terminal::credentials::Credentials;
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output::{self, Align, Grid};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:

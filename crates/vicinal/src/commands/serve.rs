@@ -1,9 +1,9 @@
 //! `vicinal serve`.
 
-use crate::failure::Failure;
-use crate::output;
 use std::path::{Path, PathBuf};
 use vicinal_config::{Config, Loaded};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:

@@ -1,12 +1,12 @@
 //! `vicinal verify`.
 
-use crate::failure::Failure;
-use crate::output::{self, Align, Grid};
 use serde_json::json;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use vicinal_server::{Verification, VerifiedFile, give_up_damaged, verify};
 use vicinal_storage::{Disk, FileDisk};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output::{self, Align, Grid};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:

@@ -1,10 +1,10 @@
 //! `vicinal cluster fork`.
 
-use crate::failure::Failure;
-use crate::output;
 use serde_json::json;
 use std::path::PathBuf;
 use vicinal_storage::FileDisk;
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output;
 
 pub(super) const EXAMPLES: &str = "\
 Examples:

@@ -1,14 +1,13 @@
-//! `vicinal cluster secret`, `init` and `invite`: the ways into a cluster.
+//! `vicinal cluster secret` and `init`: founding a cluster.
 
-use super::flags::Args;
-use crate::connection::block_on;
-use crate::failure::Failure;
-use crate::output;
-use crate::reading::millis;
 use serde_json::json;
 use std::path::PathBuf;
 use std::time::Duration;
 use vicinal_server::{InitOptions, Initialised};
+use vicinal_terminal::connection::block_on;
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::flags::millis;
+use vicinal_terminal::output;
 
 pub(super) const SECRET_EXAMPLES: &str = "\
 Examples:
@@ -24,14 +23,6 @@ Examples:
 
 All nodes in the `cluster.join` list must be running. It is safe to repeat: a cluster that exists
 stays as it is.";
-
-pub(super) const INVITE_EXAMPLES: &str = "\
-Examples:
-  vicinal cluster invite
-  vicinal cluster invite --json
-
-Save the output in a file, and start the new node with `vicinal serve --join ADDRESS --token-file
-FILE`. A token lets one node in. The server needs a peer port (`--cluster-address`).";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct InitArgs {
@@ -85,20 +76,4 @@ pub(super) fn init(args: &InitArgs) -> Result<(), Failure> {
         (false, true) => format!("the cluster exists already; its admin key is in {file}"),
         (false, false) => "the cluster exists already, and has given out its first key".to_owned(),
     })
-}
-
-pub(super) async fn invite(args: &Args) -> Result<(), Failure> {
-    let invited = args.connection.connect().await?.invite().await?;
-    if args.json {
-        return output::json(
-            &json!({ "token": invited.token, "valid_s": invited.valid_s, "join": invited.join }),
-        );
-    }
-    output::line(&invited.token)?;
-    output::note(format_args!(
-        "the token lets one node in within {} minutes: vicinal serve --join {} --token-file FILE",
-        invited.valid_s / 60,
-        invited.join.join(","),
-    ));
-    Ok(())
 }

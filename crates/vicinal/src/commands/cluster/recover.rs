@@ -1,12 +1,12 @@
 //! `vicinal cluster recover`.
 
-use crate::failure::Failure;
-use crate::output::{self, Align, Grid};
 use serde_json::json;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use vicinal_server::{GroupRecovery, Recovery, Survey};
 use vicinal_storage::{Disk, FileDisk, read_file, replace_file};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output::{self, Align, Grid};
 use vicinal_types::{GroupId, NodeId};
 
 pub(super) const EXAMPLES: &str = "\

@@ -2,9 +2,6 @@
 
 use super::nodes::{Node, STEP_LIMIT};
 use super::words::Words;
-use crate::commands::cluster::{Patience, lack, print_tables};
-use crate::failure::Failure;
-use crate::output;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -13,6 +10,9 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, sleep};
 use vicinal_client::proto::{ReadOptions, StatusResponse};
 use vicinal_client::{Client, Collection, Filter};
+use vicinal_commands::cluster::{Patience, lack, print_tables};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output;
 
 const NODE_COUNT: usize = 3;
 

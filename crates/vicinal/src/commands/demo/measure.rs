@@ -1,10 +1,10 @@
 //! Recall and latency, as a client sees them.
 
 use super::words::Words;
-use crate::failure::Failure;
 use std::collections::BTreeSet;
 use vicinal_bench::{Latencies, Percentiles};
 use vicinal_client::{Collection, Hits};
+use vicinal_terminal::failure::Failure;
 use vicinal_types::{Clock as _, SystemClock};
 
 /// Rows that serve as queries, evenly spread.

@@ -1,7 +1,5 @@
 //! Servers of the demo that run as processes of their own, so that one can be killed.
 
-use crate::commands::cluster::Patience;
-use crate::failure::Failure;
 use std::fs::OpenOptions;
 use std::io::Write as _;
 use std::net::TcpListener;
@@ -9,6 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 use vicinal_client::Client;
+use vicinal_commands::cluster::Patience;
+use vicinal_terminal::failure::Failure;
 
 /// The longest wait for a step of the demo. It allows for a slow build on a busy machine.
 pub(super) const STEP_LIMIT: Duration = Duration::from_secs(300);

@@ -1,10 +1,9 @@
 //! The rows of the demo's file that are searched for.
 
-use crate::commands::import::{BadRows, CHUNK, Options, lay_out};
-use crate::connection::block_on;
-use crate::failure::Failure;
 use vicinal_client::{RowId, Rows, Value, Vectors};
-use vicinal_files::{Reader, Source};
+use vicinal_files::Source;
+use vicinal_import::plain::{lay_out, read_all};
+use vicinal_terminal::failure::Failure;
 
 /// Words with their meanings and vectors.
 pub(super) struct Words {
@@ -15,9 +14,7 @@ pub(super) struct Words {
 impl Words {
     /// Reads the file; it is small.
     pub(super) fn read(mut source: Source) -> Result<Self, Failure> {
-        let options = Options::default();
-        source.survey()?;
-        let (layout, repeats) = block_on(lay_out(&mut source, None, &options))?;
+        let (layout, repeats) = lay_out(&mut source)?;
         let column = layout.vectors.first().map(|vector| vector.name.clone()).unwrap_or_default();
         for needed in ["word", "gloss"] {
             if !layout.scalars.iter().any(|scalar| scalar.name == needed) {
@@ -25,18 +22,7 @@ impl Words {
                 return Err(Failure::new(reason));
             }
         }
-        let mut all: Option<Rows> = None;
-        let mut bad = BadRows::new(&options.on_bad_row, &source)?;
-        let mut reader = Reader::new(source, layout, repeats);
-        while let Some(chunk) = reader.next_chunk(CHUNK)? {
-            bad.add(chunk.bad)?;
-            for batch in chunk.batches {
-                match &mut all {
-                    Some(all) => all.append(batch.rows)?,
-                    None => all = Some(batch.rows),
-                }
-            }
-        }
+        let all = read_all(source, layout, repeats)?;
         let rows = all.ok_or_else(|| Failure::new("the demo's file has no rows"))?;
         Ok(Self { rows, column })
     }

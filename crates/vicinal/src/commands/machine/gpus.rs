@@ -1,13 +1,14 @@
 //! The GPUs of a machine, or why searches use none.
 
-use super::super::{serve, stats};
-use crate::connection::block_on;
-use crate::failure::Failure;
-use crate::output::{self, Align, Grid};
+use super::super::serve;
 use serde_json::{Value, json};
 use std::path::Path;
 use vicinal_client::{ClientBuilder, proto};
+use vicinal_commands::stats;
 use vicinal_server::{FoundGpu, find_gpus};
+use vicinal_terminal::connection::block_on;
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output::{self, Align, Grid};
 
 /// The GPUs to report.
 pub(super) enum Gpus {

@@ -1,0 +1,115 @@
+//! `vicinal apply`.
+
+use serde_json::json;
+use std::path::PathBuf;
+use vicinal_client::Apply;
+use vicinal_client::proto::ApplyCollectionResponse;
+use vicinal_terminal::collection_file::CollectionFile;
+use vicinal_terminal::connection::{Connection, block_on};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::indexing;
+use vicinal_terminal::output::{self, Align, Grid};
+
+/// Examples for the help.
+pub const EXAMPLES: &str = "\
+Examples:
+  vicinal apply -f configs/collection.yaml
+  vicinal apply -f configs/collection.yaml --dry-run       only show the difference
+  vicinal apply -f configs/collection.yaml --drop-columns  drop columns that are not in it
+  vicinal apply -f configs/collection.yaml --wait          until live segments are re-indexed";
+
+/// The arguments of `vicinal apply`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(flatten)]
+    connection: Connection,
+
+    /// The file that declares the collection.
+    #[arg(long, short = 'f', value_name = "FILE")]
+    file: PathBuf,
+
+    /// Only show what would change.
+    #[arg(long)]
+    dry_run: bool,
+
+    /// Drop columns that are missing from the file. This deletes their values.
+    #[arg(long)]
+    drop_columns: bool,
+
+    /// Wait with a progress bar until live segments are re-indexed. This is the default on a
+    /// terminal.
+    #[arg(long, conflicts_with = "no_wait")]
+    wait: bool,
+
+    /// Do not wait for re-indexing. This is the default when the output is not a terminal.
+    #[arg(long)]
+    no_wait: bool,
+
+    /// Print JSON.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Runs the command.
+pub fn run(args: &Args) -> Result<(), Failure> {
+    let file = CollectionFile::read(&args.file)?;
+    let spec = file.spec()?;
+    block_on(async {
+        let mut client = args.connection.connect().await?;
+        if let Some(database) = &file.database {
+            client = client.with_database(database);
+        }
+        let apply = match (args.dry_run, args.drop_columns) {
+            (true, _) => Apply::DryRun,
+            (false, true) => Apply::DroppingColumns,
+            (false, false) => Apply::Now,
+        };
+        let applied = client.apply(spec, apply).await?;
+        if args.json {
+            print_json(args, &file.collection, &applied)?;
+        } else {
+            print_table(args, &file.collection, &applied)?;
+        }
+        let waits = args.wait || (output::is_terminal() && !args.no_wait);
+        if waits && !args.dry_run && applied.segments_to_reindex > 0 {
+            indexing::wait(&client.collection(&file.collection)).await?;
+            if !args.json {
+                output::line("every segment has its new index")?;
+            }
+        }
+        Ok(())
+    })
+}
+
+fn print_json(args: &Args, name: &str, applied: &ApplyCollectionResponse) -> Result<(), Failure> {
+    let changes = applied.changes.iter();
+    let changes = changes
+        .map(|change| json!({ "field": change.field, "from": change.from, "to": change.to }));
+    output::json(&json!({
+        "collection": name,
+        "dry_run": args.dry_run,
+        "created": applied.created,
+        "changes": changes.collect::<Vec<_>>(),
+        "segments_to_reindex": applied.segments_to_reindex,
+    }))
+}
+
+fn print_table(args: &Args, name: &str, applied: &ApplyCollectionResponse) -> Result<(), Failure> {
+    let would = if args.dry_run { "would be " } else { "" };
+    if applied.created {
+        return output::line(format_args!("collection `{name}` {would}created"));
+    }
+    if applied.changes.is_empty() {
+        return output::line(format_args!("collection `{name}` is as declared"));
+    }
+    let columns = [("field", Align::Left), ("from", Align::Right), ("to", Align::Right)];
+    let mut grid = Grid::new(&columns);
+    for change in &applied.changes {
+        grid.row([change.field.clone(), change.from.clone(), change.to.clone()]);
+    }
+    grid.print()?;
+    let segments = applied.segments_to_reindex;
+    output::line(format_args!(
+        "collection `{name}` {would}changed; {segments} segments {would}indexed anew"
+    ))
+}

@@ -1,0 +1,92 @@
+//! `vicinal cluster drain` and `remove`.
+
+use super::flags::Args;
+use super::waiting::Patience;
+use serde_json::json;
+use vicinal_client::Removal;
+use vicinal_client::proto::{NodeState, StatusResponse};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output;
+
+pub(super) const DRAIN_EXAMPLES: &str = "\
+Examples:
+  vicinal cluster drain 3 --wait      until node 3 can be removed
+  vicinal cluster drain 3 --undo
+
+The node serves on meanwhile. Its replicas need other nodes to go to, so add a new node first.";
+
+pub(super) const REMOVE_EXAMPLES: &str = "\
+Examples:
+  vicinal cluster remove 3            after it has been drained
+  vicinal cluster remove 3 --force    a node that will not come back
+
+A removed node cannot return. With an empty directory it can join again, under a new number.";
+
+#[derive(Debug, clap::Args)]
+pub struct DrainArgs {
+    /// The node's number, as `vicinal cluster status` shows it.
+    node: u64,
+
+    /// Let the node hold replicas again.
+    #[arg(long, conflicts_with = "wait")]
+    undo: bool,
+
+    /// Wait until it is drained.
+    #[arg(long)]
+    wait: bool,
+
+    #[command(flatten)]
+    patience: Patience,
+
+    #[command(flatten)]
+    common: Args,
+}
+
+#[derive(Debug, clap::Args)]
+pub struct RemoveArgs {
+    /// The node's number, as `vicinal cluster status` shows it.
+    node: u64,
+
+    /// Remove it although it has replicas. They are made anew from the other replicas.
+    #[arg(long)]
+    force: bool,
+
+    #[command(flatten)]
+    common: Args,
+}
+
+pub(super) async fn drain(args: &DrainArgs) -> Result<(), Failure> {
+    let (client, node) = (args.common.connection.connect().await?, args.node);
+    let (state, text) = if args.undo {
+        client.undrain(node).await?;
+        ("up", "may hold replicas again".to_owned())
+    } else if args.wait {
+        client.drain(node).await?;
+        args.patience.until(|| client.cluster_status(), |now| not_drained(now, node)).await?;
+        ("drained", format!("is drained; `vicinal cluster remove {node}` takes it out"))
+    } else {
+        client.drain(node).await?;
+        ("draining", "is being drained; `vicinal cluster status` shows the moves".to_owned())
+    };
+    if args.common.json {
+        return output::json(&json!({ "node_id": node, "state": state }));
+    }
+    output::line(format_args!("node {node} {text}"))
+}
+
+fn not_drained(status: &StatusResponse, node: u64) -> Option<String> {
+    let found = status.nodes.iter().find(|of| of.node_id == node)?;
+    let is_moving = status.moves.iter().any(|of| of.from_node == node);
+    let hint = if is_moving { "" } else { ", and none is moving; is there a node to take them?" };
+    (found.state() != NodeState::Drained)
+        .then(|| format!("node {node} still has {} replicas{hint}", found.replicas))
+}
+
+pub(super) async fn remove(args: &RemoveArgs) -> Result<(), Failure> {
+    let removal = if args.force { Removal::Forced } else { Removal::Drained };
+    args.common.connection.connect().await?.remove_node(args.node, removal).await?;
+    if args.common.json {
+        return output::json(&json!({ "node_id": args.node, "state": "removed" }));
+    }
+    output::line(format_args!("node {} is removed; stop it and delete its directory", args.node))
+}

@@ -1,0 +1,307 @@
+//! `vicinal describe`.
+
+mod choices;
+mod shards;
+mod values;
+
+pub(crate) use shards::shards_json;
+
+use crate::reading::print_missing;
+use choices::{forecast_json, profile_json, queries_json};
+use serde_json::{Value, json};
+use values::spread_json;
+use vicinal_client::proto::{
+    CalibrationPoint, CollectionSpec, Consistency, DescribeCollectionResponse, IdType, ReadOptions,
+    ScalarColumn, SegmentDescription, SegmentIndex, SegmentState, VectorColumn,
+};
+use vicinal_client::{
+    ColumnIndex, ScalarType, column_index, default_value, default_vector, index_spec, scalar_type,
+    vector_type,
+};
+use vicinal_terminal::connection::{Target, block_on};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output::{self, Align, Grid};
+
+/// Examples for the help.
+pub const EXAMPLES: &str = "\
+Examples:
+  vicinal describe -c words
+  vicinal describe -c words --json
+  vicinal describe -c words --json --local      the replicas of one node, with their digests";
+
+/// The arguments of `vicinal describe`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(flatten)]
+    target: Target,
+
+    /// In a cluster, describe only the replicas on the node at --address.
+    #[arg(long)]
+    local: bool,
+
+    /// Print JSON.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Runs the command.
+pub fn run(args: &Args) -> Result<(), Failure> {
+    block_on(async {
+        if args.local && args.target.connection.address.contains(',') {
+            return Err(Failure::new("--local describes one node; give only its address"));
+        }
+        let collection = args.target.connect().await?;
+        let described = if args.local {
+            collection.describe_local().await
+        } else {
+            collection.describe().await
+        }?;
+        // If counting fails right now, still show the rest. It must not wait for a majority.
+        let mut options = ReadOptions { partial_ok: true, placed: true, ..Default::default() };
+        options.set_consistency(Consistency::Eventual);
+        let counted = collection.count_with(None, options).await.ok();
+        let missing_rows = counted.map_or_else(Vec::new, |counted| counted.missing_rows);
+        if args.json {
+            return print_json(&described, &missing_rows);
+        }
+        print_tables(&described)?;
+        print_missing(&missing_rows, output::Form::Text)
+    })
+}
+
+/// The lower-case name behind a message's enum: `ELEMENT_TYPE_F16` is `f16`.
+fn short(name: &str, prefix: &str) -> String {
+    name.trim_start_matches(prefix).to_ascii_lowercase()
+}
+
+/// The metric by the name that flags and declarations use.
+fn metric(column: &VectorColumn) -> &'static str {
+    vector_type(column).map_or("unknown", |kind| kind.metric().name())
+}
+
+/// The type of a scalar column by the name that declarations use.
+fn scalar_name(column: &ScalarColumn) -> &'static str {
+    scalar_type(column).map_or("unknown", ScalarType::name)
+}
+
+/// The index that was declared for a scalar column.
+fn declared_index(column: &ScalarColumn) -> &'static str {
+    column_index(column).map_or("unknown", ColumnIndex::name)
+}
+
+fn state(segment: &SegmentDescription) -> String {
+    match segment.state() {
+        SegmentState::Unspecified => "unknown",
+        SegmentState::Growing => "growing",
+        SegmentState::Frozen => "frozen",
+        SegmentState::Sealed => "sealed",
+    }
+    .to_owned()
+}
+
+/// The index that was declared, with the parameters that have an effect.
+fn declared(column: &VectorColumn) -> String {
+    index_spec(column).map_or_else(|_| "unknown".to_owned(), |index| index.to_string())
+}
+
+fn print_json(
+    described: &DescribeCollectionResponse,
+    missing_rows: &[String],
+) -> Result<(), Failure> {
+    let spec = described.spec.clone().unwrap_or_default();
+    let vectors = spec.vectors.iter().map(|column| {
+        json!({
+            "name": column.name,
+            "dimension": column.dimension,
+            "element": short(column.element().as_str_name(), "ELEMENT_TYPE_"),
+            "metric": metric(column),
+            "index": declared(column),
+            "nullable": column.nullable,
+            "is_default": default_vector(&spec) == Some(column),
+        })
+    });
+    let columns = spec.columns.iter().map(|column| {
+        json!({
+            "name": column.name,
+            "type": scalar_name(column),
+            "nullable": column.nullable,
+            "default": default_value(column),
+            "index": declared_index(column),
+        })
+    });
+    let segments = described.segments.iter().map(segment_json);
+    output::json(&json!({
+        "collection": spec.name,
+        "collection_id": described.collection_id,
+        "id_type": short(spec.id_type().as_str_name(), "ID_TYPE_"),
+        "rows": described.rows,
+        "fully_indexed": described.fully_indexed,
+        "missing_rows": missing_rows,
+        "log_bytes": described.log_bytes,
+        "queries": described.queries.as_ref().map(queries_json),
+        "aliases": described.aliases,
+        "vectors": vectors.collect::<Vec<_>>(),
+        "columns": columns.collect::<Vec<_>>(),
+        "ttl": spec.ttl.as_ref().map(|ttl| json!({ "column": ttl.column })),
+        "replicas": (spec.replicas > 0).then_some(spec.replicas),
+        "readers": spec.readers,
+        "shards": shards_json(&described.shards),
+        "segments": segments.collect::<Vec<_>>(),
+    }))
+}
+
+fn segment_json(segment: &SegmentDescription) -> Value {
+    let indexes = segment.indexes.iter().map(|index| {
+        let pair = |point: &CalibrationPoint| json!([point.effort, point.recall]);
+        let curve = index.calibration.iter().map(pair);
+        let live = index.live_calibration.iter().map(pair);
+        json!({
+            "column": index.column, "index": index.index, "building": index.building,
+            "progress": index.progress, "bytes": index.bytes, "reason": index.reason,
+            "calibration": curve.collect::<Vec<_>>(),
+            "live_queries": index.live_queries,
+            "live_calibration": live.collect::<Vec<_>>(),
+            "forecasts": index.forecasts.iter().map(forecast_json).collect::<Vec<_>>(),
+            "profile": index.profile.as_ref().map(profile_json),
+            "distinct_values": index.distinct_values,
+            "spread": index.spread.as_ref().map(spread_json),
+        })
+    });
+    json!({
+        "shard": segment.shard, "segment": segment.segment, "state": state(segment),
+        "rows": segment.rows, "deleted_rows": segment.deleted_rows, "bytes": segment.bytes,
+        "digest": Some(&segment.digest).filter(|digest| !digest.is_empty()),
+        "indexes": indexes.collect::<Vec<_>>(),
+    })
+}
+
+fn print_tables(described: &DescribeCollectionResponse) -> Result<(), Failure> {
+    let spec = described.spec.clone().unwrap_or_default();
+    let indexed = if described.fully_indexed { "fully indexed" } else { "being indexed" };
+    output::line(format_args!(
+        "collection {}  (number {}, {} rows, {indexed}, {} of log)",
+        spec.name,
+        described.collection_id,
+        output::count(described.rows),
+        output::bytes(described.log_bytes),
+    ))?;
+    if !described.aliases.is_empty() {
+        output::line(format_args!("aliases    {}", described.aliases.join(" ")))?;
+    }
+    if let Some(ttl) = &spec.ttl {
+        output::line(format_args!("ttl        rows expire at their {}", ttl.column))?;
+    }
+    for (name, count) in [("replicas", spec.replicas), ("readers", spec.readers)] {
+        if count > 0 {
+            output::line(format_args!("{name:<10} {count} of each shard"))?;
+        }
+    }
+    output::line("")?;
+    print_columns(&spec)?;
+    shards::print(&described.shards)?;
+    if described.segments.is_empty() {
+        return Ok(());
+    }
+    output::line("")?;
+    print_segments(&described.segments)?;
+    values::print(described)?;
+    choices::print(described)?;
+    print_calibration(&described.segments)
+}
+
+fn print_columns(spec: &CollectionSpec) -> Result<(), Failure> {
+    let columns = [("column", Align::Left), ("type", Align::Left), ("index", Align::Left)];
+    let mut grid = Grid::new(&columns);
+    let id = if spec.id_type() == IdType::String { "string" } else { "int64" };
+    grid.row(["id".to_owned(), id.to_owned(), String::new()]);
+    for column in &spec.vectors {
+        let element = short(column.element().as_str_name(), "ELEMENT_TYPE_");
+        let nullable = if column.nullable { ", nullable" } else { "" };
+        let is_default = spec.vectors.len() > 1 && default_vector(spec) == Some(column);
+        let default = if is_default { ", default" } else { "" };
+        let kind =
+            format!("{element} × {}, {}{nullable}{default}", column.dimension, metric(column));
+        grid.row([column.name.clone(), kind, declared(column)]);
+    }
+    for column in &spec.columns {
+        let kind = scalar_name(column);
+        let nullable = if column.nullable { ", nullable" } else { "" };
+        let default = default_value(column);
+        let default = default.map_or_else(String::new, |value| format!(", default {value}"));
+        let kind = format!("{kind}{nullable}{default}");
+        grid.row([column.name.clone(), kind, declared_index(column).to_owned()]);
+    }
+    grid.print()
+}
+
+fn print_segments(segments: &[SegmentDescription]) -> Result<(), Failure> {
+    let mut grid = Grid::new(&[
+        ("segment", Align::Right),
+        ("state", Align::Left),
+        ("rows", Align::Right),
+        ("deleted", Align::Right),
+        ("bytes", Align::Right),
+        ("column", Align::Left),
+        ("index", Align::Left),
+        ("index bytes", Align::Right),
+        ("why", Align::Left),
+    ]);
+    for segment in segments {
+        let none = SegmentIndex::default();
+        let indexes = if segment.indexes.is_empty() { &[none][..] } else { &segment.indexes };
+        for index in indexes {
+            let searched = if index.building.is_empty() {
+                index.index.clone()
+            } else {
+                let percent = index.progress * 100.0;
+                format!("{} → {} {percent:.0} %", index.index, index.building)
+            };
+            grid.row([
+                format!("{}.{}", segment.shard, segment.segment),
+                state(segment),
+                output::count(segment.rows),
+                output::count(segment.deleted_rows),
+                output::bytes(segment.bytes),
+                index.column.clone(),
+                searched,
+                output::bytes(index.bytes),
+                index.reason.clone(),
+            ]);
+        }
+    }
+    grid.print()
+}
+
+/// Prints recall@10 by effort, as measured when the indexes were built. If user queries have been
+/// replayed since, also prints the combined curve.
+fn print_calibration(segments: &[SegmentDescription]) -> Result<(), Failure> {
+    let calibrated = segments.iter().flat_map(|segment| {
+        let indexes = segment.indexes.iter().filter(|index| !index.calibration.is_empty());
+        indexes.map(move |index| (segment, index))
+    });
+    let mut calibrated = calibrated.peekable();
+    if calibrated.peek().is_none() {
+        return Ok(());
+    }
+    output::line("")?;
+    let columns = [
+        ("segment", Align::Right),
+        ("column", Align::Left),
+        ("of", Align::Left),
+        ("recall@10 by effort", Align::Left),
+    ];
+    let mut grid = Grid::new(&columns);
+    for (segment, index) in calibrated {
+        let mut row = |of: String, points: &[CalibrationPoint]| {
+            let points =
+                points.iter().map(|point| format!("{}: {:.3}", point.effort, point.recall));
+            let segment = format!("{}.{}", segment.shard, segment.segment);
+            grid.row([segment, index.column.clone(), of, points.collect::<Vec<_>>().join("  ")]);
+        };
+        row("rows".to_owned(), &index.calibration);
+        if index.live_queries > 0 {
+            row(format!("{} queries", index.live_queries), &index.live_calibration);
+        }
+    }
+    grid.print()
+}

@@ -1,0 +1,203 @@
+//! `vicinal export`.
+
+mod destination;
+mod text_file;
+
+use destination::{Destination, Existing};
+use serde_json::json;
+use std::io::{self, ErrorKind, Write as _};
+use std::path::{Path, PathBuf};
+use text_file::{Syntax, TextFile};
+use vicinal_client::proto::ReadOptions;
+use vicinal_client::{Export, Rows};
+use vicinal_files::ParquetWriter;
+use vicinal_terminal::collection_file::printing;
+use vicinal_terminal::connection::{Target, block_on};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::filter::FilterArgs;
+use vicinal_terminal::flags::ReplicaArgs;
+use vicinal_terminal::output;
+
+/// Examples for the help.
+pub const EXAMPLES: &str = "\
+Examples:
+  vicinal export -c words words.parquet         rows and declaration in one file
+  vicinal export -c words words.csv --declaration words.yaml
+  vicinal export -c words few.jsonl --filter 'relations >= 10'
+  vicinal export -c words - --format csv        to standard output";
+
+/// The arguments of `vicinal export`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(flatten)]
+    target: Target,
+
+    /// The file to write: .parquet, .csv or .jsonl. `-` is standard output.
+    file: PathBuf,
+
+    /// The format, if the file's ending does not say it.
+    #[arg(long, ignore_case = true)]
+    format: Option<Format>,
+
+    /// Also write the collection's declaration to this file, for `vicinal apply`.
+    #[arg(long, value_name = "FILE.yaml")]
+    declaration: Option<PathBuf>,
+
+    #[command(flatten)]
+    filter: FilterArgs,
+
+    /// Replace files that exist.
+    #[arg(long)]
+    overwrite: bool,
+
+    /// Leave out the rows of damaged segments, and say which. Otherwise damage is an error.
+    #[arg(long)]
+    partial_ok: bool,
+
+    #[command(flatten)]
+    replicas: ReplicaArgs,
+
+    /// Print the summary as JSON.
+    #[arg(long)]
+    json: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+enum Format {
+    Parquet,
+    Csv,
+    #[value(alias = "ndjson")]
+    Jsonl,
+    SpreadsheetCsv,
+}
+
+/// Runs the command.
+pub fn run(args: &Args) -> Result<(), Failure> {
+    let format = args.format.map_or_else(|| format_of(&args.file), Ok)?;
+    if args.declaration.as_ref() == Some(&args.file) {
+        return Err(Failure::file(
+            &args.file,
+            "is named for both rows and declaration; give two files",
+        ));
+    }
+    let is_piped = args.declaration.iter().chain([&args.file]).any(|path| path == Path::new("-"));
+    if is_piped && args.json {
+        return Err(Failure::new(
+            "the export goes to standard output; leave out --json, or name a file",
+        ));
+    }
+    let existing = if args.overwrite { Existing::Replace } else { Existing::Refuse };
+    let rows = Destination::open(&args.file, existing)?;
+    if format == Format::Parquet && rows.is_terminal() {
+        return Err(Failure::new(
+            "Parquet is not written to a terminal; name a file, or use a pipe",
+        ));
+    }
+    let declaration =
+        args.declaration.as_deref().map(|path| Destination::open(path, existing)).transpose()?;
+    // Catching Ctrl-C lets the unfinished file be removed. A write to a pipe may block, so there
+    // the signal keeps its usual effect.
+    let is_temporary = rows.is_temporary();
+    block_on(async {
+        tokio::select! {
+            outcome = export(args, format, rows, declaration) => outcome,
+            Ok(()) = tokio::signal::ctrl_c(), if is_temporary => {
+                Err(Failure::file(&args.file, "was not written: the export was interrupted"))
+            }
+        }
+    })
+}
+
+fn format_of(path: &Path) -> Result<Format, Failure> {
+    match path.extension().unwrap_or_default().to_ascii_lowercase().to_str() {
+        Some("parquet" | "pq") => Ok(Format::Parquet),
+        Some("csv") => Ok(Format::Csv),
+        Some("jsonl" | "ndjson") => Ok(Format::Jsonl),
+        _ => Err(Failure::file(
+            path,
+            "the name does not say the format; end it with .parquet, .csv or .jsonl, or give --format",
+        )),
+    }
+}
+
+async fn export(
+    args: &Args,
+    format: Format,
+    mut rows: Destination,
+    declaration: Option<Destination>,
+) -> Result<(), Failure> {
+    let options = ReadOptions { partial_ok: args.partial_ok, ..args.replicas.options() };
+    let collection = args.target.connect().await?;
+    let mut export = collection.export_with(args.filter.filter()?, options).await?;
+    let yaml = printing::yaml(export.spec())?;
+    let failed = |error| write_failure(&args.file, &error);
+    let syntax = match format {
+        Format::Parquet => None,
+        Format::Csv => Some(Syntax::Csv),
+        Format::SpreadsheetCsv => Some(Syntax::SpreadsheetCsv),
+        Format::Jsonl => Some(Syntax::JsonLines),
+    };
+    if let Some(syntax) = syntax {
+        let mut file = TextFile::new(rows.file(), export.spec(), syntax).map_err(failed)?;
+        copy(&mut export, |page| file.write(page).map_err(failed)).await?;
+        let formula_count = file.finish().map_err(failed)?;
+        if formula_count > 0 && syntax == Syntax::Csv {
+            output::note(format_args!(
+                "a spreadsheet could run {} of the texts as formulas; use --format spreadsheet-csv to open the file in one",
+                output::count(formula_count)
+            ));
+        }
+    } else {
+        let mut file = ParquetWriter::new(rows.file(), export.spec(), &yaml).map_err(failed)?;
+        copy(&mut export, |page| file.write(page).map_err(failed)).await?;
+        file.finish().map_err(failed)?;
+    }
+    if let Some((mut declaration, path)) = declaration.zip(args.declaration.as_ref()) {
+        declaration
+            .file()
+            .write_all(yaml.as_bytes())
+            .map_err(|error| write_failure(path, &error))?;
+        declaration.finish()?;
+    }
+    rows.finish()?;
+    print_summary(args, &export)
+}
+
+async fn copy(
+    export: &mut Export,
+    mut write: impl FnMut(&Rows) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let bar = output::bar(export.row_count(), "exporting");
+    while let Some(page) = export.next_page().await? {
+        write(&page)?;
+        bar.inc(page.len() as u64);
+    }
+    bar.finish_and_clear();
+    Ok(())
+}
+
+fn write_failure(path: &Path, error: &io::Error) -> Failure {
+    if error.kind() == ErrorKind::BrokenPipe {
+        Failure::OutputClosed
+    } else {
+        Failure::file(path, error)
+    }
+}
+
+fn print_summary(args: &Args, export: &Export) -> Result<(), Failure> {
+    let (name, file) = (&export.spec().name, args.file.display());
+    if args.json {
+        return output::json(&json!({
+            "collection": name,
+            "file": file.to_string(),
+            "rows": export.row_count(),
+            "missing_rows": export.missing_rows(),
+        }));
+    }
+    let rows = output::count(export.row_count());
+    output::note(format_args!("exported {rows} rows of `{name}` to {file}"));
+    for missing in export.missing_rows() {
+        output::note(format_args!("incomplete: {missing}"));
+    }
+    Ok(())
+}

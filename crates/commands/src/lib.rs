@@ -1,0 +1,30 @@
+//! The commands of `vicinal` that talk to a server through the client.
+//!
+//! Each has one module with its flags, its examples and a function `run`. No `run` is `async`, so
+//! a command is compiled here and not again in the program.
+
+#![forbid(unsafe_code)]
+
+pub mod access;
+pub mod aggregate;
+pub mod alias;
+pub mod apply;
+pub mod cluster;
+pub mod count;
+pub mod delete;
+pub mod describe;
+pub mod drop;
+pub mod explain;
+pub mod export;
+pub mod flush;
+pub mod get;
+pub mod health;
+pub mod list;
+pub mod scroll;
+pub mod search;
+pub mod snapshot;
+pub mod stats;
+pub mod update;
+
+mod reading;
+mod recall;

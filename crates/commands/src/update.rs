@@ -1,0 +1,163 @@
+//! `vicinal update`.
+
+use serde_json::json;
+use vicinal_client::{Rows, ScalarType, Scalars, proto, scalar_type};
+use vicinal_files::{parse_value, scalars};
+use vicinal_terminal::connection::{Target, block_on, parse_ids};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::filter::FilterArgs;
+use vicinal_terminal::flags::session_text;
+use vicinal_terminal::flags::split_ids;
+use vicinal_terminal::output;
+
+/// Examples for the help.
+pub const EXAMPLES: &str = "\
+Examples:
+  vicinal update -c words 42 43 --set gloss='a lake'
+  vicinal update -c words 42 --filter 'version={v}' --param v=3 --set version=4
+  vicinal update -c words --filter 'relations<{least}' --param least=2 --set gloss=null";
+
+/// The arguments of `vicinal update`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(flatten)]
+    target: Target,
+
+    /// Ids of the rows to update. With --filter, only those that pass are updated. Without ids, all
+    /// rows that pass are updated.
+    #[arg(value_name = "ID", allow_negative_numbers = true, required_unless_present = "filter")]
+    ids: Vec<String>,
+
+    #[command(flatten)]
+    filter: FilterArgs,
+
+    /// A scalar column and its new value for all selected rows. Give a value of the column's type,
+    /// a JSON list for an array, or `null`. Quoted text is always a string.
+    #[arg(long = "set", value_name = "NAME=VALUE", required = true)]
+    sets: Vec<String>,
+
+    /// Print JSON.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Runs the command.
+pub fn run(args: &Args) -> Result<(), Failure> {
+    block_on(async {
+        let collection = args.target.connect().await?;
+        let spec = collection.describe().await?.spec.unwrap_or_default();
+        let ids = split_ids(&args.ids, &spec);
+        let filter = args.filter.filter()?;
+        let passing = if filter.is_some() { " that passes" } else { "" };
+        let answer = match filter {
+            Some(filter) if ids.is_empty() => {
+                let mut update = collection.update_where(filter);
+                for set in &args.sets {
+                    let (name, values) = parse_set(set, 1, &spec)?;
+                    update = update.column(name, values);
+                }
+                update.send().await?
+            }
+            filter => {
+                let mut rows = Rows::new(parse_ids(&ids, &spec)?);
+                for set in &args.sets {
+                    let (name, values) = parse_set(set, ids.len(), &spec)?;
+                    rows = rows.column(name, values);
+                }
+                match filter {
+                    None => collection.update(rows).await?,
+                    Some(filter) => collection.update_if(rows, filter).await?,
+                }
+            }
+        };
+        let missing: Vec<_> = answer.missing.iter().map(|at| &ids[*at as usize]).collect();
+        if args.json {
+            let (updated, session) = (answer.updated, session_text(&answer.positions));
+            return output::json(
+                &json!({ "updated": updated, "missing": missing, "session": session }),
+            );
+        }
+        output::note(format_args!("updated {} rows", output::count(answer.updated)));
+        for id in missing {
+            output::note(format_args!("there is no row {id}{passing}"));
+        }
+        Ok(())
+    })
+}
+
+/// The column of a `--set` and its value, `rows` times.
+fn parse_set<'a>(
+    set: &'a str,
+    rows: usize,
+    spec: &proto::CollectionSpec,
+) -> Result<(&'a str, Scalars), Failure> {
+    let Some((name, text)) = set.split_once('=') else {
+        return Err(Failure::new(format!("--set `{set}` is not of the form NAME=VALUE")));
+    };
+    let name = name.trim();
+    let column = spec.columns.iter().find(|column| column.name == name);
+    let Some(column) = column else {
+        let collection = &spec.name;
+        return Err(Failure::new(format!(
+            "--set `{set}`: collection `{collection}` has no scalar column `{name}`"
+        )));
+    };
+    let unknown =
+        || Failure::new(format!("this program does not know the type of column `{name}`"));
+    let scalar = scalar_type(column).ok_or_else(unknown)?;
+    let values = values_of(scalar, text, rows).map_err(|reason| {
+        Failure::new(format!("--set `{set}`: column `{name}` holds {scalar} values: {reason}"))
+    })?;
+    Ok((name, values))
+}
+
+/// A typed value, once for each row.
+fn values_of(scalar: ScalarType, text: &str, rows: usize) -> Result<Scalars, String> {
+    Ok(scalars(scalar, vec![parse_value(text, scalar)?; rows]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use vicinal_client::ArrayItem;
+
+    #[test]
+    fn values_are_read_as_the_column_has_them() {
+        let check = |scalar, text: &str, expected: Option<Scalars>| {
+            assert_eq!(values_of(scalar, text, 2).ok(), expected, "{scalar} {text}");
+        };
+        check(ScalarType::Int8, "12", Some(vec![Some(12_i64); 2].into()));
+        check(ScalarType::Int64, "1.5", None);
+        check(ScalarType::Bool, "maybe", None);
+        check(ScalarType::Bool, "True", Some(vec![true; 2].into()));
+        check(ScalarType::Int64, "1000.0", Some(vec![1000_i64; 2].into()));
+        check(ScalarType::Float64, "1,5", None);
+        check(
+            ScalarType::Json,
+            "{'a': 1}",
+            Some(Scalars::json(vec![Some("{\"a\": 1}".into()); 2])),
+        );
+        check(ScalarType::Json, "{a: 1}", None);
+        for text in ["['a', 'b']", "a,b", "a, b", "{a,b}"] {
+            let tags = vec![vec!["a".to_owned(), "b".to_owned()]; 2];
+            check(ScalarType::Array(ArrayItem::String), text, Some(tags.into()));
+        }
+        check(ScalarType::Float64, "null", Some(vec![None::<f64>; 2].into()));
+        check(ScalarType::String, "12", Some(vec![Some("12".to_owned()); 2].into()));
+        check(ScalarType::String, "\"null\"", Some(vec![Some("null".to_owned()); 2].into()));
+        check(ScalarType::String, "null", Some(vec![None::<String>; 2].into()));
+        let moment = Some(1_893_456_000_000_000);
+        let moments = Some(Scalars::timestamps(vec![moment; 2]));
+        check(ScalarType::Timestamp, "1893456000000000", moments.clone());
+        check(ScalarType::Timestamp, "2030-01-01", moments);
+        check(ScalarType::Timestamp, "1893456000", None);
+        let times = ScalarType::Array(ArrayItem::Timestamp);
+        let moments = Scalars::timestamp_arrays(vec![moment.map(|moment| vec![moment]); 2]);
+        check(times, "[\"2030-01-01\"]", Some(moments));
+        check(times, "[1893456000]", None);
+        let ints = ScalarType::Array(ArrayItem::Int16);
+        check(ints, "[1, 2]", Some(vec![Some(vec![1_i64, 2]); 2].into()));
+        check(ints, "[1, \"a\"]", None);
+        check(ints, "7", Some(vec![vec![7_i64]; 2].into()));
+    }
+}

@@ -1,0 +1,171 @@
+//! `vicinal import`.
+
+mod bad_rows;
+mod comparison;
+mod ids;
+mod insertion;
+mod load;
+mod options;
+mod preparation;
+mod row_rule;
+mod writing;
+
+pub(crate) use bad_rows::BadRows;
+pub(crate) use load::{load, show_progress};
+pub(crate) use options::{CHUNK, OnBadRow, Options};
+pub(crate) use preparation::lay_out;
+pub use writing::Loaded;
+
+use crate::file_flags::FileArgs;
+use options::{Mode, Numbering};
+use serde_json::json;
+use std::path::PathBuf;
+use vicinal_terminal::connection::{Target, block_on};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::filter::ConditionArgs;
+use vicinal_terminal::flags::session_text;
+use vicinal_terminal::output;
+use vicinal_types::limits::SHARDS_MAX;
+
+/// Examples for the help.
+pub const EXAMPLES: &str = "\
+Examples:
+  vicinal import -c words --metric cosine words.parquet
+  vicinal import -c words parts/ 'more/*.jsonl.gz'
+  vicinal import -c words --metric cosine --shards 4 words.parquet
+  vicinal import -c shop --id sku --vector embedding --type zip=string products.csv
+  vicinal import -c shop --skip-bad --bad-rows bad.jsonl products.csv
+  vicinal import -c words --metric cosine --columns rows.csv vectors.npy
+  vicinal import -c sift --append more.fvecs
+  vicinal import -c hashes --metric jaccard --element binary bits.npy
+  vicinal import -c words --upsert --if 'version < {v}' --param v=3 words.parquet
+  vicinal import -c words --update --vector embedding=model2 new.parquet
+
+The collection is created if there is none. The command tells you what it guessed and which
+columns it left out. `vicinal inspect` shows the same without importing.
+
+After an interruption, run the same command again. Rows that exist are skipped.";
+
+/// The arguments of `vicinal import`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(flatten)]
+    target: Target,
+
+    #[command(flatten)]
+    files: FileArgs,
+
+    /// Shards of a new collection [default: 1, or as many as an exported collection had].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(SHARDS_MAX)))]
+    shards: Option<u32>,
+
+    /// Number rows without ids behind the greatest id of the collection, instead of from 0.
+    #[arg(long, conflicts_with_all = ["id", "first_id", "overwriting"])]
+    append: bool,
+
+    /// Number rows without ids from this id on.
+    #[arg(long, value_name = "ID", allow_negative_numbers = true, conflicts_with = "id")]
+    first_id: Option<i64>,
+
+    /// Leave out bad rows and count them. Otherwise the first one stops the import.
+    #[arg(long)]
+    skip_bad: bool,
+
+    /// With --skip-bad: write these rows with their reasons to a file, as JSON Lines.
+    #[arg(long, value_name = "FILE", requires = "skip_bad")]
+    bad_rows: Option<PathBuf>,
+
+    /// Replace rows whose ids exist. Otherwise they stay as they are.
+    #[arg(long, group = "overwriting")]
+    upsert: bool,
+
+    /// Set only the file's columns, in rows that exist. No row is added.
+    #[arg(long, group = "overwriting")]
+    update: bool,
+
+    #[command(flatten)]
+    condition: ConditionArgs,
+
+    /// With --upsert: skip rows whose ids are new.
+    #[arg(long, requires = "upsert")]
+    existing_only: bool,
+
+    /// Rows of a batch [default: as many as make 2 MiB].
+    #[arg(long, value_name = "ROWS", value_parser = clap::value_parser!(u32).range(1..=65_536))]
+    batch_rows: Option<u32>,
+
+    /// Number of batches in flight at the same time.
+    #[arg(long, default_value_t = 4, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=64))]
+    in_flight: u32,
+
+    /// Send at most this many rows a second. Use small batches with it: `--batch-rows 100`.
+    #[arg(long, value_name = "ROWS_PER_S", value_parser = clap::value_parser!(u32).range(1..))]
+    rate: Option<u32>,
+
+    /// Wait until every row is in an indexed segment.
+    #[arg(long)]
+    wait_indexed: bool,
+
+    /// Print JSON.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Runs the command.
+pub fn run(args: &Args) -> Result<(), Failure> {
+    let source = args.files.open()?;
+    let mut options = Options {
+        mode: match (args.update, args.upsert) {
+            (true, _) => Mode::Update,
+            (_, true) => Mode::Upsert { existing_only: args.existing_only },
+            _ => Mode::Insert,
+        },
+        condition: args.condition.filter()?,
+        choices: args.files.choices(),
+        shards: args.shards,
+        numbering: args.first_id.map(Numbering::From).or(args.append.then_some(Numbering::Append)),
+        on_bad_row: if args.skip_bad {
+            OnBadRow::Skip { report: args.bad_rows.clone() }
+        } else {
+            OnBadRow::Stop
+        },
+        batch_rows: args.batch_rows.map(|rows| rows as usize),
+        in_flight: args.in_flight as usize,
+        rate: args.rate,
+        wait_indexed: args.wait_indexed,
+    };
+    block_on(async {
+        let client = args.target.connection.connect().await?;
+        if args.append {
+            options.numbering = Some(row_rule::appending(&client, &args.target).await?);
+        }
+        let loaded = load(&client, &args.target.collection, source, &options).await?;
+        print(&loaded, client.session_positions().as_deref().map(session_text), args)
+    })
+}
+
+fn print(loaded: &Loaded, session: Option<String>, args: &Args) -> Result<(), Failure> {
+    let (rows, seconds, rate) = (loaded.rows, loaded.seconds, loaded.rows_per_s());
+    let mut object =
+        json!({ "rows": rows, "seconds": seconds, "rows_per_s": rate, "session": session });
+    let mut line = format!("rows {rows}  seconds {seconds:.2}  rows_per_s {rate:.0}");
+    let others = [
+        ("already_there", loaded.already_there),
+        ("other_vectors", loaded.other_vectors),
+        ("replaced", loaded.replaced),
+        ("updated", loaded.updated),
+        ("left_out", loaded.left_out),
+        ("bad_rows", loaded.bad_rows),
+    ];
+    for (name, count) in others {
+        object[name] = count.into();
+        if count > 0 {
+            line.push_str(&format!("  {name} {count}"));
+        }
+    }
+    if let Some(seconds) = loaded.indexed_s {
+        object["indexed_s"] = seconds.into();
+        line.push_str(&format!("  indexed_s {seconds:.2}"));
+    }
+    if args.json { output::json(&object) } else { output::line(line) }
+}

@@ -1,0 +1,118 @@
+//! Everything before the first row is sent: the collection, the survey and the layout.
+
+use super::bad_rows::refusal;
+use super::ids::{self, ChosenIds, Existing};
+use super::options::{Mode, OnBadRow, Options};
+use vicinal_client::{Client, Code, CollectionSpec};
+use vicinal_files::{Choices, Layout, Repeats, Source};
+use vicinal_terminal::collection_file::CollectionFile;
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output;
+
+/// Describes the collection. If there is none and the file is an export, it is created first.
+pub(super) async fn existing(
+    client: &Client,
+    name: &str,
+    source: &Source,
+    options: &Options,
+) -> Result<Option<Existing>, Failure> {
+    let collection = client.collection(name);
+    let described = match collection.describe().await {
+        Err(error) if error.code() == Code::NotFound && options.mode != Mode::Update => {
+            let Some(spec) = declared(name, source, &options.choices)? else { return Ok(None) };
+            create(client, spec, options).await?;
+            let but =
+                options.shards.map_or(String::new(), |count| format!(", with shards: {count}"));
+            output::note(format_args!(
+                "collection `{name}` is created as the file declares it{but}"
+            ));
+            collection.describe().await?
+        }
+        described => described?,
+    };
+    let spec = described.spec.unwrap_or_default();
+    // Servers of earlier releases name no number.
+    let has = spec.shards.max(1);
+    if let Some(wanted) = options.shards.filter(|wanted| *wanted != has) {
+        return Err(Failure::new(format!(
+            "collection `{name}` exists with shards: {has}, which cannot be changed to {wanted}; leave out --shards, or import into a new collection"
+        )));
+    }
+    Ok(Some(Existing { collection, spec, rows: described.rows }))
+}
+
+/// Creates the collection, with the shards that the options ask for.
+pub(super) async fn create(
+    client: &Client,
+    mut spec: CollectionSpec,
+    options: &Options,
+) -> Result<(), Failure> {
+    if let Some(shards) = options.shards {
+        spec = spec.shards(shards);
+    }
+    client.create(spec).await?;
+    Ok(())
+}
+
+/// The declaration that an export carries, unless the flags ask for another collection.
+fn declared(
+    name: &str,
+    source: &Source,
+    choices: &Choices,
+) -> Result<Option<CollectionSpec>, Failure> {
+    let Some(yaml) = source.declaration() else { return Ok(None) };
+    let mut file = CollectionFile::parse(yaml).map_err(|reason| {
+        Failure::new(format!("the declaration in the file cannot be read: {reason}; create the collection with `vicinal apply` first"))
+    })?;
+    let mut kinds = source
+        .column_names()
+        .filter_map(|column| file.vector(Some(column)).ok())
+        .map(|(_, kind, _)| kind);
+    let has_same_vectors = kinds.all(|kind| {
+        choices.metric.is_none_or(|metric| metric == kind.metric())
+            && choices.element.is_none_or(|element| element == kind.element())
+    });
+    drop(kinds);
+    let Choices { id, vectors, leave_out, types, .. } = choices;
+    let has_same_columns = id.as_ref().is_none_or(|id| id == "id")
+        && vectors.is_empty()
+        && leave_out.is_empty()
+        && types.is_empty();
+    if !has_same_vectors || !has_same_columns || source.is_reshaped() {
+        output::note(
+            "the flags change the columns, so the file's declaration is not used, nor its metrics, indexes, shards and ttl",
+        );
+        return Ok(None);
+    }
+    file.collection = name.to_owned();
+    file.spec().map(Some)
+}
+
+/// Reads the files once, to learn their columns.
+pub(super) fn survey(source: &mut Source, existing: Option<&Existing>) -> Result<(), Failure> {
+    if let Some(existing) = existing {
+        source.keep_whole(existing.spec.columns.iter().map(|column| column.name.clone()).collect());
+    }
+    Ok(source.survey()?)
+}
+
+/// Decides which columns of surveyed files go where.
+pub(crate) async fn lay_out(
+    source: &mut Source,
+    existing: Option<&Existing>,
+    options: &Options,
+) -> Result<(Layout, Repeats), Failure> {
+    if let Some(row) = source.first_malformed().filter(|_| options.on_bad_row == OnBadRow::Stop) {
+        return Err(refusal(row));
+    }
+    let ChosenIds { ids, repeats, notes } = ids::choose(source, existing, options).await?;
+    let mut layout = Layout::new(source, ids, &options.choices, ids::purpose(existing, options))?;
+    layout.notes.splice(..0, notes);
+    if options.mode == Mode::Update {
+        let vectors = layout.vectors.iter().map(|column| &*column.name);
+        let names: Vec<_> =
+            vectors.chain(layout.scalars.iter().map(|column| &*column.name)).collect();
+        layout.notes.push(format!("columns that are set: `{}`", names.join("`, `")));
+    }
+    Ok((layout, repeats))
+}

@@ -1,0 +1,179 @@
+//! Batches on their way into a collection: as inserts, upserts or updates.
+
+use super::comparison::StoredVectors;
+use super::insertion::{Added, Insertion};
+use super::options::{CHUNK, Mode, Options};
+use super::row_rule::update_failure;
+use tokio::task::JoinSet;
+use vicinal_client::proto::UpdateResponse;
+use vicinal_client::{Collection, Filter, OnExisting, Rows, Writer, WriterOptions};
+use vicinal_files::{Batch, ChunkSize, Layout};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output;
+
+/// The outcome of an import.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Loaded {
+    /// Rows that are new.
+    pub rows: u64,
+    /// Rows whose ids existed.
+    pub already_there: u64,
+    /// Of these, rows that have other vectors there.
+    pub other_vectors: u64,
+    /// Rows that replaced others.
+    pub replaced: u64,
+    /// Rows in which columns were set.
+    pub updated: u64,
+    /// Rows that a condition left out, or whose ids were new where only existing ones count.
+    pub left_out: u64,
+    /// Rows that could not be imported.
+    pub bad_rows: u64,
+    /// From the first byte read to the last acknowledgement.
+    pub seconds: f64,
+    /// Seconds from the first byte read until everything was indexed, if the import waited for
+    /// that.
+    pub indexed_s: Option<f64>,
+}
+
+/// Where batches go.
+pub(super) struct Destination {
+    pub(super) collection: Collection,
+    /// Its rows before the import.
+    pub(super) rows: u64,
+    pub(super) size: ChunkSize,
+}
+
+/// The requests in flight.
+pub(super) enum Writing {
+    Insert(Insertion),
+    Upsert(Box<Writer>),
+    Update(Box<Updates>),
+}
+
+/// Updates, several at a time.
+pub(super) struct Updates {
+    collection: Collection,
+    condition: Option<Filter>,
+    in_flight: usize,
+    flying: JoinSet<vicinal_client::Result<UpdateResponse>>,
+    loaded: Loaded,
+}
+
+impl Loaded {
+    /// The rate of the import.
+    pub fn rows_per_s(&self) -> f64 {
+        (self.rows + self.updated) as f64 / self.seconds.max(1e-9)
+    }
+}
+
+impl Writing {
+    pub(super) fn new(
+        Destination { collection, rows, size }: Destination,
+        layout: &Layout,
+        options: &Options,
+    ) -> Self {
+        let (condition, in_flight) = (options.condition.clone(), options.in_flight);
+        match options.mode {
+            Mode::Insert => {
+                let columns = layout
+                    .vectors
+                    .iter()
+                    .map(|column| (column.name.clone(), column.kind))
+                    .collect();
+                let rows_max = CHUNK.bytes.div_ceil(layout.vector_bytes() + 8).min(CHUNK.rows);
+                let stored = StoredVectors { collection, columns, rows_max, rows_before: rows };
+                Self::Insert(Insertion::new(stored, &layout.ids, in_flight))
+            }
+            Mode::Upsert { existing_only } => {
+                let (batch_rows, batch_bytes, on_existing) =
+                    (size.rows, size.bytes, OnExisting::Replace);
+                let mut writer = collection.writer(WriterOptions {
+                    batch_rows,
+                    batch_bytes,
+                    in_flight,
+                    on_existing,
+                });
+                if let Some(condition) = condition {
+                    writer = writer.replace_if(condition);
+                }
+                Self::Upsert(Box::new(if existing_only { writer.existing_only() } else { writer }))
+            }
+            Mode::Update => {
+                let (flying, loaded) = (JoinSet::new(), Loaded::default());
+                Self::Update(Box::new(Updates { collection, condition, in_flight, flying, loaded }))
+            }
+        }
+    }
+
+    pub(super) fn is_resuming(&self) -> bool {
+        matches!(self, Self::Insert(insertion) if insertion.is_resuming())
+    }
+
+    /// Sends a batch. It waits while enough others are in flight.
+    pub(super) async fn push(&mut self, batch: Batch) -> Result<(), Failure> {
+        match self {
+            Self::Insert(insertion) => insertion.push(batch).await,
+            Self::Upsert(writer) => Ok(writer.push(batch.rows).await?),
+            Self::Update(updates) => updates.push(batch.rows).await,
+        }
+    }
+
+    /// Waits for every answer. The outcome has no times yet.
+    pub(super) async fn finish(self) -> Result<Loaded, Failure> {
+        match self {
+            Self::Insert(insertion) => {
+                let added = insertion.finish().await?;
+                if let Some(others) = added.others_kept() {
+                    output::note(others);
+                }
+                let Added { inserted: rows, already_there, others: other_vectors, .. } = added;
+                Ok(Loaded { rows, already_there, other_vectors, ..Loaded::default() })
+            }
+            Self::Upsert(writer) => {
+                let written = writer.finish().await?;
+                let (rows, already_there) = (written.inserted, written.already_there);
+                let (replaced, left_out) = (written.replaced, written.left_out);
+                Ok(Loaded { rows, already_there, replaced, left_out, ..Loaded::default() })
+            }
+            Self::Update(mut updates) => {
+                updates.land(0).await?;
+                if updates.loaded.left_out > 0 {
+                    let or_fail =
+                        if updates.condition.is_some() { " or fail the condition" } else { "" };
+                    output::note(format_args!(
+                        "rows are left out that are not in the collection{or_fail}"
+                    ));
+                }
+                Ok(updates.loaded)
+            }
+        }
+    }
+}
+
+impl Updates {
+    async fn push(&mut self, rows: Rows) -> Result<(), Failure> {
+        self.land(self.in_flight - 1).await?;
+        let (collection, condition) = (self.collection.clone(), self.condition.clone());
+        self.flying.spawn(async move {
+            match condition {
+                None => collection.update(rows).await,
+                Some(condition) => collection.update_if(rows, condition).await,
+            }
+        });
+        Ok(())
+    }
+
+    /// Waits until at most `left_max` requests are in flight.
+    async fn land(&mut self, left_max: usize) -> Result<(), Failure> {
+        while self.flying.len() > left_max
+            && let Some(outcome) = self.flying.join_next().await
+        {
+            let answer =
+                outcome.map_err(|error| Failure::new(format!("writing stopped: {error}")))?;
+            let answer = answer.map_err(update_failure)?;
+            self.loaded.updated += answer.updated;
+            self.loaded.left_out += answer.missing.len() as u64;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,107 @@
+//! A collection's declaration as the YAML that `vicinal apply` reads.
+
+use crate::failure::Failure;
+use vicinal_client::{
+    ScalarValue, column_index, default_value, index_spec, proto, scalar_type, vector_type,
+};
+use vicinal_filter::print_timestamp;
+
+/// Prints every setting, so that the defaults of another server change nothing.
+pub fn yaml(spec: &proto::CollectionSpec) -> Result<String, Failure> {
+    let id = if spec.id_type() == proto::IdType::String { "string" } else { "int64" };
+    let mut text = format!("collection: {}\nid: {id}\n", quoted(&spec.name));
+    // Earlier releases do not know these keys, and can read the declaration without them.
+    if spec.shards > 1 {
+        text += &format!("shards: {}\n", spec.shards);
+    }
+    for (key, count) in [("replicas", spec.replicas), ("readers", spec.readers)] {
+        if count > 0 {
+            text += &format!("{key}: {count}\n");
+        }
+    }
+    text += "vectors:\n";
+    for column in &spec.vectors {
+        text += &vector_entry(column)?;
+    }
+    if !spec.default_vector.is_empty() {
+        text += &format!("default_vector: {}\n", quoted(&spec.default_vector));
+    }
+    if !spec.columns.is_empty() {
+        text += "columns:\n";
+    }
+    for column in &spec.columns {
+        text += &column_entry(column)?;
+    }
+    if let Some(ttl) = &spec.ttl {
+        text += &format!("ttl:\n  column: {}\n", quoted(&ttl.column));
+    }
+    if let Some(proto::SegmentLimits { max_rows, max_bytes, max_interval_s }) = spec.segments {
+        text += &format!(
+            "segments:\n  max_rows: {max_rows}\n  max_bytes: {max_bytes}\n  max_interval_s: {max_interval_s}\n"
+        );
+    }
+    Ok(text)
+}
+
+fn vector_entry(column: &proto::VectorColumn) -> Result<String, Failure> {
+    let kind = vector_type(column)?;
+    let mut text = format!("  - name: {}\n    dimension: {}\n", quoted(&column.name), kind.dim());
+    text += &format!("    element: {}\n    metric: {}\n", kind.element(), kind.metric());
+    if column.nullable {
+        text += "    nullable: true\n";
+    }
+    text += "    index:\n";
+    for (key, value) in index_spec(column)?.fields() {
+        text += &format!("      {key}: {value}\n");
+    }
+    Ok(text)
+}
+
+fn column_entry(column: &proto::ScalarColumn) -> Result<String, Failure> {
+    let name = quoted(&column.name);
+    let (scalar, index) = scalar_type(column).zip(column_index(column)).ok_or_else(|| {
+        Failure::new(format!("column {name} has a type or index that this program does not know; use the server's version"))
+    })?;
+    let mut text = format!("  - name: {name}\n    type: {scalar}\n    index: {index}\n");
+    if column.nullable {
+        text += "    nullable: true\n";
+    }
+    if let Some(default) = default_value(column) {
+        text += &format!("    default: {}\n", value(&default, column.r#type()));
+    }
+    Ok(text)
+}
+
+fn value(default: &ScalarValue, scalar: proto::ScalarType) -> String {
+    match default {
+        ScalarValue::Int(micros) if scalar == proto::ScalarType::Timestamp => {
+            quoted(&print_timestamp(*micros).unwrap_or_else(|| format!("timestamp({micros})")))
+        }
+        ScalarValue::Bool(value) => value.to_string(),
+        ScalarValue::Int(value) => value.to_string(),
+        ScalarValue::Float(value) => format!("{value:?}"),
+        ScalarValue::Text(text) => quoted(text),
+        ScalarValue::Array(items) => {
+            let items: Vec<_> = items.iter().map(|item| value(item, scalar)).collect();
+            format!("[{}]", items.join(", "))
+        }
+    }
+}
+
+/// Quotes keep `no`, `null` and `007` text. YAML needs more characters escaped than JSON does.
+fn quoted(text: &str) -> String {
+    let escaped = text.chars().map(|letter| match letter {
+        '"' | '\\' => format!("\\{letter}"),
+        '\0'..='\u{1f}'
+        | '\u{7f}'..='\u{9f}'
+        | '\u{2028}'
+        | '\u{2029}'
+        | '\u{feff}'
+        | '\u{fffe}'
+        | '\u{ffff}' => {
+            format!("\\u{:04x}", u32::from(letter))
+        }
+        _ => letter.to_string(),
+    });
+    format!("\"{}\"", escaped.collect::<String>())
+}

@@ -1,0 +1,114 @@
+//! Filters on the command line.
+
+use crate::failure::Failure;
+use vicinal_client::{Filter, FilterValue, ScalarType, ScalarValue};
+
+/// Flags that select rows.
+#[derive(Clone, Debug, clap::Args)]
+pub struct FilterArgs {
+    /// Select only rows that pass this filter, for example `pos = {pos} and length(word) < 8`.
+    #[arg(long, value_name = "TEXT")]
+    filter: Option<String>,
+
+    /// The value of a `{name}` in the filter: a number, `true`, a JSON list, or else a string.
+    /// Quoted text is always a string.
+    #[arg(long = "param", value_name = "NAME=VALUE", requires = "filter")]
+    parameters: Vec<String>,
+}
+
+impl FilterArgs {
+    /// The filter, if there is one.
+    pub fn filter(&self) -> Result<Option<Filter>, Failure> {
+        parse(self.filter.as_deref(), &self.parameters)
+    }
+}
+
+/// The condition that an existing row must pass to be replaced.
+#[derive(Clone, Debug, clap::Args)]
+pub struct ConditionArgs {
+    /// With --upsert or --update: change an existing row only if it passes this filter, for
+    /// example `version < {v}`.
+    #[arg(long = "if", value_name = "TEXT", requires = "overwriting")]
+    condition: Option<String>,
+
+    /// The value of a `{name}` in --if: a number, `true`, a JSON list, or else a string. Quoted
+    /// text is always a string.
+    #[arg(long = "param", value_name = "NAME=VALUE", requires = "condition")]
+    parameters: Vec<String>,
+}
+
+impl ConditionArgs {
+    /// The condition, if there is one.
+    pub fn filter(&self) -> Result<Option<Filter>, Failure> {
+        parse(self.condition.as_deref(), &self.parameters)
+    }
+}
+
+fn parse(text: Option<&str>, parameters: &[String]) -> Result<Option<Filter>, Failure> {
+    let Some(text) = text else { return Ok(None) };
+    let mut filter = Filter::new(text);
+    for parameter in parameters {
+        let Some((name, value)) = parameter.split_once('=') else {
+            return Err(Failure::new(format!(
+                "--param `{parameter}` is not of the form NAME=VALUE"
+            )));
+        };
+        let value = value_of(value)
+            .map_err(|reason| Failure::new(format!("--param `{parameter}`: {reason}")))?;
+        filter = filter.parameter(name, value);
+    }
+    Ok(Some(filter))
+}
+
+/// A value as JSON, or else a string.
+pub fn value_of(text: &str) -> Result<FilterValue, &'static str> {
+    match serde_json::from_str(text) {
+        Ok(value) => value_of_json(value),
+        Err(_) if ["True", "False"].contains(&text) || text.starts_with("['") => {
+            match vicinal_files::parse_value(text, ScalarType::Json) {
+                Ok(Some(ScalarValue::Text(json))) => value_of(&json),
+                Ok(_) | Err(_) => Ok(FilterValue::from(text)),
+            }
+        }
+        Err(_) => Ok(FilterValue::from(text)),
+    }
+}
+
+fn value_of_json(value: serde_json::Value) -> Result<FilterValue, &'static str> {
+    use serde_json::Value;
+    match value {
+        Value::Bool(value) => Ok(value.into()),
+        Value::String(text) => Ok(text.into()),
+        Value::Number(number) => match (number.as_i64(), number.as_f64()) {
+            (Some(value), _) => Ok(value.into()),
+            (None, Some(value)) => Ok(value.into()),
+            (None, None) => Err("that number is too large"),
+        },
+        Value::Array(values) => {
+            let values = values.into_iter().map(value_of_json).collect::<Result<Vec<_>, _>>()?;
+            Ok(values.into())
+        }
+        Value::Null => Err("there is no null value; write `is null` in the filter"),
+        Value::Object(_) => Err("a value is no JSON object"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_are_what_they_look_like_and_else_strings() {
+        let check = |text: &str, expected: FilterValue| assert_eq!(value_of(text), Ok(expected));
+        check("12", 12.into());
+        check("-0.5", (-0.5).into());
+        check("true", true.into());
+        check("True", true.into());
+        check("['a', 'b']", vec!["a", "b"].into());
+        check("noun.food", "noun.food".into());
+        check("\"12\"", "12".into());
+        check("", "".into());
+        check("[\"a\", \"b\"]", vec!["a", "b"].into());
+        assert!(value_of("null").is_err() && value_of("{}").is_err());
+    }
+}
