@@ -6,12 +6,17 @@ mod dates;
 
 pub use dates::{DateOrder, TimestampError};
 
+use chrono::{DateTime, Datelike as _, NaiveDate, SecondsFormat};
+
 /// Microseconds of a second.
 const SECOND: i64 = 1_000_000;
 const MINUTE: i64 = 60 * SECOND;
 const HOUR: i64 = 60 * MINUTE;
 const DAY: i64 = 24 * HOUR;
 const WEEK: i64 = 7 * DAY;
+
+/// The days of 400 years, after which the calendar repeats.
+const CYCLE_DAYS: i64 = 146_097;
 
 /// Units of an interval by their plural, longest first; none of them depends on
 /// the calendar.
@@ -84,20 +89,9 @@ impl TimeUnit {
             Self::Day => floor(micros, DAY),
             // 1970-01-01 was a Thursday, three days after a Monday.
             Self::Week => (day - (day + 3).rem_euclid(7)).checked_mul(DAY),
-            Self::Month | Self::Quarter | Self::Year => {
-                let (year, month, _) = civil(day);
-                let month = match self {
-                    Self::Year => 1,
-                    Self::Quarter => (month - 1) / 3 * 3 + 1,
-                    Self::Second
-                    | Self::Minute
-                    | Self::Hour
-                    | Self::Day
-                    | Self::Week
-                    | Self::Month => month,
-                };
-                days(year, month, 1).checked_mul(DAY)
-            }
+            Self::Month => start_of_months(day, 1),
+            Self::Quarter => start_of_months(day, 3),
+            Self::Year => start_of_months(day, 12),
         }
     }
 }
@@ -106,42 +100,19 @@ fn floor(micros: i64, unit: i64) -> Option<i64> {
     micros.checked_sub(micros.rem_euclid(unit))
 }
 
-/// Days from 1970-01-01 to a date (Howard Hinnant's `days_from_civil`: years begin
-/// in March, so that the leap day is the last).
-fn days(year: i64, month: i64, day: i64) -> i64 {
-    let year = if month <= 2 { year - 1 } else { year };
-    let era = year.div_euclid(400);
-    let year_of_era = year.rem_euclid(400);
-    let day_of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-    let day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-    era * 146_097 + day_of_era - 719_468
-}
-
-/// Year, month and day of a number of days since 1970-01-01 (`civil_from_days`).
-fn civil(days: i64) -> (i64, i64, i64) {
-    let days = days + 719_468;
-    let era = days.div_euclid(146_097);
-    let day_of_era = days.rem_euclid(146_097);
-    let year_of_era =
-        (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let month_from_march = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * month_from_march + 2) / 5 + 1;
-    let month = (month_from_march + 2) % 12 + 1;
-    (year_of_era + era * 400 + i64::from(month <= 2), month, day)
+/// The start of the period that holds a day, where a year is cut into periods of `months`.
+fn start_of_months(day: i64, months: u32) -> Option<i64> {
+    // Timestamps reach further than chrono's dates, so the day is looked up in the first cycle.
+    let date = NaiveDate::from_epoch_days(day.rem_euclid(CYCLE_DAYS).try_into().ok()?)?;
+    let first = NaiveDate::from_ymd_opt(date.year(), date.month0() / months * months + 1, 1)?;
+    (day - i64::from(date.ordinal() - first.ordinal())).checked_mul(DAY)
 }
 
 /// A timestamp as RFC 3339 in UTC; none outside the years 0 to 9999.
 pub fn print_timestamp(micros: i64) -> Option<String> {
-    let (year, month, day) = civil(micros.div_euclid(DAY));
-    if !(0..=9999).contains(&year) {
-        return None;
-    }
-    let time = micros.rem_euclid(DAY);
-    let (hour, minute) = (time / HOUR, time % HOUR / MINUTE);
-    let (second, fraction) = (time % MINUTE / SECOND, time % SECOND);
-    let fraction = if fraction == 0 { String::new() } else { format!(".{fraction:06}") };
-    Some(format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}{fraction}Z"))
+    let time = DateTime::from_timestamp_micros(micros)?;
+    let digits = if micros % SECOND == 0 { SecondsFormat::Secs } else { SecondsFormat::Micros };
+    (0..=9999).contains(&time.year()).then(|| time.to_rfc3339_opts(digits, true))
 }
 
 /// Reads a timestamp: in ISO's spelling, or like `31.01.2026`, `2026/01/31` and `31 Jan 2026 9:05`.
@@ -166,11 +137,14 @@ pub fn parse_timestamp_in(text: &str, order: Option<DateOrder>) -> Result<i64, T
 /// Parses a timestamp. The date `2026-01-31` may be followed by `T12:00` or `T12:00:00`, with up to
 /// six fractional digits. The zone is `Z` (the default) or an offset such as `+02:00`. A space may
 /// replace the `T`.
+///
+/// chrono knows the calendar, but its parsers take other spellings, such as leap seconds and nine
+/// fractional digits. So the fields are read here.
 fn parse_iso(text: &str) -> Result<i64, &'static str> {
     const SHAPE: &str = "a timestamp is written 2026-01-31, 2026-01-31T12:00:00Z or \
                          2026-01-31T12:00:00.5+02:00";
     let mut reader = Reader { rest: text.trim() };
-    let read = |reader: &mut Reader<'_>| -> Option<[i64; 6]> {
+    let read = |reader: &mut Reader<'_>| -> Option<[u32; 6]> {
         let year = reader.digits(4)?;
         let month = reader.mark('-')?.digits(2)?;
         let day = reader.mark('-')?.digits(2)?;
@@ -189,14 +163,11 @@ fn parse_iso(text: &str) -> Result<i64, &'static str> {
     let [year, month, day, hour, minute, second] = read(&mut reader).ok_or(SHAPE)?;
     let fraction = reader.fraction().ok_or("a second has at most six digits behind its point")?;
     let offset = reader.offset().ok_or(SHAPE)?;
-    if !(1..=12).contains(&month) || civil(days(year, month, day)) != (year, month, day) {
-        return Err("there is no such day in the calendar");
-    }
-    if hour > 23 || minute > 59 || second > 59 {
-        return Err("a time of day is 00:00:00 to 23:59:59");
-    }
-    let time = hour * HOUR + minute * MINUTE + second * SECOND + fraction;
-    Ok(days(year, month, day) * DAY + time - offset)
+    let time = NaiveDate::from_ymd_opt(year.cast_signed(), month, day)
+        .ok_or("there is no such day in the calendar")?
+        .and_hms_micro_opt(hour, minute, second, fraction)
+        .ok_or("a time of day is 00:00:00 to 23:59:59")?;
+    Ok(time.and_utc().timestamp_micros() - offset)
 }
 
 /// The part of a timestamp that is still to be read.
@@ -205,7 +176,7 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    fn digits(&mut self, len: usize) -> Option<i64> {
+    fn digits(&mut self, len: usize) -> Option<u32> {
         let digits = self.rest.get(..len)?;
         if !digits.bytes().all(|b| b.is_ascii_digit()) {
             return None;
@@ -220,7 +191,7 @@ impl Reader<'_> {
     }
 
     /// Reads the fraction after a decimal point, if any, as microseconds.
-    fn fraction(&mut self) -> Option<i64> {
+    fn fraction(&mut self) -> Option<u32> {
         let Some(rest) = self.rest.strip_prefix('.') else { return Some(0) };
         let len = rest.bytes().take_while(u8::is_ascii_digit).count();
         if !(1..=6).contains(&len) {
@@ -242,7 +213,7 @@ impl Reader<'_> {
         let hours = self.digits(2)?;
         let minutes = self.mark(':')?.digits(2)?;
         let is_offset = self.rest.is_empty() && hours < 24 && minutes < 60;
-        is_offset.then_some(sign * (hours * HOUR + minutes * MINUTE))
+        is_offset.then_some(sign * i64::from(hours * 60 + minutes) * MINUTE)
     }
 }
 

@@ -116,9 +116,14 @@ fn truncation_finds_the_start_of_the_unit() {
 }
 
 #[test]
-fn every_day_of_eight_centuries_comes_back() {
-    for day in -150_000..150_000 {
-        let (year, month, date) = civil(day);
-        assert_eq!(days(year, month, date), day);
+fn truncation_is_the_same_in_every_cycle_of_the_calendar() {
+    let at = |text| parse_timestamp(text).expect("a timestamp");
+    // The outer ones are beyond the dates of chrono.
+    for cycles in [-729, -1, 0, 1, 729] {
+        let shift = cycles * CYCLE_DAYS * DAY;
+        let start = |unit: TimeUnit| unit.truncate(at("2000-05-31T12:00") + shift);
+        assert_eq!(start(TimeUnit::Month), Some(at("2000-05-01") + shift));
+        assert_eq!(start(TimeUnit::Quarter), Some(at("2000-04-01") + shift));
+        assert_eq!(start(TimeUnit::Year), Some(at("2000-01-01") + shift));
     }
 }
