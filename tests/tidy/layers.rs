@@ -134,11 +134,11 @@ const WIRE_HOMES: [&str; 8] =
     ["api", "client", "python", "released", "transport", "gate", "service", "server"];
 
 /// One entry of a manifest's dependencies.
-struct Arrow<'a> {
+pub(crate) struct Arrow<'a> {
     /// The folder's name: `engine` for `vicinal-engine`.
-    from: &'a str,
-    to: &'a str,
-    is_for_tests: bool,
+    pub(crate) from: &'a str,
+    pub(crate) to: &'a str,
+    pub(crate) is_for_tests: bool,
 }
 
 /// The output of `cargo metadata` for the workspace's own packages.
@@ -167,7 +167,7 @@ fn folder(package: &str) -> &str {
     package.strip_prefix("vicinal-").unwrap_or(package)
 }
 
-fn arrows(metadata: &Value) -> Vec<Arrow<'_>> {
+pub(crate) fn arrows(metadata: &Value) -> Vec<Arrow<'_>> {
     let mut found = Vec::new();
     for package in packages(metadata).filter(|package| package["name"] != TESTS) {
         for dependency in package["dependencies"].as_array().into_iter().flatten() {
@@ -186,7 +186,7 @@ fn allowed(table: &[(&str, &[&'static str])], from: &str) -> Vec<&'static str> {
     rows.flat_map(|(_, allowed)| allowed.iter().copied()).collect()
 }
 
-fn manifest(from: &str) -> String {
+pub(crate) fn manifest(from: &str) -> String {
     format!("crates/{from}/Cargo.toml")
 }
 

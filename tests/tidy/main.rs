@@ -6,6 +6,7 @@
 
 mod circles;
 mod documents;
+mod homes;
 mod layers;
 mod modules;
 mod offence;
@@ -39,6 +40,14 @@ fn every_dependency_is_an_arrow_of_the_table() {
 #[test]
 fn protobuf_is_known_to_api_client_and_server_only() {
     assert_none(layers::wire_crates_elsewhere(&layers::metadata()));
+}
+
+#[test]
+fn every_heavy_dependency_has_one_home() {
+    let metadata = layers::metadata();
+    let mut offences = homes::away_from_home(&metadata);
+    offences.extend(homes::empty_homes(&metadata));
+    assert_none(offences);
 }
 
 #[test]
