@@ -200,7 +200,7 @@ fn way_cells(candidate: &PlanCandidate) -> [String; 9] {
         format!("{mark} {}", way(candidate.way())),
         or_none(candidate.effort > 0, output::count(candidate.effort.into())),
         or_none(is_way, format!("{:.4}", recall.mean)),
-        or_none(is_way, format!("{:.4}", recall.at_least)),
+        or_none(is_way && recall.at_least > 0.0, format!("{:.4}", recall.at_least)),
         or_none(is_way, micros(cost.latency_us)),
         candidate.run.map(|run| micros(run.us)).unwrap_or_default(),
         or_none(is_way, output::bytes(cost.memory_bytes)),
@@ -367,6 +367,11 @@ mod tests {
         let cells =
             ["> index", "1,200", "0.9800", "0.9500", "1.5 ms", "1.7 ms", "2.00 KiB", "", "so"];
         assert_eq!(way_cells(&chosen), cells);
+        let unmeasured = Some(ExpectedRecall { at_least: 0.0, ..recall });
+        assert_eq!(
+            way_cells(&PlanCandidate { recall: unmeasured, ..chosen })[2..4],
+            ["0.9800", ""]
+        );
         let none = PlanCandidate {
             way: PlanWay::Scan.into(),
             reason: "why not".into(),

@@ -167,7 +167,7 @@ impl Request {
         match segment {
             SegmentView::Memory(memory) => {
                 let has_graph = memory.graph(self.column).is_some();
-                let index = if has_graph { "HNSW in memory, growing" } else { "FLAT" };
+                let index = if has_graph { "HNSW in memory" } else { "FLAT" };
                 let state =
                     if memory.is_frozen { SegmentState::Frozen } else { SegmentState::Growing };
                 (state, index.to_owned())
