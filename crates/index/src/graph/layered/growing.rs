@@ -1,5 +1,7 @@
 //! A graph that rows are inserted into while it is searched.
 //!
+//! Only binary vectors use it. A scan of 262,144 such rows takes 30 times as long as a walk.
+//!
 //! The caller stores the rows and provides access to them. Writers link as the builder does.
 //! Readers take no lock and see a vertex as soon as it is linked.
 //!
