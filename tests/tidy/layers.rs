@@ -94,7 +94,8 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("python", &["api", "client"]),
     ("files", &["types", "filter", "client"]),
     ("terminal", &["types", "filter", "config", "client", "files"]),
-    ("commands", &["types", "storage", "filter", "access", "client", "files", "terminal"]),
+    ("commands", &["types", "filter", "client", "files", "terminal"]),
+    ("admin", &["types", "storage", "filter", "access", "client", "terminal"]),
     ("import", &["types", "access", "client", "files", "terminal"]),
     ("bench", &["types", "storage", "index", "gpu", "planner", "client", "files", "terminal"]),
     ("tune", &["types", "index", "planner", "config", "client", "files", "terminal", "bench"]),
@@ -102,7 +103,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         "vicinal",
         &[
             "types", "storage", "planner", "access", "config", "server", "client", "files",
-            "terminal", "commands", "import", "bench", "tune",
+            "terminal", "commands", "admin", "import", "bench", "tune",
         ],
     ),
     // Tests of several crates, in folders of tests/.

@@ -6,13 +6,14 @@ use crate::offence::Offence;
 use crate::source::{closing, mask, tokens};
 
 /// Where `async` is allowed: at the edge of the process.
-const ASYNC_HOMES: [&str; 11] = [
+const ASYNC_HOMES: [&str; 12] = [
     "clients/",
     "crates/api/",
     "crates/client/",
     "crates/server/",
     "crates/terminal/",
     "crates/commands/",
+    "crates/admin/",
     "crates/import/",
     "crates/bench/",
     "crates/tune/",

@@ -1,15 +1,13 @@
-//! The commands of `vicinal` that talk to a server through the client.
+//! The commands of `vicinal` for collections, their rows and the state of a server.
 //!
 //! Each has one module with its flags, its examples and a function `run`. No `run` is `async`, so
 //! a command is compiled here and not again in the program.
 
 #![forbid(unsafe_code)]
 
-pub mod access;
 pub mod aggregate;
 pub mod alias;
 pub mod apply;
-pub mod cluster;
 pub mod count;
 pub mod delete;
 pub mod describe;
@@ -22,7 +20,6 @@ pub mod health;
 pub mod list;
 pub mod scroll;
 pub mod search;
-pub mod snapshot;
 pub mod stats;
 pub mod update;
 

@@ -2,10 +2,11 @@
 
 use crate::commands::{audit, calibrate, cluster, demo, machine, serve, verify};
 use clap::{CommandFactory as _, FromArgMatches as _};
-use vicinal_commands::access::{keys, roles, users, whoami};
+use vicinal_admin::access::{keys, roles, users, whoami};
+use vicinal_admin::snapshot;
 use vicinal_commands::{
     aggregate, alias, apply, count, delete, describe, drop, explain, export, flush, get, health,
-    list, scroll, search, snapshot, stats, update,
+    list, scroll, search, stats, update,
 };
 use vicinal_import::{import, inspect};
 use vicinal_terminal::failure::Failure;

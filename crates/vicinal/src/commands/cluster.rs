@@ -1,10 +1,10 @@
-//! `vicinal cluster`. Its commands that need only the client are in `vicinal_commands::cluster`.
+//! `vicinal cluster`. Its commands that need only the client are in `vicinal_admin::cluster`.
 
 mod fork;
 mod founding;
 mod recover;
 
-use vicinal_commands::cluster::{Level, Overview, Placement};
+use vicinal_admin::cluster::{Level, Overview, Placement};
 use vicinal_terminal::failure::Failure;
 
 pub(crate) const EXAMPLES: &str = "\

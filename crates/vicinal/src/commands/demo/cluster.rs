@@ -8,9 +8,9 @@ use std::path::Path;
 use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, sleep};
+use vicinal_admin::cluster::{Patience, lack, print_tables};
 use vicinal_client::proto::{ReadOptions, StatusResponse};
 use vicinal_client::{Client, Collection, Filter};
-use vicinal_commands::cluster::{Patience, lack, print_tables};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
 

@@ -6,8 +6,8 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
+use vicinal_admin::cluster::Patience;
 use vicinal_client::Client;
-use vicinal_commands::cluster::Patience;
 use vicinal_terminal::failure::Failure;
 
 /// The longest wait for a step of the demo. It allows for a slow build on a busy machine.
