@@ -8,6 +8,7 @@ use crate::ports::{GrpcPort, GrpcPortParts, HttpPort, Life};
 use crate::start_error::StartError;
 use std::hash::{BuildHasher as _, RandomState};
 use std::net::SocketAddr;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::net::TcpListener;
@@ -68,7 +69,15 @@ impl Server {
     ///
     /// # Errors
     /// [`StartError`], in one line that says what to do.
-    pub async fn start(config: Config, clock: Arc<dyn Clock>) -> Result<Running, StartError> {
+    pub fn start(
+        config: Config,
+        clock: Arc<dyn Clock>,
+    ) -> Pin<Box<dyn Future<Output = Result<Running, StartError>> + Send>> {
+        // Without the box, each crate that calls this would compile the ports again.
+        Box::pin(Self::starting(config, clock))
+    }
+
+    async fn starting(config: Config, clock: Arc<dyn Clock>) -> Result<Running, StartError> {
         let started = clock.now();
         config.check()?;
         vicinal_distance::from_environment()?;

@@ -3,6 +3,7 @@
 use super::asking::{Failure, ask};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_access::{Key, Reset, Secret};
@@ -47,7 +48,14 @@ pub struct Initialised {
 /// # Errors
 /// `Invalid` if a file or an address cannot be used, `Denied` if the nodes have another secret,
 /// and `Unavailable` if they are not ready in time.
-pub async fn init_cluster(options: &InitOptions) -> Result<Initialised> {
+pub fn init_cluster(
+    options: &InitOptions,
+) -> Pin<Box<dyn Future<Output = Result<Initialised>> + Send + '_>> {
+    // Without the box, each crate that calls this would compile it again.
+    Box::pin(found(options))
+}
+
+async fn found(options: &InitOptions) -> Result<Initialised> {
     let clock: Arc<dyn Clock> = Arc::new(SystemClock);
     let secret = Pass::read_secret(&options.secret_file)?;
     let addresses = options.addresses.iter().map(|text| with_port(text, GRPC_PORT));
