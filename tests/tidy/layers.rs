@@ -12,6 +12,7 @@ use crate::tree;
 const LAYERS: &[(&str, &[&str])] = &[
     ("types", &[]),
     ("api", &[]),
+    ("balance", &[]),
     ("distance", &["types"]),
     ("storage", &["types"]),
     ("exec", &["types"]),
@@ -60,6 +61,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         &[
             "access",
             "api",
+            "balance",
             "config",
             "engine",
             "filter",
@@ -90,7 +92,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         ],
     ),
     ("gpu", &["types", "distance", "storage", "index"]),
-    ("client", &["api", "types"]),
+    ("client", &["api", "types", "balance"]),
     ("python", &["api", "client"]),
     ("files", &["types", "filter", "client"]),
     ("terminal", &["types", "filter", "config", "client", "files"]),

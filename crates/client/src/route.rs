@@ -6,7 +6,6 @@
 mod attempts;
 mod balance;
 mod belonging;
-mod hedging;
 mod node;
 mod nodes;
 mod target;

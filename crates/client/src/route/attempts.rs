@@ -49,7 +49,7 @@ enum Step {
 
 impl<'a> Attempts<'a> {
     pub(crate) fn new(nodes: &'a Arc<Nodes>, target: Option<&'a Target>, may_repeat: bool) -> Self {
-        let hedge_after = hedged(target).and_then(|routed| routed.state().hedging.delay());
+        let hedge_after = hedged(target).and_then(|routed| routed.state().times.slow_after());
         let (start, tried, open) = (Instant::now(), Vec::new(), Vec::new());
         Self { nodes, target, may_repeat, start, hedge_after, tried, open, failure: None }
     }
@@ -139,7 +139,8 @@ impl<'a> Attempts<'a> {
             let mut state = routed.state();
             let of_cluster = state.route.as_ref().map_or(0, |route| route.hedge_percent);
             let percent = self.nodes.routing.hedge_percent.unwrap_or(of_cluster);
-            state.hedging.note(self.start.elapsed(), percent);
+            state.hedges.earn(percent);
+            state.times.note(self.start.elapsed());
         }
     }
 
@@ -168,8 +169,7 @@ impl<'a> Attempts<'a> {
     fn after_silence(&mut self) -> Step {
         if self.hedge_after.take_if(|after| self.start.elapsed() >= *after).is_some() {
             let is_replica = |node: &Node| node.is_up() && self.is_best(node);
-            let is_paid =
-                |_: &Arc<Node>| self.routed().is_some_and(|of| of.state().hedging.spend());
+            let is_paid = |_: &Arc<Node>| self.routed().is_some_and(|of| of.state().hedges.spend());
             return self.untried(is_replica).filter(is_paid).map_or(Step::Wait, Step::Send);
         }
         for attempt in &self.open {

@@ -2,7 +2,7 @@
 
 use crate::proto;
 use prost::Message as _;
-use xxhash_rust::xxh3::{Xxh3Default, xxh3_64_with_seed};
+use vicinal_balance::HashKey;
 
 /// Waits that differ by less than this count as equal, so that idle nodes take turns.
 const WAIT_STEP_US: u32 = 1_000;
@@ -17,9 +17,8 @@ pub(crate) enum Choice {
     RoundRobin {
         turn: usize,
     },
-    /// The node with the highest hash. When a node leaves, only its own keys move.
     Hash {
-        key: u64,
+        key: HashKey,
     },
 }
 
@@ -39,9 +38,7 @@ impl Choice {
         let count = loads.len();
         match self {
             Self::RoundRobin { turn } => turn.checked_rem(count),
-            Self::Hash { key } => {
-                (0..count).max_by_key(|&at| xxh3_64_with_seed(&loads[at].id.to_le_bytes(), key))
-            }
+            Self::Hash { key } => (0..count).max_by_key(|&at| key.weight(loads[at].id)),
             Self::Least { turn } => {
                 // A node without figures is not idle: it counts as the median one.
                 let mut waits: Vec<_> = loads.iter().filter_map(|load| load.wait_us).collect();
@@ -59,19 +56,14 @@ impl Choice {
     }
 }
 
-/// Hashes a collection's name and a filter with its parameters.
-pub(super) fn key(collection: &str, filter: Option<&proto::Filter>) -> u64 {
-    let mut hash = Xxh3Default::new();
-    hash.update(collection.as_bytes());
-    if let Some(proto::Filter { form, parameters }) = filter {
-        hash.update(&proto::Filter { form: form.clone(), ..Default::default() }.encode_to_vec());
-        let mut parameters: Vec<_> = parameters.iter().collect();
-        parameters.sort_unstable_by_key(|(name, _)| *name);
-        for (_, value) in parameters {
-            hash.update(&value.encode_length_delimited_to_vec());
-        }
-    }
-    hash.digest()
+/// The key of a read under the policy `hash`.
+pub(super) fn hash_key(collection: &str, filter: Option<&proto::Filter>) -> HashKey {
+    let mut form = Vec::new();
+    filter.iter().flat_map(|filter| &filter.form).for_each(|of| of.encode(&mut form));
+    let parameters = filter.iter().flat_map(|filter| &filter.parameters);
+    let parameters =
+        parameters.map(|(name, value)| (&**name, value.encode_length_delimited_to_vec()));
+    HashKey::new(collection, &form, parameters.collect())
 }
 
 #[cfg(test)]
@@ -94,17 +86,5 @@ mod tests {
         check(&[(0, Some(9_000)), (3, Some(0))], [1, 1, 1]);
         check(&[(0, Some(9_000)), (0, None), (1, Some(0))], [2, 2, 2]);
         assert_eq!(Choice::Least { turn: 0 }.among(&[]), None);
-    }
-
-    #[test]
-    fn a_node_that_leaves_takes_only_its_own_keys_along() {
-        let all = loads(&[(0, None); 3]);
-        let mut counts = [0; 3];
-        for key in 0..300 {
-            let before = Choice::Hash { key }.among(&all).unwrap();
-            counts[before] += 1;
-            assert!(before == 2 || Choice::Hash { key }.among(&all[..2]) == Some(before));
-        }
-        assert!(counts.iter().all(|count| (70..130).contains(count)), "{counts:?}");
     }
 }

@@ -1,10 +1,10 @@
 //! A collection's route, and the nodes that suit a request.
 
 use super::balance::{self, Choice};
-use super::hedging::Hedging;
 use crate::proto;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::time::Instant;
+use vicinal_balance::{HedgeBudget, SearchTimes};
 use vicinal_types::SlotRange;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -19,7 +19,8 @@ pub(crate) struct Routed {
 pub(super) struct State {
     pub(super) route: Option<Arc<proto::RouteResponse>>,
     pub(super) asked_at: Option<Instant>,
-    pub(super) hedging: Hedging,
+    pub(super) times: SearchTimes,
+    pub(super) hedges: HedgeBudget,
     /// Counts the questions for the route, so that each goes to another node.
     pub(super) questions: usize,
     reads: usize,
@@ -67,7 +68,7 @@ impl Routed {
             proto::Balance::Unspecified | proto::Balance::Least => Choice::Least { turn },
             proto::Balance::RoundRobin => Choice::RoundRobin { turn },
             proto::Balance::Hash => {
-                Choice::Hash { key: balance::key(&self.request.collection, filter) }
+                Choice::Hash { key: balance::hash_key(&self.request.collection, filter) }
             }
         }
     }

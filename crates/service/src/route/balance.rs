@@ -2,9 +2,9 @@
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
+use vicinal_balance::HashKey;
 use vicinal_types::{CollectionId, NodeId, ShardId};
 
 /// How long a node is avoided after it failed, and how long the wait that it told is believed.
@@ -27,8 +27,8 @@ pub(super) enum Policy {
     /// In turn, without the busy ones.
     Least,
     RoundRobin,
-    /// By the collection and this hash of the filter.
-    Hash(u64),
+    /// By the collection's name and the filter, as a client would choose.
+    Hash(HashKey),
     /// This node wherever it has a replica, and the others in turn.
     Own,
     /// By the collection alone, even if that node has just failed.
@@ -165,16 +165,10 @@ impl Choice {
             Policy::Least | Policy::RoundRobin | Policy::Own => {
                 return nodes[self.turn % nodes.len()];
             }
-            Policy::Hash(filter) => filter,
-            Policy::Fixed => 0,
+            Policy::Hash(key) => key,
+            Policy::Fixed => HashKey(self.collection.0.into()),
         };
-        // The highest hash wins, so a node that comes or goes moves only its own keys.
-        let weight = |node: &NodeId| {
-            let mut hasher = DefaultHasher::new();
-            (self.collection, key, node).hash(&mut hasher);
-            hasher.finish()
-        };
-        nodes.iter().copied().max_by_key(weight).expect("every offer has a node")
+        nodes.iter().copied().max_by_key(|node| key.weight(node.0)).expect("every offer has a node")
     }
 }
 
@@ -261,7 +255,7 @@ mod tests {
         let (loads, now) = (Loads::default(), SystemClock.now());
         let mut counts = [0; 3];
         for key in 0..300 {
-            let node = |nodes| cover(&loads, &[nodes], (Policy::Hash(key), 0), now)[0].0;
+            let node = |nodes| cover(&loads, &[nodes], (Policy::Hash(HashKey(key)), 0), now)[0].0;
             let before = node(&[1, 2, 3]);
             assert!(before == 3 || node(&[1, 2]) == before);
             counts[usize::try_from(before).expect("small") - 1] += 1;

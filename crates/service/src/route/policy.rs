@@ -4,7 +4,9 @@ use super::balance::Policy;
 use super::method::{Kind, Target};
 use super::names::Name;
 use crate::convert;
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use prost::Message as _;
+use vicinal_api::v1;
+use vicinal_balance::HashKey;
 use vicinal_config::Balance;
 use vicinal_engine::Consistency;
 use vicinal_types::{NodeId, Result};
@@ -58,7 +60,7 @@ impl ReadPolicy {
             None => Policy::Own,
             Some(Balance::Least) => Policy::Least,
             Some(Balance::RoundRobin) => Policy::RoundRobin,
-            Some(Balance::Hash) => Policy::Hash(filter_hash(target)?),
+            Some(Balance::Hash) => Policy::Hash(hash_key(target.name, target.filter)),
         };
         Ok(Self {
             kind,
@@ -93,10 +95,12 @@ impl ReadPolicy {
     }
 }
 
-/// Equal filters have equal hashes on all nodes that run the same release.
-fn filter_hash(target: &Target<'_>) -> Result<u64> {
-    let filter = target.filter.cloned().map(convert::filter_in).transpose()?;
-    let mut hasher = DefaultHasher::new();
-    filter.map(|filter| filter.key()).hash(&mut hasher);
-    Ok(hasher.finish())
+/// The key of a read under the policy `hash`.
+fn hash_key(collection: &str, filter: Option<&v1::Filter>) -> HashKey {
+    let mut form = Vec::new();
+    filter.iter().flat_map(|filter| &filter.form).for_each(|of| of.encode(&mut form));
+    let parameters = filter.iter().flat_map(|filter| &filter.parameters);
+    let parameters =
+        parameters.map(|(name, value)| (&**name, value.encode_length_delimited_to_vec()));
+    HashKey::new(collection, &form, parameters.collect())
 }

@@ -78,7 +78,7 @@ impl TestCluster {
         self.nodes.push(Place { config, server: None, directory: Some(directory) });
     }
 
-    fn addresses(&self, places: std::ops::Range<usize>) -> Vec<String> {
+    pub(super) fn addresses(&self, places: std::ops::Range<usize>) -> Vec<String> {
         places.map(|at| self.nodes[at].config.server.address.to_string()).collect()
     }
 }

@@ -6,6 +6,7 @@ use tonic::{Code, Status};
 use vicinal_api::v1::cluster_client::ClusterClient;
 use vicinal_api::v1::trials_client::TrialsClient;
 use vicinal_api::v1::{self, Consistency};
+use vicinal_client::{Client, Filter, proto};
 
 const ROWS: i64 = 90;
 
@@ -123,6 +124,10 @@ fn placed(consistency: Consistency) -> v1::ReadOptions {
 /// Three nodes with the rows of `docs`.
 async fn cluster(shards: u32, replicas: u32) -> TestCluster {
     let cluster = TestCluster::start_with(3, |config| config.cache.result_bytes = 1 << 20).await;
+    with_docs(cluster, shards, replicas).await
+}
+
+async fn with_docs(cluster: TestCluster, shards: u32, replicas: u32) -> TestCluster {
     cluster.node(0).declare_docs(shards, replicas).await;
     cluster.until_whole().await;
     cluster.node(1).insert(0..ROWS).await;
@@ -256,6 +261,46 @@ async fn searches_spread_evenly_unless_they_are_hashed_or_placed() {
     assert_eq!(entry.metric("vicinal_reads_forwarded_total").await, forwarded);
     let unknown = v1::ReadOptions { balance: 9, ..Default::default() };
     refused(entry.count_with(unknown).await, Code::InvalidArgument, "9 is no Balance");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_client_and_a_server_hash_a_filter_to_the_same_replica() {
+    let cluster = TestCluster::start_with(3, |config| config.cluster.hedge_percent = 0).await;
+    let cluster = with_docs(cluster, 1, 3).await;
+    let hashing = async |addresses: Vec<String>| {
+        let builder = Client::builder().balance(proto::Balance::Hash);
+        builder.connect(&addresses.join(",")).await.expect("a client")
+    };
+    // With one address, a client leaves the choice to that node.
+    let choosing = hashing(cluster.addresses(0..3)).await;
+    let asking = hashing(cluster.addresses(0..1)).await;
+    let chosen = async |client: &Client| {
+        let mut nodes = Vec::new();
+        for year in 0..20 {
+            let filter = Filter::new("year >= {least} and year < {most}");
+            let filter = filter.parameter("least", year).parameter("most", 3_000);
+            let search = client.collection("docs").search(vec![0.0_f32; 4]);
+            let search = if year == 0 { search } else { search.filter(filter) };
+            nodes.extend(search.send().await.expect("hits").report.nodes);
+        }
+        nodes
+    };
+    let forwarded = async || {
+        let mut count = 0;
+        for at in 0..3 {
+            count += cluster.node(at).metric("vicinal_reads_forwarded_total").await;
+        }
+        count
+    };
+    let agree = async || {
+        let before = forwarded().await;
+        let by_client = chosen(&choosing).await;
+        // Until the client knows the route, it does not choose by itself.
+        let has_chosen = forwarded().await == before;
+        let is_spread = (1..=3).all(|node| by_client.contains(&node));
+        has_chosen && is_spread && by_client == chosen(&asking).await
+    };
+    eventually("both choose the same replicas", agree).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
