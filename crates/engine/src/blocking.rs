@@ -1,8 +1,8 @@
 //! Blocking requests that address a collection by name. For several operations on one collection,
 //! use its [handle](crate::CollectionHandle).
 
-use crate::aggregate::{Aggregate, Aggregated};
 use crate::engine::Engine;
+use crate::reads::aggregate::{Aggregate, Aggregated};
 use crate::reads::wait_for;
 use crate::request::{Count, Description, Get, Page, Scroll, Search, SearchAnswer};
 use vicinal_filter::RowFilter;

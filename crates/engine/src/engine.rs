@@ -6,14 +6,16 @@ pub use by_hand::EngineThread;
 
 use crate::catalogue::{Catalogue, Group, StoredCatalogue};
 use crate::cluster::{Cluster, Keeper};
-use crate::opening::{self, GROUPS_DIRECTORY, replay, start_node, start_pools, take_directory};
 use crate::options::EngineOptions;
-use crate::periodic::Periodic;
-use crate::queues::Queues;
-use crate::quotas::QuotaBook;
-use crate::release;
 use crate::resources::Resources;
+use crate::resources::queues::Queues;
+use crate::resources::quotas::QuotaBook;
 use crate::search::{Dispatcher, WaitingScans};
+use crate::start::opening::{
+    self, GROUPS_DIRECTORY, replay, start_node, start_pools, take_directory,
+};
+use crate::start::release;
+use crate::upkeep::periodic::Periodic;
 use crate::upkeep::{LongPast, Upkeep, start_ticker};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

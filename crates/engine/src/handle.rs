@@ -1,13 +1,16 @@
 //! A collection as one request uses it: its name is looked up once.
 
+pub(crate) mod row_rule;
+pub(crate) mod terms;
+
 use crate::catalogue::LiveCollection;
 use crate::engine::Engine;
-use crate::explanation::{Explain, Explanation};
+use crate::handle::row_rule::RowRule;
+use crate::handle::terms::Terms;
+use crate::request::explanation::{Explain, Explanation};
 use crate::request::{Collection, Done, Search, SearchAnswer};
 use crate::resources::Resources;
-use crate::row_rule::RowRule;
 use crate::search::Request;
-use crate::terms::Terms;
 use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;

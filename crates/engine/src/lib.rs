@@ -40,90 +40,61 @@
 //! # Ok::<(), vicinal_types::Error>(())
 //! ```
 
-mod access;
-mod aggregate;
+mod admin;
 mod blocking;
 mod catalogue;
-mod changes;
 mod cluster;
-mod cluster_status;
-mod cursor;
-mod declarations;
-mod descriptions;
 mod engine;
-mod explanation;
-mod export;
-mod forking;
 mod handle;
-mod joining;
-mod levels;
-mod marks;
-mod membership;
-mod moves;
-mod opening;
+mod offline;
 mod options;
-mod outdated;
+mod paging;
 mod peers;
-mod periodic;
-mod profile;
-mod queues;
-mod quotas;
-mod readiness;
 mod reads;
-mod recovery;
-mod release;
 mod request;
 mod resources;
-mod restarts;
-mod routes;
-mod row_rule;
-mod rows;
-mod scalar_column;
 mod search;
-mod settling;
-mod snapshot;
-mod terms;
-mod top_n;
-mod trial;
+mod start;
 mod upkeep;
-mod verify;
 mod writes;
 
-pub use aggregate::{Aggregate, Aggregated, Figure, Function, Group, GroupColumn, GroupOrder};
-pub use catalogue::AccessRecords;
-pub use cluster_status::{
+pub use admin::cluster_status::{
     ClusterStatus, MoveStatus, NodeState, NodeStatus, ReplicaRole, ReplicaStatus, ShardStatus,
     Shortage,
 };
+pub use admin::levels::Level;
+pub use admin::restarts::Obstacle;
+pub use admin::snapshot::{Pinned, PinnedFile, RestoreAs, SnapshotCollection, StagedFile, Staging};
+pub use admin::trial::{Trial, TrialFigures, TrialReport, TrialRequest, TrialState};
+pub use catalogue::AccessRecords;
 pub use engine::{Engine, EngineThread};
-pub use explanation::{
-    Analysis, Explain, ExplainedSegment, Explanation, Placement, SegmentAnalysis, WayRun,
-};
-pub use export::{Export, ExportPage, ExportPlace};
-pub use forking::fork;
 pub use handle::CollectionHandle;
-pub use joining::{identity_of, join};
-pub use levels::Level;
-pub use marks::MergedPage;
+pub use handle::terms::{KeyQuota, Terms};
+pub use offline::forking::fork;
+pub use offline::recovery::{Fate, GroupRecovery, Recovery, ReplicaSurvey, Survey};
+pub use offline::verify::{Verification, give_up_damaged, verify};
 pub use options::{Compaction, EngineOptions};
+pub use paging::marks::MergedPage;
 pub use peers::{
     Applicant, CallLane, Calls, ClusterOptions, Contact, KnownNode, Standing, Welcome,
 };
-pub use profile::{calibrate, machine_figures};
-pub use recovery::{Fate, GroupRecovery, Recovery, ReplicaSurvey, Survey};
+pub use reads::aggregate::{
+    Aggregate, Aggregated, Figure, Function, Group, GroupColumn, GroupOrder,
+};
+pub use reads::export::{Export, ExportPage, ExportPlace};
+pub use reads::routes::{Consistency, ShardRoute};
+pub use request::explanation::{
+    Analysis, Explain, ExplainedSegment, Explanation, Placement, SegmentAnalysis, WayRun,
+};
 pub use request::{
     Applied, ApplyMode, Change, Collection, CollectionStats, Count, Description, Direction, Done,
     Get, GroupHits, HitGroup, LogFigures, OrderBy, Page, QueryHits, Scroll, Search, SearchAnswer,
     SearchReport, SegmentDescription, SegmentIndexDescription, SegmentState, ShardDescription,
     Stats, Summary, ValueSpread,
 };
-pub use restarts::Obstacle;
-pub use routes::{Consistency, ShardRoute};
+pub use resources::profile::{calibrate, machine_figures};
 pub use search::{MergedHits, PartHits, Window, merge_hits, merge_pages};
-pub use snapshot::{Pinned, PinnedFile, RestoreAs, SnapshotCollection, StagedFile, Staging};
-pub use terms::{KeyQuota, Terms};
-pub use trial::{Trial, TrialFigures, TrialReport, TrialRequest, TrialState};
-pub use verify::{Verification, give_up_damaged, verify};
+pub use start::joining::{identity_of, join};
 pub use vicinal_cluster::{Incarnation, Lane, Transport};
 pub use vicinal_exec::{AdmissionStats, NodeStats, Topology};
 pub use vicinal_filter::RowFilter;

@@ -1,11 +1,16 @@
 //! Reads over many rows other than searches: which rows they see, and where they run.
 
+pub(crate) mod aggregate;
+pub(crate) mod export;
+pub(crate) mod routes;
+mod rows;
+
 use crate::catalogue::LiveCollection;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
-use crate::queues::{EVALUATE_NANOS_MAX, Pool, Ticket};
-use crate::quotas::QuotaBook;
 use crate::request::Done;
+use crate::resources::queues::{EVALUATE_NANOS_MAX, Pool, Ticket};
+use crate::resources::quotas::QuotaBook;
 use std::sync::{Arc, mpsc};
 use vicinal_filter::RowFilter;
 use vicinal_segment::{CompiledFilter, Passing, SealedView, SegmentView, View};

@@ -1,5 +1,7 @@
 //! The engine's request and answer types.
 
+pub(crate) mod explanation;
+
 use vicinal_exec::{AdmissionStats, NodeStats};
 use vicinal_filter::RowFilter;
 use vicinal_index::ScratchStats;

@@ -1,10 +1,14 @@
 //! The threads, caches and limits that all searches and reads of a node share.
 
+pub(crate) mod profile;
+pub(crate) mod queues;
+pub(crate) mod quotas;
+
 use crate::catalogue::LiveCollection;
 use crate::options::EngineOptions;
-use crate::profile::Profiler;
-use crate::queues::inline_nanos_max;
-use crate::quotas::QuotaBook;
+use crate::resources::profile::Profiler;
+use crate::resources::queues::inline_nanos_max;
+use crate::resources::quotas::QuotaBook;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use vicinal_exec::Pools;

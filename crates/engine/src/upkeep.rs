@@ -1,14 +1,15 @@
 //! The periodic care of a node: counting its memory, and making room when memory or disk run low.
 
 mod expiry;
+pub(crate) mod periodic;
 mod ticker;
 
 pub(crate) use expiry::{LongPast, purge_command};
 pub(crate) use ticker::start_ticker;
 
 use crate::catalogue::{Catalogue, Group, LiveCollection};
-use crate::quotas::Holding;
 use crate::resources::Resources;
+use crate::resources::quotas::Holding;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use vicinal_cluster::Node;

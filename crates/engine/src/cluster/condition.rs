@@ -2,8 +2,8 @@
 
 use super::{Cluster, named};
 use crate::options::EngineOptions;
-use crate::outdated;
 use crate::peers::{Bar, Standing};
+use crate::start::outdated;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -5,7 +5,7 @@ use super::Cluster;
 use super::condition::Watch;
 use super::steward::Steward;
 use super::whereabouts::Seeker;
-use crate::periodic::Periodic;
+use crate::upkeep::periodic::Periodic;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

@@ -5,11 +5,11 @@ mod comparison;
 
 use super::threads::Threads;
 use super::{Kind, Plan, Request};
-use crate::explanation::{
+use crate::request::explanation::{
     Analysis, Explain, ExplainedSegment, Explanation, Placement, SegmentAnalysis,
 };
-use crate::queues::Queues;
 use crate::request::{Done, SegmentState};
+use crate::resources::queues::Queues;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::slice::from_mut;

@@ -3,8 +3,8 @@
 //! arrive.
 
 use super::Plan;
-use crate::queues::{Queues, Ticket};
 use crate::request::{Done, Search, SearchAnswer, SearchReport};
+use crate::resources::queues::{Queues, Ticket};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;

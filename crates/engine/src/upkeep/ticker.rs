@@ -5,7 +5,7 @@ use super::Upkeep;
 use super::expiry::Purges;
 use crate::catalogue::Reopening;
 use crate::options::{Compaction, EngineOptions};
-use crate::periodic::Periodic;
+use crate::upkeep::periodic::Periodic;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use vicinal_types::{Result, Threads};

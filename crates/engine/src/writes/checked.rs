@@ -1,6 +1,6 @@
 //! A write that has passed validation as a whole, and the commands for its rows.
 
-use crate::row_rule::RowRule;
+use crate::handle::row_rule::RowRule;
 use bytes::Bytes;
 use std::borrow::Cow;
 use vicinal_filter::RowFilter;

@@ -1,7 +1,7 @@
 //! For an explained search, runs every way through each segment in turn.
 
 use super::Explaining;
-use crate::explanation::{ExplainedSegment, WayRun};
+use crate::request::explanation::{ExplainedSegment, WayRun};
 use crate::search::Plan;
 use std::mem::replace;
 use std::time::Duration;

@@ -14,7 +14,7 @@
 //!
 //! Integers are little-endian.
 
-use crate::cursor::{BY_SCORE, decode_id, encode_id, id_of};
+use crate::paging::cursor::{BY_SCORE, decode_id, encode_id, id_of};
 use crate::request::{Collection, Search};
 use vicinal_distance::{Isa, Kernels, kernels, select};
 use vicinal_filter::RowFilter;

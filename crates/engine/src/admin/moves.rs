@@ -1,8 +1,8 @@
 //! An admin's changes of one shard: moving a replica, cancelling a move, and giving the shard up.
 
+use crate::admin::cluster_status::{ShardStatus, of_shard};
 use crate::catalogue::{CatalogueCommand, ClusterCommand, Duty};
 use crate::cluster::{Overview, ShardOverview, named};
-use crate::cluster_status::{ShardStatus, of_shard};
 use crate::engine::Engine;
 use vicinal_planner::{Placement, ShardFacts, Wish};
 use vicinal_types::{Error, GroupId, NodeId, Result, ShardId};

@@ -3,7 +3,7 @@
 use crate::catalogue::Shards;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
-use crate::routes::Consistency;
+use crate::reads::routes::Consistency;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_planner::Writes;

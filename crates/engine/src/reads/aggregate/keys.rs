@@ -2,7 +2,7 @@
 
 use super::GroupColumn;
 use super::tally::{ints, texts};
-use crate::scalar_column::{Scalar, check_key};
+use crate::paging::scalar_column::{Scalar, check_key};
 use arrow_array::cast::AsArray as _;
 use arrow_array::{Array as _, ArrayRef};
 use std::cmp::Ordering;

@@ -1,8 +1,8 @@
 //! Reads how far the replicas of a stopped node have come. Nothing is changed.
 
 use crate::catalogue::{State, folder_of};
-use crate::opening::GROUPS_DIRECTORY;
-use crate::verify::{check_directory, read_catalogue};
+use crate::offline::verify::read_catalogue;
+use crate::start::opening::{GROUPS_DIRECTORY, check_directory};
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 use std::sync::Arc;

@@ -13,9 +13,8 @@ mod survey;
 pub use survey::{ReplicaSurvey, Survey};
 
 use crate::catalogue::{Keeper, Place, State};
-use crate::opening::GROUPS_DIRECTORY;
-use crate::outdated;
-use crate::verify::check_directory;
+use crate::start::opening::{GROUPS_DIRECTORY, check_directory};
+use crate::start::outdated;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;

@@ -5,8 +5,8 @@ use crate::catalogue::{
     CatalogueCommand, CatalogueOutcome, Restored, check_engines, database_name,
 };
 use crate::engine::Engine;
-use crate::quotas::{Coming, Holding, Share};
 use crate::request::Collection;
+use crate::resources::quotas::{Coming, Holding, Share};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

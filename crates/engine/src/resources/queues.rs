@@ -1,7 +1,7 @@
 //! The queues in front of the thread pools, and the limit for work that skips them.
 
-use crate::quotas::QuotaBook;
 use crate::request::{Collection, Done};
+use crate::resources::quotas::QuotaBook;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,18 +1,18 @@
 //! Starts the parts of an engine and replays its log.
 
 use crate::catalogue::{Catalogue, FIRST_NODE, Group, StoredCatalogue};
-use crate::joining::welcome_of;
 use crate::options::EngineOptions;
-use crate::outdated;
 use crate::peers::{AcceptedOnly, Bar, Peers, Processes};
+use crate::start::joining::welcome_of;
+use crate::start::outdated;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_cluster::{Node, NodeOptions, Peering};
 use vicinal_exec::{Admission, PoolOptions, Pools};
 use vicinal_segment::MemoryBudget;
-use vicinal_shard::{Background, BackgroundOptions, Devices, DiskRoom};
-use vicinal_storage::{DirLock, Identity, Log, LogOptions, startup_probe};
+use vicinal_shard::{Background, BackgroundOptions, Devices, DiskRoom, unlisted};
+use vicinal_storage::{DirLock, Disk, IDENTITY_FILE, Identity, Log, LogOptions, startup_probe};
 use vicinal_types::{Error, GroupId, Result, Threads};
 
 /// How long the log of one group may take to be applied at start.
@@ -186,4 +186,16 @@ pub(crate) fn start_background(
     let rate = options.cluster.as_ref().map_or(0, |cluster| cluster.files_bytes_per_second);
     background.transfers().set_rate(rate);
     Ok(Arc::new(background))
+}
+
+/// Refuses a folder that is no data directory.
+pub(crate) fn check_directory(disk: &dyn Disk, directory: &Path) -> Result<()> {
+    let has_identity = disk.exists(&directory.join(IDENTITY_FILE));
+    if !has_identity.map_err(|error| unlisted(directory, &error))? {
+        let directory = directory.display();
+        return Err(Error::invalid(format!(
+            "{directory} is no data directory: it has no file {IDENTITY_FILE}; name the one in storage.directory"
+        )));
+    }
+    Ok(())
 }

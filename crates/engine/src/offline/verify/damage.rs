@@ -1,8 +1,8 @@
 //! Gives up damaged data that has no undamaged copy.
 
-use super::{check_directory, read_catalogue};
+use super::read_catalogue;
 use crate::catalogue::{FIRST_NODE, State, folder_of};
-use crate::opening::GROUPS_DIRECTORY;
+use crate::start::opening::{GROUPS_DIRECTORY, check_directory};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;

@@ -6,8 +6,8 @@ mod damage;
 pub use damage::give_up_damaged;
 
 use crate::catalogue::{CatalogueCommand, FIRST_NODE, State, folder_of};
-use crate::opening::GROUPS_DIRECTORY;
-use crate::release;
+use crate::start::opening::{GROUPS_DIRECTORY, check_directory};
+use crate::start::release;
 use std::path::Path;
 use std::sync::Arc;
 use vicinal_machine::{Loaded, MACHINE_FILE, Machine, load};
@@ -85,17 +85,6 @@ pub fn verify(disk: &Arc<dyn Disk>, directory: &Path) -> Result<Verification> {
         findings.strays(&staging, |name| awaited.iter().any(|folder| folder == name))?;
     }
     Ok(Verification { files: findings.files, later_release })
-}
-
-pub(crate) fn check_directory(disk: &dyn Disk, directory: &Path) -> Result<()> {
-    let has_identity = disk.exists(&directory.join(IDENTITY_FILE));
-    if !has_identity.map_err(|error| unlisted(directory, &error))? {
-        let directory = directory.display();
-        return Err(Error::invalid(format!(
-            "{directory} is no data directory: it has no file {IDENTITY_FILE}; name the one in storage.directory"
-        )));
-    }
-    Ok(())
 }
 
 /// The log of a stopped node, and its catalogue with all entries of that log applied.

@@ -1,7 +1,7 @@
 //! Whether a node can stop without costing a group its majority.
 
+use crate::admin::cluster_status::ShardStatus;
 use crate::cluster::title;
-use crate::cluster_status::ShardStatus;
 use crate::engine::Engine;
 use std::collections::BTreeSet;
 use vicinal_types::{GroupId, NodeId, Result};

@@ -2,12 +2,12 @@
 
 mod order;
 
-use crate::cursor::{self, decode_id, encode_id, id_of};
 use crate::handle::CollectionHandle;
-use crate::marks::{self, Mark, MergedPage, PageLimits};
+use crate::paging::cursor::{self, decode_id, encode_id, id_of};
+use crate::paging::marks::{self, Mark, MergedPage, PageLimits};
+use crate::paging::top_n::TopN;
 use crate::reads::Reading;
 use crate::request::{Count, Done, Get, Page, Scroll};
-use crate::top_n::TopN;
 use order::Order;
 use vicinal_segment::columns::{IdRef, id_ref};
 use vicinal_segment::{AnswerRoom, SegmentView, Source, Stage, Wanted, ask_disk, fetch, source};

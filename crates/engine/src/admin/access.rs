@@ -2,7 +2,7 @@
 
 use crate::catalogue::{AccessEdits, AccessRecords, CatalogueCommand};
 use crate::engine::Engine;
-use crate::terms::KeyQuota;
+use crate::handle::terms::KeyQuota;
 use vicinal_types::{Quota, Result};
 
 impl Engine {

@@ -1,7 +1,7 @@
 //! The machine's speed profile, which is used to plan searches.
 
 use crate::options::EngineOptions;
-use crate::verify::check_directory;
+use crate::start::opening::check_directory;
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use std::path::Path;

@@ -5,10 +5,10 @@
 //! Unchanged rows come exactly once.
 
 use super::{Frame, Stops};
-use crate::cursor::{self, decode_id, encode_id, id_of};
+use crate::paging::cursor::{self, decode_id, encode_id, id_of};
+use crate::paging::scalar_column::scalar_column;
+use crate::paging::top_n::TopN;
 use crate::request::{Direction, OrderBy};
-use crate::scalar_column::scalar_column;
-use crate::top_n::TopN;
 use arrow_array::cast::AsArray as _;
 use arrow_array::types::{Float32Type, Float64Type, Int8Type, Int16Type, Int32Type, Int64Type};
 use arrow_array::{Array as _, ArrayRef};

@@ -6,8 +6,8 @@ mod parts;
 mod tally;
 
 use crate::handle::CollectionHandle;
+use crate::paging::scalar_column::Scalar;
 use crate::request::Done;
-use crate::scalar_column::Scalar;
 use groups::Groups;
 use tally::Tally;
 use vicinal_filter::{RowFilter, TimeUnit};

@@ -2,9 +2,9 @@
 
 use super::tally::Tally;
 use super::{Aggregate, Aggregated, Figure, Group, GroupOrder, keys};
-use crate::marks::unreadable;
+use crate::paging::marks::unreadable;
+use crate::paging::scalar_column::Scalar;
 use crate::request::Collection;
-use crate::scalar_column::Scalar;
 use std::cmp::Ordering;
 use std::mem::discriminant;
 use vicinal_types::{Error, Result, ScalarValue, limits};

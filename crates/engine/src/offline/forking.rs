@@ -1,6 +1,6 @@
 //! Makes a cluster of its own from copies of data directories.
 
-use crate::verify::check_directory;
+use crate::start::opening::check_directory;
 use std::path::Path;
 use vicinal_storage::{Disk, Identity};
 use vicinal_types::{Error, Result};

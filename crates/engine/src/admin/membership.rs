@@ -1,8 +1,8 @@
 //! The engine's part in a cluster: the calls of other nodes, and changes of the list of nodes.
 
+use crate::admin::cluster_status::NodeState;
 use crate::catalogue::{CatalogueCommand, CatalogueOutcome, ClusterCommand};
 use crate::cluster::ShardOverview;
-use crate::cluster_status::NodeState;
 use crate::engine::Engine;
 use crate::peers::format::encode_answer;
 use crate::peers::{Applicant, KnownNode, Standing, Welcome};

@@ -7,7 +7,7 @@ use super::{PinnedFile, ShardPin, Source, file_name};
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use crate::peers::format::{Call, from_json};
-use crate::routes::{Consistency, ShardRoute};
+use crate::reads::routes::{Consistency, ShardRoute};
 use bytes::Bytes;
 use std::path::Path;
 use std::sync::Arc;

@@ -1,0 +1,16 @@
+//! What an admin asks of a node: declarations, descriptions, snapshots, trials and the cluster's
+//! nodes. Each module adds methods to the engine or to a collection's handle.
+
+mod access;
+mod changes;
+pub(crate) mod cluster_status;
+mod declarations;
+mod descriptions;
+pub(crate) mod levels;
+mod membership;
+mod moves;
+mod readiness;
+pub(crate) mod restarts;
+mod settling;
+pub(crate) mod snapshot;
+pub(crate) mod trial;
