@@ -74,20 +74,21 @@ impl Upkeep {
     pub(crate) fn round(&self) {
         self.resources.filter_cache.tidy();
         self.catalogue.names().all().for_each(|live| live.shards.tidy());
-        self.catalogue.shards().iter().for_each(|shard| shard.tidy_partial_indexes());
+        self.catalogue.shards().iter().for_each(|shard| shard.indexes().tidy_partial_indexes());
         self.seal_for_the_disk();
         let used = self.components().into_iter().map(|(_, bytes)| bytes).sum();
         self.budget().set_counted(used);
         let shards = self.catalogue.shards();
-        self.background.set_index_bytes(shards.iter().map(|shard| shard.index_bytes()).sum());
+        self.background
+            .set_index_bytes(shards.iter().map(|shard| shard.indexes().index_bytes()).sum());
         if self.budget().pressure() == Pressure::Calm {
             if self.budget().is_wanted() {
-                shards.iter().any(|shard| shard.give_back_copy());
+                shards.iter().any(|shard| shard.indexes().give_back_copy());
             }
             return;
         }
         self.resources.filter_cache.clear();
-        if !shards.iter().any(|shard| shard.give_back_copy()) {
+        if !shards.iter().any(|shard| shard.indexes().give_back_copy()) {
             metrics::counter!("vicinal_memory_pressure_rounds_total").increment(1);
         }
         self.seal_largest();
@@ -141,7 +142,7 @@ pub(crate) fn holding_of_shard(shard: &Shard) -> Holding {
     });
     let (disk_bytes, copies) =
         sealed.fold((0, 0), |(disk, copies), (file, copy)| (disk + file, copies + copy));
-    let read_whole = if shard.reads_files_whole() { disk_bytes } else { 0 };
+    let read_whole = if shard.files().are_read_whole() { disk_bytes } else { 0 };
     let maps = (id_maps + history) as u64;
     let memory_bytes = growing_bytes(&view) + maps + shard.build_bytes() + copies + read_whole;
     let in_memory = view.segments.iter().map(|segment| match segment {

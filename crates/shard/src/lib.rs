@@ -28,10 +28,10 @@ pub use devices::{Answer, DeviceFigures, DeviceOptions, Devices, Job, Offer, Pro
 pub use disk_room::{DiskRoom, DiskShare};
 pub use findings::{FileRole, Findings, VerifiedFile, check_log_tail, unlisted};
 pub use shard::{
-    Applied, AskedFor, Build, Deletions, LoggedSchema, PinnedShard, RecallDrift, RecordedQuery,
-    RemotePin, RemoteShard, Replicas, Reply, RowPlace, Settings, Shadow, Shard, ShardFiles,
-    ShardLog, ShardOptions, Space, applied, check_staged, install, is_of_long_texts,
-    is_of_replicas, last_schema, params_of, staged_names,
+    Applied, AskedFor, Build, Deletions, Files, Indexes, Learning, LoggedSchema, Merges,
+    PinnedShard, RecallDrift, RecordedQuery, RemotePin, RemoteShard, Replicas, Reply, RowPlace,
+    Settings, Shadow, Shard, ShardFiles, ShardLog, ShardOptions, Space, applied, check_staged,
+    install, is_of_long_texts, is_of_replicas, last_schema, params_of, staged_names,
 };
 pub use transfers::{FileInfo, Transfers};
 pub use write::{Missing, Selection, Update, UpsertCondition, Write, WriteOutcome};

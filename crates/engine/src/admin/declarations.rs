@@ -304,8 +304,12 @@ fn segments_to_reindex(live: &LiveCollection, spec: &CollectionSpec) -> u64 {
         let columns =
             live.info.spec.schema.vectors().filter(|(column, _)| segment.has_vectors(column.id));
         columns.filter(|(column, _)| stays(&column.name)).any(|(column, kind)| {
-            let wanted =
-                shard.would_have(sealed, column.id, kind, &available(spec.index(&column.name)));
+            let wanted = shard.indexes().would_have(
+                sealed,
+                column.id,
+                kind,
+                &available(spec.index(&column.name)),
+            );
             params_of(sealed.index(column.id)) != wanted
         })
     };

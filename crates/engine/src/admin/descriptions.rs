@@ -166,13 +166,13 @@ fn describe_index(
     kind: VectorType,
 ) -> SegmentIndexDescription {
     let built = sealed.index(column.id);
-    let building = shard.build_of(sealed.file.id, column.id);
+    let building = shard.indexes().build_of(sealed.file.id, column.id);
     let chosen = sealed.choice(column.id);
     let wanted = chosen.map(|chosen| chosen.choice.params);
     let missing = wanted.filter(|wanted| building.is_none() && params_of(built) != *wanted);
-    let wait = missing.and_then(|params| shard.build_waits(&sealed.file, kind, &params));
+    let wait = missing.and_then(|params| shard.indexes().build_waits(&sealed.file, kind, &params));
     let mut reason = match chosen {
-        Some(chosen) if shard.has_choices(sealed) => chosen.choice.reason.clone(),
+        Some(chosen) if shard.indexes().has_choices(sealed) => chosen.choice.reason.clone(),
         None if sealed.file.rows.vectors(column.id).is_none() => {
             "its rows have no vectors in this column".to_owned()
         }
@@ -214,7 +214,7 @@ fn describe_scalar_index(
     scalar: ScalarType,
 ) -> Option<SegmentIndexDescription> {
     let indexes = &sealed.scalar_indexes;
-    let is_building = shard.builds_scalar_indexes(sealed.file.id)
+    let is_building = shard.indexes().builds_scalar_indexes(sealed.file.id)
         && !indexes.is_as_declared(column, scalar, &sealed.file.rows);
     let index = sealed.scalar_index(column.id);
     if index.is_none() && !is_building {
@@ -262,7 +262,7 @@ fn collection_stats(live: &LiveCollection) -> CollectionStats {
         let open = member.opened.as_ref().ok().map(|shard| (&**shard, shard.view()));
         if let Some((shard, view)) = &open {
             count_segments(&mut stats, shard, view);
-            stats.drifts.extend(shard.drifts());
+            stats.drifts.extend(shard.learning().drifts());
         }
         let shard = describe_shard(live, member, open);
         stats.rows += shard.rows;
@@ -282,7 +282,7 @@ fn count_segments(stats: &mut CollectionStats, shard: &Shard, view: &View) {
             SegmentView::Memory(_) => stats.growing_segments += 1,
             SegmentView::Sealed(sealed) => {
                 stats.sealed_segments += 1;
-                stats.indexed_segments += u64::from(shard.is_indexed(sealed));
+                stats.indexed_segments += u64::from(shard.indexes().is_indexed(sealed));
                 stats.cold_bytes += sealed.cold_bytes();
             }
         }
@@ -328,7 +328,7 @@ fn describe_shard(
 
 /// The query mix of a collection. Every shard counts all searches, but only its own writes.
 fn queries_of(live: &LiveCollection) -> QueryMix {
-    let mixes = || live.shards.open().map(|shard| shard.queries());
+    let mixes = || live.shards.open().map(|shard| shard.indexes().queries());
     QueryMix {
         written: mixes().map(|mix| mix.written).sum(),
         replaced: mixes().map(|mix| mix.replaced).sum(),
@@ -341,6 +341,6 @@ fn is_fully_indexed(shard: &Shard, view: &View) -> bool {
         SegmentView::Memory(memory) => {
             memory.row_count == memory.deleted_count && !memory.is_frozen
         }
-        SegmentView::Sealed(sealed) => shard.is_indexed(sealed),
+        SegmentView::Sealed(sealed) => shard.indexes().is_indexed(sealed),
     })
 }

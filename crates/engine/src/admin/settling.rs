@@ -60,8 +60,8 @@ impl CollectionHandle {
         live.shards.view(false)?;
         for shard in live.shards.open() {
             shard.freeze();
-            shard.forget_flush_failure();
-            shard.forget_choices_failure();
+            shard.files().forget_flush_failure();
+            shard.indexes().forget_choices_failure();
             if shard.has_frozen() {
                 shard.request_flush();
             }
@@ -83,7 +83,7 @@ impl CollectionHandle {
             self.live()?;
             if shard.is_freezing()? || shard.has_frozen() {
                 shard.request_flush();
-                if let Some(failure) = shard.flush_failure() {
+                if let Some(failure) = shard.files().flush_failure() {
                     return Err(Error::unavailable(format!(
                         "the flush failed and is tried again: {failure}"
                     )));
@@ -91,9 +91,9 @@ impl CollectionHandle {
             } else if !wait_indexed || is_indexed(shard) {
                 return Ok(());
             } else {
-                shard.check_manifest()?; // builds that it cannot name never end
-                shard.check_choices()?;
-                shard.request_builds();
+                shard.files().check_manifest()?; // builds that it cannot name never end
+                shard.indexes().check_choices()?;
+                shard.indexes().request_builds();
             }
             cancel.check()?;
             pause.wait(&self.engine);
@@ -130,7 +130,7 @@ impl CollectionHandle {
     pub(crate) fn seal_all(&self, shards: &Shards, cancel: &Cancel) -> Result<()> {
         let mut frozen = Vec::new();
         for shard in shards.all()? {
-            shard.forget_flush_failure();
+            shard.files().forget_flush_failure();
             if let Some(position) = shard.freeze_up_to_now() {
                 shard.request_flush();
                 frozen.push((shard, position));
@@ -146,12 +146,12 @@ impl CollectionHandle {
         cancel: &Cancel,
     ) -> Result<()> {
         let mut pause = Pause::new();
-        while !shard.is_durable(position) {
+        while !shard.files().is_durable(position) {
             if self.engine.is_closed() {
                 return Err(Error::unavailable("the node is stopping"));
             }
             self.live()?;
-            if let Some(failure) = shard.flush_failure() {
+            if let Some(failure) = shard.files().flush_failure() {
                 return Err(Error::unavailable(format!(
                     "there is no snapshot of what cannot be sealed: {failure}"
                 )));
@@ -169,8 +169,8 @@ impl CollectionHandle {
 /// Requests a shard's merges, and says whether any remain.
 fn go_on_merging(shard: &Arc<Shard>) -> Result<bool> {
     shard.request_merges(Writes::Quiet);
-    let has_merges = shard.has_merges()?;
-    if has_merges && shard.is_merge_failing() {
+    let has_merges = shard.merges().are_due()?;
+    if has_merges && shard.merges().is_failing() {
         return Err(Error::unavailable("a merge failed, as the log says, and is tried again"));
     }
     Ok(has_merges)
@@ -182,7 +182,7 @@ fn sealed_count(shards: &Shards) -> u64 {
 
 fn is_indexed(shard: &Shard) -> bool {
     shard.view().segments.iter().all(|segment| match segment {
-        SegmentView::Sealed(sealed) => shard.is_indexed(sealed),
+        SegmentView::Sealed(sealed) => shard.indexes().is_indexed(sealed),
         SegmentView::Memory(_) => true,
     })
 }

@@ -163,7 +163,8 @@ impl CollectionHandle {
         } else {
             live.shards.view(false)?;
             self.seal_all(&live.shards, cancel)?;
-            let pin = |of: &Member| Ok(ShardPin::of(of.slots, live.shards.shard(of)?.pin()?));
+            let pin =
+                |of: &Member| Ok(ShardPin::of(of.slots, live.shards.shard(of)?.files().pin()?));
             live.shards.members().iter().map(pin).collect::<Result<_>>()?
         };
         let (mut rows, mut shards, mut files) = (0, Vec::new(), Vec::new());

@@ -171,7 +171,12 @@ impl Trial {
 
     /// The index that the segment would get.
     fn choice(&self, segment: &SealedView) -> IndexParams {
-        self.shard_of(segment).would_have(segment, self.column, self.kind, &self.request.index)
+        self.shard_of(segment).indexes().would_have(
+            segment,
+            self.column,
+            self.kind,
+            &self.request.index,
+        )
     }
 
     /// Builds the new index of each segment, or `None` for a segment that would be scanned.
@@ -185,7 +190,7 @@ impl Trial {
             let shadow = if is_scanned {
                 None
             } else {
-                self.shard_of(segment).build_shadow(
+                self.shard_of(segment).indexes().build_shadow(
                     segment,
                     self.column,
                     self.kind,

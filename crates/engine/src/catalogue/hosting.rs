@@ -156,7 +156,7 @@ impl Catalogue {
                 && *shard.declared() != settings
             {
                 shard.set_settings(settings);
-                shard.request_builds();
+                shard.indexes().request_builds();
             }
             Member { group, slots, opened: hosted.shown() }
         };

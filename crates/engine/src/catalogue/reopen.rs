@@ -83,7 +83,7 @@ impl Catalogue {
         tracing::info!(group = %shard.group, "a shard that could not be opened is open now");
         self.reconcile();
         shard.request_flush();
-        shard.request_builds();
+        shard.indexes().request_builds();
     }
 }
 

@@ -12,10 +12,15 @@ impl Request {
         let (queries, is_filtered) = (self.query_count() as u64, self.search.filter.is_some());
         let is_sample = self.filter.is_none() && self.teaches_recall();
         for shard in self.live.shards.open() {
-            shard.count_queries(queries, self.k, self.search.effort, is_filtered);
+            shard.indexes().count_queries(queries, self.k, self.search.effort, is_filtered);
             if is_sample {
                 let asked = (self.column, self.k, None);
-                shard.record(asked, Worth::Sample, &self.queries, self.vector.row_bytes());
+                shard.learning().record(
+                    asked,
+                    Worth::Sample,
+                    &self.queries,
+                    self.vector.row_bytes(),
+                );
             }
         }
     }
@@ -37,7 +42,7 @@ impl Request {
         {
             let asked = (self.column, self.k, Some(filter));
             for shard in self.live.shards.open() {
-                shard.record(asked, worth, &self.queries, self.vector.row_bytes());
+                shard.learning().record(asked, worth, &self.queries, self.vector.row_bytes());
             }
         }
     }
@@ -60,7 +65,7 @@ impl Request {
                 && let Some(shard) =
                     self.live.shards.open().find(|of| of.group == sealed.file.shard)
             {
-                shard.request_partial_index(sealed, self.column, filter, found);
+                shard.indexes().request_partial_index(sealed, self.column, filter, found);
             }
         }
     }

@@ -141,7 +141,7 @@ pub(crate) fn replay(node: &Node<Group>, catalogue: &Arc<Catalogue>) -> Result<(
             caught_up => caught_up?,
         }
         shard.request_flush();
-        shard.request_builds();
+        shard.indexes().request_builds();
     }
     Ok(())
 }

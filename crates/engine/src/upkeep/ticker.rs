@@ -64,12 +64,12 @@ impl Rounds {
             if shard.freeze_if_due() {
                 shard.request_flush();
             }
-            shard.request_builds();
-            shard.request_copies();
+            shard.indexes().request_builds();
+            shard.indexes().request_copies();
             shard.request_growth();
-            shard.request_recall();
+            shard.learning().request_recall();
             if options.compaction == Compaction::Automatic {
-                shard.request_merges(shard.writes());
+                shard.request_merges(shard.merges().writes());
             }
         }
         let now = options.clock.now();

@@ -126,7 +126,9 @@ fn a_flush_of_the_replaced_shard_changes_nothing() {
     pair.stage(&seed);
     // The old shard has frozen segments, and their flush is queued.
     pair.follow();
-    assert!(pair.follower.shard.has_frozen() || !pair.follower.shard.is_durable(seed.position));
+    assert!(
+        pair.follower.shard.has_frozen() || !pair.follower.shard.files().is_durable(seed.position)
+    );
     pair.follower.shard.request_flush();
     let _old = pair.adopt(seed.position);
     pair.round();

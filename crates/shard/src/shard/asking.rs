@@ -1,11 +1,12 @@
 //! The requests that replicas of a shard send to each other, beside the log.
 
 use super::{Reply, Shard};
-use crate::transfers::{self, Ask, FileRequest};
+use crate::transfers::{self, FileRequest};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use vicinal_types::{Error, NodeId, Result, SegmentId};
+use vicinal_planner::Writes;
+use vicinal_types::{NodeId, Result, SegmentId};
 
 /// A request to a replica on another node.
 #[derive(Debug, Serialize, Deserialize)]
@@ -32,7 +33,7 @@ impl Shard {
     /// Answers the request of another node. It never waits: the work is done by a worker.
     pub fn answer(self: &Arc<Self>, from: NodeId, request: Bytes, done: Reply<Bytes>) {
         let (shard, done) = (Arc::clone(self), transfers::Reply::new(done));
-        self.on_worker(move || {
+        self.base.on_worker(move || {
             let request = transfers::decode(&format!("the request of node {from}"), &request);
             done.send(request.and_then(|request| shard.answer_now(from, request)));
         });
@@ -40,25 +41,17 @@ impl Shard {
 
     fn answer_now(self: &Arc<Self>, _from: NodeId, request: Request) -> Result<Bytes> {
         match request {
-            Request::Files(request) => self.lend(request),
-            Request::Freeze(segment) => self.freeze_for_follower(segment).map(|()| Bytes::new()),
-            Request::Merges(applied) => Ok(transfers::encode(&self.merge_for_follower(applied)?)),
+            Request::Files(request) => self.files.lend(request, |index| self.pin_from(index)),
+            Request::Freeze(segment) => {
+                self.base.freeze_for_follower(segment).map(|()| Bytes::new())
+            }
+            Request::Merges(applied) => {
+                self.base.check_leads()?;
+                self.request_merges(Writes::Quiet);
+                Ok(transfers::encode(&self.merges.are_coming_for(applied)?))
+            }
             Request::Digests => Ok(transfers::encode(&self.digests())),
-            Request::Offer(segment) => Ok(transfers::encode(&self.offer(segment)?)),
+            Request::Offer(segment) => Ok(transfers::encode(&self.indexes.offer(segment)?)),
         }
-    }
-
-    /// Runs a job on a worker for transfers, or drops it if there is no room. Says which.
-    pub(crate) fn on_worker(&self, job: impl FnOnce() + Send + 'static) -> bool {
-        self.background.upgrade().is_some_and(|all| all.transfers().submit(job).is_ok())
-    }
-
-    /// The way to the files of the replica on a node.
-    pub(crate) fn files_of(&self, node: NodeId) -> Ask {
-        let replicas = self.replicas.clone();
-        Arc::new(move |request, done| match &replicas {
-            Some(replicas) => replicas.ask(node, true, Request::Files(request).encode(), done),
-            None => done(Err(Error::unavailable("this node has no peers; set cluster.address"))),
-        })
     }
 }

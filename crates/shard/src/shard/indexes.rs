@@ -1,6 +1,6 @@
 //! The indexes of a shard's segments: choosing and building them.
 
-pub(crate) mod build;
+mod build;
 mod choice;
 mod growing_graphs;
 mod interim_lists;
@@ -11,12 +11,75 @@ mod scalar;
 mod shadow;
 mod turns;
 
-pub(crate) use build::Builds;
 pub use build::{Build, params_of};
-pub(crate) use choice::{Choosing, Counted};
-pub(crate) use growing_graphs::Seen;
 pub(crate) use offers::{Readiness, Taken};
 pub(crate) use origin::Origin;
-pub(crate) use scalar::ScalarBuilds;
 pub use shadow::Shadow;
-pub(crate) use turns::{Lacking, Turns, Verdict};
+pub(crate) use turns::{Lacking, Verdict};
+
+use super::base::Base;
+use super::files::Files;
+use super::learning::Learning;
+use arc_swap::ArcSwap;
+use build::Builds;
+use choice::{Choosing, Counted};
+use growing_graphs::Seen;
+use parking_lot::Mutex;
+use scalar::ScalarBuilds;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use turns::Turns;
+use vicinal_types::SegmentId;
+
+/// The choices and builds of a shard's indexes.
+pub struct Indexes {
+    base: Arc<Base>,
+    files: Arc<Files>,
+    learning: Arc<Learning>,
+    /// Counts of queries and writes, by kind.
+    counted: Counted,
+    /// Whether indexes are being chosen anew.
+    choosing: Choosing,
+    /// Columns of segments whose index is queued or being built.
+    builds: Mutex<Builds>,
+    /// Segments whose scalar indexes are queued or being built. Rank: a leaf.
+    scalar_builds: Mutex<ScalarBuilds>,
+    /// Which replica builds the indexes that are lacking.
+    turns: Mutex<Turns>,
+    /// Whether a job that copies indexes is queued or running.
+    is_copying: AtomicBool,
+    /// Whether a job that inserts rows into graphs is queued or running.
+    is_growing: AtomicBool,
+    /// The growing segment as of the last check. Rank: a leaf.
+    seen_growing: Mutex<Seen>,
+    /// The inputs of the merges that are queued or run.
+    merging: ArcSwap<Vec<SegmentId>>,
+}
+
+impl Indexes {
+    pub(super) fn new(base: Arc<Base>, files: Arc<Files>, learning: Arc<Learning>) -> Self {
+        Self {
+            counted: Counted::new(files.manifest(|body| body.queries)),
+            base,
+            files,
+            learning,
+            choosing: Choosing::default(),
+            builds: Mutex::default(),
+            scalar_builds: Mutex::default(),
+            turns: Mutex::default(),
+            is_copying: AtomicBool::new(false),
+            is_growing: AtomicBool::new(false),
+            seen_growing: Mutex::default(),
+            merging: ArcSwap::default(),
+        }
+    }
+
+    /// Takes the segments that merges are about to replace. They get no new indexes.
+    pub(super) fn set_merging(&self, segments: Vec<SegmentId>) {
+        self.merging.store(Arc::new(segments));
+    }
+
+    fn is_merging(&self, segment: SegmentId) -> bool {
+        self.merging.load().contains(&segment)
+    }
+}

@@ -1,17 +1,18 @@
 //! Opens a shard: reads its manifest and sealed segments, and removes leftovers.
 
-use super::files::{Body, Manifest, open_state, remove_leftovers};
-use super::indexes::{Choosing, Counted, build};
-use super::merge::Merges;
+use super::base::Base;
+use super::files::{Body, Files, Manifest, misopen, open_state, remove_leftovers};
+use super::indexes::Indexes;
+use super::layout::Comparing;
+use super::learning::Learning;
+use super::merges::Merges;
 use super::seeds::Seeds;
 use super::write::State;
-use super::{Fences, Shard, ShardOptions};
-use arc_swap::ArcSwap;
-use parking_lot::{Mutex, RwLock};
+use super::{Shard, ShardOptions};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use vicinal_storage::{LogPosition, ManifestStore};
-use vicinal_types::{Cancel, Error, Result};
+use vicinal_types::{Error, Result};
 
 impl Shard {
     /// Opens the shard in its directory, which may be empty. Also returns the position up to which
@@ -30,59 +31,34 @@ impl Shard {
         state: Option<State>,
     ) -> Result<(Arc<Self>, LogPosition)> {
         let (mut manifest, seeds) = open_folder(&options)?;
-        let ShardOptions { group, settings, disk, dir, clock, replicas, .. } = options;
-        let (applied, applied_micros) = (manifest.body.applied(), manifest.body.applied_micros);
-        let (schema, requests) =
-            (manifest.body.schema_or(&settings.schema), manifest.body.requests_file);
-        let state =
-            state.unwrap_or_else(|| open_state(&*disk, (group, &dir), &schema, &mut manifest.body));
-        let fence = manifest.body.fence.clone();
-        let began_shared = replicas.as_ref().is_some_and(|replicas| replicas.began_shared());
-        let (state, applied_micros) = super::files::misopen(&*disk, state, applied_micros);
-        let cancel = Cancel::new(Arc::clone(&clock), None);
-        let merges = Merges::resume(manifest.body.layout.as_ref(), &cancel);
+        let (body, group, disk) = (&mut manifest.body, options.group, &*options.disk);
+        let (applied, requests) = (body.applied(), body.requests_file);
+        let schema = body.schema_or(&options.settings.schema);
+        let state = state.unwrap_or_else(|| open_state(disk, (group, &options.dir), &schema, body));
+        let (state, applied_micros) = misopen(disk, state, body.applied_micros);
+        let (has_long_texts, has_lost_requests) =
+            (body.has_long_texts, requests != body.requests_file);
+        let deletions = state.deletions.clone();
+        let base = Arc::new(Base::new(&options, state, body.fence.clone(), applied_micros));
+        let files = Arc::new(Files::new(base.clone(), options, manifest, &seeds.staged_names()));
+        let learning = Arc::new(Learning::new(base.clone(), files.clone()));
+        let indexes = Arc::new(Indexes::new(base.clone(), files.clone(), learning.clone()));
+        let merges = Arc::new(Merges::new(base.clone(), files.clone(), indexes.clone()));
         let shard = Self {
             group,
-            collection: options.collection,
-            has_lost_requests: requests != manifest.body.requests_file,
-            spared: Mutex::new(seeds.staged_names().iter().map(|name| dir.join(name)).collect()),
+            base,
+            files,
+            learning,
+            indexes,
+            merges,
             seeds,
-            lent: Mutex::default(),
-            settings: ArcSwap::from_pointee(settings.clone()),
-            is_replicated: AtomicBool::new(began_shared || fence.is_some()),
-            fences: Mutex::new(Fences::new(settings, fence)),
-            disk,
-            dir,
-            clock,
-            background: options.background,
-            log: options.log,
-            replicas,
-            sealing: Mutex::default(),
-            counted: Counted::new(manifest.body.queries),
-            has_long_texts: AtomicBool::new(manifest.body.has_long_texts),
-            manifest: Mutex::new(manifest),
-            view: ArcSwap::from_pointee(state.view()),
-            deletions: state.deletions.clone(),
-            state: RwLock::new(state),
-            applied_micros: AtomicU64::new(applied_micros),
+            comparing: Comparing::default(),
+            deletions,
             applied_index: AtomicU64::new(applied.index),
+            has_long_texts: AtomicBool::new(has_long_texts),
+            has_lost_requests,
             is_flushing: AtomicBool::new(false),
-            is_copying: AtomicBool::new(false),
-            recorded: super::recall::Recorded::default(),
-            learning: super::recall::Learning::default(),
-            choosing: Choosing::default(),
-            is_growing: AtomicBool::new(false),
-            seen_growing: Mutex::default(),
-            flush_failure: Mutex::default(),
-            builds: Mutex::new(build::Builds::default()),
-            merges: Mutex::new(merges),
-            keeping: super::layout::Keeping::default(),
-            turns: Mutex::default(),
-            retired: Mutex::default(),
-            scalar_builds: Mutex::default(),
-            cancel,
         };
-        shard.put_in_force(&shard.fences.lock());
         Ok((Arc::new(shard), applied))
     }
 }

@@ -1,10 +1,16 @@
 //! A shard as one of several replicas: its view of the others, and the calls that it takes.
 
 use super::Shard;
+use crate::command::format;
 use bytes::Bytes;
 use std::sync::Arc;
+use std::time::Duration;
 use vicinal_storage::Member;
+use vicinal_types::limits::CLOCK_AHEAD_MAX;
 use vicinal_types::{Error, NodeId, ReplicaId, Result};
+
+/// A fence takes one commit, so a write that waits for it may soon be repeated.
+const RETRY_AFTER: Duration = Duration::from_millis(10);
 
 /// Takes an answer. It is called exactly once, on any thread, and must not block.
 pub type Reply<T> = Box<dyn FnOnce(Result<T>) + Send>;
@@ -50,7 +56,7 @@ impl Shard {
         if self.check_replica().is_err() {
             return;
         }
-        self.tend_fence();
+        self.base.tend_fence();
         self.tend_seeds();
         self.tend_layout();
     }
@@ -65,22 +71,51 @@ impl Shard {
             return Ok(());
         }
         let lost = || "the outcomes of recent requests are missing".to_owned();
-        match self.view.load().damage().or_else(|| self.has_lost_requests.then(lost)) {
-            Some(reason) if self.give_up_if_replaceable(&reason) => Err(Error::corrupt(reason)),
+        match self.base.view.load().damage().or_else(|| self.has_lost_requests.then(lost)) {
+            Some(reason) if self.base.give_up_if_replaceable(&reason) => {
+                Err(Error::corrupt(reason))
+            }
             Some(_) | None => Ok(()),
         }
     }
 
-    /// Says whether it gave up. An only voter goes on like a shard without replicas, since no other
-    /// could lead.
-    pub(crate) fn give_up_if_replaceable(&self, reason: &str) -> bool {
-        let Some(replicas) = self.replicas.as_ref().filter(|all| all.has_other_voter()) else {
-            return false;
-        };
-        if self.cancel.check().is_ok() {
-            self.stop();
-            replicas.give_up(reason.to_owned());
+    /// Readies the leader for a write that is about to be proposed. The fence of the write's schema
+    /// is proposed if the log lacks it.
+    ///
+    /// # Errors
+    /// `Unavailable` if the write should be repeated shortly. `Conflict` if its clock is wrong.
+    pub fn prepare(self: &Arc<Self>, command: &[u8]) -> Result<()> {
+        let Some(replicas) = &self.base.replicas else { return Ok(()) };
+        let stamp = format::stamp_of(command).map_err(|error| Error::invalid(error.to_string()))?;
+        if stamp.has_expiry {
+            self.check_clock(stamp.wall_micros)?;
         }
-        true
+        let known = if self.is_replicated() || replicas.is_shared() {
+            self.base.fence_version()
+        } else {
+            self.base.settings.load().schema_version
+        };
+        let (shard, version) = (self.group, stamp.schema_version);
+        if version <= known {
+            return Ok(());
+        }
+        self.base.tend_fence();
+        Err(Error::unavailable(format!(
+            "shard {shard} does not have version {version} of the schema yet; retry"
+        ))
+        .retry_after(RETRY_AFTER))
+    }
+
+    /// Refuses a write that would take rows for expired long before the leader does.
+    fn check_clock(&self, wall_micros: u64) -> Result<()> {
+        let ahead =
+            Duration::from_micros(wall_micros.saturating_sub(self.base.clock.unix_micros()));
+        if ahead <= CLOCK_AHEAD_MAX {
+            return Ok(());
+        }
+        let (shard, ahead, max) = (self.group, ahead.as_secs(), CLOCK_AHEAD_MAX.as_secs());
+        Err(Error::conflict(format!(
+            "the clock of the node that took this write is {ahead} s ahead of the leader of shard {shard}, and a collection with a ttl allows {max} s; synchronise the nodes' clocks"
+        )))
     }
 }

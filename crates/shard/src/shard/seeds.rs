@@ -64,12 +64,12 @@ impl Shard {
     pub fn seed(self: &Arc<Self>, index_min: u64) -> Option<Seed> {
         let mut making = self.seeds.making.lock();
         let ready = making.ready.take().filter(|(seed, _)| seed.position.index >= index_min);
-        if ready.is_some() || making.is_running || self.is_soon_after(making.failed_at) {
+        if ready.is_some() || making.is_running || self.base.is_soon_after(making.failed_at) {
             return ready.map(|(seed, _)| seed);
         }
         let shard = Arc::clone(self);
-        making.is_running = self.on_worker(move || {
-            let (made, now) = (shard.make_seed(index_min), shard.clock.now());
+        making.is_running = self.base.on_worker(move || {
+            let (made, now) = (shard.make_seed(index_min), shard.base.clock.now());
             if let Err(error) = &made {
                 tracing::warn!(group = %shard.group, "no seed can be made for now: {error}");
             }
@@ -82,16 +82,16 @@ impl Shard {
 
     /// Lets go of seeds and leases that nobody needs any more.
     pub(crate) fn tend_seeds(self: &Arc<Self>) {
-        let now = self.clock.now();
+        let now = self.base.clock.now();
         let is_old = |made: Instant| now.saturating_duration_since(made) > UNTAKEN_MAX;
         let untaken = self.seeds.making.lock().ready.take_if(|(_, made)| is_old(*made));
         drop(untaken);
-        self.tend_leases();
+        self.files.tend_leases();
         self.tend_staging(now);
     }
 
     fn make_seed(self: &Arc<Self>, index_min: u64) -> Result<Option<Seed>> {
-        let Some(replicas) = self.replicas.as_ref().filter(|_| self.is_replicated()) else {
+        let Some(replicas) = self.base.replicas.as_ref().filter(|_| self.is_replicated()) else {
             return Ok(None);
         };
         let members = replicas.members();
@@ -100,11 +100,11 @@ impl Shard {
             return Ok(None);
         };
         // Before its first fence a shard cut its segments alone, and no other can follow that.
-        if !replicas.began_shared() && self.manifest.lock().body.fence.is_none() {
+        if !replicas.began_shared() && self.files.manifest(|body| body.fence.is_none()) {
             return self.seal_for_pin().map(|()| None);
         }
         let Some(pinned) = self.pin_from(index_min)?.map(Arc::new) else { return Ok(None) };
-        let data = encode(&Offer { node: own.node, shard: self.offer_files(&pinned) });
+        let data = encode(&Offer { node: own.node, shard: self.files.offer_files(&pinned) });
         Ok(Some(Seed { position: pinned.position, data, pin: Some(pinned) }))
     }
 }

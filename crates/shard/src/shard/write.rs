@@ -3,6 +3,7 @@
 mod apply;
 mod copies;
 mod deletions;
+mod fence;
 mod live_rows;
 mod lookup;
 mod requests;
@@ -10,6 +11,7 @@ mod state;
 mod update;
 
 pub use deletions::Deletions;
+pub(crate) use fence::Fence;
 pub use live_rows::Applied;
 pub use lookup::RowPlace;
 pub(crate) use requests::{Remembered, RequestWindow};

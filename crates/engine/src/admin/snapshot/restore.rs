@@ -193,7 +193,7 @@ impl Staging {
         };
         let live = self.engine.catalogue().names();
         if let Some(live) = live.numbered(id) {
-            live.shards.all()?.for_each(|shard| shard.request_builds());
+            live.shards.all()?.for_each(|shard| shard.indexes().request_builds());
         }
         Ok(id)
     }

@@ -56,7 +56,7 @@ impl Queries {
         pool: &ThreadPool,
         cancel: &Cancel,
     ) -> Result<Self> {
-        let mut recorded = shard.recorded(column);
+        let mut recorded = shard.learning().recorded(column);
         recorded.retain(|query| query.vector.len() == kind.row_bytes());
         let mut ks: Vec<_> = recorded.iter().map(|query| query.k).collect();
         ks.sort_unstable();

@@ -252,7 +252,7 @@ impl Replica {
 
     /// The names that its manifest has, sorted.
     pub(super) fn named_files(&self) -> Vec<String> {
-        let files = self.shard.pin().expect("all files open").files;
+        let files = self.shard.files().pin().expect("all files open").files;
         let mut names: Vec<_> = files.into_iter().map(|(name, _)| name).collect();
         names.sort();
         names

@@ -3,7 +3,7 @@
 use super::manifest::Body;
 use crate::command::{decode_text, format};
 use crate::findings::Findings;
-use crate::shard::Fence;
+use crate::shard::write::Fence;
 use std::path::Path;
 use std::sync::Arc;
 use vicinal_storage::{Disk, LogInspection};

@@ -1,7 +1,7 @@
 //! Gives a shard's files to other nodes, and keeps them while they are fetched.
 
+use super::Files;
 use super::pins::PinnedShard;
-use crate::shard::Shard;
 use crate::transfers::{CHUNK_BYTES, FileInfo, FileRequest, encode, encode_chunk, unusable};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -19,7 +19,7 @@ const LEASES_MAX: usize = 128;
 
 /// The pinned files that other nodes may ask for.
 #[derive(Default)]
-pub(crate) struct Lent {
+pub(super) struct Lent {
     /// The pins of seeds and of leases.
     pins: Vec<Weak<PinnedShard>>,
     /// The pin of each lease, and when it ends.
@@ -41,7 +41,7 @@ pub(super) struct Lease {
     pub(super) shard: Described,
 }
 
-impl Shard {
+impl Files {
     /// Lets other nodes fetch pinned files for as long as the pin lives.
     pub(crate) fn offer_files(&self, pinned: &Arc<PinnedShard>) -> Described {
         self.lent.lock().pins.push(Arc::downgrade(pinned));
@@ -49,14 +49,21 @@ impl Shard {
         Described { manifest: pinned.state.clone(), files }
     }
 
-    pub(crate) fn lend(self: &Arc<Self>, request: FileRequest) -> Result<Bytes> {
+    /// Answers a request for files. `pin_from` pins them if they hold the log up to an index.
+    pub(crate) fn lend(
+        &self,
+        request: FileRequest,
+        pin_from: impl FnOnce(u64) -> Result<Option<PinnedShard>>,
+    ) -> Result<Bytes> {
         match request {
             FileRequest::Chunk { name, offset, bytes } => return self.chunk(&name, offset, bytes),
-            FileRequest::Pin { index_min } => return Ok(encode(&self.lease(index_min)?)),
+            FileRequest::Pin { index_min } => {
+                return Ok(encode(&self.lease(pin_from(index_min)?)?));
+            }
             FileRequest::Check { name } => self.check_file(&name)?,
             FileRequest::Renew { lease } => {
                 if let Some((_, end)) = self.lent.lock().leases.get_mut(&lease) {
-                    *end = self.clock.now() + LEASE;
+                    *end = self.base.clock.now() + LEASE;
                 }
             }
             FileRequest::Release { lease } => drop(self.lent.lock().leases.remove(&lease)),
@@ -66,25 +73,25 @@ impl Shard {
 
     /// Ends the leases that were not renewed.
     pub(crate) fn tend_leases(&self) {
-        let (now, mut lent) = (self.clock.now(), self.lent.lock());
+        let (now, mut lent) = (self.base.clock.now(), self.lent.lock());
         lent.leases.retain(|_, (_, end)| *end > now);
         lent.pins.retain(|pin| pin.strong_count() > 0);
     }
 
-    fn lease(self: &Arc<Self>, index_min: u64) -> Result<Option<Lease>> {
-        let Some(pinned) = self.pin_from(index_min)?.map(Arc::new) else { return Ok(None) };
+    fn lease(&self, pinned: Option<PinnedShard>) -> Result<Option<Lease>> {
+        let Some(pinned) = pinned.map(Arc::new) else { return Ok(None) };
         let (shard, rows) = (self.offer_files(&pinned), pinned.rows);
         let mut lent = self.lent.lock();
         if lent.leases.len() >= LEASES_MAX {
             return Err(Error::exhausted(format!(
                 "{LEASES_MAX} snapshots hold shard {}, which is the limit; retry in a minute",
-                self.group
+                self.base.group
             )));
         }
         // The time keeps a number from coming back after a restart.
         let last = lent.leases.last_key_value().map_or(0, |(number, _)| *number);
-        let number = self.clock.unix_micros().max(last + 1);
-        lent.leases.insert(number, (pinned, self.clock.now() + LEASE));
+        let number = self.base.clock.unix_micros().max(last + 1);
+        lent.leases.insert(number, (pinned, self.base.clock.now() + LEASE));
         Ok(Some(Lease { number, rows, shard }))
     }
 
@@ -112,9 +119,9 @@ impl Shard {
         if let Err(error) = &checked
             && error.kind() == ErrorKind::Corrupt
         {
-            tracing::error!(group = %self.group, "another node found a damaged file here: {error}");
+            tracing::error!(group = %self.base.group, "another node found a damaged file here: {error}");
             if !super::manifest::is_index(name) {
-                self.give_up_if_replaceable(&error.to_string());
+                self.base.give_up_if_replaceable(&error.to_string());
             }
         }
         checked
@@ -132,7 +139,7 @@ impl Shard {
     fn named_file(&self, name: &str) -> Result<u64> {
         let files = self.manifest.lock().body.files();
         let number = files.into_iter().find(|(known, _)| known == name).map(|(_, number)| number);
-        let group = self.group;
+        let group = self.base.group;
         number.ok_or_else(|| Error::not_found(format!("shard {group} no longer has file {name:?}")))
     }
 }

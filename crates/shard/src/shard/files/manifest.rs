@@ -6,7 +6,7 @@
 use super::id_range::IdRange;
 use super::layout::Layout;
 use crate::document::{self, Later};
-use crate::shard::Fence;
+use crate::shard::write::Fence;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;
@@ -25,6 +25,15 @@ pub(crate) const COUNTER_BITS: u32 = 40;
 pub(crate) struct Manifest {
     pub(crate) store: ManifestStore,
     pub(crate) body: Body,
+}
+
+impl Manifest {
+    /// Makes a body durable, and then the current one.
+    pub(super) fn commit(&mut self, body: Body) -> Result<()> {
+        self.store.commit(&body.encode())?;
+        self.body = body;
+        Ok(())
+    }
 }
 
 /// The contents of a manifest.

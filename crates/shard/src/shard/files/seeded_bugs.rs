@@ -1,7 +1,7 @@
 //! Deliberate bugs in a start, a flush or a merge, see [`Bug`].
 
+use super::Files;
 use super::manifest::{Body, SegmentEntry};
-use crate::shard::Shard;
 use crate::shard::write::State;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -15,10 +15,14 @@ pub(crate) fn misopen(disk: &dyn Disk, mut state: State, applied_micros: u64) ->
     (state, if Bug::TimeGoesBack.is_on(disk) { 0 } else { applied_micros })
 }
 
-impl Shard {
-    /// A manifest that says too little or too much.
-    pub(crate) fn misname(&self, body: &mut Body, before: &Body) {
+impl Files {
+    /// Lets `enter` name the files of a flush. A bug then makes the manifest say too little or too
+    /// much.
+    pub(crate) fn misname(&self, body: &mut Body, enter: impl FnOnce(&mut Body)) {
         let bug = self.disk.bug();
+        let before = bug.map(|_| body.clone());
+        enter(body);
+        let Some(before) = before else { return };
         if bug == Some(Bug::TombstonesForgotten) {
             for entry in &mut body.segments {
                 let old = before.segments.iter().find(|old| old.id == entry.id);
@@ -70,12 +74,12 @@ impl Shard {
     pub(crate) fn misorder(&self, at: LogPosition, obsolete: &[PathBuf]) {
         let bug = self.disk.bug();
         if bug == Some(Bug::RemoveBeforeManifest) {
-            self.remove_files(obsolete);
+            self.remove(obsolete);
         }
         if bug == Some(Bug::PurgeBeforeManifest) {
-            (self.log.on_durable)(at);
-            while !(self.log.is_purged)(at) && self.cancel.check().is_ok() {
-                self.background.upgrade().inspect(|workers| workers.pause(Duration::ZERO));
+            self.report_durable(at);
+            while !(self.log.is_purged)(at) && self.base.cancel.check().is_ok() {
+                self.base.background.upgrade().inspect(|workers| workers.pause(Duration::ZERO));
             }
         }
     }

@@ -1,9 +1,9 @@
 //! Giving sealed segments the indexes that they should have.
 
+use super::Indexes;
 use super::origin::Origin;
 use crate::background::{Background, Lane, WorkBytes};
-use crate::shard::Shard;
-use crate::shard::files::{FileKind, IndexEntry, file_path, open_index};
+use crate::shard::files::{FileKind, IndexEntry};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -13,7 +13,6 @@ use std::time::Instant;
 use vicinal_index::{Calibration, Index, Known, Progress, Vectors, calibrate};
 use vicinal_planner::{Learned, shortfall};
 use vicinal_segment::{BuiltIndex, SealedView, SegmentFile, SegmentView};
-use vicinal_storage::SectionWriter;
 use vicinal_types::{Among, Cancel, ColumnId, Error, IndexParams, Result, SegmentId, VectorType};
 
 /// The main number of neighbours that calibration measures.
@@ -49,7 +48,7 @@ const CALIBRATION: [Calibration; 13] = {
 };
 
 /// Indexes that are queued or being built, by segment and column.
-pub(crate) type Builds = BTreeMap<(SegmentId, ColumnId), Arc<Build>>;
+pub(super) type Builds = BTreeMap<(SegmentId, ColumnId), Arc<Build>>;
 
 /// An index build that is queued or running.
 #[derive(Debug)]
@@ -84,10 +83,10 @@ impl Build {
     }
 }
 
-impl Shard {
+impl Indexes {
     /// The vector columns of a sealed segment whose index differs from the chosen one.
     pub(crate) fn missing_indexes(&self, view: &SealedView) -> Vec<(ColumnId, IndexParams)> {
-        let settings = self.settings();
+        let settings = self.base.settings();
         let wanted = settings.schema.vectors().filter_map(|(column, _)| {
             let params = view.choice(column.id)?.choice.params;
             (params_of(view.index(column.id)) != params).then_some((column.id, params))
@@ -126,19 +125,23 @@ impl Shard {
     }
 
     /// Bytes that running builds take.
-    pub fn build_bytes(&self) -> u64 {
-        let builds: u64 = self.builds.lock().values().map(|build| build.bytes()).sum();
-        builds + self.merge_bytes()
+    pub(crate) fn build_bytes(&self) -> u64 {
+        self.builds.lock().values().map(|build| build.bytes()).sum()
+    }
+
+    /// Forgets the builds of segments that a merge has replaced.
+    pub(crate) fn forget_builds(&self, is_replaced: impl Fn(SegmentId) -> bool) {
+        self.builds.lock().retain(|(segment, _), _| !is_replaced(*segment));
     }
 
     /// Queues the builds of all missing indexes that are not queued yet.
     pub fn request_builds(self: &Arc<Self>) {
         self.request_scalar_indexes();
         self.request_choices();
-        let Some(background) = self.background.upgrade() else {
+        let Some(background) = self.base.background.upgrade() else {
             return;
         };
-        for segment in &self.view().segments {
+        for segment in &self.base.view().segments {
             let SegmentView::Sealed(view) = segment else {
                 continue;
             };
@@ -159,11 +162,12 @@ impl Shard {
 
     /// Copies indexes to faster memory in the background, while there is room.
     pub fn request_copies(self: &Arc<Self>) {
-        let Some(background) = self.background.upgrade() else {
+        let Some(background) = self.base.background.upgrade() else {
             return;
         };
         let memory = Arc::clone(background.hot_memory());
         let wanted: Vec<_> = self
+            .base
             .view()
             .segments
             .iter()
@@ -176,17 +180,17 @@ impl Shard {
         if wanted.is_empty() || self.is_copying.swap(true, Ordering::AcqRel) {
             return;
         }
-        let shard = Arc::clone(self);
+        let this = Arc::clone(self);
         let pools = Arc::clone(background.pools());
         let submitted = background.flushers().submit(move || {
             for view in wanted {
                 let built = view.indexes.iter().filter(|built| built.wants_copy(&memory));
                 // Memory is allocated on the node of the thread that touches it first.
                 pools.on_node(view.file.node(&pools), || {
-                    built.for_each(|built| built.copy_to(&memory, &view.file, &*shard.clock));
+                    built.for_each(|built| built.copy_to(&memory, &view.file, &*this.base.clock));
                 });
             }
-            shard.is_copying.store(false, Ordering::Release);
+            this.is_copying.store(false, Ordering::Release);
         });
         if submitted.is_err() {
             self.is_copying.store(false, Ordering::Release);
@@ -204,7 +208,7 @@ impl Shard {
         let mut builds = self.builds.lock();
         if let Some(known) = builds.get(&key) {
             let failed_at = *known.failed_at.lock();
-            if failed_at.is_none() || self.is_soon_after(failed_at) {
+            if failed_at.is_none() || self.base.is_soon_after(failed_at) {
                 return;
             }
         }
@@ -222,10 +226,10 @@ impl Shard {
             lane,
             failed_at: Mutex::default(),
             bytes: work.memory,
-            cancel: self.cancel.part(),
+            cancel: self.base.cancel.part(),
         });
-        let (shard, view, job) = (Arc::clone(self), view.clone(), Arc::clone(&build));
-        let run = move |pool: &rayon::ThreadPool| shard.run_build(&view, column, &job, pool);
+        let (this, view, job) = (Arc::clone(self), view.clone(), Arc::clone(&build));
+        let run = move |pool: &rayon::ThreadPool| this.run_build(&view, column, &job, pool);
         if background.start_build(lane, work, run) {
             builds.insert(key, build);
         }
@@ -240,7 +244,7 @@ impl Shard {
     ) -> Option<String> {
         let work = WorkBytes::of_index(sealed.rows.len().into(), kind, params);
         let what = format!("building {params}");
-        let refused = self.background.upgrade()?.check_job(&what, work).err()?;
+        let refused = self.base.background.upgrade()?.check_job(&what, work).err()?;
         Some(refused.to_string())
     }
 
@@ -257,16 +261,16 @@ impl Shard {
             self.builds.lock().remove(&(view.file.id, column));
             return;
         }
-        let started = self.clock.now();
+        let started = self.base.clock.now();
         // A panic of the build would leave it "running" for ever.
         let build_it = AssertUnwindSafe(|| self.build(view, column, build, pool));
         let outcome = catch_unwind(build_it)
             .unwrap_or_else(|_| Err(Error::internal("the index build ended with a panic")));
-        let seconds = self.clock.now().saturating_duration_since(started).as_secs_f64();
+        let seconds = self.base.clock.now().saturating_duration_since(started).as_secs_f64();
         build.is_running.store(false, Ordering::Relaxed);
         let is_stopped = build.cancel.check().is_err();
         match &outcome {
-            Err(_) if !is_stopped => *build.failed_at.lock() = Some(self.clock.now()),
+            Err(_) if !is_stopped => *build.failed_at.lock() = Some(self.base.clock.now()),
             Ok(()) | Err(_) => drop(self.builds.lock().remove(&(view.file.id, column))),
         }
         match outcome {
@@ -274,12 +278,12 @@ impl Shard {
                 metrics::histogram!("vicinal_index_build_seconds").record(seconds);
                 metrics::counter!("vicinal_index_builds_total").increment(1);
                 let (segment, rows) = (view.file.id, view.file.rows.len());
-                tracing::info!(group = %self.group, %segment, rows, seconds, "built {}", build.name());
+                tracing::info!(group = %self.base.group, %segment, rows, seconds, "built {}", build.name());
             }
             Err(_) if is_stopped => {}
             Err(error) => {
                 metrics::counter!("vicinal_index_build_failures_total").increment(1);
-                tracing::warn!(group = %self.group, "an index build failed and is tried again: {error}");
+                tracing::warn!(group = %self.base.group, "an index build failed and is tried again: {error}");
             }
         }
     }
@@ -302,8 +306,8 @@ impl Shard {
         let built = self.write_index(&view.file, column_of, &params, progress, cancel, pool)?;
         let Some((file, built)) = built else { return Ok(()) };
         let installed = self.install_index(view.file.id, column, Some((file, built)));
-        if installed.is_err() && self.check_manifest().is_ok() {
-            self.remove_files(&[file_path(&self.dir, FileKind::Index, file)]);
+        if installed.is_err() {
+            self.files.remove_unnamed(&[self.files.path(FileKind::Index, file)]);
         }
         installed
     }
@@ -319,13 +323,13 @@ impl Shard {
         cancel: &Cancel,
         pool: &rayon::ThreadPool,
     ) -> Result<Option<(u64, BuiltIndex)>> {
-        self.check_manifest()?;
+        self.files.check_manifest()?;
         let Some(part) = sealed.rows.vectors(column) else {
             return Ok(None);
         };
-        let background = self.background.upgrade();
+        let background = self.base.background.upgrade();
         let _metering = background.as_ref().and_then(|background| background.meter().begin(pool));
-        let seed = self.group.0 << 32 | sealed.id.0;
+        let seed = self.base.group.0 << 32 | sealed.id.0;
         let params = params.with_seed(seed);
         let index = self.make_index(&params, &part.vectors, origins, pool, progress, cancel)?;
         // Reuse earlier curves if possible, because measuring takes as long as removing rows from a
@@ -338,22 +342,16 @@ impl Shard {
             Some(known) => known.to_vec(),
             None => calibrate(&index, &part.vectors, pool, &CALIBRATION, seed, cancel)?,
         };
-        let spec = self.index_spec(column);
+        let spec = self.base.index_spec(column);
         if let Some(reached) = curves.first().and_then(|curve| shortfall(&curve.points, &spec)) {
             metrics::counter!("vicinal_index_recall_shortfalls_total").increment(1);
             let wanted = spec.min_recall.get();
-            tracing::warn!(group = %self.group, segment = %sealed.id, "{params} reaches recall {reached:.3} where min_recall is {wanted}: searches that ask for more compare every row, unless another index does better");
+            tracing::warn!(group = %self.base.group, segment = %sealed.id, "{params} reaches recall {reached:.3} where min_recall is {wanted}: searches that ask for more compare every row, unless another index does better");
         }
-        let file = self.take_file();
-        let path = file_path(&self.dir, FileKind::Index, file);
-        let mut writer = SectionWriter::create(Arc::clone(&self.disk), &path, file)?;
-        for (kind, version, bytes) in index.sections() {
-            writer.section(kind, version, &bytes)?;
-        }
-        writer.finish()?;
+        let file = self.files.write_index(&index)?;
         drop(index);
-        let opened = open_index(&*self.disk, &path, file, part);
-        let (index, file_bytes) = opened.inspect_err(|_| self.remove_files(&[path]))?;
+        let remove = |_: &_| self.files.remove(&[self.files.path(FileKind::Index, file)]);
+        let (index, file_bytes) = self.files.open_index(file, part).inspect_err(remove)?;
         background.inspect(|background| background.meter().count_build());
         Ok(Some((file, BuiltIndex::new(column, index, curves, Learned::default(), file_bytes))))
     }
@@ -373,7 +371,7 @@ impl Shard {
         let mut known = Known::of(formers, params, vectors.len());
         let is_of_graphs = u64::from(matches!(known, Known::Formers(_)));
         metrics::counter!("vicinal_index_builds_of_graphs_total").increment(is_of_graphs);
-        let background = self.background.upgrade();
+        let background = self.base.background.upgrade();
         let devices = background.and_then(|background| background.devices().cloned());
         if let (Known::Nothing, Some(devices)) = (&known, devices) {
             known = devices.known(params, vectors, pool, cancel)?;
@@ -389,26 +387,22 @@ impl Shard {
         column: ColumnId,
         built: Option<(u64, BuiltIndex)>,
     ) -> Result<()> {
-        let mut manifest = self.manifest.lock();
-        let mut body = manifest.body.clone();
-        let Some(entry) = body.segment(segment) else {
+        let path = |file| self.files.path(FileKind::Index, file);
+        let obsolete = self.files.commit_segment(segment, |entry| {
+            let replaced = entry.indexes.extract_if(.., |index| index.column == column);
+            let obsolete: Vec<_> = replaced.map(|index| path(index.file)).collect();
+            if let Some((file, built)) = &built {
+                entry.indexes.push(IndexEntry::new(column, *file, &built.curves));
+            }
+            obsolete
+        })?;
+        let Some(obsolete) = obsolete else {
             // A merge has replaced the segment, and the new one has its own index.
-            let unused = built.map(|(file, _)| file_path(&self.dir, FileKind::Index, file));
-            drop(manifest);
-            self.remove_files(unused.as_slice());
+            let unused = built.map(|(file, _)| path(file));
+            self.files.remove(unused.as_slice());
             return Ok(());
         };
-        let replaced = entry.indexes.iter().filter(|index| index.column == column);
-        let obsolete: Vec<_> =
-            replaced.map(|index| file_path(&self.dir, FileKind::Index, index.file)).collect();
-        entry.indexes.retain(|index| index.column != column);
-        if let Some((file, built)) = &built {
-            entry.indexes.push(IndexEntry::new(column, *file, &built.curves));
-        }
-        manifest.store.commit(&body.encode())?;
-        manifest.body = body;
-        drop(manifest);
-        let mut state = self.state.write();
+        let mut state = self.base.state.write();
         for sealed in state.sealed.iter_mut().filter(|sealed| sealed.view.file.id == segment) {
             sealed.view.indexes.retain(|index| index.column != column);
         }
@@ -426,10 +420,22 @@ impl Shard {
                 sealed.view.forget_interims();
             }
         }
-        self.publish(&mut state);
+        self.base.publish(&mut state);
         drop(state);
-        self.remove_files(&obsolete);
+        self.files.remove(&obsolete);
         Ok(())
+    }
+
+    /// Gives the copy of one index back, if there is any.
+    pub fn give_back_copy(&self) -> bool {
+        let view = self.base.view.load();
+        let sealed = view.segments.iter().filter_map(|segment| match segment {
+            SegmentView::Sealed(sealed) => Some(sealed),
+            SegmentView::Memory(_) => None,
+        });
+        let mut indexes = sealed.flat_map(|sealed| &sealed.indexes);
+        let copied = indexes.find(|index| index.copied_bytes() > 0);
+        copied.inspect(|index| index.give_back_copy()).is_some()
     }
 }
 

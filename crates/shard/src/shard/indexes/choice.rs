@@ -4,9 +4,9 @@
 //! keeps it until the next such event. A different forecast from another day's searches does not
 //! cause a rebuild. A graph that fails to reach the declared recall does.
 
+use super::Indexes;
 use super::build::params_of;
 use crate::background::WorkBytes;
-use crate::shard::Shard;
 use parking_lot::Mutex;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -35,7 +35,7 @@ const BUILD_PART_MIN: u64 = 4;
 
 /// Choices for new segments and changed declarations.
 #[derive(Debug, Default)]
-pub(crate) struct Choosing {
+pub(super) struct Choosing {
     is_running: AtomicBool,
     /// When and why the last attempt failed, if it did. Rank: a leaf.
     failure: Mutex<Option<(Instant, String)>>,
@@ -43,7 +43,7 @@ pub(crate) struct Choosing {
 
 /// Counts of a shard's queries and writes.
 #[derive(Debug, Default)]
-pub(crate) struct Counted {
+pub(super) struct Counted {
     seen: AtomicU64,
     /// Rank: a leaf.
     mix: Mutex<QueryMix>,
@@ -51,12 +51,12 @@ pub(crate) struct Counted {
 
 impl Counted {
     /// Continues from the counts in a manifest.
-    pub(crate) fn new(mix: QueryMix) -> Self {
+    pub(super) fn new(mix: QueryMix) -> Self {
         Self { seen: AtomicU64::default(), mix: Mutex::new(mix) }
     }
 }
 
-impl Shard {
+impl Indexes {
     /// The shard's query mix so far. Old requests have little weight.
     pub fn queries(&self) -> QueryMix {
         *self.counted.mix.lock()
@@ -105,10 +105,10 @@ impl Shard {
         sealed: &SegmentFile,
         replaced: &[SegmentId],
     ) -> Result<Vec<ColumnChoice>> {
-        let settings = self.settings();
+        let settings = self.base.settings();
         let columns = settings.schema.vectors().filter_map(|(column, kind)| {
             let part = sealed.rows.vectors(column.id)?;
-            let (column, spec) = (column.id, self.index_spec(column.id));
+            let (column, spec) = (column.id, self.base.index_spec(column.id));
             let memory = self.memory_left(column, &spec, &|of| !replaced.contains(&of.file.id));
             let facts =
                 SegmentFacts { memory, ..SegmentFacts::new(sealed.rows.len().into(), kind) };
@@ -125,9 +125,10 @@ impl Shard {
         vectors: &Vectors,
         facts: SegmentFacts<'_>,
     ) -> Result<ColumnChoice> {
-        let node = self.background.upgrade();
+        let node = self.base.background.upgrade();
         let _metering = node.as_ref().and_then(|node| node.meter().begin(node.pools().grow()));
-        let profile = facts.profile.map_or_else(|| profile(vectors, &self.cancel), |of| Ok(*of))?;
+        let profile =
+            facts.profile.map_or_else(|| profile(vectors, &self.base.cancel), |of| Ok(*of))?;
         let mut facts = SegmentFacts { profile: Some(&profile), ..facts };
         // If there is no memory for the sample, rely on the forecasts alone.
         if facts.hardness.is_none()
@@ -138,16 +139,11 @@ impl Shard {
                 background.work().take_beside(WorkBytes::of_memory(2 * largest.memory))
         {
             let pool = background.pools().grow();
-            let curves = sample_curves(vectors, SAMPLE_ROWS, indexes, pool, &self.cancel)?;
+            let curves = sample_curves(vectors, SAMPLE_ROWS, indexes, pool, &self.base.cancel)?;
             facts.hardness = Some(Hardness::of(&facts, &curves));
         }
         let choice = self.on_this_node(facts, |facts| weigh_indexes(facts, &spec));
         Ok(ColumnChoice { column, spec, profile, hardness: facts.hardness, choice })
-    }
-
-    /// The declared index of a column.
-    pub(crate) fn index_spec(&self, column: ColumnId) -> IndexSpec {
-        self.settings().indexes.get(&column).copied().unwrap_or_default()
     }
 
     /// The index that would be chosen for a segment that replaces others, knowing only its row
@@ -159,7 +155,7 @@ impl Shard {
         rows: u64,
         replaced: &[SegmentId],
     ) -> IndexParams {
-        let spec = self.index_spec(column);
+        let spec = self.base.index_spec(column);
         let memory = self.memory_left(column, &spec, &|of| !replaced.contains(&of.file.id));
         let facts = SegmentFacts { memory, ..SegmentFacts::new(rows, kind) };
         self.on_this_node(facts, |facts| weigh_indexes(facts, &spec)).params
@@ -189,7 +185,7 @@ impl Shard {
         ask: impl FnOnce(&SegmentFacts<'_>) -> T,
     ) -> T {
         let facts = SegmentFacts { queries: self.queries(), ..facts };
-        let Some(node) = self.background.upgrade() else { return ask(&facts) };
+        let Some(node) = self.base.background.upgrade() else { return ask(&facts) };
         let limit = node.budget().limit();
         ask(&SegmentFacts {
             machine: &node.machine(),
@@ -222,26 +218,26 @@ impl Shard {
         spec: &IndexSpec,
         counts: &dyn Fn(&SealedView) -> bool,
     ) -> Option<u64> {
-        let view = self.view();
+        let view = self.base.view();
         let taken = |counts: &dyn Fn(&SealedView) -> bool| -> u64 {
             let counted = sealed(&view.segments).filter(|of| counts(of));
             counted.filter_map(|of| busy_bytes(of.choice(column)?)).sum()
         };
         let budget = match spec.memory_budget {
             0 => {
-                let background = self.background.upgrade()?;
+                let background = self.base.background.upgrade()?;
                 let others = background.index_bytes().saturating_sub(taken(&|_| true));
                 let all = background.budget().limit() / 100 * MEMORY_PERCENT;
                 all.saturating_sub(others)
             }
-            declared => self.settings().slots.share_of(declared),
+            declared => self.base.settings().slots.share_of(declared),
         };
         Some(budget.saturating_sub(taken(counts)))
     }
 
     /// The working set of searches in the chosen indexes of all columns, in bytes.
     pub fn index_bytes(&self) -> u64 {
-        let view = self.view();
+        let view = self.base.view();
         let choices = sealed(&view.segments).flat_map(|of| of.choices.iter());
         choices.filter_map(busy_bytes).sum()
     }
@@ -251,7 +247,7 @@ impl Shard {
     fn memory_share(&self, of: &SealedView, column: ColumnId, spec: &IndexSpec) -> Option<u64> {
         let is_chosen = |of: &SealedView| of.choice(column).is_some_and(|of| of.spec == *spec);
         let left = self.memory_left(column, spec, &is_chosen)?;
-        let view = self.view();
+        let view = self.base.view();
         let others = sealed(&view.segments).filter(|of| !is_chosen(of));
         let rows: u64 = others.map(|of| u64::from(of.file.rows.len())).sum();
         let part = f64::from(of.file.rows.len()) / rows.max(1) as f64;
@@ -266,13 +262,13 @@ impl Shard {
     /// Whether a segment's indexes were chosen under the current declaration and need no
     /// replacement.
     pub fn has_choices(&self, view: &SealedView) -> bool {
-        let settings = self.settings();
+        let settings = self.base.settings();
         let mut columns = settings.schema.vectors().map(|(column, _)| column.id);
         columns.all(|column| {
             let choice = view.choice(column);
             view.file.rows.vectors(column).is_none()
                 || choice.is_some_and(|choice| {
-                    choice.spec == self.index_spec(column)
+                    choice.spec == self.base.index_spec(column)
                         && self.replacement(view, choice).is_none()
                 })
         })
@@ -284,19 +280,19 @@ impl Shard {
 
     /// Queues index choices for all segments that are new or whose declaration changed.
     pub(crate) fn request_choices(self: &Arc<Self>) {
-        let view = self.view();
+        let view = self.base.view();
         let is_due = |of: &SealedView| self.is_to_choose(of) && !self.is_merging(of.file.id);
         if !sealed(&view.segments).any(is_due) {
             return;
         }
-        let Some(background) = self.background.upgrade() else { return };
+        let Some(background) = self.base.background.upgrade() else { return };
         let Choosing { is_running, failure } = &self.choosing;
         let failed_at = failure.lock().as_ref().map(|(at, _)| *at);
-        if self.is_soon_after(failed_at) || is_running.swap(true, Ordering::AcqRel) {
+        if self.base.is_soon_after(failed_at) || is_running.swap(true, Ordering::AcqRel) {
             return;
         }
-        let shard = Arc::clone(self);
-        if background.scalar_builders().submit(move || shard.run_choices()).is_err() {
+        let this = Arc::clone(self);
+        if background.scalar_builders().submit(move || this.run_choices()).is_err() {
             is_running.store(false, Ordering::Release);
         }
     }
@@ -316,7 +312,7 @@ impl Shard {
 
     /// Whether a choice has just failed. Another replica may have made it since.
     pub(super) fn has_failed_choice(&self) -> bool {
-        self.is_soon_after(self.choosing.failure.lock().as_ref().map(|(at, _)| *at))
+        self.base.is_soon_after(self.choosing.failure.lock().as_ref().map(|(at, _)| *at))
     }
 
     /// Forgets an earlier failure, so that the choice is retried at once.
@@ -328,13 +324,14 @@ impl Shard {
         // A panic would leave it "running" for ever.
         let outcome = catch_unwind(AssertUnwindSafe(|| self.choose_again()))
             .unwrap_or_else(|_| Err(Error::internal("choosing indexes ended with a panic")));
-        let failure = outcome.as_ref().err().map(|error| (self.clock.now(), error.to_string()));
+        let failure =
+            outcome.as_ref().err().map(|error| (self.base.clock.now(), error.to_string()));
         *self.choosing.failure.lock() = failure;
         self.choosing.is_running.store(false, Ordering::Release);
         match outcome {
             Ok(()) => self.request_builds(),
-            Err(error) if self.cancel.check().is_ok() => {
-                tracing::warn!(group = %self.group, "indexes were not chosen, which is tried again: {error}");
+            Err(error) if self.base.cancel.check().is_ok() => {
+                tracing::warn!(group = %self.base.group, "indexes were not chosen, which is tried again: {error}");
             }
             Err(_) => {}
         }
@@ -342,11 +339,11 @@ impl Shard {
 
     /// Chooses the indexes whose choice is missing or out of date, and saves them in the manifest.
     fn choose_again(&self) -> Result<()> {
-        self.check_manifest()?;
-        let view = self.view();
+        self.files.check_manifest()?;
+        let view = self.base.view();
         let mut chosen = Vec::new();
         for of in sealed(&view.segments).filter(|of| self.is_to_choose(of)) {
-            self.cancel.check()?;
+            self.base.cancel.check()?;
             chosen.push((of.file.id, self.choices_again(of)?));
         }
         self.save_choices(chosen)
@@ -354,24 +351,21 @@ impl Shard {
 
     /// Names the choices of some segments in the manifest, then lets searches and builds see them.
     pub(super) fn save_choices(&self, chosen: Vec<(SegmentId, Vec<ColumnChoice>)>) -> Result<()> {
-        let mut manifest = self.manifest.lock();
-        let mut body = manifest.body.clone();
-        body.queries = self.queries();
-        for (segment, choices) in &chosen {
-            // Skip a segment that was merged away meanwhile.
-            if let Some(entry) = body.segment(*segment) {
-                entry.choices.clone_from(choices);
+        self.files.commit(|body| {
+            body.queries = self.queries();
+            for (segment, choices) in &chosen {
+                // Skip a segment that was merged away meanwhile.
+                if let Some(entry) = body.segment(*segment) {
+                    entry.choices.clone_from(choices);
+                }
             }
-        }
-        manifest.store.commit(&body.encode())?;
-        manifest.body = body;
-        drop(manifest);
-        if let Some(background) = self.background.upgrade() {
+        })?;
+        if let Some(background) = self.base.background.upgrade() {
             // Count the bytes at once, so that the next choice sees them.
             let choices = chosen.iter().flat_map(|(_, choices)| choices);
             background.add_index_bytes(choices.filter_map(busy_bytes).sum());
         }
-        let mut state = self.state.write();
+        let mut state = self.base.state.write();
         for (segment, choices) in chosen {
             let Some(at) = state.sealed_at(segment) else { continue };
             let view = &mut state.sealed[at].view;
@@ -380,16 +374,16 @@ impl Shard {
                 view.forget_interims();
             }
         }
-        self.publish(&mut state);
+        self.base.publish(&mut state);
         Ok(())
     }
 
     fn choices_again(&self, view: &SealedView) -> Result<Vec<ColumnChoice>> {
-        let settings = self.settings();
+        let settings = self.base.settings();
         let mut choices = Vec::new();
         for (column, kind) in settings.schema.vectors() {
             let Some(part) = view.file.rows.vectors(column.id) else { continue };
-            let (column, spec) = (column.id, self.index_spec(column.id));
+            let (column, spec) = (column.id, self.base.index_spec(column.id));
             let known = view.choice(column);
             if let Some(known) = known.filter(|known| known.spec == spec) {
                 let choice = self.replacement(view, known).unwrap_or_else(|| known.choice.clone());

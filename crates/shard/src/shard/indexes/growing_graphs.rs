@@ -1,6 +1,6 @@
 //! Graphs over segments in memory, which follow the writes a little behind.
 
-use crate::shard::Shard;
+use super::Indexes;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use vicinal_index::Scratch;
@@ -31,25 +31,26 @@ const CODED_DIM_MIN: usize = 64;
 /// Maximum rows in a graph. Further rows are scanned.
 const GRAPH_ROWS_MAX: u64 = 1 << 20;
 
-impl Shard {
+impl Indexes {
     /// Starts graphs over the growing segment if they pay off, and queues the insertion of new
-    /// rows.
-    pub fn request_growth(self: &Arc<Self>) {
-        let Some(background) = self.background.upgrade() else {
-            return;
+    /// rows. Returns whether the segment should rather be sealed.
+    #[must_use]
+    pub(crate) fn request_growth(self: &Arc<Self>) -> bool {
+        let Some(background) = self.base.background.upgrade() else {
+            return false;
         };
         if background.budget().pressure() != Pressure::Calm {
-            return self.give_back_interims();
+            self.give_back_interims();
+            return false;
         }
-        let view = self.view();
+        let view = self.base.view();
         let memory = || view.segments.iter().filter_map(in_memory);
         let is_behind = |of: &MemoryView| of.graphs.iter().any(|graph| graph.missing(of) > 0);
         let slow_looks = self.slow_looks(&view);
         let wanted = || view.growing().filter(|growing| self.makes_interims(growing.id));
         let is_burst = wanted().any(|growing| self.lacks_most(growing));
         if is_burst && slow_looks >= BURST_LOOKS {
-            self.freeze();
-            return self.request_flush();
+            return true;
         }
         let lacks_graphs = |growing: &MemoryView| !self.missing_graphs(growing).is_empty();
         let is_new = slow_looks > 0 && !is_burst && wanted().any(lacks_graphs);
@@ -58,23 +59,24 @@ impl Shard {
             && self.uncoded(&view).is_empty()
             && self.unlisted(&view).is_none();
         if is_idle || self.is_growing.swap(true, Ordering::AcqRel) {
-            return;
+            return false;
         }
-        let (shard, meter) = (Arc::clone(self), Arc::clone(background.meter()));
+        let (this, meter) = (Arc::clone(self), Arc::clone(background.meter()));
         let pools = Arc::clone(background.pools());
         let submitted = background.growers().submit(move || {
             let _metering = meter.begin(pools.grow());
-            shard.code_rows();
-            shard.list_rows();
-            if is_new && let Err(error) = shard.view().growing().try_for_each(|of| shard.begin_graphs(of)) {
-                tracing::warn!(group = %shard.group, "a growing segment stays without a graph: {error}");
+            this.code_rows();
+            this.list_rows();
+            if is_new && let Err(error) = this.base.view().growing().try_for_each(|of| this.begin_graphs(of)) {
+                tracing::warn!(group = %this.base.group, "a growing segment stays without a graph: {error}");
             }
-            shard.insert_rows();
-            shard.is_growing.store(false, Ordering::Release);
+            this.insert_rows();
+            this.is_growing.store(false, Ordering::Release);
         });
         if submitted.is_err() {
             self.is_growing.store(false, Ordering::Release);
         }
+        false
     }
 
     /// Drops the interim structures of sealed segments. These segments are then scanned until they
@@ -84,10 +86,10 @@ impl Shard {
             SegmentView::Sealed(sealed) => sealed.has_interims(),
             SegmentView::Memory(_) => false,
         };
-        if self.view().segments.iter().any(is_held) {
-            let mut state = self.state.write();
+        if self.base.view().segments.iter().any(is_held) {
+            let mut state = self.base.state.write();
             state.sealed.iter_mut().for_each(|sealed| sealed.view.forget_interims());
-            self.publish(&mut state);
+            self.base.publish(&mut state);
         }
     }
 
@@ -108,7 +110,7 @@ impl Shard {
     /// Whether a burst of rows makes it better to seal the segment. Building lists over a file is
     /// faster than inserting rows into a graph one by one.
     fn lacks_most(&self, growing: &MemoryView) -> bool {
-        let settings = self.settings();
+        let settings = self.base.settings();
         settings.schema.vectors().filter(|(column, _)| growing.has_vectors(column.id)).any(
             |(column, kind)| {
                 let spec = settings.indexes.get(&column.id).copied().unwrap_or_default();
@@ -119,31 +121,31 @@ impl Shard {
         )
     }
 
-    fn missing_graphs(&self, growing: &MemoryView) -> Vec<GraphWish> {
-        let settings = self.settings();
+    fn missing_graphs(&self, growing: &MemoryView) -> Vec<WantedGraph> {
+        let settings = self.base.settings();
         let columns =
             settings.schema.vectors().filter(|(column, _)| growing.has_vectors(column.id));
-        let wishes = columns.filter_map(|(column, kind)| {
+        let wanted = columns.filter_map(|(column, kind)| {
             let spec = settings.indexes.get(&column.id).copied().unwrap_or_default();
             let params = choose_growing(u64::from(growing.row_count), &spec)?;
             growing.graph(column.id).is_none().then_some((column.id, kind, params))
         });
-        wishes.collect()
+        wanted.collect()
     }
 
     fn begin_graphs(&self, growing: &MemoryView) -> Result<()> {
-        let rows = self.settings().segments.max_rows + limits::WRITE_ROWS_MAX as u64;
+        let rows = self.base.settings().segments.max_rows + limits::WRITE_ROWS_MAX as u64;
         let capacity = u32::try_from(rows.min(GRAPH_ROWS_MAX)).unwrap_or(u32::MAX);
-        let wishes = self.missing_graphs(growing).into_iter();
-        for (column, kind, params) in wishes.filter(|_| self.makes_interims(growing.id)) {
+        let wanted = self.missing_graphs(growing).into_iter();
+        for (column, kind, params) in wanted.filter(|_| self.makes_interims(growing.id)) {
             let graph = GrowingGraph::new(column, params, kind, growing, capacity)?;
             let graph = Arc::new(graph);
-            let mut state = self.state.write();
+            let mut state = self.base.state.write();
             // If the segment was sealed meanwhile, its file gets an index instead.
             let segment = state.all_growing().find(|segment| segment.view.id == growing.id);
             if let Some(segment) = segment {
                 segment.view.graphs.push(graph);
-                self.publish(&mut state);
+                self.base.publish(&mut state);
             }
         }
         Ok(())
@@ -152,22 +154,22 @@ impl Shard {
     /// Inserts the rows that the graphs lack. The graph of a frozen segment is finished only if it
     /// has most rows already. Otherwise the segment's index will be ready first.
     fn insert_rows(&self) {
-        let (view, mut scratch) = (self.view(), Scratch::default());
+        let (view, mut scratch) = (self.base.view(), Scratch::default());
         for memory in view.segments.iter().filter_map(in_memory) {
             for graph in &memory.graphs {
                 for row in 0..graph.missing(memory) {
                     let is_look = row % ROWS_PER_LOOK == 0;
                     if is_look {
-                        if self.cancel.check().is_err() || self.is_lost(memory.id, graph) {
+                        if self.base.cancel.check().is_err() || self.is_lost(memory.id, graph) {
                             break;
                         }
                         self.code_rows();
                     }
-                    if graph.ask_next(memory, &mut scratch, &self.cancel).is_err() {
+                    if graph.ask_next(memory, &mut scratch, &self.base.cancel).is_err() {
                         break;
                     }
                     if let Err(error) = graph.insert_next(memory) {
-                        tracing::warn!(group = %self.group, "a growing graph lacks rows: {error}");
+                        tracing::warn!(group = %self.base.group, "a growing graph lacks rows: {error}");
                         break;
                     }
                 }
@@ -178,18 +180,18 @@ impl Shard {
     /// Builds codes for the vectors that searches would have to scan. This takes a hundredth of the
     /// time of a graph.
     fn code_rows(&self) {
-        for part in self.uncoded(&self.view()) {
-            if let Err(error) = part.code(&self.cancel)
-                && self.cancel.check().is_ok()
+        for part in self.uncoded(&self.base.view()) {
+            if let Err(error) = part.code(&self.base.cancel)
+                && self.base.cancel.check().is_ok()
             {
-                tracing::warn!(group = %self.group, "rows are scanned without codes: {error}");
+                tracing::warn!(group = %self.base.group, "rows are scanned without codes: {error}");
             }
         }
     }
 
     /// Vectors that have neither codes nor an index.
     fn uncoded(&self, view: &View) -> Vec<VectorPart> {
-        let settings = self.settings();
+        let settings = self.base.settings();
         let mut uncoded = Vec::new();
         for (column, kind) in settings.schema.vectors() {
             let spec = settings.indexes.get(&column.id).copied().unwrap_or_default();
@@ -220,7 +222,7 @@ impl Shard {
     }
 
     fn is_lost(&self, segment: SegmentId, graph: &GrowingGraph) -> bool {
-        let view = self.view();
+        let view = self.base.view();
         let now = view.segments.iter().filter_map(in_memory).find(|of| of.id == segment);
         now.is_none_or(|of| of.is_frozen && graph.missing(of) > of.row_count / 8)
     }
@@ -228,7 +230,7 @@ impl Shard {
 
 /// The growing segment as of the last check.
 #[derive(Debug, Default)]
-pub(crate) struct Seen {
+pub(super) struct Seen {
     segment: SegmentId,
     rows: u32,
     /// The number of consecutive checks that saw few new rows.
@@ -236,7 +238,7 @@ pub(crate) struct Seen {
 }
 
 /// A graph to start.
-type GraphWish = (vicinal_types::ColumnId, vicinal_types::VectorType, vicinal_index::HnswParams);
+type WantedGraph = (vicinal_types::ColumnId, vicinal_types::VectorType, vicinal_index::HnswParams);
 
 fn in_memory(segment: &SegmentView) -> Option<&MemoryView> {
     match segment {

@@ -3,8 +3,8 @@
 //! A graph over a few hundred thousand rows takes half a minute on two cores. Lists take a tenth of
 //! that. They stay in memory and are not in any manifest.
 
+use super::Indexes;
 use crate::background::WorkBytes;
-use crate::shard::Shard;
 use std::sync::Arc;
 use vicinal_index::{Calibration, Progress, calibrate};
 use vicinal_planner::{choose_interim, estimate_build_bytes};
@@ -15,17 +15,17 @@ use vicinal_types::{Among, ColumnId, IndexParams, IvfParams, Result, SegmentId};
 const CALIBRATION: [Calibration; 1] = [Calibration { k: 10, among: Among::All, queries: 128 }];
 
 /// Lists to be made.
-pub(crate) struct ListWish {
+pub(super) struct WantedLists {
     view: SealedView,
     column: ColumnId,
     params: IvfParams,
 }
 
-impl Shard {
+impl Indexes {
     /// The largest segment that should have an index and has not even an interim one yet.
-    pub(crate) fn unlisted(&self, view: &View) -> Option<ListWish> {
-        let settings = self.settings();
-        let wishes = view.segments.iter().flat_map(|segment| {
+    pub(super) fn unlisted(&self, view: &View) -> Option<WantedLists> {
+        let settings = self.base.settings();
+        let wanted = view.segments.iter().flat_map(|segment| {
             let sealed = match segment {
                 SegmentView::Sealed(sealed) if sealed.retained.is_none() => Some(sealed),
                 SegmentView::Sealed(_) | SegmentView::Memory(_) => None,
@@ -33,14 +33,14 @@ impl Shard {
             let columns = sealed.into_iter().flat_map(|_| settings.schema.vectors());
             columns.filter_map(move |(column, kind)| {
                 let sealed = sealed?;
-                let spec = self.index_spec(column.id);
+                let spec = self.base.index_spec(column.id);
                 let params = choose_interim(sealed.live_count(), kind, &spec)?;
                 let is_wanted =
                     self.waits_for_index(sealed, column.id) && self.makes_interims(sealed.file.id);
-                is_wanted.then(|| ListWish { view: sealed.clone(), column: column.id, params })
+                is_wanted.then(|| WantedLists { view: sealed.clone(), column: column.id, params })
             })
         });
-        wishes.max_by_key(|wish| wish.view.live_count())
+        wanted.max_by_key(|lists| lists.view.live_count())
     }
 
     /// Whether a column is scanned although it should have an index. A pending merge makes no
@@ -53,18 +53,18 @@ impl Shard {
     }
 
     /// Builds the lists of only one segment, because others wait for their codes meanwhile.
-    pub(crate) fn list_rows(&self) {
-        let Some(wish) = self.unlisted(&self.view()) else { return };
-        if let Err(error) = self.make_lists(&wish)
-            && self.cancel.check().is_ok()
+    pub(super) fn list_rows(&self) {
+        let Some(lists) = self.unlisted(&self.base.view()) else { return };
+        if let Err(error) = self.make_lists(&lists)
+            && self.base.cancel.check().is_ok()
         {
-            tracing::warn!(group = %self.group, "rows are scanned until their index is built: {error}");
+            tracing::warn!(group = %self.base.group, "rows are scanned until their index is built: {error}");
         }
     }
 
-    fn make_lists(&self, wish: &ListWish) -> Result<()> {
-        let ListWish { view, column, params } = wish;
-        let Some(background) = self.background.upgrade() else { return Ok(()) };
+    fn make_lists(&self, lists: &WantedLists) -> Result<()> {
+        let WantedLists { view, column, params } = lists;
+        let Some(background) = self.base.background.upgrade() else { return Ok(()) };
         let Some(part) = view.file.rows.vectors(*column) else { return Ok(()) };
         let (params, rows) = (IndexParams::Ivf(*params), u64::from(view.file.rows.len()));
         let bytes = estimate_build_bytes(rows, part.vectors.vector_type(), &params);
@@ -72,7 +72,8 @@ impl Shard {
         let Some(_share) = background.work().take(WorkBytes::of_memory(bytes)) else {
             return Ok(());
         };
-        let (pools, cancel, started) = (background.pools(), &self.cancel, self.clock.now());
+        let (pools, cancel, started) =
+            (background.pools(), &self.base.cancel, self.base.clock.now());
         let pool = pools.grow();
         let progress = Progress::default();
         let index = self.make_index(&params, &part.vectors, &[], pool, &progress, cancel)?;
@@ -80,16 +81,16 @@ impl Shard {
         let curves = calibrate(&index, &part.vectors, pool, &CALIBRATION, seed, cancel)?;
         let built = BuiltIndex::interim(*column, index, curves);
         if self.install_lists(view.file.id, built) {
-            let seconds = self.clock.now().saturating_duration_since(started).as_secs_f64();
+            let seconds = self.base.clock.now().saturating_duration_since(started).as_secs_f64();
             let segment = view.file.id;
-            tracing::info!(group = %self.group, %segment, rows, seconds, "made lists until the index is built");
+            tracing::info!(group = %self.base.group, %segment, rows, seconds, "made lists until the index is built");
         }
         Ok(())
     }
 
     /// Publishes the lists to searches, unless the index or a merge finished first.
     fn install_lists(&self, segment: SegmentId, built: BuiltIndex) -> bool {
-        let mut state = self.state.write();
+        let mut state = self.base.state.write();
         let Some(at) = state.sealed_at(segment) else { return false };
         let view = &mut state.sealed[at].view;
         if !self.waits_for_index(view, built.column) {
@@ -99,7 +100,7 @@ impl Shard {
             part.codes.clear();
         }
         view.indexes.push(Arc::new(built));
-        self.publish(&mut state);
+        self.base.publish(&mut state);
         true
     }
 }

@@ -3,10 +3,10 @@
 //! The choice travels with the file. A replica does not weigh it against its own queries and
 //! machine, or each would end up building another index.
 
+use super::Indexes;
 use super::build::params_of;
 use crate::disk_room::DiskShare;
-use crate::shard::Shard;
-use crate::shard::files::{FileKind, IndexEntry, file_path, open_index};
+use crate::shard::files::{FileKind, IndexEntry};
 use crate::transfers::FileInfo;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -57,7 +57,7 @@ pub(crate) struct Taken {
 
 /// A fetch of several files, one after the other.
 struct Fetch {
-    shard: Arc<Shard>,
+    owner: Arc<Indexes>,
     segment: Arc<SegmentFile>,
     taking: Taking,
     fetched: Vec<(u64, BuiltIndex)>,
@@ -65,12 +65,12 @@ struct Fetch {
     done: Box<dyn FnOnce(Taken) + Send>,
 }
 
-impl Shard {
+impl Indexes {
     /// Answers a replica that lacks the indexes of a segment.
     pub(crate) fn offer(&self, segment: SegmentId) -> Result<Offer> {
         // The turn is closed after the indexes are there, so it must be looked at first.
         let standing = self.standing_in_line(segment);
-        let state = self.state.read();
+        let state = self.base.state.read();
         let sealed = state.sealed_at(segment).map(|at| &state.sealed[at]);
         let (view, digest) = (sealed.map(|of| of.view.clone()), sealed.and_then(|of| of.digest));
         drop(state);
@@ -84,10 +84,12 @@ impl Shard {
     }
 
     fn finished(&self, view: &SealedView) -> Result<Finished> {
-        let entries = self.manifest.lock().body.segment(view.file.id).map(|of| of.indexes.clone());
+        let entries = self.files.manifest(|body| {
+            body.segments.iter().find(|of| of.id == view.file.id).map(|of| of.indexes.clone())
+        });
         let entries = entries.into_iter().flatten().filter(|of| view.choice(of.column).is_some());
         let files = entries.map(|entry| {
-            let info = self.file_info(FileKind::Index, entry.file)?;
+            let info = self.files.file_info(FileKind::Index, entry.file)?;
             Ok((entry, info))
         });
         Ok(Finished { choices: view.choices.to_vec(), files: files.collect::<Result<_>>()? })
@@ -96,17 +98,17 @@ impl Shard {
     /// The readiness of this replica for any segment.
     pub(crate) fn readiness(&self) -> Readiness {
         let has_room =
-            self.background.upgrade().is_some_and(|of| of.disk_room().check_write().is_ok());
-        let is_well = has_room && self.is_flushed() && self.flush_failure().is_none();
+            self.base.background.upgrade().is_some_and(|of| of.disk_room().check_write().is_ok());
+        let is_well = has_room && self.base.is_flushed() && self.files.flush_failure().is_none();
         if is_well { Readiness::Ready } else { Readiness::Unable }
     }
 
     /// Whether the indexes follow the declaration that this replica knows.
     pub(super) fn suits(&self, finished: &Finished, segment: &SegmentFile) -> bool {
-        let settings = self.settings();
+        let settings = self.base.settings();
         let columns = settings.schema.vectors().map(|(column, _)| column.id);
         columns.filter(|column| segment.rows.vectors(*column).is_some()).all(|column| {
-            let spec = self.index_spec(column);
+            let spec = self.base.index_spec(column);
             finished.choices.iter().any(|chosen| {
                 let has_file = finished.files.iter().any(|(entry, _)| entry.column == column);
                 let is_whole = has_file || chosen.choice.params == IndexParams::Flat;
@@ -124,11 +126,11 @@ impl Shard {
             .map(|chosen| chosen.column)
             .collect();
         files.retain(|(entry, _)| lacking.contains(&entry.column));
-        let (shard, segment) = (Arc::clone(self), view.file.id);
+        let (owner, segment) = (Arc::clone(self), view.file.id);
         self.stop_builds(&[segment]);
         let install = move |taken| {
-            if let Err(error) = shard.install_taken(segment, taken) {
-                shard.warn_of_fetch(segment, &error);
+            if let Err(error) = owner.install_taken(segment, taken) {
+                owner.warn_of_fetch(segment, &error);
             }
         };
         self.fetch_indexes(Arc::clone(&view.file), taking, Box::new(install));
@@ -153,22 +155,22 @@ impl Shard {
         mut taking: Taking,
         done: Box<dyn FnOnce(Taken) + Send>,
     ) {
-        let Some(background) = self.background.upgrade() else { return };
+        let Some(background) = self.base.background.upgrade() else { return };
         let Finished { choices, files } = &mut taking.finished;
         choices.retain(|chosen| segment.rows.vectors(chosen.column).is_some());
         files.retain(|(entry, _)| segment.rows.vectors(entry.column).is_some());
         let bytes = files.iter().map(|(_, info)| info.bytes).fold(0, u64::saturating_add);
         let Some(room) = background.disk_room().take(bytes, 0) else { return };
-        let (shard, fetched) = (Arc::clone(self), Vec::new());
-        let fetch = Fetch { shard, segment, taking, fetched, _room: room, done };
+        let (owner, fetched) = (Arc::clone(self), Vec::new());
+        let fetch = Fetch { owner, segment, taking, fetched, _room: room, done };
         // If the queue is full, the next round tries again.
-        self.on_worker(move || fetch.go_on());
+        self.base.on_worker(move || fetch.go_on());
     }
 
     fn warn_of_fetch(&self, segment: SegmentId, error: &Error) {
-        if self.cancel.check().is_ok() {
+        if self.base.cancel.check().is_ok() {
             metrics::counter!("vicinal_index_fetch_failures_total").increment(1);
-            tracing::warn!(group = %self.group, %segment, "an index was not fetched, and is fetched again or built: {error}");
+            tracing::warn!(group = %self.base.group, %segment, "an index was not fetched, and is fetched again or built: {error}");
         }
     }
 }
@@ -179,42 +181,40 @@ impl Fetch {
             let choices = std::mem::take(&mut self.taking.finished.choices);
             return (self.done)(Taken { choices, indexes: self.fetched });
         };
-        let (shard, from) = (Arc::clone(&self.shard), self.taking.from);
+        let (owner, from) = (Arc::clone(&self.owner), self.taking.from);
         let arrived = move |outcome: Result<()>| match outcome.and_then(|()| self.open(&entry)) {
             Ok(built) => {
                 self.fetched.push((entry.file, built));
                 self.go_on();
             }
             Err(error) => {
-                let shard = &self.shard;
-                let path = |(file, _): &(u64, _)| file_path(&shard.dir, FileKind::Index, *file);
-                shard.remove_files(&self.fetched.iter().map(path).collect::<Vec<_>>());
-                shard.warn_of_fetch(self.segment.id, &error);
+                let owner = &self.owner;
+                let path = |(file, _): &(u64, _)| owner.files.path(FileKind::Index, *file);
+                owner.files.remove(&self.fetched.iter().map(path).collect::<Vec<_>>());
+                owner.warn_of_fetch(self.segment.id, &error);
             }
         };
-        shard.fetch_file(from, info, Box::new(arrived));
+        owner.files.fetch(from, info, Box::new(arrived));
     }
 
     /// Opens a fetched file over this replica's rows, and checks that it is the chosen index.
     fn open(&self, entry: &IndexEntry) -> Result<BuiltIndex> {
-        let (shard, column) = (&self.shard, entry.column);
-        let path = file_path(&shard.dir, FileKind::Index, entry.file);
+        let (owner, column) = (&self.owner, entry.column);
+        let path = owner.files.path(FileKind::Index, entry.file);
         let part = self.segment.rows.vectors(column).expect("other files are not fetched");
         let chosen = self.taking.finished.choices.iter().find(|chosen| chosen.column == column);
-        let opened =
-            open_index(&*shard.disk, &path, entry.file, part).and_then(|(index, bytes)| {
-                let built =
-                    BuiltIndex::new(column, index, entry.curves(), Learned::default(), bytes);
-                let params = params_of(Some(&built));
-                if chosen.is_none_or(|chosen| chosen.choice.params != params) {
-                    return Err(Error::conflict(format!(
-                        "the file holds {params}, which is not chosen"
-                    )));
-                }
-                Ok(built)
-            });
-        let built = opened.inspect_err(|_| shard.remove_files(&[path]))?;
-        shard.background.upgrade().inspect(|background| background.meter().count_fetched());
+        let opened = owner.files.open_index(entry.file, part).and_then(|(index, bytes)| {
+            let built = BuiltIndex::new(column, index, entry.curves(), Learned::default(), bytes);
+            let params = params_of(Some(&built));
+            if chosen.is_none_or(|chosen| chosen.choice.params != params) {
+                return Err(Error::conflict(format!(
+                    "the file holds {params}, which is not chosen"
+                )));
+            }
+            Ok(built)
+        });
+        let built = opened.inspect_err(|_| owner.files.remove(&[path]))?;
+        owner.base.background.upgrade().inspect(|background| background.meter().count_fetched());
         Ok(built)
     }
 }

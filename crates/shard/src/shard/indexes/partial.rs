@@ -1,9 +1,8 @@
 //! Builds partial indexes, which hold only the rows that pass a frequent filter.
 
+use super::Indexes;
 use super::origin::Origin;
 use crate::background::{Background, WorkBytes};
-use crate::shard::Shard;
-use crate::shard::recall::Scope;
 use std::sync::Arc;
 use vicinal_index::{Calibration, Progress, Scratch, Vectors, calibrate};
 use vicinal_planner::estimate_build_bytes;
@@ -17,7 +16,7 @@ use vicinal_types::{Among, ColumnId, Result};
 const CALIBRATION: [Calibration; 1] = [Calibration { k: 10, among: Among::All, queries: 128 }];
 
 /// An index to be built.
-struct Wish {
+struct Wanted {
     view: SealedView,
     /// The segment's own index of the column. The partial index starts from its links.
     built: Arc<BuiltIndex>,
@@ -26,7 +25,7 @@ struct Wish {
     _claim: Claim,
 }
 
-impl Shard {
+impl Indexes {
     /// Queues the build of a partial index for the rows of a segment that pass a filter, if there
     /// is room. Searches with this filter then use it instead of the segment's index.
     pub fn request_partial_index(
@@ -37,7 +36,7 @@ impl Shard {
         found: &Arc<FilterHistory>,
     ) {
         let (Some(background), Some(built)) =
-            (self.background.upgrade(), view.shared_index(column))
+            (self.base.background.upgrade(), view.shared_index(column))
         else {
             return;
         };
@@ -58,31 +57,31 @@ impl Shard {
         }
         // If there is no room, the index is requested again after more search time.
         let Some(share) = background.work().take(WorkBytes::of_memory(bytes)) else { return };
-        let wish = Wish {
+        let wanted = Wanted {
             view: view.clone(),
             built: Arc::clone(built),
             filter: Arc::clone(filter),
             found: Arc::clone(found),
             _claim: claim,
         };
-        let (shard, of_job) = (Arc::clone(self), Arc::clone(&background));
+        let (this, of_job) = (Arc::clone(self), Arc::clone(&background));
         let submitted = background.builders().submit(move || {
-            if let Err(error) = shard.make_partial_index(&wish, &of_job)
-                && shard.cancel.check().is_ok()
+            if let Err(error) = this.make_partial_index(&wanted, &of_job)
+                && this.base.cancel.check().is_ok()
             {
-                tracing::warn!(group = %shard.group, "a usual filter has no index of its own: {error}");
+                tracing::warn!(group = %this.base.group, "a usual filter has no index of its own: {error}");
             }
             drop(share);
         });
         if let Err(error) = submitted {
-            tracing::debug!(group = %self.group, "a usual filter waits for its index: {error}");
+            tracing::debug!(group = %self.base.group, "a usual filter waits for its index: {error}");
         }
     }
 
-    fn make_partial_index(&self, wish: &Wish, background: &Background) -> Result<()> {
-        let Wish { view, built, filter, found, .. } = wish;
+    fn make_partial_index(&self, wanted: &Wanted, background: &Background) -> Result<()> {
+        let Wanted { view, built, filter, found, .. } = wanted;
         let Some(part) = view.file.rows.vectors(built.column) else { return Ok(()) };
-        let (started, pools) = (self.clock.now(), background.pools());
+        let (started, pools) = (self.base.clock.now(), background.pools());
         let mut own = found.rows().clone();
         if let Some(live) = &view.live {
             own.intersect(live);
@@ -92,7 +91,7 @@ impl Shard {
         let vectors = Vectors::new(part.vectors.vector_type(), bytes.into())?;
         let origin = Vec::from_iter(Origin::new(view, built.column, &rows, 0));
         let (params, progress, cancel) =
-            (built.index().params(), Progress::default(), &self.cancel);
+            (built.index().params(), Progress::default(), &self.base.cancel);
         let index =
             self.make_index(&params, &vectors, &origin, pools.build(), &progress, cancel)?;
         let seed = view.file.id.0;
@@ -102,36 +101,27 @@ impl Shard {
         // Memory is allocated on the node of the thread that touches it first.
         let copy = pools.on_node(view.file.node(pools), || {
             let mut copy = memory.copy(&index, beside)?;
-            copy.measure_ahead(&vectors, &*self.clock);
+            copy.measure_ahead(&vectors, &*self.base.clock);
             Some(copy)
         });
         drop(index);
         let Some(copy) = copy else { return Ok(()) };
         let index = PartialIndex::new(copy, vectors, own, view.deleted_count, curves);
-        let asked = self.recorded.queries(Scope::Filtered).by(built.column, filter);
+        let asked = self.learning.recorded_with(built.column, filter);
         let queries: Vec<u8> = asked.iter().flat_map(|query| &query.vector).copied().collect();
         index.learn(&queries, &mut Scratch::default(), cancel)?;
-        let seconds = self.clock.now().saturating_duration_since(started).as_secs_f64();
+        let seconds = self.base.clock.now().saturating_duration_since(started).as_secs_f64();
         let (segment, rows) = (view.file.id, index.len());
-        tracing::info!(group = %self.group, %segment, rows, seconds, "built an index for a usual filter");
+        tracing::info!(group = %self.base.group, %segment, rows, seconds, "built an index for a usual filter");
         metrics::counter!("vicinal_partial_index_builds_total").increment(1);
         built.partial.put(found, index);
         found.begin_spending();
         Ok(())
     }
 
-    /// Samples how much of the segments' files is in memory.
-    pub fn look_for_pages(&self) {
-        for segment in &self.view().segments {
-            if let SegmentView::Sealed(sealed) = segment {
-                sealed.look_for_pages();
-            }
-        }
-    }
-
     /// Drops the partial indexes of filters that are no longer used.
     pub fn tidy_partial_indexes(&self) {
-        for segment in &self.view().segments {
+        for segment in &self.base.view().segments {
             if let SegmentView::Sealed(sealed) = segment {
                 sealed.indexes.iter().for_each(|built| built.partial.tidy());
             }

@@ -1,8 +1,8 @@
 //! Shadow indexes, built next to the live ones but unknown to searches and the manifest.
 
+use super::Indexes;
 use crate::background::WorkBytes;
-use crate::shard::Shard;
-use crate::shard::files::{FileKind, file_path};
+use crate::shard::files::FileKind;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_index::Progress;
@@ -15,19 +15,14 @@ const MEMORY_POLL: Duration = Duration::from_millis(50);
 /// An index of a sealed segment whose file is removed when it is dropped. No manifest names the
 /// file, so after a crash the next start removes it.
 pub struct Shadow {
-    shard: Arc<Shard>,
+    indexes: Arc<Indexes>,
     segment: SealedView,
     column: ColumnId,
     /// The file's number and the index; none once it was adopted.
     built: Option<(u64, BuiltIndex)>,
 }
 
-impl Shard {
-    /// A cancel token for work that should end when the shard closes.
-    pub fn part_of_life(&self) -> Cancel {
-        self.cancel.part()
-    }
-
+impl Indexes {
     /// Builds an index next to the live one, using the threads and memory budget of builds.
     ///
     /// # Errors
@@ -42,7 +37,7 @@ impl Shard {
         progress: &Progress,
         cancel: &Cancel,
     ) -> Result<Option<Shadow>> {
-        let Some(background) = self.background.upgrade() else { return Ok(None) };
+        let Some(background) = self.base.background.upgrade() else { return Ok(None) };
         let work = WorkBytes::of_index(segment.file.rows.len().into(), kind, params);
         let share = loop {
             cancel.check()?;
@@ -56,9 +51,9 @@ impl Shard {
         let built = self.write_index(&segment.file, (column, &[]), params, progress, cancel, pool);
         drop(share);
         let Some((file, built)) = built? else { return Ok(None) };
-        built.copy_to(background.hot_memory(), &segment.file, &*self.clock);
-        let (shard, segment) = (Arc::clone(self), segment.clone());
-        Ok(Some(Shadow { shard, segment, column, built: Some((file, built)) }))
+        built.copy_to(background.hot_memory(), &segment.file, &*self.base.clock);
+        let (indexes, segment) = (Arc::clone(self), segment.clone());
+        Ok(Some(Shadow { indexes, segment, column, built: Some((file, built)) }))
     }
 }
 
@@ -72,16 +67,16 @@ impl Shadow {
     pub fn adopt(mut self) -> Result<()> {
         let built = self.built.take().expect("it is adopted once");
         let (id, file) = (self.segment.file.id, built.0);
-        self.shard.stop_builds(&[id]);
-        let installed = self.shard.install_index(id, self.column, Some(built));
-        if installed.is_err() && self.shard.check_manifest().is_ok() {
+        self.indexes.stop_builds(&[id]);
+        let installed = self.indexes.install_index(id, self.column, Some(built));
+        if installed.is_err() && self.indexes.files.check_manifest().is_ok() {
             self.remove(file);
         }
         installed
     }
 
     fn remove(&self, file: u64) {
-        self.shard.remove_files(&[file_path(&self.shard.dir, FileKind::Index, file)]);
+        self.indexes.files.remove(&[self.indexes.files.path(FileKind::Index, file)]);
     }
 }
 

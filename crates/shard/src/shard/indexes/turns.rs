@@ -4,8 +4,8 @@
 //! Otherwise all form the same line, and the first builds. Nothing of this is stored or agreed on: if
 //! two replicas judge differently, an index is built twice, and nothing worse happens.
 
+use super::Indexes;
 use super::offers::{Offer, Readiness, Taking};
-use crate::shard::Shard;
 use crate::shard::asking::Request;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,7 +46,7 @@ const SEARCHED_FOR: Duration = Duration::from_secs(30);
 
 /// The segments whose indexes a replica lacks. Rank: before that of a turn, which is a leaf.
 #[derive(Debug, Default)]
-pub(crate) struct Turns {
+pub(super) struct Turns {
     open: BTreeMap<SegmentId, Arc<Mutex<Turn>>>,
     /// Segments whose choices came from another replica. They are not questioned here.
     taken: BTreeSet<SegmentId>,
@@ -93,18 +93,18 @@ enum Round {
     Fetching(Weak<()>),
 }
 
-impl Shard {
+impl Indexes {
     /// Whether this replica may choose and build the vector indexes of a sealed segment.
     pub(crate) fn is_builder(&self, segment: SegmentId) -> bool {
-        self.peers().is_none() || self.turn(segment).is_some_and(|turn| turn.lock().is_mine)
+        self.base.peers().is_none() || self.turn(segment).is_some_and(|turn| turn.lock().is_mine)
     }
 
     /// Whether a segment gets a growing graph or interim lists here. They cannot travel, so only
     /// the replicas that are searched make them, and the one that will build the index from them.
     pub(crate) fn makes_interims(&self, segment: SegmentId) -> bool {
-        let Some(peers) = self.peers() else { return true };
+        let Some(peers) = self.base.peers() else { return true };
         let searched_at = self.turns.lock().searches.1;
-        if searched_at.is_some_and(|at| self.clock.now() < at + SEARCHED_FOR) {
+        if searched_at.is_some_and(|at| self.base.clock.now() < at + SEARCHED_FOR) {
             return true;
         }
         let own = self.place_in_line(segment, peers.own());
@@ -116,19 +116,20 @@ impl Shard {
 
     /// Whether the choices of a segment came from another replica.
     pub(super) fn has_taken_choices(&self, segment: SegmentId) -> bool {
-        self.peers().is_some() && self.turns.lock().taken.contains(&segment)
+        self.base.peers().is_some() && self.turns.lock().taken.contains(&segment)
     }
 
     pub(crate) fn note_taken_choices(&self, segment: SegmentId) {
         self.turns.lock().taken.insert(segment);
     }
 
-    /// Builds or fetches the vector indexes that sealed segments lack.
-    pub(crate) fn tend_indexes(self: &Arc<Self>) {
-        self.turns.lock().began.get_or_insert_with(|| self.clock.now());
-        // A merged segment is in one of these lists at every moment, if they are taken in this order.
-        let mut lacking = self.merge_outputs();
-        let (view, mut known) = (self.view(), lacking.clone());
+    /// Builds or fetches the vector indexes that sealed segments lack. `merge_outputs` are the
+    /// segments that open merges will make.
+    pub(crate) fn tend(self: &Arc<Self>, merge_outputs: BTreeSet<SegmentId>) {
+        self.turns.lock().began.get_or_insert_with(|| self.base.clock.now());
+        // A merged segment is in `merge_outputs` or in the view, since that is taken later.
+        let mut lacking = merge_outputs;
+        let (view, mut known) = (self.base.view(), lacking.clone());
         let mut is_building = false;
         for segment in &view.segments {
             let SegmentView::Sealed(sealed) = segment else { continue };
@@ -138,7 +139,7 @@ impl Shard {
                 continue;
             }
             lacking.insert(id);
-            let Some(digest) = self.digest(id) else { continue };
+            let Some(digest) = self.base.digest(id) else { continue };
             let readiness = self.readiness_for(sealed);
             match self.verdict(Lacking { file: &sealed.file, digest, readiness }) {
                 Verdict::Wait => {}
@@ -150,7 +151,7 @@ impl Shard {
         turns.open.retain(|segment, _| lacking.contains(segment));
         turns.taken.retain(|segment| known.contains(segment));
         if turns.searches.0 != searches {
-            turns.searches = (searches, Some(self.clock.now()));
+            turns.searches = (searches, Some(self.base.clock.now()));
         }
         drop(turns);
         if is_building {
@@ -160,7 +161,7 @@ impl Shard {
 
     /// Begins or judges a round for a segment. Call it periodically while indexes are lacking.
     pub(crate) fn verdict(&self, lacking: Lacking<'_>) -> Verdict {
-        let (segment, now) = (lacking.file.id, self.clock.now());
+        let (segment, now) = (lacking.file.id, self.base.clock.now());
         let shared = self.turn(segment).unwrap_or_else(|| self.open_turn(lacking));
         self.begin_round(segment, &shared);
         let mut turn = shared.lock();
@@ -220,9 +221,10 @@ impl Shard {
     }
 
     fn open_turn(&self, Lacking { file, digest, readiness }: Lacking<'_>) -> Arc<Mutex<Turn>> {
-        let (settings, now) = (self.settings(), self.clock.now());
+        let (settings, now) = (self.base.settings(), self.base.clock.now());
         let millis = settings.schema.vectors().filter_map(|(column, kind)| {
-            let choice = choose_index(file.rows.len().into(), kind, &self.index_spec(column.id));
+            let choice =
+                choose_index(file.rows.len().into(), kind, &self.base.index_spec(column.id));
             Some(choice.forecasts.first()?.build_millis)
         });
         let turn = Turn {
@@ -240,13 +242,13 @@ impl Shard {
     }
 
     fn begin_round(&self, segment: SegmentId, turn: &Arc<Mutex<Turn>>) {
-        let Some(peers) = self.peers() else { return };
-        if !matches!(turn.lock().round, Round::Due(at) if at <= self.clock.now()) {
+        let Some(peers) = self.base.peers() else { return };
+        if !matches!(turn.lock().round, Round::Due(at) if at <= self.base.clock.now()) {
             return;
         }
         let mut others = peers.members();
         others.retain(|(member, _)| member.replica != peers.own());
-        let is_new = self.turns.lock().began.is_none_or(|at| self.clock.now() < at + GREETING);
+        let is_new = self.turns.lock().began.is_none_or(|at| self.base.clock.now() < at + GREETING);
         if is_new && others.iter().any(|(_, is_alive)| !is_alive) {
             return;
         }
@@ -266,8 +268,8 @@ impl Shard {
 
     /// Decides whether this replica builds, after a round in which none had the indexes.
     fn line_up(&self, segment: SegmentId, turn: &mut Turn, answers: &[(Member, Option<Offer>)]) {
-        let Some(peers) = self.peers() else { return };
-        let now = self.clock.now();
+        let Some(peers) = self.base.peers() else { return };
+        let now = self.base.clock.now();
         let own = (turn.readiness, self.place_in_line(segment, peers.own()));
         let silent =
             if now < turn.began + SILENCE_MAX { Readiness::Ready } else { Readiness::Unable };
@@ -293,7 +295,7 @@ impl Shard {
 
     /// A number that orders the replicas for a segment, so that builds spread evenly over them.
     fn place_in_line(&self, segment: SegmentId, replica: ReplicaId) -> u64 {
-        let numbers = [self.group.0, segment.0, replica.0].map(u64::to_le_bytes);
+        let numbers = [self.base.group.0, segment.0, replica.0].map(u64::to_le_bytes);
         xxhash_rust::xxh3::xxh3_64(numbers.as_flattened())
     }
 

@@ -28,56 +28,49 @@ pub(super) struct Agreement {
 }
 
 impl Shard {
-    /// The digest of a sealed segment: a hash over the ids and versions of its rows, in order. Only
-    /// replicated shards compute it.
-    pub fn digest(&self, segment: SegmentId) -> Option<u64> {
-        let state = self.state.read();
-        state.sealed[state.sealed_at(segment)?].digest
-    }
-
     /// The digests of all sealed segments.
     pub(crate) fn digests(&self) -> Digests {
-        self.state.read().digests().collect()
+        self.base.state.read().digests().collect()
     }
 
     /// Queues the digests of segments from before the shard was replicated. The next flush stores
     /// them.
     pub(super) fn request_digests(self: &Arc<Self>) {
-        let state = self.state.read();
+        let state = self.base.state.read();
         let lacking = state.sealed.iter().filter(|of| of.digest.is_none());
         let files: Vec<_> = lacking.map(|of| Arc::clone(&of.view.file)).collect();
         drop(state);
-        let Some(background) = self.background.upgrade().filter(|_| !files.is_empty()) else {
+        let Some(background) = self.base.background.upgrade().filter(|_| !files.is_empty()) else {
             return;
         };
-        if self.keeping.is_digesting.swap(true, Ordering::AcqRel) {
+        if self.comparing.is_digesting.swap(true, Ordering::AcqRel) {
             return;
         }
         let shard = Arc::clone(self);
         let submitted = background.scalar_builders().submit(move || {
-            for file in files.iter().take_while(|_| shard.cancel.check().is_ok()) {
-                let (digest, mut state) = (digest(&file.rows), shard.state.write());
+            for file in files.iter().take_while(|_| shard.base.cancel.check().is_ok()) {
+                let (digest, mut state) = (digest(&file.rows), shard.base.state.write());
                 if let Some(at) = state.sealed_at(file.id) {
                     state.sealed[at].digest = Some(digest);
                 }
             }
-            shard.keeping.is_digesting.store(false, Ordering::Release);
+            shard.comparing.is_digesting.store(false, Ordering::Release);
         });
         if submitted.is_err() {
-            self.keeping.is_digesting.store(false, Ordering::Release);
+            self.comparing.is_digesting.store(false, Ordering::Release);
         }
     }
 
     /// Judges the answers so far, and asks each living replica whose last answer is not equal.
     pub(super) fn compare_digests(self: &Arc<Self>, peers: &dyn Replicas) {
-        let now = self.clock.now();
-        if self.keeping.agreement.lock().compared_at.is_some_and(|at| now < at + PAUSE) {
+        let now = self.base.clock.now();
+        if self.comparing.agreement.lock().compared_at.is_some_and(|at| now < at + PAUSE) {
             return;
         }
         let (own, members, me) = (self.digests(), peers.members(), peers.own());
         let leader = peers.leader().map(|leader| leader.replica);
         let is_member = |replica: &ReplicaId| members.iter().any(|(of, _)| of.replica == *replica);
-        let mut agreement = self.keeping.agreement.lock();
+        let mut agreement = self.comparing.agreement.lock();
         agreement.compared_at = Some(now);
         agreement.heard.retain(|replica, _| is_member(replica));
         agreement.counted.retain(|(replica, of)| is_member(replica) && own.contains_key(of));
@@ -91,7 +84,7 @@ impl Shard {
         let due: Vec<_> = living.map(|(member, _)| *member).filter(is_due).collect();
         drop(agreement);
         if let Some(segment) = outvoted {
-            self.leave_layout(&format!(
+            self.base.leave_layout(&format!(
                 "its segment {segment} has other rows than that of the other replicas"
             ));
         }
@@ -100,7 +93,7 @@ impl Shard {
             let hear = move |answer: vicinal_types::Result<bytes::Bytes>| {
                 let Some(shard) = shard.upgrade() else { return };
                 let digests = answer.ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
-                let mut agreement = shard.keeping.agreement.lock();
+                let mut agreement = shard.comparing.agreement.lock();
                 agreement.asked.remove(&replica);
                 agreement.heard.extend(digests.map(|digests| (replica, digests)));
             };

@@ -4,7 +4,7 @@
 //! takes over the folder. Jobs of the old one may still run, but they can no longer commit a
 //! manifest, remove a file of the seed, or take a number that the new shard will give.
 
-use crate::shard::files::{Body, COUNTER_BITS, SEED_DIRECTORY, remove_folder};
+use crate::shard::files::{Body, SEED_DIRECTORY, remove_folder};
 use crate::shard::write::State;
 use crate::shard::{Shard, ShardOptions};
 use crate::transfers::unusable;
@@ -50,27 +50,20 @@ impl Shard {
     /// If there is no such seed, the shard is stopped, or the disk fails. The next start tries again.
     pub fn adopt(&self, position: LogPosition, options: ShardOptions) -> Result<Arc<Self>> {
         // A stopped shard has lost its folder, and the options may be those of its successor.
-        self.cancel.check()?;
+        self.base.cancel.check()?;
         let is_it = |staged: &mut Staged| staged.body.applied() == position;
         let staged = self.seeds.incoming.lock().staged.take_if(is_it);
-        let Staged { mut body, state } = staged.ok_or_else(|| {
+        let Staged { body, state } = staged.ok_or_else(|| {
             let (group, index) = (self.group, position.index);
             Error::internal(format!("shard {group} has no staged seed at entry {index}"))
         })?;
         self.stop();
-        {
-            let mut manifest = self.manifest.lock();
-            body.next_file = body.next_file.max(manifest.body.next_file);
-            let committed = manifest.store.commit(&body.encode());
-            manifest.store.close("a seed has replaced this shard");
-            manifest.body.next_file += 1 << (COUNTER_BITS - 1);
-            committed?;
-        }
+        self.files.hand_over(body)?;
         let (shard, _) = Self::open_with(options, state)?;
         // Caches tell views apart by their numbers, so these must go on growing.
-        let mut state = shard.state.write();
+        let mut state = shard.base.state.write();
         state.published = self.view_number();
-        shard.publish(&mut state);
+        shard.base.publish(&mut state);
         drop(state);
         metrics::counter!("vicinal_seeds_adopted_total").increment(1);
         tracing::info!(group = %self.group, index = position.index, "a shard took a seed");

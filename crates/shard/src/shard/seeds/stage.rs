@@ -72,7 +72,7 @@ impl Shard {
     /// # Errors
     /// If the seed cannot be read, or is not of this shard.
     pub fn stage(self: &Arc<Self>, seed: &Seed) -> Result<Staging> {
-        let (now, mut incoming) = (self.clock.now(), self.seeds.incoming.lock());
+        let (now, mut incoming) = (self.base.clock.now(), self.seeds.incoming.lock());
         incoming.asked_at = now;
         if incoming.staged.as_ref().is_some_and(|staged| staged.body.applied() == seed.position) {
             return Ok(Staging::Done);
@@ -88,7 +88,7 @@ impl Shard {
             return Ok(Staging::Later);
         }
         let (offer, body) = self.read_seed(seed)?;
-        let (cancel, keeps_nothing) = (self.cancel.part(), incoming.keeps_nothing);
+        let (cancel, keeps_nothing) = (self.base.cancel.part(), incoming.keeps_nothing);
         incoming.running = Some((seed.data.clone(), cancel.clone()));
         (incoming.staged, incoming.has_folder) = (None, true);
         drop(incoming);
@@ -96,7 +96,7 @@ impl Shard {
         let done = transfers::Reply::new(move |outcome| shard.end_attempt(outcome));
         let (shard, from, missing) = (Arc::clone(self), offer.node, offer.shard.files);
         let attempt = Attempt { shard, from, body, missing, fetched: 0, cancel, done };
-        self.on_worker(move || attempt.begin(keeps_nothing));
+        self.base.on_worker(move || attempt.begin(keeps_nothing));
         Ok(Staging::Later)
     }
 
@@ -115,7 +115,7 @@ impl Shard {
         if !self.seeds.incoming.lock().has_folder {
             return;
         }
-        let applied = self.state.read().applied.index;
+        let applied = self.base.state.read().applied.index;
         let mut incoming = self.seeds.incoming.lock();
         let idle = now.saturating_duration_since(incoming.asked_at);
         if let Some((_, cancel)) = &incoming.running {
@@ -130,26 +130,19 @@ impl Shard {
             None => idle > ABANDONED,
         };
         let shard = Arc::clone(self);
-        if is_garbage && self.cancel.check().is_ok() && self.on_worker(move || shard.discard_seed())
+        if is_garbage
+            && self.base.cancel.check().is_ok()
+            && self.base.on_worker(move || shard.discard_seed())
         {
             (incoming.staged, incoming.running) = (None, Some((Bytes::new(), Cancel::never())));
         }
     }
 
     fn discard_seed(&self) {
-        remove_folder(&*self.disk, &self.dir.join(SEED_DIRECTORY));
-        self.spare_only(BTreeSet::new());
+        remove_folder(&**self.files.disk(), &self.files.dir().join(SEED_DIRECTORY));
+        self.files.spare_only(BTreeSet::new());
         let mut incoming = self.seeds.incoming.lock();
         (incoming.running, incoming.has_folder, incoming.progress) = (None, false, None);
-    }
-
-    /// Spares these files from removal. Those that were spared only for an earlier seed go.
-    fn spare_only(&self, paths: BTreeSet<PathBuf>) {
-        let mut earlier = std::mem::replace(&mut *self.spared.lock(), paths);
-        for name in self.manifest.lock().body.file_names() {
-            earlier.remove(&self.dir.join(name));
-        }
-        self.remove_files(&Vec::from_iter(earlier));
     }
 
     /// Lets a seed name this replica's own file for each segment that has the same rows in the same
@@ -158,7 +151,9 @@ impl Shard {
         for entry in seed.segments.iter_mut().filter(|entry| entry.digest.is_some()) {
             let same =
                 own.segments.iter().find(|it| (it.id, it.digest) == (entry.id, entry.digest));
-            if let Some(same) = same.filter(|it| self.file_info(FileKind::Rows, it.file).is_ok()) {
+            if let Some(same) =
+                same.filter(|it| self.files.file_info(FileKind::Rows, it.file).is_ok())
+            {
                 entry.file = same.file;
             }
         }
@@ -166,9 +161,9 @@ impl Shard {
 
     fn read_seed(&self, seed: &Seed) -> Result<(Offer, Body)> {
         let offer: Offer = transfers::decode("a shard's seed", &seed.data)?;
-        let body = decode_state(&offer.shard.manifest, &self.dir)?;
+        let body = decode_state(&offer.shard.manifest, self.files.dir())?;
         let listed = offer.shard.files.iter().map(|file| (file.name.clone(), file.number));
-        let is_right = body.collection == self.collection && body.applied() == seed.position;
+        let is_right = body.collection == self.base.collection && body.applied() == seed.position;
         if !is_right || !listed.eq(body.files()) {
             let (node, group) = (offer.node, self.group);
             return Err(Error::corrupt(format!("node {node} sent a wrong seed of shard {group}")));
@@ -183,7 +178,7 @@ impl Shard {
         if let Some(reason) = failure.as_ref().filter(|reason| before != Some(reason)) {
             tracing::warn!(group = %self.group, "a seed is not here yet, and is tried again: {reason}");
         }
-        incoming.failure = failure.map(|reason| (self.clock.now(), reason));
+        incoming.failure = failure.map(|reason| (self.base.clock.now(), reason));
         (incoming.running, incoming.staged) = (None, outcome.ok());
     }
 }
@@ -204,25 +199,26 @@ impl Attempt {
             self.missing.iter().any(|file| file.name == name.trim_end_matches(".part"))
         };
         let tidy = || {
-            shard.disk.create_dir_all(&dir)?;
-            let names = shard.disk.list(&dir)?;
+            shard.files.disk().create_dir_all(&dir)?;
+            let names = shard.files.disk().list(&dir)?;
             let mut unwanted = names.iter().filter(|name| !is_wanted(name));
-            unwanted.try_for_each(|name| shard.disk.remove(&dir.join(name)))?;
+            unwanted.try_for_each(|name| shard.files.disk().remove(&dir.join(name)))?;
             // The earlier manifest must be gone for good before its files are.
-            shard.disk.sync_dir(&dir)
+            shard.files.disk().sync_dir(&dir)
         };
         tidy().map_err(|error| unusable(&dir, error))?;
         // Files are spared before they are looked for, since a merge could remove them in between.
-        let own = shard.manifest.lock().body.clone();
+        let own = shard.files.manifest(Body::clone);
         let names = [self.body.file_names(), own.file_names()].concat();
-        shard.spare_only(names.iter().map(|name| shard.dir.join(name)).collect());
+        shard.files.spare_only(names.iter().map(|name| shard.files.dir().join(name)).collect());
         if !keeps_nothing {
             shard.keep_own_rows(&mut self.body, &own);
         }
         let named = BTreeSet::from_iter(self.body.file_names());
-        shard.spare_only(named.iter().map(|name| shard.dir.join(name)).collect());
+        shard.files.spare_only(named.iter().map(|name| shard.files.dir().join(name)).collect());
         self.missing.retain(|file| {
-            named.contains(&file.name) && (keeps_nothing || !file.is_in(&*shard.disk, &shard.dir))
+            named.contains(&file.name)
+                && (keeps_nothing || !file.is_in(&**shard.files.disk(), shard.files.dir()))
         });
         Ok(())
     }
@@ -236,18 +232,18 @@ impl Attempt {
             return self.done.send(staged);
         };
         let (shard, dir, cancel) = (Arc::clone(&self.shard), self.dir(), self.cancel.clone());
-        let (ask, Some(background)) = (self.counting_ask(before), shard.background.upgrade())
+        let (ask, Some(background)) = (self.counting_ask(before), shard.base.background.upgrade())
         else {
             return;
         };
-        let (disk, clock) = (Arc::clone(&shard.disk), Arc::clone(&shard.clock));
+        let (disk, clock) = (Arc::clone(shard.files.disk()), Arc::clone(&shard.base.clock));
         let done = transfers::Reply::new(move |outcome| self.take(outcome));
         background.transfers().fetch(Fetch { file, ask, disk, dir, clock, cancel, done });
     }
 
     /// Asks for the chunks of a file, and adds those that arrive to the bytes of the files `before`.
     fn counting_ask(&self, before: u64) -> Ask {
-        let (ask, shard) = (self.shard.files_of(self.from), Arc::downgrade(&self.shard));
+        let (ask, shard) = (self.shard.base.files_of(self.from), Arc::downgrade(&self.shard));
         Arc::new(move |request, done| {
             let FileRequest::Chunk { offset, bytes, .. } = request else {
                 return ask(request, done);
@@ -281,24 +277,31 @@ impl Attempt {
     fn finish(&self) -> Result<Staged> {
         self.cancel.check()?;
         let (shard, dir, mut body) = (&*self.shard, self.dir(), self.body.clone());
-        let bring =
-            |file: &FileInfo| shard.disk.rename(&dir.join(&file.name), &shard.dir.join(&file.name));
+        let bring = |file: &FileInfo| {
+            shard.files.disk().rename(&dir.join(&file.name), &shard.files.dir().join(&file.name))
+        };
         // A move is durable only if the name that it starts from is.
-        let moved =
-            shard.disk.sync_dir(&dir).and_then(|()| self.missing.iter().try_for_each(bring));
-        moved.and_then(|()| shard.disk.sync_dir(&shard.dir)).map_err(|e| unusable(&dir, e))?;
+        let moved = shard
+            .files
+            .disk()
+            .sync_dir(&dir)
+            .and_then(|()| self.missing.iter().try_for_each(bring));
+        moved
+            .and_then(|()| shard.files.disk().sync_dir(shard.files.dir()))
+            .map_err(|e| unusable(&dir, e))?;
         let schema = body.schema_or(&shard.declared().schema);
-        let state = open_state(&*shard.disk, (shard.group, &shard.dir), &schema, &mut body);
+        let state =
+            open_state(&**shard.files.disk(), (shard.group, shard.files.dir()), &schema, &mut body);
         if !state.damaged.is_empty() || body.requests_file != self.body.requests_file {
             shard.seeds.incoming.lock().keeps_nothing = true;
             return Err(Error::corrupt("its files cannot be opened, as the lines before say"));
         }
-        let (mut store, _) = ManifestStore::open(Arc::clone(&shard.disk), &dir)?;
+        let (mut store, _) = ManifestStore::open(Arc::clone(shard.files.disk()), &dir)?;
         store.commit(&body.encode())?;
         Ok(Staged { body, state: Some(state) })
     }
 
     fn dir(&self) -> PathBuf {
-        self.shard.dir.join(SEED_DIRECTORY)
+        self.shard.files.dir().join(SEED_DIRECTORY)
     }
 }

@@ -1,5 +1,6 @@
 //! Applies committed commands to a shard.
 
+use super::fence::Fence;
 use super::live_rows::{Applied, Existing, existing, passing};
 use super::state::State;
 use super::update::apply_update;
@@ -8,7 +9,7 @@ use crate::command::{
     Guard, Need, NullVectors, Updated, UpdatedRows, decode_filter, decode_guard, decode_ids,
     decode_rows, decode_text, decode_update,
 };
-use crate::shard::{Fence, Settings, Shard};
+use crate::shard::{Settings, Shard};
 use crate::write::WriteOutcome;
 use bytes::Bytes;
 use std::sync::Arc;
@@ -66,7 +67,7 @@ impl Shard {
         let settings = self.settings();
         let limits = settings.segments;
         let mut outcomes = Vec::with_capacity(commands.len());
-        let mut state = self.state.write();
+        let mut state = self.base.state.write();
         for (command, (envelope, write)) in commands.iter().zip(decoded) {
             if state.all_growing().any(|growing| is_too_much(growing, &write, &settings)) {
                 state.freeze();
@@ -78,22 +79,22 @@ impl Shard {
             outcomes.push(self.apply_one(&mut state, position, &envelope, write, &settings));
             state.applied = position;
             self.applied_index.store(command.index, Ordering::Release);
-            self.applied_micros.fetch_max(envelope.time.order_micros, Ordering::AcqRel);
+            self.base.applied_micros.fetch_max(envelope.time.order_micros, Ordering::AcqRel);
             // A freeze must not be the reason for the next one.
             if envelope.kind != Kind::Layout {
                 state.growing().command_bytes += command.data.len() as u64;
-                state.first_change.get_or_insert_with(|| self.clock.now());
+                state.first_change.get_or_insert_with(|| self.base.clock.now());
             }
-            if state.is_full(limits) && self.peers().is_none() {
+            if state.is_full(limits) && self.base.peers().is_none() {
                 state.freeze();
             }
         }
-        self.publish(&mut state);
+        self.base.publish(&mut state);
         drop(state);
         let done = || outcomes.iter().flatten();
         let written = done().map(|of| of.inserted + of.replaced).sum();
-        self.count_writes(written, done().map(|of| of.replaced + of.deleted).sum());
-        self.freeze_if_full();
+        self.indexes.count_writes(written, done().map(|of| of.replaced + of.deleted).sum());
+        self.base.freeze_if_full();
         if self.has_frozen() {
             self.request_flush();
         }
@@ -102,12 +103,12 @@ impl Shard {
 
     /// Records the applied position, which also covers entries without a command.
     pub fn applied(&self, position: LogPosition) {
-        let mut state = self.state.write();
+        let mut state = self.base.state.write();
         state.applied = state.applied.max(position);
     }
 
     fn decode(&self, command: &Committed) -> (Envelope, Write) {
-        let (index, collection) = (command.index, self.collection);
+        let (index, collection) = (command.index, self.base.collection);
         let decoded = format::decode(&command.data).and_then(|(envelope, parts)| {
             let write = self.decode_write(&envelope, &parts, index)?;
             Ok((envelope, write))
@@ -148,8 +149,8 @@ impl Shard {
             Kind::Update => {
                 let update = decode_update(envelope, parts, schema)?;
                 let copies_dropped = !self.is_replicated();
-                let copies_dropped =
-                    copies_dropped || vicinal_storage::Bug::DroppedColumnCounts.is_on(&*self.disk);
+                let copies_dropped = copies_dropped
+                    || vicinal_storage::Bug::DroppedColumnCounts.is_on(&**self.files.disk());
                 Ok(Write::Update(Box::new(Updated { copies_dropped, ..update })))
             }
             Kind::Fence => serde_json::from_slice(decode_text(parts)?)
@@ -195,11 +196,10 @@ impl Shard {
             Write::Update(update) => apply_update(state, index, &update, settings)?,
             Write::Fence(fence) => {
                 // Earlier rows followed the catalogue, so they must not share a file with later ones.
-                if !self.is_replicated.swap(true, Ordering::AcqRel) && state.first_change.is_some()
-                {
+                if self.base.become_replicated() && state.first_change.is_some() {
                     state.freeze();
                 }
-                self.apply_fence((index, *fence), state.durable);
+                self.base.apply_fence((index, *fence), state.durable);
                 WriteOutcome::default()
             }
             Write::Layout(text) => self.apply_layout(state, position, &text)?,
@@ -220,7 +220,7 @@ impl Shard {
         schema: &Schema,
     ) -> Result<(), (ErrorKind, String)> {
         let (shard, version) = (self.group, envelope.schema_version);
-        if version > self.fence_version() {
+        if version > self.base.fence_version() {
             let reason = format!("shard {shard} does not have version {version} of the schema yet");
             return Err((ErrorKind::Unavailable, format!("{reason}; retry")));
         }

@@ -31,10 +31,10 @@ impl Shard {
         ids: &Ids,
         places: impl Iterator<Item = usize>,
     ) -> (Arc<View>, Vec<RowPlace>) {
-        let state = self.state.read();
+        let state = self.base.state.read();
         // Views are published under the state's write lock, so this one is of
         // the same moment.
-        let view = self.view.load_full();
+        let view = self.base.view.load_full();
         let sealed = state.sealed.len();
         let places = places.filter_map(|asked| {
             let id = request_id(ids, asked);

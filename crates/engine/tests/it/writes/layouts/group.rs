@@ -153,7 +153,7 @@ impl Node {
 
     /// Whether it has nothing to freeze, flush or index.
     pub(super) fn is_settled(&self) -> bool {
-        let is_indexed = self.sealed().iter().all(|sealed| self.shard.is_indexed(sealed));
+        let is_indexed = self.sealed().iter().all(|sealed| self.shard.indexes().is_indexed(sealed));
         matches!(self.shard.is_freezing(), Ok(false)) && !self.shard.has_frozen() && is_indexed
     }
 
@@ -310,7 +310,7 @@ impl Group {
         if shard.has_frozen() {
             shard.request_flush();
         }
-        shard.request_builds();
+        shard.indexes().request_builds();
         shard.request_growth();
         background.transfers().tick();
         for kind in JOBS.into_iter().filter(|kind| !stuck.contains(kind)) {
@@ -363,7 +363,7 @@ impl Group {
         self.until("all is merged", |group| {
             group.nodes[at].shard.request_merges(Writes::Quiet);
             group.all_living(|node| {
-                node.is_settled() && !node.shard.has_merges().expect("room for merges")
+                node.is_settled() && !node.shard.merges().are_due().expect("room for merges")
             })
         });
     }

@@ -118,9 +118,9 @@ impl Replica {
         self.shard.freeze();
         self.work_until(|shard| {
             shard.request_flush();
-            shard.request_builds();
+            shard.indexes().request_builds();
             let is_indexed = |segment: &SegmentView| match segment {
-                SegmentView::Sealed(sealed) => shard.is_indexed(sealed),
+                SegmentView::Sealed(sealed) => shard.indexes().is_indexed(sealed),
                 SegmentView::Memory(memory) => !memory.is_frozen,
             };
             shard.view().segments.iter().all(is_indexed)
@@ -130,9 +130,9 @@ impl Replica {
     pub(super) fn merge(&self) {
         self.flush();
         self.work_until(|shard| {
-            shard.request_builds();
+            shard.indexes().request_builds();
             shard.request_merges(Writes::Quiet);
-            !shard.has_merges().expect("room for merges")
+            !shard.merges().are_due().expect("room for merges")
         });
     }
 

@@ -115,7 +115,7 @@ fn a_follower_gets_its_freeze_once_there_is_a_leader() {
     assert_eq!(error.kind(), ErrorKind::Unavailable, "{error}");
     assert!(group.nodes[2].sealed().is_empty());
     group.between.lock().leader = Some(1);
-    group.until("it is sealed", |group| group.nodes[2].shard.is_durable(position));
+    group.until("it is sealed", |group| group.nodes[2].shard.files().is_durable(position));
 }
 
 #[test]

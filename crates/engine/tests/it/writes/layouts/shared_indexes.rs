@@ -90,7 +90,7 @@ fn each_index_is_built_once_also_in_merges_and_after_a_new_declaration() {
 fn replicas_with_other_queries_take_the_choice_of_the_builder() {
     let mut group = group_of(IndexKind::Auto);
     for (node, k) in group.nodes.iter().zip([1, 50, 1_000]) {
-        node.shard.count_queries(1_000, k, Effort::MinRecall(0.99), k == 50);
+        node.shard.indexes().count_queries(1_000, k, Effort::MinRecall(0.99), k == 50);
     }
     (0..3).for_each(|number| add_segment(&mut group, number));
     let choices = |node: &Node| {
@@ -170,7 +170,7 @@ fn only_the_builder_and_searched_replicas_grow_a_graph() {
     group.until("all have looked", |group| group.clock.now() > later);
     assert_eq!(with_graph(&group), [builder]);
     let searched = (builder + 1) % 3;
-    group.nodes[searched].shard.count_queries(1, 10, Effort::Exact, false);
+    group.nodes[searched].shard.indexes().count_queries(1, 10, Effort::Exact, false);
     group.until("it has a graph", |group| with_graph(group).contains(&searched));
     assert_eq!(with_graph(&group).len(), 2);
 }

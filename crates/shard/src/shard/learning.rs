@@ -9,10 +9,11 @@
 mod queries;
 
 pub use queries::{AskedFor, RecordedQuery};
-pub(crate) use queries::{Recorded, Scope};
 
-use super::Shard;
+use super::base::Base;
+use super::files::Files;
 use parking_lot::Mutex;
+use queries::{Recorded, Scope};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -44,9 +45,11 @@ const SHARES_FILTERED: [(f64, u32); 2] = [(128.0, 5), (512.0, 20)];
 const STORED_MIN: f64 = 32.0;
 const STORED_MORE_MAX: f64 = 256.0;
 
-/// Schedules the reruns of a shard's queries.
-#[derive(Debug, Default)]
-pub(super) struct Learning {
+/// A shard's recent queries, and the schedule of their reruns.
+pub struct Learning {
+    base: Arc<Base>,
+    files: Arc<Files>,
+    recorded: Recorded,
     /// Whether a job that reruns queries is queued or running.
     is_running: AtomicBool,
     /// The end of the current pause, for unfiltered and for filtered queries. Rank: leaves.
@@ -105,33 +108,38 @@ fn learners(segment: &SegmentView) -> impl Iterator<Item = Learner<'_>> {
     built.chain(growing)
 }
 
-impl Shard {
+impl Learning {
+    pub(super) fn new(base: Arc<Base>, files: Arc<Files>) -> Self {
+        let (is_running, pauses) = Default::default();
+        Self { base, files, recorded: Recorded::default(), is_running, pauses }
+    }
+
     /// Queues a rerun of some recorded queries, to improve later searches. It has a lower priority
     /// than searches. Call this periodically.
     pub fn request_recall(self: &Arc<Self>) {
-        let view = self.view();
+        let view = self.base.view();
         let is_due = |scope: &Scope| {
-            let pause = *self.learning.pauses[*scope as usize].lock();
-            let is_over = pause.is_none_or(|end| self.clock.now() >= end);
+            let pause = *self.pauses[*scope as usize].lock();
+            let is_over = pause.is_none_or(|end| self.base.clock.now() >= end);
             is_over && self.next_lesson(&view, *scope).is_some()
         };
         let due: Vec<_> = [Scope::AllRows, Scope::Filtered].into_iter().filter(is_due).collect();
-        if due.is_empty() || self.learning.is_running.swap(true, Ordering::AcqRel) {
+        if due.is_empty() || self.is_running.swap(true, Ordering::AcqRel) {
             return;
         }
-        let submitted = self.background.upgrade().is_some_and(|background| {
-            let shard = Arc::clone(self);
+        let submitted = self.base.background.upgrade().is_some_and(|background| {
+            let learning = Arc::clone(self);
             let job = move || {
-                let learn = || due.iter().for_each(|of| shard.learn_for(LEARN_FOR, *of));
+                let learn = || due.iter().for_each(|of| learning.learn_for(LEARN_FOR, *of));
                 // A panic would leave the job "running" for ever. The worker reports the panic.
                 let outcome = catch_unwind(AssertUnwindSafe(learn));
-                shard.learning.is_running.store(false, Ordering::Release);
+                learning.is_running.store(false, Ordering::Release);
                 outcome.unwrap_or_else(|panic| resume_unwind(panic));
             };
             background.growers().submit(job).is_ok()
         });
         if !submitted {
-            self.learning.is_running.store(false, Ordering::Release);
+            self.is_running.store(false, Ordering::Release);
         }
     }
 
@@ -150,8 +158,9 @@ impl Shard {
 
     /// Reruns queries for `time`, at least one, and sets when to continue.
     fn learn_for(&self, time: Duration, scope: Scope) {
-        let (began, view, mut scratch) = (self.clock.now(), self.view(), Scratch::default());
-        let spent = || self.clock.now().saturating_duration_since(began);
+        let (began, view, mut scratch) =
+            (self.base.clock.now(), self.base.view(), Scratch::default());
+        let spent = || self.base.clock.now().saturating_duration_since(began);
         let mut share = SHARE_LATER;
         while let Some(lesson) = self.next_lesson(&view, scope) {
             // Advance first, so that failing queries are not retried for ever.
@@ -161,8 +170,8 @@ impl Shard {
             match self.learn(&lesson, &mut scratch) {
                 Ok(needed) => share = needed,
                 Err(error) => {
-                    if self.cancel.check().is_ok() {
-                        tracing::warn!(group = %self.group, "queries were not asked again: {error}");
+                    if self.base.cancel.check().is_ok() {
+                        tracing::warn!(group = %self.base.group, "queries were not asked again: {error}");
                     }
                     break;
                 }
@@ -171,8 +180,8 @@ impl Shard {
                 break;
             }
         }
-        let pause = self.clock.now().checked_add(spent() * (share - 1));
-        *self.learning.pauses[scope as usize].lock() = pause;
+        let pause = self.base.clock.now().checked_add(spent() * (share - 1));
+        *self.pauses[scope as usize].lock() = pause;
     }
 
     /// Reruns queries. Returns the interval until the next rerun, as a multiple of this one's
@@ -183,7 +192,7 @@ impl Shard {
             Learner::Growing(memory, graph) => {
                 let is_new = graph.asked_curve().is_none();
                 for query in queries {
-                    graph.ask(memory, &query.vector, scratch, &self.cancel)?;
+                    graph.ask(memory, &query.vector, scratch, &self.base.cancel)?;
                 }
                 Ok(if is_new { SHARES[0].1 } else { SHARE_LATER })
             }
@@ -194,7 +203,8 @@ impl Shard {
                 let filter = queries.first().and_then(|query| query.filter.as_ref());
                 let learned = match filter {
                     Some(filter) => {
-                        let (passing, found) = filter.passing_of_sealed(sealed, &self.cancel)?;
+                        let (passing, found) =
+                            filter.passing_of_sealed(sealed, &self.base.cancel)?;
                         self.learn_among(queries, built, &part.vectors, passing, found, scratch)?
                     }
                     None => self.learn_of(queries, built, &part.vectors, scratch)?,
@@ -219,7 +229,8 @@ impl Shard {
         if let Some(partial) = found.as_ref().and_then(|found| built.partial.get(found)) {
             let queries: Vec<u8> =
                 queries.iter().flat_map(|query| &query.vector).copied().collect();
-            let asked = partial.learn(&queries, scratch, &self.cancel).map_err(search_error)?;
+            let asked =
+                partial.learn(&queries, scratch, &self.base.cancel).map_err(search_error)?;
             return Ok(share(SHARES_FILTERED, asked.into()));
         }
         // The efforts that are tried only make sense for graphs.
@@ -235,7 +246,8 @@ impl Shard {
             let asked = recalls.ask(truth, |effort| {
                 let search = Search::new(Recalls::K as usize, effort);
                 let search = Search { allowed: Some(&passing), allowed_count, known, ..search };
-                let found = index.search(vectors, &query.vector, &search, scratch, &self.cancel);
+                let found =
+                    index.search(vectors, &query.vector, &search, scratch, &self.base.cancel);
                 found.map(|found| found.neighbors)
             });
             asked.map_err(search_error)?;
@@ -257,7 +269,7 @@ impl Shard {
         for (query, truth) in queries.iter().zip(&truths) {
             let asked = (&query.vector[..], &truth[..]);
             let recalls =
-                recall_of(&built.index(), vectors, asked, measured, scratch, &self.cancel);
+                recall_of(&built.index(), vectors, asked, measured, scratch, &self.base.cancel);
             let (learned, stored) = built.learn(recalls.map_err(search_error)?);
             let due = stored + stored.clamp(STORED_MIN, STORED_MORE_MAX);
             is_due = learned.queries >= due || learned.queries < stored;
@@ -270,7 +282,7 @@ impl Shard {
 
     /// How much more users' queries miss than was measured, for each index with enough data.
     pub fn drifts(&self) -> Vec<RecallDrift> {
-        let (view, settings) = (self.view(), self.settings());
+        let (view, settings) = (self.base.view(), self.base.settings());
         let sealed = view.segments.iter().filter_map(|segment| match segment {
             SegmentView::Sealed(sealed) => Some(sealed),
             SegmentView::Memory(_) => None,
@@ -278,10 +290,10 @@ impl Shard {
         let drift = |sealed: &SealedView, built: &BuiltIndex| {
             let mut columns = settings.schema.vectors();
             let (column, _) = columns.find(|(column, _)| column.id == built.column)?;
-            let target = f32::from(self.index_spec(built.column).min_recall);
+            let target = f32::from(self.base.index_spec(built.column).min_recall);
             let drift = built.learned().drift(built.measured()?, target)?;
             Some(RecallDrift {
-                shard: self.group,
+                shard: self.base.group,
                 segment: sealed.file.id,
                 column: column.name.clone(),
                 drift,
@@ -301,33 +313,30 @@ impl Shard {
         allowed: Option<&Bitmap>,
     ) -> Result<Vec<Vec<Neighbor>>> {
         let queries: Vec<u8> = queries.iter().flat_map(|query| &query.vector).copied().collect();
-        Ok(truths(vectors, &queries, k as usize, allowed, &self.cancel)?)
+        Ok(truths(vectors, &queries, k as usize, allowed, &self.base.cancel)?)
     }
 
     /// Saves the learned results of all indexes in the manifest.
     fn store_learned(&self) -> Result<()> {
-        self.check_manifest()?;
-        let view = self.view();
+        self.files.check_manifest()?;
+        let view = self.base.view();
         let sealed = view.segments.iter().filter_map(|segment| match segment {
             SegmentView::Sealed(sealed) => Some(sealed),
             SegmentView::Memory(_) => None,
         });
-        let mut manifest = self.manifest.lock();
-        let mut body = manifest.body.clone();
         let mut stored = Vec::new();
-        for sealed in sealed {
-            // Skip a segment that was merged away meanwhile.
-            let Some(entry) = body.segment(sealed.file.id) else { continue };
-            for built in &sealed.indexes {
-                let learned = built.learned();
-                let of_column = entry.indexes.iter_mut().filter(|of| of.column == built.column);
-                of_column.for_each(|index| index.learn(&learned));
-                stored.push((built, learned.queries));
+        self.files.commit(|body| {
+            for sealed in sealed {
+                // Skip a segment that was merged away meanwhile.
+                let Some(entry) = body.segment(sealed.file.id) else { continue };
+                for built in &sealed.indexes {
+                    let learned = built.learned();
+                    let of_column = entry.indexes.iter_mut().filter(|of| of.column == built.column);
+                    of_column.for_each(|index| index.learn(&learned));
+                    stored.push((built, learned.queries));
+                }
             }
-        }
-        manifest.store.commit(&body.encode())?;
-        manifest.body = body;
-        drop(manifest);
+        })?;
         stored.into_iter().for_each(|(built, queries)| built.learned_is_stored(queries));
         Ok(())
     }

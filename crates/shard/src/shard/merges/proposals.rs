@@ -1,9 +1,10 @@
 //! Gets merges into the log of a replicated shard. The leader plans them, and a follower asks it to.
 
 use super::Deletions;
+use super::Merges;
+use crate::shard::RETRY_PAUSE;
 use crate::shard::asking::Request;
-use crate::shard::layout::Decision;
-use crate::shard::{RETRY_PAUSE, Shard};
+use crate::shard::base::Decision;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use vicinal_planner::{Merge, MergeReason, Writes};
@@ -25,92 +26,91 @@ pub(super) struct Proposing {
     refusal: Option<(u64, Option<String>)>,
 }
 
-impl Shard {
+impl Merges {
     /// Proposes the next merge that pays off, if this replica leads. Returns whether unflushed
     /// deletions should be looked at.
     pub(super) fn propose_next_merge(self: &Arc<Self>, writes: Writes) -> bool {
-        let merges = self.merges.lock();
-        let is_busy = merges.planned.len() >= OPEN_MAX || merges.has_waiting_step();
+        let queue = self.queue.lock();
+        let is_busy = queue.planned.len() >= OPEN_MAX || queue.has_waiting_step();
         // This is read before the segments are, so that the plan knows every merge up to it.
-        let after = merges.last_logged;
-        if is_busy || merges.proposing.is_under_way {
+        let after = queue.last_logged;
+        if is_busy || queue.proposing.is_under_way {
             return false;
         }
-        drop(merges);
+        drop(queue);
         let Some(Merge { segments, reason }) = self.next_merge(Deletions::Durable, writes) else {
             return true;
         };
-        let (as_of, is_rewrite) = (self.state.read().durable, reason != MergeReason::Small);
+        let (as_of, is_rewrite) = (self.base.state.read().durable, reason != MergeReason::Small);
         // A merge writes with the schema of the files. And until these hold the first fence, a
         // restart may cut and number the segments anew.
-        if self.fence_at(as_of).is_none_or(|fence| fence.version != self.fence_version()) {
+        if self.base.fence_at(as_of).is_none_or(|fence| fence.version != self.base.fence_version())
+        {
             return true;
         }
         let waits = writes == Writes::Quiet && !is_rewrite && self.is_rewriting();
-        if waits || std::mem::replace(&mut self.merges.lock().proposing.is_under_way, true) {
+        if waits || std::mem::replace(&mut self.queue.lock().proposing.is_under_way, true) {
             return false;
         }
         let decision = Decision::Merge { after, inputs: segments, as_of, is_rewrite };
-        let shard = Arc::downgrade(self);
+        let this = Arc::downgrade(self);
         // A merge that was not accepted is planned again.
         let done = move |_| {
-            shard.upgrade().inspect(|shard| shard.merges.lock().proposing.is_under_way = false);
+            this.upgrade().inspect(|this| this.queue.lock().proposing.is_under_way = false);
         };
-        self.propose_layout(&decision, Box::new(done));
+        self.base.propose_layout(&decision, Box::new(done));
         false
     }
 
     /// Asks the leader for all merges that pay off, if this follower sees any.
     pub(super) fn ask_for_merges(self: &Arc<Self>) {
-        let Some(peers) = self.peers() else { return };
+        let Some(peers) = self.base.peers() else { return };
         let Some(leader) = peers.leader().filter(|_| self.sees_merge()) else { return };
-        let (applied, now) = (self.state.read().applied.index, self.clock.now());
-        let mut merges = self.merges.lock();
-        let proposing = &mut merges.proposing;
+        let (applied, now) = (self.base.state.read().applied.index, self.base.clock.now());
+        let mut queue = self.queue.lock();
+        let proposing = &mut queue.proposing;
         let is_refused = proposing.refusal.as_ref().is_some_and(|(at, _)| *at == applied);
         let pause = if is_refused { RETRY_PAUSE } else { ASKING_PAUSE };
         if proposing.is_under_way || proposing.asked_at.is_some_and(|at| now < at + pause) {
             return;
         }
         *proposing = Proposing { is_under_way: true, asked_at: Some(now), refusal: None };
-        drop(merges);
-        let shard = Arc::downgrade(self);
+        drop(queue);
+        let this = Arc::downgrade(self);
         let hear = move |answer: Result<bytes::Bytes>| {
             let refusal = match answer {
                 Ok(bytes) if matches!(serde_json::from_slice(&bytes), Ok(false)) => Some(None),
                 Err(error) if error.kind() == ErrorKind::Exhausted => Some(Some(error.to_string())),
                 Ok(_) | Err(_) => None,
             };
-            let Some(shard) = shard.upgrade() else { return };
-            let mut merges = shard.merges.lock();
-            merges.proposing.is_under_way = false;
-            merges.proposing.refusal = refusal.map(|reason| (applied, reason));
+            let Some(this) = this.upgrade() else { return };
+            let mut queue = this.queue.lock();
+            queue.proposing.is_under_way = false;
+            queue.proposing.refusal = refusal.map(|reason| (applied, reason));
         };
         peers.ask(leader.node, false, Request::Merges(applied).encode(), Box::new(hear));
     }
 
-    /// Plans merges for a follower that has applied this far. Says whether any are still to come.
-    pub(crate) fn merge_for_follower(self: &Arc<Self>, applied: u64) -> Result<bool> {
-        self.check_leads()?;
-        self.request_merges(Writes::Quiet);
+    /// Whether a follower that has applied this far may expect more merges from this leader.
+    pub(crate) fn are_coming_for(&self, applied: u64) -> Result<bool> {
         let is_settled = |segment: &SegmentView| match segment {
-            SegmentView::Sealed(sealed) => self.has_vector_indexes(sealed),
+            SegmentView::Sealed(sealed) => self.indexes.has_vector_indexes(sealed),
             SegmentView::Memory(memory) => !memory.is_frozen,
         };
-        let is_apart = self.state.read().applied.index != applied;
-        Ok(is_apart || !self.view().segments.iter().all(is_settled) || self.has_merges()?)
+        let is_apart = self.base.state.read().applied.index != applied;
+        Ok(is_apart || !self.base.view().segments.iter().all(is_settled) || self.are_due()?)
     }
 
     /// Whether a follower may expect more merges. Its own plan can differ from the leader's, which
     /// has the last word.
     pub(super) fn expects_merges(&self) -> Result<bool> {
-        let applied = self.state.read().applied.index;
-        let refusal = self.merges.lock().proposing.refusal.clone();
+        let applied = self.base.state.read().applied.index;
+        let refusal = self.queue.lock().proposing.refusal.clone();
         match refusal.filter(|(at, _)| *at == applied) {
             Some((_, Some(reason))) => Err(Error::exhausted(format!("on the leader, {reason}"))),
             Some((_, None)) => Ok(false),
             // A step that the log brought meanwhile hides its inputs from the plan.
-            None => Ok(self.sees_merge() || !self.merges.lock().planned.is_empty()),
+            None => Ok(self.sees_merge() || !self.queue.lock().planned.is_empty()),
         }
     }
 
@@ -121,8 +121,7 @@ impl Shard {
 
     /// Notes that the entry after `before` is no write, so that it does not end a quiet time.
     pub(crate) fn note_no_write(&self, before: u64, index: u64) {
-        if let Some((last, _)) = self.merges.lock().last_write.as_mut().filter(|of| of.0 == before)
-        {
+        if let Some((last, _)) = self.queue.lock().last_write.as_mut().filter(|of| of.0 == before) {
             *last = index;
         }
     }

@@ -1,7 +1,7 @@
 //! The inputs of a merge, and its output until that is installed.
 
-use crate::shard::Shard;
-use crate::shard::files::{FileKind, digest, file_path};
+use super::Merges;
+use crate::shard::files::{FileKind, digest};
 use crate::shard::indexes::Origin;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use vicinal_index::Progress;
 use vicinal_segment::columns::{IdRef, id_ref};
 use vicinal_segment::{
     BuiltIndex, ColumnChoice, Dropped, Rows, SealedView, SegmentFile, SegmentPart, Tombstone,
-    dropped, write_segment,
+    dropped,
 };
 use vicinal_types::{Bitmap, Cancel, ColumnId, Error, IndexParams, Result, SegmentId, Version};
 
@@ -132,14 +132,14 @@ fn origins(inputs: &[Input], column: ColumnId) -> Vec<Origin<'_>> {
     origins.collect()
 }
 
-impl Shard {
+impl Merges {
     /// Whether dropped columns can be removed without affecting a log replay. That holds once every
     /// write whose filter reads one is in the manifest's files. Later writes were checked against a
     /// schema without these columns. A replicated shard merges with the schema of its files, so
     /// it always may.
     pub(super) fn may_drop_columns(&self) -> bool {
-        let settings = self.settings();
-        self.peers().is_some() || self.state.read().may_drop_columns(&settings.schema)
+        let settings = self.base.settings();
+        self.base.peers().is_some() || self.base.state.read().may_drop_columns(&settings.schema)
     }
 
     /// Writes the live rows and checks the result. Writes nothing if no row is live. `decided` is
@@ -155,7 +155,7 @@ impl Shard {
             return Ok(None);
         }
         // Read the schema after the inputs, so that it knows every column of their rows.
-        let schema = Arc::clone(&self.durable_settings().schema);
+        let schema = Arc::clone(&self.files.durable_settings().schema);
         let parts: Vec<_> = inputs_with_rows()
             .map(|input| SegmentPart {
                 rows: &input.view.file.rows,
@@ -163,16 +163,15 @@ impl Shard {
                 kept: input.kept.clone(),
             })
             .collect();
-        let (id, file) = (decided.map_or_else(|| self.take_segment(), Ok)?, self.take_file());
-        let path = file_path(&self.dir, FileKind::Rows, file);
+        let (id, file) = (decided.map_or_else(|| self.take_segment(), Ok)?, self.files.take_file());
         let leaves_columns = !dropped(&parts, &schema).is_empty();
         if leaves_columns && !self.may_drop_columns() {
             return Err(Error::conflict("a column that recent writes read was just dropped"));
         }
-        write_segment(&self.disk, &path, file, &parts, &schema, Dropped::Left)?;
+        self.files.write_rows(file, &parts, &schema, Dropped::Left)?;
         drop(parts);
-        files.push(path.clone());
-        let sealed = SegmentFile::open(&*self.disk, &path, file, (self.group, id), &schema)?;
+        files.push(self.files.path(FileKind::Rows, file));
+        let sealed = self.files.open_rows(file, id, &schema)?;
         check_rows(inputs, &sealed.rows)?;
         let (digest, sealed) = (decided.map(|_| digest(&sealed.rows)), Arc::new(sealed));
         let (choices, indexes) = (Vec::new(), Vec::new());
@@ -181,7 +180,7 @@ impl Shard {
 
     /// A number for the output of a merge that this replica decided by itself.
     fn take_segment(&self) -> Result<SegmentId> {
-        let mut state = self.state.write();
+        let mut state = self.base.state.write();
         self.check_undecided()?;
         Ok(state.take_segment())
     }
@@ -197,7 +196,7 @@ impl Shard {
     ) -> Result<()> {
         let replaced: Vec<_> = inputs.iter().map(Input::id).collect();
         let sealed = Arc::clone(&output.sealed);
-        let choices = self.choose_indexes(&sealed, &replaced)?;
+        let choices = self.indexes.choose_indexes(&sealed, &replaced)?;
         for ColumnChoice { column, choice, .. } in &choices {
             let params = choice.params;
             if params == IndexParams::Flat {
@@ -206,9 +205,10 @@ impl Shard {
             let progress = Progress::default();
             let origins = origins(inputs, *column);
             let column_of = (*column, &origins[..]);
-            let built = self.write_index(&sealed, column_of, &params, &progress, cancel, pool)?;
+            let built =
+                self.indexes.write_index(&sealed, column_of, &params, &progress, cancel, pool)?;
             let Some(built) = built else { continue };
-            files.push(file_path(&self.dir, FileKind::Index, built.0));
+            files.push(self.files.path(FileKind::Index, built.0));
             self.add_index(output, built);
         }
         output.choices = choices;
@@ -216,10 +216,10 @@ impl Shard {
     }
 
     pub(super) fn add_index(&self, output: &mut Output, (file, built): (u64, BuiltIndex)) {
-        let memory = self.background.upgrade().map(|of| Arc::clone(of.hot_memory()));
+        let memory = self.base.background.upgrade().map(|of| Arc::clone(of.hot_memory()));
         // Copy before searches arrive, or they would read the file's cold pages.
         if let Some(memory) = memory.filter(|memory| built.wants_copy(memory)) {
-            built.copy_to(&memory, &output.sealed, &*self.clock);
+            built.copy_to(&memory, &output.sealed, &*self.base.clock);
         }
         output.indexes.push((file, Arc::new(built)));
     }

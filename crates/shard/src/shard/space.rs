@@ -1,10 +1,8 @@
 //! The disk space of a shard's files, and how much of it will be reclaimed.
 
 use crate::shard::Shard;
-use crate::shard::write::SealedState;
-use std::sync::{Arc, Weak};
 use vicinal_planner::{DELETED_ONE_IN, DROPPED_ONE_IN};
-use vicinal_segment::{BuiltIndex, SealedView, SegmentFile, SegmentView};
+use vicinal_segment::{SealedView, SegmentView};
 use vicinal_types::SegmentId;
 
 /// The disk space of a collection's files.
@@ -25,30 +23,6 @@ pub struct Space {
     pub outlook: String,
 }
 
-/// Files that were replaced by a merge.
-#[derive(Debug)]
-pub(crate) struct Retired {
-    segments: Vec<Weak<SegmentFile>>,
-    indexes: Vec<Weak<BuiltIndex>>,
-    bytes: u64,
-}
-
-impl Retired {
-    pub(crate) fn new(replaced: &[SealedState], bytes: u64) -> Self {
-        let indexes = replaced.iter().flat_map(|of| &of.view.indexes);
-        Self {
-            segments: replaced.iter().map(|of| Arc::downgrade(&of.view.file)).collect(),
-            indexes: indexes.map(Arc::downgrade).collect(),
-            bytes,
-        }
-    }
-
-    fn is_held(&self) -> bool {
-        self.segments.iter().any(|of| of.strong_count() > 0)
-            || self.indexes.iter().any(|of| of.strong_count() > 0)
-    }
-}
-
 impl Space {
     /// The current size of the files of some shards, and how much will be reclaimed.
     pub fn of<'a>(shards: impl Iterator<Item = &'a Shard>) -> Self {
@@ -56,8 +30,8 @@ impl Space {
         let mut space = Self::default();
         let (mut now, mut next, mut later) = (0, 0, 0);
         for shard in shards {
-            let plan = shard.merge_plan();
-            space.removal_bytes += shard.removal_bytes();
+            let plan = shard.merges.plan();
+            space.removal_bytes += shard.files.removal_bytes();
             space.merges_running += plan.running.len() as u64;
             space.merges_queued += plan.queued.len() as u64;
             let schema = &shard.settings().schema;
@@ -79,14 +53,6 @@ impl Space {
         }
         space.outlook = outlook(now, next, later, space.removal_bytes);
         space
-    }
-}
-
-impl Shard {
-    fn removal_bytes(&self) -> u64 {
-        let mut retired = self.retired.lock();
-        retired.retain(Retired::is_held);
-        retired.iter().map(|of| of.bytes).sum()
     }
 }
 

@@ -26,10 +26,13 @@ mod output;
 mod proposals;
 mod steps;
 
-use super::Shard;
+use super::base::Base;
+use super::files::Files;
+use super::indexes::Indexes;
 use super::write::{SealedState, State};
 use crate::background::{Background, WorkBytes, WorkShare};
 use output::Input;
+use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
@@ -53,9 +56,19 @@ const TARGET_MEMORY_PART: u64 = 16;
 /// After this long without writes, all segments that fit together are merged.
 const QUIET: Duration = Duration::from_secs(20);
 
+/// The merges of a shard: which pay off, and those that are queued or run.
+pub struct Merges {
+    base: Arc<Base>,
+    files: Arc<Files>,
+    indexes: Arc<Indexes>,
+    /// Rank: a leaf.
+    queue: Mutex<Queue>,
+}
+
 /// Merges that are queued or run.
 #[derive(Debug, Default)]
-pub(super) struct Merges {
+struct Queue {
+    /// Every change of this list is followed by `Merges::announce`, under the same lock.
     planned: Vec<Planned>,
     /// The latest write seen by a check, and when it was first seen.
     last_write: Option<(u64, Instant)>,
@@ -110,21 +123,36 @@ impl Deletions {
     }
 }
 
-impl Shard {
-    /// Queues every merge that pays off and fits the budget. If a merge pays off only because of
-    /// unflushed deletions, flushes them.
-    pub fn request_merges(self: &Arc<Self>, writes: Writes) {
-        let Some(background) = self.background.upgrade() else {
-            return;
+impl Merges {
+    /// Takes up the merges that the manifest has left open.
+    pub(super) fn new(base: Arc<Base>, files: Arc<Files>, indexes: Arc<Indexes>) -> Self {
+        let queue = files.manifest(|body| Queue::resume(body.layout.as_ref(), &base.cancel));
+        let merges = Self { base, files, indexes, queue: Mutex::new(queue) };
+        merges.announce(&merges.queue.lock());
+        merges
+    }
+
+    /// Tells the indexes which segments are about to be replaced.
+    fn announce(&self, queue: &Queue) {
+        let inputs = queue.planned.iter().flat_map(|planned| &planned.merge.segments);
+        self.indexes.set_merging(inputs.copied().collect());
+    }
+
+    /// Queues every merge that pays off and fits the budget. Returns whether the shard should be
+    /// flushed, because a merge pays off only with deletions that are not in files yet.
+    #[must_use]
+    pub(super) fn request(self: &Arc<Self>, writes: Writes) -> bool {
+        let Some(background) = self.base.background.upgrade() else {
+            return false;
         };
-        let failed_at = self.merges.lock().failed_at;
-        let is_stopped = self.cancel.check().is_err() || self.view().damage().is_some();
-        if is_stopped || self.is_soon_after(failed_at) {
-            return;
+        let failed_at = self.queue.lock().failed_at;
+        let is_stopped = self.base.cancel.check().is_err() || self.base.view().damage().is_some();
+        if is_stopped || self.base.is_soon_after(failed_at) {
+            return false;
         }
-        let has_no_more = if self.peers().is_none() {
+        let has_no_more = if self.base.peers().is_none() {
             self.queue_merges(&background, writes)
-        } else if self.decides_layout() {
+        } else if self.base.decides_layout() {
             self.propose_next_merge(writes)
         } else {
             if writes == Writes::Quiet {
@@ -132,10 +160,7 @@ impl Shard {
             }
             false
         };
-        if has_no_more && self.next_merge(Deletions::All, writes).is_some() && !self.has_frozen() {
-            self.freeze();
-            self.request_flush();
-        }
+        has_no_more && self.next_merge(Deletions::All, writes).is_some() && !self.base.has_frozen()
     }
 
     /// Queues the merges of a shard that decides by itself. Returns whether none is left to wait.
@@ -153,15 +178,15 @@ impl Shard {
 
     /// Whether the collection is being written to. Call this periodically.
     pub fn writes(&self) -> Writes {
-        let (now, applied) = (self.clock.now(), self.state.read().applied.index);
-        let mut merges = self.merges.lock();
-        match merges.last_write {
+        let (now, applied) = (self.base.clock.now(), self.base.state.read().applied.index);
+        let mut queue = self.queue.lock();
+        match queue.last_write {
             Some((last, since)) if last == applied => {
                 let is_quiet = now.saturating_duration_since(since) >= QUIET;
                 if is_quiet { Writes::Quiet } else { Writes::Going }
             }
             Some(_) | None => {
-                merges.last_write = Some((applied, now));
+                queue.last_write = Some((applied, now));
                 Writes::Going
             }
         }
@@ -171,12 +196,12 @@ impl Shard {
     ///
     /// # Errors
     /// `Exhausted` with the figures if no due merge has room on the disk and in memory.
-    pub fn has_merges(&self) -> Result<bool> {
-        let is_planned = || !self.merges.lock().planned.is_empty();
+    pub fn are_due(&self) -> Result<bool> {
+        let is_planned = || !self.queue.lock().planned.is_empty();
         if is_planned() {
             return self.check_steps().map(|()| true);
         }
-        if self.peers().is_some() && !self.decides_layout() {
+        if self.base.peers().is_some() && !self.base.decides_layout() {
             return self.expects_merges();
         }
         // A merge that the log brings meanwhile hides its inputs from the plan.
@@ -185,7 +210,7 @@ impl Shard {
         }
         let figures = self.figures(Deletions::All);
         let merge = self.choose_merge(&figures, self.segment_target(), Writes::Quiet);
-        let (Some(merge), Some(background)) = (merge, self.background.upgrade()) else {
+        let (Some(merge), Some(background)) = (merge, self.base.background.upgrade()) else {
             return Ok(is_planned());
         };
         let cost = self.merge_cost(&merge.segments, Deletions::All);
@@ -195,36 +220,31 @@ impl Shard {
 
     /// Whether a merge is planned whose only purpose is to remove deleted data.
     fn is_rewriting(&self) -> bool {
-        let merges = self.merges.lock();
-        merges.planned.iter().any(|planned| planned.merge.reason != MergeReason::Small)
+        let queue = self.queue.lock();
+        queue.planned.iter().any(|planned| planned.merge.reason != MergeReason::Small)
     }
 
     /// Whether the last merge failed.
-    pub fn is_merge_failing(&self) -> bool {
-        self.merges.lock().failed_at.is_some()
+    pub fn is_failing(&self) -> bool {
+        self.queue.lock().failed_at.is_some()
     }
 
     /// Whether a segment is about to be replaced.
-    pub(super) fn is_merging(&self, segment: SegmentId) -> bool {
-        self.merges.lock().planned.iter().any(|planned| planned.merge.segments.contains(&segment))
+    fn is_merging(&self, segment: SegmentId) -> bool {
+        self.queue.lock().planned.iter().any(|planned| planned.merge.segments.contains(&segment))
     }
 
     /// Bytes of memory that running merges take.
-    pub(super) fn merge_bytes(&self) -> u64 {
-        let merges = self.merges.lock();
-        merges
-            .planned
-            .iter()
-            .filter(|planned| planned.is_running)
-            .map(|planned| planned.bytes)
-            .sum()
+    pub(super) fn running_bytes(&self) -> u64 {
+        let queue = self.queue.lock();
+        queue.planned.iter().filter(|planned| planned.is_running).map(|planned| planned.bytes).sum()
     }
 
     /// Merges that run, are queued, or would be if there were room for them and no more
     /// writes.
-    pub(super) fn merge_plan(&self) -> MergePlan {
+    pub(super) fn plan(&self) -> MergePlan {
         let mut plan = MergePlan::default();
-        for planned in &self.merges.lock().planned {
+        for planned in &self.queue.lock().planned {
             let list = if planned.is_running { &mut plan.running } else { &mut plan.queued };
             list.push(planned.merge.segments.clone());
         }
@@ -239,7 +259,7 @@ impl Shard {
     /// The next merge that fits on the disk and in memory. If a merge does not fit, the choice is
     /// repeated without its largest segment.
     fn next_merge(&self, deletions: Deletions, writes: Writes) -> Option<Merge> {
-        let background = self.background.upgrade()?;
+        let background = self.base.background.upgrade()?;
         let (mut figures, target) = (self.figures(deletions), self.segment_target());
         loop {
             let merge = self.choose_merge(&figures, target, writes)?;
@@ -262,7 +282,7 @@ impl Shard {
         writes: Writes,
     ) -> Option<Merge> {
         // The schema is taken after the view, so it knows every column that segments have.
-        let (view, settings) = (self.view(), self.settings());
+        let (view, settings) = (self.base.view(), self.base.settings());
         let segments: BTreeMap<_, _> = view.segments.iter().map(|of| (of.id(), of)).collect();
         let mut sets: BTreeMap<Vec<bool>, Vec<SegmentFigures>> = BTreeMap::new();
         for of in figures {
@@ -276,8 +296,8 @@ impl Shard {
     }
 
     fn segment_target(&self) -> SegmentTarget {
-        let declared = self.settings().segments;
-        let memory = self.background.upgrade().map_or(0, |of| of.budget().limit());
+        let declared = self.base.settings().segments;
+        let memory = self.base.background.upgrade().map_or(0, |of| of.budget().limit());
         let bytes = (memory / TARGET_MEMORY_PART).clamp(TARGET_BYTES_MIN, TARGET_BYTES_MAX);
         SegmentTarget {
             rows: TARGET_ROWS.max(declared.max_rows).min(limits::SEGMENT_ROWS_MAX as u64 / 2),
@@ -288,13 +308,13 @@ impl Shard {
     /// Stops merges whose output would need another merge at once, because many of its rows are now
     /// durably deleted. Each restart has fewer rows to copy, so merging ends.
     fn stop_obsolete_merges(&self) {
-        let state = self.state.read();
+        let state = self.base.state.read();
         let kept = |id: &SegmentId| {
             let of = &state.sealed[state.sealed_at(*id)?];
             let deleted = of.tombstones_up_to(state.durable).len() as u64;
             Some(u64::from(of.view.file.rows.len()).saturating_sub(deleted))
         };
-        for planned in self.merges.lock().planned.iter().filter(|planned| planned.is_running) {
+        for planned in self.queue.lock().planned.iter().filter(|planned| planned.is_running) {
             let left: u64 = planned.merge.segments.iter().filter_map(kept).sum();
             let deleted = planned.rows.saturating_sub(left);
             if deleted * DELETED_ONE_IN > planned.rows {
@@ -308,19 +328,19 @@ impl Shard {
     /// enough deleted rows to need a merge anyway. It is merged at once, or after the next flush if
     /// that many rows were deleted since the last one.
     fn figures(&self, deletions: Deletions) -> Vec<SegmentFigures> {
-        let view = self.view();
+        let view = self.base.view();
         let is_ready = |segment: &SegmentView| match segment {
             SegmentView::Sealed(sealed) => {
                 let rows = u64::from(sealed.file.rows.len());
                 let is_heavy = u64::from(sealed.deleted_count) * DELETED_ONE_IN > rows;
-                let is_ready = is_heavy || self.has_vector_indexes(sealed);
+                let is_ready = is_heavy || self.indexes.has_vector_indexes(sealed);
                 (is_ready && !self.is_merging(sealed.file.id)).then_some(sealed.file.id)
             }
             SegmentView::Memory(_) => None,
         };
         let ready: Vec<_> = view.segments.iter().filter_map(is_ready).collect();
-        let schema = &self.settings().schema;
-        let state = self.state.read();
+        let schema = &self.base.settings().schema;
+        let state = self.base.state.read();
         // Wait while writes in the log's tail read dropped columns, because a merge removes those.
         if deletions == Deletions::Durable && !state.may_drop_columns(schema) {
             return Vec::new();
@@ -349,15 +369,18 @@ impl Shard {
         let work = self.merge_cost(&merge.segments, Deletions::Durable);
         let Some(share) = background.work().take(work) else { return false };
         let segments = merge.segments.clone();
-        let cancel = self.cancel.part();
+        let cancel = self.base.cancel.part();
         let (bytes, cancel_it) = (work.memory, cancel.clone());
         let planned =
             Planned { merge, is_running: false, bytes, rows: 0, cancel: cancel_it, logged: None };
-        self.merges.lock().planned.push(planned);
-        self.stop_builds(&segments);
-        let (shard, of_job) = (Arc::clone(self), segments.clone());
+        let mut queue = self.queue.lock();
+        queue.planned.push(planned);
+        self.announce(&queue);
+        drop(queue);
+        self.indexes.stop_builds(&segments);
+        let (this, of_job) = (Arc::clone(self), segments.clone());
         let pools = Arc::clone(background.pools());
-        let job = move || shard.run_merge(&of_job, &cancel, pools.merge(), share);
+        let job = move || this.run_merge(&of_job, &cancel, pools.merge(), share);
         let submitted = background.mergers().submit(job);
         if submitted.is_err() {
             self.forget_merge(&segments);
@@ -368,7 +391,7 @@ impl Shard {
     /// The estimated cost of merging the segments: memory for index builds, and disk for the
     /// indexes and copied rows. If no row is copied, nothing is written.
     fn merge_cost(&self, segments: &[SegmentId], deletions: Deletions) -> WorkBytes {
-        let schema = &self.settings().schema;
+        let schema = &self.base.settings().schema;
         let (mut rows, mut cost) = (0, WorkBytes::default());
         let copied = self.copied(segments, deletions);
         for (view, deleted) in &copied {
@@ -384,10 +407,10 @@ impl Shard {
     /// The estimated cost of indexing `rows` rows that replace `segments`, with the vector columns
     /// of some files.
     fn index_cost(&self, rows: u64, segments: &[SegmentId], files: &[&SegmentFile]) -> WorkBytes {
-        let (schema, mut cost) = (&self.settings().schema, WorkBytes::default());
+        let (schema, mut cost) = (&self.base.settings().schema, WorkBytes::default());
         let has_vectors = |id| rows > 0 && files.iter().any(|of| of.rows.vectors(id).is_some());
         for (column, kind) in schema.vectors().filter(|(column, _)| has_vectors(column.id)) {
-            let params = self.foresee(column.id, kind, rows, segments);
+            let params = self.indexes.foresee(column.id, kind, rows, segments);
             let of_index = WorkBytes::of_index(rows, kind, &params);
             cost.memory += of_index.memory;
             cost.disk += of_index.disk;
@@ -397,7 +420,7 @@ impl Shard {
 
     /// The segments, each with the deleted rows that a merge must still copy.
     fn copied(&self, segments: &[SegmentId], deletions: Deletions) -> Vec<(SealedView, Vec<u32>)> {
-        let state = self.state.read();
+        let state = self.base.state.read();
         let of_segment = |id: &SegmentId| {
             let of = &state.sealed[state.sealed_at(*id)?];
             let left_out = of.tombstones_up_to(deletions.end(&state)).len();
@@ -409,16 +432,18 @@ impl Shard {
 
     /// Stops the merges that this replica began by itself, once the log decides them.
     fn check_undecided(&self) -> Result<()> {
-        if self.peers().is_none() {
+        if self.base.peers().is_none() {
             return Ok(());
         }
-        let merges = self.merges.lock();
-        merges.planned.iter().filter(|of| of.logged.is_none()).for_each(|of| of.cancel.cancel());
+        let queue = self.queue.lock();
+        queue.planned.iter().filter(|of| of.logged.is_none()).for_each(|of| of.cancel.cancel());
         Err(Error::conflict("the shard has got replicas, so its log decides its merges"))
     }
 
     fn forget_merge(&self, segments: &[SegmentId]) {
-        self.merges.lock().planned.retain(|planned| planned.merge.segments != segments);
+        let mut queue = self.queue.lock();
+        queue.planned.retain(|planned| planned.merge.segments != segments);
+        self.announce(&queue);
     }
 
     fn run_merge(
@@ -428,8 +453,8 @@ impl Shard {
         pool: &rayon::ThreadPool,
         share: WorkShare,
     ) {
-        let started = self.clock.now();
-        tracing::debug!(group = %self.group, "merging segments {}", names(segments));
+        let started = self.base.clock.now();
+        tracing::debug!(group = %self.base.group, "merging segments {}", names(segments));
         // A panic would leave the segments "merging" for ever.
         let merge = catch_unwind(AssertUnwindSafe(|| self.merge(segments, cancel, pool)));
         let outcome =
@@ -447,22 +472,22 @@ impl Shard {
         started: Instant,
         cancel: &Cancel,
     ) {
-        let (names, now) = (names(segments), self.clock.now());
+        let (names, now) = (names(segments), self.base.clock.now());
         let seconds = now.saturating_duration_since(started).as_secs_f64();
         let has_failed = outcome.is_err() && cancel.check().is_ok();
-        self.merges.lock().failed_at = has_failed.then_some(now);
+        self.queue.lock().failed_at = has_failed.then_some(now);
         match outcome {
             Ok(written) => {
                 metrics::histogram!("vicinal_compaction_seconds").record(seconds);
                 metrics::counter!("vicinal_compactions_total").increment(1);
-                tracing::info!(group = %self.group, seconds, "merged segments {names} into {written} bytes");
+                tracing::info!(group = %self.base.group, seconds, "merged segments {names} into {written} bytes");
             }
             Err(_) if cancel.check().is_err() => {
-                tracing::debug!(group = %self.group, "stopped merging segments {names}");
+                tracing::debug!(group = %self.base.group, "stopped merging segments {names}");
             }
             Err(error) => {
                 metrics::counter!("vicinal_compaction_failures_total").increment(1);
-                tracing::error!(group = %self.group, "a merge was dropped and is tried again: {error}");
+                tracing::error!(group = %self.base.group, "a merge was dropped and is tried again: {error}");
             }
         }
     }
@@ -475,10 +500,10 @@ impl Shard {
         pool: &rayon::ThreadPool,
     ) -> Result<u64> {
         cancel.check()?;
-        self.check_manifest()?;
+        self.files.check_manifest()?;
         let Some(inputs) = self.inputs(segments, Deletions::Durable) else { return Ok(0) };
         let rows: usize = inputs.iter().map(Input::kept_count).sum();
-        for planned in &mut self.merges.lock().planned {
+        for planned in &mut self.queue.lock().planned {
             if planned.merge.segments == segments {
                 (planned.is_running, planned.rows) = (true, rows as u64);
             }
@@ -493,22 +518,21 @@ impl Shard {
         });
         let installed =
             written.and_then(|output| self.install_merge((&inputs, None), output, &mut files));
-        // Remove the new files, unless the manifest may already name them.
-        if installed.is_err() && self.check_manifest().is_ok() {
-            self.remove_files(&files);
+        if installed.is_err() {
+            self.files.remove_unnamed(&files);
         }
         installed
     }
 
     /// The segments with the rows that the new one will have.
     fn inputs(&self, segments: &[SegmentId], deletions: Deletions) -> Option<Vec<Input>> {
-        let state = self.state.read();
+        let state = self.base.state.read();
         let inputs = segments.iter().map(|id| {
             let sealed = &state.sealed[state.sealed_at(*id)?];
             Some((sealed.view.clone(), sealed.tombstones_up_to(deletions.end(&state)).to_vec()))
         });
         let inputs: Vec<_> = inputs.collect::<Option<_>>()?;
-        let inputs = self.without_tombstones(inputs);
+        let inputs = self.files.without_tombstones(inputs);
         drop(state);
         Some(inputs.into_iter().map(|(view, deleted)| Input::new(view, &deleted)).collect())
     }

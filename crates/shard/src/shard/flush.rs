@@ -11,19 +11,17 @@
 //! Only writes up to the frozen segment's position go into the files. Later tombstones are
 //! recreated when their writes are replayed from the log.
 
-use super::id_range::IdRange;
-use super::layout::{Layout, digest};
-use super::manifest::{Body, FileKind, SegmentEntry, TombstonesEntry, file_path};
-use crate::shard::write::{Remembered, SealedState};
-use crate::shard::{RETRY_PAUSE, Settings, Shard};
+use super::files::{
+    Body, FileKind, Files, IdRange, Layout, PinnedShard, SegmentEntry, TombstonesEntry, digest,
+};
+use super::write::{Remembered, SealedState};
+use super::{Settings, Shard};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Instant;
 use vicinal_segment::{
     Dropped, MemorySegment, MemoryView, Retained, SealedView, SegmentFile, SegmentPart, Tombstone,
-    write_segment, write_tombstones,
 };
 use vicinal_storage::LogPosition;
 use vicinal_types::{Error, Result, SegmentId};
@@ -66,11 +64,11 @@ impl Shard {
     /// Queues a flush unless one is queued or running. If the queue is full, the next maintenance
     /// round tries again.
     pub fn request_flush(self: &Arc<Self>) {
-        let Some(background) = self.background.upgrade() else {
+        let Some(background) = self.base.background.upgrade() else {
             return;
         };
-        let failed_at = self.flush_failure.lock().as_ref().map(|(at, _)| *at);
-        if self.is_soon_after(failed_at) || self.is_flushing.swap(true, Ordering::AcqRel) {
+        let failed_at = self.files.flush_failed_at();
+        if self.base.is_soon_after(failed_at) || self.is_flushing.swap(true, Ordering::AcqRel) {
             return;
         }
         let shard = Arc::clone(self);
@@ -80,34 +78,29 @@ impl Shard {
         }
     }
 
-    /// Whether something failed so recently that it should not be tried again yet.
-    pub(crate) fn is_soon_after(&self, failed_at: Option<Instant>) -> bool {
-        failed_at.is_some_and(|at| self.clock.now().saturating_duration_since(at) < RETRY_PAUSE)
-    }
-
     /// Seals one segment, then queues behind the other shards for the next. Busy shards must not
     /// monopolise the workers: the log can only be purged up to the slowest shard, and would keep
     /// growing.
     fn run_flush(self: &Arc<Self>) {
         if self.has_frozen() && self.is_flushed() {
-            let started = self.clock.now();
+            let started = self.base.clock.now();
             // A panic would leave the shard "flushing" for ever.
             let flush = catch_unwind(AssertUnwindSafe(|| self.flush_oldest()));
             let outcome =
                 flush.unwrap_or_else(|_| Err(Error::internal("the flush ended with a panic")));
-            let now = self.clock.now();
+            let now = self.base.clock.now();
             let seconds = now.saturating_duration_since(started).as_secs_f64();
             metrics::histogram!("vicinal_flush_seconds").record(seconds);
             // A dropped shard has lost its folder. That is no failure, and there is no next attempt.
-            let failure = outcome.as_ref().err().filter(|_| self.cancel.check().is_ok());
+            let failure = outcome.as_ref().err().filter(|_| self.base.cancel.check().is_ok());
             metrics::counter!("vicinal_flush_failures_total").increment(failure.is_some().into());
             if let Some(error) = failure {
                 tracing::warn!(group = %self.group, "a flush failed and is tried again: {error}");
             }
-            *self.flush_failure.lock() = outcome.err().map(|error| (now, error.to_string()));
+            self.files.note_flush(outcome, now);
         }
         self.is_flushing.store(false, Ordering::Release);
-        self.request_builds();
+        self.indexes.request_builds();
         if self.has_frozen() && self.is_flushed() {
             self.request_flush();
         }
@@ -115,18 +108,18 @@ impl Shard {
 
     /// Seals the oldest frozen segment and its siblings.
     fn flush_oldest(&self) -> Result<()> {
-        let _sealing = self.sealing.lock();
+        let _sealing = self.files.lock_sealing();
         let Some(batch) = self.batch() else {
             return Ok(());
         };
-        self.check_manifest()?;
-        if let Some(background) = self.background.upgrade() {
+        self.files.check_manifest()?;
+        if let Some(background) = self.base.background.upgrade() {
             let bytes = batch.segments.iter().map(|frozen| frozen.view.row_bytes() as u64).sum();
             background.disk_room().check_flush(bytes)?;
         }
         let mut written = Written::default();
         let files = self.write_files(&batch, &mut written);
-        self.misorder(batch.at, files.as_ref().map_or(&[], |(_, obsolete)| obsolete));
+        self.files.misorder(batch.at, files.as_ref().map_or(&[], |(_, obsolete)| obsolete));
         let named = files.and_then(|files| {
             self.name_files(&batch, &written)?;
             Ok(files)
@@ -134,57 +127,39 @@ impl Shard {
         let (sealed, obsolete) = match named {
             Ok(files) => files,
             Err(error) => {
-                // Remove the files, unless the manifest may already name them. The next attempt
-                // writes new ones, and a full disk needs the space.
-                if self.check_manifest().is_ok() {
-                    self.remove_files(&written.paths(&self.dir));
-                }
+                // The next attempt writes new files, and a full disk needs the space.
+                self.files.remove_unnamed(&written.paths(&self.files));
                 return Err(error);
             }
         };
         self.install(sealed, &batch, &written);
-        (self.log.on_durable)(batch.at);
-        self.remove_files(&obsolete);
+        self.files.report_durable(batch.at);
+        self.files.remove(&obsolete);
         metrics::counter!("vicinal_flushes_total").increment(1);
         Ok(())
     }
 
-    /// Fails if the manifest can no longer be written, so that no useless files are made.
-    pub fn check_manifest(&self) -> Result<()> {
-        match self.manifest.lock().store.failure() {
-            None => Ok(()),
-            Some(reason) => Err(Error::unavailable(format!(
-                "the manifest of group {} failed and takes nothing until a restart: {reason}",
-                self.group
-            ))),
-        }
-    }
-
     /// One manifest edit makes durable everything up to the batch's position.
     fn name_files(&self, batch: &Batch, written: &Written) -> Result<()> {
-        let mut manifest = self.manifest.lock();
         // Index builds may have added files since, so change only this flush's entries.
-        let mut body = manifest.body.clone();
-        body.set_applied(batch.at);
-        body.applied_micros = self.applied_micros();
-        body.has_long_texts |= self.has_long_texts();
-        let next = batch.segments.iter().map(|frozen| SegmentId(frozen.view.id.0 + 1));
-        body.next_segment = next.fold(body.next_segment, SegmentId::max);
-        body.queries = self.queries();
-        body.fence = self.fence_at(batch.at.index);
-        body.layout = batch.layout.clone().filter(|_| body.fence.is_some());
-        for (segment, digest) in &batch.digests {
-            body.segment(*segment).into_iter().for_each(|entry| entry.digest = Some(*digest));
-        }
-        written.enter(&mut body);
-        self.misname(&mut body, &manifest.body);
-        manifest.store.commit(&body.encode())?;
-        manifest.body = body;
-        Ok(())
+        self.files.commit(|body| {
+            body.set_applied(batch.at);
+            body.applied_micros = self.applied_micros();
+            body.has_long_texts |= self.has_long_texts();
+            let next = batch.segments.iter().map(|frozen| SegmentId(frozen.view.id.0 + 1));
+            body.next_segment = next.fold(body.next_segment, SegmentId::max);
+            body.queries = self.indexes.queries();
+            body.fence = self.base.fence_at(batch.at.index);
+            body.layout = batch.layout.clone().filter(|_| body.fence.is_some());
+            for (segment, digest) in &batch.digests {
+                body.segment(*segment).into_iter().for_each(|entry| entry.digest = Some(*digest));
+            }
+            self.files.misname(body, |body| written.enter(body));
+        })
     }
 
     fn batch(&self) -> Option<Batch> {
-        let state = self.state.read();
+        let state = self.base.state.read();
         let oldest = state.memory.first()?;
         let at = oldest.frozen_at?;
         let siblings = state.memory[1..].iter().take_while(|segment| segment.view.is_sibling);
@@ -195,7 +170,8 @@ impl Shard {
         let tombstones = state.sealed.iter().map(of_segment).collect();
         let requests = state.requests.up_to(at.index);
         let digests = state.digests().collect();
-        let layout = self.peers().map(|_| self.layout(state.memory[segments.len()].view.id));
+        let layout =
+            self.base.peers().map(|_| self.merges.layout(state.memory[segments.len()].view.id));
         Some(Batch { at, segments, tombstones, requests, digests, layout })
     }
 
@@ -207,9 +183,9 @@ impl Shard {
         written: &mut Written,
     ) -> Result<(Vec<Option<SegmentFile>>, Vec<PathBuf>)> {
         let mut obsolete = Vec::new();
-        let before = self.manifest.lock().body.clone();
+        let before = self.files.manifest(Body::clone);
         // Read the settings after the batch, so that they know every column of its rows.
-        let settings = self.settings_at(batch.at.index);
+        let settings = self.base.settings_at(batch.at.index);
         let sealed =
             batch.segments.iter().map(|frozen| self.write_rows(frozen, &settings, written));
         let sealed = sealed.collect::<Result<_>>()?;
@@ -219,20 +195,13 @@ impl Shard {
             if tombstones.len() as u64 == old.map_or(0, |old| old.count) {
                 continue;
             }
-            let file = self.take_file();
-            let path = file_path(&self.dir, FileKind::Tombstones, file);
-            write_tombstones(&self.disk, &path, file, tombstones)?;
-            let entry = TombstonesEntry { file, count: tombstones.len() as u64 };
-            written.tombstones.push((*segment, entry));
-            obsolete.extend(old.map(|old| file_path(&self.dir, FileKind::Tombstones, old.file)));
+            written.tombstones.push((*segment, self.files.write_tombstones(tombstones)?));
+            obsolete.extend(old.map(|old| self.files.path(FileKind::Tombstones, old.file)));
         }
         if !batch.requests.is_empty() {
-            let file = self.take_file();
-            let path = file_path(&self.dir, FileKind::Requests, file);
-            batch.requests.write(&self.disk, &path, file)?;
-            written.requests = Some(file);
+            written.requests = Some(self.files.write_requests(&batch.requests)?);
             let old = before.requests_file;
-            obsolete.extend(old.map(|old| file_path(&self.dir, FileKind::Requests, old)));
+            obsolete.extend(old.map(|old| self.files.path(FileKind::Requests, old)));
         }
         Ok((sealed, obsolete))
     }
@@ -248,16 +217,15 @@ impl Shard {
         if kept.is_empty() {
             return Ok(None);
         }
-        let file = self.take_file();
-        let path = file_path(&self.dir, FileKind::Rows, file);
+        let file = self.files.take_file();
         let (schema, dropped) = (&settings.schema, Dropped::Kept(&settings.dropped));
         let parts = SegmentPart::of_memory(view, kept);
-        write_segment(&self.disk, &path, file, &parts, schema, dropped)?;
+        self.files.write_rows(file, &parts, schema, dropped)?;
         let rows = u32::try_from(kept.len()).expect("rows have 32-bit offsets");
-        let sealed = SegmentFile::open(&*self.disk, &path, file, (self.group, view.id), schema);
+        let sealed = self.files.open_rows(file, view.id, schema);
         // The file is noted even if it cannot be opened, so that it is removed then.
         let ids = sealed.as_ref().ok().and_then(|sealed| IdRange::of(&sealed.rows.ids));
-        let digest = self.peers().and(sealed.as_ref().ok()).map(|sealed| digest(&sealed.rows));
+        let digest = self.base.peers().and(sealed.as_ref().ok()).map(|sealed| digest(&sealed.rows));
         written.segments.push(SegmentEntry {
             ids,
             digest,
@@ -268,7 +236,7 @@ impl Shard {
 
     /// Lets searches see the sealed segments in place of the oldest frozen ones.
     fn install(&self, sealed: Vec<Option<SegmentFile>>, batch: &Batch, written: &Written) {
-        let mut state = self.state.write();
+        let mut state = self.base.state.write();
         state.durable = batch.at.index;
         for (sealed, Frozen { kept, .. }) in sealed.into_iter().zip(&batch.segments) {
             let frozen = state.memory.remove(0);
@@ -293,14 +261,58 @@ impl Shard {
             }
             // The interim already has these deletions, and is told of later ones.
             let interims = state.sealed.iter().filter(|of| of.view.retained.is_some()).count();
-            if interims < INTERIMS_MAX && !self.has_vector_indexes(&view) {
+            if interims < INTERIMS_MAX && !self.indexes.has_vector_indexes(&view) {
                 view.retained = Retained::new(frozen.view, kept);
             }
             let entry = written.segments.iter().find(|entry| entry.id == view.file.id);
             let digest = entry.and_then(|entry| entry.digest);
             state.sealed.push(SealedState { view, tombstones, digest });
         }
-        self.publish(&mut state);
+        self.base.publish(&mut state);
+    }
+
+    /// Freezes the growing segment. Returns the position that files must reach to hold every write
+    /// acknowledged so far, or `None` if they already do.
+    pub fn freeze_up_to_now(&self) -> Option<LogPosition> {
+        self.base.freeze_if(|state| state.first_change.is_some()).or_else(|| {
+            self.base.state.read().memory.iter().rev().find_map(|segment| segment.frozen_at)
+        })
+    }
+
+    /// Pins the files if they hold the log up to an index. Otherwise it sees to it that they will,
+    /// and the caller asks again.
+    ///
+    /// # Errors
+    /// As [`Files::pin`], and `Unavailable` if the last flush failed.
+    pub fn pin_from(self: &Arc<Self>, index_min: u64) -> Result<Option<PinnedShard>> {
+        if self.files.manifest(Body::applied).index >= index_min {
+            return self.files.pin().map(Some);
+        }
+        if self.base.state.read().applied.index >= index_min {
+            self.seal_for_pin()?;
+        }
+        Ok(None)
+    }
+
+    /// Lets the manifest reach the position that is applied now, even if nothing was written since
+    /// the last flush. It never waits.
+    fn seal_soon(self: &Arc<Self>) {
+        self.base.freeze_if(|_| true);
+        self.request_flush();
+    }
+
+    /// Moves the manifest on. A flush that is under way may be enough, so a caller that keeps asking
+    /// does not make many small segments.
+    pub(crate) fn seal_for_pin(self: &Arc<Self>) -> Result<()> {
+        self.view().check_whole()?;
+        if !self.has_frozen() {
+            self.seal_soon();
+            return Ok(());
+        }
+        self.request_flush();
+        self.files.flush_failure().map_or(Ok(()), |failure| {
+            Err(Error::unavailable(format!("shard {} cannot be sealed: {failure}", self.group)))
+        })
     }
 }
 
@@ -314,13 +326,13 @@ struct Written {
 
 impl Written {
     /// The files' paths.
-    fn paths(&self, dir: &Path) -> Vec<PathBuf> {
+    fn paths(&self, folder: &Files) -> Vec<PathBuf> {
         let rows = self.segments.iter().map(|entry| (FileKind::Rows, entry.file));
         let tombstones =
             self.tombstones.iter().map(|(_, entry)| (FileKind::Tombstones, entry.file));
         let requests = self.requests.iter().map(|file| (FileKind::Requests, *file));
         let files = rows.chain(tombstones).chain(requests);
-        files.map(|(kind, file)| file_path(dir, kind, file)).collect()
+        files.map(|(kind, file)| folder.path(kind, file)).collect()
     }
 
     fn enter(&self, body: &mut Body) {

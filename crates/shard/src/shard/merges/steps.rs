@@ -4,11 +4,11 @@
 //! written, and it waits for their indexes, which one replica builds. The inputs serve searches
 //! until then. A restart begins every open step anew.
 
+use super::Merges;
 use super::output::{Input, Output};
-use super::{Deletions, Merges, Planned, names};
+use super::{Deletions, Planned, Queue, names};
 use crate::background::{Background, WorkBytes};
-use crate::shard::Shard;
-use crate::shard::files::{FileKind, Layout, MergeStep, file_path};
+use crate::shard::files::{FileKind, Layout, MergeStep};
 use crate::shard::indexes::{Lacking, Readiness, Taken, Verdict};
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -46,7 +46,7 @@ struct Written {
 }
 
 /// Where the indexes of a merged segment come from.
-enum Indexes {
+enum IndexSource {
     Built,
     Taken(Taken),
     /// The segment is merged again at once, so the other replicas may not have it any more.
@@ -63,9 +63,9 @@ impl Stage {
     }
 }
 
-impl Merges {
+impl Queue {
     /// The merges that a manifest has left open.
-    pub(in crate::shard) fn resume(layout: Option<&Layout>, cancel: &Cancel) -> Self {
+    pub(super) fn resume(layout: Option<&Layout>, cancel: &Cancel) -> Self {
         let Some(layout) = layout else { return Self::default() };
         let planned = layout.merges.iter().map(|step| plan(step.clone(), cancel)).collect();
         Self { planned, last_logged: layout.last_merge, ..Self::default() }
@@ -99,33 +99,34 @@ fn plan(step: MergeStep, cancel: &Cancel) -> Planned {
     Planned { merge, is_running: false, rows: 0, bytes: 0, cancel: cancel.part(), logged }
 }
 
-impl Shard {
+impl Merges {
     /// Opens the step of the command at `index`, if it follows the merge at `after`. A replayed
     /// command does not, because the manifest knows of it.
-    pub(crate) fn accept_merge(&self, (after, index): (u64, u64), step: MergeStep) {
-        let mut merges = self.merges.lock();
-        if self.peers().is_some() && merges.last_logged == after {
-            merges.last_logged = index;
-            merges.planned.push(plan(step, &self.cancel));
+    pub(crate) fn accept(&self, (after, index): (u64, u64), step: MergeStep) {
+        let mut queue = self.queue.lock();
+        if self.base.peers().is_some() && queue.last_logged == after {
+            queue.last_logged = index;
+            queue.planned.push(plan(step, &self.base.cancel));
+            self.announce(&queue);
         }
     }
 
     /// The layout for a manifest at whose position the segment `growing` began.
     pub(crate) fn layout(&self, growing: SegmentId) -> Layout {
-        let merges = self.merges.lock();
-        let open = merges.logged().map(|logged| logged.step.clone()).collect();
-        Layout { growing, last_merge: merges.last_logged, merges: open }
+        let queue = self.queue.lock();
+        let open = queue.logged().map(|logged| logged.step.clone()).collect();
+        Layout { growing, last_merge: queue.last_logged, merges: open }
     }
 
     /// The segments that open steps will make.
-    pub(crate) fn merge_outputs(&self) -> BTreeSet<SegmentId> {
-        self.merges.lock().logged().map(|logged| logged.step.output).collect()
+    pub(crate) fn outputs(&self) -> BTreeSet<SegmentId> {
+        self.queue.lock().logged().map(|logged| logged.step.output).collect()
     }
 
     /// Refuses a step that cannot begin for lack of room.
     pub(super) fn check_steps(&self) -> Result<()> {
-        let Some(background) = self.background.upgrade() else { return Ok(()) };
-        let open: Vec<_> = self.merges.lock().logged().cloned().collect();
+        let Some(background) = self.base.background.upgrade() else { return Ok(()) };
+        let open: Vec<_> = self.queue.lock().logged().cloned().collect();
         open.iter().filter(|of| matches!(of.stage, Stage::Waiting)).try_for_each(|of| {
             let what = format!("merging segments {}", names(&of.step.inputs));
             background.check_job(&what, self.rows_cost(&of.step))
@@ -133,20 +134,20 @@ impl Shard {
     }
 
     /// Moves each open step on, if it can.
-    pub(crate) fn tend_merges(self: &Arc<Self>) {
-        let Some(background) = self.background.upgrade() else { return };
-        let merges = self.merges.lock();
-        let (open, failed_at): (Vec<_>, _) = (merges.logged().cloned().collect(), merges.failed_at);
-        drop(merges);
+    pub(crate) fn tend(self: &Arc<Self>) {
+        let Some(background) = self.base.background.upgrade() else { return };
+        let queue = self.queue.lock();
+        let (open, failed_at): (Vec<_>, _) = (queue.logged().cloned().collect(), queue.failed_at);
+        drop(queue);
         let behind =
             || format!("it is over {STEPS_MAX} merges behind, and may lack disk or memory");
-        if open.len() > STEPS_MAX && self.leave_layout(&behind()) {
+        if open.len() > STEPS_MAX && self.base.leave_layout(&behind()) {
             return;
         }
         for Logged { step, stage } in &open {
             match stage {
-                Stage::Waiting if !self.is_soon_after(failed_at) && self.can_begin(step) => {
-                    self.stop_builds(&step.inputs);
+                Stage::Waiting if !self.base.is_soon_after(failed_at) && self.can_begin(step) => {
+                    self.indexes.stop_builds(&step.inputs);
                     self.queue_rows(&background, step);
                 }
                 Stage::Waiting | Stage::Working => {}
@@ -157,7 +158,7 @@ impl Shard {
 
     /// Whether the files hold the inputs of a step, and the deletions that it leaves out.
     fn can_begin(&self, step: &MergeStep) -> bool {
-        let state = self.state.read();
+        let state = self.base.state.read();
         if !state.damaged.is_empty() {
             return false;
         }
@@ -165,17 +166,17 @@ impl Shard {
             let is_applied = state.applied.index >= step.as_of;
             drop(state);
             // A freeze that apply made by itself may lie before an empty entry on this replica.
-            if is_applied && !self.has_frozen() {
-                self.freeze();
+            if is_applied && !self.base.has_frozen() {
+                self.base.freeze();
             }
             return false;
         }
-        let coming = self.merge_outputs();
+        let coming = self.outputs();
         let missing: Vec<_> =
             step.inputs.iter().filter(|id| state.sealed_at(**id).is_none()).collect();
         drop(state);
         if let Some(lost) = missing.iter().find(|id| !coming.contains(id))
-            && !self.leave_layout(&format!("it lacks segment {lost}, which the log merges"))
+            && !self.base.leave_layout(&format!("it lacks segment {lost}, which the log merges"))
         {
             // The only voter has given up a damaged segment. Others follow it, or are replaced.
             self.forget_merge(&step.inputs);
@@ -188,18 +189,17 @@ impl Shard {
     }
 
     fn queue_rows(self: &Arc<Self>, background: &Background, step: &MergeStep) {
-        let started = self.clock.now();
-        let write = move |shard: &Self, step: &MergeStep, pool: &_, files: &mut _| {
+        let started = self.base.clock.now();
+        let write = move |this: &Self, step: &MergeStep, pool: &_, files: &mut _| {
             let gone = || Error::internal("a segment went away before it was merged");
-            let inputs =
-                shard.inputs(&step.inputs, Deletions::UpTo(step.as_of)).ok_or_else(gone)?;
-            let write = || shard.write_merged_rows(&inputs, Some(step.output), files);
+            let inputs = this.inputs(&step.inputs, Deletions::UpTo(step.as_of)).ok_or_else(gone)?;
+            let write = || this.write_merged_rows(&inputs, Some(step.output), files);
             let Some(output) = rayon::ThreadPool::install(pool, write)? else {
-                shard.finish_step(step, &inputs, None, started, files)?;
+                this.finish_step(step, &inputs, None, started, files)?;
                 return Ok(());
             };
             let stage = Stage::Written(Arc::new(Written { inputs, output, started }));
-            shard.merges.lock().set_stage(step.output, stage, None);
+            this.queue.lock().set_stage(step.output, stage, None);
             Ok(())
         };
         self.queue_stage(background, (step, Stage::Waiting), self.rows_cost(step), write);
@@ -213,31 +213,32 @@ impl Shard {
     ) {
         let file = &written.output.sealed;
         let cost = self.index_cost(file.rows.len().into(), &step.inputs, &[&**file]);
-        let is_slow = written.inputs.iter().any(|input| !self.has_vector_indexes(&input.view));
-        let readiness = if self.is_merge_failing() || background.check_job("", cost).is_err() {
+        let is_slow =
+            written.inputs.iter().any(|input| !self.indexes.has_vector_indexes(&input.view));
+        let readiness = if self.is_failing() || background.check_job("", cost).is_err() {
             Readiness::Unable
         } else {
-            self.readiness().max(if is_slow { Readiness::Slow } else { Readiness::Ready })
+            self.indexes.readiness().max(if is_slow { Readiness::Slow } else { Readiness::Ready })
         };
         let digest = written.output.digest.expect("the output of a step has a digest");
-        let verdict = self.verdict(Lacking { file, digest, readiness });
+        let verdict = self.indexes.verdict(Lacking { file, digest, readiness });
         match verdict {
             Verdict::Wait | Verdict::Build if self.is_merging(step.output) => {
-                self.queue_install(step, written, Indexes::None, WorkBytes::default());
+                self.queue_install(step, written, IndexSource::None, WorkBytes::default());
             }
             Verdict::Wait => {}
-            Verdict::Build => self.queue_install(step, written, Indexes::Built, cost),
+            Verdict::Build => self.queue_install(step, written, IndexSource::Built, cost),
             Verdict::Take(taking) => {
-                let (shard, step, of_step) = (Arc::clone(self), step.clone(), Arc::clone(written));
+                let (this, step, of_step) = (Arc::clone(self), step.clone(), Arc::clone(written));
                 let install = move |taken| {
-                    shard.queue_install(
+                    this.queue_install(
                         &step,
                         &of_step,
-                        Indexes::Taken(taken),
+                        IndexSource::Taken(taken),
                         WorkBytes::default(),
                     );
                 };
-                self.fetch_indexes(Arc::clone(file), taking, Box::new(install));
+                self.indexes.fetch_indexes(Arc::clone(file), taking, Box::new(install));
             }
         }
     }
@@ -246,36 +247,36 @@ impl Shard {
         self: &Arc<Self>,
         step: &MergeStep,
         written: &Arc<Written>,
-        indexes: Indexes,
+        indexes: IndexSource,
         cost: WorkBytes,
     ) {
-        let Some(background) = self.background.upgrade() else { return };
+        let Some(background) = self.base.background.upgrade() else { return };
         let fetched = match &indexes {
-            Indexes::Taken(taken) => taken.indexes.iter().map(|(file, _)| *file).collect(),
-            Indexes::Built | Indexes::None => Vec::new(),
+            IndexSource::Taken(taken) => taken.indexes.iter().map(|(file, _)| *file).collect(),
+            IndexSource::Built | IndexSource::None => Vec::new(),
         };
         let fetched: Vec<_> =
-            fetched.into_iter().map(|file| file_path(&self.dir, FileKind::Index, file)).collect();
+            fetched.into_iter().map(|file| self.files.path(FileKind::Index, file)).collect();
         let (of_job, paths) = (Arc::clone(written), fetched.clone());
-        let install = move |shard: &Self, step: &MergeStep, pool: &_, files: &mut Vec<_>| {
+        let install = move |this: &Self, step: &MergeStep, pool: &_, files: &mut Vec<_>| {
             let Written { inputs, output, started } = &*of_job;
             let mut output = output.clone();
-            files.push(file_path(&shard.dir, FileKind::Rows, output.file));
+            files.push(this.files.path(FileKind::Rows, output.file));
             files.extend(paths);
             match indexes {
-                Indexes::Built => {
+                IndexSource::Built => {
                     let build =
-                        || shard.index_output(inputs, &mut output, &shard.cancel, pool, files);
+                        || this.index_output(inputs, &mut output, &this.base.cancel, pool, files);
                     rayon::ThreadPool::install(pool, build)?;
                 }
-                Indexes::Taken(Taken { choices, indexes }) => {
-                    shard.note_taken_choices(step.output);
+                IndexSource::Taken(Taken { choices, indexes }) => {
+                    this.indexes.note_taken_choices(step.output);
                     output.choices = choices;
-                    indexes.into_iter().for_each(|built| shard.add_index(&mut output, built));
+                    indexes.into_iter().for_each(|built| this.add_index(&mut output, built));
                 }
-                Indexes::None => {}
+                IndexSource::None => {}
             }
-            shard.finish_step(step, inputs, Some(output), *started, files)
+            this.finish_step(step, inputs, Some(output), *started, files)
         };
         if !self.queue_stage(
             &background,
@@ -283,7 +284,7 @@ impl Shard {
             cost,
             install,
         ) {
-            self.remove_files(&fetched);
+            self.files.remove(&fetched);
         }
     }
 
@@ -299,35 +300,33 @@ impl Shard {
         + 'static,
     ) -> bool {
         let Some(share) = background.work().take(cost) else { return false };
-        let mut merges = self.merges.lock();
-        if !merges.logged().any(|of| of.step.output == step.output && of.stage.is(&from)) {
+        let mut queue = self.queue.lock();
+        if !queue.logged().any(|of| of.step.output == step.output && of.stage.is(&from)) {
             return false;
         }
-        merges.set_stage(step.output, Stage::Working, Some(cost));
-        drop(merges);
-        let (shard, of_job, pools) =
+        queue.set_stage(step.output, Stage::Working, Some(cost));
+        drop(queue);
+        let (this, of_job, pools) =
             (Arc::clone(self), step.clone(), Arc::clone(background.pools()));
         let submitted = background.mergers().submit(move || {
-            let (step, mut files, started) = (of_job, Vec::new(), shard.clock.now());
+            let (step, mut files, started) = (of_job, Vec::new(), this.base.clock.now());
             let run = || {
-                shard.cancel.check()?;
-                shard.check_manifest()?;
-                job(&shard, &step, pools.merge(), &mut files)
+                this.base.cancel.check()?;
+                this.files.check_manifest()?;
+                job(&this, &step, pools.merge(), &mut files)
             };
             // A panic would leave the step "working" for ever.
             let outcome = catch_unwind(AssertUnwindSafe(run))
                 .unwrap_or_else(|_| Err(Error::internal("the merge ended with a panic")));
             drop(share);
             if let Err(error) = outcome {
-                if shard.check_manifest().is_ok() {
-                    shard.remove_files(&files);
-                }
-                shard.report_merge(&step.inputs, Err(error), started, &shard.cancel);
-                shard.merges.lock().set_stage(step.output, Stage::Waiting, None);
+                this.files.remove_unnamed(&files);
+                this.report_merge(&step.inputs, Err(error), started, &this.base.cancel);
+                this.queue.lock().set_stage(step.output, Stage::Waiting, None);
             }
         });
         if submitted.is_err() {
-            self.merges.lock().set_stage(step.output, from, None);
+            self.queue.lock().set_stage(step.output, from, None);
         }
         submitted.is_ok()
     }
@@ -341,7 +340,7 @@ impl Shard {
         files: &mut Vec<PathBuf>,
     ) -> Result<()> {
         let bytes = self.install_merge((inputs, Some(step)), output, files)?;
-        self.report_merge(&step.inputs, Ok(bytes), started, &self.cancel);
+        self.report_merge(&step.inputs, Ok(bytes), started, &self.base.cancel);
         Ok(())
     }
 }

@@ -1,18 +1,17 @@
 //! Replaces the inputs of a merge with the merged segment.
 
+use super::Merges;
 use super::output::{Input, Output};
-use crate::shard::Shard;
 use crate::shard::files::{
-    Body, FileKind, IdRange, IndexEntry, MergeStep, Retired, SegmentEntry, TombstonesEntry,
-    file_path,
+    Body, FileKind, Files, IdRange, IndexEntry, MergeStep, SegmentEntry, TombstonesEntry,
 };
 use crate::shard::write::{SealedState, State};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
-use vicinal_segment::{SealedView, Tombstone, write_tombstones};
+use vicinal_segment::{SealedView, Tombstone};
 use vicinal_types::{Error, Result, SegmentId};
 
-impl Shard {
+impl Merges {
     /// Replaces the inputs in the manifest with the output, if any row is live. Then publishes the
     /// change to searches and removes the inputs' files. Files written are added to `files`.
     /// `step` is the merge if the log has decided it. Returns the bytes of the output.
@@ -22,7 +21,7 @@ impl Shard {
         output: Option<Output>,
         files: &mut Vec<PathBuf>,
     ) -> Result<u64> {
-        let _sealing = self.sealing.lock();
+        let _sealing = self.files.lock_sealing();
         if step.is_none() {
             self.check_undecided()?;
         }
@@ -32,12 +31,12 @@ impl Shard {
             ));
         }
         let (carried, durable) = {
-            let state = self.state.read();
+            let state = self.base.state.read();
             (carry(&state, inputs)?, state.durable)
         };
         let carried: Vec<_> =
             carried.into_iter().filter(|tombstone| tombstone.version.index <= durable).collect();
-        let carried = self.miscarry(carried);
+        let carried = self.files.miscarry(carried);
         let tombstones = self.write_carried(&carried, files)?;
         let entry = output.as_ref().map(|output| entry(output, tombstones));
         let written = output.as_ref().map_or(0, Output::bytes);
@@ -45,10 +44,9 @@ impl Shard {
         let replaced = self.show_merge(inputs, output);
         // The next flush must not store the step as open.
         step.inspect(|step| self.forget_merge(&step.inputs));
-        let bytes = replaced.iter().map(|of| of.view.file_bytes()).sum();
-        self.retired.lock().push(Retired::new(&replaced, bytes));
+        self.files.retire(&replaced);
         drop(replaced);
-        self.remove_files(&obsolete);
+        self.files.remove(&obsolete);
         let read = inputs.iter().map(Input::bytes).sum();
         metrics::counter!("vicinal_compaction_read_bytes_total").increment(read);
         metrics::counter!("vicinal_compaction_written_bytes_total").increment(written);
@@ -63,11 +61,9 @@ impl Shard {
         if carried.is_empty() {
             return Ok(None);
         }
-        let file = self.take_file();
-        let path = file_path(&self.dir, FileKind::Tombstones, file);
-        write_tombstones(&self.disk, &path, file, carried)?;
-        files.push(path);
-        Ok(Some(TombstonesEntry { file, count: carried.len() as u64 }))
+        let entry = self.files.write_tombstones(carried)?;
+        files.push(self.files.path(FileKind::Tombstones, entry.file));
+        Ok(Some(entry))
     }
 
     /// Records the merge in one manifest edit. Returns the files that are now obsolete.
@@ -76,30 +72,28 @@ impl Shard {
         (inputs, step): (&[Input], Option<&MergeStep>),
         entry: Option<SegmentEntry>,
     ) -> Result<Vec<PathBuf>> {
-        let mut manifest = self.manifest.lock();
         // Index builds may have added files since, so change only this merge's entries.
-        let mut body = manifest.body.clone();
-        let is_input = |id: SegmentId| inputs.iter().any(|input| input.id() == id);
-        let replaced = body.segments.iter().filter(|entry| is_input(entry.id));
-        let obsolete = replaced.flat_map(|entry| paths(&self.dir, entry)).collect();
-        let old = body.segments.clone();
-        body.queries = self.queries();
-        replace(&mut body, is_input, entry);
-        if let Some(layout) = &mut body.layout {
-            *layout = self.layout(layout.growing);
-            layout.merges.retain(|open| Some(open) != step);
-        }
-        self.misreplace(&mut body, old, is_input);
-        manifest.store.commit(&body.encode())?;
-        manifest.body = body;
-        Ok(obsolete)
+        self.files.commit(|body| {
+            let is_input = |id: SegmentId| inputs.iter().any(|input| input.id() == id);
+            let replaced = body.segments.iter().filter(|entry| is_input(entry.id));
+            let obsolete = replaced.flat_map(|entry| paths(&self.files, entry)).collect();
+            let old = body.segments.clone();
+            body.queries = self.indexes.queries();
+            replace(body, is_input, entry);
+            if let Some(layout) = &mut body.layout {
+                *layout = self.layout(layout.growing);
+                layout.merges.retain(|open| Some(open) != step);
+            }
+            self.files.misreplace(body, old, is_input);
+            obsolete
+        })
     }
 
     /// Publishes the output to searches. Returns the replaced segments.
     fn show_merge(&self, inputs: &[Input], output: Option<Output>) -> Vec<SealedState> {
-        let mut state = self.state.write();
+        let mut state = self.base.state.write();
         let tombstones = carry(&state, inputs).expect("only merges take segments away, in turn");
-        let tombstones = self.miscarry(tombstones);
+        let tombstones = self.files.miscarry(tombstones);
         let is_input = |of: &SealedState| inputs.iter().any(|i| i.id() == of.view.file.id);
         let place = state.sealed.iter().position(is_input).unwrap_or(state.sealed.len());
         let all = std::mem::take(&mut state.sealed);
@@ -118,10 +112,10 @@ impl Shard {
             left.insert(place, SealedState { view, tombstones, digest });
         }
         state.sealed = left;
-        self.publish(&mut state);
+        self.base.publish(&mut state);
         drop(state);
         let of_inputs = |segment: SegmentId| inputs.iter().any(|input| input.id() == segment);
-        self.builds.lock().retain(|(segment, _), _| !of_inputs(*segment));
+        self.indexes.forget_builds(of_inputs);
         replaced
     }
 }
@@ -182,11 +176,11 @@ fn replace(body: &mut Body, is_input: impl Fn(SegmentId) -> bool, entry: Option<
 }
 
 /// The files of a segment.
-fn paths(dir: &Path, entry: &SegmentEntry) -> Vec<PathBuf> {
+fn paths(folder: &Files, entry: &SegmentEntry) -> Vec<PathBuf> {
     let rows = std::iter::once((FileKind::Rows, entry.file));
     let tombstones = entry.tombstones.iter().map(|of| (FileKind::Tombstones, of.file));
     let indexes = entry.indexes.iter().map(|index| (FileKind::Index, index.file));
     let scalars = entry.scalar_indexes.iter().map(|file| (FileKind::ScalarIndexes, *file));
     let files = rows.chain(tombstones).chain(indexes).chain(scalars);
-    files.map(|(kind, file)| file_path(dir, kind, file)).collect()
+    files.map(|(kind, file)| folder.path(kind, file)).collect()
 }

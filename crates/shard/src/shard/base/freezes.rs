@@ -1,14 +1,17 @@
-//! Freezes of a replicated shard. Any replica may want one, and the leader proposes it.
+//! Freezes of the growing segment. In a replicated shard any replica may want one, and the leader
+//! proposes it.
 
+use super::Base;
 use super::Decision;
-use crate::shard::Shard;
 use crate::shard::asking::Request;
+use crate::shard::write::State;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
+use vicinal_storage::LogPosition;
 use vicinal_types::{Error, Result, SegmentId};
 
-/// The least pause before a wish is repeated. A commit usually takes far less.
+/// The least pause before a request for a freeze is repeated. A commit usually takes far less.
 const REPEAT_PAUSE: Duration = Duration::from_millis(200);
 
 /// A caller hears of a freeze that has not come within this time. That is several elections.
@@ -16,7 +19,7 @@ const PATIENCE: Duration = Duration::from_secs(15);
 
 /// A freeze that is wanted and not applied yet.
 #[derive(Debug)]
-pub(super) struct Wish {
+pub(super) struct WantedFreeze {
     segment: SegmentId,
     since: Instant,
     sent_at: Option<Instant>,
@@ -24,18 +27,18 @@ pub(super) struct Wish {
     is_under_way: Arc<AtomicBool>,
 }
 
-impl Shard {
+impl Base {
     /// Whether a freeze waits for the log. That never happens in a shard that is not replicated.
     ///
     /// # Errors
     /// `Unavailable` if it has waited for long. It is still wanted then.
-    pub fn is_freezing(&self) -> Result<bool> {
+    pub(crate) fn is_freezing(&self) -> Result<bool> {
         let growing = self.first_growing();
-        let wish = self.keeping.freeze.lock();
-        let Some(wish) = wish.as_ref().filter(|wish| wish.segment >= growing) else {
+        let wanted = self.wanted_freeze.lock();
+        let Some(wanted) = wanted.as_ref().filter(|wanted| wanted.segment >= growing) else {
             return Ok(false);
         };
-        let waited = self.clock.now().saturating_duration_since(wish.since);
+        let waited = self.clock.now().saturating_duration_since(wanted.since);
         if waited < PATIENCE {
             return Ok(true);
         }
@@ -65,25 +68,25 @@ impl Shard {
         }
     }
 
-    /// Takes over a follower's wish.
+    /// Takes over a follower's request for a freeze.
     pub(crate) fn freeze_for_follower(&self, segment: SegmentId) -> Result<()> {
         self.check_leads().map(|()| self.want_freeze(segment))
     }
 
     /// Wants a segment to be frozen, until it is.
     pub(crate) fn want_freeze(&self, segment: SegmentId) {
-        let mut wish = self.keeping.freeze.lock();
-        if wish.as_ref().is_none_or(|wish| wish.segment < segment) {
+        let mut wanted = self.wanted_freeze.lock();
+        if wanted.as_ref().is_none_or(|wanted| wanted.segment < segment) {
             let (since, is_under_way) = (self.clock.now(), Arc::default());
-            *wish = Some(Wish { segment, since, sent_at: None, is_under_way });
+            *wanted = Some(WantedFreeze { segment, since, sent_at: None, is_under_way });
         }
-        drop(wish);
+        drop(wanted);
         self.repeat_freeze();
     }
 
     /// Proposes the freeze that is wanted, or asks the leader to. A failure is not looked at, since
-    /// the wish stays until the freeze is applied.
-    pub(super) fn repeat_freeze(&self) {
+    /// the freeze stays wanted until it is applied.
+    pub(crate) fn repeat_freeze(&self) {
         let Some(peers) = self.peers() else { return };
         let Some(leader) = peers.leader() else { return };
         let Some((segment, is_under_way)) = self.due_freeze() else { return };
@@ -102,14 +105,35 @@ impl Shard {
 
     fn due_freeze(&self) -> Option<(SegmentId, Arc<AtomicBool>)> {
         let (growing, now) = (self.first_growing(), self.clock.now());
-        let mut wish = self.keeping.freeze.lock();
-        wish.take_if(|wish| wish.segment < growing);
-        let wish = wish.as_mut()?;
-        let is_early = wish.sent_at.is_some_and(|at| now < at + REPEAT_PAUSE);
-        if is_early || wish.is_under_way.swap(true, Ordering::AcqRel) {
+        let mut wanted = self.wanted_freeze.lock();
+        wanted.take_if(|wanted| wanted.segment < growing);
+        let wanted = wanted.as_mut()?;
+        let is_early = wanted.sent_at.is_some_and(|at| now < at + REPEAT_PAUSE);
+        if is_early || wanted.is_under_way.swap(true, Ordering::AcqRel) {
             return None;
         }
-        wish.sent_at = Some(now);
-        Some((wish.segment, Arc::clone(&wish.is_under_way)))
+        wanted.sent_at = Some(now);
+        Some((wanted.segment, Arc::clone(&wanted.is_under_way)))
+    }
+
+    /// Freezes the growing segment, whatever its size. A replicated shard only asks its log to, see
+    /// [`is_freezing`](Self::is_freezing).
+    pub(crate) fn freeze(&self) {
+        self.freeze_if(|state| state.first_change.is_some());
+    }
+
+    /// Freezes if the state says so. Returns the applied position, which the freeze will cover.
+    pub(crate) fn freeze_if(&self, is_due: impl Fn(&State) -> bool) -> Option<LogPosition> {
+        let mut state = self.state.write();
+        let applied = is_due(&state).then_some(state.applied)?;
+        if self.peers().is_none() {
+            state.freeze();
+            self.publish(&mut state);
+        } else {
+            let segment = state.first_growing();
+            drop(state);
+            self.want_freeze(segment);
+        }
+        Some(applied)
     }
 }

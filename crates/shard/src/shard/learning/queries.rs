@@ -3,7 +3,7 @@
 //! The queries are rerun to learn the recall of searches, and are used in index trials. They are
 //! kept only in memory, so a restart forgets them.
 
-use crate::shard::Shard;
+use super::Learning;
 use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ const LOOKED_AT_ONE_IN: u64 = 64;
 
 /// The queries of a shard.
 #[derive(Debug, Default)]
-pub(crate) struct Recorded {
+pub(super) struct Recorded {
     /// Queries without a filter.
     plain: Queries,
     /// Queries with frequent filters.
@@ -35,7 +35,7 @@ pub(crate) struct Recorded {
 
 /// Queries of one kind, without duplicates.
 #[derive(Debug, Default)]
-pub(crate) struct Queries {
+pub(super) struct Queries {
     seen: AtomicU64,
     /// Rank: a leaf.
     kept: Mutex<Kept>,
@@ -87,14 +87,14 @@ impl RecordedQuery {
 
 /// The rows that a query searched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Scope {
+pub(super) enum Scope {
     AllRows,
     Filtered,
 }
 
 impl Recorded {
     /// The filtered or the unfiltered queries.
-    pub(crate) fn queries(&self, scope: Scope) -> &Queries {
+    pub(super) fn queries(&self, scope: Scope) -> &Queries {
         match scope {
             Scope::AllRows => &self.plain,
             Scope::Filtered => &self.filtered,
@@ -116,7 +116,7 @@ impl Queries {
     }
 
     /// The number of a column's first query at or after `from`.
-    pub(crate) fn next(&self, column: ColumnId, from: u64) -> Option<u64> {
+    pub(super) fn next(&self, column: ColumnId, from: u64) -> Option<u64> {
         let kept = self.kept.lock();
         let next = kept.from(from).find(|(_, query)| query.column == column);
         next.map(|(number, _)| number)
@@ -124,7 +124,7 @@ impl Queries {
 
     /// A column's first query at or after `from`, and the following ones with the same column and
     /// filter, up to `most`. Empty if the query was dropped meanwhile.
-    pub(crate) fn alike(
+    pub(super) fn alike(
         &self,
         column: ColumnId,
         from: u64,
@@ -139,11 +139,7 @@ impl Queries {
     }
 
     /// The queries on a column with the given filter.
-    pub(crate) fn by(
-        &self,
-        column: ColumnId,
-        filter: &Arc<CompiledFilter>,
-    ) -> Vec<Arc<RecordedQuery>> {
+    fn by(&self, column: ColumnId, filter: &Arc<CompiledFilter>) -> Vec<Arc<RecordedQuery>> {
         let kept = self.kept.lock();
         let is_it = |query: &&Arc<RecordedQuery>| query.is_of((column, query.k, Some(filter)));
         kept.queries.iter().filter(is_it).cloned().collect()
@@ -182,7 +178,7 @@ impl Kept {
     }
 }
 
-impl Shard {
+impl Learning {
     /// Records some or all queries of a search with a recall target. Each has `row_bytes` bytes.
     pub fn record(&self, asked: AskedFor<'_>, worth: Worth, vectors: &[u8], row_bytes: usize) {
         let scope = if asked.2.is_some() { Scope::Filtered } else { Scope::AllRows };
@@ -203,6 +199,15 @@ impl Shard {
     /// Bytes of the queries that are remembered.
     pub(crate) fn recorded_bytes(&self) -> usize {
         self.recorded.plain.bytes() + self.recorded.filtered.bytes()
+    }
+
+    /// The recent queries on a column with this filter.
+    pub(crate) fn recorded_with(
+        &self,
+        column: ColumnId,
+        filter: &Arc<CompiledFilter>,
+    ) -> Vec<Arc<RecordedQuery>> {
+        self.recorded.filtered.by(column, filter)
     }
 }
 

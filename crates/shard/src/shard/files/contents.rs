@@ -1,0 +1,94 @@
+//! Writes and opens the files of rows, tombstones, request ids and indexes.
+//!
+//! A file that is written here is durable, but no manifest names it yet.
+
+use super::Files;
+use super::load::open_index;
+use super::manifest::{FileKind, TombstonesEntry};
+use crate::shard::write::Remembered;
+use std::sync::Arc;
+use vicinal_index::Index;
+use vicinal_segment::{
+    Dropped, Rows, ScalarIndexes, SealedView, SegmentFile, SegmentPart, Tombstone, VectorPart,
+    write_segment, write_tombstones,
+};
+use vicinal_storage::SectionWriter;
+use vicinal_types::{Result, Schema, SegmentId};
+
+impl Files {
+    /// Writes the rows of a segment into the file of this number.
+    pub(crate) fn write_rows(
+        &self,
+        file: u64,
+        parts: &[SegmentPart<'_>],
+        schema: &Schema,
+        dropped: Dropped<'_>,
+    ) -> Result<()> {
+        write_segment(&self.disk, &self.path(FileKind::Rows, file), file, parts, schema, dropped)?;
+        Ok(())
+    }
+
+    pub(crate) fn open_rows(
+        &self,
+        file: u64,
+        id: SegmentId,
+        schema: &Schema,
+    ) -> Result<SegmentFile> {
+        let path = self.path(FileKind::Rows, file);
+        SegmentFile::open(&*self.disk, &path, file, (self.base.group, id), schema)
+    }
+
+    pub(crate) fn write_tombstones(&self, tombstones: &[Tombstone]) -> Result<TombstonesEntry> {
+        let file = self.take_file();
+        write_tombstones(&self.disk, &self.path(FileKind::Tombstones, file), file, tombstones)?;
+        Ok(TombstonesEntry { file, count: tombstones.len() as u64 })
+    }
+
+    /// Writes the outcomes of recent requests. Returns the file's number.
+    pub(crate) fn write_requests(&self, requests: &Remembered) -> Result<u64> {
+        let file = self.take_file();
+        requests.write(&self.disk, &self.path(FileKind::Requests, file), file)?;
+        Ok(file)
+    }
+
+    /// Writes a vector index. Returns the file's number.
+    pub(crate) fn write_index(&self, index: &Index) -> Result<u64> {
+        let file = self.take_file();
+        let path = self.path(FileKind::Index, file);
+        let mut writer = SectionWriter::create(Arc::clone(&self.disk), &path, file)?;
+        for (kind, version, bytes) in index.sections() {
+            writer.section(kind, version, &bytes)?;
+        }
+        writer.finish()?;
+        Ok(file)
+    }
+
+    /// Opens a vector index over the vectors it was built for. Also returns the file's bytes.
+    pub(crate) fn open_index(&self, file: u64, part: &VectorPart) -> Result<(Index, u64)> {
+        open_index(&*self.disk, &self.path(FileKind::Index, file), file, part)
+    }
+
+    /// Writes the scalar indexes that a schema declares. Returns the file's number, unless the
+    /// segment needs none.
+    pub(crate) fn write_scalar_indexes(
+        &self,
+        view: &SealedView,
+        schema: &Schema,
+    ) -> Result<Option<u64>> {
+        let (file, rows, cancel) = (self.take_file(), &view.file.rows, &self.base.cancel);
+        let path = self.path(FileKind::ScalarIndexes, file);
+        let is_written =
+            view.scalar_indexes.write(&self.disk, &path, file, rows, schema, cancel)?;
+        Ok(is_written.then_some(file))
+    }
+
+    pub(crate) fn open_scalar_indexes(
+        &self,
+        file: u64,
+        rows: &Rows,
+        schema: &Schema,
+    ) -> Result<ScalarIndexes> {
+        let path = self.path(FileKind::ScalarIndexes, file);
+        ScalarIndexes::open(&*self.disk, &path, file, rows, schema)
+    }
+}
