@@ -77,14 +77,14 @@ upgrade-check: deps ## Upgrades three nodes under load from OLD=PROGRAM, goes ba
 	OLD='$(abspath $(OLD))' $(TESTS) --workspace --test e2e -- --nocapture rolling_upgrade
 
 crash: deps ## Crashes at every disk call, prints the counts, looks for bugs planted on purpose
-	$(TESTS) --workspace --test engine -- --nocapture crash::points crash::seeded
+	$(TESTS) --workspace --test engine -- --nocapture crash::points crash::planted
 
 SIMULATED := $(if $(filter engine,$(ONLY)),,--test cluster-tests) $(if $(filter cluster,$(ONLY)),,--test engine)
 
 sim: deps ## Simulates clusters and engines: SEED= SEEDS= MINUTES= ONLY=cluster|engine TRACE=1 BUGS=all
 	@case '$(ONLY)' in '' | cluster | engine) ;; *) echo 'ONLY is cluster or engine' >&2; exit 2 ;; esac
 	VICINAL_SIM_SEED=$(SEED) VICINAL_SIM_SEEDS=$(SEEDS) VICINAL_SIM_MINUTES=$(MINUTES) VICINAL_SIM_TRACE=$(TRACE) \
-		$(TESTS) --workspace $(SIMULATED) -- --nocapture --test-threads=1 $(if $(BUGS),seeded,seeds_find_nothing)
+		$(TESTS) --workspace $(SIMULATED) -- --nocapture --test-threads=1 $(if $(BUGS),planted,seeds_find_nothing)
 
 fuzz: deps ## Looks for stored bytes that break a decoder, FUZZ_SECONDS=60 for each target
 	tests/fuzz/run.sh $(or $(FUZZ_SECONDS),60)

@@ -309,7 +309,7 @@ impl Replica {
     fn seed_election_timeout(&mut self) {
         let raft = &mut self.raw.raft;
         let own = mix(raft.id) ^ mix(self.group.0).rotate_left(1);
-        let spread = mix(self.options.seed ^ own ^ raft.term) % ELECTION_TICKS as u64;
+        let spread = mix(self.options.random_seed ^ own ^ raft.term) % ELECTION_TICKS as u64;
         let spread = usize::try_from(spread).expect("a remainder of a usize is one");
         raft.set_randomized_election_timeout(ELECTION_TICKS + spread);
     }

@@ -43,7 +43,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 use vicinal_cluster::{Committed, GroupStart, Node, Origin};
-use vicinal_shard::command::{Need, decode_text, format};
+use vicinal_shard::command::{NeededLevel, decode_text, format};
 use vicinal_shard::{Background, Shard};
 use vicinal_storage::{Disk, LogPosition, ManifestStore};
 use vicinal_types::{Clock, ErrorKind, GroupId, ReplicaId, Result};
@@ -196,7 +196,7 @@ impl Catalogue {
 
     /// Refuses a shard's command that needs more than the level in force.
     pub(crate) fn check_level(&self, command: &[u8]) -> Result<()> {
-        Need::of_rows(command).check(self.level.load(Ordering::Acquire))
+        NeededLevel::of_rows(command).check(self.level.load(Ordering::Acquire))
     }
 
     /// All shards that are open.

@@ -104,7 +104,7 @@ struct Inner {
 #[derive(Default)]
 struct State {
     /// The waiting searches of each pool.
-    lanes: Vec<BTreeMap<Turn, Waiting>>,
+    queues: Vec<BTreeMap<Turn, Waiting>>,
     /// The queue positions of searches with a deadline, keyed by deadline and number.
     deadlines: BTreeMap<(Instant, u64), (usize, Turn)>,
     tenants: HashMap<Arc<str>, Account>,
@@ -141,7 +141,7 @@ impl Admission {
     /// pools.
     pub fn new(limit: Duration, threads: usize, pools: usize) -> Self {
         let state = State {
-            lanes: (0..pools).map(|_| BTreeMap::new()).collect(),
+            queues: (0..pools).map(|_| BTreeMap::new()).collect(),
             tenants_max: TENANTS_KEPT,
             ..State::default()
         };
@@ -204,13 +204,13 @@ impl Admission {
         if let Some(deadline) = cancel.deadline() {
             state.deadlines.insert((deadline, number), (pool, turn));
         }
-        state.lanes[pool].insert(turn, Waiting { job: Box::new(job), permit, cancel });
+        state.queues[pool].insert(turn, Waiting { job: Box::new(job), permit, cancel });
     }
 
     /// Runs the next search of a pool, if one is waiting.
     pub fn run_next(&self, pool: usize) {
         let mut state = self.inner.state.lock();
-        let Some(((begins, number), next)) = state.lanes[pool].pop_first() else { return };
+        let Some(((begins, number), next)) = state.queues[pool].pop_first() else { return };
         if let Some(deadline) = next.cancel.deadline() {
             state.deadlines.remove(&(deadline, number));
         }
@@ -223,7 +223,7 @@ impl Admission {
     pub fn stats(&self) -> AdmissionStats {
         let state = self.inner.state.lock();
         AdmissionStats {
-            waiting: state.lanes.iter().map(|lane| lane.len() as u64).sum(),
+            waiting: state.queues.iter().map(|queue| queue.len() as u64).sum(),
             nanos: state.nanos,
             limit_nanos: self.inner.limit_nanos,
             refused: state.refused,
@@ -259,10 +259,10 @@ impl State {
         let mut late = Vec::new();
         while let Some(first) = self.deadlines.first_entry() {
             let (pool, turn) = *first.get();
-            let waiting = self.lanes[pool].get(&turn);
+            let waiting = self.queues[pool].get(&turn);
             let Some(stopped) = waiting.and_then(|of| of.cancel.check().err()) else { break };
             first.remove();
-            late.extend(self.lanes[pool].remove(&turn).map(|waiting| (waiting, stopped)));
+            late.extend(self.queues[pool].remove(&turn).map(|waiting| (waiting, stopped)));
         }
         late
     }

@@ -41,7 +41,7 @@ pub enum JobKind {
 
 /// Where an index is built.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Lane {
+pub(crate) enum BuildPlace {
     /// In queue order, on the build pool.
     Queue,
     /// On separate threads, because another collection occupies the queue. At most one such build
@@ -225,33 +225,33 @@ impl Background {
         &self.builders
     }
 
-    /// The lane for a shard's next build, given the lane of its current builds. `None` means that
+    /// The place for a shard's next build, given the place of its current builds. `None` means that
     /// the shard must ask again later.
-    pub(crate) fn lane(&self, under_way: Option<Lane>) -> Option<Lane> {
+    pub(crate) fn build_place(&self, under_way: Option<BuildPlace>) -> Option<BuildPlace> {
         match under_way {
-            Some(Lane::Side) => None,
-            None if jobs(&self.builders) > 0 => Some(Lane::Side),
-            Some(Lane::Queue) | None => Some(Lane::Queue),
+            Some(BuildPlace::Side) => None,
+            None if jobs(&self.builders) > 0 => Some(BuildPlace::Side),
+            Some(BuildPlace::Queue) | None => Some(BuildPlace::Queue),
         }
     }
 
     /// Starts a build if there is room for it. Returns whether it did.
     pub(crate) fn start_build(
         &self,
-        lane: Lane,
+        place: BuildPlace,
         work: WorkBytes,
         build: impl FnOnce(&rayon::ThreadPool) + Send + 'static,
     ) -> bool {
-        let (workers, share) = match lane {
-            Lane::Queue => (&self.builders, self.work.take(work)),
-            Lane::Side if jobs(&self.side_builders) < SIDE_BUILDS => {
+        let (workers, share) = match place {
+            BuildPlace::Queue => (&self.builders, self.work.take(work)),
+            BuildPlace::Side if jobs(&self.side_builders) < SIDE_BUILDS => {
                 (&self.side_builders, self.work.take_beside(work))
             }
-            Lane::Side => (&self.side_builders, self.work.take(work)),
+            BuildPlace::Side => (&self.side_builders, self.work.take(work)),
         };
         let (Some(share), pools) = (share, Arc::clone(&self.pools)) else { return false };
         let job = move || {
-            let own = (lane == Lane::Side).then(|| pools.another_build()).transpose();
+            let own = (place == BuildPlace::Side).then(|| pools.another_build()).transpose();
             let own =
                 own.inspect_err(|error| tracing::warn!("builds share their threads: {error}"));
             build(own.ok().flatten().as_deref().unwrap_or(pools.build()));

@@ -14,7 +14,7 @@ pub(crate) use filter::decode_filter;
 pub use filter::encode_delete_where;
 pub(crate) use guard::{Guard, decode_guard};
 pub use guard::{expired, guard_parts, living, living_parts};
-pub use need::Need;
+pub use need::NeededLevel;
 pub(crate) use nulls::NullVectors;
 pub use update::{CheckedUpdate, encode_update};
 pub(crate) use update::{Updated, UpdatedRows, decode_update};

@@ -5,15 +5,15 @@
 //! a device. Index builds use devices for the steps that are faster there.
 
 mod builds;
-mod lane;
 mod lists;
+mod queue;
 mod residence;
 
-pub use lane::{Answer, Job};
 pub use lists::Probes;
+pub use queue::{Answer, Job};
 
-use lane::{Gathered, Lane, Returned, nanos};
 use parking_lot::{Condvar, Mutex, MutexGuard};
+use queue::{DeviceQueue, Gathered, Returned, nanos};
 use residence::{Held, Residence};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -59,7 +59,7 @@ pub struct DeviceFigures {
 #[derive(Clone, Debug)]
 pub struct Offer {
     /// The number of the device.
-    pub lane: usize,
+    pub device: usize,
     /// The predicted time by the number of queries.
     pub pace: Line,
     /// The lists that the device would probe. `None` means all rows.
@@ -75,7 +75,7 @@ pub struct Devices {
     /// Admission control for searches on the CPU.
     admission: Admission,
     /// One for each device.
-    lanes: Vec<Lane>,
+    queues: Vec<DeviceQueue>,
     residence: Residence,
     /// Whether a device has kept a build waiting too long. If so, builds no longer use any device.
     hangs: AtomicBool,
@@ -109,7 +109,7 @@ impl Devices {
         let count = accelerator.devices().len();
         let devices = Arc::new(Self {
             accelerator,
-            lanes: (0..count).map(|_| Lane::new(options, Arc::clone(&clock))).collect(),
+            queues: (0..count).map(|_| DeviceQueue::new(options, Arc::clone(&clock))).collect(),
             clock,
             admission,
             residence: Residence::default(),
@@ -118,9 +118,10 @@ impl Devices {
             stopped: Condvar::new(),
             threads: Mutex::default(),
         });
-        let started = (0..count).try_for_each(|lane| {
-            devices.spawn(format!("gpu-{lane}"), move |devices| devices.run(lane))?;
-            devices.spawn(format!("gpu-watch-{lane}"), move |devices| devices.lanes[lane].watch())
+        let started = (0..count).try_for_each(|device| {
+            devices.spawn(format!("gpu-{device}"), move |devices| devices.run(device))?;
+            devices
+                .spawn(format!("gpu-watch-{device}"), move |devices| devices.queues[device].watch())
         });
         started.and_then(|()| devices.spawn("gpu-load".to_owned(), Self::load)).map_err(
             |error| {
@@ -146,7 +147,7 @@ impl Devices {
     pub fn stop(&self) {
         *self.is_stopping.lock() = true;
         self.stopped.notify_all();
-        self.lanes.iter().for_each(Lane::close);
+        self.queues.iter().for_each(DeviceQueue::close);
         let latest = self.clock.now() + CLOSE_MAX;
         for thread in self.threads.lock().drain(..) {
             while !thread.is_finished() && self.clock.now() < latest {
@@ -162,13 +163,13 @@ impl Devices {
 
     /// The number of devices.
     pub fn count(&self) -> usize {
-        self.lanes.len()
+        self.queues.len()
     }
 
     /// The state and queue length of each device.
     pub fn figures(&self) -> Vec<DeviceFigures> {
         let states = self.accelerator.devices().into_iter();
-        let waiting = self.lanes.iter().map(|lane| lane.queries_waiting() as u64);
+        let waiting = self.queues.iter().map(|queue| queue.queries_waiting() as u64);
         let figures = states.zip(waiting);
         figures.map(|(state, queries_waiting)| DeviceFigures { state, queries_waiting }).collect()
     }
@@ -199,23 +200,23 @@ impl Devices {
         let bytes = |rows: &Vectors| self.accelerator.bytes(rows);
         let held = self.residence.ask(file, column, cpu_nanos, probes.as_ref(), bytes)?;
         let (pace, probes) = held.soonest(probes, queries);
-        let (rows, lane) = (&held.rows, held.lane);
+        let (rows, device) = (&held.rows, held.device);
         let nanos =
-            self.lanes[lane].nanos_until_done((rows, allowed, probes.as_ref()), pace, queries);
-        Some(Offer { lane, pace, probes, nanos })
+            self.queues[device].nanos_until_done((rows, allowed, probes.as_ref()), pace, queries);
+        Some(Offer { device, pace, probes, nanos })
     }
 
     /// Queues a job on a device. Hands it back at once if the queue is full.
-    pub fn push(&self, lane: usize, job: Job) {
-        self.lanes[lane].push(job);
+    pub fn push(&self, device: usize, job: Job) {
+        self.queues[device].push(job);
     }
 
     /// Runs the batches of a device.
-    fn run(&self, lane: usize) {
-        let lane = &self.lanes[lane];
-        while let Some(gathered) = lane.next() {
+    fn run(&self, device: usize) {
+        let queue = &self.queues[device];
+        while let Some(gathered) = queue.next() {
             let found = self.search(&gathered);
-            let jobs = lane.end();
+            let jobs = queue.end();
             match found {
                 Ok(found) => {
                     let mut found = found.into_iter();
@@ -307,7 +308,7 @@ impl Devices {
     /// needs them, and measures the time of a batch.
     fn hold(&self, rows: &Vectors) -> Result<Held, AcceleratorError> {
         self.accelerator.load(rows)?;
-        let lane = self.accelerator.home(rows).ok_or(AcceleratorError::NotResident)?;
+        let device = self.accelerator.home(rows).ok_or(AcceleratorError::NotResident)?;
         let row_bytes = rows.vector_type().row_bytes();
         let timed = |queries: usize| {
             let queries = &rows.bytes()[..queries * row_bytes];
@@ -318,8 +319,8 @@ impl Devices {
         let (one, all) = (timed(1.min(many))?, timed(many)?);
         let unit_nanos = (all - one).max(0.0) / many.max(2) as f64;
         let pace = Line { base_nanos: (one - unit_nanos).max(0.0), unit_nanos };
-        tracing::debug!(lane, rows = rows.len(), ?pace, "rows are on a device");
-        Ok(Held { rows: rows.clone(), lane, pace, lists: None })
+        tracing::debug!(lane = device, rows = rows.len(), ?pace, "rows are on a device");
+        Ok(Held { rows: rows.clone(), device, pace, lists: None })
     }
 
     /// Runs a search twice and returns the time of the second run.

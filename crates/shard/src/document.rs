@@ -52,11 +52,11 @@ struct Head {
     #[serde(default)]
     version: u32,
     #[serde(default)]
-    needs: Vec<Need>,
+    needs: Vec<NeededFeature>,
 }
 
 #[derive(Deserialize)]
-struct Need {
+struct NeededFeature {
     /// The feature's name, in plain words.
     feature: String,
     /// The first version of Vicinal that has it.
@@ -97,7 +97,7 @@ pub fn check_document(name: &str, bytes: &[u8]) -> Result<()> {
     let missing =
         head.needs.iter().filter(|need| FEATURES.iter().all(|own| own.feature != need.feature));
     let missing: Vec<String> = missing
-        .map(|Need { feature, since }| {
+        .map(|NeededFeature { feature, since }| {
             format!("{feature}, which Vicinal has since version {since}")
         })
         .collect();
@@ -122,7 +122,7 @@ fn unreadable(name: &str, error: serde_json::Error) -> Error {
 
 /// The `needs` of a shard's manifest, as whether they name [`LONG_TEXTS`].
 pub(crate) mod long_texts {
-    use super::{LONG_TEXTS, Need};
+    use super::{LONG_TEXTS, NeededFeature};
     use serde::{Deserialize as _, Deserializer, Serializer};
 
     pub(crate) fn serialize<S: Serializer>(is_needed: &bool, to: S) -> Result<S::Ok, S::Error> {
@@ -130,7 +130,9 @@ pub(crate) mod long_texts {
     }
 
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<bool, D::Error> {
-        Ok(Vec::<Need>::deserialize(from)?.iter().any(|need| need.feature == LONG_TEXTS.feature))
+        Ok(Vec::<NeededFeature>::deserialize(from)?
+            .iter()
+            .any(|need| need.feature == LONG_TEXTS.feature))
     }
 }
 

@@ -236,7 +236,7 @@ impl Shard {
     }
 
     /// Whether it has ever been given a text that needs [a later feature
-    /// level](crate::command::Need::LONG_TEXTS).
+    /// level](crate::command::NeededLevel::LONG_TEXTS).
     pub fn has_long_texts(&self) -> bool {
         self.has_long_texts.load(Ordering::Acquire)
     }

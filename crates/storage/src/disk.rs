@@ -12,9 +12,9 @@ mod conformance;
 mod file;
 #[expect(unsafe_code, reason = "memory maps; the module gives the reasons")]
 mod mmap;
+pub(crate) mod planted;
 mod probe;
 mod replace;
-pub(crate) mod seeded;
 mod sim;
 mod spare;
 mod whole;

@@ -48,7 +48,7 @@ mod log;
 mod manifest;
 mod segment;
 
-pub use disk::seeded::Bug;
+pub use disk::planted::Bug;
 pub use disk::{
     DirLock, Disk, DiskCall, DiskFile, DiskImage, Failure, FileDisk, LOCK_FILE, LockError,
     ProbeError, ReplaceError, SimDisk, SpareDisk, Survivors, WholeFileDisk, advise_scattered,

@@ -123,7 +123,7 @@ impl Host {
         let options = NodeOptions {
             peering: Some(Peering { cluster: [7; 16], incarnation: self.incarnation, transport }),
             threads: Threads::ByHand,
-            seed: rng.random(),
+            random_seed: rng.random(),
             commit_bytes_max,
             follower_bytes_max,
             ..NodeOptions::new(self.id)

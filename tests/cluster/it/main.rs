@@ -36,7 +36,7 @@ fn a_seed_repeats_exactly() {
 }
 
 #[test]
-fn every_seeded_bug_is_found() {
+fn every_planted_bug_is_found() {
     let missed = vicinal_storage::Bug::OF_CLUSTERS.into_iter().filter(|bug| {
         let plant = |disk: &SimDisk| disk.plant(Some(*bug));
         let run = |seed, trace: &mut _| World::run(seed, trace, &plant);

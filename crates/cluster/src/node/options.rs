@@ -16,8 +16,8 @@ pub struct NodeOptions {
     /// The length of raft's logical tick. Heartbeats are 2 apart, and elections begin after 12 to
     /// 24 without one.
     pub tick: Duration,
-    /// Seed for the random election timeouts.
-    pub seed: u64,
+    /// The random seed of the election timeouts.
+    pub random_seed: u64,
     /// Maximum number of commands in flight per group.
     pub proposals_waiting_max: usize,
     /// Maximum bytes of commands in flight across all groups.
@@ -41,7 +41,7 @@ impl NodeOptions {
             peering: None,
             threads: Threads::Own,
             tick: Duration::from_millis(50),
-            seed: 0,
+            random_seed: 0,
             proposals_waiting_max: limits::PROPOSALS_WAITING_MAX,
             proposal_bytes_waiting_max: limits::PROPOSAL_BYTES_WAITING_MAX,
             commit_bytes_max: 8 * 1024 * 1024,

@@ -36,8 +36,8 @@ pub(crate) struct ReplicaOptions {
     pub(crate) node: NodeId,
     /// The length of a tick.
     pub(crate) tick: Duration,
-    /// Seed for the random election timeouts.
-    pub(crate) seed: u64,
+    /// The random seed of the election timeouts.
+    pub(crate) random_seed: u64,
     /// Maximum bytes of committed entries returned at once. At least one entry is returned.
     pub(crate) commit_bytes_max: u64,
 }

@@ -22,11 +22,11 @@ fn log() -> SharedLog {
     Arc::new(Mutex::new(log))
 }
 
-fn options(seed: u64) -> ReplicaOptions {
+fn options(random_seed: u64) -> ReplicaOptions {
     ReplicaOptions {
         node: NodeId(1),
         tick: Duration::from_millis(50),
-        seed,
+        random_seed,
         commit_bytes_max: 1024,
     }
 }
@@ -39,10 +39,10 @@ fn alone(log: &SharedLog) -> Replica {
     Replica::new(&GroupStart::empty(GROUP), options(1), Arc::clone(log)).expect("fits")
 }
 
-fn one_of_three(log: &SharedLog, seed: u64) -> Replica {
+fn one_of_three(log: &SharedLog, random_seed: u64) -> Replica {
     let origin = Origin::Founder((1..=3).map(member).collect());
     let start = GroupStart { origin, ..GroupStart::empty(GROUP) };
-    Replica::new(&start, options(seed), Arc::clone(log)).expect("fits")
+    Replica::new(&start, options(random_seed), Arc::clone(log)).expect("fits")
 }
 
 /// Half a round, and the entries that it hands out.

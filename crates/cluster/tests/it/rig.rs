@@ -94,7 +94,7 @@ pub(crate) fn start_with(
     disk: &SimDisk,
     change: impl FnOnce(&mut NodeOptions),
 ) -> Result<Node<Counter>, LogError> {
-    let mut options = NodeOptions { seed: 1, ..NodeOptions::new(NodeId(1)) };
+    let mut options = NodeOptions { random_seed: 1, ..NodeOptions::new(NodeId(1)) };
     change(&mut options);
     let log = open_log(disk)?;
     Ok(Node::start(options, log, Arc::new(SystemClock)).expect("threads"))

@@ -2,7 +2,7 @@
 
 use crate::catalogue::CatalogueCommand;
 use crate::engine::Engine;
-use vicinal_shard::command::Need;
+use vicinal_shard::command::NeededLevel;
 use vicinal_shard::command::format::FEATURE_LEVEL;
 use vicinal_types::{Error, NodeId, Result};
 
@@ -46,7 +46,8 @@ impl Engine {
         }
         if self.level().held != Some(level) {
             let is_long = self.catalogue().shards().iter().any(|shard| shard.has_long_texts());
-            let of_rows = if is_long { Need::LONG_TEXTS.level } else { Need::ROWS_LEVEL_MAX };
+            let of_rows =
+                if is_long { NeededLevel::LONG_TEXTS.level } else { NeededLevel::ROWS_LEVEL_MAX };
             self.change(CatalogueCommand::HoldLevel { level, of_rows }, None)?;
         }
         // An earlier release cannot replay this command, so the documents must have it.

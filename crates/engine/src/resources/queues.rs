@@ -83,7 +83,7 @@ impl Queues {
         run: impl FnOnce(Permit, Done<T>) + Send + 'static,
     ) {
         let Ticket { collection, quotas, stopwatch, nanos, pool, cancel } = ticket;
-        let (admission, lane) = match pool {
+        let (admission, queue) = match pool {
             Pool::Search(node) => {
                 (self.searches.clone(), node.unwrap_or_else(|| self.pools.next_node()))
             }
@@ -92,7 +92,7 @@ impl Queues {
         match admission.enter(&quotas.tenant(&collection), Duration::from_nanos(nanos)) {
             Err(overloaded) => done(Err(overloaded.into())),
             Ok(permit) => {
-                admission.queue(lane, permit, cancel, move |turn| match turn {
+                admission.queue(queue, permit, cancel, move |turn| match turn {
                     Ok(permit) => {
                         if let Some(stopwatch) = stopwatch {
                             stopwatch.lap(Phase::Wait);
@@ -101,9 +101,9 @@ impl Queues {
                     }
                     Err(stopped) => done(Err(stopped.into())),
                 });
-                let turn = move || admission.run_next(lane);
+                let turn = move || admission.run_next(queue);
                 match pool {
-                    Pool::Search(_) => self.pools.spawn_search_on(lane, turn),
+                    Pool::Search(_) => self.pools.spawn_search_on(queue, turn),
                     Pool::Read => self.pools.spawn_read(turn),
                 }
             }

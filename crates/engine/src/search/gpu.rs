@@ -65,8 +65,8 @@ impl Plan {
                 devices.offer(&sealed.file, self.column, allowed, probes, count, nanos_of_all);
             // One query's search of a segment is not split among threads.
             let by_cpu = all.max(part.nanos as f64 * rounds);
-            if let Some(offer) = offer.filter(|offer| offer.nanos + given[offer.lane] < by_cpu) {
-                given[offer.lane] += offer.pace.nanos(queries);
+            if let Some(offer) = offer.filter(|offer| offer.nanos + given[offer.device] < by_cpu) {
+                given[offer.device] += offer.pace.nanos(queries);
                 rest_nanos = rest_nanos.saturating_sub(nanos);
                 shares.push((at, offer));
             }
@@ -149,7 +149,7 @@ impl SharedRun {
             cancel: plan.cancel.clone(),
             answer: Box::new(answer),
         };
-        devices.push(offer.lane, job);
+        devices.push(offer.device, job);
     }
 
     /// Compares a device's candidates exactly. The CPU searches again for the queries whose nearest

@@ -92,7 +92,7 @@ pub(crate) fn start_node(
     }
     let mut node_options = NodeOptions {
         threads,
-        seed: options.seed,
+        random_seed: options.seed,
         proposals_waiting_max: options.writes_waiting_max,
         proposal_bytes_waiting_max: options.write_bytes_waiting_max,
         follower_bytes_max: options.log_max_bytes / FOLLOWERS_PART,
@@ -118,8 +118,8 @@ pub(crate) fn start_node(
 
 /// Draws the number that tells this process from others on the same data.
 fn begin_process(options: &EngineOptions, identity: Identity) -> Result<Arc<Processes>> {
-    let seed = options.seed ^ options.clock.unix_micros();
-    let random = xxhash_rust::xxh3::xxh3_64_with_seed(&options.entropy, seed);
+    let random_seed = options.seed ^ options.clock.unix_micros();
+    let random = xxhash_rust::xxh3::xxh3_64_with_seed(&options.entropy, random_seed);
     let processes = Processes::new(identity.node_id, random);
     let (disk, directory) = (&*options.disk, &options.directory);
     if options.cluster.is_some() && outdated::is_marked(disk, directory, identity)? {

@@ -12,10 +12,10 @@ mod events;
 mod faults;
 mod findings;
 mod model;
+mod planted;
 mod reads;
 mod run;
 mod scripts;
-mod seeded;
 pub(crate) mod warnings;
 
 use run::Run;

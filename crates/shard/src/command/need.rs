@@ -8,7 +8,7 @@ use vicinal_types::{ColumnId, Error, Result};
 
 /// A feature and its level. Of two needs, the greater has the higher level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Need {
+pub struct NeededLevel {
     /// The feature level.
     pub level: u32,
     /// The feature, in the plural.
@@ -24,7 +24,7 @@ const OF_ROWS: [&str; 5] = [
     "rows without a vector",
 ];
 
-impl Need {
+impl NeededLevel {
     /// Values that exceed [`SHORT_STRING_BYTES_MAX`]. A shard records whether it has had any.
     pub const LONG_TEXTS: Self = Self { level: 9, feature: "texts of more than 64 KiB" };
 
@@ -63,5 +63,9 @@ pub(super) fn level_of_values(scalars: &[(ColumnId, ArrayRef)]) -> u32 {
                 && texts.offsets().lengths().enumerate().any(is_long)
         })
     };
-    if scalars.iter().any(|(_, values)| has_long_text(values)) { Need::LONG_TEXTS.level } else { 1 }
+    if scalars.iter().any(|(_, values)| has_long_text(values)) {
+        NeededLevel::LONG_TEXTS.level
+    } else {
+        1
+    }
 }

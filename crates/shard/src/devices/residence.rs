@@ -38,7 +38,7 @@ pub(super) struct Key(usize, ColumnId);
 pub(super) struct Held {
     pub(super) rows: Vectors,
     /// The number of the device.
-    pub(super) lane: usize,
+    pub(super) device: usize,
     /// The time of a batch as a function of its query count.
     pub(super) pace: Line,
     /// The index whose lists are also on the device, if any, and the cost of searching them.
@@ -88,7 +88,7 @@ struct Column {
     key: Key,
     bytes: u64,
     nanos: f64,
-    lane: Option<usize>,
+    device: Option<usize>,
 }
 
 /// A column worth copying, and the columns to evict for it.
@@ -140,7 +140,7 @@ impl Residence {
                 gone.extend(entry.held.take().map(|held| held.rows));
                 return false;
             }
-            entry.held.take_if(|held| home(&held.rows) != Some(held.lane));
+            entry.held.take_if(|held| home(&held.rows) != Some(held.device));
             entry.held.is_some() || entry.nanos > FORGOTTEN_NANOS
         });
         gone
@@ -155,7 +155,7 @@ impl Residence {
             key: *key,
             bytes: entry.bytes,
             nanos: entry.nanos,
-            lane: entry.held.as_ref().map(|held| held.lane),
+            device: entry.held.as_ref().map(|held| held.device),
         };
         let Move { load, evict } = choose(columns.map(column).collect(), free)?;
         let sealed = entries.get(&load)?.sealed.upgrade()?;
@@ -219,16 +219,16 @@ fn choose(mut columns: Vec<Column>, free: &[Option<u64>]) -> Option<Move> {
     let worth = |column: &Column| column.nanos / column.bytes.max(1) as f64;
     columns.sort_by(|a, b| worth(b).total_cmp(&worth(a)).then(a.key.cmp(&b.key)));
     let is_wanted = |column: &&Column| {
-        column.lane.is_none() && column.nanos > column.bytes as f64 * COPY_BYTE_NANOS
+        column.device.is_none() && column.nanos > column.bytes as f64 * COPY_BYTE_NANOS
     };
     columns.iter().filter(is_wanted).find_map(|wanted| {
-        let mut lanes: Vec<_> =
-            free.iter().enumerate().filter_map(|(lane, free)| Some((lane, (*free)?))).collect();
-        lanes.sort_by_key(|(_, free)| Reverse(*free));
-        lanes.into_iter().find_map(|(lane, mut room)| {
+        let mut devices: Vec<_> =
+            free.iter().enumerate().filter_map(|(device, free)| Some((device, (*free)?))).collect();
+        devices.sort_by_key(|(_, free)| Reverse(*free));
+        devices.into_iter().find_map(|(device, mut room)| {
             let mut evict = Vec::new();
             let mut lost = 0.0;
-            let held = columns.iter().rev().filter(|column| column.lane == Some(lane));
+            let held = columns.iter().rev().filter(|column| column.device == Some(device));
             for held in held {
                 if room >= wanted.bytes {
                     break;
@@ -249,7 +249,7 @@ mod tests {
 
     /// Bytes, nanoseconds and the device of each column.
     fn chosen(columns: &[(u64, f64, Option<usize>)], free: &[Option<u64>]) -> Option<Move> {
-        let column = |(at, &(bytes, nanos, lane))| Column { key: key(at), bytes, nanos, lane };
+        let column = |(at, &(bytes, nanos, device))| Column { key: key(at), bytes, nanos, device };
         choose(columns.iter().enumerate().map(column).collect(), free)
     }
 

@@ -10,10 +10,10 @@ mod lending;
 mod load;
 mod manifest;
 mod pins;
+mod planted_bugs;
 mod remote;
 mod restore;
 mod retired;
-mod seeded_bugs;
 mod verification;
 
 pub(crate) use folder::{SEED_DIRECTORY, remove_folder};
@@ -27,10 +27,10 @@ pub(crate) use manifest::{
     Body, COUNTER_BITS, FileKind, IndexEntry, Manifest, SegmentEntry, TombstonesEntry, is_index,
 };
 pub use pins::PinnedShard;
+pub(crate) use planted_bugs::misopen;
 pub use remote::{RemotePin, RemoteShard};
 pub(crate) use restore::decode_state;
 pub use restore::{check_staged, install, is_of_long_texts, is_of_replicas, staged_names};
-pub(crate) use seeded_bugs::misopen;
 pub use verification::ShardFiles;
 
 use super::base::Base;

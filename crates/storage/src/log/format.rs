@@ -260,7 +260,7 @@ fn fields(kind: Kind, record: &[u8]) -> Record<'_> {
     }
 }
 
-/// [`decode`] with a seeded bug: it ignores a wrong checksum.
+/// [`decode`] with a planted bug: it ignores a wrong checksum.
 pub(super) fn decode_unchecked(bytes: &[u8], file: u32, offset: u64) -> Seen<'_> {
     let seen = decode(bytes, file, offset);
     let (Seen::Bad(Bad::Checksum { .. }), Some(claim)) = (seen, claim(bytes)) else {

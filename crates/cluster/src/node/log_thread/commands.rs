@@ -88,7 +88,7 @@ impl<S: StateMachine> LogThread<S> {
         let options = ReplicaOptions {
             node: self.options.node,
             tick: self.options.tick,
-            seed: self.options.seed,
+            random_seed: self.options.random_seed,
             commit_bytes_max: self.options.commit_bytes_max as u64,
         };
         let log = Arc::clone(&self.log);
@@ -104,7 +104,8 @@ impl<S: StateMachine> LogThread<S> {
                 // Later entries of a group with other members need a majority, which may need this
                 // node to be up.
                 shared.set_target(if replica.is_alone() { last } else { replica.commit() });
-                let first_read = mix(self.options.seed ^ mix(self.shared.clock().unix_micros()));
+                let first_read =
+                    mix(self.options.random_seed ^ mix(self.shared.clock().unix_micros()));
                 self.groups.insert(id, Group::new(id, replica, shared, Reads::new(first_read)));
                 self.active.insert(id);
                 return;

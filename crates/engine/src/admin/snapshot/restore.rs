@@ -10,7 +10,7 @@ use crate::resources::quotas::{Coming, Holding, Share};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use vicinal_shard::command::Need;
+use vicinal_shard::command::NeededLevel;
 use vicinal_shard::{check_staged, staged_names};
 use vicinal_storage::{Disk, DiskFile, LogPosition};
 use vicinal_types::{CollectionId, Error, ErrorKind, Result, SlotRange};
@@ -66,7 +66,7 @@ impl Engine {
         }
         check_engines(&spec)?;
         if collection.has_long_texts() {
-            Need::LONG_TEXTS.check(self.level().in_force)?;
+            NeededLevel::LONG_TEXTS.check(self.level().in_force)?;
         }
         let database = to.database.as_deref().unwrap_or(&collection.database);
         let root = self.catalogue().staging_dir();

@@ -5,7 +5,7 @@
 
 use super::needs::{self, LEVELS};
 use super::{CatalogueCommand, CatalogueOutcome, State};
-use vicinal_shard::command::Need;
+use vicinal_shard::command::NeededLevel;
 use vicinal_shard::command::format::FEATURE_LEVEL;
 use vicinal_types::{Error, Result};
 
@@ -43,7 +43,7 @@ impl State {
                     "the level is held at {held} and cannot go down to {level}, since commands of level {held} may have been written; to go back, export the rows and import them there"
                 )));
             }
-            (None, Some(Need { level: least, feature })) if level < least => {
+            (None, Some(NeededLevel { level: least, feature })) if level < least => {
                 return Err(Error::invalid(format!(
                     "the level cannot be held at {level}, since {feature} need level {least}; hold it at {least}, or remove them first"
                 )));
@@ -56,10 +56,11 @@ impl State {
 
     /// The most that the documents and the shards' logs may need. `of_rows` is the most that a
     /// shard may have been given.
-    fn written(&self, of_rows: u32) -> Option<Need> {
-        let mut rows = Need { level: of_rows, feature: "the writes that collections may have had" };
-        if of_rows == Need::LONG_TEXTS.level {
-            rows = Need::LONG_TEXTS;
+    fn written(&self, of_rows: u32) -> Option<NeededLevel> {
+        let mut rows =
+            NeededLevel { level: of_rows, feature: "the writes that collections may have had" };
+        if of_rows == NeededLevel::LONG_TEXTS.level {
+            rows = NeededLevel::LONG_TEXTS;
         }
         let declared = self.collections.values().map(|entry| needs::of_declaration(&entry.spec));
         let access = (!self.access.is_empty()).then_some(needs::ACCESS);

@@ -6,7 +6,7 @@
 
 use super::{CatalogueCommand, ClusterCommand};
 use crate::catalogue::schemas::ColumnDrops;
-use vicinal_shard::command::Need;
+use vicinal_shard::command::NeededLevel;
 use vicinal_types::{
     ArrayItem, CollectionSpec, Column, ColumnIndex, ColumnType, ElementType, IndexCodes,
     IndexEngine, IndexKind, IndexLayout, IndexObjective, IndexSpec, Metric, ScalarType,
@@ -14,23 +14,24 @@ use vicinal_types::{
 };
 
 /// The feature level that all versions support.
-const FIRST: Need = Need { level: 1, feature: "collections" };
+const FIRST: NeededLevel = NeededLevel { level: 1, feature: "collections" };
 
-pub(super) const ACCESS: Need = Need { level: 5, feature: "users, keys and roles" };
+pub(super) const ACCESS: NeededLevel = NeededLevel { level: 5, feature: "users, keys and roles" };
 
-const VECTOR_OPTIONS: Need = Need { level: 5, feature: "nullable and default vector columns" };
+const VECTOR_OPTIONS: NeededLevel =
+    NeededLevel { level: 5, feature: "nullable and default vector columns" };
 
-const SHARDS: Need = Need { level: 6, feature: "collections with several shards" };
+const SHARDS: NeededLevel = NeededLevel { level: 6, feature: "collections with several shards" };
 
-const CLUSTER: Need = Need { level: 7, feature: "nodes, replicas and readers" };
+const CLUSTER: NeededLevel = NeededLevel { level: 7, feature: "nodes, replicas and readers" };
 
-const GIVING_UP: Need = Need { level: 8, feature: "shards that are given up" };
+const GIVING_UP: NeededLevel = NeededLevel { level: 8, feature: "shards that are given up" };
 
-pub(super) const LEVELS: Need = Need { level: 6, feature: "held levels" };
+pub(super) const LEVELS: NeededLevel = NeededLevel { level: 6, feature: "held levels" };
 
 impl CatalogueCommand {
     /// The feature level that the command's contents require.
-    pub(crate) fn need(&self) -> Need {
+    pub(crate) fn need(&self) -> NeededLevel {
         match self {
             Self::Create { database: _, spec }
             | Self::Restore { database: _, spec, schema_version: _, next_column: _, restored: _ }
@@ -69,7 +70,7 @@ impl CatalogueCommand {
     }
 }
 
-pub(super) fn of_declaration(spec: &CollectionSpec) -> Need {
+pub(super) fn of_declaration(spec: &CollectionSpec) -> NeededLevel {
     let CollectionSpec { name: _, schema, segments, indexes, ttl, shards, replicas, readers } =
         spec;
     let SegmentLimits { max_rows: _, max_bytes: _, max_interval_s: _ } = segments;
@@ -77,10 +78,10 @@ pub(super) fn of_declaration(spec: &CollectionSpec) -> Need {
     let columns = schema.columns().iter().map(of_column);
     let of_shards = if *shards > 1 { SHARDS } else { FIRST };
     let of_copies = if replicas.is_some() || *readers > 0 { CLUSTER } else { FIRST };
-    columns.chain(indexes.values().map(of_index)).fold(of_shards.max(of_copies), Need::max)
+    columns.chain(indexes.values().map(of_index)).fold(of_shards.max(of_copies), NeededLevel::max)
 }
 
-fn of_column(Column { id: _, name: _, kind, default: _, index, vector }: &Column) -> Need {
+fn of_column(Column { id: _, name: _, kind, default: _, index, vector }: &Column) -> NeededLevel {
     let VectorOptions { nullable, is_default } = *vector;
     let of_options = if nullable || is_default { VECTOR_OPTIONS } else { FIRST };
     let of_index = match index {
@@ -98,7 +99,7 @@ fn of_column(Column { id: _, name: _, kind, default: _, index, vector }: &Column
     of_index.max(of_kind).max(of_options)
 }
 
-fn of_element(element: ElementType) -> Need {
+fn of_element(element: ElementType) -> NeededLevel {
     match element {
         ElementType::F32
         | ElementType::F16
@@ -109,7 +110,7 @@ fn of_element(element: ElementType) -> Need {
     }
 }
 
-fn of_metric(metric: Metric) -> Need {
+fn of_metric(metric: Metric) -> NeededLevel {
     match metric {
         Metric::L2 | Metric::InnerProduct | Metric::Cosine | Metric::Hamming | Metric::Jaccard => {
             FIRST
@@ -117,7 +118,7 @@ fn of_metric(metric: Metric) -> Need {
     }
 }
 
-fn of_scalar(scalar: ScalarType) -> Need {
+fn of_scalar(scalar: ScalarType) -> NeededLevel {
     match scalar {
         ScalarType::Bool
         | ScalarType::Int8
@@ -143,7 +144,7 @@ fn of_scalar(scalar: ScalarType) -> Need {
     }
 }
 
-fn of_index(index: &IndexSpec) -> Need {
+fn of_index(index: &IndexSpec) -> NeededLevel {
     let IndexSpec {
         kind,
         engine: IndexEngine::Native | IndexEngine::HnswRs | IndexEngine::Faiss,

@@ -44,7 +44,7 @@ fn seeds_run_twice_leave_equal_traces() {
 }
 
 #[test]
-fn the_simulator_finds_seeded_bugs_of_schemas() {
+fn the_simulator_finds_planted_bugs_of_schemas() {
     use vicinal_storage::Bug;
     for bug in [Bug::SchemaNotAwaited, Bug::DroppedColumnCounts] {
         let planted = |seed, trace: &mut Trace| Run::play(seed, Setting::Planted(bug), trace);

@@ -153,13 +153,13 @@ fn finding_with(bug: vicinal_storage::Bug) -> Option<Finding> {
 }
 
 #[test]
-fn the_seeded_bug_versions_by_layout_is_found() {
+fn the_planted_bug_versions_by_layout_is_found() {
     let finding = finding_with(vicinal_storage::Bug::VersionsByLayout);
     assert!(matches!(finding, Some(Finding::Versions(_))), "{finding:?}");
 }
 
 #[test]
-fn the_seeded_bug_time_goes_back_is_found() {
+fn the_planted_bug_time_goes_back_is_found() {
     let finding = finding_with(vicinal_storage::Bug::TimeGoesBack);
     assert!(matches!(finding, Some(Finding::Time(_))), "{finding:?}");
 }

@@ -2,7 +2,7 @@
 
 use super::links::Links;
 use super::origin::Origin;
-use super::records::{Lane, LaneScratch, Layout, Point};
+use super::records::{LaneScratch, Layout, Point, RecordLink};
 use crate::Vectors;
 use crate::neighbors::Ranked;
 use rayon::prelude::*;
@@ -51,7 +51,7 @@ impl Encoder {
         let mut scratch = LaneScratch::default();
         (ends.len()..layout.degree).for_each(|lane| layout.put_nothing(lane, record));
         for (at, (place, vertex)) in ends.enumerate() {
-            let lane = Lane { at, vertex, from, to: self.point(place), centre };
+            let lane = RecordLink { at, vertex, from, to: self.point(place), centre };
             layout.put(self.metric, &lane, &mut scratch, record);
         }
     }

@@ -80,7 +80,7 @@ impl Layout {
 }
 
 /// One link in a record: its target and the points it connects.
-pub(super) struct Lane<'a> {
+pub(super) struct RecordLink<'a> {
     pub(super) at: usize,
     pub(super) vertex: u32,
     pub(super) from: Point<'a>,
@@ -172,7 +172,7 @@ impl Layout {
     pub(super) fn put(
         &self,
         metric: Metric,
-        lane: &Lane<'_>,
+        lane: &RecordLink<'_>,
         scratch: &mut LaneScratch,
         record: &mut [u8],
     ) {
@@ -221,7 +221,11 @@ struct Terms {
 }
 
 /// The terms of a lane; its signs are left in the scratch.
-fn terms(metric: Metric, lane: &Lane<'_>, LaneScratch { signs, end }: &mut LaneScratch) -> Terms {
+fn terms(
+    metric: Metric,
+    lane: &RecordLink<'_>,
+    LaneScratch { signs, end }: &mut LaneScratch,
+) -> Terms {
     let (kernels, from, to) = (kernels(), lane.from.rotated, lane.to.rotated);
     signs.resize(from.len() / 8, 0);
     let (along, length) = (kernels.way(from, to, signs).from_dot, kernels.dot_f32(from, from));

@@ -2,7 +2,7 @@
 
 use super::Indexes;
 use super::origin::Origin;
-use crate::background::{Background, Lane, WorkBytes};
+use crate::background::{Background, BuildPlace, WorkBytes};
 use crate::shard::files::{FileKind, IndexEntry};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -56,7 +56,7 @@ pub struct Build {
     params: IndexParams,
     progress: Progress,
     is_running: AtomicBool,
-    lane: Lane,
+    place: BuildPlace,
     /// When it failed, if it did; it is tried again after a while. Rank: a leaf.
     failed_at: Mutex<Option<Instant>>,
     /// Bytes that the build takes, estimated.
@@ -217,20 +217,22 @@ impl Indexes {
         let rows = u64::from(view.file.rows.len());
         let work = WorkBytes::of_index(rows, kind, &params);
         let under_way = builds.values().find(|build| build.failed_at.lock().is_none());
-        let Some(lane) = background.lane(under_way.map(|build| build.lane)) else { return };
+        let Some(place) = background.build_place(under_way.map(|build| build.place)) else {
+            return;
+        };
         let progress = Progress::default();
         let build = Arc::new(Build {
             params,
             progress,
             is_running: AtomicBool::new(false),
-            lane,
+            place,
             failed_at: Mutex::default(),
             bytes: work.memory,
             cancel: self.base.cancel.part(),
         });
         let (this, view, job) = (Arc::clone(self), view.clone(), Arc::clone(&build));
         let run = move |pool: &rayon::ThreadPool| this.run_build(&view, column, &job, pool);
-        if background.start_build(lane, work, run) {
+        if background.start_build(place, work, run) {
             builds.insert(key, build);
         }
     }
@@ -329,8 +331,8 @@ impl Indexes {
         };
         let background = self.base.background.upgrade();
         let _metering = background.as_ref().and_then(|background| background.meter().begin(pool));
-        let seed = self.base.group.0 << 32 | sealed.id.0;
-        let params = params.with_seed(seed);
+        let random_seed = self.base.group.0 << 32 | sealed.id.0;
+        let params = params.with_seed(random_seed);
         let index = self.make_index(&params, &part.vectors, origins, pool, progress, cancel)?;
         // Reuse earlier curves if possible, because measuring takes as long as removing rows from a
         // graph.
@@ -340,7 +342,7 @@ impl Indexes {
         };
         let curves = match known {
             Some(known) => known.to_vec(),
-            None => calibrate(&index, &part.vectors, pool, &CALIBRATION, seed, cancel)?,
+            None => calibrate(&index, &part.vectors, pool, &CALIBRATION, random_seed, cancel)?,
         };
         let spec = self.base.index_spec(column);
         if let Some(reached) = curves.first().and_then(|curve| shortfall(&curve.points, &spec)) {

@@ -77,8 +77,8 @@ impl Indexes {
         let pool = pools.grow();
         let progress = Progress::default();
         let index = self.make_index(&params, &part.vectors, &[], pool, &progress, cancel)?;
-        let seed = view.file.id.0;
-        let curves = calibrate(&index, &part.vectors, pool, &CALIBRATION, seed, cancel)?;
+        let random_seed = view.file.id.0;
+        let curves = calibrate(&index, &part.vectors, pool, &CALIBRATION, random_seed, cancel)?;
         let built = BuiltIndex::interim(*column, index, curves);
         if self.install_lists(view.file.id, built) {
             let seconds = self.base.clock.now().saturating_duration_since(started).as_secs_f64();

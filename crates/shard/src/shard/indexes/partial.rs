@@ -94,8 +94,8 @@ impl Indexes {
             (built.index().params(), Progress::default(), &self.base.cancel);
         let index =
             self.make_index(&params, &vectors, &origin, pools.build(), &progress, cancel)?;
-        let seed = view.file.id.0;
-        let curves = calibrate(&index, &vectors, pools.build(), &CALIBRATION, seed, cancel)?;
+        let random_seed = view.file.id.0;
+        let curves = calibrate(&index, &vectors, pools.build(), &CALIBRATION, random_seed, cancel)?;
         let beside = vectors.bytes().len() + size_of_val(&rows[..]) + own.len() / 8;
         let memory = background.partial_memory();
         // Memory is allocated on the node of the thread that touches it first.

@@ -6,7 +6,7 @@ use super::state::State;
 use super::update::apply_update;
 use crate::command::format::{self, Envelope, Kind, Part};
 use crate::command::{
-    Guard, Need, NullVectors, Updated, UpdatedRows, decode_filter, decode_guard, decode_ids,
+    Guard, NeededLevel, NullVectors, Updated, UpdatedRows, decode_filter, decode_guard, decode_ids,
     decode_rows, decode_text, decode_update,
 };
 use crate::shard::{Settings, Shard};
@@ -72,7 +72,7 @@ impl Shard {
             if state.all_growing().any(|growing| is_too_much(growing, &write, &settings)) {
                 state.freeze();
             }
-            if envelope.level == Need::LONG_TEXTS.level {
+            if envelope.level == NeededLevel::LONG_TEXTS.level {
                 self.has_long_texts.store(true, Ordering::Release);
             }
             let position = LogPosition { index: command.index, term: command.term };

@@ -17,7 +17,7 @@ use crate::graph::inlined::contrast::SAMPLE_ROWS;
 use crate::graph::inlined::encode::centre_of;
 use crate::graph::inlined::landmarks::{COUNT_MAX, VERTICES_PER_LANDMARK};
 use crate::graph::inlined::prune::{APART, PruneScratch, overlap};
-use crate::graph::inlined::records::{LANES, Lane, LaneScratch, Outlook, Point};
+use crate::graph::inlined::records::{LANES, LaneScratch, Outlook, Point, RecordLink};
 use crate::graph::inlined::walk::{GraphScratch, Reach};
 use crate::neighbors::Ranked;
 use crate::random::mix;
@@ -265,8 +265,13 @@ impl Inserter {
         graph.slots.replace(&mut self.writer, new.row, |_, record| {
             record[layout.vector.clone()].copy_from_slice(stored);
             for (at, (of, other)) in chosen.iter().zip(others.iter().copied()).enumerate() {
-                let lane =
-                    Lane { at, vertex: of.id(), from: new.point, to: other, centre: new.centre };
+                let lane = RecordLink {
+                    at,
+                    vertex: of.id(),
+                    from: new.point,
+                    to: other,
+                    centre: new.centre,
+                };
                 layout.put(metric, &lane, lanes, record);
             }
             (chosen.len()..layout.degree).for_each(|lane| layout.put_nothing(lane, record));
@@ -283,7 +288,8 @@ impl Inserter {
         at: usize,
     ) -> Result<(), IndexError> {
         let (frame, lanes) = (&graph.frame, &mut self.lanes);
-        let lane = Lane { at, vertex: new.row, from: other, to: new.point, centre: new.centre };
+        let lane =
+            RecordLink { at, vertex: new.row, from: other, to: new.point, centre: new.centre };
         graph.slots.replace(&mut self.writer, of.id(), |old, record| {
             record.copy_from_slice(old.expect("what is linked to has a record"));
             frame.layout.put(frame.kind.metric(), &lane, lanes, record);
@@ -390,7 +396,7 @@ impl Inserter {
         let layout = &frame.landmarks;
         let origin = vec![0.0; new.centre.len()];
         let (at, from) = (number % LANES, Point { rotated: &origin, mean_dot: 0.0 });
-        let lane = Lane { at, vertex: new.row, from, to: new.point, centre: &origin };
+        let lane = RecordLink { at, vertex: new.row, from, to: new.point, centre: &origin };
         graph.slots.replace(&mut self.writer, place, |old, record| {
             match old {
                 Some(old) => record.copy_from_slice(old),

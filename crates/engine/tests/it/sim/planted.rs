@@ -19,7 +19,7 @@ const RARE: [Bug; 5] = [
 ];
 
 #[test]
-fn the_simulator_finds_seeded_bugs() {
+fn the_simulator_finds_planted_bugs() {
     let is_missed = |bug: &Bug| {
         let found = first_finding(0..SEEDS, |seed, trace| {
             let disk = SimDisk::new(seed);

@@ -65,7 +65,7 @@ pub(super) enum Returned {
 }
 
 /// A device's queue.
-pub(super) struct Lane {
+pub(super) struct DeviceQueue {
     options: DeviceOptions,
     clock: Arc<dyn Clock>,
     /// Rank: a leaf, no job is answered while it is held.
@@ -226,7 +226,7 @@ impl State {
     }
 }
 
-impl Lane {
+impl DeviceQueue {
     pub(super) fn new(options: DeviceOptions, clock: Arc<dyn Clock>) -> Self {
         Self { options, clock, state: Mutex::default(), changed: Condvar::new() }
     }
@@ -350,7 +350,7 @@ mod tests {
 
     struct Setup {
         clock: Arc<TestClock>,
-        lane: Lane,
+        queue: DeviceQueue,
     }
 
     fn rows() -> Vectors {
@@ -366,13 +366,13 @@ mod tests {
                 batch_queries_max: 4,
                 queries_waiting_max: 6,
             };
-            Self { lane: Lane::new(options, clock.clone()), clock }
+            Self { queue: DeviceQueue::new(options, clock.clone()), clock }
         }
 
         /// Pushes a job. The receiver gets whether the device answered it.
         fn push(&self, rows: &Vectors, queries: &'static [u8], cancel: Cancel) -> Receiver<bool> {
             let (sender, receiver) = channel();
-            self.lane.push(Job {
+            self.queue.push(Job {
                 rows: rows.clone(),
                 allowed: None,
                 probes: None,
@@ -389,7 +389,7 @@ mod tests {
         }
 
         fn returned(&self) -> Vec<Returned> {
-            let returned = self.lane.state.lock().take_returned(self.clock.now());
+            let returned = self.queue.state.lock().take_returned(self.clock.now());
             returned.into_iter().map(|(_, why)| why).collect()
         }
     }
@@ -403,8 +403,8 @@ mod tests {
         setup.push(&rows, &[5, 6], Cancel::never()); // no room in the first
         setup.clock.advance(Duration::from_micros(100));
         let next = || {
-            let gathered = setup.lane.next().expect("a batch");
-            setup.lane.end();
+            let gathered = setup.queue.next().expect("a batch");
+            setup.queue.end();
             (gathered.queries().to_vec(), gathered.k, gathered.counts().collect::<Vec<_>>())
         };
         assert_eq!(next(), (vec![1, 3, 4], 2, vec![1, 2]));
@@ -417,7 +417,7 @@ mod tests {
         let (setup, rows) = (Setup::new(), rows());
         setup.push(&rows, &[1, 2, 3], Cancel::never());
         setup.push(&rows, &[4], Cancel::never());
-        assert_eq!(setup.lane.next().expect("no waiting").queries().len(), 4);
+        assert_eq!(setup.queue.next().expect("no waiting").queries().len(), 4);
     }
 
     #[test]
@@ -426,10 +426,10 @@ mod tests {
         let waits = setup.push(&rows, &[1, 2, 3], Cancel::never());
         assert!(!setup.push(&rows, &[1, 2, 3, 4], Cancel::never()).recv().expect("an answer"));
         assert!(waits.try_recv().is_err());
-        setup.lane.close();
+        setup.queue.close();
         assert!(!waits.recv().expect("an answer"));
         assert!(!setup.push(&rows, &[1], Cancel::never()).recv().expect("an answer"));
-        assert!(setup.lane.next().is_none());
+        assert!(setup.queue.next().is_none());
     }
 
     #[test]
@@ -437,7 +437,7 @@ mod tests {
         let (setup, rows, cancel) = (Setup::new(), rows(), Cancel::never());
         setup.push(&rows, &[1, 2, 3], Cancel::never());
         setup.push(&rows, &[4], cancel.clone());
-        setup.lane.next().expect("a full batch");
+        setup.queue.next().expect("a full batch");
         let clock: Arc<dyn Clock> = setup.clock.clone();
         let deadline = clock.now() + Duration::from_millis(50);
         setup.push(&rows, &[5], Cancel::new(clock, Some(deadline)));
@@ -447,10 +447,10 @@ mod tests {
         assert_eq!(setup.returned(), [Returned::Stopped], "of the batch that runs");
         setup.clock.advance(Duration::from_millis(50));
         assert_eq!(setup.returned(), [Returned::Stopped], "of those that wait");
-        assert_eq!(setup.lane.queries_waiting(), 1);
+        assert_eq!(setup.queue.queries_waiting(), 1);
         setup.clock.advance(Duration::from_millis(61));
         assert_eq!(setup.returned(), [Returned::Late, Returned::Late], "the device hangs");
-        assert_eq!(setup.lane.end().len(), 2);
+        assert_eq!(setup.queue.end().len(), 2);
     }
 
     #[test]
@@ -458,13 +458,13 @@ mod tests {
         let (setup, rows, others) = (Setup::new(), rows(), rows());
         let pace = Line { base_nanos: 1e6, unit_nanos: 1e3 };
         let micros =
-            |rows| (setup.lane.nanos_until_done((rows, None, None), pace, 2) / 1e3).round();
+            |rows| (setup.queue.nanos_until_done((rows, None, None), pace, 2) / 1e3).round();
         assert_eq!(micros(&rows), 100.0 + 1_002.0);
         setup.push(&rows, &[1], Cancel::never());
         assert_eq!(micros(&rows), 1_001.0 + 2.0);
         assert_eq!(micros(&others), 1_001.0 + 1_002.0);
         setup.clock.advance(Duration::from_micros(100));
-        setup.lane.next().expect("a batch");
+        setup.queue.next().expect("a batch");
         setup.clock.advance(Duration::from_micros(501));
         assert_eq!(micros(&rows), 500.0 + 1_002.0);
         setup.clock.advance(Duration::from_millis(50));

@@ -39,7 +39,7 @@ fn try_script(bug: Bug, script: &Script) -> Result<(), Caught> {
 }
 
 #[test]
-fn every_seeded_bug_is_caught() {
+fn every_planted_bug_is_caught() {
     let scripts = [
         Script::seal(),
         Script::requests(),
@@ -65,12 +65,12 @@ fn every_seeded_bug_is_caught() {
             None => missed.push(bug),
         }
     }
-    say(&format!("{:<22} {:<10} {:>5}  how", "seeded bug", "caught by", "call"));
+    say(&format!("{:<22} {:<10} {:>5}  how", "planted bug", "caught by", "call"));
     for Row { bug, script, caught } in &rows {
         let bug = format!("{bug:?}");
         let how: String = caught.how.chars().take(150).collect();
         say(&format!("{bug:<22} {script:<10} {:>5}  {how}", caught.at));
     }
-    say(&format!("{} of {} seeded bugs caught", rows.len(), Bug::ALL.len()));
+    say(&format!("{} of {} planted bugs caught", rows.len(), Bug::ALL.len()));
     assert_eq!(missed, [], "bugs that the harness does not notice");
 }
