@@ -2,7 +2,7 @@
 //!
 //! A write is validated, put through the Raft logs of its shards, applied to the growing
 //! segment and then acknowledged; a full segment is sealed into a file, and gets
-//! its index in the background. A search takes a snapshot of the segments, plans
+//! its index in the background. A search takes a view of the segments, plans
 //! each, and merges what they find.
 //!
 //! It is not a server: it knows no sockets and no protobuf, and nothing in it is
@@ -28,20 +28,19 @@
 //! let vectors = vec![(ColumnId(1), VectorInput::Floats(vec![0.0, 0.0, 3.0, 4.0]))];
 //! let rows = RowBatch { ids: Ids::Int(vec![7, 8]), vectors, null_vectors: vec![], scalars: vec![] };
 //! let points = engine.collection("", "points")?;
-//! let (sender, receiver) = mpsc::channel();
-//! let done = Box::new(move |outcome| sender.send(outcome).expect("the receiver waits"));
-//! points.write(Write::Insert(rows), None, done);
-//! assert_eq!(receiver.recv().expect("an outcome")?.inserted, 2);
+//! assert_eq!(points.write_blocking(Write::Insert(rows), None)?.inserted, 2);
 //!
 //! let search = Search::new(VectorInput::Floats(vec![3.0, 3.0]), 1);
-//! let found = engine.search_blocking("", "points", search, Cancel::never())?;
+//! let (sender, receiver) = mpsc::channel();
+//! let done = Box::new(move |answer| sender.send(answer).expect("the receiver waits"));
+//! points.search(search, Cancel::never(), done);
+//! let found = receiver.recv().expect("an answer")?;
 //! assert_eq!(found.results[0].rows.ids, Ids::Int(vec![8]));
 //! engine.close();
 //! # Ok::<(), vicinal_types::Error>(())
 //! ```
 
 mod admin;
-mod blocking;
 mod catalogue;
 mod cluster;
 mod engine;

@@ -11,10 +11,10 @@ use crate::handle::CollectionHandle;
 use crate::request::Done;
 use crate::resources::queues::{EVALUATE_NANOS_MAX, Pool, Ticket};
 use crate::resources::quotas::QuotaBook;
-use std::sync::{Arc, mpsc};
+use std::sync::Arc;
 use vicinal_filter::RowFilter;
 use vicinal_segment::{CompiledFilter, Passing, SealedView, SegmentView, View};
-use vicinal_types::{Cancel, Error, Result, Stopwatch};
+use vicinal_types::{Cancel, Result, Stopwatch};
 
 /// A collection as a read finds it.
 pub(crate) struct Reading {
@@ -119,14 +119,4 @@ impl Engine {
             done(answer);
         });
     }
-}
-
-/// Starts an operation that takes a callback, and waits for its result.
-pub(crate) fn wait_for<T: Send + 'static>(start: impl FnOnce(Done<T>)) -> Result<T> {
-    let (sender, receiver) = mpsc::sync_channel(1);
-    start(Box::new(move |answer| {
-        // The receiver stays alive until it has the answer.
-        let _ = sender.send(answer);
-    }));
-    receiver.recv().unwrap_or_else(|_| Err(Error::internal("the read ended with a panic")))
 }

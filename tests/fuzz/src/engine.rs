@@ -6,9 +6,9 @@ use crate::files::{Files, disk_of, read_all, right_checksums};
 use arrow_array::builder::{ListBuilder, StringBuilder};
 use arrow_array::{ArrayRef, BooleanArray, Float64Array, Int16Array, Int64Array, StringArray};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, mpsc};
 use std::time::Duration;
-use vicinal_engine::{Engine, EngineOptions, Search, Write};
+use vicinal_engine::{Count, Done, Engine, EngineOptions, Get, Scroll, Search, Write};
 use vicinal_storage::{Disk, SectionFile, SectionWriter, SimDisk};
 use vicinal_types::{
     ArrayItem, Cancel, Clock, CollectionSpec, Column, ColumnId, ColumnIndex, ColumnType,
@@ -87,14 +87,15 @@ fn fill(engine: &Engine) {
     let mut spec = CollectionSpec::new(NAME, schema);
     spec.indexes.insert("v".into(), IndexSpec { kind: IndexKind::Hnsw, ..IndexSpec::default() });
     engine.create_collection("", spec, None).expect("a right declaration");
+    let points = engine.collection("", NAME).expect("a collection");
     let write = |write, request: u8| {
-        engine.write_blocking("", NAME, write, Some(RequestId([request; 16]))).expect("a write");
+        points.write_blocking(write, Some(RequestId([request; 16]))).expect("a write");
     };
     write(Write::Insert(rows(0..200)), 1);
-    engine.flush("", NAME, true, &Cancel::never()).expect("a flush");
+    points.flush(true, &Cancel::never()).expect("a flush");
     write(Write::Delete(ids(20..30)), 2);
     write(Write::Insert(rows(190..230)), 3);
-    engine.flush("", NAME, false, &Cancel::never()).expect("a flush");
+    points.flush(false, &Cancel::never()).expect("a flush");
     write(Write::Upsert(rows(40..50)), 4);
     write(Write::Delete(ids(215..220)), 5);
 }
@@ -199,16 +200,24 @@ fn written(stored: &[(PathBuf, Stored)]) -> SimDisk {
     disk
 }
 
+/// Waits for the answer of a read. A read that panics gives none, and that is a finding.
+fn wait_for<T: Send + 'static>(start: impl FnOnce(Done<T>)) -> vicinal_types::Result<T> {
+    let (sender, receiver) = mpsc::sync_channel(1);
+    start(Box::new(move |answer| drop(sender.send(answer))));
+    receiver.recv().expect("an answer")
+}
+
 /// Runs every kind of read, then writes that replace and delete rows. A store that is not `whole`
 /// may hold other ids under valid checksums, so its counts are not checked.
 fn use_engine(engine: &Engine, whole: bool) -> vicinal_types::Result<()> {
-    let all = ["**".to_owned()];
-    let count = engine.count("", NAME);
-    let described = engine.describe("", NAME);
+    let (points, all) = (engine.collection("", NAME)?, || vec!["**".to_owned()]);
+    let count = wait_for(|done| points.count(&Count::default(), Cancel::never(), done));
+    let described = points.describe();
     let mut cursor = Vec::new();
     let mut read = 0;
     let scrolled = loop {
-        match engine.scroll("", NAME, &cursor, 100, &all, &soon()) {
+        let scroll = Scroll { cursor, limit: 100, columns: all(), ..Scroll::default() };
+        match wait_for(|done| points.scroll(scroll, soon(), done)) {
             Ok(page) => {
                 read += page.rows.ids.len() as u64;
                 match page.next {
@@ -219,14 +228,14 @@ fn use_engine(engine: &Engine, whole: bool) -> vicinal_types::Result<()> {
             Err(error) => break Err(error),
         }
     };
-    let got = engine.get("", NAME, &ids(0..230), &all, &soon());
+    let got = points.get(&Get { ids: ids(0..230), columns: all(), partial_ok: false }, &soon());
     let queries = VectorInput::Floats(vec![1.0, 2.0, 3.0, 4.0, 9.0, 1.0, 1.0, 1.0]);
-    let search = Search { columns: all.to_vec(), partial_ok: true, ..Search::new(queries, 20) };
-    let searched = engine.search_blocking("", NAME, search, soon());
-    let upserted = engine.write_blocking("", NAME, Write::Upsert(rows(45..60)), None);
-    let deleted = engine.write_blocking("", NAME, Write::Delete(ids(50..70)), None);
-    let flushed = engine.flush("", NAME, false, &soon());
-    let counts = (count?, read, got?.ids.len(), upserted?.replaced, deleted?.deleted);
+    let search = Search { columns: all(), partial_ok: true, ..Search::new(queries, 20) };
+    let searched = wait_for(|done| points.search(search, soon(), done));
+    let upserted = points.write_blocking(Write::Upsert(rows(45..60)), None);
+    let deleted = points.write_blocking(Write::Delete(ids(50..70)), None);
+    let flushed = points.flush(false, &soon());
+    let counts = (count?, read, got?.rows.ids.len(), upserted?.replaced, deleted?.deleted);
     _ = (described?, scrolled?, searched?, flushed?);
     assert!(!whole || counts == (215, 215, 215, 15, 20), "{counts:?}");
     Ok(())

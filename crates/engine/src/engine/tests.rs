@@ -3,6 +3,7 @@
 use super::Engine;
 use crate::catalogue::{CatalogueCommand, ColumnDrops, Outcome, Restored};
 use crate::options::EngineOptions;
+use crate::request::Scroll;
 use crate::writes::Commands;
 use arrow_array::cast::AsArray as _;
 use arrow_array::{ArrayRef, Int64Array, StringArray};
@@ -258,7 +259,9 @@ fn commands_of_the_first_version_are_applied_as_before_and_written_the_same() {
         ("delete_where", [0, 0, 1], vec![]),
     ];
     assert_eq!(outcomes, expected);
-    let page = engine.scroll("d", "a", &[], 100, &["word".to_owned()], &Cancel::never());
+    let scroll = Scroll { limit: 100, columns: vec!["word".to_owned()], ..Scroll::default() };
+    let collection = engine.collection("d", "a").expect("a collection");
+    let page = engine.wait_for(|done| collection.scroll(scroll, Cancel::never(), done));
     let RowBatch { ids, scalars, .. } = page.expect("a page").rows;
     let Ids::Int(ids) = ids else { panic!("{ids:?}") };
     let words = scalars[0].1.as_string::<i32>().iter().flatten();
@@ -309,10 +312,11 @@ fn commands_after_a_start_are_later_than_those_before() {
     let spec = CollectionSpec::new("c", schema);
     engine.create_collection("", spec, None).expect("a right declaration");
     let delete = vicinal_shard::Write::Delete(Ids::Int(vec![1]));
-    engine.write_blocking("", "c", delete, None).expect("a delete");
-    engine.flush("", "c", false, &Cancel::never()).expect("a flush");
+    let collection = engine.collection("", "c").expect("a collection");
+    collection.write_blocking(delete, None).expect("a delete");
+    collection.flush(false, &Cancel::never()).expect("a flush");
     engine.close();
-    drop(engine);
+    drop((collection, engine));
     let engine = open(Arc::default());
     let live = engine.collection("", "c").and_then(|of| of.live()).expect("there");
     let shard = live.shards.open().next().expect("open").applied_micros();

@@ -24,6 +24,7 @@ pub(crate) mod snapshots;
 pub(crate) mod step;
 pub(crate) mod world;
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{
     NAME, contents, delete, engine, flush, forms, insert, open, options, range, spec, upsert,
 };

@@ -9,6 +9,7 @@ mod orders;
 mod pages;
 mod ranges;
 
+use crate::blocking::Blocking as _;
 use data::{DIM, NAME, Row, filter, found, kinds, row, search, spec, write};
 use std::collections::BTreeSet;
 use vicinal_engine::{Engine, Scroll, Search};

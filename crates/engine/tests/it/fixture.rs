@@ -1,5 +1,6 @@
 //! A small collection and the calls that every test makes.
 
+use crate::blocking::Blocking as _;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;

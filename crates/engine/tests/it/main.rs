@@ -1,5 +1,6 @@
 //! The engine from outside: on a real directory and on a disk that crashes.
 
+mod blocking;
 mod catalogue;
 mod cluster;
 mod crash;

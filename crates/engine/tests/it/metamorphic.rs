@@ -21,6 +21,7 @@ macro_rules! with_one_and_three_shards {
 mod pages;
 mod relations;
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{self, NAME, flush, open, spec, vector};
 use arrow_array::cast::AsArray as _;
 use arrow_array::types::Int64Type;

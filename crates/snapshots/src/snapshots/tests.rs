@@ -36,7 +36,8 @@ fn write(engine: &Engine, ids: std::ops::Range<i64>) {
     let floats = ids.iter().flat_map(|id| [*id as f32, 1.0]).collect();
     let vectors = vec![(ColumnId(1), VectorInput::Floats(floats))];
     let rows = RowBatch { ids: Ids::Int(ids), vectors, scalars: vec![], null_vectors: Vec::new() };
-    engine.write_blocking("", "points", Write::Insert(rows), None).expect("an insert");
+    let points = engine.collection("", "points").expect("a collection");
+    points.write_blocking(Write::Insert(rows), None).expect("an insert");
 }
 
 impl Desk {
@@ -213,7 +214,11 @@ async fn a_second_snapshot_writes_what_is_new_and_the_last_of_a_file_removes_it(
         let desk = &desk;
         async move {
             desk.restore(&id, name).await.expect("a restore");
-            desk.engine.count("", name).expect("a count")
+            desk.engine
+                .collection("", name)
+                .and_then(|found| found.describe())
+                .expect("a description")
+                .rows
         }
     };
     let ids: Vec<String> = ids_of(&desk).await;

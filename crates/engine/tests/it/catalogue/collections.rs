@@ -1,5 +1,6 @@
 //! Declaring, aliasing and dropping collections.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, contents, engine, flush, insert, open, range, spec};
 use std::path::Path;
 use vicinal_engine::ApplyMode;

@@ -2,6 +2,7 @@
 
 pub(crate) mod values;
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, flush, open, vector};
 use proptest::prelude::*;
 use std::collections::BTreeMap;

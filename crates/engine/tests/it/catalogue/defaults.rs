@@ -1,6 +1,7 @@
 //! Long defaults. In the rows older than a column, the default adds up to more bytes than one array
 //! can hold.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, engine, flush, insert, open, range, rows};
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,6 +1,7 @@
 //! Documents of a later version. Optional fields are kept, and missing required features are named
 //! in the error.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{
     NAME, contents, delete, flush, flush_collection, insert, open, options, range, rows, spec,
 };

@@ -1,6 +1,7 @@
 //! The feature level that may be written: held, raised, and left alone.
 
 use super::documents::{document, replace};
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, contents, engine, insert, open, range, rows, sharded};
 use crate::segments::power::fail_power;
 use crate::segments::snapshot::{named, restore, take};

@@ -1,6 +1,7 @@
 //! A request looks up a collection's name once. Later changes to the name do not affect which rows
 //! it reads and writes.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, contents, engine, insert, range, rows, spec, vector};
 use std::sync::mpsc;
 use vicinal_engine::{Count, Done, Engine, Get, Search, Write};

@@ -1,5 +1,6 @@
 //! Collections that cannot be opened when a disk call fails, and are open a moment later.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, contents, delete, flush, insert, open, range, spec, upsert};
 use std::time::Duration;
 use vicinal_engine::Engine;

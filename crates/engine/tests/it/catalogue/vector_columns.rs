@@ -2,6 +2,7 @@
 
 mod model;
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, engine, flush, insert, open, range, vector};
 use crate::segments::snapshot::{named, restore, take};
 use model::{Model, filter, hits, nullable};

@@ -1,6 +1,7 @@
 //! Three engines have the same segments, and build each index once.
 
 use super::rig::{Cluster, until};
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, delete, flush, insert, nearest, range, spec};
 use vicinal_engine::{Engine, SegmentState};
 use vicinal_types::{Cancel, IndexKind, IndexSpec, Metric};

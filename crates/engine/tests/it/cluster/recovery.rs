@@ -1,6 +1,7 @@
 //! Survivors go on after the loss of a majority.
 
 use super::rig::{Cluster, until};
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, contents, flush, insert, range, sharded};
 use std::path::Path;
 use std::sync::Arc;

@@ -1,5 +1,6 @@
 //! Engines with threads of their own, on simulated disks, that call each other directly.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, contents, options};
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};

@@ -1,6 +1,7 @@
 //! Replicas that are new, far behind or damaged get their state as files.
 
 use super::rig::{Cluster, until};
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, contents, delete, flush, insert, range, rows, spec, upsert};
 use std::path::PathBuf;
 use vicinal_engine::Write;

@@ -1,6 +1,7 @@
 //! Snapshots go from a cluster to one node and back.
 
 use super::rig::{Cluster, until};
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, contents, delete, engine, flush, insert, open, range, sharded, upsert};
 use crate::segments::snapshot::{keep, restore, take};
 use std::path::Path;

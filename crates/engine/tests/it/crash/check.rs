@@ -5,6 +5,7 @@ use super::driver::Driver;
 use super::script::Script;
 use super::step::Step;
 use super::world::{World, counts};
+use crate::blocking::Blocking as _;
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;

@@ -7,6 +7,7 @@ use super::points::Caught;
 use super::say;
 use super::script::{Played, Script};
 use super::world::World;
+use crate::blocking::Blocking as _;
 use std::collections::BTreeMap;
 use std::panic::resume_unwind;
 use std::sync::Arc;

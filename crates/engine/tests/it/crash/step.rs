@@ -3,6 +3,7 @@
 use super::change::{Change, EXTRA};
 use super::driver::Driver;
 use super::snapshots::Snapshots;
+use crate::blocking::Blocking as _;
 use vicinal_engine::{ApplyMode, Engine, Write};
 use vicinal_storage::{SimDisk, Survivors};
 use vicinal_types::{

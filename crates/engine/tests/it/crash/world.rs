@@ -2,6 +2,7 @@
 
 use super::change::{Change, Filter, extra_value};
 use super::step::Step;
+use crate::blocking::Blocking as _;
 use crate::fixture::{DIM, vector};
 use arrow_array::Array as _;
 use arrow_array::cast::AsArray as _;

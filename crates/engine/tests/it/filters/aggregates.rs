@@ -2,6 +2,7 @@
 
 use super::collection;
 use super::data::{self, DIM, NAME, Row};
+use crate::blocking::Blocking as _;
 use crate::fixture::open;
 use arrow_array::{BooleanArray, Float32Array, Float64Array, Int64Array};
 use std::collections::BTreeMap;

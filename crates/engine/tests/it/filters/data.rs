@@ -1,5 +1,6 @@
 //! Rows whose columns correlate with their vectors positively, negatively, or not at all.
 
+use crate::blocking::Blocking as _;
 use crate::fixture;
 use std::collections::HashMap;
 use std::ops::Range;

@@ -1,6 +1,7 @@
 //! Deletes by filter: once, durable, and the same when they are applied again.
 
 use super::data::{self, NAME, delete_where, filter, spec, write};
+use crate::blocking::Blocking as _;
 use crate::fixture::{open, options};
 use crate::segments::power::fail_power;
 use std::collections::BTreeSet;

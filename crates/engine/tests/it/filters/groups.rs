@@ -1,6 +1,7 @@
 //! Searches grouped by a column: against a model that sorts and groups all rows.
 
 use super::data::{self, DIM, NAME, Row};
+use crate::blocking::Blocking as _;
 use crate::fixture::open;
 use arrow_array::{ArrayRef, BooleanArray, Float32Array, Int8Array, Int64Array, StringArray};
 use std::collections::{BTreeMap, BTreeSet};

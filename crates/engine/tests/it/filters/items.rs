@@ -1,6 +1,7 @@
 //! Groups of rows by the items of their arrays: against a brute-force oracle.
 
 use super::data::{self, NAME};
+use crate::blocking::Blocking as _;
 use crate::catalogue::columns::values::array;
 use crate::fixture::open;
 use std::collections::BTreeMap;

@@ -2,6 +2,7 @@
 
 use super::data::{self, NAME, Row};
 use super::groups;
+use crate::blocking::Blocking as _;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use vicinal_engine::{Direction, Engine, OrderBy, Page, Scroll, Write};

@@ -2,6 +2,7 @@
 
 use super::collection;
 use super::data::{self, DIM, NAME, Row};
+use crate::blocking::Blocking as _;
 use crate::fixture::open;
 use std::collections::BTreeSet;
 use vicinal_engine::{Engine, GroupHits, Search, SearchReport, Write};

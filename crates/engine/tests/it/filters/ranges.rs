@@ -2,6 +2,7 @@
 
 use super::collection;
 use super::data::{self, DIM, NAME, Row};
+use crate::blocking::Blocking as _;
 use std::collections::HashMap;
 use vicinal_engine::{Engine, QueryHits, Search};
 use vicinal_types::{Cancel, Effort, Error, IndexSpec, VectorInput};

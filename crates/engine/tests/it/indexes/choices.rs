@@ -1,5 +1,6 @@
 //! Which index a segment gets, and that it keeps it.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, flush, flush_collection, open, options};
 use std::path::Path;
 use std::sync::Arc;

@@ -1,6 +1,7 @@
 //! Graphs over growing segments. Written rows are found at once and with less work than a scan,
 //! even while the segment is sealed and indexed.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, delete, flush, insert, open, range, spec, upsert, vector};
 use crate::searches::explain::explain;
 use vicinal_engine::{Engine, GroupHits, Search, SearchAnswer, SearchPlan};

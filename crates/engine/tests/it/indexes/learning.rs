@@ -1,5 +1,6 @@
 //! Tests that learning from users' queries survives disruptions.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, flush, options, range, rows, spec, vector};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

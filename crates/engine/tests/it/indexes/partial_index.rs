@@ -1,5 +1,6 @@
 //! Frequent filters get a partial index, which finds the right rows.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, delete, range, vector};
 use crate::searches::explain::{explain, filtered, two_segments};
 use std::time::Duration;

@@ -1,5 +1,6 @@
 //! Tests the promised recall of searches that need more rows than first planned.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, vector};
 use crate::searches::explain::{two_segments, two_segments_with};
 use std::collections::BTreeSet;

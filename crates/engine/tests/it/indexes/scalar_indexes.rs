@@ -1,6 +1,7 @@
 //! Scalar indexes are built after a flush, survive a restart, follow the declaration, and are
 //! removed with their column.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, contents, delete, engine, flush, insert, open, range, spec, upsert};
 use std::path::{Path, PathBuf};
 use vicinal_engine::{ApplyMode, Engine, RowFilter};

@@ -1,5 +1,6 @@
 //! Index trials. The better index stays, and nothing else is left behind.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, flush, insert, nearest, open, range, spec};
 use crate::searches::explain::filtered;
 use std::path::Path;

@@ -3,6 +3,7 @@
 
 use super::relations::{Act, act};
 use super::{compact, condition, filter, kind, passing, search};
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, delete, flush, open, spec};
 use proptest::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};

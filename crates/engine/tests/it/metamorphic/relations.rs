@@ -4,6 +4,7 @@ use super::{
     Answers, IDS, QUERY_FORM, Questions, Rows, ask, compact, condition, count, filter, fresh,
     groups, hits, kind, metric, nearest, passing, put, questions, sealed, search, some_rows,
 };
+use crate::blocking::Blocking as _;
 use crate::fixture::{DIM, NAME, delete, flush, insert, open, rows, upsert, vector};
 use crate::segments::snapshot::{named, restore, take};
 use proptest::prelude::*;

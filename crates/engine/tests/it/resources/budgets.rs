@@ -1,5 +1,6 @@
 //! Memory that fills and quotas that are used up.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{
     NAME, contents, delete, flush, insert, nearest, options, range, spec, upsert,
 };

@@ -1,5 +1,6 @@
 //! Segments that the system took out of memory.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, insert, options, range, spec, vector};
 use crate::searches::explain::{explain, filtered};
 use bytes::Bytes;

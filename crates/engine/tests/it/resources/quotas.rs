@@ -1,5 +1,6 @@
 //! Storage quotas with many writes in flight at once.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, contents, delete, insert, options, range, rows, sharded, upsert};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc};

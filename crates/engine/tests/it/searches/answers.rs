@@ -1,5 +1,6 @@
 //! Answers that would not fit into a message.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, flush, options, range, rows, spec, vector};
 use arrow_array::StringArray;
 use std::sync::Arc;

@@ -1,6 +1,7 @@
 //! Tests cosine with every float type and way to search. A row is nearest to itself, and scores are
 //! the cosines of the stored vectors.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, flush, open, spec};
 use half::{bf16, f16};
 use vicinal_engine::{Engine, Search, SearchAnswer, Write};

@@ -1,5 +1,6 @@
 //! Searches that run out of time, and searches that wait for others of their database.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, flush, insert, options, range, rows, sharded, spec, vector};
 use parking_lot::{Condvar, Mutex};
 use std::sync::{Arc, mpsc};

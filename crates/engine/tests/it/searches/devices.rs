@@ -3,6 +3,7 @@
 mod builds;
 mod lists;
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{self, NAME, delete, flush, insert, options, range, spec, vector};
 use parking_lot::{Condvar, Mutex};
 use std::sync::Arc;

@@ -1,5 +1,6 @@
 //! Tests that EXPLAIN agrees with the actual search.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, delete, engine, flush, insert, open, options, range, spec, vector};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, mpsc};

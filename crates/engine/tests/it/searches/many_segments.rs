@@ -1,5 +1,6 @@
 //! The nearest rows of many segments as one answer.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, engine, flush, nearest, range, rows, upsert, vector};
 use vicinal_engine::{Engine, Write};
 use vicinal_types::{ColumnId, VectorInput};

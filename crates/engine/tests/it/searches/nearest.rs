@@ -1,5 +1,6 @@
 //! Searches: over all kinds of segments at once, against the exact answer.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{DIM, NAME, delete, engine, flush, insert, range, spec, upsert, vector};
 use std::sync::Arc;
 use std::time::Duration;

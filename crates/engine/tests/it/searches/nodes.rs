@@ -1,5 +1,6 @@
 //! Segments on the NUMA nodes of a synthetic topology.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, flush, insert, options, range, slow_at_comparing, spec, vector};
 use std::collections::BTreeSet;
 use std::fs;

@@ -1,5 +1,6 @@
 //! Rows without an index are searched by their codes, which rule out most of them.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, flush, open};
 use crate::searches::explain::explain;
 use std::ops::Range;

@@ -1,5 +1,6 @@
 //! Equally near rows: which of them an exact search finds, and in which order.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, flush, options, spec};
 use std::sync::Arc;
 use vicinal_engine::{Engine, EngineOptions, GroupHits, RowFilter, Search, Topology, Write};

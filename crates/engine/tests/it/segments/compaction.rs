@@ -2,6 +2,7 @@
 
 mod crash;
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{
     NAME, contents, delete, flush, insert, nearest, options, range, rows, spec, upsert,
 };

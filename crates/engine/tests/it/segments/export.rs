@@ -1,5 +1,6 @@
 //! An export shows one state, whatever happens while it is read.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, contents, delete, flush, forms, insert, options, range, spec, upsert};
 use std::sync::{Arc, mpsc};
 use vicinal_engine::{Count, Done, Engine, EngineOptions, Export, ExportPlace, RowFilter};

@@ -1,5 +1,6 @@
 //! Rows through their whole life: growing, sealed, replaced, deleted, reopened.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{contents, delete, engine, flush, insert, nearest, open, range, upsert};
 use vicinal_engine::SegmentState;
 

@@ -1,5 +1,6 @@
 //! A pinned snapshot is restored atomically, on this node or another.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{
     NAME, contents, delete, engine, flush, insert, nearest, open, options, range, spec, upsert,
 };

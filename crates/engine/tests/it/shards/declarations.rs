@@ -1,6 +1,7 @@
 //! Declaring, storing and dropping collections with several shards.
 
 use super::{check_sound, ids_of, three_shards};
+use crate::blocking::Blocking as _;
 use crate::catalogue::documents::{document, replace};
 use crate::fixture::{NAME, contents, engine, flush, insert, open, range, sharded};
 use serde_json::json;

@@ -1,6 +1,7 @@
 //! Writes that only some shards apply, and shards that are damaged or not open.
 
 use super::{check_sound, ids_of, three_shards};
+use crate::blocking::Blocking as _;
 use crate::catalogue::documents::{document, newer, replace};
 use crate::fixture::{
     NAME, contents, delete, flush, forms, insert, open, options, range, rows, sharded, upsert,

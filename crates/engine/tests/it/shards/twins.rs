@@ -3,6 +3,7 @@
 
 mod answers;
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, flush, options};
 use answers::answers;
 use arrow_array::{ArrayRef, Int64Array, StringArray};

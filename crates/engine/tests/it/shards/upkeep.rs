@@ -1,6 +1,7 @@
 //! The figures of a collection with several shards, and the work that goes on in the background.
 
 use super::{ids_of, three_shards};
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, delete, flush, insert, nearest, open, options, range, sharded, upsert};
 use crate::searches::explain::{explain, filtered};
 use std::sync::Arc;

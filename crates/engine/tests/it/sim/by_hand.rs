@@ -1,5 +1,6 @@
 //! An engine without threads does nothing but the steps that it is told to take.
 
+use crate::blocking::Blocking as _;
 use crate::crash::driver::Driver;
 use crate::fixture::{NAME, engine, options, range, rows};
 use std::sync::{Arc, mpsc};

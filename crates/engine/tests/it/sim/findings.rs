@@ -2,6 +2,7 @@
 
 use super::by_hand::open;
 use super::warnings::Warnings;
+use crate::blocking::Blocking as _;
 use crate::crash::change::Change;
 use crate::crash::points::{crash_everywhere, record};
 use crate::crash::script::Script;

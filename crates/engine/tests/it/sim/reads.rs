@@ -1,6 +1,7 @@
 //! Searches, counts and gets, compared with contents that the model has accepted.
 
 use super::draw::{Draw, FORMS, IDS};
+use crate::blocking::Blocking as _;
 use crate::crash::change::Filter;
 use crate::crash::world::{Collection, Row, rows_of};
 use crate::fixture::{DIM, vector};

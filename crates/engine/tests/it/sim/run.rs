@@ -5,6 +5,7 @@ use super::events::{happen, of_step, record};
 use super::model::{Answer, Fit, Model, Request};
 use super::reads::Reads;
 use super::warnings::Warnings;
+use crate::blocking::Blocking as _;
 use crate::crash::change::Change;
 use crate::crash::check::is_sound;
 use crate::crash::driver::Driver;

@@ -1,6 +1,7 @@
 //! Tests conditional upserts and updates against a model. The live rows at apply time decide, also
 //! after crashes.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{
     NAME, contents, delete, engine, flush, insert, open, range, rows, spec, upsert,
 };

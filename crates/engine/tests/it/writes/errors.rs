@@ -1,5 +1,6 @@
 //! Refused requests, with their error kinds and messages. Nothing is half-written.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, contents, engine, flush, insert, options, rows, spec, vector};
 use std::sync::Arc;
 use vicinal_engine::{Engine, Search, Write};

@@ -2,6 +2,7 @@
 //! unflushed writes are replayed from the log. Their rows may since have been changed, merged or
 //! given other columns.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, options, vector};
 use arrow_array::Int64Array;
 use proptest::prelude::*;

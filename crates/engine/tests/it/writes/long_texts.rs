@@ -1,5 +1,6 @@
 //! Texts of up to 4 MiB, which need a feature level.
 
+use crate::blocking::Blocking as _;
 use crate::catalogue::documents::document;
 use crate::fixture::{NAME, engine, flush, insert, open, range, rows, spec};
 use crate::segments::snapshot::{named, restore, take};

@@ -1,5 +1,6 @@
 //! Request ids: a repeated write is done once and answered as the first time.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, contents, delete, engine, flush, insert, open, range, rows};
 use std::path::PathBuf;
 use std::sync::Arc;

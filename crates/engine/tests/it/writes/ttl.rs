@@ -1,6 +1,7 @@
 //! Reads and writes never find an expired row, even after crashes or changed declarations. Tested
 //! against a model, with a manual clock that also jumps.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, contents, delete, flush, nearest, options, range, rows, spec};
 use crate::segments::power::fail_power;
 use arrow_array::{ArrayRef, Int64Array};

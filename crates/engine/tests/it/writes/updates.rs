@@ -1,5 +1,6 @@
 //! Tests updates against a model. Columns that are not given keep their values, also after crashes.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{DIM, NAME, delete, flush, insert, nearest, open, range, rows, spec, upsert};
 use crate::fixture::{engine, vector};
 use crate::segments::power::fail_power;

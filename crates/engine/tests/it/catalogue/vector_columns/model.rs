@@ -1,5 +1,6 @@
 //! A map that says which vectors each row should have, and random steps for it and the engine.
 
+use crate::blocking::Blocking as _;
 use crate::fixture::{DIM, NAME, rows, vector};
 use crate::segments::export::{begin, pages};
 use rand::Rng as _;

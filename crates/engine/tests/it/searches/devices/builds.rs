@@ -1,6 +1,7 @@
 //! Builds of indexes that a device begins, or does not.
 
 use super::*;
+use crate::blocking::Blocking as _;
 use crate::fixture::nearest;
 use vicinal_engine::Write;
 use vicinal_types::{CollectionSpec, IndexCodes, IndexKind, IndexSpec};

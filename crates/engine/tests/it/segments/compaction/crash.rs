@@ -1,6 +1,7 @@
 //! The power fails, or a call fails, at every disk call of merges.
 
 use super::{open, within};
+use crate::blocking::Blocking as _;
 use crate::fixture::{NAME, contents, delete, insert, range, upsert};
 use vicinal_engine::{Compaction, Engine};
 use vicinal_storage::SimDisk;

@@ -6,6 +6,7 @@ use super::columns::{expired_row, new_column};
 use super::network::{Address, Millis, contact_at};
 use super::rivals::{Declaration, Rivals};
 use super::world::World;
+use crate::blocking::Blocking as _;
 use crate::crash::step::Stop;
 use crate::fixture::{NAME, range};
 use crate::sim::draw::IDS;
