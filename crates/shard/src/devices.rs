@@ -57,7 +57,7 @@ pub struct DeviceFigures {
 
 /// The device that could run a search, and when it would finish.
 #[derive(Clone, Debug)]
-pub struct Offer {
+pub struct Bid {
     /// The number of the device.
     pub device: usize,
     /// The predicted time by the number of queries.
@@ -188,7 +188,7 @@ impl Devices {
     /// CPU `cpu_nanos`. The device searches the lists that the CPU would probe, or all rows.
     /// Returns `None` if no device holds the rows. Rows that are requested often enough are copied
     /// to a device in the background.
-    pub fn offer(
+    pub fn bid(
         &self,
         file: &Arc<SegmentFile>,
         column: ColumnId,
@@ -196,14 +196,14 @@ impl Devices {
         probes: Option<Probes>,
         queries: usize,
         cpu_nanos: f64,
-    ) -> Option<Offer> {
+    ) -> Option<Bid> {
         let bytes = |rows: &Vectors| self.accelerator.bytes(rows);
         let held = self.residence.ask(file, column, cpu_nanos, probes.as_ref(), bytes)?;
         let (pace, probes) = held.soonest(probes, queries);
         let (rows, device) = (&held.rows, held.device);
         let nanos =
             self.queues[device].nanos_until_done((rows, allowed, probes.as_ref()), pace, queries);
-        Some(Offer { device, pace, probes, nanos })
+        Some(Bid { device, pace, probes, nanos })
     }
 
     /// Queues a job on a device. Hands it back at once if the queue is full.

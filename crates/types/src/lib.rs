@@ -4,31 +4,118 @@
 //! Every other crate uses these types.
 //!
 //! # Glossary
+//! ## Data
 //! * **database**: a namespace of collections; `default` exists from the start.
 //! * **collection**: rows of one [`Schema`], cut into shards.
+//! * **declaration**: all that a user says about a collection, see [`CollectionSpec`].
+//! * **catalogue**: the databases, collections, aliases, users and nodes. It is Raft group 0.
+//! * **row**: a primary id, its vectors and its scalar columns.
+//! * **version**: where a write stands in its shard's history, see [`Version`].
+//! * **row rule**: a filter in a role, which limits the rows that its callers see and change.
 //! * **slot**: one of 16,384 equal parts of the id hash, see [`SlotRange`].
 //! * **shard**: the rows of a collection in one range of slots; one Raft group each.
-//! * **replica**: one node's copy of a Raft group. A *voter* counts for majorities, a *learner* only
-//!   follows.
-//! * **seed**: a group's state at one position of its log, from which another replica begins.
-//! * **segment**: a part of a shard's rows, *growing* in memory or *sealed* in a
-//!   file that never changes.
-//! * **frozen**: a full segment in memory that waits for its file.
+//! * **segment**: a part of a shard's rows, *growing* in memory or *sealed* in a file that never
+//!   changes.
+//! * **sibling**: a further growing segment, for rows that have other nullable vector columns.
+//! * **frozen**: a segment in memory that takes no more rows and waits for its file.
+//! * **flush**: writing a frozen segment to its file, which seals it.
 //! * **retained**: a sealed segment that also stays in memory until its file has an index.
-//! * **view**: all segments of a shard, or of a collection, as a read finds them. It never changes.
-//! * **row**: a primary id, its vectors and its scalar columns.
 //! * **tombstone**: the mark that a row of a segment was deleted or replaced.
-//! * **version**: where a write stands in its shard's history, see [`Version`].
-//! * **effort**: how many candidates an approximate index keeps while it
-//!   searches (`ef` of HNSW), or how many lists it probes (`nprobe` of IVF): more
-//!   effort, more recall, more time.
+//! * **merge**: copying the live rows of sealed segments into one that replaces them.
+//! * **view**: all segments of a shard, or of a collection, as a read finds them. It never changes.
+//!   Its number grows with each change of the shard.
+//! * **manifest**: the document that names a group's files, and how much of its log they hold.
+//! * **leftover**: a file that no manifest names. A start removes it.
+//! * **pin**: a hold on a shard's files, which keeps them readable while they are copied. A *lease*
+//!   is a pin for another node, and ends unless it is renewed.
+//! * **snapshot**: a backup of collections in a store.
+//! * **staged**: files of a seed or of a restore that are on disk, and not in use yet.
+//!
+//! ## Writes
+//! * **command**: a write or a change of the catalogue, as an entry of a Raft log.
+//! * **apply**: carrying out a committed command. It always gives an *outcome*.
+//! * **guard**: the conditions on existing rows that a write checks when it is applied.
+//! * **request id**: a client's name for a write. A retry with it gets the first outcome.
+//! * **feature level**: a number that says which commands a program can apply. The catalogue may
+//!   *hold* it below the program's own, so that a node can go back a release.
+//! * **fence**: a command that brings a schema into the log of a replicated shard.
+//! * **layout**: which segments a shard has, and their rows. The log of a replicated shard decides
+//!   it.
+//! * **digest**: a hash over the ids and versions of a segment's rows. Replicas compare it.
+//!
+//! ## Searches and indexes
+//! * **recall**: the fraction of the true nearest rows that a search finds.
+//! * **effort**: how many candidates an approximate index keeps while it searches (`ef` of HNSW),
+//!   or how many lists it probes (`nprobe` of IVF): more effort, more recall, more time.
 //! * **curve**: the measured recall of an index at each effort.
+//! * **drift**: how much more the queries of users miss than the curve says.
+//! * **way**: one means to search a segment, such as its index or a scan. The cheapest is the
+//!   *plan*.
+//! * **scan**: comparing a query with every row that passes.
+//! * **walk**: a search along the links of a graph.
+//! * **landmark**: a vertex at which a walk may start.
+//! * **codes**: short forms of vectors, from which distances are estimated.
+//! * **lists**: the rows of an IVF index, grouped by their nearest centroid.
+//! * **passing rows**: the live rows for which a filter holds.
+//! * **rivals**: rows found in other segments, which let a walk stop early.
+//! * **unit**: some rows of some segments for some queries, which one thread searches.
+//! * **scratch**: the buffers that a thread keeps from one search to the next.
+//! * **home**: the NUMA node whose threads search a segment.
+//! * **bid**: a GPU's forecast of when it would have searched a segment.
+//! * **cursor**: where the next page begins. A *mark* is the cursor behind one row, and that row's
+//!   size.
+//! * **choice**: the index that a segment's column should have, by the planner's *forecasts*.
 //! * **interim index**: a quickly built index that serves until the chosen one is ready.
 //! * **partial index**: an index of only the rows that pass a frequent filter.
-//! * **landmark**: a vertex at which a walk through a graph may start.
-//! * **rivals**: rows found in other segments, which let a walk stop early.
-//! * **home**: the NUMA node whose threads search a segment.
-//! * **lane**: one of several queues side by side, such as that of one GPU.
+//! * **trial**: a comparison of another index with the live one, by recent queries. That other
+//!   index is a *shadow*, which no search of a user sees.
+//! * **offer**: a replica's answer to one that lacks a segment's indexes: it has them, builds them,
+//!   or could.
+//! * **patience**: how long a node waits for others before it fails or acts alone. For an index
+//!   build, it is the time that the replica ahead gets to begin.
+//!
+//! ## Nodes and replicas
+//! * **node**: one server with its data directory. The other nodes of its cluster are its *peers*.
+//! * **incarnation**: random bytes that are made with a data directory. They tell a node that lost
+//!   its disk from the one that had its number before.
+//! * **group**: the replicas that share one Raft log: those of the catalogue, or of a shard.
+//! * **replica**: one node's copy of a group. A *voter* counts for majorities, a *learner* only
+//!   follows. A *reader* is a learner that is declared to stay one.
+//! * **members**: the voters and learners that a group's own log names. They are *joint* during a
+//!   change, when old and new voters both need a majority.
+//! * **wish**: the replicas that the catalogue names for a shard. The leader makes the members
+//!   match it.
+//! * **founder**, **joiner**: a replica that begins with its group, and one that is added later.
+//! * **seed**: a group's state at one position of its log, from which another replica begins. Raft
+//!   calls it a snapshot. The start of a series of random numbers is a *random seed*. Indexes, the
+//!   tuner, benchmarks and tests shorten that to "seed".
+//! * **frame**: the Raft messages of one round for one node.
+//! * **lane**: one of the queues to another node. Heartbeats have their own, so that large writes
+//!   cannot delay them. In kernels and codes the word has its usual SIMD sense.
+//! * **report**: a node's word on its state, which it sends to all others. Each answers with a
+//!   *receipt*.
+//! * **election time**: `cluster.election_ms`, in which most waits of a cluster are counted.
+//! * **away**: a node that does not answer. It is *lost* once its replicas are to be replaced.
+//! * **drain**: moving all replicas off a node, so that it can be removed.
+//! * **outdated**: a data directory that is older than what its node has acknowledged.
+//! * **steward**: the work of the catalogue's leader that places replicas, by changing wishes.
+//! * **keeper**: a node's thread for the periodic work of a cluster. It never touches the disk.
+//! * **ticker**: a node's thread that counts memory, and queues flushes, builds and merges.
+//!
+//! ## Requests
+//! * **door**: a protocol in front of the handlers. Today that is gRPC.
+//! * **gate**: what every request passes: its record, the check of its caller, its deadline, and
+//!   its place among the requests in flight.
+//! * **call**: one request inside the gate.
+//! * **handler**: a function that takes a call and a message. It knows no protocol.
+//! * **entrance**: the requests `Init` and `Join`, by which a node gets into a cluster.
+//! * **share**: the part of a read that one node answers.
+//! * **hedge**: a second attempt of a slow search, on another node. The first answer wins.
+//!
+//! ## Tests
+//! * **by hand**: an engine or node without threads, which takes one step when a test says so.
+//! * **planted bug**: a deliberate fault that a simulation must find.
+//! * **mishap**: a mistake of an operator in a simulated cluster.
 //!
 //! # Example
 //! ```

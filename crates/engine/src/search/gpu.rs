@@ -15,7 +15,7 @@ use vicinal_exec::Permit;
 use vicinal_index::{Candidates, Index, Neighbor, settle};
 use vicinal_planner::SearchPlan;
 use vicinal_segment::{Candidate, Portion, SealedView, SegmentPlan, SegmentView, VectorPart};
-use vicinal_shard::{Devices, Job, Offer, Probes};
+use vicinal_shard::{Bid, Devices, Job, Probes};
 
 /// Work that takes the CPU less than this is not worth sending to a device.
 const GIVEN_NANOS_MIN: u64 = 100_000;
@@ -24,7 +24,7 @@ const GIVEN_NANOS_MIN: u64 = 100_000;
 pub(super) struct GpuShare {
     devices: Arc<Devices>,
     /// Segments in ascending order, each with the device that searches it.
-    shares: Vec<(usize, Offer)>,
+    shares: Vec<(usize, Bid)>,
     /// Predicted time of the work left to the CPU.
     rest_nanos: u64,
 }
@@ -61,14 +61,13 @@ impl Plan {
             let probes =
                 self.probes(sealed, part).filter(|of| devices.takes(self.vector, of.lists));
             let nanos_of_all = part.nanos as f64 * queries;
-            let offer =
-                devices.offer(&sealed.file, self.column, allowed, probes, count, nanos_of_all);
+            let bid = devices.bid(&sealed.file, self.column, allowed, probes, count, nanos_of_all);
             // One query's search of a segment is not split among threads.
             let by_cpu = all.max(part.nanos as f64 * rounds);
-            if let Some(offer) = offer.filter(|offer| offer.nanos + given[offer.device] < by_cpu) {
-                given[offer.device] += offer.pace.nanos(queries);
+            if let Some(bid) = bid.filter(|bid| bid.nanos + given[bid.device] < by_cpu) {
+                given[bid.device] += bid.pace.nanos(queries);
                 rest_nanos = rest_nanos.saturating_sub(nanos);
-                shares.push((at, offer));
+                shares.push((at, bid));
             }
         }
         let devices = Arc::clone(devices);
@@ -107,8 +106,8 @@ impl Plan {
     ) {
         let given: Vec<_> = share.shares.iter().map(|(segment, _)| *segment).collect();
         let (run, units) = SharedRun::new(self, &given, Some(permit), done);
-        for (segment, offer) in share.shares {
-            run.give(&share.devices, segment, offer);
+        for (segment, bid) in share.shares {
+            run.give(&share.devices, segment, bid);
         }
         match threads {
             Threads::One => units.iter().for_each(|unit| run.run(unit)),
@@ -128,12 +127,12 @@ struct DeviceResult {
 
 impl SharedRun {
     /// Sends the search of a segment to a device.
-    fn give(self: &Arc<Self>, devices: &Devices, at: usize, offer: Offer) {
+    fn give(self: &Arc<Self>, devices: &Devices, at: usize, bid: Bid) {
         let (plan, part) = (&self.plan, &self.plan.parts[at]);
         let Some((_, rows)) = plan.rows_of(&plan.view.segments[at], part) else {
             return self.settle(at, &DeviceResult::default());
         };
-        let (run, is_listed) = (Arc::clone(self), offer.probes.is_some());
+        let (run, is_listed) = (Arc::clone(self), bid.probes.is_some());
         let answer = move |found: Option<Vec<Candidates>>| {
             let pools = Arc::clone(&run.plan.resources.pools);
             let result = DeviceResult { found: found.unwrap_or_default(), is_listed };
@@ -142,14 +141,14 @@ impl SharedRun {
         let job = Job {
             rows: rows.vectors.clone(),
             allowed: part.passing.rows.clone(),
-            probes: offer.probes,
+            probes: bid.probes,
             queries: plan.queries.clone(),
             k: part.k_of(plan.k),
-            pace: offer.pace,
+            pace: bid.pace,
             cancel: plan.cancel.clone(),
             answer: Box::new(answer),
         };
-        devices.push(offer.device, job);
+        devices.push(bid.device, job);
     }
 
     /// Compares a device's candidates exactly. The CPU searches again for the queries whose nearest

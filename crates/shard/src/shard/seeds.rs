@@ -38,7 +38,7 @@ struct Making {
 
 /// The data of a seed.
 #[derive(Serialize, Deserialize)]
-struct Offer {
+struct SeedData {
     /// The node that has the files.
     node: NodeId,
     shard: Described,
@@ -104,7 +104,7 @@ impl Shard {
             return self.seal_for_pin().map(|()| None);
         }
         let Some(pinned) = self.pin_from(index_min)?.map(Arc::new) else { return Ok(None) };
-        let data = encode(&Offer { node: own.node, shard: self.files.offer_files(&pinned) });
+        let data = encode(&SeedData { node: own.node, shard: self.files.offer_files(&pinned) });
         Ok(Some(Seed { position: pinned.position, data, pin: Some(pinned) }))
     }
 }

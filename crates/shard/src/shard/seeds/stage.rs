@@ -7,7 +7,7 @@
 //!
 //! The shard's own manifest does not change, so a crash leaves only garbage.
 
-use super::Offer;
+use super::SeedData;
 use super::adopt::Staged;
 use crate::shard::Shard;
 use crate::shard::files::{
@@ -87,14 +87,14 @@ impl Shard {
         if failed_at.is_some_and(|at| now.saturating_duration_since(at) < RETRY_PAUSE) {
             return Ok(Staging::Later);
         }
-        let (offer, body) = self.read_seed(seed)?;
+        let (sent, body) = self.read_seed(seed)?;
         let (cancel, keeps_nothing) = (self.base.cancel.part(), incoming.keeps_nothing);
         incoming.running = Some((seed.data.clone(), cancel.clone()));
         (incoming.staged, incoming.has_folder) = (None, true);
         drop(incoming);
         let shard = Arc::clone(self);
         let done = transfers::Reply::new(move |outcome| shard.end_attempt(outcome));
-        let (shard, from, missing) = (Arc::clone(self), offer.node, offer.shard.files);
+        let (shard, from, missing) = (Arc::clone(self), sent.node, sent.shard.files);
         let attempt = Attempt { shard, from, body, missing, fetched: 0, cancel, done };
         self.base.on_worker(move || attempt.begin(keeps_nothing));
         Ok(Staging::Later)
@@ -159,16 +159,16 @@ impl Shard {
         }
     }
 
-    fn read_seed(&self, seed: &Seed) -> Result<(Offer, Body)> {
-        let offer: Offer = transfers::decode("a shard's seed", &seed.data)?;
-        let body = decode_state(&offer.shard.manifest, self.files.dir())?;
-        let listed = offer.shard.files.iter().map(|file| (file.name.clone(), file.number));
+    fn read_seed(&self, seed: &Seed) -> Result<(SeedData, Body)> {
+        let sent: SeedData = transfers::decode("a shard's seed", &seed.data)?;
+        let body = decode_state(&sent.shard.manifest, self.files.dir())?;
+        let listed = sent.shard.files.iter().map(|file| (file.name.clone(), file.number));
         let is_right = body.collection == self.base.collection && body.applied() == seed.position;
         if !is_right || !listed.eq(body.files()) {
-            let (node, group) = (offer.node, self.group);
+            let (node, group) = (sent.node, self.group);
             return Err(Error::corrupt(format!("node {node} sent a wrong seed of shard {group}")));
         }
-        Ok((offer, body))
+        Ok((sent, body))
     }
 
     fn end_attempt(&self, outcome: Result<Staged>) {
