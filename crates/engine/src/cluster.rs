@@ -65,7 +65,7 @@ impl Cluster {
     ) -> Self {
         let peers = Arc::clone(catalogue.peers());
         let start = [options.entropy, peers.identity.incarnation].concat();
-        let random_seed = options.seed ^ options.clock.unix_micros();
+        let random_seed = options.random_seed ^ options.clock.unix_micros();
         Self {
             requests: (
                 xxhash_rust::xxh3::xxh3_64_with_seed(&start, random_seed),

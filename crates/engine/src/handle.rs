@@ -212,7 +212,7 @@ impl CollectionHandle {
     ///
     /// # Errors
     /// `NotFound` if it was dropped.
-    pub fn snapshot_number(&self) -> Result<u64> {
+    pub fn view_number(&self) -> Result<u64> {
         self.live_part()?.shards.view_number()
     }
 

@@ -87,9 +87,9 @@ pub struct EngineOptions {
     /// What searches are planned with until
     /// [`profile_machine`](crate::engine::Engine::profile_machine) knows better.
     pub machine: MachineProfile,
-    /// Seed for election timeouts and for the ids of a new directory. A server draws it from the
-    /// system, so that two nodes that start alike get different ids.
-    pub seed: u64,
+    /// The random seed of election timeouts and of the ids of a new directory. A server draws it
+    /// from the system, so that two nodes that start alike get different ids.
+    pub random_seed: u64,
     /// Random bytes from the system, for the ids of a new directory and of requests.
     pub entropy: [u8; 16],
     /// The ways to other nodes. Without them the node stays alone.
@@ -139,7 +139,7 @@ impl EngineOptions {
             memory: MemoryOptions::default(),
             quotas: Quotas::default(),
             machine: MachineProfile::TYPICAL,
-            seed: 0,
+            random_seed: 0,
             entropy: [0; 16],
             cluster: None,
         }

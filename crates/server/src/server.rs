@@ -398,7 +398,7 @@ async fn open(
     // This may block for a second, but there is no other work yet.
     options.accelerator = gpu::open(&config.gpu, gpu::kernels(config, &options.disk))?;
     // Election timeouts differ from server to server.
-    options.seed = RandomState::new().hash_one(std::process::id());
+    options.random_seed = RandomState::new().hash_one(std::process::id());
     let is_profiled = config.search.profile_machine;
     let opened = tokio::task::spawn_blocking(move || {
         let engine = Engine::open(options)?;

@@ -92,7 +92,7 @@ pub(crate) fn start_node(
     }
     let mut node_options = NodeOptions {
         threads,
-        random_seed: options.seed,
+        random_seed: options.random_seed,
         proposals_waiting_max: options.writes_waiting_max,
         proposal_bytes_waiting_max: options.write_bytes_waiting_max,
         follower_bytes_max: options.log_max_bytes / FOLLOWERS_PART,
@@ -118,7 +118,7 @@ pub(crate) fn start_node(
 
 /// Draws the number that tells this process from others on the same data.
 fn begin_process(options: &EngineOptions, identity: Identity) -> Result<Arc<Processes>> {
-    let random_seed = options.seed ^ options.clock.unix_micros();
+    let random_seed = options.random_seed ^ options.clock.unix_micros();
     let random = xxhash_rust::xxh3::xxh3_64_with_seed(&options.entropy, random_seed);
     let processes = Processes::new(identity.node_id, random);
     let (disk, directory) = (&*options.disk, &options.directory);
@@ -149,7 +149,7 @@ pub(crate) fn replay(node: &Node<Group>, catalogue: &Arc<Catalogue>) -> Result<(
 fn fresh_identity(options: &EngineOptions) -> Identity {
     let mix = |salt: u64| {
         let place = [options.directory.as_os_str().as_encoded_bytes(), &options.entropy].concat();
-        let time = options.clock.unix_micros() ^ options.seed.rotate_left(32);
+        let time = options.clock.unix_micros() ^ options.random_seed.rotate_left(32);
         xxhash_rust::xxh3::xxh3_128_with_seed(&place, time ^ salt).to_le_bytes()
     };
     Identity { cluster_id: mix(1), node_id: FIRST_NODE, incarnation: mix(2) }

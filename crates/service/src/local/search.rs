@@ -119,7 +119,7 @@ impl Local {
         if collection.spec.ttl.is_some() || rule.is_some_and(|rule| rule.expression.uses_now()) {
             return Ok(None);
         }
-        let key = CacheKey::new(collection, collection.snapshot_number()?, &asked.search);
+        let key = CacheKey::new(collection, collection.view_number()?, &asked.search);
         Ok(Some((cache, key.under(rule))))
     }
 

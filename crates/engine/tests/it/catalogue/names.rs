@@ -74,7 +74,7 @@ fn a_dropped_collection_is_not_found_though_another_has_its_name() {
         answer_of(|done| found.count(&Count::default(), cancel.clone(), done)).err(),
         found.describe().err(),
         found.missing_rows().err(),
-        found.snapshot_number().err(),
+        found.view_number().err(),
         found.flush(false, &cancel).err(),
         found.compact(&cancel).err(),
         found.pin(&cancel).err(),

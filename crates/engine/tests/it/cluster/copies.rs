@@ -17,7 +17,7 @@ pub(super) fn first_shard(cluster: &Cluster) -> ShardStatus {
 
 /// Node 3 fetches the first bytes of a seed, and then takes hours.
 pub(super) fn slow_third(options: &mut EngineOptions) {
-    let rate = u64::from(options.seed == 3);
+    let rate = u64::from(options.random_seed == 3);
     options.cluster.as_mut().expect("a peer port").files_bytes_per_second = rate;
 }
 

@@ -79,7 +79,7 @@ fn forked_copies_are_one_cluster_with_another_id() {
 #[test]
 fn a_node_without_a_majority_is_ready_after_the_wait() {
     let cluster = Cluster::with(3, |options| {
-        let wait = if options.seed == 1 { 300 } else { 3_600_000 };
+        let wait = if options.random_seed == 1 { 300 } else { 3_600_000 };
         options.cluster.as_mut().expect("a cluster").ready_wait = Duration::from_millis(wait);
     });
     (1..=3).for_each(|node| cluster.stop(node));

@@ -97,7 +97,7 @@ impl Cluster {
         let port = Arc::new(Port { own: NodeId(node), net: Arc::downgrade(&self.net) });
         let mut options = options(Arc::new(self.disk(node).clone()));
         options.cluster = Some(ClusterOptions::new(port.clone(), port, contact(node)));
-        (options.entropy, options.seed) = (entropy(node), node);
+        (options.entropy, options.random_seed) = (entropy(node), node);
         (self.tune)(&mut options);
         let engine = Engine::open(options).expect("a node starts");
         self.net.engines.write().insert(NodeId(node), engine.clone());

@@ -251,7 +251,7 @@ fn a_shard_that_opens_late_joins_the_others_with_all_its_rows() {
         disk.fail_at(disk.calls() + at, Failure::Io);
         let engine = open(&disk).ok()?;
         let collection = engine.collection("", NAME).expect("there");
-        let number = collection.snapshot_number().expect("some shards are open");
+        let number = collection.view_number().expect("some shards are open");
         let missing = collection.missing_rows().expect("there");
         missing.concat().ends_with("tried again every second").then_some((engine, number))
     };
@@ -263,6 +263,6 @@ fn a_shard_that_opens_late_joins_the_others_with_all_its_rows() {
     }
     assert_eq!(contents(&engine), expected);
     let collection = engine.collection("", NAME).expect("there");
-    assert!(collection.snapshot_number().expect("open") > number);
+    assert!(collection.view_number().expect("open") > number);
     engine.close();
 }

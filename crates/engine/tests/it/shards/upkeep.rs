@@ -58,9 +58,9 @@ fn a_write_to_any_shard_changes_the_number_of_the_state() {
     let (_, engine) = three_shards();
     let collection = engine.collection("", NAME).expect("there");
     for shard in 1..=3 {
-        let before = collection.snapshot_number().expect("open");
+        let before = collection.view_number().expect("open");
         insert(&engine, &ids_of(&engine, shard, &range(0..30)), 0).expect("rows");
-        assert!(collection.snapshot_number().expect("open") > before, "shard {shard}");
+        assert!(collection.view_number().expect("open") > before, "shard {shard}");
     }
     engine.close();
 }

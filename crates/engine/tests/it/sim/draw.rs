@@ -59,7 +59,7 @@ impl Draw {
     pub(super) fn driver(&mut self) -> Driver {
         let mut driver = Driver::default();
         let (options, spec) = (&mut driver.options, &mut driver.spec);
-        options.seed = self.rng.random();
+        options.random_seed = self.rng.random();
         options.compaction = self.pick(&[Compaction::Automatic, Compaction::OnRequest]);
         options.log_max_bytes = self.pick(&[16 << 10, 1 << 30]);
         options.log_cache_bytes = self.pick(&[1 << 10, 1 << 20]);

@@ -333,10 +333,10 @@ fn parts_with_different_columns_give_those_that_all_have() {
 }
 
 #[test]
-fn every_part_has_its_own_snapshot_number_and_unknown_shards_are_refused() {
+fn every_part_has_its_own_view_number_and_unknown_shards_are_refused() {
     let rig = Rig::new(IdType::Int64);
     let handles = rig.cuts.iter().flatten().chain([&rig.whole]);
-    let numbers: HashSet<_> = handles.map(|of| of.snapshot_number().expect("open")).collect();
+    let numbers: HashSet<_> = handles.map(|of| of.view_number().expect("open")).collect();
     assert_eq!(numbers.len(), 9);
     let error = rig::count(&rig.whole.clone().part(&[ShardId::default()]), Default::default());
     assert_eq!(error.expect_err("no such shard").kind(), ErrorKind::Unavailable);

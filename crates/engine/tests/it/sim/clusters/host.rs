@@ -105,7 +105,7 @@ impl Host {
         let options = EngineOptions {
             disk: Arc::new(self.disk.clone()),
             clock: self.clock.clone(),
-            seed,
+            random_seed: seed,
             entropy: u128::from(seed).to_le_bytes(),
             cluster: Some(cluster),
             ..options.clone()
