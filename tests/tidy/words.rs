@@ -6,10 +6,15 @@ use crate::offence::Offence;
 use crate::source::{closing, mask, tokens};
 
 /// Where `async` is allowed: at the edge of the process.
-const ASYNC_HOMES: [&str; 12] = [
+const ASYNC_HOMES: &[&str] = &[
     "clients/",
     "crates/api/",
     "crates/client/",
+    "crates/observe/",
+    "crates/transport/",
+    "crates/gate/",
+    "crates/snapshots/",
+    "crates/service/",
     "crates/server/",
     "crates/terminal/",
     "crates/commands/",

@@ -26,7 +26,7 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::task::{self, Poll};
 use std::time::Duration;
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tonic::codegen::{BoxFuture, StdError};
 use tonic::{Code, Status};
 use tracing::{Instrument as _, field};
@@ -167,26 +167,7 @@ impl Gate {
             Err(error) => return Err(refuse(record, request.into_body(), &error).await),
         };
         request.headers_mut().remove(AUTHORIZATION);
-        let permit = match Arc::clone(&self.in_flight).try_acquire_owned() {
-            // Strangers may ask for health, so it must not use up the places of others.
-            _ if rpc.requirement() == Requirement::Nothing => None,
-            Ok(permit) => Some(permit),
-            Err(_) if !rpc.is_ours() => None,
-            Err(_) => {
-                let max = self.limits.requests;
-                // UNAVAILABLE makes the node that forwarded it ask another replica.
-                let code = record
-                    .forwarded
-                    .as_ref()
-                    .map_or(Code::ResourceExhausted, |_| Code::Unavailable);
-                return Err(Status::new(
-                    code,
-                    format!(
-                        "{max} requests are in flight, the limit of limits.max_requests; try again later"
-                    ),
-                ));
-            }
-        };
+        let permit = self.place(record)?;
         let timeout = timeout::grpc_timeout(request.headers())?;
         let budget = if rpc.requirement() == Requirement::Nothing {
             Arc::new(Budget::new(HEALTH_BYTES_MAX))
@@ -208,6 +189,25 @@ impl Gate {
         let mut request = request.map(|body| Metered::new(body, charge, within));
         request.extensions_mut().insert(Arc::clone(&context));
         Ok((request, context))
+    }
+
+    /// Takes a place among the requests in flight, if this one needs any.
+    fn place(&self, record: &Record) -> Result<Option<OwnedSemaphorePermit>, Status> {
+        // Strangers may ask for health, so it must not use up the places of others.
+        if record.rpc.requirement() == Requirement::Nothing {
+            return Ok(None);
+        }
+        let permit = Arc::clone(&self.in_flight).try_acquire_owned().ok();
+        if permit.is_some() || !record.rpc.is_ours() {
+            return Ok(permit);
+        }
+        let max = self.limits.requests;
+        let text = format!(
+            "{max} requests are in flight, the limit of limits.max_requests; try again later"
+        );
+        // UNAVAILABLE makes the node that forwarded it ask another replica.
+        let is_forwarded = record.forwarded.is_some();
+        Err(if is_forwarded { Status::unavailable(text) } else { Status::resource_exhausted(text) })
     }
 
     /// Audits, counts and logs an answer.

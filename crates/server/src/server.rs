@@ -184,14 +184,6 @@ impl Running {
     }
 
     /// Serves until SIGTERM or SIGINT, then shuts down. A second signal stops it immediately.
-    ///
-    /// # Errors
-    /// [`StartError::Runtime`] if signals cannot be listened to.
-    pub async fn run_until_signal(self) -> Result<(), StartError> {
-        self.run_until(Signals::listen()?).await;
-        Ok(())
-    }
-
     async fn run_until(self, mut signals: Signals) {
         let signal = loop {
             tokio::select! {

@@ -84,7 +84,7 @@ fn drifts(scrape: &mut Scrape, of: &CollectionStats) {
         }
         labels.push(("segment", segment));
         labels.push(("column", column));
-        scrape.add("vicinal_recall_drift", &labels, (*drift).into());
+        scrape.add("vicinal_recall_drift", &labels, *drift);
     }
 }
 
