@@ -116,7 +116,7 @@ pub(crate) fn async_elsewhere(path: &str, text: &str) -> Vec<Offence> {
         path,
         text,
         "async",
-        &ASYNC_HOMES,
+        ASYNC_HOMES,
         "code below server and client runs to completion",
     )
 }
