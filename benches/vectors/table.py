@@ -65,7 +65,7 @@ def markdown(rows: list[list[str]]) -> None:
 
 def show(board: Path, names: list[str]) -> None:
     columns = [*OURS, *PEERS]
-    rates = [["set", "recall", *columns, "ours / best peer", "ours / hnswlib"]]
+    rates = [["set", "recall", *columns, "AUTO / best peer", "AUTO / hnswlib"]]
     chosen = [["set", "rows", "dim", f"AUTO, asked for {ASKED}", "finds", "of the best rate"]]
     for name in names:
         lines = {column: read(board, name, column) for column in columns}
@@ -73,7 +73,9 @@ def show(board: Path, names: list[str]) -> None:
             rate = {column: at_recall(lines[column], recall) or 0 for column in columns}
             cells = [cell(lines[column], recall) for column in columns]
             ours, best = max(rate[c] for c in OURS), max(rate[c] for c in PEERS)
-            ratios = [f"{ours / peer:.2f}" if peer else "" for peer in (best, rate["hnswlib"])]
+            # AUTO is mostly the same index as HNSW. The faster of the two would win by noise.
+            auto = rate["AUTO"]
+            ratios = [f"{auto / peer:.2f}" if peer else "" for peer in (best, rate["hnswlib"])]
             rates.append([name if recall == RECALLS[0] else "", f"{recall:.2f}", *cells, *ratios])
             for line in lines["AUTO"]:
                 if line.get("min_recall") == recall and ours:
@@ -91,11 +93,11 @@ def best_rate(board: Path, name: str, columns: Iterable[str], recall: float) -> 
 
 
 def show_halves(board: Path, halves: dict[str, str]) -> None:
-    rows = [["half", "recall", "sets", "ours / best peer, median", "lowest"]]
+    rows = [["half", "recall", "sets", "AUTO / best peer, median", "lowest"]]
     for half in sorted(set(halves.values())):
         for recall in RECALLS[1:]:
             ratios = [
-                best_rate(board, name, OURS, recall) / peer
+                best_rate(board, name, ["AUTO"], recall) / peer
                 for name in halves
                 if halves[name] == half and (peer := best_rate(board, name, PEERS, recall))
             ]
