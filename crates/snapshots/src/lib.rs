@@ -17,5 +17,5 @@ mod snapshots;
 
 pub use snapshots::{
     Create, Created, Damaged, Deleted, Job, Listed, Manifest, ManifestCollection, Restore,
-    Restored, Snapshots, Verified, check_store,
+    Restored, Snapshots, Verified, Work, check_store,
 };

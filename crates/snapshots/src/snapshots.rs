@@ -23,12 +23,17 @@ pub use restore::{Restore, Restored};
 pub use store::check as check_store;
 pub use verify::{Damaged, Verified};
 
+use std::pin::Pin;
 use std::sync::Arc;
 use store::Store;
 use tokio::sync::Mutex;
 use vicinal_config::{SnapshotsConfig, StorageConfig, shown_url};
 use vicinal_engine::Engine;
 use vicinal_types::{Clock, Error, Result};
+
+/// Work on a store. The body of an `async fn` would be compiled in the crate that calls it. The box
+/// keeps it here.
+pub type Work<'a, T> = Pin<Box<dyn Future<Output = Result<T>> + Send + 'a>>;
 
 /// Everything about snapshots on this node.
 pub struct Snapshots {
@@ -67,8 +72,8 @@ impl Snapshots {
     }
 
     /// Reads the manifest of one snapshot.
-    pub async fn manifest(&self, store: &str, id: &str) -> Result<Manifest> {
-        list::manifest(&self.open(store).await?, &id_in(id)?).await
+    pub fn manifest<'a>(&'a self, store: &'a str, id: &'a str) -> Work<'a, Manifest> {
+        Box::pin(async move { list::manifest(&self.open(store).await?, &id_in(id)?).await })
     }
 
     /// The store of a URL; the configured one for the empty URL.

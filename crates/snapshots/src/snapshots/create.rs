@@ -4,7 +4,7 @@ use super::format::{Manifest, ManifestCollection, SnapshotId};
 use super::job::Job;
 use super::list::{Listed, manifests};
 use super::transfer::{Sent, for_each, send};
-use super::{Snapshots, blocking};
+use super::{Snapshots, Work, blocking};
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
@@ -43,58 +43,61 @@ impl Snapshots {
     /// # Errors
     /// `NotFound` for a collection, `Corrupt` if one of its files is damaged, `Exhausted` if the
     /// store's disk has no room, or `Unavailable` with the store's error.
-    pub async fn create(&self, wanted: Create, job: Arc<Job>) -> Result<Created> {
-        let Create { store, database, collections, label } = wanted;
-        if label.len() > LABEL_BYTES_MAX {
-            let bytes = label.len();
-            return Err(Error::invalid(format!(
-                "the label has {bytes} bytes, the limit is {LABEL_BYTES_MAX}"
-            )));
-        }
-        let (changes, url) = (self.changes.lock().await, store);
-        let store = self.open(&url).await?;
-        let (engine, cancel) = (self.engine.clone(), job.cancel().clone());
-        let is_of_all = collections.is_empty();
-        let pinning = blocking(move || pin(&engine, &database, collections, &cancel));
-        let (handles, pinned): (Vec<_>, Vec<_>) = pinning.await?.into_iter().unzip();
-        let files = || pinned.iter().flat_map(|pinned| &pinned.files);
-        let bytes = files().map(PinnedFile::bytes_len).sum();
-        job.expect(files().count() as u64, bytes);
-        let new_bytes = new_bytes(&pinned, &manifests(&store).await?);
-        store.check_room(new_bytes, self.reserve)?;
-        let (mut kept, mut seen) = (Vec::new(), BTreeSet::new());
-        let (mut written_files, mut written_bytes) = (0, 0);
-        for (handle, Pinned { collection, files }) in handles.into_iter().zip(pinned) {
-            let sent = for_each(files, |file| send(store.clone(), file, Arc::clone(&job))).await;
-            if sent.is_err() && is_of_all && blocking(move || Ok(is_left_out(&handle))).await? {
-                continue;
+    pub fn create(&self, wanted: Create, job: Arc<Job>) -> Work<'_, Created> {
+        Box::pin(async move {
+            let Create { store, database, collections, label } = wanted;
+            if label.len() > LABEL_BYTES_MAX {
+                let bytes = label.len();
+                return Err(Error::invalid(format!(
+                    "the label has {bytes} bytes, the limit is {LABEL_BYTES_MAX}"
+                )));
             }
-            let sent = sent?;
-            for Sent { file, is_new } in &sent {
-                if *is_new && seen.insert(file.sha256) {
-                    written_files += 1;
-                    written_bytes += file.bytes;
+            let (changes, url) = (self.changes.lock().await, store);
+            let store = self.open(&url).await?;
+            let (engine, cancel) = (self.engine.clone(), job.cancel().clone());
+            let is_of_all = collections.is_empty();
+            let pinning = blocking(move || pin(&engine, &database, collections, &cancel));
+            let (handles, pinned): (Vec<_>, Vec<_>) = pinning.await?.into_iter().unzip();
+            let files = || pinned.iter().flat_map(|pinned| &pinned.files);
+            let bytes = files().map(PinnedFile::bytes_len).sum();
+            job.expect(files().count() as u64, bytes);
+            let new_bytes = new_bytes(&pinned, &manifests(&store).await?);
+            store.check_room(new_bytes, self.reserve)?;
+            let (mut kept, mut seen) = (Vec::new(), BTreeSet::new());
+            let (mut written_files, mut written_bytes) = (0, 0);
+            for (handle, Pinned { collection, files }) in handles.into_iter().zip(pinned) {
+                let sent =
+                    for_each(files, |file| send(store.clone(), file, Arc::clone(&job))).await;
+                if sent.is_err() && is_of_all && blocking(move || Ok(is_left_out(&handle))).await? {
+                    continue;
                 }
+                let sent = sent?;
+                for Sent { file, is_new } in &sent {
+                    if *is_new && seen.insert(file.sha256) {
+                        written_files += 1;
+                        written_bytes += file.bytes;
+                    }
+                }
+                let files = sent.into_iter().map(|sent| sent.file).collect();
+                kept.push(ManifestCollection { collection, files });
             }
-            let files = sent.into_iter().map(|sent| sent.file).collect();
-            kept.push(ManifestCollection { collection, files });
-        }
-        if kept.is_empty() {
-            return Err(no_collection());
-        }
-        let created_us = self.clock.unix_micros();
-        let random = RandomState::new().hash_one(created_us);
-        let manifest = Manifest {
-            id: SnapshotId::new(created_us, u32::try_from(random >> 32).unwrap_or_default()),
-            created_us,
-            label,
-            server_version: env!("CARGO_PKG_VERSION").to_owned(),
-            collections: kept,
-        };
-        store.put(&manifest.id.key(), manifest.encode().into(), &job).await?;
-        drop(changes);
-        tracing::info!(snapshot = %manifest.id, written_files, written_bytes, "snapshot taken");
-        Ok(Created { manifest, written_files, written_bytes })
+            if kept.is_empty() {
+                return Err(no_collection());
+            }
+            let created_us = self.clock.unix_micros();
+            let random = RandomState::new().hash_one(created_us);
+            let manifest = Manifest {
+                id: SnapshotId::new(created_us, u32::try_from(random >> 32).unwrap_or_default()),
+                created_us,
+                label,
+                server_version: env!("CARGO_PKG_VERSION").to_owned(),
+                collections: kept,
+            };
+            store.put(&manifest.id.key(), manifest.encode().into(), &job).await?;
+            drop(changes);
+            tracing::info!(snapshot = %manifest.id, written_files, written_bytes, "snapshot taken");
+            Ok(Created { manifest, written_files, written_bytes })
+        })
     }
 }
 

@@ -3,7 +3,7 @@
 use super::format::{DAMAGED, FILES, FileHash};
 use super::list::{Listed, manifests};
 use super::store::Store;
-use super::{Snapshots, blocking, id_in};
+use super::{Snapshots, Work, blocking, id_in};
 use std::collections::BTreeSet;
 use vicinal_types::{Error, Result};
 
@@ -27,60 +27,62 @@ impl Snapshots {
     /// # Errors
     /// `NotFound` if the snapshot does not exist. `Corrupt` if another manifest cannot be read,
     /// since the files it needs are then unknown.
-    pub async fn delete(&self, store: &str, id: &str) -> Result<Deleted> {
-        let (id, changes) = (id_in(id)?, self.changes.lock().await);
-        let store = self.open(store).await?;
-        let (mut own, mut needed, mut is_there) = (BTreeSet::new(), BTreeSet::new(), false);
-        let listed = manifests(&store).await?;
-        let is_damaged =
-            |listed: &Listed| matches!(listed, Listed::Damaged(found, _) if *found == id);
-        if listed.iter().any(is_damaged) {
-            // Its files are unknown. A later delete removes them as leftovers once they are a day
-            // old.
+    pub fn delete<'a>(&'a self, store: &'a str, id: &'a str) -> Work<'a, Deleted> {
+        Box::pin(async move {
+            let (id, changes) = (id_in(id)?, self.changes.lock().await);
+            let store = self.open(store).await?;
+            let (mut own, mut needed, mut is_there) = (BTreeSet::new(), BTreeSet::new(), false);
+            let listed = manifests(&store).await?;
+            let is_damaged =
+                |listed: &Listed| matches!(listed, Listed::Damaged(found, _) if *found == id);
+            if listed.iter().any(is_damaged) {
+                // Its files are unknown. A later delete removes them as leftovers once they are a day
+                // old.
+                store.remove(&id.key()).await?;
+                return Ok(Deleted::default());
+            }
+            for listed in listed {
+                match listed {
+                    Listed::Whole(manifest) => {
+                        let is_own = manifest.id == id;
+                        is_there |= is_own;
+                        let hashes = if is_own { &mut own } else { &mut needed };
+                        hashes.extend(manifest.files().map(|file| file.sha256));
+                    }
+                    Listed::Damaged(damaged, reason) => {
+                        return Err(Error::corrupt(format!(
+                            "nobody knows which files snapshot {damaged} needs: {reason}; delete that one first"
+                        )));
+                    }
+                }
+            }
+            if !is_there {
+                return Err(Error::not_found(format!("there is no snapshot {id}")));
+            }
             store.remove(&id.key()).await?;
-            return Ok(Deleted::default());
-        }
-        for listed in listed {
-            match listed {
-                Listed::Whole(manifest) => {
-                    let is_own = manifest.id == id;
-                    is_there |= is_own;
-                    let hashes = if is_own { &mut own } else { &mut needed };
-                    hashes.extend(manifest.files().map(|file| file.sha256));
+            let now = self.clock.unix_micros();
+            let mut deleted = Deleted::default();
+            for object in store.list(FILES).await? {
+                let name = object.key.rsplit('/').next().and_then(FileHash::parse);
+                let Some(hash) = name.filter(|hash| hash.key() == object.key) else {
+                    continue;
+                };
+                let modified = u64::try_from(object.modified_us).unwrap_or_default();
+                if needed.contains(&hash) || !(own.contains(&hash) || is_leftover(modified, now)) {
+                    continue;
                 }
-                Listed::Damaged(damaged, reason) => {
-                    return Err(Error::corrupt(format!(
-                        "nobody knows which files snapshot {damaged} needs: {reason}; delete that one first"
-                    )));
-                }
+                store.remove(&object.key).await?;
+                deleted.files += 1;
+                deleted.bytes += object.bytes;
             }
-        }
-        if !is_there {
-            return Err(Error::not_found(format!("there is no snapshot {id}")));
-        }
-        store.remove(&id.key()).await?;
-        let now = self.clock.unix_micros();
-        let mut deleted = Deleted::default();
-        for object in store.list(FILES).await? {
-            let name = object.key.rsplit('/').next().and_then(FileHash::parse);
-            let Some(hash) = name.filter(|hash| hash.key() == object.key) else {
-                continue;
-            };
-            let modified = u64::try_from(object.modified_us).unwrap_or_default();
-            if needed.contains(&hash) || !(own.contains(&hash) || is_leftover(modified, now)) {
-                continue;
-            }
-            store.remove(&object.key).await?;
-            deleted.files += 1;
-            deleted.bytes += object.bytes;
-        }
-        let unfinished = remove_unfinished(&store, now).await?;
-        deleted.files += unfinished.files;
-        deleted.bytes += unfinished.bytes;
-        forget_damage(&store, &needed).await?;
-        drop(changes);
-        tracing::info!(snapshot = %id, files = deleted.files, bytes = deleted.bytes, "snapshot deleted");
-        Ok(deleted)
+            let unfinished = remove_unfinished(&store, now).await?;
+            deleted.files += unfinished.files;
+            deleted.bytes += unfinished.bytes;
+            forget_damage(&store, &needed).await?;
+            drop(changes);
+            tracing::info!(snapshot = %id, files = deleted.files, bytes = deleted.bytes, "snapshot deleted");
+            Ok(deleted)
+        })
     }
 }
 

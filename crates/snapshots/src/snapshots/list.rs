@@ -1,9 +1,9 @@
 //! Listing snapshots.
 
-use super::Snapshots;
 use super::format::{MANIFEST_BYTES_MAX, Manifest, SNAPSHOTS, SnapshotId};
 use super::store::{PART_BYTES, Store};
 use super::transfer::{damage, for_each};
+use super::{Snapshots, Work};
 use vicinal_types::{Error, ErrorKind, Result};
 
 /// A snapshot of a store.
@@ -19,8 +19,8 @@ impl Snapshots {
     ///
     /// # Errors
     /// `Unavailable` with the store's error.
-    pub async fn list(&self, store: &str) -> Result<Vec<Listed>> {
-        manifests(&self.open(store).await?).await
+    pub fn list<'a>(&'a self, store: &'a str) -> Work<'a, Vec<Listed>> {
+        Box::pin(async move { manifests(&self.open(store).await?).await })
     }
 }
 

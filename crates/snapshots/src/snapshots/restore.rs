@@ -5,7 +5,7 @@ use super::job::Job;
 use super::list::manifest;
 use super::store::Store;
 use super::transfer::{fetch, for_each};
-use super::{Snapshots, blocking, id_in};
+use super::{Snapshots, Work, blocking, id_in};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use vicinal_engine::{RestoreAs, Staging};
@@ -45,24 +45,26 @@ impl Snapshots {
     /// # Errors
     /// `NotFound` for the snapshot or the collection, `AlreadyExists` for a name
     /// that is taken, before anything is copied; `Corrupt` naming a file.
-    pub async fn restore(&self, wanted: Restore, job: Arc<Job>) -> Result<Vec<Restored>> {
-        let (id, store) = (id_in(&wanted.snapshot)?, self.open(&wanted.store).await?);
-        let chosen = choose(manifest(&store, &id).await?, &wanted)?;
-        let bytes = chosen.iter().fold(0, |sum: u64, of| sum.saturating_add(of.bytes()));
-        job.expect(chosen.iter().map(|of| of.files.len() as u64).sum(), bytes);
-        let mut staged = Vec::new();
-        let mut left = bytes;
-        for of in chosen {
-            let staging = self.stage(&of, &wanted.to, left).await?;
-            left = left.saturating_sub(of.bytes());
-            staged.push((of, staging));
-        }
-        let mut restored = Vec::new();
-        for (of, staging) in staged {
-            let collection = self.bring(&store, of, staging, &wanted, &job);
-            restored.push(collection.await?);
-        }
-        Ok(restored)
+    pub fn restore(&self, wanted: Restore, job: Arc<Job>) -> Work<'_, Vec<Restored>> {
+        Box::pin(async move {
+            let (id, store) = (id_in(&wanted.snapshot)?, self.open(&wanted.store).await?);
+            let chosen = choose(manifest(&store, &id).await?, &wanted)?;
+            let bytes = chosen.iter().fold(0, |sum: u64, of| sum.saturating_add(of.bytes()));
+            job.expect(chosen.iter().map(|of| of.files.len() as u64).sum(), bytes);
+            let mut staged = Vec::new();
+            let mut left = bytes;
+            for of in chosen {
+                let staging = self.stage(&of, &wanted.to, left).await?;
+                left = left.saturating_sub(of.bytes());
+                staged.push((of, staging));
+            }
+            let mut restored = Vec::new();
+            for (of, staging) in staged {
+                let collection = self.bring(&store, of, staging, &wanted, &job);
+                restored.push(collection.await?);
+            }
+            Ok(restored)
+        })
     }
 
     async fn stage(&self, of: &ManifestCollection, to: &RestoreAs, bytes: u64) -> Result<Staging> {

@@ -4,11 +4,10 @@ use super::format::{Manifest, ManifestFile};
 use super::job::Job;
 use super::list::manifest;
 use super::transfer::{damage, fetch, for_each};
-use super::{Snapshots, id_in};
+use super::{Snapshots, Work, id_in};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use vicinal_types::Result;
 
 /// The result of a verification.
 pub struct Verified {
@@ -41,37 +40,41 @@ impl Snapshots {
     /// # Errors
     /// `NotFound` for the snapshot, `Corrupt` for its manifest, or `Unavailable` with the store's
     /// error. A damaged file is not an error.
-    pub async fn verify(&self, store: &str, id: &str, job: Arc<Job>) -> Result<Verified> {
-        let (id, store) = (id_in(id)?, self.open(store).await?);
-        let manifest = manifest(&store, &id).await?;
-        let files: Vec<ManifestFile> = distinct(&manifest).into_values().cloned().collect();
-        let bytes = files.iter().fold(0, |sum: u64, file| sum.saturating_add(file.bytes));
-        job.expect(files.len() as u64, bytes);
-        let (count, names) = (files.len() as u64, files.clone());
-        let reasons = for_each(files, |file| {
-            let (store, job) = (store.clone(), Arc::clone(&job));
-            async move {
-                let Err(error) = fetch(&store, &file, None, &job).await else { return Ok(None) };
-                let reason = damage(error)?;
-                // Mark it right away, because later steps may fail.
-                let marked = store.put(&file.sha256.mark(), Bytes::new(), &job).await;
-                Ok(Some(marked.err().map_or(reason.clone(), |error| {
-                    format!("{reason}; later snapshots will rely on it all the same: {error}")
-                })))
+    pub fn verify<'a>(&'a self, store: &'a str, id: &'a str, job: Arc<Job>) -> Work<'a, Verified> {
+        Box::pin(async move {
+            let (id, store) = (id_in(id)?, self.open(store).await?);
+            let manifest = manifest(&store, &id).await?;
+            let files: Vec<ManifestFile> = distinct(&manifest).into_values().cloned().collect();
+            let bytes = files.iter().fold(0, |sum: u64, file| sum.saturating_add(file.bytes));
+            job.expect(files.len() as u64, bytes);
+            let (count, names) = (files.len() as u64, files.clone());
+            let reasons = for_each(files, |file| {
+                let (store, job) = (store.clone(), Arc::clone(&job));
+                async move {
+                    let Err(error) = fetch(&store, &file, None, &job).await else {
+                        return Ok(None);
+                    };
+                    let reason = damage(error)?;
+                    // Mark it right away, because later steps may fail.
+                    let marked = store.put(&file.sha256.mark(), Bytes::new(), &job).await;
+                    Ok(Some(marked.err().map_or(reason.clone(), |error| {
+                        format!("{reason}; later snapshots will rely on it all the same: {error}")
+                    })))
+                }
+            });
+            let mut damaged = Vec::new();
+            for (file, reason) in names.iter().zip(reasons.await?) {
+                let Some(reason) = reason else { continue };
+                damaged.extend(uses(&manifest, file).map(|(of, name)| Damaged {
+                    key: file.sha256.key(),
+                    database: of.collection.database.clone(),
+                    collection: of.collection.spec.name.clone(),
+                    name: name.to_owned(),
+                    reason: reason.clone(),
+                }));
             }
-        });
-        let mut damaged = Vec::new();
-        for (file, reason) in names.iter().zip(reasons.await?) {
-            let Some(reason) = reason else { continue };
-            damaged.extend(uses(&manifest, file).map(|(of, name)| Damaged {
-                key: file.sha256.key(),
-                database: of.collection.database.clone(),
-                collection: of.collection.spec.name.clone(),
-                name: name.to_owned(),
-                reason: reason.clone(),
-            }));
-        }
-        Ok(Verified { files: count, bytes, damaged })
+            Ok(Verified { files: count, bytes, damaged })
+        })
     }
 }
 
