@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures the figures of docs/benchmarks.md in one go. Takes about twelve minutes on two
+# Measures the figures of docs/benchmarks.md in one go. Takes about ten minutes on two
 # cores; run nothing else meanwhile. Progress goes to stderr, tables go to stdout.
 #
 #   VICINAL_DATASETS=DIR benches/all.sh
