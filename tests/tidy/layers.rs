@@ -23,19 +23,24 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("planner", &["types"]),
     ("machine", &["types", "distance", "storage", "exec", "planner"]),
     ("cluster", &["types", "storage"]),
-    ("segment", &["types", "distance", "storage", "exec", "filter", "index", "scalar", "planner"]),
+    ("tier", &["types", "storage"]),
+    ("store", &["types", "storage"]),
+    (
+        "segment",
+        &["types", "distance", "storage", "exec", "filter", "index", "scalar", "planner", "tier"],
+    ),
     (
         "shard",
         &[
             "types", "distance", "storage", "exec", "filter", "index", "scalar", "planner",
-            "cluster", "segment",
+            "cluster", "tier", "segment",
         ],
     ),
     (
         "engine",
         &[
             "types", "distance", "storage", "exec", "filter", "index", "scalar", "planner",
-            "machine", "cluster", "segment", "shard",
+            "machine", "cluster", "tier", "segment", "shard",
         ],
     ),
     ("config", &["access", "storage", "types"]),

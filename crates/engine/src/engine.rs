@@ -78,7 +78,8 @@ impl Engine {
         let (lock, identity) = take_directory(&options)?;
         let pools = Arc::new(start_pools(&options, threads)?);
         let queues = Queues::new(Arc::clone(&pools), options.searches_waiting_max);
-        let background = opening::start_background(&options, threads, &pools, &queues.searches)?;
+        let background =
+            opening::start_background(&options, threads, &pools, (&queues.searches, &identity))?;
         let resources = Arc::new(Resources::new(&options, &background));
         let (stored, (node, peers)) = StoredCatalogue::read(disk, directory.join(GROUPS_DIRECTORY))
             .and_then(|stored| {

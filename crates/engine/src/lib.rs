@@ -110,3 +110,7 @@ pub use vicinal_shard::{
     DeviceFigures, DeviceOptions, FileRole, JobKind, Missing, RecallDrift, Selection, Space,
     Update, UpsertCondition, VerifiedFile, Write, WriteOutcome,
 };
+pub use vicinal_tier::{
+    CodecFigures, Compression, Eviction, FarWork, LevelFigures, StoredPack, TierFigures,
+    TierOptions, WarmUp, Warmed,
+};

@@ -10,6 +10,7 @@ use vicinal_planner::MachineProfile;
 use vicinal_segment::MemoryOptions;
 use vicinal_shard::DeviceOptions;
 use vicinal_storage::Disk;
+use vicinal_tier::TierOptions;
 use vicinal_types::{Clock, Quotas, limits};
 
 /// The options for opening an engine.
@@ -82,6 +83,8 @@ pub struct EngineOptions {
     pub disk_reserve_bytes: u64,
     /// How much memory may be used.
     pub memory: MemoryOptions,
+    /// The store and its caches.
+    pub tiering: TierOptions,
     /// Resource limits of databases and collections.
     pub quotas: Quotas,
     /// What searches are planned with until
@@ -137,6 +140,7 @@ impl EngineOptions {
             log_cache_bytes: 32 * 1024 * 1024,
             disk_reserve_bytes: 512 * 1024 * 1024,
             memory: MemoryOptions::default(),
+            tiering: TierOptions::default(),
             quotas: Quotas::default(),
             machine: MachineProfile::TYPICAL,
             random_seed: 0,

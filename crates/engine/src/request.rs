@@ -111,6 +111,8 @@ pub struct SearchReport {
     /// The share of the wanted rows that searches like this one find. For a page, it covers all
     /// pages up to this one. Unknown if the deadline left something out or a segment is damaged.
     pub recall: Option<Recall>,
+    /// The reading of far values, if the collection has far segments.
+    pub far: Option<vicinal_tier::FarWork>,
 }
 
 /// A read of rows by id.

@@ -123,6 +123,7 @@ mod tests {
             database: "default".to_owned(),
             schema_version: 1,
             spec: CollectionSpec {
+                tiering: Default::default(),
                 name: format!("c{id}"),
                 schema: Schema::new(IdType::Int64, columns).expect("a right schema"),
                 segments: SegmentLimits::default(),

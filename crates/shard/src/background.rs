@@ -12,6 +12,7 @@ use std::time::Duration;
 use vicinal_exec::{GROW_NICE, Pools, Workers};
 use vicinal_planner::{MachineProfile, estimate_build_bytes, estimate_file_bytes};
 use vicinal_segment::{HotMemory, MemoryBudget};
+use vicinal_tier::Tiers;
 use vicinal_types::{Error, IndexParams, Result, Threads, VectorType};
 
 /// Index builds and merges together take at most all memory divided by this number.
@@ -19,6 +20,9 @@ const MEMORY_PART: u64 = 4;
 
 /// Number of collections that may build an index outside the queue at once.
 const SIDE_BUILDS: usize = 3;
+
+/// Jobs that wait for the store at once. A warm-up and a sweep leave the rest to updates.
+const STORE_THREADS: usize = 6;
 
 /// The kinds of background jobs. Each has workers of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,6 +41,8 @@ pub enum JobKind {
     ScalarBuild,
     /// Fetches files from other nodes, answers their requests, or makes and stages a seed.
     Transfer,
+    /// Waits for the store: fetches far values for an update, warms the caches, or sweeps.
+    Store,
 }
 
 /// Where an index is built.
@@ -116,6 +122,8 @@ pub struct BackgroundOptions {
     pub disk_room: Arc<DiskRoom>,
     /// GPUs that builds may use.
     pub devices: Option<Arc<Devices>>,
+    /// The caches and the store.
+    pub tiers: Arc<Tiers>,
 }
 
 /// The workers of a node, and the parts of the node that they need.
@@ -127,6 +135,8 @@ pub struct Background {
     growers: Workers,
     scalar_builders: Workers,
     transfers: Arc<Transfers>,
+    store_workers: Workers,
+    tiers: Arc<Tiers>,
     /// Takes the place of every pause, if a simulation has set it.
     on_pause: OnceLock<Box<dyn Fn() + Send + Sync>>,
     work: Arc<WorkBudget>,
@@ -167,6 +177,12 @@ impl Background {
             growers: start("grow", GROW_NICE, 1)?,
             scalar_builders: start("scalar", 0, 1)?,
             transfers: Transfers::new(carriers, Arc::clone(&options.disk_room)),
+            store_workers: start(
+                "store",
+                0,
+                if options.tiers.has_store() { STORE_THREADS } else { 1 },
+            )?,
+            tiers: options.tiers,
             on_pause: OnceLock::new(),
             work: WorkBudget::new(Arc::clone(&budget), options.disk_room),
             meter: BuildMeter::new(options.threads),
@@ -190,6 +206,7 @@ impl Background {
             JobKind::Grow => self.growers.step(),
             JobKind::ScalarBuild => self.scalar_builders.step(),
             JobKind::Transfer => self.transfers.step(),
+            JobKind::Store => self.store_workers.step(),
         }
     }
 
@@ -274,6 +291,16 @@ impl Background {
     /// The worker that builds indexes of scalar columns.
     pub(crate) fn scalar_builders(&self) -> &Workers {
         &self.scalar_builders
+    }
+
+    /// The workers whose jobs wait for the store.
+    pub fn store_workers(&self) -> &Workers {
+        &self.store_workers
+    }
+
+    /// The caches and the store.
+    pub fn tiers(&self) -> &Arc<Tiers> {
+        &self.tiers
     }
 
     /// The files on their way from other nodes.
@@ -370,6 +397,7 @@ impl Background {
         self.mergers.stop();
         self.growers.stop();
         self.scalar_builders.stop();
+        self.store_workers.stop();
     }
 }
 

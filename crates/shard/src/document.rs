@@ -17,7 +17,7 @@ use vicinal_types::{Error, Result};
 pub const VERSION: u32 = 1;
 
 /// The document features that this program supports.
-const FEATURES: [Feature; 5] = [ACCESS, VECTOR_OPTIONS, SHARDS, CLUSTER, LONG_TEXTS];
+const FEATURES: [Feature; 6] = [ACCESS, VECTOR_OPTIONS, SHARDS, CLUSTER, LONG_TEXTS, FAR];
 
 /// An older program would ignore them and serve everybody.
 pub const ACCESS: Feature = Feature { feature: "users, keys and roles", since: "0.8.0" };
@@ -34,6 +34,9 @@ pub const CLUSTER: Feature = Feature { feature: "nodes and replicas", since: "0.
 
 /// An older program could hand them out, but not take them back.
 pub const LONG_TEXTS: Feature = Feature { feature: "texts of more than 64 KiB", since: "0.13.0" };
+
+/// An older program would take the vectors in the store for nulls.
+pub const FAR: Feature = Feature { feature: "far segments", since: "0.15.0" };
 
 /// Something in a document that older programs must not ignore.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -120,19 +123,33 @@ fn unreadable(name: &str, error: serde_json::Error) -> Error {
     Error::corrupt(format!("{name} cannot be read")).caused_by(error)
 }
 
-/// The `needs` of a shard's manifest, as whether they name [`LONG_TEXTS`].
-pub(crate) mod long_texts {
-    use super::{LONG_TEXTS, NeededFeature};
-    use serde::{Deserialize as _, Deserializer, Serializer};
+/// The `needs` of a shard's manifest.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ShardNeeds {
+    /// Whether a write has ever brought a long text.
+    pub(crate) has_long_texts: bool,
+    /// Whether a segment or an open merge is far.
+    pub(crate) is_far: bool,
+}
 
-    pub(crate) fn serialize<S: Serializer>(is_needed: &bool, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_seq(is_needed.then_some(LONG_TEXTS))
+impl ShardNeeds {
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Self::default()
     }
+}
 
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<bool, D::Error> {
-        Ok(Vec::<NeededFeature>::deserialize(from)?
-            .iter()
-            .any(|need| need.feature == LONG_TEXTS.feature))
+impl Serialize for ShardNeeds {
+    fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let needs = [self.has_long_texts.then_some(LONG_TEXTS), self.is_far.then_some(FAR)];
+        to.collect_seq(needs.into_iter().flatten())
+    }
+}
+
+impl<'de> Deserialize<'de> for ShardNeeds {
+    fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        let needs = Vec::<NeededFeature>::deserialize(from)?;
+        let has = |own: Feature| needs.iter().any(|need| need.feature == own.feature);
+        Ok(Self { has_long_texts: has(LONG_TEXTS), is_far: has(FAR) })
     }
 }
 

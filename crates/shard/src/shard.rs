@@ -54,7 +54,7 @@ use vicinal_segment::{SegmentView, View, WAY_OUT};
 use vicinal_storage::{Disk, LogPosition};
 use vicinal_types::{
     Cancel, Clock, CollectionId, Column, ColumnId, ColumnType, Error, GroupId, IndexSpec, Result,
-    ScalarType, ScalarValue, Schema, SegmentId, SegmentLimits, SlotRange,
+    ScalarType, ScalarValue, Schema, SegmentId, SegmentLimits, SlotRange, Tiering,
 };
 use write::State;
 
@@ -91,6 +91,8 @@ pub struct Settings {
     pub indexes: BTreeMap<ColumnId, IndexSpec>,
     /// The shard's slots. They decide its share of an index's memory budget.
     pub slots: SlotRange,
+    /// Where sealed vectors go.
+    pub tiering: Tiering,
 }
 
 impl Settings {
@@ -353,6 +355,19 @@ impl Shard {
     /// The digest of a sealed segment. Only replicated shards compute it.
     pub fn digest(&self, segment: SegmentId) -> Option<u64> {
         self.base.digest(segment)
+    }
+
+    /// What this replica needs of the store: the names of its packs, and the prefix of the names
+    /// that each open far merge may come to have.
+    pub fn pack_names(&self) -> Vec<String> {
+        // A merge stays open until the manifest has its segment.
+        let mut open = self.merges.layout(SegmentId(0)).merges;
+        self.files.manifest(|body| {
+            open.extend(body.layout.iter().flat_map(|layout| layout.merges.iter().cloned()));
+            let open = open.iter().filter(|step| step.is_far);
+            let prefixes = open.map(|step| vicinal_tier::name_prefix(self.group, step.output));
+            body.packs().map(|pack| pack.name.clone()).chain(prefixes).collect()
+        })
     }
 
     /// Bytes that running builds and merges take.

@@ -5,6 +5,7 @@
 //! * [`SectionWriter`] and [`SectionFile`] are the immutable, mapped files that
 //!   hold rows, indexes and tombstones.
 //! * [`ManifestStore`] replaces a group's manifest as a whole.
+//! * [`Objects`] is the store below the disk, and [`PieceCache`] the cache in front of it.
 //! * [`Identity`] says whose directory it is, [`Disk::lock`] who uses it.
 //!
 //! This crate does not interpret entries, sections or manifests; their owners do. It has no async
@@ -46,6 +47,8 @@ mod fields;
 mod identity;
 mod log;
 mod manifest;
+mod objects;
+mod rng;
 mod segment;
 
 pub use disk::planted::Bug;
@@ -62,4 +65,8 @@ pub use log::{
     TornTail, VoteState,
 };
 pub use manifest::{InspectedManifest, ManifestError, ManifestStore};
+pub use objects::{
+    CacheFigures, ObjectRange, Objects, PieceCache, PieceKey, SimObjects, SimPieceCache,
+    StoreFaults, check_objects, check_piece_cache,
+};
 pub use segment::{SECTIONS_MAX, Section, SectionFile, SectionInfo, SectionWriter, SegmentError};

@@ -1,7 +1,7 @@
 //! The declaration of a collection, with its segment limits and indexes.
 
 use crate::schema::check_name;
-use crate::{Column, ColumnType, Error, IndexSpec, Result, ScalarType, Schema, limits};
+use crate::{Column, ColumnType, Error, IndexSpec, Result, ScalarType, Schema, Tiering, limits};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -28,6 +28,9 @@ pub struct CollectionSpec {
     /// How many more copies of each shard only answer reads.
     #[serde(default)]
     pub readers: u32,
+    /// Where its sealed vectors live.
+    #[serde(default, skip_serializing_if = "Tiering::is_plain")]
+    pub tiering: Tiering,
 }
 
 /// Row expiry: each row expires at the time stored in one of its columns.
@@ -72,6 +75,7 @@ impl CollectionSpec {
             shards: 1,
             replicas: None,
             readers: 0,
+            tiering: Tiering::default(),
         }
     }
 

@@ -148,6 +148,7 @@ mod schema;
 mod slots;
 mod stopwatch;
 mod threads;
+mod tiering;
 mod vector;
 
 pub use bitmap::{Bitmap, Density};
@@ -176,4 +177,5 @@ pub use schema::{Column, ColumnType, IdType, Schema, VectorOptions};
 pub use slots::SlotRange;
 pub use stopwatch::{Phase, Stopwatch};
 pub use threads::Threads;
+pub use tiering::{Tier, Tiering};
 pub use vector::{ElementType, Metric, VectorType};

@@ -51,6 +51,10 @@ pub struct Column {
     /// The options of a vector column. Scalar columns have none set.
     #[serde(default, skip_serializing_if = "VectorOptions::is_plain")]
     pub vector: VectorOptions,
+    /// Whether the values of a scalar column go to the store with the vectors. They can only be
+    /// written and returned. This is fixed when the column is made.
+    #[serde(rename = "far", default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_far: bool,
 }
 
 /// The properties of a vector column that may change while it lives.
@@ -94,6 +98,7 @@ impl Column {
             default: None,
             index: ColumnIndex::Auto,
             vector: VectorOptions::default(),
+            is_far: false,
         }
     }
 
@@ -111,8 +116,41 @@ impl Column {
         nullable: bool,
     ) -> Self {
         let kind = ColumnType::Scalar { scalar, nullable };
-        let vector = VectorOptions::default();
-        Self { id, name: name.into(), kind, default: None, index: ColumnIndex::Auto, vector }
+        let (vector, index) = (VectorOptions::default(), ColumnIndex::Auto);
+        Self { id, name: name.into(), kind, default: None, index, vector, is_far: false }
+    }
+
+    /// Refuses a far column where its values would have to be at hand. `user` is what names it,
+    /// such as "a filter".
+    ///
+    /// # Errors
+    /// [`Invalid`](crate::ErrorKind::Invalid) with the way out.
+    pub fn check_near(&self, user: &str) -> Result<()> {
+        if !self.is_far {
+            return Ok(());
+        }
+        let name = &self.name;
+        Err(Error::invalid(format!(
+            "{user} cannot name the far column `{name}`, which can only be written and returned; keep such values in a column without `far`"
+        )))
+    }
+
+    fn check_far(&self) -> Result<()> {
+        let may_be_far = matches!(
+            self.kind,
+            ColumnType::Scalar {
+                scalar: ScalarType::String | ScalarType::Json | ScalarType::Array(_),
+                ..
+            }
+        );
+        if self.is_far && !may_be_far {
+            let name = &self.name;
+            return Err(Error::invalid(format!(
+                "column `{name}` cannot have `far`, which is for strings, JSON and arrays; vectors follow the collection's `tier`"
+            )));
+        }
+        let has_index = !matches!(self.index, ColumnIndex::Auto | ColumnIndex::None);
+        if has_index { self.check_near("an index") } else { Ok(()) }
     }
 
     fn check_default(&self) -> Result<()> {
@@ -195,6 +233,7 @@ impl Schema {
             }
             column.check_default()?;
             column.check_index()?;
+            column.check_far()?;
         }
         let schema = Self { id_type, columns };
         if schema.vectors().next().is_none() {

@@ -70,6 +70,7 @@ fn fill(engine: &Engine) {
         ("small", scalar(ScalarType::Int16, false)),
     ];
     let columns = (1..).zip(columns).map(|(id, (name, kind))| Column {
+        is_far: false,
         id: ColumnId(id),
         name: name.into(),
         kind,

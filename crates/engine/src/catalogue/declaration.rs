@@ -202,6 +202,7 @@ impl<'de> Deserialize<'de> for StoredSpec {
             shards: shards.unwrap_or(1),
             replicas,
             readers: readers.unwrap_or(0),
+            tiering: Default::default(),
         };
         Ok(Self { spec, later: parts })
     }

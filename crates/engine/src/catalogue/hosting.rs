@@ -301,6 +301,7 @@ fn settings_of(Entry { spec, dropped, schema_version, .. }: &Entry, slots: SlotR
         .collect();
     let schema = Arc::new(spec.schema.clone());
     Settings {
+        tiering: spec.tiering,
         schema,
         schema_version: *schema_version,
         dropped: dropped.clone(),

@@ -82,6 +82,7 @@ impl Plan {
             distances,
             passing_rows: self.parts.iter().map(|part| part.passing.count).sum(),
             recall: self.recall(),
+            far: None,
         }
     }
 

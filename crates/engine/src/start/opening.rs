@@ -13,6 +13,7 @@ use vicinal_exec::{Admission, PoolOptions, Pools};
 use vicinal_segment::MemoryBudget;
 use vicinal_shard::{Background, BackgroundOptions, Devices, DiskRoom, unlisted};
 use vicinal_storage::{DirLock, Disk, IDENTITY_FILE, Identity, Log, LogOptions, startup_probe};
+use vicinal_tier::{Surroundings, Tiers};
 use vicinal_types::{Error, GroupId, Result, Threads};
 
 /// How long the log of one group may take to be applied at start.
@@ -160,7 +161,7 @@ pub(crate) fn start_background(
     options: &EngineOptions,
     threads: Threads,
     pools: &Arc<Pools>,
-    admission: &Admission,
+    (admission, identity): (&Admission, &Identity),
 ) -> Result<Arc<Background>> {
     let budget = Arc::new(MemoryBudget::new(&options.memory));
     let disk = Arc::clone(&options.disk);
@@ -169,7 +170,18 @@ pub(crate) fn start_background(
     budget.add_source("files read whole", Box::new(move || disk.held_bytes()));
     let devices = start_devices(options, admission)?;
     let cores = options.topology.core_count();
+    let own = [&options.entropy[..], &options.random_seed.to_le_bytes(), &identity.incarnation];
+    let around = Surroundings {
+        disk: Arc::clone(&options.disk),
+        directory: options.directory.clone(),
+        clock: Arc::clone(&options.clock),
+        threads,
+        cluster: format!("{:032x}", u128::from_le_bytes(identity.cluster_id).swap_bytes()),
+        memory_bytes: budget.limit(),
+        entropy: own.concat(),
+    };
     let background = Background::new(BackgroundOptions {
+        tiers: Tiers::new(options.tiering.clone(), around),
         threads,
         flush_workers: options.flush_workers(cores),
         build_workers: options.build_workers(cores),

@@ -60,6 +60,7 @@ pub(crate) fn spec(metric: Metric) -> CollectionSpec {
         ("number", scalar(ScalarType::Int64, false)),
     ];
     let columns = (1..).zip(columns).map(|(id, (name, kind))| Column {
+        is_far: false,
         id: ColumnId(id),
         name: name.into(),
         kind,
@@ -189,4 +190,18 @@ pub(crate) fn nearest(engine: &Engine, id: i64, form: i64, k: usize) -> Vec<i64>
 
 pub(crate) fn range(ids: std::ops::Range<i64>) -> Vec<i64> {
     ids.collect()
+}
+
+/// The tiers of a node without a store.
+pub(crate) fn no_tiers() -> Arc<vicinal_tier::Tiers> {
+    let around = vicinal_tier::Surroundings {
+        disk: Arc::new(vicinal_storage::SimDisk::new(0)),
+        directory: "data".into(),
+        clock: Arc::new(vicinal_types::SystemClock),
+        threads: vicinal_types::Threads::ByHand,
+        cluster: String::new(),
+        memory_bytes: 0,
+        entropy: Vec::new(),
+    };
+    vicinal_tier::Tiers::new(Default::default(), around)
 }

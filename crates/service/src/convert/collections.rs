@@ -48,6 +48,7 @@ pub(crate) fn spec_in(
         columns.push(scalar_column_in(id, column)?);
     }
     let spec = CollectionSpec {
+        tiering: Default::default(),
         name: spec.name,
         schema: Schema::new(id_type_in(spec.id_type)?, columns)?,
         segments: segments_in(spec.segments.unwrap_or_default(), segments),

@@ -40,6 +40,7 @@ fn collection(id_type: IdType) -> Collection {
         ("tags", scalar(ScalarType::Array(ArrayItem::String))),
     ];
     let columns = (1..).zip(kinds).map(|(id, (name, kind))| Column {
+        is_far: false,
         id: ColumnId(id),
         name: name.to_owned(),
         kind,
@@ -60,6 +61,7 @@ fn collection(id_type: IdType) -> Collection {
             shards: 1,
             replicas: None,
             readers: 0,
+            tiering: Default::default(),
         },
     }
 }

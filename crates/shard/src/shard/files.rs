@@ -44,6 +44,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
 use vicinal_storage::{Disk, LogPosition};
+use vicinal_tier::StoredPack;
 use vicinal_types::{Error, Result, SegmentId};
 
 /// The folder of a shard: its manifest, and the files that come into it and leave it.
@@ -119,6 +120,11 @@ impl Files {
     /// Reads from the current manifest.
     pub(crate) fn manifest<T>(&self, read: impl FnOnce(&Body) -> T) -> T {
         read(&self.manifest.lock().body)
+    }
+
+    /// The packs of the far segments that the manifest names.
+    pub fn packs(&self) -> Vec<StoredPack> {
+        self.manifest(|body| body.packs().cloned().collect())
     }
 
     /// Edits a copy of the manifest, and makes it the durable one.

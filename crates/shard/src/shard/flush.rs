@@ -145,7 +145,7 @@ impl Shard {
         self.files.commit(|body| {
             body.set_applied(batch.at);
             body.applied_micros = self.applied_micros();
-            body.has_long_texts |= self.has_long_texts();
+            body.needs.has_long_texts |= self.has_long_texts();
             let next = batch.segments.iter().map(|frozen| SegmentId(frozen.view.id.0 + 1));
             body.next_segment = next.fold(body.next_segment, SegmentId::max);
             body.queries = self.indexes.queries();

@@ -56,7 +56,14 @@ impl Shard {
             Decision::Freeze { .. } => {}
             Decision::Merge { after, inputs, as_of, is_rewrite } => {
                 // A replay cannot tell whether the merge was accepted, so each one takes a number.
-                let step = MergeStep { output: state.take_segment(), inputs, as_of, is_rewrite };
+                let step = MergeStep {
+                    output: state.take_segment(),
+                    inputs,
+                    as_of,
+                    is_rewrite,
+                    is_far: false,
+                    pack: None,
+                };
                 self.merges.accept((after, position.index), step);
                 state.first_change.get_or_insert_with(|| self.base.clock.now());
             }

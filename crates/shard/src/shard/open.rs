@@ -37,7 +37,7 @@ impl Shard {
         let state = state.unwrap_or_else(|| open_state(disk, (group, &options.dir), &schema, body));
         let (state, applied_micros) = misopen(disk, state, body.applied_micros);
         let (has_long_texts, has_lost_requests) =
-            (body.has_long_texts, requests != body.requests_file);
+            (body.needs.has_long_texts, requests != body.requests_file);
         let deletions = state.deletions.clone();
         let base = Arc::new(Base::new(&options, state, body.fence.clone(), applied_micros));
         let files = Arc::new(Files::new(base.clone(), options, manifest, &seeds.staged_names()));

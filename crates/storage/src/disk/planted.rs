@@ -80,6 +80,12 @@ pub enum Bug {
     SchemaNotAwaited,
     /// Updates of a replicated shard count and copy dropped columns until a merge removes them.
     DroppedColumnCounts,
+    /// A merge replaces its inputs although the upload of their pack has not ended.
+    UploadNotAwaited,
+    /// A sweep goes on without a node that does not answer.
+    SweepSkipsNode,
+    /// An update goes on without the far values that it has to copy.
+    UpdateDoesNotWait,
 }
 
 impl Bug {
@@ -122,6 +128,10 @@ impl Bug {
         Self::SnapshotHalfInstalled,
         Self::PurgedUnderTransfer,
     ];
+
+    /// The bugs of far segments.
+    pub const OF_TIERS: [Self; 3] =
+        [Self::UploadNotAwaited, Self::SweepSkipsNode, Self::UpdateDoesNotWait];
 
     /// Whether a test planted this bug on the disk.
     #[inline]

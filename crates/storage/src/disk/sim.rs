@@ -7,7 +7,6 @@ mod faults;
 mod file;
 mod images;
 mod inode;
-mod rng;
 mod volume;
 
 pub use call::DiskCall;
@@ -15,13 +14,13 @@ pub use faults::Failure;
 pub use images::DiskImage;
 
 use super::{DirLock, Disk, DiskFile, LockError};
+use crate::rng::Rng;
 use bytes::Bytes;
 use faults::{Counted, Faults, Verdict};
 use file::{SimFile, SimLock};
 use images::Recording;
 use inode::SharedInode;
 use parking_lot::{Condvar, Mutex};
-use rng::Rng;
 use std::fmt;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::io;

@@ -54,8 +54,11 @@ pub(super) const VERSION: u32 = 1;
 /// Sections start on multiples of this: the page of every machine we run on.
 pub(super) const ALIGNMENT: u64 = 4096;
 
-/// Features without which a file cannot be read; none yet.
-pub(super) const INCOMPATIBLE_KNOWN: u64 = 0;
+/// The feature of a file that lacks sections, because they are in the store.
+pub(super) const FAR_SECTIONS: u64 = 1;
+
+/// Features without which a file cannot be read.
+pub(super) const INCOMPATIBLE_KNOWN: u64 = FAR_SECTIONS;
 
 /// The only codec so far: the bytes as they are.
 pub(super) const CODEC_NONE: u16 = 0;
@@ -161,11 +164,12 @@ pub(super) fn aligned(offset: u64) -> Option<u64> {
 }
 
 /// The header, including its zero padding.
-pub(super) fn encode_header(file_number: u64) -> Vec<u8> {
+pub(super) fn encode_header(file_number: u64, incompatible: u64) -> Vec<u8> {
     let mut header = vec![0; HEADER_BYTES];
     header[HEAD_MAGIC].copy_from_slice(&MAGIC);
     put_u32(&mut header, HEAD_VERSION, VERSION);
     put_u64(&mut header, HEAD_NUMBER, file_number);
+    put_u64(&mut header, HEAD_INCOMPATIBLE, incompatible);
     let crc = checksum(file_number, 0, &header[HEAD_CRC.end..HEAD_BYTES]);
     put_u32(&mut header, HEAD_CRC, crc);
     header

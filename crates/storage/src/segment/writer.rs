@@ -42,6 +42,28 @@ impl SectionWriter {
         path: &Path,
         file_number: u64,
     ) -> Result<Self, SegmentError> {
+        Self::with_features(disk, path, file_number, 0)
+    }
+
+    /// Like [`create`](Self::create), for a file some of whose sections are in the store. A
+    /// program that knows no store refuses it.
+    ///
+    /// # Errors
+    /// As [`create`](Self::create).
+    pub fn create_far(
+        disk: Arc<dyn Disk>,
+        path: &Path,
+        file_number: u64,
+    ) -> Result<Self, SegmentError> {
+        Self::with_features(disk, path, file_number, format::FAR_SECTIONS)
+    }
+
+    fn with_features(
+        disk: Arc<dyn Disk>,
+        path: &Path,
+        file_number: u64,
+        incompatible: u64,
+    ) -> Result<Self, SegmentError> {
         let temporary = temporary_path(path);
         let is_left = disk.exists(&temporary).map_err(SegmentError::io("find", &temporary))?;
         if is_left {
@@ -49,7 +71,7 @@ impl SectionWriter {
         }
         let file = disk.create_new(&temporary);
         let file = file.map_err(SegmentError::io("create", &temporary))?;
-        let gathered = format::encode_header(file_number);
+        let gathered = format::encode_header(file_number, incompatible);
         Ok(Self {
             disk,
             path: path.to_owned(),

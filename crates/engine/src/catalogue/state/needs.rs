@@ -71,8 +71,17 @@ impl CatalogueCommand {
 }
 
 pub(super) fn of_declaration(spec: &CollectionSpec) -> NeededLevel {
-    let CollectionSpec { name: _, schema, segments, indexes, ttl, shards, replicas, readers } =
-        spec;
+    let CollectionSpec {
+        tiering: _,
+        name: _,
+        schema,
+        segments,
+        indexes,
+        ttl,
+        shards,
+        replicas,
+        readers,
+    } = spec;
     let SegmentLimits { max_rows: _, max_bytes: _, max_interval_s: _ } = segments;
     if let Some(Ttl { column: _ }) = ttl {}
     let columns = schema.columns().iter().map(of_column);
@@ -81,7 +90,9 @@ pub(super) fn of_declaration(spec: &CollectionSpec) -> NeededLevel {
     columns.chain(indexes.values().map(of_index)).fold(of_shards.max(of_copies), NeededLevel::max)
 }
 
-fn of_column(Column { id: _, name: _, kind, default: _, index, vector }: &Column) -> NeededLevel {
+fn of_column(
+    Column { is_far: _, id: _, name: _, kind, default: _, index, vector }: &Column,
+) -> NeededLevel {
     let VectorOptions { nullable, is_default } = *vector;
     let of_options = if nullable || is_default { VECTOR_OPTIONS } else { FIRST };
     let of_index = match index {

@@ -31,6 +31,7 @@ fn filled() -> Engine {
     let engine = open(&SimDisk::new(7)).expect("an empty disk");
     let kind = VectorType::new(DIM, ElementType::F32, Metric::L2).expect("a right type");
     let column = Column {
+        is_far: false,
         id: ColumnId(1),
         name: "v".into(),
         kind: ColumnType::Vector(kind),

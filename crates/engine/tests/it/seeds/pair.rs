@@ -217,6 +217,7 @@ impl Pair {
 impl Replica {
     fn open(disk: SimDisk, own: u64, wire: &Arc<Wire>) -> Self {
         let background = Background::new(BackgroundOptions {
+            tiers: crate::fixture::no_tiers(),
             threads: Threads::ByHand,
             flush_workers: 1,
             build_workers: 1,
@@ -277,6 +278,7 @@ fn options(disk: &SimDisk, background: &Arc<Background>, end: &Arc<End>) -> Shar
         group: GroupId(1),
         collection: COLLECTION,
         settings: Settings {
+            tiering: Default::default(),
             indexes: BTreeMap::from([(ColumnId(1), spec.index("v"))]),
             schema: Arc::new(spec.schema),
             schema_version: 1,

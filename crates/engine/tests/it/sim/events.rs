@@ -61,6 +61,7 @@ fn of_thread(thread: EngineThread) -> [&'static str; 3] {
             JobKind::Merge => ["merge job", "merge overtaken", "power lost in a merge"],
             JobKind::Grow => ["grow job", overtaken, lost],
             JobKind::ScalarBuild => ["scalar index job", overtaken, lost],
+            JobKind::Store => ["store job", overtaken, lost],
             JobKind::Transfer => ["transfer job", overtaken, lost],
         },
     }

@@ -150,6 +150,7 @@ fn an_answer_leaves_whole() {
         results: vec![QueryHits { rows, scores: vec![0.5, 2.0], groups, next: Some(vec![3, 1]) }],
         nearer: Nearer::Lower,
         report: SearchReport {
+            far: None,
             segments: 2,
             scanned_segments: 1,
             distances: 99,

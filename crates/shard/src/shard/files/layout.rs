@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use vicinal_segment::Rows;
 use vicinal_segment::columns::id_ref;
+use vicinal_tier::StoredPack;
 use vicinal_types::SegmentId;
 use xxhash_rust::xxh3::Xxh3;
 
@@ -30,6 +31,12 @@ pub(crate) struct MergeStep {
     pub(crate) as_of: u64,
     /// Whether its purpose is to remove deleted data.
     pub(crate) is_rewrite: bool,
+    /// Whether the new segment is far.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_far: bool,
+    /// The pack of a far segment, once the log has named it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) pack: Option<StoredPack>,
 }
 
 /// A hash over the ids and versions of a segment's rows, in order. Replicas compare it, and

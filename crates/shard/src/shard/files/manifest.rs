@@ -5,7 +5,7 @@
 
 use super::id_range::IdRange;
 use super::layout::Layout;
-use crate::document::{self, Later};
+use crate::document::{self, Later, ShardNeeds};
 use crate::shard::write::Fence;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 use vicinal_planner::{Learned, QueryMix};
 use vicinal_segment::ColumnChoice;
 use vicinal_storage::{LogPosition, ManifestStore};
+use vicinal_tier::StoredPack;
 use vicinal_types::{Among, CollectionId, ColumnId, Error, RecallCurve, Result, Schema, SegmentId};
 
 /// The lower bits of a file's number, which count the shard's files. The upper ones are the number
@@ -29,7 +30,10 @@ pub(crate) struct Manifest {
 
 impl Manifest {
     /// Makes a body durable, and then the current one.
-    pub(super) fn commit(&mut self, body: Body) -> Result<()> {
+    pub(super) fn commit(&mut self, mut body: Body) -> Result<()> {
+        let mut open = body.layout.iter().flat_map(|layout| &layout.merges);
+        let is_far = open.any(|step| step.is_far) || body.packs().next().is_some();
+        body.needs.is_far = is_far;
         self.store.commit(&body.encode())?;
         self.body = body;
         Ok(())
@@ -40,10 +44,8 @@ impl Manifest {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Body {
     version: u32,
-    /// Whether a write has ever brought a long text.
-    #[serde(rename = "needs", with = "document::long_texts")]
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) has_long_texts: bool,
+    #[serde(default, skip_serializing_if = "ShardNeeds::is_empty")]
+    pub(crate) needs: ShardNeeds,
     pub(crate) collection: CollectionId,
     applied_index: u64,
     applied_term: u64,
@@ -82,6 +84,9 @@ pub(crate) struct SegmentEntry {
     /// The [digest](super::digest) of its rows. Only replicated shards compute it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) digest: Option<u64>,
+    /// The pack of a far segment.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) pack: Option<StoredPack>,
     pub(crate) tombstones: Option<TombstonesEntry>,
     pub(crate) indexes: Vec<IndexEntry>,
     /// The file of its scalar columns' indexes.
@@ -184,7 +189,7 @@ impl Body {
     pub(crate) fn empty(collection: CollectionId) -> Self {
         Self {
             version: document::VERSION,
-            has_long_texts: false,
+            needs: ShardNeeds::default(),
             collection,
             applied_index: 0,
             applied_term: 0,
@@ -260,6 +265,11 @@ impl Body {
         files.map(|(kind, file)| (file_name(kind, file), file)).collect()
     }
 
+    /// The packs of its far segments.
+    pub(crate) fn packs(&self) -> impl Iterator<Item = &StoredPack> {
+        self.segments.iter().filter_map(|entry| entry.pack.as_ref())
+    }
+
     /// Rows of its segments that no tombstone deletes.
     pub(crate) fn live_count(&self) -> u64 {
         let of_segment = |entry: &SegmentEntry| {
@@ -298,6 +308,7 @@ impl SegmentEntry {
             rows,
             ids: None,
             digest: None,
+            pack: None,
             tombstones: None,
             indexes: Vec::new(),
             scalar_indexes: None,

@@ -45,7 +45,7 @@ pub fn is_of_replicas(state: &serde_json::Value) -> bool {
 
 /// Whether a shard's state shows that it has had long texts.
 pub fn is_of_long_texts(state: &serde_json::Value) -> bool {
-    decode_state(state, Path::new("a snapshot")).is_ok_and(|body| body.has_long_texts)
+    decode_state(state, Path::new("a snapshot")).is_ok_and(|body| body.needs.has_long_texts)
 }
 
 /// Checks that the staged files fully match the state, and makes them durable.

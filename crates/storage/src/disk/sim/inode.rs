@@ -1,7 +1,7 @@
 //! The current and the durable contents of one simulated file.
 
 use super::Survivors;
-use super::rng::Rng;
+use crate::rng::Rng;
 use parking_lot::Mutex;
 use std::io;
 use std::sync::Arc;

@@ -2,8 +2,8 @@
 
 use super::Survivors;
 use super::inode::{Inode, SharedInode, below};
-use super::rng::Rng;
 use crate::disk::parent_of;
+use crate::rng::Rng;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

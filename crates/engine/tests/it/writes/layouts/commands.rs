@@ -51,6 +51,7 @@ impl Declared {
     pub(super) fn settings(&self, max_rows: u64) -> Settings {
         let Self { spec, dropped, .. } = self;
         Settings {
+            tiering: Default::default(),
             schema: Arc::new(spec.schema.clone()),
             schema_version: self.version,
             dropped: dropped.clone(),

@@ -178,6 +178,7 @@ impl Drop for Replica {
 pub(super) fn background(disk_room: Arc<DiskRoom>) -> Arc<Background> {
     let threads = PoolOptions { search_threads: 1, build_threads: 1, pin: false };
     let background = Background::new(BackgroundOptions {
+        tiers: crate::fixture::no_tiers(),
         threads: Threads::ByHand,
         flush_workers: 1,
         build_workers: 1,

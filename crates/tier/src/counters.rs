@@ -1,0 +1,92 @@
+//! What the levels have done, for one request and for the node.
+
+use std::ops::AddAssign;
+use std::time::Duration;
+use vicinal_storage::CacheFigures;
+
+/// What one level has done.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct LevelFigures {
+    /// Pieces that it had.
+    pub hits: u64,
+    /// Pieces that it lacked. For the store, those that could not be read.
+    pub misses: u64,
+    /// Bytes that it gave. For the store, this includes the gaps between pieces.
+    pub bytes: u64,
+    /// The time spent waiting for it.
+    pub time: Duration,
+}
+
+/// The reading of far values.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct FarWork {
+    /// Waits for the store, one after another.
+    pub trips: u64,
+    /// Requests to the store.
+    pub requests: u64,
+    /// The cache in memory.
+    pub l1: LevelFigures,
+    /// The cache on SSD.
+    pub l2: LevelFigures,
+    /// The store.
+    pub store: LevelFigures,
+}
+
+/// What a codec has packed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct CodecFigures {
+    /// Bytes before.
+    pub in_bytes: u64,
+    /// Bytes after.
+    pub out_bytes: u64,
+    /// The time that it took.
+    pub time: Duration,
+}
+
+/// The state of a node's tiers, and their work since its start.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TierFigures {
+    /// The reads of searches, other requests and merges.
+    pub reads: FarWork,
+    /// Bytes that L1 holds.
+    pub l1_bytes: u64,
+    /// Bytes that it may hold.
+    pub l1_capacity_bytes: u64,
+    /// The size and use of L2.
+    pub l2: CacheFigures,
+    /// Pieces that failed their checksum, from L2 or the store.
+    pub damaged_pieces: u64,
+    /// Bytes of packs that were uploaded.
+    pub uploaded_bytes: u64,
+    /// Objects that sweeps have removed.
+    pub removed_objects: u64,
+    /// Bytes that warm-up has loaded.
+    pub warmed_bytes: u64,
+    /// The part of them whose lists were read within an hour.
+    pub warmed_read_bytes: u64,
+    /// The work of lz4.
+    pub lz4: CodecFigures,
+    /// The work of zstd.
+    pub zstd: CodecFigures,
+    /// Why the store is taken to be away, if it is.
+    pub failure: Option<String>,
+}
+
+impl AddAssign for LevelFigures {
+    fn add_assign(&mut self, other: Self) {
+        self.hits += other.hits;
+        self.misses += other.misses;
+        self.bytes += other.bytes;
+        self.time += other.time;
+    }
+}
+
+impl AddAssign for FarWork {
+    fn add_assign(&mut self, other: Self) {
+        self.trips += other.trips;
+        self.requests += other.requests;
+        self.l1 += other.l1;
+        self.l2 += other.l2;
+        self.store += other.store;
+    }
+}
