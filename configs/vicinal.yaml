@@ -105,12 +105,57 @@ storage:
   # A sixteenth of it, 32 MiB at most, is kept in the file SPARE: it goes when something
   # else has filled the disk, so that deletes still have room.
   disk_reserve_bytes: 536870912
+  # The size of the disk, as far as this server is concerned. Free space is then this less
+  # the files in the data directory, or what the disk has free if that is less. An L2 in the
+  # data directory counts with its whole size. It must exceed disk_reserve_bytes and that L2
+  # together. 0: the real size; else at least 16 MiB.
+  limit_bytes: 0
   # Whether segment and index files are mapped, so that the system decides what of
   # them is in memory. If not, all of each is read into memory when it is opened, and
   # counts against memory.limit_bytes: for file systems on which maps are slow, or end
   # the process when a read fails. While a snapshot is taken it holds all of them a
   # second time.
   mmap: true
+
+# The store in which far collections keep their vectors, and the caches in front of it:
+# L1 in memory and L2 on SSD. Raft does not replicate far values: they are as safe as the store.
+tiering:
+  # s3://bucket/prefix, or a directory on a large disk, as an absolute path or file:///path.
+  # All nodes of a cluster name the same store. Credentials of buckets are the environment's.
+  # The server also starts while the store is away. Empty: nothing can be far.
+  store: ""
+  # The size of L1. 0: an eighth of the memory limit; else at least 1 MiB.
+  l1_bytes: 0
+  # The folder of L2, for this server alone. Empty: `cache` in the data directory.
+  l2_directory: ""
+  # The size of L2. 0: a quarter of its disk, or of storage.limit_bytes if it is in the data
+  # directory, at most 16 GiB and at least 32 MiB. Else 32 MiB to 1 TiB.
+  l2_bytes: 0
+  # Which pieces leave a full L1: frequency, those read least often, or lru, those read longest ago.
+  eviction: frequency
+  # L1 forgets pieces that were not read for so many seconds. 1 to 31,536,000.
+  idle_s: 3600
+  # What is loaded before it is asked for. frequency: the most read lists, after a start and
+  # after a merge. time: a collection before an hour in which it was read a day or a week ago.
+  # correlation: a collection that is often read soon after another. []: nothing.
+  warm_up: [frequency]
+  # How far columns are packed: none, lz4, zstd, or auto, which chooses by size. Vectors are
+  # never packed.
+  compression: auto
+  # Requests to the store at once. 0: 128 for a bucket, 8 for a directory. At most 4,096.
+  requests: 0
+  # The age in seconds at which a sealed segment of a far collection goes to the store.
+  # 0 to 31,536,000.
+  pack_after_s: 60
+  # Seconds between two sweeps, which remove objects that no segment names. 1 to 31,536,000.
+  sweep_s: 3600
+  # Seconds for which such an object stays, and at least two sweeps. 0 to 31,536,000.
+  keep_s: 86400
+  # The tier of new collections that name none: near, or far, which needs a store.
+  tier: near
+  # For new collections that name none: a shard of a far collection stays near until its
+  # vectors have this size.
+  far_above_bytes: 0
 
 # The threads that search.
 search:

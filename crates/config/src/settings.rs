@@ -7,6 +7,7 @@ mod error;
 mod gpu;
 mod load;
 mod origins;
+mod tiering;
 
 #[cfg(test)]
 mod tests;
@@ -20,6 +21,7 @@ pub use cluster::{GRPC_PORT, with_port};
 pub use error::ConfigError;
 pub use gpu::{GpuConfig, GpuUse};
 pub use origins::Loaded;
+pub use tiering::{Compression, Eviction, TieringConfig, WarmUp};
 
 use serde::{Deserialize, Serialize};
 use std::net::{Ipv4Addr, SocketAddr};
@@ -41,6 +43,8 @@ pub struct Config {
     pub audit: AuditConfig,
     /// Where data is kept, and the log.
     pub storage: StorageConfig,
+    /// The store of far collections, and its caches.
+    pub tiering: TieringConfig,
     /// The search pool.
     pub search: SearchConfig,
     /// GPUs used for searches.
@@ -133,6 +137,8 @@ pub struct StorageConfig {
     pub log_cache_bytes: usize,
     /// Free disk space below which writes are refused.
     pub disk_reserve_bytes: u64,
+    /// The most that the data directory may take; 0: what its disk has.
+    pub limit_bytes: u64,
     /// Whether segment and index files are mapped. Otherwise they are read in full.
     pub mmap: bool,
 }
@@ -298,6 +304,7 @@ impl Default for StorageConfig {
             log_max_bytes: 1024 * 1024 * 1024,
             log_cache_bytes: 32 * 1024 * 1024,
             disk_reserve_bytes: 512 * 1024 * 1024,
+            limit_bytes: 0,
             mmap: true,
         }
     }

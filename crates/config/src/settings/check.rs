@@ -31,6 +31,8 @@ impl Config {
         self.check_memory()?;
         self.check_quotas()?;
         self.gpu.check()?;
+        self.tiering.check()?;
+        self.check_disk_limit()?;
         self.check_collection_defaults()?;
         if let Err(error) = self.log.level.parse::<Targets>() {
             let level = &self.log.level;
@@ -114,6 +116,33 @@ impl Config {
         within("limits.request_bytes", caps.request_bytes, &(caps.message_bytes..=usize::MAX))?;
         within("limits.header_bytes", caps.header_bytes, &(1_024..=1_048_576))?;
         within("metrics.max_collections", metrics.max_collections, &(0..=limits::COLLECTIONS_MAX))
+    }
+
+    /// Checks that `storage.limit_bytes` leaves room for writes.
+    fn check_disk_limit(&self) -> Result<(), ConfigError> {
+        let Self { storage, tiering, .. } = self;
+        let (limit, reserve) = (storage.limit_bytes, storage.disk_reserve_bytes);
+        if limit == 0 {
+            return Ok(());
+        }
+        within("storage.limit_bytes", limit, &(16 << 20..=u64::MAX))?;
+        let l2_bytes = match self.l2_directory() {
+            Some(folder) if folder.starts_with(&storage.directory) => tiering.l2_bytes_on(limit),
+            Some(_) | None => 0,
+        };
+        if reserve.saturating_add(l2_bytes) < limit {
+            return Ok(());
+        }
+        let reason = if reserve >= limit {
+            format!(
+                "is {limit}, and storage.disk_reserve_bytes keeps {reserve} free, so every write would be refused; lower the reserve, for example to a tenth of the limit"
+            )
+        } else {
+            format!(
+                "is {limit}, of which L2 takes {l2_bytes} and storage.disk_reserve_bytes keeps {reserve} free, so every write would be refused; lower the reserve or tiering.l2_bytes"
+            )
+        };
+        Err(ConfigError::Value { key: "storage.limit_bytes", reason })
     }
 
     fn check_times(&self) -> Result<(), ConfigError> {

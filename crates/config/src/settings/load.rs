@@ -68,6 +68,9 @@ impl Config {
             } else if path == "cluster.join" && !value.trim_start().starts_with("[\"") {
                 let addresses = value.split(',').map(str::trim);
                 addresses.filter(|address| !["", "[]"].contains(address)).collect()
+            } else if path == "tiering.warm_up" && !value.contains('"') {
+                let names = value.trim().trim_matches(['[', ']']).split(',').map(str::trim);
+                names.filter(|name| !name.is_empty()).collect()
             } else {
                 serde_json::from_str(value.trim()).map_err(|_| {
                     wrong(format!("is not of the type of {field}, the value without it"))

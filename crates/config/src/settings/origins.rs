@@ -38,6 +38,7 @@ impl Loaded {
     pub fn yaml(&self) -> String {
         let mut shown = self.config.clone();
         shown.snapshots.store = shown_url(&shown.snapshots.store);
+        shown.tiering.store = shown_url(&shown.tiering.store);
         let text = serde_saphyr::to_string(&shown).expect("settings are plain data");
         let (mut section, mut lines) = ("", Vec::new());
         for line in text.lines() {

@@ -1,10 +1,10 @@
 //! The file, the variables and the limits.
 
-use super::{Config, Loaded};
+use super::{Compression, Config, Eviction, Loaded, WarmUp};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use vicinal_types::Quota;
+use vicinal_types::{Quota, Tier, Tiering};
 
 fn shipped() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../configs/vicinal.yaml")
@@ -276,4 +276,65 @@ fn halves_of_tls_and_jwt_are_refused() {
     check_refused("SERVER__TLS__KEY", "a.pem", "server.tls", "both `certificate` and `key`");
     check_refused("HTTP__TLS__CLIENTS", "Required", "http.tls", "needs `client_ca`");
     check_refused("AUTH__JWT__ISSUER", "idp", "auth.jwt", "`keys_file`");
+}
+
+#[test]
+fn the_performance_file_holds_the_tuning_keys() {
+    const GIB: u64 = 1 << 30;
+    let file = shipped().with_file_name("performance.yaml");
+    let config = Config::load(Some(&file), []).expect("a right file");
+    let Config { search, tiering, .. } = &config;
+    assert_eq!((search.threads, search.batch_queries, search.scratch_buffers), (4, 1_000, 13));
+    assert_eq!((search.hot_index_bytes, search.pin_threads, search.numa), (2 * GIB, true, true));
+    assert_eq!((config.cache.result_bytes, config.memory.limit_bytes), (2 * GIB, 8 * GIB));
+    assert_eq!((config.limits.default_timeout_ms, config.flush.build_threads), (30_000, 8));
+    assert_eq!(tiering.of_new_collections(), Tiering { tier: Tier::Far, far_above_bytes: GIB });
+    assert_eq!((tiering.l1_bytes, tiering.l2_bytes), (4 * GIB, 16 * GIB));
+    assert_eq!((tiering.eviction, tiering.compression), (Eviction::Lru, Compression::Auto));
+    assert_eq!(tiering.warm_up, [WarmUp::Frequency]);
+    assert_eq!((config.gpu.enabled, config.gpu.memory_percent), (super::GpuUse::Auto, 80));
+}
+
+#[test]
+fn names_of_the_tiers_have_any_letter_case() {
+    let yaml = "tiering: { store: /s, tier: FAR, eviction: LRU, warm_up: [Time, correlation], compression: none }";
+    let tiering = Config::parse(yaml).expect("names").tiering;
+    assert_eq!((tiering.tier, tiering.eviction), (Tier::Far, Eviction::Lru));
+    assert_eq!(tiering.compression, Compression::None);
+    assert_eq!(tiering.warm_up, [WarmUp::Time, WarmUp::Correlation]);
+    let warm_up = |value| {
+        let env = variables(&[("VICINAL_TIERING__WARM_UP", value)]);
+        Config::load(None, env).expect("strategies").tiering.warm_up
+    };
+    for value in ["Time, correlation", "[time,correlation]", r#"["time","correlation"]"#] {
+        assert_eq!(warm_up(value), tiering.warm_up, "{value}");
+    }
+    assert_eq!((warm_up(""), warm_up("[]")), (vec![], vec![]));
+}
+
+#[test]
+fn wrong_tiers_are_refused_with_the_way_out() {
+    check_refused("TIERING__TIER", "far", "tiering.tier", "tiering.store is empty");
+    check_refused("TIERING__L1_BYTES", "4", "tiering.l1_bytes", "1048576");
+    check_refused("TIERING__L2_BYTES", "16", "tiering.l2_bytes", "33554432");
+    check_refused("TIERING__SWEEP_S", "0", "tiering.sweep_s", "between 1");
+    check_refused("TIERING__WARM_UP", "often", "VICINAL_TIERING__WARM_UP", "`correlation`");
+    check_refused("STORAGE__LIMIT_BYTES", "300", "storage.limit_bytes", "16777216");
+    check_refused("STORAGE__LIMIT_BYTES", "300000000", "storage.limit_bytes", "lower the reserve");
+}
+
+#[test]
+fn l2_in_the_data_directory_must_fit_the_limit() {
+    let mut config = Config::default();
+    (config.storage.limit_bytes, config.storage.disk_reserve_bytes) = (300 << 20, 30 << 20);
+    config.tiering.l2_bytes = 280 << 20;
+    config.check().expect("there is no L2 without a store");
+    config.tiering.store = "/mnt/big".to_owned();
+    let error = config.check().expect_err("nothing is left").to_string();
+    assert!(error.contains("L2 takes 293601280"), "{error}");
+    config.tiering.l2_directory = "/mnt/ssd".into();
+    config.check().expect("L2 is elsewhere");
+    config.tiering.l2_bytes = 0;
+    let sizes = [1 << 20, 400 << 20, 1 << 40].map(|disk| config.tiering.l2_bytes_on(disk));
+    assert_eq!(sizes, [32 << 20, 100 << 20, 16 << 30]);
 }
