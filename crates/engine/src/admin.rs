@@ -1,4 +1,4 @@
-//! What an admin asks of a node: declarations, descriptions, snapshots, trials and the cluster's
+//! What an admin asks of a node: declarations, descriptions, snapshots, trials, the store and the cluster's
 //! nodes. Each module adds methods to the engine or to a collection's handle.
 
 mod access;
@@ -13,4 +13,5 @@ mod readiness;
 pub(crate) mod restarts;
 mod settling;
 pub(crate) mod snapshot;
+pub(crate) mod store;
 pub(crate) mod trial;

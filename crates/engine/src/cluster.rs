@@ -12,12 +12,15 @@ mod poll;
 mod reception;
 mod reporting;
 mod steward;
+mod store;
+mod sweeps;
 mod waits;
 mod whereabouts;
 
 pub(crate) use facts::{Overview, ShardOverview};
 pub(crate) use keeper::Keeper;
 pub(crate) use leading::Applied;
+pub(crate) use store::{Answers, unanimous};
 
 use crate::catalogue::{Catalogue, CatalogueCommand, Group};
 use crate::options::EngineOptions;
@@ -47,6 +50,8 @@ pub(crate) struct Cluster {
     poll: poll::Poll,
     waits: waits::Waits,
     condition: condition::Condition,
+    store_jobs: store::Jobs,
+    sweeps: sweeps::Sweeps,
     /// The log has made no progress for a while, so this node's replicas fall behind.
     is_stalled: AtomicBool,
     /// The log's syncs have been slow lately.
@@ -81,6 +86,8 @@ impl Cluster {
             poll: poll::Poll::default(),
             waits: waits::Waits::default(),
             condition: condition::Condition::new(options),
+            store_jobs: store::Jobs::default(),
+            sweeps: sweeps::Sweeps::default(),
             is_stalled: AtomicBool::new(false),
             is_slow: AtomicBool::new(false),
             is_stopping: AtomicBool::new(false),

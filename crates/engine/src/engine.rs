@@ -91,7 +91,9 @@ impl Engine {
         let cluster =
             Cluster::new(&options, Arc::clone(&catalogue), node.clone(), Arc::clone(&background));
         let cluster = Arc::new(cluster);
+        let tended = Arc::clone(&cluster);
         let upkeep = Arc::new(Upkeep {
+            tend_store: Box::new(move || tended.tend_store()),
             catalogue: Arc::clone(&catalogue),
             node: node.clone(),
             resources: Arc::clone(&resources),
@@ -252,7 +254,9 @@ impl Inner {
         if let Some(devices) = self.background.devices() {
             devices.stop();
         }
+        self.cluster.cancel_store_jobs();
         stop(&self.catalogue, &self.node, &self.background);
+        self.background.tiers().close();
     }
 }
 

@@ -64,6 +64,7 @@ pub use admin::cluster_status::{
 pub use admin::levels::Level;
 pub use admin::restarts::Obstacle;
 pub use admin::snapshot::{Pinned, PinnedFile, RestoreAs, SnapshotCollection, StagedFile, Staging};
+pub use admin::store::{DamagedObject, NodeWarmed, StoreVerification};
 pub use admin::trial::{Trial, TrialFigures, TrialReport, TrialRequest, TrialState};
 pub use catalogue::AccessRecords;
 pub use engine::{Engine, EngineThread};

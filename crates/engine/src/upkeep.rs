@@ -33,6 +33,8 @@ pub(crate) struct Upkeep {
 
     pub(crate) times: Arc<CommandClock>,
     pub(crate) long_past: LongPast,
+    /// Starts the warm-ups and sweeps that are due.
+    pub(crate) tend_store: Box<dyn Fn() + Send + Sync>,
 }
 
 impl Upkeep {
@@ -62,6 +64,10 @@ impl Upkeep {
             ("log cache and index", log_memory as u64),
             ("writes on their way", waiting as u64),
         ];
+        if self.background.tiers().has_store() {
+            let (l1, in_flight) = self.background.tiers().memory_bytes();
+            components.extend([("far pieces in L1", l1), ("far pieces on their way", in_flight)]);
+        }
         components.extend(self.budget().others());
         // Builds, answers and clients use more than is counted, and the system kills a process for
         // its real usage.
@@ -88,6 +94,7 @@ impl Upkeep {
             return;
         }
         self.resources.filter_cache.clear();
+        self.background.tiers().give_way();
         if !shards.iter().any(|shard| shard.indexes().give_back_copy()) {
             metrics::counter!("vicinal_memory_pressure_rounds_total").increment(1);
         }

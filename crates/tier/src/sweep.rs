@@ -64,7 +64,7 @@ impl Tiers {
         for (group, applied) in nodes.iter().flat_map(|node| &node.applied) {
             if before.reached.get(group).is_some_and(|reached| applied < reached) {
                 return Err(Error::unavailable(format!(
-                    "a replica of shard {group} is behind the last sweep"
+                    "a replica of shard {group} is behind the last sweep; if that stays so after a recovery, run `vicinal store claim`"
                 )));
             }
             let reached = counts.reached.entry(*group).or_default();

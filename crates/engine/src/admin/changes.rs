@@ -11,6 +11,9 @@ use std::time::Duration;
 use vicinal_cluster::Freshness;
 use vicinal_types::{CollectionId, Error, GroupId, RequestId, Result};
 
+/// The time that a declaration gives the store and the nodes to show the marker.
+const MARKER_TIME: Duration = Duration::from_secs(20);
+
 impl Engine {
     /// Waits until this node's catalogue has every change that was acknowledged before the call.
     /// While nothing changes, that takes one round trip to the voters and touches no log. A node
@@ -49,10 +52,13 @@ impl Engine {
         if self.cluster().peers.is_in_cluster() {
             return self.change_everywhere(command, request);
         }
-        if !command.makes_room() {
+        // A collection that becomes far gives its room on the disk back.
+        let is_packed = matches!(command, CatalogueCommand::Alter { .. })
+            && self.catalogue().read(|state| state.makes_far(&command));
+        if !command.makes_room() && !is_packed {
             self.background().disk_room().check_write()?;
         }
-        self.catalogue().read(|state| state.check(&command, request))?;
+        self.prepare(&command, request)?;
         let data = self.cluster().encode(&command, request);
         let outcome = self.wait_for(|done| {
             let reply = |outcome: Result<_, _>| done(outcome.map_err(Error::from));
@@ -87,13 +93,34 @@ impl Engine {
         let is_hold = matches!(command, CatalogueCommand::HoldLevel { .. });
         let request = request.or_else(|| (!is_hold).then(|| cluster.new_request_id()));
         let command = self.placed(command)?;
-        self.catalogue().read(|state| state.check(&command, request))?;
+        self.prepare(&command, request)?;
         let (to, data) =
             ((CollectionId::default(), GroupId::CATALOGUE), cluster.encode(&command, request));
         match self.wait_for(|done| cluster.submit(to, data, done))? {
             Applied::Catalogue(outcome, index) => self.await_nodes(index).map(|()| outcome),
             Applied::Shard(_) => Err(Error::internal("the catalogue answered as a shard")),
         }
+    }
+
+    /// Checks a change without making it. Says whether it makes a collection far.
+    pub(crate) fn check_change(
+        &self,
+        command: &CatalogueCommand,
+        request: Option<RequestId>,
+    ) -> Result<bool> {
+        let makes_far = self.catalogue().read(|state| state.makes_far(command));
+        if makes_far {
+            self.check_store()?;
+        }
+        self.catalogue().read(|state| state.check(command, request)).map(|()| makes_far)
+    }
+
+    /// Checks a change, and the store if the change needs it.
+    fn prepare(&self, command: &CatalogueCommand, request: Option<RequestId>) -> Result<()> {
+        if self.check_change(command, request)? {
+            self.use_store(&self.cluster().within(MARKER_TIME))?;
+        }
+        Ok(())
     }
 
     /// Chooses the first voters of a new collection. A restore's files are on this node.

@@ -25,6 +25,8 @@ pub struct ClusterStatus {
     pub shortages: Vec<Shortage>,
     /// Every node is up, and every group has a leader and all the replicas that the nodes allow.
     pub is_whole: bool,
+    /// Why the last sweep of the store was skipped, if it was. Garbage stays until one succeeds.
+    pub skipped_sweep: Option<String>,
 }
 
 /// One node.
@@ -192,7 +194,10 @@ impl Engine {
         let shortage = |shard| shortage_of(cluster, &overview, shard);
         let shortages = overview.shards.iter().filter_map(shortage).collect();
         let (node, cluster_id) = (self.node_id(), cluster.peers.identity.cluster_id);
-        ClusterStatus { node, cluster_id, nodes, shards, moves, shortages, is_whole }
+        let of_steward =
+            |it: &KnownNode| cluster.peers.board.live_report(it.node)?.skipped_sweep.clone();
+        let skipped_sweep = known.iter().find_map(of_steward);
+        ClusterStatus { node, cluster_id, nodes, shards, moves, shortages, is_whole, skipped_sweep }
     }
 }
 

@@ -118,7 +118,7 @@ impl Engine {
             Err(_) => {
                 let command = CatalogueCommand::Create { database, spec };
                 if mode.dry_run {
-                    self.catalogue().read(|state| state.check(&command, request))?;
+                    self.check_change(&command, request)?;
                 } else {
                     self.create(command, request)?;
                 }
@@ -147,7 +147,7 @@ impl Engine {
         if mode.dry_run || changes.is_empty() {
             // A difference that cannot be applied is not listed as a change, but must still be an
             // error.
-            self.catalogue().read(|state| state.check(&command, request))?;
+            self.check_change(&command, request)?;
         } else {
             self.change(command, request)?;
         }

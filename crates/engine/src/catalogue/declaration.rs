@@ -10,9 +10,9 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 use vicinal_segment::StoredIndex;
-use vicinal_shard::document::{Feature, Later, SHARDS, VECTOR_OPTIONS};
+use vicinal_shard::document::{FAR, Feature, Later, SHARDS, VECTOR_OPTIONS};
 use vicinal_types::{
-    CollectionSpec, Column, ColumnId, IdType, IndexSpec, Schema, SegmentLimits, Ttl,
+    CollectionSpec, Column, ColumnId, IdType, IndexSpec, Schema, SegmentLimits, Tier, Tiering, Ttl,
 };
 
 /// A declaration, and what a later version added to it.
@@ -66,6 +66,12 @@ struct Fields<'a> {
     /// Left out for none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     readers: Option<u32>,
+    /// Left out for near.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    tier: Option<Tier>,
+    /// Left out for zero.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    far_above_bytes: Option<u64>,
     #[serde(flatten)]
     later: Cow<'a, Later>,
 }
@@ -111,6 +117,9 @@ struct TtlFields<'a> {
 /// The latest feature that a document with this declaration needs, if any. A release that has it
 /// also has the earlier ones.
 pub(crate) fn needs(spec: &CollectionSpec) -> Option<Feature> {
+    if !spec.tiering.is_plain() || spec.schema.columns().iter().any(|column| column.is_far) {
+        return Some(FAR);
+    }
     if spec.shards > 1 {
         return Some(SHARDS);
     }
@@ -158,6 +167,8 @@ fn fields<'a>(spec: &'a CollectionSpec, later: &'a LaterParts) -> Fields<'a> {
         shards: (spec.shards != 1).then_some(spec.shards),
         replicas: spec.replicas,
         readers: (spec.readers > 0).then_some(spec.readers),
+        tier: Some(spec.tiering.tier).filter(|tier| *tier != Tier::Near),
+        far_above_bytes: Some(spec.tiering.far_above_bytes).filter(|bytes| *bytes > 0),
         later: Cow::Borrowed(&later.own),
     }
 }
@@ -170,8 +181,14 @@ impl Serialize for StoredSpec {
 
 impl<'de> Deserialize<'de> for StoredSpec {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let Fields { name, schema, segments, indexes, ttl, shards, replicas, readers, later } =
-            Fields::deserialize(deserializer)?;
+        let fields = Fields::deserialize(deserializer)?;
+        let tiering = Tiering {
+            tier: fields.tier.unwrap_or_default(),
+            far_above_bytes: fields.far_above_bytes.unwrap_or(0),
+        };
+        let Fields {
+            name, schema, segments, indexes, ttl, shards, replicas, readers, later, ..
+        } = fields;
         let mut parts = LaterParts {
             own: later.into_owned(),
             segments: segments.later.into_owned(),
@@ -202,7 +219,7 @@ impl<'de> Deserialize<'de> for StoredSpec {
             shards: shards.unwrap_or(1),
             replicas,
             readers: readers.unwrap_or(0),
-            tiering: Default::default(),
+            tiering,
         };
         Ok(Self { spec, later: parts })
     }

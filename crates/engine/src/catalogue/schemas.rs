@@ -46,6 +46,12 @@ pub(crate) fn declared_schema(
             Some(declared) if declared.default != column.default => {
                 return refuse(format!("the default of column `{}`", column.name));
             }
+            Some(declared) if declared.is_far != column.is_far => {
+                return Err(Error::invalid(format!(
+                    "`far` of column `{}` of collection `{name}` is fixed when the column is made; declare `far: {}`, or add another column and write the values there",
+                    column.name, column.is_far
+                )));
+            }
             Some(declared) if column.vector.nullable && !declared.vector.nullable => {
                 return Err(Error::invalid(format!(
                     "vector column `{}` of collection `{name}` may have rows without a vector; declare it with `nullable: true`",
@@ -156,6 +162,13 @@ pub(crate) fn changes(from: &CollectionSpec, to: &CollectionSpec) -> Vec<Change>
     let replicas = |spec: &CollectionSpec| spec.replicas.map_or("auto".into(), |n| n.to_string());
     compare("replicas".to_owned(), replicas(from), replicas(to));
     compare("readers".to_owned(), from.readers.to_string(), to.readers.to_string());
+    let (a, b) = (from.tiering, to.tiering);
+    compare("tier".to_owned(), a.tier.to_string(), b.tier.to_string());
+    compare(
+        "far_above_bytes".to_owned(),
+        a.far_above_bytes.to_string(),
+        b.far_above_bytes.to_string(),
+    );
     let (a, b) = (from.segments, to.segments);
     for (field, from, to) in [
         ("max_rows", a.max_rows, b.max_rows),
@@ -197,7 +210,8 @@ fn kind_of(column: &Column) -> String {
             let default = default.map_or_else(String::new, |value| format!(", default {value}"));
             let is_named = column.index != ColumnIndex::Auto;
             let index = if is_named { format!(", index {}", column.index) } else { String::new() };
-            format!("{scalar}{nullable}{default}{index}")
+            let far = if column.is_far { ", far" } else { "" };
+            format!("{scalar}{nullable}{default}{index}{far}")
         }
     }
 }

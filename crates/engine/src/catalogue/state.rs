@@ -9,6 +9,7 @@ mod nodes;
 mod places;
 mod recovery;
 mod restore;
+mod store;
 
 pub(crate) use copies::{Copies, CopiesChange, Duty, FIRST_NODE, ReplicaEntry};
 pub(crate) use nodes::{ClusterCommand, Secrets, ShardChange};
@@ -29,6 +30,7 @@ use std::path::Path;
 use std::sync::Arc;
 use vicinal_shard::document::{self, Later};
 use vicinal_storage::LogPosition;
+use vicinal_tier::Owner;
 use vicinal_types::{
     CollectionId, CollectionSpec, Column, ColumnId, DatabaseId, Error, GroupId, NodeId, ReplicaId,
     RequestId, Result, Schema, SlotRange, check_object_name, limits,
@@ -97,6 +99,8 @@ pub(crate) enum CatalogueCommand {
     },
     /// Changes the nodes, or the places of replicas.
     Cluster(ClusterCommand),
+    /// Replaces the claim on the store, if it still has that number. Without a claim that is 0.
+    OwnStore { previous: u64, owner: Owner },
 }
 
 impl CatalogueCommand {
@@ -106,6 +110,8 @@ impl CatalogueCommand {
             Self::Drop { .. } | Self::DropColumn { .. } | Self::DropAlias { .. } => true,
             // A leaked key must be revoked on a full disk, too.
             Self::Access { .. } => true,
+            // A store is a way out of a full disk.
+            Self::OwnStore { .. } => true,
             Self::Create { .. }
             | Self::Restore { .. }
             | Self::Alter { .. }
@@ -133,6 +139,7 @@ pub(crate) enum CatalogueOutcome {
     LevelHeld,
     Admitted(NodeId),
     ClusterChanged,
+    StoreOwned,
 }
 
 /// The documents.
@@ -163,6 +170,9 @@ pub(crate) struct State {
     pub(crate) roster: Roster,
     #[serde(default, skip_serializing_if = "Secrets::is_unset")]
     pub(super) secrets: Secrets,
+    /// The latest claim on the store, from its first use on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    owner: Option<Owner>,
     /// Oldest first.
     requests: Vec<(RequestId, CatalogueOutcome)>,
     #[serde(flatten)]
@@ -265,6 +275,7 @@ impl Default for State {
             level: None,
             roster: Roster::default(),
             secrets: Secrets::default(),
+            owner: None,
             requests: Vec::new(),
             later: Later::new(),
         }
@@ -288,7 +299,9 @@ impl State {
         let access = (!self.access.is_empty()).then_some(document::ACCESS);
         let needs = self.collections.values().filter_map(|entry| declaration::needs(&entry.spec));
         let cluster = (!self.roster.is_empty()).then_some(document::CLUSTER);
-        document::encode_document(self, needs.chain(access).chain(cluster)).into_bytes()
+        let store = self.owner.as_ref().map(|_| document::FAR);
+        document::encode_document(self, needs.chain(access).chain(cluster).chain(store))
+            .into_bytes()
     }
 
     pub(crate) fn applied(&self) -> LogPosition {
@@ -365,6 +378,7 @@ impl State {
             }
             CatalogueCommand::HoldLevel { level, of_rows } => self.hold_level(level, of_rows),
             CatalogueCommand::Cluster(command) => self.change_cluster(command),
+            CatalogueCommand::OwnStore { previous, owner } => self.own_store(previous, owner),
         }
     }
 
@@ -470,6 +484,7 @@ impl State {
         entry.spec.segments = spec.segments;
         entry.spec.indexes = spec.indexes;
         entry.spec.ttl = spec.ttl;
+        entry.spec.tiering = spec.tiering;
         (entry.spec.replicas, entry.spec.readers) = (spec.replicas, spec.readers);
         Ok(CatalogueOutcome::Altered)
     }

@@ -47,6 +47,7 @@ impl Cluster {
                 self.hand_over_to(group, to);
                 done(Ok(Bytes::new()));
             }
+            Ok(Call::Store { ask, within }) => self.answer_store(ask, self.within(within), done),
             Ok(Call::Shard { group, request, .. }) => {
                 match self.catalogue.hosted().get(&group).and_then(|hosted| hosted.seeded()) {
                     Some(shard) => shard.answer(from, request, done),

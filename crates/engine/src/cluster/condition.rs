@@ -20,7 +20,7 @@ pub(super) struct Condition {
     catalogue_stop: OnceLock<String>,
     /// The wait after the start is over.
     has_started: AtomicBool,
-    disk: Arc<dyn Disk>,
+    pub(super) disk: Arc<dyn Disk>,
     directory: PathBuf,
 }
 

@@ -35,6 +35,7 @@ impl Cluster {
             index_builds,
             build_cpu,
             indexes_fetched,
+            skipped_sweep: self.sweeps.skipped(),
             replicas: shards.chain([(GroupId::CATALOGUE, catalogue)]).collect(),
         };
         self.peers.board.post(self.peers.own(), report.clone());

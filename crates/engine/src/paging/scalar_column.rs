@@ -32,10 +32,10 @@ impl<'a> Scalar<'a> {
     }
 }
 
-/// The scalar column of that name.
+/// The scalar column of that name, for a read that compares its values.
 ///
 /// # Errors
-/// `Invalid`, listing the existing names.
+/// `Invalid` for a far column, or listing the existing names.
 pub(crate) fn scalar_column<'a>(
     schema: &'a Schema,
     name: &str,
@@ -48,6 +48,7 @@ pub(crate) fn scalar_column<'a>(
             "there is no scalar column `{name}`; there are `{known}`"
         )));
     };
+    column.check_near("an order, a group or an aggregation")?;
     Ok((column, scalar))
 }
 

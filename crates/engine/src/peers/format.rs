@@ -14,7 +14,7 @@ use bytes::{BufMut as _, Bytes, BytesMut};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
-use vicinal_types::{Error, ErrorKind, GroupId, NodeId, Result, limits};
+use vicinal_types::{CollectionId, Error, ErrorKind, GroupId, NodeId, Result, limits};
 
 const LENGTH_BYTES: usize = 4;
 
@@ -54,6 +54,25 @@ pub(crate) enum Call {
         #[serde(skip)]
         request: Bytes,
     },
+    /// Is answered by a job that may wait for the store, at most for so long.
+    Store {
+        ask: StoreAsk,
+        within: Duration,
+    },
+}
+
+/// What a node is asked about the store.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum StoreAsk {
+    /// Whether it sees its cluster's marker.
+    Marker,
+    /// The names that it needs, once its catalogue has applied an entry.
+    Names { index: u64 },
+    /// The packs in its manifests with their collections, once its catalogue has applied an entry.
+    Packs { index: u64, collection: Option<CollectionId> },
+    /// To load a collection into its caches.
+    Warm { collection: CollectionId },
 }
 
 /// An error on its way to another node.
@@ -81,6 +100,8 @@ pub(super) fn encode_call(call: &Call) -> (CallLane, Bytes) {
         Call::Propose { command, .. } => (CallLane::Entries, command),
         Call::Shard { is_bulk: true, request, .. } => (CallLane::Files, request),
         Call::Shard { is_bulk: false, request, .. } => (CallLane::Beat, request),
+        // A list of names may be long.
+        Call::Store { .. } => (CallLane::Files, &[]),
         Call::Report(_)
         | Call::WhichProcess
         | Call::AwaitCatalogue { .. }

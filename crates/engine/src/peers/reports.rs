@@ -37,6 +37,9 @@ pub(crate) struct Report {
     pub(crate) index_builds: u64,
     pub(crate) build_cpu: Duration,
     pub(crate) indexes_fetched: u64,
+    /// Why its last sweep was skipped. Only the steward sweeps.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) skipped_sweep: Option<String>,
     pub(crate) replicas: BTreeMap<GroupId, ReplicaReport>,
 }
 

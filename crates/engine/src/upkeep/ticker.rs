@@ -75,6 +75,7 @@ impl Rounds {
         let now = options.clock.now();
         catalogue.reopen(reopening, now);
         purges.round(now, upkeep);
+        (upkeep.tend_store)();
         upkeep.round();
         if options.clock.now() >= *next_look {
             let began = options.clock.now();

@@ -73,6 +73,9 @@ impl<'a> Checker<'a> {
         let Some(column) = self.schema.column(name) else {
             return self.fail(node.span.clone(), self.no_column(name));
         };
+        if let Err(error) = column.check_near("a filter") {
+            return self.fail(node.span.clone(), error.to_string());
+        }
         match column.kind {
             ColumnType::Scalar { scalar, .. } => {
                 Ok(Operand::Column(ColumnRef::Column(column.id), scalar))

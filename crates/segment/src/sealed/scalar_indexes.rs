@@ -82,7 +82,7 @@ impl ScalarIndexes {
     /// Whether a column has its declared index, or has none if it cannot have one.
     pub fn is_as_declared(&self, column: &Column, scalar: ScalarType, rows: &Rows) -> bool {
         let indexed = self.columns.iter().find(|indexed| indexed.column == column.id);
-        if rows.scalars(column.id).is_none() || !may_have(column.index, scalar, rows) {
+        if rows.scalars(column.id).is_none() || !may_have(column, scalar, rows) {
             return indexed.is_none_or(|indexed| indexed.built.is_none());
         }
         indexed.is_some_and(|indexed| indexed.declared == column.index)
@@ -114,7 +114,7 @@ impl ScalarIndexes {
         let mut indexes = Vec::new();
         for (column, scalar, _) in schema.scalars() {
             let Some(array) = rows.scalars(column.id) else { continue };
-            if !may_have(column.index, scalar, rows) {
+            if !may_have(column, scalar, rows) {
                 continue;
             }
             cancel.check()?;
@@ -144,9 +144,9 @@ impl ScalarIndexes {
 }
 
 /// Whether a segment of this size can have an index on the column at all.
-fn may_have(declared: ColumnIndex, scalar: ScalarType, rows: &Rows) -> bool {
+fn may_have(column: &Column, scalar: ScalarType, rows: &Rows) -> bool {
     let profile = Profile { rows: rows.len() as usize, nulls: 0, distinct: 0 };
-    choose(declared, scalar, &profile).is_some()
+    !column.is_far && choose(column.index, scalar, &profile).is_some()
 }
 
 fn build(

@@ -48,12 +48,22 @@ use vicinal_types::{Bitmap, CollectionId, ColumnId, DatabaseId, RequestId};
 pub const VERSION: u16 = 1;
 
 /// The highest feature level that this node can apply. The catalogue decides which may be written.
-pub const FEATURE_LEVEL: u32 = 9;
+pub const FEATURE_LEVEL: u32 = 10;
 
 /// The first Vicinal version that supports each feature level, starting at level 1. A new level
 /// gets the next release's version. Levels of the first release have zeros.
-const SINCE: [[u8; 3]; FEATURE_LEVEL as usize] =
-    [[0; 3], [0; 3], [0; 3], [0; 3], [0, 8, 0], [0, 9, 0], [0, 10, 0], [0, 12, 0], [0, 13, 0]];
+const SINCE: [[u8; 3]; FEATURE_LEVEL as usize] = [
+    [0; 3],
+    [0; 3],
+    [0; 3],
+    [0; 3],
+    [0, 8, 0],
+    [0, 9, 0],
+    [0, 10, 0],
+    [0, 12, 0],
+    [0, 13, 0],
+    [0, 15, 0],
+];
 
 const FORMAT: Range<usize> = 0..2;
 const KIND: usize = FORMAT.end;

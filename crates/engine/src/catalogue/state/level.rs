@@ -64,6 +64,7 @@ impl State {
         }
         let declared = self.collections.values().map(|entry| needs::of_declaration(&entry.spec));
         let access = (!self.access.is_empty()).then_some(needs::ACCESS);
-        declared.map(|declared| declared.max(rows)).chain(access).max()
+        let store = self.owner.as_ref().map(|_| needs::STORE);
+        declared.map(|declared| declared.max(rows)).chain(access).chain(store).max()
     }
 }

@@ -10,7 +10,7 @@ use vicinal_shard::command::NeededLevel;
 use vicinal_types::{
     ArrayItem, CollectionSpec, Column, ColumnIndex, ColumnType, ElementType, IndexCodes,
     IndexEngine, IndexKind, IndexLayout, IndexObjective, IndexSpec, Metric, ScalarType,
-    SegmentLimits, Ttl, VectorOptions,
+    SegmentLimits, Tiering, Ttl, VectorOptions,
 };
 
 /// The feature level that all versions support.
@@ -26,6 +26,12 @@ const SHARDS: NeededLevel = NeededLevel { level: 6, feature: "collections with s
 const CLUSTER: NeededLevel = NeededLevel { level: 7, feature: "nodes, replicas and readers" };
 
 const GIVING_UP: NeededLevel = NeededLevel { level: 8, feature: "shards that are given up" };
+
+pub(super) const STORE: NeededLevel = NeededLevel { level: 10, feature: "claims on a store" };
+
+const TIERS: NeededLevel = NeededLevel { level: 10, feature: "`tier: far` and `far_above_bytes`" };
+
+const FAR_COLUMNS: NeededLevel = NeededLevel { level: 10, feature: "far columns" };
 
 pub(super) const LEVELS: NeededLevel = NeededLevel { level: 6, feature: "held levels" };
 
@@ -49,6 +55,7 @@ impl CatalogueCommand {
             | Self::DropAlias { database: _, alias: _ } => FIRST,
             Self::Access { version: _, edits: _ } => ACCESS,
             Self::HoldLevel { level: _, of_rows: _ } => LEVELS,
+            Self::OwnStore { previous: _, owner: _ } => STORE,
             Self::Cluster(ClusterCommand::Placed { founders: _, command }) => {
                 command.need().max(CLUSTER)
             }
@@ -72,7 +79,7 @@ impl CatalogueCommand {
 
 pub(super) fn of_declaration(spec: &CollectionSpec) -> NeededLevel {
     let CollectionSpec {
-        tiering: _,
+        tiering,
         name: _,
         schema,
         segments,
@@ -87,11 +94,14 @@ pub(super) fn of_declaration(spec: &CollectionSpec) -> NeededLevel {
     let columns = schema.columns().iter().map(of_column);
     let of_shards = if *shards > 1 { SHARDS } else { FIRST };
     let of_copies = if replicas.is_some() || *readers > 0 { CLUSTER } else { FIRST };
-    columns.chain(indexes.values().map(of_index)).fold(of_shards.max(of_copies), NeededLevel::max)
+    let Tiering { tier: _, far_above_bytes: _ } = tiering;
+    let of_tiers = if tiering.is_plain() { FIRST } else { TIERS };
+    let own = of_shards.max(of_copies).max(of_tiers);
+    columns.chain(indexes.values().map(of_index)).fold(own, NeededLevel::max)
 }
 
 fn of_column(
-    Column { is_far: _, id: _, name: _, kind, default: _, index, vector }: &Column,
+    Column { is_far, id: _, name: _, kind, default: _, index, vector }: &Column,
 ) -> NeededLevel {
     let VectorOptions { nullable, is_default } = *vector;
     let of_options = if nullable || is_default { VECTOR_OPTIONS } else { FIRST };
@@ -107,7 +117,7 @@ fn of_column(
         ColumnType::Vector(kind) => of_element(kind.element()).max(of_metric(kind.metric())),
         ColumnType::Scalar { scalar, nullable: _ } => of_scalar(*scalar),
     };
-    of_index.max(of_kind).max(of_options)
+    of_index.max(of_kind).max(of_options).max(if *is_far { FAR_COLUMNS } else { FIRST })
 }
 
 fn of_element(element: ElementType) -> NeededLevel {
