@@ -24,6 +24,15 @@ shards: 1
 # How many more copies of each shard answer reads and do not vote. Default: 0.
 readers: 0
 
+# Where sealed vectors live: near, on each replica's disk, or far, in the server's store. It can be
+# changed at any time; see docs/tiers.md. Default: the server's tiering.tier for a new collection,
+# and no change for an existing one.
+# tier: near
+
+# A shard of a far collection stays near until its vectors have this many bytes. Default: the
+# server's tiering.far_above_bytes for a new collection, and no change for an existing one.
+# far_above_bytes: 0
+
 # Vector columns, at least one.
 vectors:
   - name: vector
@@ -109,6 +118,10 @@ columns:
     #   inverted  the rows of each item, for arrays
     #   trigram   for strings in `like '%part%'`; 2 bytes a byte
     index: auto
+    # Whether the values go to the store with the vectors of a far collection: for strings, JSON
+    # and arrays that are only written and returned. Fixed when the column is made. Default:
+    # false for a new column, and no change for an existing one.
+    # far: false
   - name: category
     type: string
     nullable: true

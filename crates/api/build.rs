@@ -3,7 +3,7 @@
 use prost::Message as _;
 use std::path::Path;
 
-const PROTOS: [&str; 9] = [
+const PROTOS: [&str; 10] = [
     "vicinal/v1/access.proto",
     "vicinal/v1/admin.proto",
     "vicinal/v1/cluster.proto",
@@ -12,6 +12,7 @@ const PROTOS: [&str; 9] = [
     "vicinal/v1/rows.proto",
     "vicinal/v1/search.proto",
     "vicinal/v1/snapshots.proto",
+    "vicinal/v1/store.proto",
     "vicinal/v1/trials.proto",
 ];
 

@@ -121,6 +121,8 @@ class Database(DatabaseHandle):
         shards: how many shards the rows are spread over. It cannot be changed later.
         replicas: the voting copies of each shard in a cluster: 1, 3, 5 or 7. By default at most 3.
         readers: further copies that only answer reads.
+        tier: "near" keeps sealed vectors on the disk, "far" in the server's store.
+        far_above_bytes: a shard of a far collection stays near until its vectors have this size.
         """
         run(
             creating.create(

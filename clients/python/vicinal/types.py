@@ -9,6 +9,7 @@ Metric: TypeAlias = Literal["l2", "ip", "cosine", "hamming", "jaccard"]
 Element: TypeAlias = Literal["f32", "f16", "bf16", "i8", "u8", "binary"]
 Consistency: TypeAlias = Literal["strong", "session", "bounded", "eventual"]
 Balance: TypeAlias = Literal["least", "round_robin", "hash"]
+Tier: TypeAlias = Literal["near", "far"]
 FilePath: TypeAlias = str | os.PathLike[str]
 Names: TypeAlias = str | Sequence[str]
 Parameters: TypeAlias = Mapping[str, object]
@@ -102,6 +103,7 @@ class Description(TypedDict):
     log_bytes: int
     queries: Message | None
     shards: list[Message]
+    tiering: Message | None
 
 
 class Snapshot(TypedDict):

@@ -8,6 +8,7 @@ use crate::link::Link;
 use crate::proto;
 use crate::rows::Rows;
 use crate::spec::{CollectionSpec, ColumnSpec, VectorSpec};
+use vicinal_api::v1;
 use vicinal_types::Ids;
 
 /// A handle to a collection by name or alias. [`Client::collection`] creates it without checking
@@ -59,15 +60,14 @@ impl Client {
     /// `ALREADY_EXISTS` if the name is taken; `INVALID_ARGUMENT` naming what is
     /// wrong with the declaration.
     pub async fn create(&self, spec: CollectionSpec) -> Result<u32> {
-        let message = proto::CreateCollectionRequest {
+        let message = v1::CreateCollectionRequest {
             database: self.database(),
             spec: Some(spec.into_message()),
-            options: self.write_options(),
+            options: self.write_options().as_ref().map(convert::current),
         };
-        let send = |link: Link, request| async move {
-            link.collections().create_collection(request).await
-        };
-        let answer = self.call(message, send).await?;
+        let send =
+            |link: Link, request| link.unary("/vicinal.v1.Collections/CreateCollection", request);
+        let answer: proto::CreateCollectionResponse = self.call(message, send).await?;
         Ok(answer.collection_id)
     }
 
@@ -80,15 +80,15 @@ impl Client {
         spec: CollectionSpec,
         apply: Apply,
     ) -> Result<proto::ApplyCollectionResponse> {
-        let message = proto::ApplyCollectionRequest {
+        let message = v1::ApplyCollectionRequest {
             database: self.database(),
             spec: Some(spec.into_message()),
             dry_run: apply == Apply::DryRun,
-            options: self.write_options(),
+            options: self.write_options().as_ref().map(convert::current),
             drop_columns: apply == Apply::DroppingColumns,
         };
         let send =
-            |link: Link, request| async move { link.collections().apply_collection(request).await };
+            |link: Link, request| link.unary("/vicinal.v1.Collections/ApplyCollection", request);
         self.call(message, send).await
     }
 
@@ -359,19 +359,18 @@ impl Collection {
 
     async fn add(
         &self,
-        column: Option<proto::ScalarColumn>,
-        vector: Option<proto::VectorColumn>,
+        column: Option<v1::ScalarColumn>,
+        vector: Option<v1::VectorColumn>,
     ) -> Result<()> {
-        let message = proto::AddColumnRequest {
+        let message = v1::AddColumnRequest {
             database: self.client.database(),
             collection: self.name.clone(),
             column,
             vector,
-            options: self.client.write_options(),
+            options: self.client.write_options().as_ref().map(convert::current),
         };
-        let send =
-            |link: Link, request| async move { link.collections().add_column(request).await };
-        self.client.call(message, send).await?;
+        let send = |link: Link, request| link.unary("/vicinal.v1.Collections/AddColumn", request);
+        let _: proto::AddColumnResponse = self.client.call(message, send).await?;
         Ok(())
     }
 

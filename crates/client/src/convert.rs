@@ -8,6 +8,11 @@ use vicinal_types::{
     ColumnIndex, ElementType, IdType, Ids, Metric, Nearer, ScalarType, ScalarValue, SegmentLimits,
 };
 
+/// Turns a message of `proto` into the same one of today's API, which may have more fields.
+pub(crate) fn current<M: prost::Message + Default>(released: &impl prost::Message) -> M {
+    M::decode(&*released.encode_to_vec()).expect("a released message is one of today's, too")
+}
+
 pub(crate) fn metric(metric: Metric) -> proto::Metric {
     match metric {
         Metric::L2 => proto::Metric::L2,

@@ -9,6 +9,7 @@ use crate::link::Link;
 use crate::proto;
 use crate::renewal::Renewed;
 use crate::rows::Rows;
+use crate::spec::CollectionSpec;
 
 /// The declaration and the rows of a collection as they were when the export began.
 /// Dropping it ends the export. So does the end of the caller's key or rights, unless
@@ -17,7 +18,7 @@ use crate::rows::Rows;
 /// ```no_run
 /// # async fn copy(from: vicinal_client::Collection, to: vicinal_client::Client) -> Result<(), vicinal_client::Error> {
 /// let mut export = from.export().await?;
-/// to.create(export.spec().clone().into()).await?;
+/// to.create(export.declaration()).await?;
 /// while let Some(rows) = export.next_page().await? {
 ///     to.collection(&export.spec().name).insert(rows).await?;
 /// }
@@ -29,6 +30,7 @@ pub struct Export {
     client: Client,
     answers: Renewed<proto::ExportResponse>,
     spec: proto::CollectionSpec,
+    tiering: proto::Tiering,
     row_count: u64,
     received_count: u64,
     missing_rows: Vec<String>,
@@ -70,20 +72,36 @@ impl Collection {
         let head = answers.message().await;
         let head = head.map_err(|status| Error::from_status(&status, client.address()))?;
         let Some(proto::ExportResponse {
-            spec: Some(spec), row_count, missing_rows, read_at, ..
+            spec: Some(spec),
+            tiering,
+            row_count,
+            missing_rows,
+            read_at,
+            ..
         }) = head
         else {
             return Err(client.answer_error("an export begins without its declaration"));
         };
         client.advance_session(&read_at);
-        Ok(Export { client, answers, spec, row_count, received_count: 0, missing_rows })
+        let tiering = tiering.unwrap_or_default();
+        Ok(Export { client, answers, spec, tiering, row_count, received_count: 0, missing_rows })
     }
 }
 
 impl Export {
-    /// The collection's declaration.
+    /// The collection's declaration, without its [tier](Self::tiering).
     pub fn spec(&self) -> &proto::CollectionSpec {
         &self.spec
+    }
+
+    /// The collection's tier and far columns.
+    pub fn tiering(&self) -> &proto::Tiering {
+        &self.tiering
+    }
+
+    /// The whole declaration, to make the same collection elsewhere.
+    pub fn declaration(&self) -> CollectionSpec {
+        CollectionSpec::from(self.spec.clone()).with_tiering(&self.tiering)
     }
 
     /// How many rows all pages have together.

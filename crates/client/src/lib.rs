@@ -94,6 +94,6 @@ pub use upsert::UpsertIf;
 pub use vicinal_types::{
     ArrayItem, ColumnIndex, Effort, ElementType, IdType, Ids, IndexCodes, IndexEngine, IndexKind,
     IndexLayout, IndexObjective, IndexSpec, Metric, Nearer, RecallTarget, RowId, ScalarType,
-    ScalarValue, SegmentLimits, VectorType,
+    ScalarValue, SegmentLimits, Tier, VectorType,
 };
 pub use writer::{OnExisting, Writer, WriterOptions, Written};

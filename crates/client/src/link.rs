@@ -6,10 +6,11 @@ use crate::key_source::KeySource;
 use crate::proto;
 use std::sync::Arc;
 use std::time::Duration;
-use tonic::Status;
+use tonic::codegen::http::uri::PathAndQuery;
 use tonic::metadata::MetadataMap;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Endpoint;
+use tonic::{Request, Response, Status};
 use tonic_health::pb::health_client::HealthClient;
 
 /// Bytes in flight on a stream before the receiver has to confirm: a batch of
@@ -130,6 +131,20 @@ impl Link {
             .max_encoding_message_size(self.message_bytes);
         stub.ready().await.map_err(|error| Status::from_error(error.into()))?;
         Ok(stub)
+    }
+
+    /// Calls a method with a request of today's API, which the stubs of `proto` do not take.
+    pub(crate) async fn unary<Q, A>(
+        self,
+        path: &'static str,
+        request: Request<Q>,
+    ) -> Result<Response<A>, Status>
+    where
+        Q: prost::Message + 'static,
+        A: prost::Message + Default + 'static,
+    {
+        let (path, codec) = (PathAndQuery::from_static(path), vicinal_api::SizedCodec::default());
+        self.dynamic().await?.unary(request, path, codec).await
     }
 
     /// Succeeds if the server says that it serves, and returns the answer's headers. It needs no right.

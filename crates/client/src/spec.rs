@@ -3,8 +3,9 @@
 use crate::convert;
 use crate::error::{Error, Result};
 use crate::proto;
+use vicinal_api::v1;
 use vicinal_types::{
-    ColumnIndex, IdType, IndexSpec, ScalarType, ScalarValue, SegmentLimits, VectorType,
+    ColumnIndex, IdType, IndexSpec, ScalarType, ScalarValue, SegmentLimits, Tier, VectorType,
 };
 
 /// The declaration of a collection, built column by column.
@@ -20,13 +21,13 @@ use vicinal_types::{
 /// ```
 #[derive(Clone, Debug, PartialEq)]
 pub struct CollectionSpec {
-    message: proto::CollectionSpec,
+    message: v1::CollectionSpec,
 }
 
 impl CollectionSpec {
     /// A collection of that name with int64 ids and the server's defaults.
     pub fn new(name: impl Into<String>) -> Self {
-        let message = proto::CollectionSpec {
+        let message = v1::CollectionSpec {
             name: name.into(),
             id_type: proto::IdType::Int64.into(),
             ..Default::default()
@@ -61,7 +62,7 @@ impl CollectionSpec {
     /// Adds a vector column, nullable or not.
     #[must_use]
     pub fn vector_column(mut self, column: VectorSpec) -> Self {
-        self.message.vectors.push(column.message);
+        self.message.vectors.push(column.into_message());
         self
     }
 
@@ -95,14 +96,14 @@ impl CollectionSpec {
     /// expire.
     #[must_use]
     pub fn ttl(mut self, column: impl Into<String>) -> Self {
-        self.message.ttl = Some(proto::Ttl { column: column.into() });
+        self.message.ttl = Some(v1::Ttl { column: column.into() });
         self
     }
 
     /// Sets when growing segments are sealed.
     #[must_use]
     pub fn segments(mut self, limits: SegmentLimits) -> Self {
-        self.message.segments = Some(convert::segments(limits));
+        self.message.segments = Some(convert::current(&convert::segments(limits)));
         self
     }
 
@@ -130,20 +131,64 @@ impl CollectionSpec {
         self
     }
 
+    /// Says where sealed vectors live. It can be changed later. Without it, a new collection gets
+    /// the server's default and an existing one keeps its own.
+    #[must_use]
+    pub fn tier(mut self, tier: Tier) -> Self {
+        self.message.set_tier(if tier == Tier::Far { v1::Tier::Far } else { v1::Tier::Near });
+        self
+    }
+
+    /// Keeps a shard of a far collection near until its vectors have this size. Without it, a new
+    /// collection gets the server's default and an existing one keeps its own.
+    #[must_use]
+    pub fn far_above_bytes(mut self, bytes: u64) -> Self {
+        self.message.far_above_bytes = Some(bytes);
+        self
+    }
+
+    /// Makes a scalar column of this declaration [far](ColumnSpec::far).
+    ///
+    /// # Errors
+    /// [`Error::Invalid`] if there is no such column.
+    pub fn make_far(mut self, column: &str) -> Result<Self> {
+        let columns = &mut self.message.columns;
+        let Some(at) = columns.iter().position(|of| of.name == column) else {
+            let names: Vec<_> = columns.iter().map(|of| of.name.as_str()).collect();
+            return Err(Error::Invalid(format!(
+                "there is no scalar column `{column}` that could be far; the scalar columns are [{}]",
+                names.join(", ")
+            )));
+        };
+        columns[at].far = Some(true);
+        Ok(self)
+    }
+
+    /// Takes over the tier and the far columns of a description, whose `spec` lacks them.
+    #[must_use]
+    pub fn with_tiering(mut self, tiering: &proto::Tiering) -> Self {
+        self.message.tier = tiering.tier;
+        for column in &mut self.message.columns {
+            column.far = Some(tiering.far_columns.contains(&column.name));
+        }
+        self.far_above_bytes(tiering.far_above_bytes)
+    }
+
     /// The collection's name.
     pub fn name(&self) -> &str {
         &self.message.name
     }
 
-    pub(crate) fn into_message(self) -> proto::CollectionSpec {
+    pub(crate) fn into_message(self) -> v1::CollectionSpec {
         self.message
     }
 }
 
 /// Takes the declaration of a description or an export, to change it or to apply it elsewhere.
+/// [`CollectionSpec::with_tiering`] adds its tier.
 impl From<proto::CollectionSpec> for CollectionSpec {
     fn from(message: proto::CollectionSpec) -> Self {
-        Self { message }
+        Self { message: convert::current(&message) }
     }
 }
 
@@ -181,8 +226,8 @@ impl VectorSpec {
         self
     }
 
-    pub(crate) fn into_message(self) -> proto::VectorColumn {
-        self.message
+    pub(crate) fn into_message(self) -> v1::VectorColumn {
+        convert::current(&self.message)
     }
 }
 
@@ -196,19 +241,20 @@ impl VectorSpec {
 /// ```
 #[derive(Clone, Debug, PartialEq)]
 pub struct ColumnSpec {
-    message: proto::ScalarColumn,
+    message: v1::ScalarColumn,
 }
 
 impl ColumnSpec {
     /// A required column: every write must supply a value for every row.
     pub fn new(name: impl Into<String>, scalar: ScalarType) -> Self {
-        let message = proto::ScalarColumn {
+        let message = v1::ScalarColumn {
             name: name.into(),
             r#type: convert::scalar_type(scalar).into(),
             nullable: false,
             is_array: scalar.item().is_some(),
             default_value: None,
             index: proto::ColumnIndex::Unspecified.into(),
+            far: None,
         };
         Self { message }
     }
@@ -223,7 +269,7 @@ impl ColumnSpec {
     /// The value of rows that are written without the column.
     #[must_use]
     pub fn with_default(mut self, value: ScalarValue) -> Self {
-        self.message.default_value = Some(convert::value(value));
+        self.message.default_value = Some(convert::current(&convert::value(value)));
         self
     }
 
@@ -234,7 +280,24 @@ impl ColumnSpec {
         self
     }
 
-    pub(crate) fn into_message(self) -> proto::ScalarColumn {
+    /// Sends the values to the store with the vectors of a far collection. It is for strings, JSON
+    /// and arrays that no filter, order, group or row rule names, and is fixed when the column is
+    /// made.
+    #[must_use]
+    pub fn far(mut self) -> Self {
+        self.message.far = Some(true);
+        self
+    }
+
+    /// Says that the column is not far. Without this or [`far`](Self::far), a new column is near
+    /// and an existing one stays as it is.
+    #[must_use]
+    pub fn near(mut self) -> Self {
+        self.message.far = Some(false);
+        self
+    }
+
+    pub(crate) fn into_message(self) -> v1::ScalarColumn {
         self.message
     }
 }

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use values::spread_json;
 use vicinal_client::proto::{
     CalibrationPoint, CollectionSpec, Consistency, DescribeCollectionResponse, IdType, ReadOptions,
-    ScalarColumn, SegmentDescription, SegmentIndex, SegmentState, VectorColumn,
+    ScalarColumn, SegmentDescription, SegmentIndex, SegmentState, Tier, Tiering, VectorColumn,
 };
 use vicinal_client::{
     ColumnIndex, ScalarType, column_index, default_value, default_vector, index_spec, scalar_type,
@@ -104,11 +104,33 @@ fn declared(column: &VectorColumn) -> String {
     index_spec(column).map_or_else(|_| "unknown".to_owned(), |index| index.to_string())
 }
 
+fn tier_name(tiering: &Tiering) -> &'static str {
+    if tiering.tier() == Tier::Far { "far" } else { "near" }
+}
+
+fn far_bytes(segments: &[SegmentDescription]) -> u64 {
+    segments.iter().map(|segment| segment.far_bytes).sum()
+}
+
+/// Tells of a collection that is far, or whose segments are still coming back.
+fn tier_line(tiering: &Tiering, far_bytes: u64) -> Option<String> {
+    let (name, stored) = (tier_name(tiering), output::bytes(far_bytes));
+    let above = match tiering.far_above_bytes {
+        bytes if bytes > 0 && tiering.tier() == Tier::Far => {
+            format!(" above {} a shard", output::bytes(bytes))
+        }
+        _ => String::new(),
+    };
+    (tiering.tier() == Tier::Far || far_bytes > 0)
+        .then(|| format!("tier       {name}{above}, {stored} in the store"))
+}
+
 fn print_json(
     described: &DescribeCollectionResponse,
     missing_rows: &[String],
 ) -> Result<(), Failure> {
     let spec = described.spec.clone().unwrap_or_default();
+    let tiering = described.tiering.clone().unwrap_or_default();
     let vectors = spec.vectors.iter().map(|column| {
         json!({
             "name": column.name,
@@ -127,6 +149,7 @@ fn print_json(
             "nullable": column.nullable,
             "default": default_value(column),
             "index": declared_index(column),
+            "far": tiering.far_columns.contains(&column.name),
         })
     });
     let segments = described.segments.iter().map(segment_json);
@@ -145,6 +168,9 @@ fn print_json(
         "ttl": spec.ttl.as_ref().map(|ttl| json!({ "column": ttl.column })),
         "replicas": (spec.replicas > 0).then_some(spec.replicas),
         "readers": spec.readers,
+        "tier": tier_name(&tiering),
+        "far_above_bytes": tiering.far_above_bytes,
+        "far_bytes": far_bytes(&described.segments),
         "shards": shards_json(&described.shards),
         "segments": segments.collect::<Vec<_>>(),
     }))
@@ -170,6 +196,7 @@ fn segment_json(segment: &SegmentDescription) -> Value {
     json!({
         "shard": segment.shard, "segment": segment.segment, "state": state(segment),
         "rows": segment.rows, "deleted_rows": segment.deleted_rows, "bytes": segment.bytes,
+        "far_bytes": segment.far_bytes,
         "digest": Some(&segment.digest).filter(|digest| !digest.is_empty()),
         "indexes": indexes.collect::<Vec<_>>(),
     })
@@ -196,8 +223,10 @@ fn print_tables(described: &DescribeCollectionResponse) -> Result<(), Failure> {
             output::line(format_args!("{name:<10} {count} of each shard"))?;
         }
     }
+    let tiering = described.tiering.clone().unwrap_or_default();
+    tier_line(&tiering, far_bytes(&described.segments)).map_or(Ok(()), output::line)?;
     output::line("")?;
-    print_columns(&spec)?;
+    print_columns(&spec, &tiering.far_columns)?;
     shards::print(&described.shards)?;
     if described.segments.is_empty() {
         return Ok(());
@@ -209,7 +238,7 @@ fn print_tables(described: &DescribeCollectionResponse) -> Result<(), Failure> {
     print_calibration(&described.segments)
 }
 
-fn print_columns(spec: &CollectionSpec) -> Result<(), Failure> {
+fn print_columns(spec: &CollectionSpec, far_columns: &[String]) -> Result<(), Failure> {
     let columns = [("column", Align::Left), ("type", Align::Left), ("index", Align::Left)];
     let mut grid = Grid::new(&columns);
     let id = if spec.id_type() == IdType::String { "string" } else { "int64" };
@@ -228,14 +257,15 @@ fn print_columns(spec: &CollectionSpec) -> Result<(), Failure> {
         let nullable = if column.nullable { ", nullable" } else { "" };
         let default = default_value(column);
         let default = default.map_or_else(String::new, |value| format!(", default {value}"));
-        let kind = format!("{kind}{nullable}{default}");
+        let far = if far_columns.contains(&column.name) { ", far" } else { "" };
+        let kind = format!("{kind}{nullable}{far}{default}");
         grid.row([column.name.clone(), kind, declared_index(column).to_owned()]);
     }
     grid.print()
 }
 
 fn print_segments(segments: &[SegmentDescription]) -> Result<(), Failure> {
-    let mut grid = Grid::new(&[
+    let mut columns = vec![
         ("segment", Align::Right),
         ("state", Align::Left),
         ("rows", Align::Right),
@@ -245,7 +275,12 @@ fn print_segments(segments: &[SegmentDescription]) -> Result<(), Failure> {
         ("index", Align::Left),
         ("index bytes", Align::Right),
         ("why", Align::Left),
-    ]);
+    ];
+    let far_at = (far_bytes(segments) > 0).then_some(5);
+    if let Some(at) = far_at {
+        columns.insert(at, ("far bytes", Align::Right));
+    }
+    let mut grid = Grid::new(&columns);
     for segment in segments {
         let none = SegmentIndex::default();
         let indexes = if segment.indexes.is_empty() { &[none][..] } else { &segment.indexes };
@@ -256,7 +291,7 @@ fn print_segments(segments: &[SegmentDescription]) -> Result<(), Failure> {
                 let percent = index.progress * 100.0;
                 format!("{} → {} {percent:.0} %", index.index, index.building)
             };
-            grid.row([
+            let mut cells = vec![
                 format!("{}.{}", segment.shard, segment.segment),
                 state(segment),
                 output::count(segment.rows),
@@ -266,7 +301,11 @@ fn print_segments(segments: &[SegmentDescription]) -> Result<(), Failure> {
                 searched,
                 output::bytes(index.bytes),
                 index.reason.clone(),
-            ]);
+            ];
+            if let Some(at) = far_at {
+                cells.insert(at, output::bytes(segment.far_bytes));
+            }
+            grid.row(cells);
         }
     }
     grid.print()

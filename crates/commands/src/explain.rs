@@ -363,6 +363,7 @@ mod tests {
             recall: Some(recall),
             reason: "so".into(),
             run: Some(PlanRun { us: 1_700.0, rounds: 9, recall: 1.0 }),
+            is_far: false,
         };
         let cells =
             ["> index", "1,200", "0.9800", "0.9500", "1.5 ms", "1.7 ms", "2.00 KiB", "", "so"];

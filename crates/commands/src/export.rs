@@ -129,7 +129,7 @@ async fn export(
     let options = ReadOptions { partial_ok: args.partial_ok, ..args.replicas.options() };
     let collection = args.target.connect().await?;
     let mut export = collection.export_with(args.filter.filter()?, options).await?;
-    let yaml = printing::yaml(export.spec())?;
+    let yaml = printing::yaml(export.spec(), export.tiering())?;
     let failed = |error| write_failure(&args.file, &error);
     let syntax = match format {
         Format::Parquet => None,

@@ -310,6 +310,8 @@ pub struct SegmentDescription {
     pub deleted_rows: u64,
     /// Bytes of its files, or in memory.
     pub bytes: u64,
+    /// Bytes of its pack in the store.
+    pub far_bytes: u64,
     /// A hash over the ids and versions of its rows, equal on all replicas. Only sealed segments of
     /// replicated shards have one.
     pub digest: Option<u64>,
@@ -402,6 +404,8 @@ pub struct CollectionStats {
     pub indexed_segments: u64,
     /// Bytes of segment and index files.
     pub file_bytes: u64,
+    /// Bytes of its segments' packs in the store.
+    pub far_bytes: u64,
     /// Bytes of the files' vectors, lists and graphs (of records or in pages) that are not in
     /// memory, estimated by sampling.
     pub cold_bytes: u64,

@@ -8,12 +8,14 @@ mod load;
 mod options;
 mod preparation;
 mod row_rule;
+mod tiering;
 mod writing;
 
 pub(crate) use bad_rows::BadRows;
 pub(crate) use load::{load, show_progress};
 pub(crate) use options::{CHUNK, OnBadRow, Options};
 pub(crate) use preparation::lay_out;
+pub(crate) use tiering::TierArgs;
 pub use writing::Loaded;
 
 use crate::file_flags::FileArgs;
@@ -33,6 +35,7 @@ Examples:
   vicinal import -c words --metric cosine words.parquet
   vicinal import -c words parts/ 'more/*.jsonl.gz'
   vicinal import -c words --metric cosine --shards 4 words.parquet
+  vicinal import -c words --metric cosine --tier far --far-columns gloss words.parquet
   vicinal import -c shop --id sku --vector embedding --type zip=string products.csv
   vicinal import -c shop --skip-bad --bad-rows bad.jsonl products.csv
   vicinal import -c words --metric cosine --columns rows.csv vectors.npy
@@ -58,6 +61,9 @@ pub struct Args {
     /// Shards of a new collection [default: 1, or as many as an exported collection had].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(SHARDS_MAX)))]
     shards: Option<u32>,
+
+    #[command(flatten)]
+    tiering: TierArgs,
 
     /// Number rows without ids behind the greatest id of the collection, instead of from 0.
     #[arg(long, conflicts_with_all = ["id", "first_id", "overwriting"])]
@@ -123,6 +129,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         condition: args.condition.filter()?,
         choices: args.files.choices(),
         shards: args.shards,
+        tiering: args.tiering.clone(),
         numbering: args.first_id.map(Numbering::From).or(args.append.then_some(Numbering::Append)),
         on_bad_row: if args.skip_bad {
             OnBadRow::Skip { report: args.bad_rows.clone() }

@@ -2,9 +2,9 @@
 
 pub use crate::import::Loaded;
 
-use crate::import::{self, BadRows, CHUNK, OnBadRow, Options};
+use crate::import::{self, BadRows, CHUNK, OnBadRow, Options, TierArgs};
 use std::pin::Pin;
-use vicinal_client::{Client, Rows};
+use vicinal_client::{Client, Rows, Tier};
 use vicinal_files::{Choices, Layout, Reader, Repeats, Source};
 use vicinal_terminal::connection::block_on;
 use vicinal_terminal::failure::Failure;
@@ -40,8 +40,9 @@ pub fn load_indexed<'a>(
     client: &'a Client,
     name: &'a str,
     source: Source,
-    choices: Choices,
+    (choices, tier): (Choices, Tier),
 ) -> Pin<Box<dyn Future<Output = Result<Loaded, Failure>> + 'a>> {
-    let options = Options { choices, wait_indexed: true, ..Options::default() };
+    let tiering = TierArgs { tier: Some(tier), ..TierArgs::default() };
+    let options = Options { choices, tiering, wait_indexed: true, ..Options::default() };
     Box::pin(async move { import::load(client, name, source, &options).await })
 }

@@ -17,6 +17,7 @@ mod scalar_columns;
 mod scalars;
 mod search;
 mod snapshots;
+mod tiers;
 mod trials;
 mod vectors;
 
@@ -29,8 +30,8 @@ pub(crate) use access::{
 };
 pub(crate) use aggregate::{aggregate_in, aggregated_in, aggregated_out};
 pub(crate) use collections::{
-    aliases_out, applied_out, collection_stats_out, description_out, gpu_out, new_column_in,
-    node_out, spec_in, spec_out, stats_out, summaries_out,
+    Defaults, aliases_out, applied_out, collection_stats_out, description_out, gpu_out,
+    keep_left_out, new_column_in, node_out, spec_in, spec_out, stats_out, summaries_out,
 };
 pub(crate) use explain::{explain_in, explanation_out, searched_in};
 pub(crate) use filter::filter_in;
@@ -49,4 +50,5 @@ pub(crate) use snapshots::{
     create_snapshot_in, created_out, deleted_out, listed_out, progress_out, restore_snapshot_in,
     restored_out, verified_out,
 };
+pub(crate) use tiers::tiering_of;
 pub(crate) use trials::{trial_in, trial_out};

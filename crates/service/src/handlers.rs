@@ -12,6 +12,7 @@ mod snapshot_rights;
 mod snapshots;
 mod writes;
 
+use crate::convert::Defaults;
 use crate::local::{Local, shutting_down};
 use crate::route::Router;
 use std::collections::BTreeMap;
@@ -25,7 +26,7 @@ use vicinal_gate::{Auth, Call, CancelOnDrop};
 use vicinal_snapshots::Snapshots;
 use vicinal_transport::status::code_of;
 use vicinal_transport::{Connections, Peers};
-use vicinal_types::{Cancel, Clock, Error, Result, SegmentLimits};
+use vicinal_types::{Cancel, Clock, Error, Result};
 
 /// Collections of a list whose figures are fetched from other nodes at once.
 const AT_ONCE_MAX: usize = 16;
@@ -38,8 +39,7 @@ pub struct Service {
     peers: Option<Arc<Peers>>,
     connections: Arc<Connections>,
     started: Instant,
-    /// Default segment limits for collections.
-    segments: SegmentLimits,
+    defaults: Defaults,
     snapshots: Snapshots,
     /// Maximum bytes per second for each snapshot job; 0 for no limit.
     snapshot_rate: u64,
@@ -75,7 +75,11 @@ impl Service {
             peers,
             connections,
             started,
-            segments: config.segments,
+            defaults: Defaults {
+                segments: config.segments,
+                index: config.index,
+                tiering: config.tiering.of_new_collections(),
+            },
             snapshots,
             snapshot_rate: config.snapshots.bytes_per_second,
         }

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use std::path::Path;
 use vicinal_client::{
     ArrayItem, CollectionSpec, ColumnIndex, ColumnSpec, ElementType, IdType, IndexSpec, Metric,
-    ScalarType, ScalarValue, SegmentLimits, VectorSpec, VectorType,
+    ScalarType, ScalarValue, SegmentLimits, Tier, VectorSpec, VectorType,
 };
 use vicinal_config::{parse_yaml, yaml_text};
 use vicinal_files::moment;
@@ -33,6 +33,12 @@ pub struct CollectionFile {
     replicas: Option<u32>,
     #[serde(default)]
     readers: u32,
+    /// `None` gives a new collection the server's default, and leaves an existing one as it is.
+    #[serde(default)]
+    tier: Option<Tier>,
+    /// Likewise.
+    #[serde(default)]
+    far_above_bytes: Option<u64>,
     vectors: Vec<VectorEntry>,
     /// The column of searches that name none.
     #[serde(default)]
@@ -80,6 +86,9 @@ struct ColumnEntry {
     default: Option<ScalarValue>,
     #[serde(default)]
     index: ColumnIndex,
+    /// `None` makes a new column near, and leaves an existing one as it is.
+    #[serde(default)]
+    far: Option<bool>,
 }
 
 fn int64() -> IdType {
@@ -124,7 +133,7 @@ impl CollectionFile {
         Ok((&vector.name, kind, vector.index))
     }
 
-    /// The name, the type of ids, the shards and their copies.
+    /// The name, the type of ids, the shards, their copies and the tier.
     fn spec_without_columns(&self) -> Result<CollectionSpec, Failure> {
         let mut spec = CollectionSpec::new(&self.collection).id(self.id);
         if let Some(shards) = self.shards {
@@ -139,6 +148,12 @@ impl CollectionFile {
             return Err(Failure::new(
                 "replicas: 0 is not 1, 3, 5 or 7; leave it out for the default",
             ));
+        }
+        if let Some(tier) = self.tier {
+            spec = spec.tier(tier);
+        }
+        if let Some(bytes) = self.far_above_bytes {
+            spec = spec.far_above_bytes(bytes);
         }
         Ok(spec.replicas(self.replicas.unwrap_or(0)).readers(self.readers))
     }
@@ -181,6 +196,9 @@ impl CollectionFile {
             }
             if column.nullable {
                 declared = declared.nullable();
+            }
+            if let Some(is_far) = column.far {
+                declared = if is_far { declared.far() } else { declared.near() };
             }
             if let Some(default) = &column.default {
                 let wrong = |reason: String| {
@@ -239,6 +257,7 @@ vectors:
         let parameters = IndexSpec::default().fields().map(|(name, _)| format!("{name}:"));
         let keys = ["database:", "id:", "element:", "nullable:", "default:", "max_interval_s:"];
         let keys = keys.into_iter().chain(["ttl:", "shards:", "replicas:", "readers:"]);
+        let keys = keys.chain(["tier:", "far_above_bytes:", "far:"]);
         for key in keys.map(str::to_owned).chain(parameters) {
             assert!(text.contains(&key), "{key} is not shown");
         }
@@ -292,6 +311,23 @@ vectors:
         let expected = of("").expect("right").replicas(5).readers(2);
         assert_eq!(of("replicas: 5\nreaders: 2\n").expect("right"), expected);
         assert!(of("replicas: 0\n").expect_err("none").to_string().contains("1, 3, 5 or 7"));
+    }
+
+    #[test]
+    fn the_tier_and_far_columns_reach_the_declaration_only_if_they_are_named() {
+        let of = |keys: &str, far: &str| {
+            let text = format!("{WORDS}{keys}columns:\n  - {{ name: c, type: string{far} }}\n");
+            CollectionFile::parse(&text).map(|file| file.spec().expect("right"))
+        };
+        let plain = of("", "").expect("it parses");
+        let far = plain.clone().tier(Tier::Far).far_above_bytes(7).make_far("c").expect("a column");
+        assert_eq!(of("tier: far\nfar_above_bytes: 7\n", ", far: true"), Ok(far));
+        for (keys, far) in
+            [("tier: near\n", ""), ("far_above_bytes: 0\n", ""), ("", ", far: false")]
+        {
+            assert_ne!(of(keys, far).expect("it parses"), plain, "{keys}{far}");
+        }
+        assert!(of("tier: cold\n", "").expect_err("no tier").contains("neither `near` nor `far`"));
     }
 
     #[test]

@@ -11,7 +11,7 @@ from .._names import check_keywords
 from .._native import column_name
 from .._warning import warn
 from ..errors import InvalidArgument
-from ..types import Element, Message, Metric
+from ..types import Element, Message, Metric, Tier
 from .values import CONVERTERS, MISFITS, is_many, shown
 
 _TYPES: dict[object, str] = {
@@ -72,6 +72,8 @@ class Column(_Record):
     """A scalar column.
 
     `type` is a Python type like `str`, `int | None` or `list[str]`, or a name like "int16".
+    With `far`, its values go to the store with the vectors of a far collection, and no filter can
+    name it. That is fixed when the column is made.
     """
 
     def __init__(
@@ -81,11 +83,13 @@ class Column(_Record):
         nullable: bool = False,
         default: object = None,
         index: str | None = None,
+        far: bool | None = None,
     ) -> None:
         self.type = type
         self.nullable = nullable
         self.default = default
         self.index = index
+        self.far = far
 
 
 class Declaration(TypedDict, total=False):
@@ -100,6 +104,8 @@ class Declaration(TypedDict, total=False):
     shards: int
     replicas: int
     readers: int
+    tier: Tier
+    far_above_bytes: int
 
 
 def collection_message(name: str, declared: Declaration, *, needs_vectors: bool = True) -> Message:
@@ -132,6 +138,8 @@ def collection_message(name: str, declared: Declaration, *, needs_vectors: bool 
         "shards": declared.get("shards"),
         "replicas": declared.get("replicas"),
         "readers": declared.get("readers"),
+        "tier": declared.get("tier"),
+        "far_above_bytes": declared.get("far_above_bytes"),
     }
 
 
@@ -186,7 +194,8 @@ def scalar_message(name: str, declared: object) -> Message:
             f"str, datetime, dict, list[...] or the names {', '.join(CONVERTERS)}"
         )
     message: Message = {"name": name, "type": kind, "nullable": nullable, "is_array": is_array}
-    return message | {"index": column.index, "default_value": _default(column.default, message)}
+    default = _default(column.default, message)
+    return message | {"index": column.index, "default_value": default, "far": column.far}
 
 
 def _default(default: object, column: Message) -> Message | None:

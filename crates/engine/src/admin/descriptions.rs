@@ -126,6 +126,7 @@ fn describe_segment(
             rows: u64::from(memory.row_count),
             deleted_rows: u64::from(memory.deleted_count),
             bytes: memory.bytes() as u64,
+            far_bytes: 0,
             digest: None,
             indexes: Vec::new(),
         }),
@@ -152,6 +153,7 @@ fn describe_segment(
                 rows: u64::from(sealed.file.rows.len()),
                 deleted_rows: u64::from(sealed.deleted_count),
                 bytes: sealed.file_bytes(),
+                far_bytes: 0,
                 digest: shard.digest(sealed.file.id),
                 indexes: indexes.chain(scalars).collect(),
             })

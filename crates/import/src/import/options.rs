@@ -1,5 +1,6 @@
 //! How an import is done.
 
+use super::tiering::TierArgs;
 use std::path::PathBuf;
 use vicinal_client::Filter;
 use vicinal_files::{Choices, ChunkSize};
@@ -18,6 +19,7 @@ pub(crate) struct Options {
     pub(crate) choices: Choices,
     /// The shards of a new collection. An existing one must have as many.
     pub(crate) shards: Option<u32>,
+    pub(crate) tiering: TierArgs,
     /// None: from 0.
     pub(crate) numbering: Option<Numbering>,
     pub(crate) on_bad_row: OnBadRow,
@@ -64,6 +66,7 @@ impl Default for Options {
             condition: None,
             choices: Choices::default(),
             shards: None,
+            tiering: TierArgs::default(),
             numbering: None,
             on_bad_row: OnBadRow::Stop,
             batch_rows: None,

@@ -30,6 +30,7 @@ pub(super) async fn existing(
         }
         described => described?,
     };
+    options.tiering.check(name, &described.tiering.unwrap_or_default())?;
     let spec = described.spec.unwrap_or_default();
     // Servers of earlier releases name no number.
     let has = spec.shards.max(1);
@@ -41,7 +42,7 @@ pub(super) async fn existing(
     Ok(Some(Existing { collection, spec, rows: described.rows }))
 }
 
-/// Creates the collection, with the shards that the options ask for.
+/// Creates the collection, with the shards and the tier that the options ask for.
 pub(super) async fn create(
     client: &Client,
     mut spec: CollectionSpec,
@@ -50,7 +51,7 @@ pub(super) async fn create(
     if let Some(shards) = options.shards {
         spec = spec.shards(shards);
     }
-    client.create(spec).await?;
+    client.create(options.tiering.declare(spec)?).await?;
     Ok(())
 }
 
@@ -80,7 +81,7 @@ fn declared(
         && types.is_empty();
     if !has_same_vectors || !has_same_columns || source.is_reshaped() {
         output::note(
-            "the flags change the columns, so the file's declaration is not used, nor its metrics, indexes, shards and ttl",
+            "the flags change the columns, so the file's declaration is not used, nor its metrics, indexes, shards, tier and ttl",
         );
         return Ok(None);
     }

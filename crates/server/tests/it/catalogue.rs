@@ -14,7 +14,8 @@ async fn a_collection_is_described_as_it_was_declared() {
     server.insert(0..5).await;
     let answer = server.collections().describe_collection(describe("docs")).await;
     let answer = answer.expect("docs").into_inner();
-    let mut expected = v1::CollectionSpec { shards: 1, ..docs("docs") };
+    let mut expected = v1::CollectionSpec { shards: 1, far_above_bytes: Some(0), ..docs("docs") };
+    expected.set_tier(v1::Tier::Near);
     expected.segments =
         Some(v1::SegmentLimits { max_rows: 262_144, max_bytes: 536_870_912, max_interval_s: 600 });
     expected.vectors[0].index = Some(v1::IndexSpec {

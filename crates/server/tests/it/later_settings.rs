@@ -10,7 +10,11 @@ use vicinal_api::v1;
 type Setting = fn(&mut v1::CollectionSpec);
 
 /// Each field that declarations have gained, with a value that is not its default.
-const LATER: &[(&str, Setting)] = &[];
+const LATER: &[(&str, Setting)] = &[
+    ("CollectionSpec.tier", |spec| spec.set_tier(v1::Tier::Far)),
+    ("CollectionSpec.far_above_bytes", |spec| spec.far_above_bytes = Some(1 << 20)),
+    ("ScalarColumn.far", |spec| spec.columns[0].far = Some(true)),
+];
 
 const RELEASED: &str = include_str!("../../../client/build/released.txt");
 
@@ -44,7 +48,9 @@ fn every_later_setting_has_a_case() {
 
 #[tokio::test]
 async fn an_apply_keeps_the_later_settings_that_it_leaves_out() {
-    let server = TestServer::start().await;
+    let store = tempfile::tempdir().expect("a directory");
+    let store_path = store.path().display().to_string();
+    let server = TestServer::start_with(|config| config.tiering.store = store_path).await;
     // The number of shards is older, and follows the same rule for the programs of 0.1.0.
     let shards: (&str, Setting) = ("CollectionSpec.shards", |spec| spec.shards = 3);
     for &(name, set) in LATER.iter().chain([&shards]) {

@@ -156,6 +156,8 @@ pub(crate) fn docs(name: &str) -> v1::CollectionSpec {
         shards: 0,
         replicas: 0,
         readers: 0,
+        tier: v1::Tier::Unspecified.into(),
+        far_above_bytes: None,
     }
 }
 

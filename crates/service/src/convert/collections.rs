@@ -3,6 +3,7 @@
 use super::choices::{forecast_out, profile_out, queries_out};
 use super::indexes::{index_in, index_out, or};
 use super::scalar_columns::{scalar_column_in, scalar_column_out};
+use super::tiers::{tier_out, tiering_in};
 use super::vectors::{element_in, element_out, metric_in, metric_out};
 use std::collections::BTreeMap;
 use vicinal_api::v1;
@@ -13,16 +14,23 @@ use vicinal_engine::{
 };
 use vicinal_types::{
     CollectionSpec, Column, ColumnId, ElementType, Error, IdType, IndexSpec, Result, Schema,
-    SegmentLimits, Ttl, VectorType, limits,
+    SegmentLimits, Tiering, Ttl, VectorType, limits,
 };
+
+/// The configured values of what a declaration leaves out.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Defaults {
+    pub(crate) segments: SegmentLimits,
+    pub(crate) index: IndexSpec,
+    pub(crate) tiering: Tiering,
+}
 
 /// Parses a declaration. Omitted values come from the configuration.
 ///
 /// Columns are numbered from 1 in their order, vectors first.
 pub(crate) fn spec_in(
     spec: Option<v1::CollectionSpec>,
-    segments: SegmentLimits,
-    index: IndexSpec,
+    Defaults { segments, index, tiering }: Defaults,
 ) -> Result<CollectionSpec> {
     let spec = spec.ok_or_else(|| Error::invalid("there is no declaration; set `spec`"))?;
     let (count, max) = (spec.vectors.len() + spec.columns.len(), limits::COLUMNS_MAX);
@@ -48,7 +56,6 @@ pub(crate) fn spec_in(
         columns.push(scalar_column_in(id, column)?);
     }
     let spec = CollectionSpec {
-        tiering: Default::default(),
         name: spec.name,
         schema: Schema::new(id_type_in(spec.id_type)?, columns)?,
         segments: segments_in(spec.segments.unwrap_or_default(), segments),
@@ -57,9 +64,22 @@ pub(crate) fn spec_in(
         shards: spec.shards.max(1),
         replicas: (spec.replicas > 0).then_some(spec.replicas),
         readers: spec.readers,
+        tiering: tiering_in(spec.tier, spec.far_above_bytes, tiering)?,
     };
     spec.check()?;
     Ok(spec)
+}
+
+/// Fills in the settings that a declaration leaves out and that keep their values. Clients of
+/// earlier releases have no way to name them.
+pub(crate) fn keep_left_out(spec: &mut v1::CollectionSpec, existing: &CollectionSpec) {
+    spec.shards = or(spec.shards, existing.shards);
+    spec.tier = or(spec.tier, tier_out(existing.tiering).into());
+    spec.far_above_bytes.get_or_insert(existing.tiering.far_above_bytes);
+    for column in &mut spec.columns {
+        let is_far = |of: &Column| of.name == column.name && of.is_far;
+        column.far = column.far.or(Some(existing.schema.columns().iter().any(is_far)));
+    }
 }
 
 /// Parses a column to be added, and the index of a vector column. The engine gives the number.
@@ -126,6 +146,8 @@ pub(crate) fn spec_out(spec: &CollectionSpec) -> v1::CollectionSpec {
         shards: spec.shards,
         replicas: spec.replicas.unwrap_or(0),
         readers: spec.readers,
+        tier: tier_out(spec.tiering).into(),
+        far_above_bytes: Some(spec.tiering.far_above_bytes),
     }
 }
 
@@ -174,6 +196,7 @@ pub(crate) fn description_out(description: Description) -> v1::DescribeCollectio
         log_bytes: description.log_bytes,
         queries: Some(queries_out(&description.queries)),
         shards: description.shards.into_iter().map(shard_out).collect(),
+        tiering: None,
     }
 }
 
@@ -209,6 +232,7 @@ fn segment_out(segment: SegmentDescription) -> v1::SegmentDescription {
         rows: segment.rows,
         deleted_rows: segment.deleted_rows,
         bytes: segment.bytes,
+        far_bytes: segment.far_bytes,
         indexes: segment.indexes.into_iter().map(segment_index_out).collect(),
         digest: segment.digest.map_or_else(String::new, |digest| format!("{digest:016x}")),
     }
@@ -267,6 +291,7 @@ pub(crate) fn collection_stats_out(stats: CollectionStats) -> v1::CollectionStat
         sealed_segments: stats.sealed_segments,
         indexed_segments: stats.indexed_segments,
         file_bytes: stats.file_bytes,
+        far_bytes: stats.far_bytes,
         memory_bytes: stats.memory_bytes,
         log_bytes: stats.log_bytes,
         space: Some(space_out(stats.space)),

@@ -43,6 +43,7 @@ pub(crate) fn explanation_out(explanation: Explanation) -> v1::ExplainResponse {
         recall: recall.map(recall_out),
         nodes: Vec::new(),
         predicted_network_us: 0.0,
+        far: None,
     }
 }
 
@@ -89,6 +90,7 @@ fn way_out(candidate: &Candidate) -> v1::PlanCandidate {
         recall: candidate.predicted.map(|predicted| recall_out(predicted.recall)),
         reason: candidate.reason.to_owned(),
         run: None,
+        is_far: false,
     }
 }
 
@@ -153,6 +155,7 @@ fn analysis_out(analysis: Analysis) -> v1::SearchAnalysis {
         total_us: micros(total_nanos),
         hits,
         distances,
+        far: None,
     }
 }
 

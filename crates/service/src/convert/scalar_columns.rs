@@ -19,8 +19,8 @@ pub(super) fn scalar_column_in(id: ColumnId, column: v1::ScalarColumn) -> Result
             Some(scalar.value(value).map_err(|error| wrong(error.to_string()))?)
         }
     };
-    let index = index_in(column.index)?;
-    Ok(Column { default, index, ..Column::scalar(id, name, scalar, column.nullable) })
+    let (index, is_far) = (index_in(column.index)?, column.far.unwrap_or(false));
+    Ok(Column { default, index, is_far, ..Column::scalar(id, name, scalar, column.nullable) })
 }
 
 fn index_in(number: i32) -> Result<ColumnIndex> {
@@ -59,6 +59,7 @@ pub(super) fn scalar_column_out(column: &Column, scalar: ScalarType) -> v1::Scal
         is_array,
         default_value: column.default.clone().map(value_out),
         index: index_out(column.index).into(),
+        far: column.is_far.then_some(true),
     }
 }
 

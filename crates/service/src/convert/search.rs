@@ -3,6 +3,7 @@
 use super::filter::filter_in;
 use super::rows::{columns_in, ids_of, ids_out, rows_out};
 use super::scalar_columns::{nullable_in, value_out};
+use super::tiers::far_work_out;
 use super::vectors::{Parsed, Target, nearer_out};
 use std::time::Duration;
 use vicinal_api::v1;
@@ -231,6 +232,7 @@ fn report_out(report: SearchReport, engine_time: Duration) -> v1::SearchReport {
         recall: report.recall.map(recall_out),
         nodes: Vec::new(),
         wait_us: 0,
+        far: report.far.map(far_work_out),
     }
 }
 

@@ -42,6 +42,9 @@ impl Service {
             gpus: stats.devices.into_iter().map(convert::gpu_out).collect(),
             cpu_us: u64::try_from(process::cpu_time().as_micros()).unwrap_or(u64::MAX),
             connections: self.connections.open() as u64,
+            tiers: None,
+            result_cache: None,
+            filter_cache: None,
         })
     }
 

@@ -36,7 +36,7 @@ impl Service {
         call: &Call,
         request: v1::CreateCollectionRequest,
     ) -> Result<v1::CreateCollectionResponse> {
-        let spec = convert::spec_in(request.spec, self.segments, self.local.index)?;
+        let spec = convert::spec_in(request.spec, self.defaults)?;
         let database = request.database;
         call.require(Object::Collection(&database, &spec.name))?;
         let id = self
@@ -52,14 +52,15 @@ impl Service {
         call: &Call,
         request: v1::ApplyCollectionRequest,
     ) -> Result<v1::ApplyCollectionResponse> {
-        let names_shards = request.spec.as_ref().is_some_and(|spec| spec.shards > 0);
-        let mut spec = convert::spec_in(request.spec, self.segments, self.local.index)?;
+        let mut spec = convert::spec_in(request.spec.clone(), self.defaults)?;
         let database = request.database;
         call.require(Object::Collection(&database, &spec.name))?;
         self.catch_up(call, request.options.as_ref()).await?;
-        // The number cannot change, and clients of earlier releases have no way to name it.
-        if !names_shards && let Ok(existing) = self.local.engine.collection(&database, &spec.name) {
-            spec.shards = existing.spec.shards;
+        if let Some(mut given) = request.spec
+            && let Ok(existing) = self.local.engine.collection(&database, &spec.name)
+        {
+            convert::keep_left_out(&mut given, &existing.spec);
+            spec = convert::spec_in(Some(given), self.defaults)?;
         }
         let mode = ApplyMode { dry_run: request.dry_run, drop_columns: request.drop_columns };
         let applied = self

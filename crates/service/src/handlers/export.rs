@@ -1,6 +1,7 @@
 //! Streams the rows of all nodes to a caller, for as long as it may read them.
 
 use super::Service;
+use crate::convert;
 use crate::local::{Answers, Flow};
 use crate::route::methods;
 use std::sync::Arc;
@@ -18,7 +19,8 @@ impl Service {
         call: &Call,
         request: v1::ExportRequest,
     ) -> Result<Answers<v1::ExportResponse>> {
-        let Flow { head, pages } = self.read(&methods::EXPORT, call, request).await?;
+        let Flow { mut head, pages } = self.read(&methods::EXPORT, call, request).await?;
+        head.tiering = head.spec.as_ref().map(convert::tiering_of);
         call.note_rows(head.row_count);
         // The nodes' streams are read in turn, because one that is not read ends.
         let pages: StreamMap<_, _> = pages.into_iter().enumerate().collect();

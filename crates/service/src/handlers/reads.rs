@@ -102,7 +102,9 @@ impl Service {
         call: &Call,
         request: v1::DescribeCollectionRequest,
     ) -> Result<v1::DescribeCollectionResponse> {
-        self.local.fits(self.read(&methods::DESCRIBE, call, request).await?)
+        let mut described = self.read(&methods::DESCRIBE, call, request).await?;
+        described.tiering = described.spec.as_ref().map(convert::tiering_of);
+        self.local.fits(described)
     }
 
     pub(crate) async fn start_trial(

@@ -22,6 +22,7 @@ pub(super) fn description(
 pub(super) fn search(answer: &mut v1::SearchBatchResponse) {
     if let Some(report) = &mut answer.report {
         (report.segments, report.scanned_segments, report.distances) = (0, 0, 0);
+        report.far = None;
     }
     if !answer.missing_rows.is_empty() {
         answer.missing_rows = vec!["some rows were not searched before the deadline".to_owned()];
@@ -32,8 +33,9 @@ pub(super) fn search(answer: &mut v1::SearchBatchResponse) {
 /// rows, so they go as well.
 pub(super) fn explanation(answer: &mut v1::ExplainResponse) {
     (answer.predicted, answer.predicted_latency_us, answer.predicted_filter_us) = (None, 0.0, 0.0);
+    answer.far = None;
     if let Some(analysis) = &mut answer.analysis {
-        analysis.distances = 0;
+        (analysis.distances, analysis.far) = (0, None);
     }
     answer.segments.retain(|segment| segment.passing_rows > 0);
     for segment in &mut answer.segments {

@@ -6,6 +6,7 @@
 
 mod columns;
 mod explain;
+mod far;
 mod search;
 
 #[cfg(test)]
@@ -156,7 +157,12 @@ pub(crate) fn describe(
 /// # Errors
 /// `Unavailable` if the parts have different columns.
 pub(crate) fn export_head(mut heads: Vec<v1::ExportResponse>) -> Result<v1::ExportResponse> {
-    if heads.iter().any(|head| head.spec != heads[0].spec) {
+    // The tier changes no row, and a node of an earlier release names none.
+    let shape = |head: &v1::ExportResponse| {
+        head.spec.clone().map(|spec| v1::CollectionSpec { tier: 0, far_above_bytes: None, ..spec })
+    };
+    let first = heads.first().and_then(shape);
+    if heads.iter().any(|head| shape(head) != first) {
         return Err(redeclared());
     }
     Ok(v1::ExportResponse {

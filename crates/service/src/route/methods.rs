@@ -204,6 +204,7 @@ fn sum(mut all: v1::CollectionStats, mut of: v1::CollectionStats) -> v1::Collect
     all.sealed_segments += of.sealed_segments;
     all.indexed_segments += of.indexed_segments;
     all.file_bytes += of.file_bytes;
+    all.far_bytes += of.far_bytes;
     all.memory_bytes += of.memory_bytes;
     all.log_bytes += of.log_bytes;
     all.shards.append(&mut of.shards);

@@ -6,8 +6,9 @@ use vicinal_client::{
 };
 use vicinal_filter::print_timestamp;
 
-/// Prints every setting, so that the defaults of another server change nothing.
-pub fn yaml(spec: &proto::CollectionSpec) -> Result<String, Failure> {
+/// Prints every setting, so that the defaults of another server change nothing. The tier `near`
+/// is left out.
+pub fn yaml(spec: &proto::CollectionSpec, tiering: &proto::Tiering) -> Result<String, Failure> {
     let id = if spec.id_type() == proto::IdType::String { "string" } else { "int64" };
     let mut text = format!("collection: {}\nid: {id}\n", quoted(&spec.name));
     // Earlier releases do not know these keys, and can read the declaration without them.
@@ -18,6 +19,12 @@ pub fn yaml(spec: &proto::CollectionSpec) -> Result<String, Failure> {
         if count > 0 {
             text += &format!("{key}: {count}\n");
         }
+    }
+    if tiering.tier() == proto::Tier::Far {
+        text += "tier: far\n";
+    }
+    if tiering.tier() == proto::Tier::Far || tiering.far_above_bytes > 0 {
+        text += &format!("far_above_bytes: {}\n", tiering.far_above_bytes);
     }
     text += "vectors:\n";
     for column in &spec.vectors {
@@ -31,6 +38,9 @@ pub fn yaml(spec: &proto::CollectionSpec) -> Result<String, Failure> {
     }
     for column in &spec.columns {
         text += &column_entry(column)?;
+        if tiering.far_columns.contains(&column.name) {
+            text += "    far: true\n";
+        }
     }
     if let Some(ttl) = &spec.ttl {
         text += &format!("ttl:\n  column: {}\n", quoted(&ttl.column));

@@ -144,7 +144,10 @@ async fn show(address: &str, data: Option<&Path>, words: &Words) -> Result<(), F
 /// Loads the words, and waits until they are indexed.
 async fn load(client: &Client, data: Option<&Path>) -> Result<Collection, Failure> {
     let choices = Choices { metric: Some(Metric::Cosine), ..Choices::default() };
-    print_loaded(&load_indexed(client, COLLECTION, open(data)?, choices).await?)?;
+    print_loaded(
+        &load_indexed(client, COLLECTION, open(data)?, (choices, vicinal_client::Tier::Near))
+            .await?,
+    )?;
     Ok(client.collection(COLLECTION))
 }
 

@@ -76,7 +76,7 @@ async fn a_program_copies_a_collection_through_small_messages() {
     let other = vicinal_client::Client::builder().database("other");
     let other = other.connect(&server.address()).await.expect("it listens");
     let mut export = server.client().await.collection("all").export().await.expect("an export");
-    other.create(export.spec().clone().into()).await.expect("a collection");
+    other.create(export.declaration()).await.expect("a collection");
     let mut rows = export.next_page().await.expect("a page").expect("rows");
     while let Some(more) = export.next_page().await.expect("a page") {
         rows.append(more).expect("the same columns");

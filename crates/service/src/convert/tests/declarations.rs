@@ -2,8 +2,10 @@
 
 use super::*;
 use crate::convert::indexes::{index_in, index_out};
-use crate::convert::{consistency_in, request_id_in, spec_in};
-use vicinal_types::{IndexKind, IndexSpec, ScalarValue};
+use crate::convert::{
+    Defaults, consistency_in, keep_left_out, request_id_in, spec_in, spec_out, tiering_of,
+};
+use vicinal_types::{IndexKind, IndexSpec, ScalarValue, Tier, Tiering};
 
 fn declared() -> v1::CollectionSpec {
     v1::CollectionSpec {
@@ -80,13 +82,50 @@ fn columns_of_every_type_come_back_with_their_defaults() {
 fn a_declaration_takes_what_it_leaves_out_from_the_configuration() {
     let segments = SegmentLimits { max_rows: 77, ..SegmentLimits::default() };
     let index = IndexSpec { kind: IndexKind::Hnsw, m: 9, ..IndexSpec::default() };
-    let spec = spec_in(Some(declared()), segments, index).expect("a right declaration");
+    let spec = spec_in(Some(declared()), Defaults { segments, index, ..Defaults::default() })
+        .expect("a right declaration");
     assert_eq!(spec.segments.max_rows, 77);
     assert_eq!(spec.index("v"), IndexSpec { m: 8, ..index });
     let (column, kind) = spec.schema.vector_column("").expect("the only one");
     assert_eq!((column.id, kind.element()), (ColumnId(1), ElementType::F32));
     assert_eq!(spec.schema.column("word").expect("there").id, ColumnId(2));
     assert_eq!(spec.schema.id_type(), IdType::Int64);
+}
+
+#[test]
+fn a_tier_that_is_left_out_is_the_default_or_that_of_the_existing_collection() {
+    let far = Tiering { tier: Tier::Far, far_above_bytes: 9 };
+    let parsed = |spec, tiering| {
+        spec_in(Some(spec), Defaults { tiering, ..Defaults::default() }).expect("it is right")
+    };
+    assert_eq!(parsed(declared(), far).tiering, far);
+    let mut near = v1::CollectionSpec { far_above_bytes: Some(0), ..declared() };
+    near.set_tier(v1::Tier::Near);
+    near.columns[0].far = Some(false);
+    let plain = parsed(near.clone(), far);
+    assert!(plain.tiering.is_plain());
+
+    let mut with_column = declared();
+    with_column.columns[0].far = Some(true);
+    let existing = parsed(with_column, far);
+    assert_eq!(parsed(spec_out(&existing), Tiering::default()), existing);
+    let told = tiering_of(&spec_out(&existing));
+    assert_eq!((told.tier(), told.far_above_bytes), (v1::Tier::Far, 9));
+    assert_eq!(told.far_columns, ["word"]);
+
+    let applied = |mut spec, existing, default| {
+        keep_left_out(&mut spec, existing);
+        parsed(spec, default)
+    };
+    assert_eq!(applied(declared(), &existing, Tiering::default()), existing);
+    assert_eq!(applied(declared(), &plain, far), plain, "the default is only for new ones");
+    assert_eq!(applied(near, &existing, far), plain);
+    check(|spec| spec.tier = 3, "3 is no Tier");
+    let number = v1::ScalarColumn {
+        r#type: v1::ScalarType::Int8.into(),
+        ..spec_out(&existing).columns.remove(0)
+    };
+    check(|spec| spec.columns = vec![number], "cannot have `far`");
 }
 
 #[test]
@@ -118,7 +157,7 @@ fn index_parameters_come_back_as_they_were_sent() {
 fn check(change: impl FnOnce(&mut v1::CollectionSpec), expected: &str) {
     let mut spec = declared();
     change(&mut spec);
-    refused(spec_in(Some(spec), SegmentLimits::default(), IndexSpec::default()), expected);
+    refused(spec_in(Some(spec), Defaults::default()), expected);
 }
 
 #[test]
@@ -137,7 +176,7 @@ fn wrong_columns_are_refused() {
 
 #[test]
 fn wrong_declarations_are_refused() {
-    refused(spec_in(None, SegmentLimits::default(), IndexSpec::default()), "set `spec`");
+    refused(spec_in(None, Defaults::default()), "set `spec`");
     check(|spec| spec.name.clear(), "1 to 128 bytes");
     check(|spec| spec.name = "a".repeat(129), "has 129");
     check(|spec| spec.id_type = 5, "5 is no IdType");

@@ -1,7 +1,7 @@
 //! The plan of a search over several parts. Their costs add up, and the slowest sets the latency.
 
 use super::search::{recall_of, without_offset};
-use super::{Begun, lines, once};
+use super::{Begun, far, lines, once};
 use crate::convert;
 use vicinal_api::v1;
 use vicinal_engine::CollectionHandle;
@@ -27,6 +27,7 @@ pub(crate) fn explain(
             all.segments.extend(part.segments);
             all.predicted = all.predicted.zip(part.predicted).map(both_costs);
             all.predicted_filter_us = all.predicted_filter_us.max(part.predicted_filter_us);
+            all.far = all.far.into_iter().chain(part.far).reduce(far::both_forecasts);
             all.in_result_cache &= part.in_result_cache;
             all.analysis = all.analysis.zip(part.analysis).map(both_analyses);
         }
@@ -53,6 +54,7 @@ fn both_analyses((a, b): (v1::SearchAnalysis, v1::SearchAnalysis)) -> v1::Search
     v1::SearchAnalysis {
         hits: a.hits + b.hits,
         distances: a.distances + b.distances,
+        far: far::side_by_side(a.far, b.far),
         ..if b.total_us > a.total_us { b } else { a }
     }
 }

@@ -5,7 +5,7 @@
 //! is not among the nearest. A second round then asks all parts for just the chosen groups.
 
 use super::columns::{self, Block, Pick};
-use super::{Begun, Step, ask, lines, malformed, once};
+use super::{Begun, Step, ask, far, lines, malformed, once};
 use crate::convert;
 use vicinal_api::v1;
 use vicinal_engine::{
@@ -205,6 +205,7 @@ fn report<'a>(parts: impl Iterator<Item = &'a v1::SearchReport> + Clone) -> v1::
         all.distances += part.distances;
         all.passing_rows += part.passing_rows;
         all.from_cache &= part.from_cache;
+        all.far = far::side_by_side(all.far, part.far);
         all.engine_us = all.engine_us.max(part.engine_us);
     }
     all
@@ -215,6 +216,7 @@ fn both_rounds((first, second): (v1::SearchReport, v1::SearchReport)) -> v1::Sea
     v1::SearchReport {
         distances: first.distances + second.distances,
         engine_us: first.engine_us + second.engine_us,
+        far: far::in_turn(first.far, second.far),
         from_cache: first.from_cache && second.from_cache,
         recall: first.recall.zip(second.recall).map(weaker).map(convert::recall_out),
         ..first
