@@ -24,7 +24,7 @@ pub(crate) use declaration::AddedIndex;
 pub(crate) use engines::{available, check_engines, check_some_engines};
 pub(crate) use groups::{Group, Outcome};
 pub(crate) use hosting::{Hosted, folder_of};
-pub(crate) use names::LiveCollection;
+pub(crate) use names::{LiveCollection, Names};
 pub(crate) use reopen::Reopening;
 pub(crate) use schemas::{ColumnDrops, changes};
 pub(crate) use shards::{Member, Shards};
@@ -37,7 +37,6 @@ use crate::options::EngineOptions;
 use crate::peers::Peers;
 use arc_swap::ArcSwap;
 use hosting::AllHosted;
-use names::Names;
 use parking_lot::{Mutex, RwLock};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering};
@@ -202,11 +201,6 @@ impl Catalogue {
     /// All shards that are open.
     pub(crate) fn shards(&self) -> Vec<Arc<Shard>> {
         self.shards.read().values().filter_map(|it| it.opened.as_ref().ok().cloned()).collect()
-    }
-
-    /// Samples how much of each segment's files is in memory.
-    pub(crate) fn look_for_pages(&self) {
-        self.shards().iter().for_each(|shard| shard.look_for_pages());
     }
 
     /// If the log is too long, freezes the segments that pin its oldest file. Later files can only

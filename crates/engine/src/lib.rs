@@ -112,6 +112,6 @@ pub use vicinal_shard::{
     Update, UpsertCondition, VerifiedFile, Write, WriteOutcome,
 };
 pub use vicinal_tier::{
-    CodecFigures, Compression, Eviction, FarWork, LevelFigures, StoredPack, TierFigures,
-    TierOptions, WarmUp, Warmed,
+    CodecFigures, Compression, Eviction, FarWork, LevelCounters, LevelFigures, StoredPack,
+    TierFigures, TierOptions, WarmUp, Warmed,
 };

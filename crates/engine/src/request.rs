@@ -375,6 +375,10 @@ pub struct Stats {
     pub memory_used: u64,
     /// Buffers of searches, over all threads.
     pub scratch: ScratchStats,
+    /// The look-ups in the filter cache.
+    pub filter_cache: vicinal_tier::LevelFigures,
+    /// Shards that the ticker leaves out of its rounds.
+    pub idle_shards: u64,
     /// The log.
     pub log: LogFigures,
     /// Searches that wait or run on the search pools.

@@ -10,12 +10,13 @@ pub(crate) use ticker::start_ticker;
 use crate::catalogue::{Catalogue, Group, LiveCollection};
 use crate::resources::Resources;
 use crate::resources::quotas::Holding;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use vicinal_cluster::Node;
-use vicinal_segment::{MemoryBudget, Pressure, SegmentView, View};
+use vicinal_segment::{MemoryBudget, Pressure, SegmentView};
 use vicinal_shard::command::CommandClock;
-use vicinal_shard::{Background, Shard};
+use vicinal_shard::{Background, Footprint, Shard};
 
 /// A collection's growing segments below this size together are not sealed early, which would
 /// create too many files.
@@ -40,20 +41,22 @@ pub(crate) struct Upkeep {
 impl Upkeep {
     /// Bytes by component.
     pub(crate) fn components(&self) -> Vec<(&'static str, u64)> {
+        self.components_with(self.catalogue.shards().iter().map(|shard| shard.footprint()).sum())
+    }
+
+    /// The number of shards that the ticker leaves out.
+    pub(crate) fn idle_shards(&self) -> u64 {
+        self.catalogue.shards().iter().filter(|shard| shard.is_idle()).count() as u64
+    }
+
+    fn components_with(&self, shards: Footprint) -> Vec<(&'static str, u64)> {
         let log = self.node.log_stats();
         let (_, waiting) = self.node.waiting();
-        let mut sums = [0_u64; 3];
-        for shard in self.catalogue.shards() {
-            let (id_maps, history) = shard.map_bytes();
-            let of_shard = [growing_bytes(&shard.view()), id_maps as u64, history as u64];
-            sums.iter_mut().zip(of_shard).for_each(|(sum, bytes)| *sum += bytes);
-        }
-        let [growing, id_maps, history] = sums;
         let log_memory = log.cache_bytes + log.index_bytes + log.gathered_bytes;
         let mut components = vec![
-            ("growing segments", growing),
-            ("id maps", id_maps),
-            ("tombstones and request ids", history),
+            ("growing segments", shards.growing_bytes),
+            ("id maps", shards.id_map_bytes),
+            ("tombstones and request ids", shards.history_bytes),
             ("index builds and merges", self.background.work().taken()),
             ("index copies in large pages", self.background.hot_memory().used()),
             ("indexes of usual filters", self.background.partial_memory().used()),
@@ -76,17 +79,28 @@ impl Upkeep {
         components
     }
 
-    /// Recounts everything. If usage is too high, releases memory that can be spared.
-    pub(crate) fn round(&self) {
+    /// Whether memory or disk is short, so that every shard may have something to give back.
+    pub(crate) fn is_pressed(&self) -> bool {
+        self.budget().pressure() != Pressure::Calm
+            || self.budget().is_wanted()
+            || self.background.disk_room().check_write().is_err()
+    }
+
+    /// Recounts everything but idle shards. If usage is too high, releases memory that can be spared.
+    pub(crate) fn round(&self, visited: &[Arc<Shard>]) {
         self.resources.filter_cache.tidy();
-        self.catalogue.names().all().for_each(|live| live.shards.tidy());
-        self.catalogue.shards().iter().for_each(|shard| shard.indexes().tidy_partial_indexes());
-        self.seal_for_the_disk();
-        let used = self.components().into_iter().map(|(_, bytes)| bytes).sum();
-        self.budget().set_counted(used);
+        let names = self.catalogue.names();
+        let collections: BTreeSet<_> = visited.iter().map(|shard| shard.collection()).collect();
+        collections.iter().filter_map(|id| names.numbered(*id)).for_each(|live| live.shards.tidy());
+        visited.iter().for_each(|shard| shard.indexes().tidy_partial_indexes());
         let shards = self.catalogue.shards();
-        self.background
-            .set_index_bytes(shards.iter().map(|shard| shard.indexes().index_bytes()).sum());
+        let count =
+            |shard: &Arc<Shard>| shard.idle_footprint().unwrap_or_else(|| shard.footprint());
+        let sum: Footprint = shards.iter().map(count).sum();
+        self.background.set_index_bytes(sum.index_bytes);
+        let used = self.components_with(sum).into_iter().map(|(_, bytes)| bytes).sum();
+        self.budget().set_counted(used);
+        self.seal_for_the_disk(sum.unsealed_bytes);
         if self.budget().pressure() == Pressure::Calm {
             if self.budget().is_wanted() {
                 shards.iter().any(|shard| shard.indexes().give_back_copy());
@@ -103,9 +117,9 @@ impl Upkeep {
 
     /// Seals rows in memory when the disk has no room for writes. Their files are smaller than the
     /// log entries kept for them.
-    fn seal_for_the_disk(&self) {
-        let (shards, room) = (self.catalogue.shards(), self.background.disk_room());
-        room.set_unsealed(shards.iter().map(|shard| shard.unsealed_bytes()).sum());
+    fn seal_for_the_disk(&self, unsealed_bytes: u64) {
+        let room = self.background.disk_room();
+        room.set_unsealed(unsealed_bytes);
         if room.check_write().is_err() {
             self.seal_largest();
         }
@@ -142,7 +156,7 @@ pub(crate) fn holding(live: &LiveCollection) -> Holding {
 /// One shard's part of [`holding`].
 pub(crate) fn holding_of_shard(shard: &Shard) -> Holding {
     let view = shard.view();
-    let (id_maps, history) = shard.map_bytes();
+    let Footprint { growing_bytes, id_map_bytes, history_bytes, .. } = shard.footprint();
     let sealed = view.segments.iter().filter_map(|segment| match segment {
         SegmentView::Sealed(sealed) => Some((sealed.file_bytes(), sealed.copied_bytes())),
         SegmentView::Memory(_) => None,
@@ -150,8 +164,8 @@ pub(crate) fn holding_of_shard(shard: &Shard) -> Holding {
     let (disk_bytes, copies) =
         sealed.fold((0, 0), |(disk, copies), (file, copy)| (disk + file, copies + copy));
     let read_whole = if shard.files().are_read_whole() { disk_bytes } else { 0 };
-    let maps = (id_maps + history) as u64;
-    let memory_bytes = growing_bytes(&view) + maps + shard.build_bytes() + copies + read_whole;
+    let maps = id_map_bytes + history_bytes;
+    let memory_bytes = growing_bytes + maps + shard.build_bytes() + copies + read_whole;
     let in_memory = view.segments.iter().map(|segment| match segment {
         SegmentView::Memory(memory) => memory.bytes() as u64,
         SegmentView::Sealed(_) => 0,
@@ -159,14 +173,4 @@ pub(crate) fn holding_of_shard(shard: &Shard) -> Holding {
     // Rows in memory are about to become files.
     let disk_bytes = disk_bytes + in_memory.sum::<u64>();
     Holding { rows: view.live_count(), memory_bytes, disk_bytes }
-}
-
-/// Bytes of the rows and graphs of segments in memory, plus the interim structures of sealed
-/// segments that have no index yet.
-fn growing_bytes(view: &View) -> u64 {
-    let of_segment = |segment: &SegmentView| match segment {
-        SegmentView::Memory(memory) => memory.bytes() as u64,
-        SegmentView::Sealed(sealed) => sealed.interim_bytes(),
-    };
-    view.segments.iter().map(of_segment).sum()
 }

@@ -77,6 +77,20 @@ const SEARCHES: &[Metric] = &[
         "Filters whose rows in a segment were not known.",
     ),
     counter(
+        "vicinal_filter_cache_bytes_total",
+        "",
+        "Bytes of rows' bitmaps that the filter cache gave.",
+    ),
+    counter("vicinal_filter_cache_seconds_total", "", "Seconds of look-ups in the filter cache."),
+    counter("vicinal_result_cache_hits_total", "", "Searches that the result cache answered."),
+    counter(
+        "vicinal_result_cache_misses_total",
+        "",
+        "Searches whose answer the result cache lacked.",
+    ),
+    counter("vicinal_result_cache_bytes_total", "", "Bytes of answers that the result cache gave."),
+    counter("vicinal_result_cache_seconds_total", "", "Seconds of look-ups in the result cache."),
+    counter(
         "vicinal_search_engine_failures_total",
         "",
         "Searches in which an index's library failed, so that the segment was scanned.",
@@ -102,6 +116,7 @@ const SEARCHES: &[Metric] = &[
 const COLLECTIONS: &[Metric] = &[
     gauge("vicinal_rows", "database collection", "Rows that a search can find."),
     gauge("vicinal_shards", "database collection", "Shards that the rows are spread over."),
+    gauge("vicinal_idle_shards", "", "Shards that are left out of the periodic work."),
     gauge(
         "vicinal_segments",
         "database collection state",

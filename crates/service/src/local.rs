@@ -65,6 +65,11 @@ impl Local {
         }
     }
 
+    /// The look-ups in the result cache, if there is one.
+    pub(crate) fn result_cache_figures(&self) -> Option<vicinal_engine::LevelFigures> {
+        self.cache.as_ref().map(ResultCache::figures)
+    }
+
     pub(crate) fn cancel(&self, call: &Call, timeout_ms: u32) -> CancelOnDrop {
         call.cancel(&self.clock, timeout_ms, self.default_timeout)
     }

@@ -28,7 +28,7 @@ pub use devices::{Answer, Bid, DeviceFigures, DeviceOptions, Devices, Job, Probe
 pub use disk_room::{DiskRoom, DiskShare};
 pub use findings::{FileRole, Findings, VerifiedFile, check_log_tail, unlisted};
 pub use shard::{
-    Applied, AskedFor, Build, Deletions, Files, Indexes, Learning, LoggedSchema, Merges,
+    Applied, AskedFor, Build, Deletions, Files, Footprint, Indexes, Learning, LoggedSchema, Merges,
     PinnedShard, RecallDrift, RecordedQuery, RemotePin, RemoteShard, Replicas, Reply, RowPlace,
     Settings, Shadow, Shard, ShardFiles, ShardLog, ShardOptions, Space, applied, check_staged,
     install, is_of_long_texts, is_of_replicas, last_schema, params_of, staged_names,

@@ -20,6 +20,7 @@ mod asking;
 mod base;
 mod files;
 mod flush;
+mod idleness;
 mod indexes;
 mod layout;
 mod learning;
@@ -34,6 +35,7 @@ pub use files::{
     Files, LoggedSchema, PinnedShard, RemotePin, RemoteShard, ShardFiles, applied, check_staged,
     install, is_of_long_texts, is_of_replicas, last_schema, staged_names,
 };
+pub use idleness::Footprint;
 pub use indexes::{Build, Indexes, Shadow, params_of};
 pub use learning::{AskedFor, Learning, RecallDrift, RecordedQuery};
 pub use merges::Merges;
@@ -165,9 +167,16 @@ pub struct Shard {
     has_lost_requests: bool,
     /// A flush of this shard is queued or runs; there is one at a time.
     is_flushing: AtomicBool,
+    /// Whether the ticker visits it.
+    idleness: idleness::Idleness,
 }
 
 impl Shard {
+    /// The collection that it is a part of.
+    pub fn collection(&self) -> CollectionId {
+        self.base.collection
+    }
+
     /// Its folder and its manifest.
     pub fn files(&self) -> &Files {
         &self.files
@@ -398,7 +407,7 @@ impl Shard {
 
     /// Bytes that the next flushes will write: rows that are only in the log, plus deletions and
     /// request ids, whose files are rewritten.
-    pub fn unsealed_bytes(&self) -> u64 {
+    fn unsealed_bytes(&self) -> u64 {
         let history = self.base.state.read().history_bytes() as u64;
         let of_segment = |segment: &SegmentView| match segment {
             SegmentView::Memory(memory) => memory.row_bytes() as u64,

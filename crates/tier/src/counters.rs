@@ -1,6 +1,7 @@
 //! What the levels have done, for one request and for the node.
 
 use std::ops::AddAssign;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use vicinal_storage::CacheFigures;
 
@@ -15,6 +16,33 @@ pub struct LevelFigures {
     pub bytes: u64,
     /// The time spent waiting for it.
     pub time: Duration,
+}
+
+/// The same figures for a cache that many threads ask, such as that of results or of filters.
+#[derive(Debug, Default)]
+pub struct LevelCounters {
+    hits: AtomicU64,
+    misses: AtomicU64,
+    bytes: AtomicU64,
+    nanos: AtomicU64,
+}
+
+impl LevelCounters {
+    /// Counts a look-up. `None` is a miss.
+    pub fn count(&self, given_bytes: Option<u64>, time: Duration) {
+        let kind = if given_bytes.is_some() { &self.hits } else { &self.misses };
+        kind.fetch_add(1, Ordering::Relaxed);
+        self.bytes.fetch_add(given_bytes.unwrap_or(0), Ordering::Relaxed);
+        let nanos = u64::try_from(time.as_nanos()).unwrap_or(u64::MAX);
+        self.nanos.fetch_add(nanos, Ordering::Relaxed);
+    }
+
+    /// The sums so far.
+    pub fn figures(&self) -> LevelFigures {
+        let [hits, misses, bytes, nanos] = [&self.hits, &self.misses, &self.bytes, &self.nanos]
+            .map(|sum| sum.load(Ordering::Relaxed));
+        LevelFigures { hits, misses, bytes, time: Duration::from_nanos(nanos) }
+    }
 }
 
 /// The reading of far values.

@@ -24,7 +24,7 @@ mod tiers;
 mod upload;
 mod warming;
 
-pub use counters::{CodecFigures, FarWork, LevelFigures, TierFigures};
+pub use counters::{CodecFigures, FarWork, LevelCounters, LevelFigures, TierFigures};
 pub use fetcher::{Caching, Fetcher, Piece, Reach};
 pub use names::{Hold, head_object, name_prefix, pack_object};
 pub use options::{Compression, Eviction, TierOptions, WarmUp};

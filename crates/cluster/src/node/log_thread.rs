@@ -39,6 +39,9 @@ pub(super) struct LogThread<S: StateMachine> {
     groups: BTreeMap<GroupId, Group<S::Outcome>>,
     /// Groups that may have something to do in the next round.
     active: BTreeSet<GroupId>,
+    /// Groups that the next tick looks at. One that is alone leaves when it waits for nothing, and
+    /// is back as soon as it is active.
+    ticked: BTreeSet<GroupId>,
     /// The round that waits for its sync.
     round: Option<Round>,
     /// The log holds something that the last sync did not cover.
@@ -82,6 +85,7 @@ impl<S: StateMachine> LogThread<S> {
             log: Arc::new(Mutex::new(log)),
             groups: BTreeMap::new(),
             active: BTreeSet::new(),
+            ticked: BTreeSet::new(),
             round: None,
             must_sync: false,
             outbox: Vec::new(),
@@ -167,6 +171,7 @@ impl<S: StateMachine> LogThread<S> {
     fn begin_round(&mut self) -> bool {
         let has_commands = self.obey_inbox();
         self.now = self.shared.clock().now();
+        self.ticked.extend(&self.active);
         let has_ticked = self.tick_if_due();
         if let Some(reason) = self.shared.failure() {
             self.fail(&reason);
@@ -260,12 +265,16 @@ impl<S: StateMachine> LogThread<S> {
         self.next_tick =
             if now < self.next_tick + tick { self.next_tick + tick } else { now + tick };
         let mut due = Vec::new();
-        for (&id, group) in &mut self.groups {
+        self.ticked.retain(|&id| {
+            let Some(group) = self.groups.get_mut(&id) else { return false };
             group.reads.tick(id, now);
-            if !group.replica.is_alone() || group.purge_later.is_some() || group.reads.must_ask() {
+            let is_due =
+                !group.replica.is_alone() || group.purge_later.is_some() || group.reads.must_ask();
+            if is_due {
                 due.push((id, group.due_purge()));
             }
-        }
+            is_due || !group.reads.is_empty() || self.active.contains(&id)
+        });
         for (id, purge) in due {
             purge.into_iter().for_each(|up_to| self.purge(id, up_to));
             self.drive(id, |group| {

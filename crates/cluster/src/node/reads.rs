@@ -70,6 +70,11 @@ impl Reads {
         }
     }
 
+    /// Whether no read waits.
+    pub(super) fn is_empty(&self) -> bool {
+        self.next.is_empty() && self.asked.is_none() && self.placed.is_empty()
+    }
+
     /// Whether [`ask`](Self::ask) has a request to make.
     pub(super) fn must_ask(&self) -> bool {
         self.asked.as_ref().map_or(!self.next.is_empty(), |asked| asked.is_due)

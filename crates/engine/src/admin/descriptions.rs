@@ -97,6 +97,8 @@ impl Engine {
             memory_limit: budget.limit(),
             memory_used: budget.used(),
             scratch,
+            filter_cache: self.resources().filter_cache.figures(),
+            idle_shards: self.upkeep().idle_shards(),
             log: LogFigures {
                 files: log.files as u64,
                 bytes: log.bytes,

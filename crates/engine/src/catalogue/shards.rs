@@ -187,6 +187,7 @@ impl Shards {
     /// # Errors
     /// If no shard is open. Without `partial_ok`, also if one is not open or is damaged.
     pub(crate) fn view(&self, partial_ok: bool) -> Result<Arc<View>> {
+        self.wake();
         let view = match self.only() {
             Some(only) => self.shard(only)?.view(),
             None => self.shared_view(),
@@ -199,6 +200,7 @@ impl Shards {
         if self.only().is_some() {
             return self.view(partial_ok);
         }
+        self.wake();
         let view = self.join_all(&Shard::views_at_once(self.open().map(Arc::as_ref)));
         self.check(&view, partial_ok).map(|()| view)
     }
@@ -219,6 +221,7 @@ impl Shards {
     /// # Errors
     /// As [`view`](Self::view), for those shards.
     pub(crate) fn locate(&self, ids: &Ids, partial_ok: bool) -> Result<(Arc<View>, Vec<RowPlace>)> {
+        self.wake();
         let (view, places) = match self.only() {
             Some(only) => self.shard(only)?.locate(ids),
             None => self.locate_in_several(ids, partial_ok)?,
@@ -234,13 +237,19 @@ impl Shards {
         if self.open().next().is_some() { Ok(()) } else { self.all().map(drop) }
     }
 
-    /// Lets go of an outdated view, which would keep replaced segments. Call this periodically.
+    /// Lets go of an outdated view, which would keep replaced segments. Call this after a shard
+    /// has changed.
     pub(crate) fn tidy(&self) {
         if self.joined.load().as_ref().is_some_and(|joined| !self.is_current(joined)) {
             self.joined.store(None);
         }
         let parts = self.parts.lock().clone();
         parts.iter().for_each(|part| part.tidy());
+    }
+
+    /// A read may give the shards work, and needs to know which of their pages are in memory.
+    fn wake(&self) {
+        self.open().for_each(|shard| shard.wake());
     }
 
     fn check(&self, view: &View, partial_ok: bool) -> Result<()> {

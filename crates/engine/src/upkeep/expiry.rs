@@ -10,11 +10,11 @@
 //! without a clock jump.
 
 use super::Upkeep;
-use crate::catalogue::{LiveCollection, Outcome};
+use crate::catalogue::{LiveCollection, Names, Outcome};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use vicinal_segment::CompiledFilter;
 use vicinal_shard::Shard;
@@ -100,9 +100,15 @@ pub(crate) fn purge_command(
     shard.prepare(&command).map(|()| Some(command))
 }
 
-/// When each shard was last checked.
+/// The schedule of the checks.
 #[derive(Default)]
-pub(crate) struct Purges(BTreeMap<GroupId, Instant>);
+pub(crate) struct Purges {
+    /// When each shard was last checked.
+    checked: BTreeMap<GroupId, Instant>,
+    /// The collections of the last pass. While they stay, no pass is needed before the next check.
+    names: Weak<Names>,
+    next_check: Option<Instant>,
+}
 
 impl Purges {
     /// Proposes deleting expired rows in each shard whose check is due. Does not wait.
@@ -110,12 +116,16 @@ impl Purges {
         // In every round, so that no jump of the clock is missed.
         let Some(long_past) = upkeep.long_past.look() else { return };
         let names = upkeep.catalogue.names();
+        let is_same = self.names.as_ptr() == Arc::as_ptr(&names);
+        if is_same && self.next_check.is_none_or(|time| now < time) {
+            return;
+        }
         let expiring = || names.all().filter(|live| live.info.spec.ttl.is_some());
         let shards = || expiring().flat_map(|live| live.shards.open().map(move |of| (live, of)));
         let groups: BTreeSet<_> = shards().map(|(_, shard)| shard.group).collect();
-        self.0.retain(|group, _| groups.contains(group));
+        self.checked.retain(|group, _| groups.contains(group));
         for (live, shard) in shards() {
-            let last = self.0.entry(shard.group).or_insert(now);
+            let last = self.checked.entry(shard.group).or_insert(now);
             if now.saturating_duration_since(*last) < PURGE_PERIOD {
                 continue;
             }
@@ -132,6 +142,8 @@ impl Purges {
                 }
             }
         }
+        self.names = Arc::downgrade(&names);
+        self.next_check = self.checked.values().min().map(|last| *last + PURGE_PERIOD);
     }
 }
 

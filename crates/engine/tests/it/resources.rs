@@ -3,5 +3,6 @@
 mod budgets;
 mod cold_data;
 mod full_disk;
+mod idle;
 mod profile;
 mod quotas;

@@ -8,7 +8,8 @@ use moka::sync::Cache;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_filter::{Begun, EvaluateError, RowFilter};
-use vicinal_types::{Bitmap, Cancel, SegmentId, ShardId};
+use vicinal_tier::{LevelCounters, LevelFigures};
+use vicinal_types::{Bitmap, Cancel, Clock as _, SegmentId, ShardId, SystemClock};
 
 /// An entry that is unused for this long is dropped, with its indexes.
 const IDLE_MAX: Duration = Duration::from_secs(600);
@@ -22,6 +23,7 @@ pub struct FilterCache {
     /// Partial results of interrupted evaluations. Repeated attempts finish eventually, however
     /// little time each has.
     begun: Cache<Key, Arc<Begun>>,
+    counters: LevelCounters,
 }
 
 /// The cache entry for a set of immutable rows.
@@ -91,6 +93,7 @@ impl FilterCache {
         Self {
             kept: kept.time_to_idle(IDLE_MAX).build(),
             begun: begun.time_to_live(BEGUN_MAX).build(),
+            counters: LevelCounters::default(),
         }
     }
 
@@ -123,11 +126,14 @@ impl FilterCache {
         evaluate: impl Fn(&mut Begun) -> Result<Bitmap, EvaluateError>,
     ) -> Result<Kept, EvaluateError> {
         let key = Key { asked: asked.clone(), part };
-        if let Some(kept) = self.kept.get(&key) {
-            metrics::counter!("vicinal_filter_cache_hits_total").increment(1);
+        // Nothing depends on this time, so a simulation needs no clock of its own here.
+        let began = SystemClock.now();
+        let known = self.kept.get(&key);
+        let bytes = known.as_ref().map(|kept| kept.rows.len().div_ceil(8) as u64);
+        self.counters.count(bytes, SystemClock.now().saturating_duration_since(began));
+        if let Some(kept) = known {
             return Ok(kept);
         }
-        metrics::counter!("vicinal_filter_cache_misses_total").increment(1);
         let keep = || {
             let mut begun =
                 self.begun.remove(&key).map_or_else(Begun::default, Arc::unwrap_or_clone);
@@ -144,6 +150,11 @@ impl FilterCache {
                 Err(error) => return Err((*error).clone()),
             }
         }
+    }
+
+    /// The look-ups so far. Their time does not include the evaluation after a miss.
+    pub fn figures(&self) -> LevelFigures {
+        self.counters.figures()
     }
 
     /// Approximate size in bytes.

@@ -6,7 +6,9 @@ use super::Service;
 use crate::route::{Counts, Router};
 use std::fmt::Display;
 use std::sync::atomic::Ordering;
-use vicinal_engine::{CollectionStats, DeviceFigures, LogFigures, NodeStats, RecallDrift, Stats};
+use vicinal_engine::{
+    CollectionStats, DeviceFigures, LevelFigures, LogFigures, NodeStats, RecallDrift, Stats,
+};
 use vicinal_observe::Scrape;
 use vicinal_observe::process::{self, ProcessMemory};
 use vicinal_types::Result;
@@ -25,6 +27,8 @@ impl Service {
         }
         log(&mut scrape, &stats.log);
         searches(&mut scrape, &stats);
+        caches(&mut scrape, stats.filter_cache, self.local.result_cache_figures());
+        scrape.count("vicinal_idle_shards", &[], stats.idle_shards);
         routing(&mut scrape, &self.router);
         numa(&mut scrape, &stats.nodes);
         gpus(&mut scrape, &stats.devices);
@@ -125,6 +129,18 @@ fn searches(scrape: &mut Scrape, stats: &Stats) {
     scrape.count("vicinal_searches_refused_total", &[], admission.refused);
     scrape.add("vicinal_search_predicted_seconds", &[], admission.nanos as f64 / 1e9);
     scrape.add("vicinal_search_predicted_limit_seconds", &[], admission.limit_nanos as f64 / 1e9);
+}
+
+fn caches(scrape: &mut Scrape, filters: LevelFigures, results: Option<LevelFigures>) {
+    scrape.count("vicinal_filter_cache_hits_total", &[], filters.hits);
+    scrape.count("vicinal_filter_cache_misses_total", &[], filters.misses);
+    scrape.count("vicinal_filter_cache_bytes_total", &[], filters.bytes);
+    scrape.add("vicinal_filter_cache_seconds_total", &[], filters.time.as_secs_f64());
+    let Some(results) = results else { return };
+    scrape.count("vicinal_result_cache_hits_total", &[], results.hits);
+    scrape.count("vicinal_result_cache_misses_total", &[], results.misses);
+    scrape.count("vicinal_result_cache_bytes_total", &[], results.bytes);
+    scrape.add("vicinal_result_cache_seconds_total", &[], results.time.as_secs_f64());
 }
 
 /// The data on each NUMA node, and where it is searched from. Omitted with only one node.

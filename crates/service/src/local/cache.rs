@@ -5,9 +5,10 @@
 
 use moka::sync::Cache;
 use prost::Message as _;
+use std::sync::Arc;
 use vicinal_api::v1;
-use vicinal_engine::{Collection, RowFilter, Search};
-use vicinal_types::{CollectionId, Effort, VectorInput};
+use vicinal_engine::{Collection, LevelCounters, LevelFigures, RowFilter, Search};
+use vicinal_types::{Clock as _, CollectionId, Effort, SystemClock, VectorInput};
 
 /// Everything that the answer to a search depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -98,36 +99,55 @@ impl CacheKey {
 /// A cache of answers with bounded memory. Clones share it. A single query's answer is stored as a
 /// batch of one.
 #[derive(Clone)]
-pub(crate) struct ResultCache(Cache<CacheKey, v1::SearchBatchResponse>);
+pub(crate) struct ResultCache {
+    /// Each answer with its encoded length.
+    answers: Cache<CacheKey, (v1::SearchBatchResponse, usize)>,
+    counters: Arc<LevelCounters>,
+}
 
 impl ResultCache {
     /// A cache of at most `bytes`, or none if that is 0.
     pub(crate) fn new(bytes: u64) -> Option<Self> {
-        let weigh = |key: &CacheKey, answer: &v1::SearchBatchResponse| {
-            let bytes = key.bytes() + answer.encoded_len() + size_of::<v1::SearchBatchResponse>();
+        let weigh = |key: &CacheKey, (_, answer_bytes): &(v1::SearchBatchResponse, usize)| {
+            let bytes = key.bytes() + answer_bytes + size_of::<v1::SearchBatchResponse>();
             u32::try_from(bytes).unwrap_or(u32::MAX)
         };
-        (bytes > 0).then(|| Self(Cache::builder().max_capacity(bytes).weigher(weigh).build()))
+        let answers = || Cache::builder().max_capacity(bytes).weigher(weigh).build();
+        (bytes > 0).then(|| Self { answers: answers(), counters: Arc::default() })
     }
 
-    /// The answer kept for `key`.
+    /// The answer kept for `key`. It counts as a hit or a miss.
     pub(crate) fn get(&self, key: &CacheKey) -> Option<v1::SearchBatchResponse> {
-        self.0.get(key)
+        let began = SystemClock.now();
+        let kept = self.answers.get(key);
+        let bytes = kept.as_ref().map(|(_, bytes)| *bytes as u64);
+        self.counters.count(bytes, SystemClock.now().saturating_duration_since(began));
+        kept.map(|(answer, _)| answer)
+    }
+
+    /// Whether an answer is kept for `key`. It is not counted.
+    pub(crate) fn has(&self, key: &CacheKey) -> bool {
+        self.answers.contains_key(key)
     }
 
     /// Keeps an answer.
     pub(crate) fn put(&self, key: CacheKey, answer: &v1::SearchBatchResponse) {
-        self.0.insert(key, answer.clone());
+        self.answers.insert(key, (answer.clone(), answer.encoded_len()));
     }
 
     /// Forgets all answers.
     pub(crate) fn clear(&self) {
-        self.0.invalidate_all();
+        self.answers.invalidate_all();
     }
 
     /// The approximate size of the cached answers, in bytes.
     pub(crate) fn bytes(&self) -> u64 {
-        self.0.weighted_size()
+        self.answers.weighted_size()
+    }
+
+    /// The look-ups so far.
+    pub(crate) fn figures(&self) -> LevelFigures {
+        self.counters.figures()
     }
 }
 
@@ -194,6 +214,19 @@ mod tests {
         };
         assert_eq!(cache.get(&filtered(3)), None, "a filter");
         assert_ne!(filtered(3), filtered(4));
+    }
+
+    #[test]
+    fn searches_are_counted_and_explanations_are_not() {
+        let cache = ResultCache::new(1 << 20).expect("a cache");
+        let key = CacheKey::new(&named(1, 1), 7, &search(0.5, 10));
+        let answer = v1::SearchBatchResponse { nearer: 1, ..Default::default() };
+        assert!(!cache.has(&key) && cache.get(&key).is_none());
+        cache.put(key.clone(), &answer);
+        assert!(cache.has(&key) && cache.get(&key).is_some() && cache.get(&key).is_some());
+        let LevelFigures { hits, misses, bytes, time } = cache.figures();
+        assert_eq!((hits, misses, bytes), (2, 1, 2 * answer.encoded_len() as u64));
+        assert!(!time.is_zero());
     }
 
     #[test]

@@ -90,7 +90,7 @@ impl Local {
             (convert::explain_in(&request)?, convert::searched_in(&request)?.clone());
         let asked = convert::search_in(&collection, search)?;
         let cached = self.cached(&collection, &asked)?;
-        let in_result_cache = cached.is_some_and(|(cache, key)| cache.get(&key).is_some());
+        let in_result_cache = cached.is_some_and(|(cache, key)| cache.has(&key));
         let missing_rows = missing_rows(&collection, &asked.search)?;
         let explanation: Explanation = self
             .called_back(call, &cancel, |done| {

@@ -45,6 +45,8 @@ pub(crate) struct Base {
     is_replicated: AtomicBool,
     /// Rank: a leaf.
     wanted_freeze: Mutex<Option<WantedFreeze>>,
+    /// Whether something has happened since the ticker last looked.
+    pub(super) is_woken: AtomicBool,
     /// Only asked for planted bugs.
     disk: Arc<dyn Disk>,
 }
@@ -73,6 +75,7 @@ impl Base {
             is_replicated: AtomicBool::new(began_shared || fence.is_some()),
             fences: Mutex::new(Fences::new(settings.clone(), fence)),
             wanted_freeze: Mutex::default(),
+            is_woken: AtomicBool::new(true),
             disk: Arc::clone(&options.disk),
         };
         base.put_in_force(&base.fences.lock());
@@ -114,6 +117,12 @@ impl Base {
     pub(crate) fn publish(&self, state: &mut State) {
         state.published += 1;
         self.view.store(Arc::new(state.view()));
+        self.wake();
+    }
+
+    /// Brings the shard back into the ticker's rounds. Call it after the change.
+    pub(crate) fn wake(&self) {
+        self.is_woken.store(true, Ordering::Release);
     }
 
     /// Whether something failed so recently that it should not be tried again yet.

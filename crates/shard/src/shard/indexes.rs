@@ -27,8 +27,9 @@ use growing_graphs::Seen;
 use parking_lot::Mutex;
 use scalar::ScalarBuilds;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use turns::Turns;
+use vicinal_segment::SegmentView;
 use vicinal_types::SegmentId;
 
 /// The choices and builds of a shard's indexes.
@@ -77,6 +78,26 @@ impl Indexes {
     /// Takes the segments that merges are about to replace. They get no new indexes.
     pub(super) fn set_merging(&self, segments: Vec<SegmentId>) {
         self.merging.store(Arc::new(segments));
+    }
+
+    /// Whether an index, a copy or an interim structure is lacking. A partial index counts too,
+    /// because it must go when its filter is forgotten.
+    pub(super) fn have_pending_work(&self) -> bool {
+        let Some(background) = self.base.background.upgrade() else { return false };
+        let is_pending = |segment: &SegmentView| match segment {
+            SegmentView::Sealed(sealed) => {
+                !self.is_indexed(sealed)
+                    || sealed.indexes.iter().any(|built| {
+                        built.wants_copy(background.hot_memory())
+                            || !built.partial.values().is_empty()
+                    })
+            }
+            SegmentView::Memory(_) => false,
+        };
+        let view = self.base.view();
+        self.is_growing.load(Ordering::Acquire)
+            || self.lacks_interims(&view)
+            || view.segments.iter().any(is_pending)
     }
 
     fn is_merging(&self, segment: SegmentId) -> bool {

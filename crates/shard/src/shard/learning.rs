@@ -143,6 +143,12 @@ impl Learning {
         }
     }
 
+    /// Whether recorded queries wait to be rerun.
+    pub(super) fn has_pending_work(&self) -> bool {
+        let view = self.base.view();
+        [Scope::AllRows, Scope::Filtered].iter().any(|of| self.next_lesson(&view, *of).is_some())
+    }
+
     /// The next filtered or unfiltered queries for the index that is farthest behind, if any.
     fn next_lesson<'a>(&self, view: &'a View, scope: Scope) -> Option<Lesson<'a>> {
         let queries = self.recorded.queries(scope);

@@ -56,6 +56,7 @@ impl Shard {
         if self.check_replica().is_err() {
             return;
         }
+        self.watch_group();
         self.base.tend_fence();
         self.tend_seeds();
         self.tend_layout();

@@ -14,6 +14,7 @@ impl<S: StateMachine> LogThread<S> {
             return;
         };
         group.purge_later = group.purge_later.max(Some(wanted));
+        self.ticked.insert(id);
         if wanted.index > group.shared.applied() {
             return;
         }

@@ -141,6 +141,7 @@ impl Base {
     /// Publishes the settings that follow from the catalogue and the last fence.
     pub(super) fn put_in_force(&self, fences: &Fences) {
         self.settings.store(self.behind(fences.at(u64::MAX), &fences.declared));
+        self.wake();
     }
 
     /// The declared settings with the schema of a fence.

@@ -79,6 +79,15 @@ impl Indexes {
         false
     }
 
+    /// Whether rows lack codes, lists or a graph, whichever replica would make them.
+    pub(super) fn lacks_interims(&self, view: &View) -> bool {
+        let is_behind = |of: &MemoryView| of.graphs.iter().any(|graph| graph.missing(of) > 0);
+        view.growing().any(|of| self.lacks_most(of) || !self.missing_graphs(of).is_empty())
+            || view.segments.iter().filter_map(in_memory).any(is_behind)
+            || !self.uncoded(view).is_empty()
+            || self.unlisted(view).is_some()
+    }
+
     /// Drops the interim structures of sealed segments. These segments are then scanned until they
     /// have their index.
     fn give_back_interims(&self) {

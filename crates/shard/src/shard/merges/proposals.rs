@@ -114,7 +114,13 @@ impl Merges {
         }
     }
 
-    fn sees_merge(&self) -> bool {
+    /// Whether merges are queued or run.
+    pub(crate) fn are_planned(&self) -> bool {
+        !self.queue.lock().planned.is_empty()
+    }
+
+    /// Whether a merge would pay off if writes stopped, with or without room for it.
+    pub fn sees_merge(&self) -> bool {
         let figures = self.figures(Deletions::All);
         self.choose_merge(&figures, self.segment_target(), Writes::Quiet).is_some()
     }

@@ -113,3 +113,17 @@ fn a_leader_refuses_a_write_from_ahead_of_its_clock() {
     assert_eq!(refusal.kind(), ErrorKind::Conflict, "{refusal}");
     assert!(refusal.to_string().contains("synchronise the nodes' clocks"), "{refusal}");
 }
+
+#[test]
+fn a_new_leader_wakes_an_idle_shard() {
+    let run = Run::alone(|_| ());
+    run.join_two();
+    let idle = |node: u64| run.engine(node).stats().idle_shards;
+    run.pass(10_000);
+    assert_eq!([1, 2, 3].map(idle), [1; 3]);
+    let leader = run.engine(1).cluster_status().shards[1].leader.expect("a leader");
+    let other = NodeId(leader.0 % 3 + 1);
+    run.0.lock().end_process(leader, Stop::Kill, u64::MAX / 2);
+    let engine = run.engine(other.0);
+    run.wait_within(5_000, "the shard is woken", |_| engine.stats().idle_shards == 0);
+}
