@@ -3,6 +3,7 @@
 use crate::names::pack_object;
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::{Arc, OnceLock};
 use vicinal_storage::PieceKey;
 
 /// An object of the store that consists of pieces.
@@ -18,6 +19,8 @@ pub struct Pack {
     pub(crate) reads: Vec<AtomicU32>,
     /// Whether it was read since warm-up last looked.
     pub(crate) is_read: AtomicBool,
+    /// The same for all packs of the node, once this one is registered.
+    pub(crate) is_any_read: OnceLock<Arc<AtomicBool>>,
 }
 
 /// The pieces of a list of near rows. Warm-up counts and loads by list.
@@ -33,7 +36,8 @@ impl Pack {
     /// A pack whose pieces end at ascending offsets. The lists name only these pieces.
     pub fn new(name: &str, id: u128, ends: Vec<u64>, lists: Vec<ListPieces>) -> Self {
         let (reads, is_read) = (lists.iter().map(|_| AtomicU32::new(0)).collect(), false.into());
-        Self { name: name.to_owned(), object: pack_object(name), id, ends, lists, reads, is_read }
+        let (object, is_any_read) = (pack_object(name), OnceLock::new());
+        Self { name: name.to_owned(), object, id, ends, lists, reads, is_read, is_any_read }
     }
 
     /// Its name.
@@ -55,7 +59,11 @@ impl Pack {
     #[inline]
     pub fn count_read(&self, list: usize) {
         self.reads[list].fetch_add(1, Ordering::Relaxed);
-        self.is_read.store(true, Ordering::Relaxed);
+        if !self.is_read.swap(true, Ordering::Relaxed)
+            && let Some(is_any_read) = self.is_any_read.get()
+        {
+            is_any_read.store(true, Ordering::Release);
+        }
     }
 
     pub(crate) fn piece_count(&self) -> u32 {

@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::hash::{BuildHasherDefault, DefaultHasher};
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use vicinal_storage::{Disk, PieceKey};
@@ -64,6 +64,8 @@ pub struct Tiers {
     pub(crate) warmth: Mutex<Warmth>,
     /// The packs of open segments. Rank: a leaf.
     packs: Mutex<Vec<(CollectionId, Weak<Pack>)>>,
+    /// Whether one of them was read since warm-up last looked.
+    pub(crate) is_any_read: Arc<AtomicBool>,
     held: Held,
     drawn: AtomicU64,
 }
@@ -94,6 +96,7 @@ impl Tiers {
             counted: Mutex::default(),
             warmth: Mutex::new(saved.unwrap_or_default()),
             packs: Mutex::default(),
+            is_any_read: Arc::default(),
             held: Held::default(),
             drawn: AtomicU64::new(0),
             options,
@@ -125,7 +128,10 @@ impl Tiers {
 
     /// Notes the pack of an open segment. Sweeps keep it for as long as somebody has it.
     pub fn register(&self, collection: CollectionId, pack: &Arc<Pack>) {
+        pack.is_any_read.get_or_init(|| Arc::clone(&self.is_any_read));
         self.packs.lock().push((collection, Arc::downgrade(pack)));
+        // It may have been read already.
+        self.is_any_read.store(true, Ordering::Release);
     }
 
     /// Keeps sweeps from removing a pack that no manifest may name.

@@ -57,7 +57,11 @@ impl Tiers {
         if !self.has_store() {
             return false;
         }
-        let (now_s, packs, mut warmth) = (self.now_s(), self.packs(), self.warmth.lock());
+        let (now_s, mut warmth) = (self.now_s(), self.warmth.lock());
+        let is_count_due = warmth.counted_s.is_none_or(|at_s| now_s.abs_diff(at_s) >= COUNT_S);
+        // A node may have thousands of packs that nobody reads.
+        let has_news = self.is_any_read.swap(false, Ordering::Acquire) || is_count_due;
+        let packs = if has_news { self.packs() } else { Vec::new() };
         let mut wishes = Vec::new();
         if warmth.counted_s.is_none() && self.uses(WarmUp::Frequency) && !packs.is_empty() {
             wishes.push(Wish::Hottest);
@@ -71,7 +75,7 @@ impl Tiers {
         if self.uses(WarmUp::Time) {
             wishes.extend(warmth.habits.due(now_s).into_iter().map(Wish::Collection));
         }
-        if warmth.counted_s.is_none_or(|at_s| now_s.abs_diff(at_s) >= COUNT_S) {
+        if is_count_due {
             self.counted.lock().warmed_read_bytes += warmth.count(&packs, now_s);
         }
         warmth.wishes.extend(wishes);
