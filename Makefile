@@ -19,7 +19,7 @@ BUILD  := $(LINTED) cargo build --workspace --profile test --locked --test tidy
 export PROPTEST_RNG_SEED ?= 1
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build program test t test-build test-repeat test-features release-check upgrade-check released-check crash sim fuzz fuzz-check gpu-compile gpu-check demo cluster-demo fmt lint lint-python test-python build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes-check check-moving clean
+.PHONY: help deps build program test t test-build test-repeat test-features release-check upgrade-check released-check crash sim fuzz fuzz-check gpu-compile gpu-check demo cluster-demo tier-demo fmt lint lint-python test-python build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes-check check-moving clean
 
 help: ## Lists these commands
 	@echo 'Vicinal: a vector similarity search database server.'
@@ -70,6 +70,7 @@ released-check: deps ## Compiles the programs of earlier releases against the cl
 release-check: build-all ## Runs the demo and the end-to-end tests on the shipped profile
 	$(VICINAL) demo
 	$(VICINAL) demo --cluster
+	$(VICINAL) demo --tier
 	cargo test --workspace --release --locked --no-fail-fast --test e2e
 
 upgrade-check: deps ## Upgrades three nodes under load from OLD=PROGRAM, goes back, upgrades again
@@ -101,6 +102,9 @@ gpu-check: program ## Runs servers against a stand-in for the CUDA driver (NVRTC
 
 cluster-demo: DEMO_FLAGS = --cluster
 cluster-demo: demo ## Starts three nodes, kills the leader under load, checks every row, cleans up
+
+tier-demo: DEMO_FLAGS = --tier
+tier-demo: demo ## Loads a far collection, searches it from the store, L2 and L1, cleans up
 
 # Where there is no release build, the demo makes do with one that compiles in half the time.
 demo: deps ## Starts a server, loads real data, searches it, cleans up

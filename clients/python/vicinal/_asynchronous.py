@@ -4,7 +4,7 @@ import os
 from collections.abc import Generator, Sequence
 from typing import Any, NoReturn, Self, Unpack
 
-from ._api import backups, catalogue, creating, reading, searching, writing
+from ._api import backups, catalogue, creating, reading, searching, store, writing
 from ._api.handles import CollectionHandle, DatabaseHandle
 from ._channel import AsyncChannel
 from ._data.declaration import Declaration
@@ -19,6 +19,7 @@ class AsyncCollection(CollectionHandle):
     add_column = catalogue.add_column
     drop_column = catalogue.drop_column
     flush = catalogue.flush
+    warm = store.warm
 
     insert = writing.insert
     upsert = writing.upsert
@@ -87,6 +88,9 @@ class AsyncDatabase(DatabaseHandle):
     restore_snapshot = backups.restore_snapshot
     verify_snapshot = backups.verify_snapshot
     delete_snapshot = backups.delete_snapshot
+
+    verify_store = store.verify_store
+    claim_store = store.claim_store
 
     async def close(self) -> None:
         """Closes the connection."""

@@ -6,7 +6,7 @@ import sys
 from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Sequence
 from typing import Any, ParamSpec, Self, TypeVar, Unpack
 
-from ._api import backups, catalogue, creating, reading, searching, writing
+from ._api import backups, catalogue, creating, reading, searching, store, writing
 from ._api.handles import CollectionHandle, DatabaseHandle
 from ._channel import Channel
 from ._data.declaration import Declaration
@@ -67,6 +67,7 @@ class Collection(CollectionHandle):
     add_column = _blocking(catalogue.add_column)
     drop_column = _blocking(catalogue.drop_column)
     flush = _blocking(catalogue.flush)
+    warm = _blocking(store.warm)
 
     insert = _blocking(writing.insert)
     upsert = _blocking(writing.upsert)
@@ -159,6 +160,9 @@ class Database(DatabaseHandle):
     restore_snapshot = _blocking(backups.restore_snapshot)
     verify_snapshot = _blocking(backups.verify_snapshot)
     delete_snapshot = _blocking(backups.delete_snapshot)
+
+    verify_store = _blocking(store.verify_store)
+    claim_store = _blocking(store.claim_store)
 
     def close(self) -> None:
         """Closes the connection."""

@@ -1,4 +1,5 @@
-//! The commands of `vicinal` for administrators: users, keys and roles, the cluster, snapshots.
+//! The commands of `vicinal` for administrators: users, keys and roles, the cluster, snapshots, the
+//! store.
 //!
 //! They have the same shape as those of `vicinal-commands`. Each call of the client is compiled in
 //! the crate that makes it, and these commands make two thirds of all calls.
@@ -8,3 +9,5 @@
 pub mod access;
 pub mod cluster;
 pub mod snapshot;
+pub mod store;
+pub mod warm;

@@ -62,6 +62,7 @@ mod scroll;
 mod search;
 mod snapshots;
 mod spec;
+mod store;
 mod trials;
 mod update;
 mod upsert;

@@ -119,6 +119,7 @@ impl Link {
     stub!(rows, rows_client, RowsClient);
     stub!(search, search_client, SearchClient);
     stub!(snapshots, snapshots_client, SnapshotsClient);
+    stub!(store, store_client, StoreClient);
     stub!(trials, trials_client, TrialsClient);
 
     pub(crate) fn key_source(&self) -> Option<Arc<KeySource>> {

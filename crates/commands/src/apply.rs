@@ -3,7 +3,7 @@
 use serde_json::json;
 use std::path::PathBuf;
 use vicinal_client::Apply;
-use vicinal_client::proto::ApplyCollectionResponse;
+use vicinal_client::proto::{ApplyCollectionResponse, Change};
 use vicinal_terminal::collection_file::CollectionFile;
 use vicinal_terminal::connection::{Connection, block_on};
 use vicinal_terminal::failure::Failure;
@@ -37,7 +37,7 @@ pub struct Args {
     drop_columns: bool,
 
     /// Wait with a progress bar until live segments are re-indexed. This is the default on a
-    /// terminal.
+    /// terminal. With the flag, it also waits until they have moved to a new tier.
     #[arg(long, conflicts_with = "no_wait")]
     wait: bool,
 
@@ -71,7 +71,10 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             print_table(args, &file.collection, &applied)?;
         }
         let waits = args.wait || (output::is_terminal() && !args.no_wait);
-        if waits && !args.dry_run && applied.segments_to_reindex > 0 {
+        let is_tier =
+            |change: &Change| ["tier", "far_above_bytes"].contains(&change.field.as_str());
+        let is_moving = args.wait && applied.changes.iter().any(is_tier);
+        if !args.dry_run && (is_moving || waits && applied.segments_to_reindex > 0) {
             indexing::wait(&client.collection(&file.collection)).await?;
             if !args.json {
                 output::line("every segment has its new index")?;

@@ -2,7 +2,7 @@
 
 use super::search::SearchArgs;
 use crate::reading::print_missing;
-use crate::recall;
+use crate::{far_work, recall};
 use serde_json::{Value, json};
 use vicinal_client::Explain;
 use vicinal_client::proto::{
@@ -67,8 +67,13 @@ pub fn run(args: &Args) -> Result<(), Failure> {
 
 fn print(said: &ExplainResponse) -> Result<(), Failure> {
     output::line(headline(said))?;
+    if let Some(far) = &said.far {
+        let (trips, bytes) = (far_work::trips(far.trips, far.requests), output::bytes(far.bytes));
+        output::line(format_args!("with empty caches: {trips}, {bytes} from the store"))?;
+    }
     if let Some(analysis) = &said.analysis {
         output::line(phases(analysis))?;
+        analysis.far.iter().map(far_work::told).try_for_each(output::line)?;
     }
     if let Some(recall) = &said.recall {
         output::line(recall::told(recall))?;
@@ -197,7 +202,7 @@ fn way_cells(candidate: &PlanCandidate) -> [String; 9] {
     let is_way = candidate.predicted.is_some();
     let recall = candidate.recall.unwrap_or_default();
     [
-        format!("{mark} {}", way(candidate.way())),
+        format!("{mark} {}", way(candidate)),
         or_none(candidate.effort > 0, output::count(candidate.effort.into())),
         or_none(is_way, format!("{:.4}", recall.mean)),
         or_none(is_way && recall.at_least > 0.0, format!("{:.4}", recall.at_least)),
@@ -229,8 +234,10 @@ fn work(analysis: &SegmentAnalysis) -> String {
     )
 }
 
-fn way(way: PlanWay) -> &'static str {
-    match way {
+fn way(candidate: &PlanCandidate) -> &'static str {
+    match candidate.way() {
+        PlanWay::Codes if candidate.is_far => "far codes",
+        PlanWay::Survivors if candidate.is_far => "far rows",
         PlanWay::Unspecified => "unknown",
         PlanWay::Skip => "skip",
         PlanWay::Index => "index",
@@ -270,6 +277,9 @@ fn json_of(said: &ExplainResponse) -> Value {
             "network_us": node.network_us,
             "predicted_latency_us": node.predicted_latency_us,
         })).collect::<Vec<_>>(),
+        "far": said.far.map(|far| {
+            json!({ "trips": far.trips, "requests": far.requests, "bytes": far.bytes })
+        }),
         "placement": placement.to_lowercase(),
         "threads": said.threads,
         "in_result_cache": said.in_result_cache,
@@ -284,6 +294,7 @@ fn json_of(said: &ExplainResponse) -> Value {
             "columns_us": analysis.columns_us,
             "total_us": analysis.total_us,
             "hits": analysis.hits,
+            "far": analysis.far.as_ref().map(far_work::work_json),
             "distances": analysis.distances,
         })),
     })
@@ -313,7 +324,7 @@ fn recall_json(recall: Option<&ExpectedRecall>) -> Value {
 fn segment_json(segment: &SegmentPlan) -> Value {
     let ways = segment.ways.iter().map(|candidate| {
         json!({
-            "way": way(candidate.way()),
+            "way": way(candidate),
             "chosen": candidate.chosen,
             "effort": candidate.effort,
             "predicted": cost_json(candidate.predicted.as_ref()),

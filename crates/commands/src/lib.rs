@@ -23,5 +23,6 @@ pub mod search;
 pub mod stats;
 pub mod update;
 
+mod far_work;
 mod reading;
 mod recall;

@@ -2,7 +2,7 @@
 
 use super::get::{row_cells, row_json};
 use crate::reading::{ReadArgs, print_missing};
-use crate::recall;
+use crate::{far_work, recall};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -195,6 +195,9 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         let found = search.send().await?;
         if let Some(expected) = &found.report.recall {
             output::note(recall::told(expected));
+        }
+        if let Some(work) = &found.report.far {
+            output::note(far_work::told(work));
         }
         if found.report.from_cache {
             output::note("from the result cache");

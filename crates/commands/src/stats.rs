@@ -1,6 +1,9 @@
 //! `vicinal stats`.
 
+mod caches;
+
 use super::describe::shards_json;
+use crate::far_work::level_json;
 use serde_json::{Map, json};
 use vicinal_client::proto::{CollectionStats, Gpu, LogStats, MemoryStats, NumaNode, StatsResponse};
 use vicinal_terminal::connection::{Connection, block_on};
@@ -49,6 +52,7 @@ fn print_json(stats: &StatsResponse) -> Result<(), Failure> {
             "growing_segments": of.growing_segments, "frozen_segments": of.frozen_segments,
             "sealed_segments": of.sealed_segments, "indexed_segments": of.indexed_segments,
             "file_bytes": of.file_bytes, "memory_bytes": of.memory_bytes,
+            "far_bytes": of.far_bytes,
             "log_bytes": of.log_bytes, "space": space_json(of), "shards": shards_json(&of.shards),
         })
     });
@@ -69,6 +73,9 @@ fn print_json(stats: &StatsResponse) -> Result<(), Failure> {
             "files": log.files, "bytes": log.bytes, "entries": log.entries,
             "syncs": log.syncs, "failure": log.failure,
         },
+        "tiers": stats.tiers.as_ref().map(caches::tiers_json),
+        "result_cache": stats.result_cache.as_ref().map(level_json),
+        "filter_cache": stats.filter_cache.as_ref().map(level_json),
         "numa_nodes": stats.numa_nodes.iter().map(node_json).collect::<Vec<_>>(),
         "gpus": stats.gpus.iter().map(gpu_json).collect::<Vec<_>>(),
         "collections": collections.collect::<Vec<_>>(),
@@ -126,6 +133,7 @@ fn print_tables(stats: &StatsResponse) -> Result<(), Failure> {
     print_memory(&stats.memory.clone().unwrap_or_default())?;
     output::line("")?;
     print_log(&stats.log.clone().unwrap_or_default())?;
+    caches::print(stats)?;
     if stats.numa_nodes.len() > 1 {
         output::line("")?;
         print_nodes(&stats.numa_nodes)?;
@@ -222,7 +230,7 @@ pub fn print_gpus(gpus: &[Gpu]) -> Result<(), Failure> {
 }
 
 fn print_collections(collections: &[CollectionStats]) -> Result<(), Failure> {
-    let mut grid = Grid::new(&[
+    let mut columns = vec![
         ("collection", Align::Left),
         ("rows", Align::Right),
         ("growing", Align::Right),
@@ -232,13 +240,18 @@ fn print_collections(collections: &[CollectionStats]) -> Result<(), Failure> {
         ("files", Align::Right),
         ("memory", Align::Right),
         ("to come back", Align::Left),
-    ]);
+    ];
+    let far_at = collections.iter().any(|of| of.far_bytes > 0).then_some(7);
+    if let Some(at) = far_at {
+        columns.insert(at, ("far", Align::Right));
+    }
+    let mut grid = Grid::new(&columns);
     for of in collections {
         let shards = match of.shards.len() {
             0 | 1 => String::new(),
             count => format!(" ({count} shards)"),
         };
-        grid.row([
+        let mut cells = vec![
             format!("{}/{}{shards}", of.database, of.collection),
             output::count(of.rows),
             of.growing_segments.to_string(),
@@ -248,7 +261,11 @@ fn print_collections(collections: &[CollectionStats]) -> Result<(), Failure> {
             output::bytes(of.file_bytes),
             output::bytes(of.memory_bytes),
             of.space.clone().unwrap_or_default().outlook,
-        ]);
+        ];
+        if let Some(at) = far_at {
+            cells.insert(at, output::bytes(of.far_bytes));
+        }
+        grid.row(cells);
     }
     grid.print()
 }

@@ -30,6 +30,7 @@ pub(crate) const METRICS: &[(&str, &[Metric])] = &[
     ("Requests", REQUESTS),
     ("Searches", SEARCHES),
     ("Collections", COLLECTIONS),
+    ("Tiers", TIERS),
     ("Log and flushes", LOG_AND_FLUSHES),
     ("Indexes and merges", INDEXES_AND_MERGES),
     ("Memory and process", MEMORY_AND_PROCESS),
@@ -139,6 +140,53 @@ const COLLECTIONS: &[Metric] = &[
         "Bytes of removed files that searches read.",
     ),
     counter("vicinal_expired_rows_total", "", "Rows that were deleted because they had expired."),
+];
+
+const TIERS: &[Metric] = &[
+    gauge(
+        "vicinal_far_bytes",
+        "database collection",
+        "Bytes of the packs of this node's replicas.",
+    ),
+    counter("vicinal_tier_hits_total", "level", "Pieces that `l1`, `l2` or the `store` had."),
+    counter(
+        "vicinal_tier_misses_total",
+        "level",
+        "Pieces that a cache lacked, or that could not be read from the store.",
+    ),
+    counter("vicinal_tier_read_bytes_total", "level", "Bytes that a level gave."),
+    counter("vicinal_tier_seconds_total", "level", "Seconds spent waiting for a level."),
+    histogram("vicinal_tier_wait_seconds", "level", "Seconds of each wait for L2 or the store."),
+    gauge("vicinal_tier_bytes", "level", "Bytes that a cache takes."),
+    gauge(
+        "vicinal_tier_capacity_bytes",
+        "level",
+        "Bytes that it may take; 0 while L2 is not open.",
+    ),
+    counter(
+        "vicinal_tier_dropped_writes_total",
+        "",
+        "Pieces that were not written to L2, because too much was queued.",
+    ),
+    counter(
+        "vicinal_tier_damaged_pieces_total",
+        "",
+        "Pieces from L2 or the store that failed their checksum.",
+    ),
+    gauge("vicinal_store_away", "", "1 while the store is taken to be away."),
+    counter("vicinal_store_trips_total", "", "Round trips of reads to the store."),
+    counter("vicinal_store_requests_total", "", "Requests in those trips."),
+    counter("vicinal_store_uploaded_bytes_total", "", "Bytes of packs that were uploaded."),
+    counter("vicinal_store_removed_objects_total", "", "Objects that sweeps have removed."),
+    counter("vicinal_warmed_bytes_total", "", "Bytes that warm-up has loaded."),
+    counter(
+        "vicinal_warmed_read_bytes_total",
+        "",
+        "Of these, bytes whose lists were read within an hour.",
+    ),
+    counter("vicinal_codec_in_bytes_total", "codec", "Bytes that `lz4` or `zstd` was given."),
+    counter("vicinal_codec_out_bytes_total", "codec", "Bytes that it made of them."),
+    counter("vicinal_codec_seconds_total", "codec", "Seconds that it took."),
 ];
 
 const LOG_AND_FLUSHES: &[Metric] = &[

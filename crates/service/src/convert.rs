@@ -50,5 +50,5 @@ pub(crate) use snapshots::{
     create_snapshot_in, created_out, deleted_out, listed_out, progress_out, restore_snapshot_in,
     restored_out, verified_out,
 };
-pub(crate) use tiers::tiering_of;
+pub(crate) use tiers::{level_out, tier_stats_out, tiering_of, verification_out, warmed_out};
 pub(crate) use trials::{trial_in, trial_out};

@@ -10,6 +10,7 @@ mod reads;
 mod routes;
 mod snapshot_rights;
 mod snapshots;
+mod store;
 mod writes;
 
 use crate::convert::Defaults;
@@ -18,6 +19,7 @@ use crate::route::Router;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
+use store::StoreReads;
 use tokio::task::JoinSet;
 use tracing::Instrument as _;
 use vicinal_config::Config;
@@ -43,6 +45,7 @@ pub struct Service {
     snapshots: Snapshots,
     /// Maximum bytes per second for each snapshot job; 0 for no limit.
     snapshot_rate: u64,
+    store_reads: StoreReads,
 }
 
 /// The parts of a server that handlers work with.
@@ -82,6 +85,7 @@ impl Service {
             },
             snapshots,
             snapshot_rate: config.snapshots.bytes_per_second,
+            store_reads: StoreReads::default(),
         }
     }
 

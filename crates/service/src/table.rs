@@ -88,6 +88,9 @@ fn upkeep(door: &mut impl Door) {
         stream "Snapshots.RestoreSnapshot" restore_snapshot(RestoreSnapshotRequest) -> Answers<RestoreSnapshotResponse>;
         stream "Snapshots.VerifySnapshot" verify_snapshot(VerifySnapshotRequest) -> Answers<VerifySnapshotResponse>;
         unary "Snapshots.DeleteSnapshot" delete_snapshot(DeleteSnapshotRequest) -> DeleteSnapshotResponse;
+        unary "Store.WarmCollection" warm_collection(WarmCollectionRequest) -> WarmCollectionResponse;
+        unary "Store.VerifyStore" verify_store(VerifyStoreRequest) -> VerifyStoreResponse;
+        unary "Store.ClaimStore" claim_store(ClaimStoreRequest) -> ClaimStoreResponse;
         unary "Trials.StartTrial" start_trial(StartTrialRequest) -> StartTrialResponse;
         unary "Trials.GetTrial" get_trial(GetTrialRequest) -> GetTrialResponse;
         unary "Trials.CancelTrial" cancel_trial(CancelTrialRequest) -> CancelTrialResponse;

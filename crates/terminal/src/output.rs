@@ -137,6 +137,16 @@ pub fn bytes_bar(what: &str) -> ProgressBar {
     bar
 }
 
+/// A sign of life for work whose progress is not known; hidden like [`bar`].
+pub fn spinner(what: &str) -> ProgressBar {
+    let bar = bar(0, what);
+    let template = format!("{what} {{spinner}} {{elapsed}}");
+    bar.set_style(
+        ProgressStyle::with_template(&template).expect("the template has only known keys"),
+    );
+    bar
+}
+
 /// Formats a value for a table cell. Null is spelled out, since an empty cell would be ambiguous.
 pub fn cell(value: &Value<'_>) -> String {
     if matches!(value, Value::Null) { "null".to_owned() } else { text(value) }

@@ -3,7 +3,7 @@
 use crate::commands::{audit, calibrate, cluster, demo, machine, serve, verify};
 use clap::{CommandFactory as _, FromArgMatches as _};
 use vicinal_admin::access::{keys, roles, users, whoami};
-use vicinal_admin::snapshot;
+use vicinal_admin::{snapshot, store, warm};
 use vicinal_commands::{
     aggregate, alias, apply, count, delete, describe, drop, explain, export, flush, get, health,
     list, scroll, search, stats, update,
@@ -37,10 +37,10 @@ Examples:
 /// The headings of the help, each with its commands.
 const GROUPS: [(&str, &[&str]); 7] = [
     ("Start", &["demo", "serve", "completions"]),
-    ("Collections", &["apply", "list", "describe", "alias", "flush", "drop"]),
+    ("Collections", &["apply", "list", "describe", "alias", "flush", "warm", "drop"]),
     ("Write", &["import", "inspect", "update", "delete"]),
     ("Read", &["search", "explain", "get", "scroll", "count", "aggregate", "export"]),
-    ("Operate", &["health", "stats", "snapshot", "cluster", "verify"]),
+    ("Operate", &["health", "stats", "snapshot", "store", "cluster", "verify"]),
     ("Access", &["whoami", "users", "keys", "roles", "audit"]),
     ("Measure", &["tune", "bench", "machine", "calibrate"]),
 ];
@@ -122,6 +122,14 @@ enum Command {
     /// Seal the growing segments, and optionally wait for their indexes.
     #[command(after_help = flush::EXAMPLES)]
     Flush(flush::Args),
+
+    /// Load a far collection into the caches of its nodes.
+    #[command(after_help = warm::EXAMPLES)]
+    Warm(warm::Args),
+
+    /// Check the packs in the store of far collections, or claim it for this cluster.
+    #[command(subcommand, after_help = store::EXAMPLES)]
+    Store(store::Command),
 
     /// Show the server's resource use: memory by component, log, collections.
     #[command(after_help = stats::EXAMPLES)]
@@ -242,6 +250,8 @@ impl Cli {
             Command::Completions { shell } => completions(shell),
             Command::Drop(args) => drop::run(&args),
             Command::Flush(args) => flush::run(&args),
+            Command::Warm(args) => warm::run(&args),
+            Command::Store(command) => store::run(&command),
             Command::Stats(args) => stats::run(&args),
             Command::Health(args) => health::run(&args),
             Command::Users(args) => users::run(&args),

@@ -62,6 +62,7 @@ pub(super) async fn run(args: &StatusArgs) -> Result<(), Failure> {
     } else {
         print_tables(&status)?;
     }
+    store_troubles(&status).try_for_each(output::line)?;
     if args.builds {
         print_builds(&status.nodes)?;
     }
@@ -164,6 +165,15 @@ fn shortages(status: &StatusResponse) -> impl Iterator<Item = String> {
         }
         line
     })
+}
+
+fn store_troubles(status: &StatusResponse) -> impl Iterator<Item = String> {
+    let troubles = [
+        (format!("the store is away for node {}", status.node_id), &status.store_failure),
+        ("the last sweep of the store was skipped".to_owned(), &status.skipped_sweep),
+    ];
+    let troubles = troubles.into_iter().filter(|(_, reason)| !reason.is_empty());
+    troubles.map(|(trouble, reason)| format!("{trouble}: {reason}"))
 }
 
 /// How much of a move is copied, once that has begun.
@@ -385,6 +395,7 @@ fn json_of(status: &StatusResponse) -> Value {
     json!({
         "node_id": status.node_id, "level": in_force, "is_held": is_held,
         "is_whole": status.is_whole, "cluster_id": cluster_id(status),
+        "skipped_sweep": status.skipped_sweep, "store_failure": status.store_failure,
         "shortages": status.shortages.iter().map(shortage).collect::<Value>(),
         "nodes": status.nodes.iter().map(node).collect::<Value>(),
         "shards": status.shards.iter().map(shard).collect::<Value>(),

@@ -11,7 +11,7 @@ const INTRODUCTION: &str = "\
 # Metrics
 
 `/metrics` on the HTTP port has them in Prometheus' text form. [Operating](../operating.md) says which to watch.
-A metric appears with its first value. Those of clusters, NUMA nodes and GPUs appear only where there are some.
+A metric appears with its first value. Those of stores, clusters, NUMA nodes and GPUs appear only where there are some.
 
 This page is generated from `crates/observe/src/table.rs`. `UPDATE=1 make t CRATE=observe` rewrites it.
 ";

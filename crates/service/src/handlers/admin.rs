@@ -42,9 +42,9 @@ impl Service {
             gpus: stats.devices.into_iter().map(convert::gpu_out).collect(),
             cpu_us: u64::try_from(process::cpu_time().as_micros()).unwrap_or(u64::MAX),
             connections: self.connections.open() as u64,
-            tiers: None,
-            result_cache: None,
-            filter_cache: None,
+            tiers: self.local.engine.tier_figures().map(convert::tier_stats_out),
+            result_cache: self.local.result_cache_figures().map(convert::level_out),
+            filter_cache: Some(convert::level_out(stats.filter_cache)),
         })
     }
 

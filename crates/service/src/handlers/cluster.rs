@@ -18,7 +18,9 @@ impl Service {
         let look = |engine: &Engine, _: &_| Ok(engine.cluster_status());
         let seen = self.local.blocking(call, &self.local.cancel(call, 0), look).await?;
         let level = Some(level_out(self.local.engine.level()));
-        self.local.fits(v1::StatusResponse { level, ..overview::status_out(seen) })
+        let failure = self.local.engine.tier_figures().and_then(|figures| figures.failure);
+        let store_failure = failure.unwrap_or_default();
+        self.local.fits(v1::StatusResponse { level, store_failure, ..overview::status_out(seen) })
     }
 
     pub(crate) async fn invite(

@@ -1,6 +1,7 @@
 //! The metrics that are read on each scrape: rows, segments, the log and memory.
 
 mod nodes;
+mod tiers;
 
 use super::Service;
 use crate::route::{Counts, Router};
@@ -32,6 +33,12 @@ impl Service {
         routing(&mut scrape, &self.router);
         numa(&mut scrape, &stats.nodes);
         gpus(&mut scrape, &stats.devices);
+        if let Some(figures) = self.local.engine.tier_figures() {
+            tiers::figures(&mut scrape, &figures);
+            for of in &stats.collections {
+                scrape.count("vicinal_far_bytes", &labels(of), of.far_bytes);
+            }
+        }
         if let Some(peers) = &self.peers {
             nodes::cluster(&mut scrape, &self.local.engine.cluster_status());
             nodes::connections(&mut scrape, peers);

@@ -25,7 +25,10 @@ pub(super) fn search(answer: &mut v1::SearchBatchResponse) {
         report.far = None;
     }
     if !answer.missing_rows.is_empty() {
-        answer.missing_rows = vec!["some rows were not searched before the deadline".to_owned()];
+        answer.missing_rows = vec![
+            "some rows were not searched before the deadline, or could not be read from the store"
+                .to_owned(),
+        ];
     }
 }
 

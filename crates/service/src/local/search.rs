@@ -49,7 +49,8 @@ impl Local {
         // stored under a number that no later search will use.
         let cached = self.cached(collection, &asked)?;
         if let Some(mut answer) = cached.as_ref().and_then(|(cache, key)| cache.get(key)) {
-            answer.report.get_or_insert_default().from_cache = true;
+            let report = answer.report.get_or_insert_default();
+            (report.from_cache, report.far) = (true, None);
             return Ok((answer, Vec::new()));
         }
         let mut missing_rows = missing_rows(collection, &asked.search)?;

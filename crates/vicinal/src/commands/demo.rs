@@ -3,12 +3,13 @@
 mod cluster;
 mod measure;
 mod nodes;
+mod tier;
 mod words;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tempfile::TempDir;
-use vicinal_client::{Client, Collection, Metric};
+use vicinal_client::{Client, Collection, Metric, Tier};
 use vicinal_config::Config;
 use vicinal_files::{Choices, ReadOptions, Source};
 use vicinal_import::plain::{Loaded, load_indexed};
@@ -23,6 +24,7 @@ pub(crate) const EXAMPLES: &str = "\
 Examples:
   vicinal demo
   vicinal demo --cluster                   three nodes; the leader is killed under load
+  vicinal demo --tier                      a far collection; searches from the store, L2 and L1
   vicinal demo --keep                      leave the data directory behind
   vicinal demo --data my.parquet           a file of yours with id, vector, word and gloss";
 
@@ -51,6 +53,10 @@ pub(crate) struct Args {
     #[arg(long, conflicts_with_all = ["keep", "data"])]
     cluster: bool,
 
+    /// Keep the vectors in a store, and show one search from there, from L2 and from L1.
+    #[arg(long, conflicts_with_all = ["cluster", "keep"])]
+    tier: bool,
+
     /// Keep the data directory, so that you can serve it again.
     #[arg(long)]
     keep: bool,
@@ -67,6 +73,8 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
         .map_err(|error| Failure::new(format!("cannot make a directory for the data: {error}")))?;
     let told = if args.cluster {
         block_on(cluster::tell(directory.path(), &words))
+    } else if args.tier {
+        block_on(tier::tell(directory.path(), data, &words))
     } else {
         block_on(tell(directory.path(), data, &words))
     };
@@ -134,7 +142,7 @@ fn open(data: Option<&Path>) -> Result<Source, Failure> {
 
 async fn show(address: &str, data: Option<&Path>, words: &Words) -> Result<(), Failure> {
     let client = Client::connect(address).await?;
-    let collection = load(&client, data).await?;
+    let collection = load(&client, data, Tier::Near).await?;
     for word in words.pick(&SEARCHED) {
         print_neighbors(&collection, words, word).await?;
     }
@@ -142,12 +150,9 @@ async fn show(address: &str, data: Option<&Path>, words: &Words) -> Result<(), F
 }
 
 /// Loads the words, and waits until they are indexed.
-async fn load(client: &Client, data: Option<&Path>) -> Result<Collection, Failure> {
+async fn load(client: &Client, data: Option<&Path>, tier: Tier) -> Result<Collection, Failure> {
     let choices = Choices { metric: Some(Metric::Cosine), ..Choices::default() };
-    print_loaded(
-        &load_indexed(client, COLLECTION, open(data)?, (choices, vicinal_client::Tier::Near))
-            .await?,
-    )?;
+    print_loaded(&load_indexed(client, COLLECTION, open(data)?, (choices, tier)).await?)?;
     Ok(client.collection(COLLECTION))
 }
 

@@ -22,6 +22,7 @@ mod serve;
 mod shards;
 mod shell;
 mod snapshots;
+mod tiers;
 mod tune;
 
 mod message;

@@ -21,11 +21,11 @@ fn needed(service: &str, method: &str) -> Right {
     match (service, method) {
         ("Access", "WhoAmI" | "ChangePassword" | "RenewExport") => Right::Unspecified,
         ("Cluster", "Route") => Right::Read,
-        ("Access" | "Cluster", _) => Right::Admin,
+        ("Access" | "Cluster", _) | (_, "ClaimStore") => Right::Admin,
         (_, "Search" | "SearchBatch" | "Explain" | "Get" | "Count" | "Scroll" | "Aggregate")
         | (_, "Export" | "DescribeCollection" | "ListCollections" | "ListAliases") => Right::Read,
         (_, "Insert" | "Upsert" | "Update" | "Delete" | "Flush") => Right::Write,
-        ("Collections" | "Snapshots" | "Trials", _) | (_, "Stats") => Right::Manage,
+        ("Collections" | "Snapshots" | "Store" | "Trials", _) | (_, "Stats") => Right::Manage,
         _ => panic!("say which right {service}.{method} needs"),
     }
 }

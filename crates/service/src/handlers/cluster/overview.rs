@@ -8,7 +8,7 @@ use vicinal_engine::{
 };
 use vicinal_types::NodeId;
 
-/// Converts everything but the feature level, which the status does not have.
+/// Converts everything but the feature level and the store's failure, which the status does not have.
 pub(super) fn status_out(status: ClusterStatus) -> v1::StatusResponse {
     v1::StatusResponse {
         node_id: status.node.0,
@@ -19,6 +19,8 @@ pub(super) fn status_out(status: ClusterStatus) -> v1::StatusResponse {
         is_whole: status.is_whole,
         cluster_id: status.cluster_id.to_vec(),
         shortages: status.shortages.into_iter().map(shortage_out).collect(),
+        skipped_sweep: status.skipped_sweep.unwrap_or_default(),
+        store_failure: String::new(),
     }
 }
 

@@ -10,7 +10,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, sleep};
 use vicinal_admin::cluster::{Patience, lack, print_tables};
 use vicinal_client::proto::{ReadOptions, StatusResponse};
-use vicinal_client::{Client, Collection, Filter};
+use vicinal_client::{Client, Collection, Filter, Tier};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
 
@@ -58,7 +58,7 @@ async fn show(directory: &Path, words: &Words) -> Result<(), Failure> {
     until_whole(&client).await?;
     let (addresses, place) = (addresses.join(", "), directory.display());
     output::line(format_args!("Three nodes run at {addresses}, with their data in {place}."))?;
-    let collection = super::load(&client, None).await?;
+    let collection = super::load(&client, None, Tier::Near).await?;
     output::line("")?;
     print_tables(&until_whole(&client).await?)?;
     super::print_neighbors(&collection, words, words.pick(&super::SEARCHED)[0]).await?;

@@ -50,7 +50,7 @@ pub(super) async fn measure(collection: &Collection, words: &Words) -> Result<Me
 }
 
 /// The share of the exact answer that was found.
-fn share(found: &Hits, exact: &Hits) -> f64 {
+pub(super) fn share(found: &Hits, exact: &Hits) -> f64 {
     let ids = |hits: &Hits| {
         let rows = 0..hits.rows.len();
         rows.map(|row| hits.rows.ids().get(row)).collect::<BTreeSet<_>>()
