@@ -166,7 +166,7 @@ impl Fetcher {
             (own.iter().map(|at| pieces[wanted[*at]]).collect(), self.work().trips);
         self.read_own(&of_own, caching, &mut |at, content| {
             if caching == Caching::Both {
-                self.tiers.l1.insert(of_own[at].key(), content.clone());
+                self.tiers.keep_in_l1(of_own[at].key(), content.clone());
             }
             claim.land(own[at], content);
             take(wanted[own[at]], content)
@@ -211,7 +211,9 @@ impl Fetcher {
             let what = format!("{object} in the store fails its checksum at byte {offset}");
             self.lose(piece.pack, damage(&what))
         };
-        missing.iter().map(|at| error(pieces[*at])).last().map_or(Ok(()), Err)
+        // Each pack with a damaged piece is noted as lost.
+        let errors: Vec<_> = missing.iter().map(|at| error(pieces[*at])).collect();
+        errors.into_iter().next().map_or(Ok(()), Err)
     }
 
     /// Takes the pieces that L2 has. Returns the positions of the others.

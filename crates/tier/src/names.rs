@@ -11,6 +11,9 @@ use vicinal_types::{GroupId, SegmentId};
 /// The folder of all packs and heads.
 pub(crate) const FOLDER: &str = "objects";
 
+/// The length of a pack's id in its name.
+const ID_DIGITS: usize = 32;
+
 /// The object with the pieces of a pack.
 pub fn pack_object(name: &str) -> String {
     format!("{FOLDER}/{name}.pack")
@@ -31,7 +34,11 @@ pub fn name_prefix(group: GroupId, segment: SegmentId) -> String {
 pub(crate) fn of_object(object: &str) -> Option<(&str, &str)> {
     let file = object.strip_prefix(FOLDER)?.strip_prefix('/')?;
     let name = file.strip_suffix(".pack").or_else(|| file.strip_suffix(".head"))?;
-    Some((name, &name[..=name.rfind('-')?]))
+    let (group, rest) = name.split_once('-')?;
+    let (segment, id) = rest.split_once('-')?;
+    let is_id = id.len() == ID_DIGITS && id.bytes().all(|digit| digit.is_ascii_hexdigit());
+    let is_own = is_id && [group, segment].iter().all(|number| number.parse::<u64>().is_ok());
+    is_own.then(|| (name, &name[..name.len() - ID_DIGITS]))
 }
 
 /// Names with the number of their holds. Rank: a leaf.

@@ -3,10 +3,10 @@
 //! | object | content |
 //! |---|---|
 //! | `STORE` | the id of the cluster that owns the prefix |
-//! | `owner/NUMBER` | the token of whoever first came to that number; never removed |
+//! | `owner/NUMBER` | the nonce of whoever first came to that number; never removed |
 //! | `CONFLICT` | the reason why nobody uploads or removes anything |
 //!
-//! Two copies of a data directory have the same cluster. But each draws its own token for the next
+//! Two copies of a data directory have the same cluster. But each draws its own nonce for the next
 //! number, so the second one to come finds out.
 
 use crate::tiers::Tiers;
@@ -24,7 +24,7 @@ pub struct Owner {
     /// Rises before each sweep.
     pub number: u64,
     /// Drawn for this number.
-    pub token: String,
+    pub nonce: String,
 }
 
 impl Tiers {
@@ -67,10 +67,10 @@ impl Tiers {
 
     /// The claim after another.
     pub fn next_owner(&self, number: u64) -> Owner {
-        Owner { number: number + 1, token: format!("{:032x}", self.draw()) }
+        Owner { number: number + 1, nonce: format!("{:032x}", self.draw()) }
     }
 
-    /// Records a claim that the catalogue has committed. If another token has its number, it stops
+    /// Records a claim that the catalogue has committed. If another nonce has its number, it stops
     /// all uploads and sweeps.
     ///
     /// # Errors
@@ -115,11 +115,11 @@ impl Tiers {
     }
 
     fn is_first(&self, owner: &Owner, cancel: &Cancel) -> Result<bool> {
-        let (name, token) =
-            (format!("{OWNERS}/{}", owner.number), Bytes::from(owner.token.clone()));
-        let is_new = self.store.call(cancel, |store| store.create(&name, token.clone(), cancel));
+        let (name, nonce) =
+            (format!("{OWNERS}/{}", owner.number), Bytes::from(owner.nonce.clone()));
+        let is_new = self.store.call(cancel, |store| store.create(&name, nonce.clone(), cancel));
         // An attempt whose answer was lost may have made it.
-        Ok(is_new.map_err(away)? || self.text(&name, cancel)?.as_ref() == Some(&owner.token))
+        Ok(is_new.map_err(away)? || self.text(&name, cancel)?.as_ref() == Some(&owner.nonce))
     }
 
     /// A small object, if it exists.

@@ -20,6 +20,9 @@ const FORGOTTEN_AFTER: Duration = Duration::from_secs(30);
 /// The time of a trip that is assumed until one is measured.
 const TRIP_USUAL: Duration = Duration::from_millis(50);
 
+/// The outcome of each range of a read.
+type Bodies = Vec<Result<Bytes>>;
+
 /// The store of a node, if it has one.
 pub(crate) struct Store {
     objects: Option<Arc<dyn Objects>>,
@@ -91,7 +94,7 @@ impl Store {
         &self,
         ranges: &[ObjectRange<'_>],
         cancel: &Cancel,
-    ) -> Result<(Vec<Result<Bytes>>, (u64, u64))> {
+    ) -> Result<(Bodies, (u64, u64))> {
         let (objects, began) = (self.objects()?, self.admit()?);
         let mut outcomes = objects.read(ranges, cancel);
         let (mut trips, mut requests) = (1, ranges.len() as u64);

@@ -163,6 +163,15 @@ impl Tiers {
         (self.l1.weighted_size(), self.flights.bytes())
     }
 
+    /// Offers a piece to L1.
+    pub(crate) fn keep_in_l1(&self, key: PieceKey, content: Bytes) {
+        self.l1.insert(key, content);
+        // Otherwise moka evicts by the real time, and two runs of a seed would differ.
+        if self.around.threads == Threads::ByHand {
+            self.l1.run_pending_tasks();
+        }
+    }
+
     /// Drops every second piece of L1, because memory is short.
     pub fn give_way(&self) {
         self.l1.iter().step_by(2).for_each(|(key, _)| self.l1.invalidate(&*key));

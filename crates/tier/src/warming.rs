@@ -158,7 +158,8 @@ impl Tiers {
         cancel: &Cancel,
     ) -> Result<Warmed> {
         let requests = (self.store.objects()?.requests_max() / REQUESTS_PART).max(1);
-        let l2 = self.options.cache.as_ref().filter(|cache| cache.figures().capacity_bytes > 0);
+        // If L2 is too small, the room is that of L1.
+        let l2 = self.options.cache.as_ref().filter(|cache| cache.figures().capacity_bytes >= room);
         let l1_room = if l2.is_some() { self.options.l1_bytes / 2 } else { room };
         let (mut seen, mut warmed) = (BTreeSet::new(), Warmed::default());
         let mut step = Step::default();
