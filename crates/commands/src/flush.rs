@@ -17,7 +17,7 @@ pub struct Args {
     #[command(flatten)]
     target: Target,
 
-    /// Return only when every sealed segment has its index.
+    /// Return only when every sealed segment has its index, and is in its tier.
     #[arg(long)]
     wait_indexed: bool,
 }

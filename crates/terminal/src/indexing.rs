@@ -2,22 +2,45 @@
 
 use crate::failure::Failure;
 use crate::output;
+use indicatif::ProgressBar;
 use std::time::Duration;
-use vicinal_client::{Collection, proto};
+use vicinal_client::{Code, Collection, FlushUntil, proto};
 
 /// How often the server is asked.
 const POLL: Duration = Duration::from_millis(200);
 
-/// Waits with a progress bar until nothing is left to be sealed or indexed.
+/// Waits with a progress bar until nothing is left to be sealed, indexed or moved to its tier.
 pub async fn wait(collection: &Collection) -> Result<(), Failure> {
+    let described = collection.describe().await?;
+    let is_far = described.tiering.is_some_and(|tiering| tiering.tier() == proto::Tier::Far);
+    let may_move = is_far || described.segments.iter().any(|segment| segment.far_bytes > 0);
     let bar = output::bar(0, "indexing");
+    let outcome = tokio::select! {
+        outcome = watch(collection, &bar) => outcome,
+        outcome = hurry(collection), if may_move => outcome,
+    };
+    bar.finish_and_clear();
+    outcome
+}
+
+/// Only a flush makes segments move before they are due, and tells why one cannot.
+async fn hurry(collection: &Collection) -> Result<(), Failure> {
+    loop {
+        match collection.flush(FlushUntil::Indexed).await {
+            // The server's default timeout has ended it.
+            Err(error) if error.code() == Code::DeadlineExceeded => tokio::time::sleep(POLL).await,
+            outcome => return Ok(outcome.map(drop)?),
+        }
+    }
+}
+
+async fn watch(collection: &Collection, bar: &ProgressBar) -> Result<(), Failure> {
     loop {
         let described = collection.describe().await?;
         let (done, total) = progress(&described.segments);
         bar.set_length(total);
         bar.set_position(done);
         if described.fully_indexed {
-            bar.finish_and_clear();
             return Ok(());
         }
         tokio::time::sleep(POLL).await;
