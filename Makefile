@@ -19,7 +19,7 @@ BUILD  := $(LINTED) cargo build --workspace --profile test --locked --test tidy
 export PROPTEST_RNG_SEED ?= 1
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build program test t test-build test-repeat test-features release-check upgrade-check released-check crash sim fuzz fuzz-check gpu-compile gpu-check demo cluster-demo tier-demo fmt lint lint-python test-python build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes-check check-moving clean
+.PHONY: help deps build program test t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash sim fuzz fuzz-check gpu-compile gpu-check demo cluster-demo tier-demo fmt lint lint-python test-python build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes-check check-moving clean
 
 help: ## Lists these commands
 	@echo 'Vicinal: a vector similarity search database server.'
@@ -63,6 +63,9 @@ test-features: ## Tests the engine faiss
 	@deploy/install-deps.sh --faiss
 	$(TESTS) --workspace --features vicinal/faiss --no-fail-fast --test index --test engine \
 		-- conformance engines every_index
+
+test-s3: deps ## Tests the store and a far collection against SeaweedFS (from conda-forge, if missing)
+	$(LINTED) tests/s3.sh
 
 released-check: deps ## Compiles the programs of earlier releases against the client alone
 	cargo check -p vicinal-released --locked

@@ -128,8 +128,9 @@ tiering:
   l1_bytes: 0
   # The folder of L2, for this server alone. Empty: `cache` in the data directory.
   l2_directory: ""
-  # The size of L2. 0: a quarter of its disk, or of storage.limit_bytes if it is in the data
-  # directory, at most 16 GiB and at least 32 MiB. Else 32 MiB to 1 TiB.
+  # The size of L2, 32 MiB to 1 TiB. On the disk of the data directory, all of it counts as used
+  # from the start. 0: a quarter of its disk or of storage.limit_bytes, but at most 16 GiB and half
+  # of the free space, and at least 32 MiB.
   l2_bytes: 0
   # Which pieces leave a full L1: frequency, those read least often, or lru, those read longest ago.
   eviction: frequency

@@ -23,7 +23,7 @@ const HOMES: &[(&str, &[&str])] = &[
     ("python", &["prost-reflect", "pyo3"]),
     ("segment", &["arrow-select"]),
     ("server", &["tonic-reflection"]),
-    ("snapshots", &["object_store", "reqwest"]),
+    ("store", &["foyer", "object_store", "reqwest"]),
     ("transport", &["rcgen", "x509-cert"]),
 ];
 

@@ -24,7 +24,8 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("machine", &["types", "distance", "storage", "exec", "planner"]),
     ("cluster", &["types", "storage"]),
     ("tier", &["types", "storage"]),
-    ("store", &["types", "storage"]),
+    ("store", &["types", "storage", "config"]),
+    ("fastant", &[]),
     (
         "segment",
         &["types", "distance", "storage", "exec", "filter", "index", "scalar", "planner", "tier"],
@@ -60,7 +61,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "types",
         ],
     ),
-    ("snapshots", &["config", "engine", "storage", "types"]),
+    ("snapshots", &["config", "engine", "storage", "store", "types"]),
     (
         "service",
         &[
@@ -92,6 +93,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "service",
             "snapshots",
             "storage",
+            "store",
             "transport",
             "types",
         ],

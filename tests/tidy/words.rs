@@ -13,6 +13,7 @@ const ASYNC_HOMES: &[&str] = &[
     "crates/observe/",
     "crates/transport/",
     "crates/gate/",
+    "crates/store/",
     "crates/snapshots/",
     "crates/service/",
     "crates/server/",

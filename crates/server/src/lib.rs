@@ -27,6 +27,7 @@ mod options;
 mod ports;
 mod server;
 mod start_error;
+mod tiers;
 
 pub use entrance::{InitOptions, Initialised, init_cluster};
 pub use gpu::{FoundGpu, NoGpus, find_gpus};

@@ -1,6 +1,6 @@
 //! The engine's options, from the settings.
 
-use crate::gpu;
+use crate::{gpu, tiers};
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_config::{Config, ConfigError};
@@ -16,7 +16,7 @@ const SPARE_FILE: &str = "SPARE";
 const SPARE_PART: u64 = 16;
 const SPARE_BYTES_MAX: u64 = 32 << 20;
 
-/// The engine's options, except for its GPUs.
+/// The engine's options, except for its GPUs, its store and L2.
 pub(crate) fn engine_options(
     config: &Config,
     clock: Arc<dyn Clock>,
@@ -63,6 +63,7 @@ pub(crate) fn engine_options(
     options.answer_bytes_max = config.limits.message_bytes;
     options.memory = memory(config);
     options.quotas = config.quotas.clone();
+    options.tiering = tiers::options(&config.tiering)?;
     options.devices = gpu::options(&config.gpu);
     Ok(options)
 }

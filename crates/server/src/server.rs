@@ -385,6 +385,7 @@ async fn open(
     let directory = config.storage.directory.display().to_string();
     let failed = |source| StartError::Open { directory: directory.clone(), source };
     let mut options = engine_options(config, clock)?;
+    crate::tiers::open(config, &mut options).map_err(failed)?;
     options.cluster = membership.map(Membership::engine_options);
     options.entropy = random().map_err(failed)?;
     // This may block for a second, but there is no other work yet.

@@ -71,6 +71,17 @@ impl DiskRoom {
         self.unsealed.store(bytes, Ordering::Relaxed);
     }
 
+    /// Free bytes. Under `storage.limit_bytes`, what was written since the last check counts too.
+    fn available(&self) -> u64 {
+        let seen = self.available.load(Ordering::Relaxed);
+        self.disk.left_of_limit().map_or(seen, |left| left.min(seen))
+    }
+
+    /// The words for a limit in a message, if there is one.
+    fn within_limit(&self) -> &'static str {
+        self.disk.left_of_limit().map_or("", |_| " within storage.limit_bytes")
+    }
+
     /// Bytes that must be free for writes to be accepted.
     fn needed(&self) -> u64 {
         let unsealed = if self.reserve == 0 { 0 } else { self.unsealed.load(Ordering::Relaxed) };
@@ -83,20 +94,20 @@ impl DiskRoom {
     /// # Errors
     /// `Exhausted` with the figures.
     pub fn check_write(&self) -> Result<()> {
-        let (available, needed) = (self.available.load(Ordering::Relaxed), self.needed());
+        let (available, needed) = (self.available(), self.needed());
         if available >= needed {
             return Ok(());
         }
-        let dir = self.directory.display();
+        let (dir, within) = (self.directory.display(), self.within_limit());
         Err(Error::exhausted(format!(
-            "the disk of {dir} has {available} bytes free, writes need {needed}; free some or lower storage.disk_reserve_bytes; reads, deletes and drops go on"
+            "the disk of {dir} has {available} bytes free{within}, writes need {needed}; free some or lower storage.disk_reserve_bytes; reads, deletes and drops go on"
         ))
         .retry_after(RETRY_AFTER))
     }
 
     /// How long to delay a write. Zero while twice the reserve is free.
     pub fn write_delay(&self) -> Duration {
-        let available = self.available.load(Ordering::Relaxed);
+        let available = self.available();
         let from = self.needed().saturating_add(self.reserve);
         delay(from.saturating_sub(available), self.reserve)
     }
@@ -133,7 +144,7 @@ impl DiskRoom {
     /// # Errors
     /// `Exhausted` with the figures.
     pub(crate) fn check_flush(&self, bytes: u64) -> Result<()> {
-        let available = self.available.load(Ordering::Relaxed);
+        let available = self.available();
         if self.reserve == 0 || bytes <= available {
             return Ok(());
         }
@@ -155,7 +166,7 @@ impl DiskRoom {
         } else {
             self.reserve / 2 + self.unsealed.load(Ordering::Relaxed)
         };
-        self.available.load(Ordering::Relaxed).saturating_sub(left)
+        self.available().saturating_sub(left)
     }
 }
 

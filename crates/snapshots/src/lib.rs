@@ -17,5 +17,6 @@ mod snapshots;
 
 pub use snapshots::{
     Create, Created, Damaged, Deleted, Job, Listed, Manifest, ManifestCollection, Restore,
-    Restored, Snapshots, Verified, Work, check_store,
+    Restored, Snapshots, Verified, Work,
 };
+pub use vicinal_store::check_url as check_store;

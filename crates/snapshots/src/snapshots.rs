@@ -6,7 +6,6 @@ mod format;
 mod job;
 mod list;
 mod restore;
-mod store;
 mod transfer;
 mod verify;
 
@@ -20,15 +19,14 @@ pub use format::{Manifest, ManifestCollection};
 pub use job::Job;
 pub use list::Listed;
 pub use restore::{Restore, Restored};
-pub use store::check as check_store;
 pub use verify::{Damaged, Verified};
 
 use std::pin::Pin;
 use std::sync::Arc;
-use store::Store;
 use tokio::sync::Mutex;
 use vicinal_config::{SnapshotsConfig, StorageConfig, shown_url};
 use vicinal_engine::Engine;
+use vicinal_store::Store;
 use vicinal_types::{Clock, Error, Result};
 
 /// Work on a store. The body of an `async fn` would be compiled in the crate that calls it. The box

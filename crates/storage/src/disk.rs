@@ -10,6 +10,7 @@
 
 mod conformance;
 mod file;
+mod limited;
 #[expect(unsafe_code, reason = "memory maps; the module gives the reasons")]
 mod mmap;
 pub(crate) mod planted;
@@ -21,6 +22,7 @@ mod whole;
 
 pub use conformance::check_disk;
 pub use file::FileDisk;
+pub use limited::{DiskLimits, LimitedDisk, taken_bytes};
 pub(crate) use mmap::fetch;
 pub use mmap::{advise_scattered, page_out, pages_read_by_thread, part_on_disk, resident_pages};
 pub use probe::{ProbeError, startup_probe};
@@ -108,6 +110,11 @@ pub trait Disk: Send + Sync + fmt::Debug {
 
     /// Bytes that can still be written below the directory.
     fn available_bytes(&self, dir: &Path) -> io::Result<u64>;
+
+    /// What a limit on the disk's use leaves at this moment, if there is one. It does no IO.
+    fn left_of_limit(&self) -> Option<u64> {
+        None
+    }
 
     /// Locks the directory until the lock is dropped or the process ends. The file `LOCK` contains
     /// the holder's process id.

@@ -53,10 +53,10 @@ mod segment;
 
 pub use disk::planted::Bug;
 pub use disk::{
-    DirLock, Disk, DiskCall, DiskFile, DiskImage, Failure, FileDisk, LOCK_FILE, LockError,
-    ProbeError, ReplaceError, SimDisk, SpareDisk, Survivors, WholeFileDisk, advise_scattered,
-    check_disk, page_out, pages_read_by_thread, part_on_disk, read_file, replace_file,
-    resident_pages, startup_probe,
+    DirLock, Disk, DiskCall, DiskFile, DiskImage, DiskLimits, Failure, FileDisk, LOCK_FILE,
+    LimitedDisk, LockError, ProbeError, ReplaceError, SimDisk, SpareDisk, Survivors, WholeFileDisk,
+    advise_scattered, check_disk, page_out, pages_read_by_thread, part_on_disk, read_file,
+    replace_file, resident_pages, startup_probe, taken_bytes,
 };
 pub use identity::{IDENTITY_FILE, Identity, IdentityError};
 pub use log::{

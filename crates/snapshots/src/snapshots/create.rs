@@ -3,7 +3,7 @@
 use super::format::{Manifest, ManifestCollection, SnapshotId};
 use super::job::Job;
 use super::list::{Listed, manifests};
-use super::transfer::{Sent, for_each, send};
+use super::transfer::{Sent, for_each, put, send};
 use super::{Snapshots, Work, blocking};
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher as _, RandomState};
@@ -93,7 +93,7 @@ impl Snapshots {
                 server_version: env!("CARGO_PKG_VERSION").to_owned(),
                 collections: kept,
             };
-            store.put(&manifest.id.key(), manifest.encode().into(), &job).await?;
+            put(&store, &manifest.id.key(), manifest.encode().into(), &job).await?;
             drop(changes);
             tracing::info!(snapshot = %manifest.id, written_files, written_bytes, "snapshot taken");
             Ok(Created { manifest, written_files, written_bytes })

@@ -1,10 +1,10 @@
 //! Removing a snapshot, and files that no snapshot needs.
 
-use super::format::{DAMAGED, FILES, FileHash};
+use super::format::{DAMAGED, FILES, FileHash, SNAPSHOTS, SnapshotId};
 use super::list::{Listed, manifests};
-use super::store::Store;
 use super::{Snapshots, Work, blocking, id_in};
 use std::collections::BTreeSet;
+use vicinal_store::Store;
 use vicinal_types::{Error, Result};
 
 /// Minimum age for removing a file that no snapshot has named. A younger file may belong to a
@@ -96,7 +96,13 @@ async fn remove_unfinished(store: &Store, now_us: u64) -> Result<Deleted> {
     let store = store.clone();
     blocking(move || {
         let mut deleted = Deleted::default();
-        for file in store.unfinished()? {
+        let is_ours =
+            |name: &str| FileHash::parse(name).is_some() || SnapshotId::parse(name).is_some();
+        let mut files = Vec::new();
+        for folder in [FILES, SNAPSHOTS, DAMAGED] {
+            files.extend(store.unfinished(folder, is_ours)?);
+        }
+        for file in files {
             if is_leftover(file.modified_us, now_us) {
                 file.remove()?;
                 deleted.files += 1;

@@ -1,9 +1,9 @@
 //! Listing snapshots.
 
 use super::format::{MANIFEST_BYTES_MAX, Manifest, SNAPSHOTS, SnapshotId};
-use super::store::{PART_BYTES, Store};
 use super::transfer::{damage, for_each};
 use super::{Snapshots, Work};
+use vicinal_store::{PART_BYTES, Store};
 use vicinal_types::{Error, ErrorKind, Result};
 
 /// A snapshot of a store.

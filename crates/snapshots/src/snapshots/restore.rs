@@ -3,12 +3,12 @@
 use super::format::{Manifest, ManifestCollection};
 use super::job::Job;
 use super::list::manifest;
-use super::store::Store;
 use super::transfer::{fetch, for_each};
 use super::{Snapshots, Work, blocking, id_in};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use vicinal_engine::{RestoreAs, Staging};
+use vicinal_store::Store;
 use vicinal_types::{CollectionId, Error, Result};
 
 /// The collections to restore, and their target names.

@@ -1,14 +1,14 @@
-//! Snapshots over a store in memory and a directory, without a network.
+//! Snapshots over a directory, without a network.
 
 use super::format::{FileHash, ManifestFile};
 use super::job::Progress;
-use super::store::{Object, PART_BYTES};
+use super::transfer::put;
 use super::*;
-use object_store::memory::InMemory;
 use std::path::Path;
 use tempfile::TempDir;
 use vicinal_engine::{Compaction, EngineOptions, RestoreAs, Write};
 use vicinal_storage::{Disk as _, SimDisk};
+use vicinal_store::{Object, PART_BYTES};
 use vicinal_types::{
     Cancel, CollectionSpec, Column, ColumnId, ElementType, ErrorKind, IdType, Ids, Metric,
     RowBatch, Schema, SystemClock, VectorInput, VectorType,
@@ -88,8 +88,8 @@ impl Desk {
     async fn put(&self, manifest: &Manifest) {
         let store = Store::open(&self.path("").display().to_string()).expect("a directory");
         let (key, job) = (manifest.id.key(), job());
-        let put = store.put(&key, manifest.encode().into(), &job);
-        put.await.expect("a disk that works");
+        let written = put(&store, &key, manifest.encode().into(), &job);
+        written.await.expect("a disk that works");
     }
 }
 
@@ -110,14 +110,14 @@ fn refused<T>(outcome: Result<T>, kind: ErrorKind, words: &str) {
 }
 
 #[tokio::test]
-async fn objects_are_written_in_one_or_many_parts_below_the_prefix_and_listed() {
-    let objects = Arc::new(InMemory::new());
-    let store = Store::over(objects.clone());
+async fn objects_are_written_in_one_or_many_parts_and_listed() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let store = Store::open(&directory.path().display().to_string()).expect("a store");
     let large: bytes::Bytes =
         (0..=250).cycle().take(PART_BYTES * 2 + 5).collect::<Vec<u8>>().into();
-    store.put("files/aa/large", large.clone(), &job()).await.expect("stored");
-    store.put("files/small", "small".into(), &job()).await.expect("stored");
-    store.put("other", "other".into(), &job()).await.expect("stored");
+    put(&store, "files/aa/large", large.clone(), &job()).await.expect("stored");
+    put(&store, "files/small", "small".into(), &job()).await.expect("stored");
+    put(&store, "other", "other".into(), &job()).await.expect("stored");
     let length = large.len() as u64;
     assert_eq!(store.size("files/aa/large").await.expect("answered"), Some(length));
     assert_eq!(store.size("files/none").await.expect("answered"), None);
@@ -131,18 +131,18 @@ async fn objects_are_written_in_one_or_many_parts_below_the_prefix_and_listed() 
     store.remove("files/small").await.expect("removed");
     store.remove("files/small").await.expect("gone already");
     assert_eq!(store.list("files").await.expect("listed").len(), 1);
-    let below = object_store::path::Path::from("some/prefix/other");
-    assert!(object_store::ObjectStoreExt::head(&*objects, &below).await.is_ok());
+    assert!(directory.path().join("other").is_file());
 }
 
 #[tokio::test]
 async fn a_stopped_job_writes_no_object() {
-    let store = Store::over(Arc::new(InMemory::new()));
+    let directory = tempfile::tempdir().expect("a directory");
+    let store = Store::open(&directory.path().display().to_string()).expect("a store");
     let job = job();
     job.cancel().cancel();
     for bytes in [vec![1; 10], vec![1; PART_BYTES + 1]] {
-        let put = store.put("key", bytes.into(), &job).await;
-        refused(put, ErrorKind::Cancelled, "cancelled");
+        let written = put(&store, "key", bytes.into(), &job).await;
+        refused(written, ErrorKind::Cancelled, "cancelled");
     }
     assert!(store.list("").await.expect("listed").is_empty());
 }
@@ -314,7 +314,7 @@ async fn nothing_is_removed_while_a_manifest_cannot_be_read() {
     let desk = Desk::new();
     let (first, second) = (desk.create().await.manifest.id, desk.create().await.manifest.id);
     let store = Store::open(&desk.path("").display().to_string()).expect("a directory");
-    store.put(&second.key(), "damaged".into(), &job()).await.expect("stored");
+    put(&store, &second.key(), "damaged".into(), &job()).await.expect("stored");
     let listed = desk.snapshots.list("").await.expect("listed");
     assert!(listed.iter().any(|of| matches!(of, Listed::Damaged(id, _) if *id == second)));
     let delete = desk.snapshots.delete("", &first.to_string()).await;
@@ -336,7 +336,7 @@ async fn a_file_that_was_found_damaged_is_written_anew_by_the_next_snapshot() {
         let key = file.sha256.key();
         let mut bytes = store.read(&key, 0..file.bytes).await.expect("a file").to_vec();
         bytes[0] ^= 1;
-        store.put(&key, bytes.into(), &job()).await.expect("stored");
+        put(&store, &key, bytes.into(), &job()).await.expect("stored");
     };
     let damaged = async || {
         let verified = desk.snapshots.verify("", &first.id.to_string(), job()).await;

@@ -3,13 +3,13 @@
 use super::blocking;
 use super::format::{FileHash, ManifestFile};
 use super::job::Job;
-use super::store::{FILES_AT_ONCE, PART_BYTES, Store};
 use bytes::Bytes;
 use sha2::{Digest as _, Sha256};
 use std::sync::Arc;
 use tokio::task::JoinSet;
 use tracing::Instrument as _;
 use vicinal_engine::{PinnedFile, StagedFile};
+use vicinal_store::{FILES_AT_ONCE, PART_BYTES, Store, Writer};
 use vicinal_types::{Error, ErrorKind, Result};
 
 /// Runs `work` for every item, several at a time, and returns the outcomes in item order. After a
@@ -49,6 +49,34 @@ where
     Ok(done.into_iter().map(|(_, outcome)| outcome).collect())
 }
 
+/// Writes an object atomically, at the job's pace.
+///
+/// # Errors
+/// `Unavailable` with the store's error, or `Cancelled` if the job is cancelled.
+pub(super) async fn put(store: &Store, key: &str, mut bytes: Bytes, job: &Job) -> Result<()> {
+    job.cancel().check()?;
+    let mut writer = store.writer(key, bytes.len() as u64).await?;
+    let written = async {
+        while !bytes.is_empty() {
+            let part = bytes.split_to(bytes.len().min(PART_BYTES));
+            job.pace(part.len() as u64).await?;
+            writer.write(part).await?;
+        }
+        Ok(())
+    };
+    let written = written.await;
+    end(writer, written).await
+}
+
+/// Finishes an object if all of it was written, and else removes its parts.
+pub(super) async fn end(writer: Writer, written: Result<()>) -> Result<()> {
+    if written.is_ok() {
+        return writer.finish().await;
+    }
+    writer.abort().await;
+    written
+}
+
 /// A file that is now in the store.
 pub(super) struct Sent {
     pub(super) file: ManifestFile,
@@ -75,7 +103,7 @@ pub(super) async fn send(store: Store, file: PinnedFile, job: Arc<Job>) -> Resul
     // A stored file of the wrong length is damaged, so replace it.
     let is_new = is_marked || store.size(&key).await? != Some(bytes);
     if is_new {
-        store.put(&key, data, &job).await?;
+        put(&store, &key, data, &job).await?;
     }
     if is_marked {
         store.remove(&mark).await?;

@@ -3,7 +3,7 @@
 use super::format::{Manifest, ManifestFile};
 use super::job::Job;
 use super::list::manifest;
-use super::transfer::{damage, fetch, for_each};
+use super::transfer::{damage, fetch, for_each, put};
 use super::{Snapshots, Work, id_in};
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -56,7 +56,7 @@ impl Snapshots {
                     };
                     let reason = damage(error)?;
                     // Mark it right away, because later steps may fail.
-                    let marked = store.put(&file.sha256.mark(), Bytes::new(), &job).await;
+                    let marked = put(&store, &file.sha256.mark(), Bytes::new(), &job).await;
                     Ok(Some(marked.err().map_or(reason.clone(), |error| {
                         format!("{reason}; later snapshots will rely on it all the same: {error}")
                     })))

@@ -6,12 +6,14 @@ use url::Url;
 
 /// Checks the `AWS_` variables that became settings of the builder, and the bucket's name. A
 /// message names the variable. It never shows the value, which may be a secret.
-pub(super) fn check(builder: &AmazonS3Builder, store: &Url) -> Result<(), String> {
-    for (name, value) in std::env::vars_os() {
-        let (Some(name), Some(value)) = (name.to_str(), value.to_str()) else { continue };
+pub(super) fn check(
+    builder: &AmazonS3Builder,
+    store: &Url,
+    variables: &[(String, String)],
+) -> Result<(), String> {
+    for (name, value) in variables {
         let Ok(key) = name.to_ascii_lowercase().parse::<Key>() else { continue };
-        let is_used =
-            name.starts_with("AWS_") && builder.get_config_value(&key).as_deref() == Some(value);
+        let is_used = builder.get_config_value(&key).as_ref() == Some(value);
         if is_used && let Some(fault) = fault(builder, key, value) {
             return Err(format!("{name} in the server's environment {fault}"));
         }

@@ -4,8 +4,6 @@
 //! listings. In a bucket, interrupted writes cannot be listed by a client that only reads and
 //! writes objects, so a bucket rule must remove them.
 
-use super::Store;
-use crate::snapshots::format::{DAMAGED, FILES, FileHash, SNAPSHOTS, SnapshotId};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -13,28 +11,12 @@ use vicinal_storage::{Disk as _, FileDisk};
 use vicinal_types::{Error, Result};
 
 /// A file that is being written, or was when its server ended.
-pub(in crate::snapshots) struct Unfinished {
+pub struct Unfinished {
     path: PathBuf,
-    pub(in crate::snapshots) bytes: u64,
+    /// Its size.
+    pub bytes: u64,
     /// Microseconds since 1970-01-01 UTC.
-    pub(in crate::snapshots) modified_us: u64,
-}
-
-impl Store {
-    /// The unfinished files of a directory; empty for a bucket. This call blocks.
-    ///
-    /// # Errors
-    /// `Unavailable` with the system's error.
-    pub(in crate::snapshots) fn unfinished(&self) -> Result<Vec<Unfinished>> {
-        let Some(directory) = &self.directory else { return Ok(Vec::new()) };
-        let mut found = Vec::new();
-        for folder in [FILES, SNAPSHOTS, DAMAGED] {
-            look(&directory.join(folder), &mut found).map_err(|error| {
-                Error::unavailable(format!("cannot list {folder} in store {}: {error}", self.url))
-            })?;
-        }
-        Ok(found)
-    }
+    pub modified_us: u64,
 }
 
 impl Unfinished {
@@ -42,7 +24,7 @@ impl Unfinished {
     ///
     /// # Errors
     /// `Unavailable` with the system's error.
-    pub(in crate::snapshots) fn remove(&self) -> Result<()> {
+    pub fn remove(&self) -> Result<()> {
         match FileDisk.remove(&self.path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
                 let path = self.path.display();
@@ -53,12 +35,13 @@ impl Unfinished {
     }
 }
 
-/// Collects the unfinished files of a folder and its subfolders.
-fn look(folder: &Path, found: &mut Vec<Unfinished>) -> io::Result<()> {
+/// The unfinished files of a folder and its subfolders, whose final names are the caller's.
+pub(crate) fn find(folder: &Path, is_ours: fn(&str) -> bool) -> io::Result<Vec<Unfinished>> {
     let entries = match std::fs::read_dir(folder) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries?,
     };
+    let mut found = Vec::new();
     for entry in entries {
         let entry = entry?;
         let metadata = match entry.metadata() {
@@ -67,22 +50,19 @@ fn look(folder: &Path, found: &mut Vec<Unfinished>) -> io::Result<()> {
             metadata => metadata?,
         };
         if metadata.is_dir() {
-            look(&entry.path(), found)?;
-        } else if entry.file_name().to_str().is_some_and(is_unfinished) {
+            found.extend(find(&entry.path(), is_ours)?);
+        } else if entry.file_name().to_str().and_then(final_name).is_some_and(is_ours) {
             let modified_us = micros(metadata.modified()?);
             found.push(Unfinished { path: entry.path(), bytes: metadata.len(), modified_us });
         }
     }
-    Ok(())
+    Ok(found)
 }
 
-/// Whether a name is one of ours followed by `#` and a number.
-fn is_unfinished(name: &str) -> bool {
-    name.rsplit_once('#').is_some_and(|(name, number)| {
-        !number.is_empty()
-            && number.bytes().all(|byte| byte.is_ascii_digit())
-            && (FileHash::parse(name).is_some() || SnapshotId::parse(name).is_some())
-    })
+/// The part of a name before `#` and a number.
+fn final_name(name: &str) -> Option<&str> {
+    let (name, number) = name.rsplit_once('#')?;
+    (!number.is_empty() && number.bytes().all(|byte| byte.is_ascii_digit())).then_some(name)
 }
 
 fn micros(time: SystemTime) -> u64 {

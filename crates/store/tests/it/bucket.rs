@@ -1,0 +1,199 @@
+//! A bucket as the store: a scripted server on loopback, and the real one of `tests/s3.sh`.
+
+use crate::{content, refused, within};
+use parking_lot::Mutex;
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::net::{TcpListener, TcpStream};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+use vicinal_storage::{ObjectRange, Objects, check_objects};
+use vicinal_store::{ObjectsOptions, PART_BYTES, StoreObjects};
+use vicinal_types::{Cancel, ErrorKind};
+
+/// Options with an explicit endpoint and dummy keys, and nothing of the environment.
+fn options(endpoint: &str, url: &str, secret: &str) -> ObjectsOptions {
+    let variables = [
+        ("AWS_ENDPOINT", endpoint),
+        ("AWS_ALLOW_HTTP", "true"),
+        ("AWS_REGION", "us-east-1"),
+        ("AWS_ACCESS_KEY_ID", "test"),
+        ("AWS_SECRET_ACCESS_KEY", secret),
+    ];
+    let variables = variables.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+    ObjectsOptions { variables, patience: Duration::from_secs(60), ..ObjectsOptions::new(url) }
+}
+
+/// A server that answers by the first line of a request. It keeps silent if there is no answer.
+struct Scripted {
+    options: ObjectsOptions,
+    /// The first lines, and `closed` for each silent connection that its client has closed.
+    seen: Arc<Mutex<Vec<String>>>,
+}
+
+impl Scripted {
+    fn start(script: impl Fn(&str) -> Option<String> + Send + Sync + 'static) -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+        let endpoint = format!("http://{}", listener.local_addr().expect("an address"));
+        let seen = Arc::<Mutex<Vec<String>>>::default();
+        let noted = Arc::clone(&seen);
+        let serve = move || {
+            std::thread::scope(|scope| {
+                for stream in listener.incoming().flatten() {
+                    scope.spawn(|| answer(stream, &script, &noted));
+                }
+            });
+        };
+        std::thread::Builder::new().spawn(serve).expect("a thread");
+        Self { options: options(&endpoint, "s3://test/prefix", "testtest"), seen }
+    }
+
+    fn open(&self) -> StoreObjects {
+        StoreObjects::open(&self.options).expect("a store")
+    }
+
+    fn count(&self, words: &str) -> usize {
+        self.seen.lock().iter().filter(|line| line.contains(words)).count()
+    }
+
+    fn sees_soon(&self, words: &str, count: usize) -> bool {
+        (0..3_000).any(|_| {
+            std::thread::park_timeout(Duration::from_millis(10));
+            self.count(words) == count
+        })
+    }
+}
+
+fn answer(stream: TcpStream, script: &impl Fn(&str) -> Option<String>, seen: &Mutex<Vec<String>>) {
+    let mut reader = BufReader::new(stream);
+    let lines = (&mut reader).lines().map_while(Result::ok);
+    let head: Vec<_> = lines.take_while(|line| !line.is_empty()).collect();
+    let len = head.iter().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
+    let _cut = reader.read_exact(&mut vec![0; len.unwrap_or(0)]);
+    let Some(first) = head.first() else { return };
+    seen.lock().push(first.clone());
+    if let Some(answer) = script(first) {
+        let _gone = reader.get_mut().write_all(answer.as_bytes());
+    } else {
+        let _reset = reader.read_to_end(&mut Vec::new());
+        seen.lock().push("closed".to_owned());
+    }
+}
+
+fn http(status: u16, body: &str) -> Option<String> {
+    let len = body.len();
+    Some(format!(
+        "HTTP/1.1 {status} X\r\nconnection: close\r\netag: \"1\"\r\ncontent-length: {len}\r\n\r\n{body}"
+    ))
+}
+
+const BEGUN: &str =
+    "<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>";
+const DONE: &str = "<CompleteMultipartUploadResult><ETag>1</ETag></CompleteMultipartUploadResult>";
+
+#[test]
+fn a_read_is_one_request_and_its_answer_decides_the_kind() {
+    for (answer, kind) in [
+        (http(503, "SlowDown"), ErrorKind::Unavailable),
+        (http(404, "NoSuchKey"), ErrorKind::NotFound),
+        (http(404, "NoSuchBucket"), ErrorKind::Denied),
+        (http(403, "AccessDenied"), ErrorKind::Denied),
+        (http(301, "PermanentRedirect"), ErrorKind::Denied),
+        (http(200, "a cut body").map(|answer| answer.replace(" body", "")), ErrorKind::Unavailable),
+    ] {
+        let server = Scripted::start(move |_| answer.clone());
+        refused(server.open().get("objects/a", &Cancel::never()), kind, "objects/a");
+        assert_eq!(server.count("GET /test/prefix/objects/a "), 1);
+    }
+}
+
+#[test]
+fn requests_wait_their_turn_and_end_with_their_caller() {
+    let mut server = Scripted::start(|_| None);
+    server.options.requests = 3;
+    let (objects, cancel) = (server.open(), Cancel::never());
+    let ranges = vec![ObjectRange { name: "a", bytes: 0..1 }; 10];
+    std::thread::scope(|scope| {
+        let read = scope.spawn(|| objects.read(&ranges, &cancel));
+        assert!(server.sees_soon("GET", 3));
+        refused(objects.get("b", &within(100)), ErrorKind::Deadline, "deadline");
+        assert_eq!(server.count("GET"), 3);
+        cancel.cancel();
+        let outcomes = read.join().expect("no panic");
+        outcomes.into_iter().for_each(|of| refused(of, ErrorKind::Cancelled, "cancelled"));
+    });
+    assert!(server.sees_soon("closed", server.count("GET").max(3)), "{:?}", server.seen.lock());
+}
+
+#[test]
+fn a_store_that_hangs_times_out() {
+    let mut server = Scripted::start(|_| None);
+    server.options.patience = Duration::from_millis(50);
+    let (objects, never, silent) = (server.open(), Cancel::never(), "has not answered");
+    refused(objects.get("a", &never), ErrorKind::Unavailable, silent);
+    refused(objects.list("a", &never), ErrorKind::Unavailable, silent);
+    refused(objects.create("a", content(1, 1), &never), ErrorKind::Unavailable, silent);
+    refused(objects.put("a", &mut std::iter::empty(), &never), ErrorKind::Unavailable, silent);
+}
+
+#[test]
+fn a_part_is_sent_again_and_a_failed_upload_is_aborted() {
+    for status in [503, 403] {
+        let has_failed = AtomicBool::new(false);
+        let server = Scripted::start(move |line| {
+            if line.contains("partNumber=2") && !has_failed.swap(true, Ordering::Relaxed) {
+                return http(status, "no");
+            }
+            http(200, if line.contains("?uploads") { BEGUN } else { DONE })
+        });
+        let mut parts = [Ok(content(1, PART_BYTES + 1))].into_iter();
+        let objects = server.open();
+        let put = objects.put("a", &mut parts, &Cancel::never());
+        if status == 503 {
+            put.expect("the second attempt succeeds");
+            assert_eq!((server.count("partNumber=2"), server.count("DELETE")), (2, 0));
+        } else {
+            refused(put, ErrorKind::Denied, "cannot write a");
+            assert!(server.sees_soon("DELETE /test/prefix/a?uploadId=u", 1));
+        }
+    }
+}
+
+#[test]
+fn an_upload_takes_only_a_few_parts_ahead_of_the_store() {
+    let server = Scripted::start(|line| http(200, BEGUN).filter(|_| !line.starts_with("PUT")));
+    let (objects, cancel, part) = (server.open(), Cancel::never(), content(1, PART_BYTES));
+    let mut taken = 0;
+    std::thread::scope(|scope| {
+        let mut parts = std::iter::repeat_with(|| Ok(part.clone())).inspect(|_| taken += 1);
+        scope.spawn(|| {
+            server.sees_soon("PUT", 3);
+            cancel.cancel();
+        });
+        refused(objects.put("a", &mut parts, &cancel), ErrorKind::Cancelled, "cancelled");
+    });
+    assert!(taken <= 4 && server.count("PUT") == 3, "{taken} parts");
+    assert!(server.sees_soon("DELETE", 1));
+}
+
+#[test]
+fn wrong_settings_fail_the_calls_and_not_the_start() {
+    let mut server = Scripted::start(|_| None);
+    server.options.variables.push(("AWS_SESSION_TOKEN".to_owned(), "dummy\n".to_owned()));
+    refused(server.open().get("a", &Cancel::never()), ErrorKind::Denied, "AWS_SESSION_TOKEN");
+    assert_eq!(server.count(""), 0);
+}
+
+/// Runs only under `make test-s3`, which starts the server.
+#[test]
+fn real_s3_keeps_the_contract() {
+    let Ok(endpoint) = std::env::var("VICINAL_TEST_S3") else { return };
+    let open = |url, secret| StoreObjects::open(&options(&endpoint, url, secret)).expect("a store");
+    let (objects, never) = (open("s3://test/contract", "testtest"), Cancel::never());
+    assert_eq!(objects.requests_max(), 128);
+    check_objects(&objects, PART_BYTES * 2 + 5);
+    let stranger = open("s3://test/contract", "wrong");
+    refused(stranger.get("ranges/a", &never), ErrorKind::Denied, "SignatureDoesNotMatch");
+    refused(stranger.list("ranges", &never), ErrorKind::Denied, "SignatureDoesNotMatch");
+    refused(open("s3://none/a", "testtest").get("a", &never), ErrorKind::Denied, "NoSuchBucket");
+}
