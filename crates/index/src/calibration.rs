@@ -1,14 +1,12 @@
 //! Measuring which effort gives which recall.
 
-mod masks;
-
 use crate::codes::floats;
 use crate::graph::inlined::TWINS_MAX;
+use crate::masks::{self, CLUMPS};
 use crate::random::mix;
 use crate::scan::{BLOCK_ROWS, meet};
 use crate::search::Target;
 use crate::{Found, Index, Neighbor, Scratch, Search, SearchError, TopK, Vectors, Work, scan_many};
-use masks::masks;
 use rayon::prelude::*;
 use std::borrow::Cow;
 use vicinal_types::{
@@ -96,7 +94,7 @@ pub fn calibrate(
         let queries = queries(index, vectors, &rows, cancel)?;
         let copies = queries.iter().filter_map(|query| query.own).flat_map(|own| own.copies);
         let left_out: Vec<u32> = rows.iter().chain(copies).copied().collect();
-        let masks = masks(vectors, &wishes, &left_out, seed, cancel)?;
+        let masks = masks_of(vectors, &wishes, &left_out, seed, cancel)?;
         let wanted = wishes.iter().zip(&masks).map(|(wish, mask)| Wanted {
             k: wish.k,
             queries: wish.queries.min(queries.len()),
@@ -116,6 +114,28 @@ pub fn calibrate(
             };
         wishes.iter().zip(&wanted).zip(&truths).map(measure).collect()
     })
+}
+
+/// The mask for each of `wishes`, without the rows of the queries.
+fn masks_of(
+    vectors: &Vectors,
+    wishes: &[Calibration],
+    queries: &[u32],
+    seed: u64,
+    cancel: &Cancel,
+) -> Result<Vec<Option<Bitmap>>, Stopped> {
+    let heart = |clump: u8| {
+        let row = mix(mix(seed).wrapping_sub(u64::from(clump))) % u64::from(vectors.len());
+        vectors.row(u32::try_from(row).unwrap_or(0))
+    };
+    let mut clumps = Vec::new();
+    if wishes.iter().any(|wish| matches!(wish.among, Among::Clumps(_))) {
+        let hearts = (0..CLUMPS).flat_map(heart).copied().collect();
+        let hearts = Vectors::new(vectors.vector_type(), hearts).expect("whole rows");
+        clumps = masks::clumps(&hearts, (vectors.len(), &|row| vectors.row(row)), cancel)?;
+    }
+    let rows = (vectors.len(), &clumps[..]);
+    Ok(wishes.iter().map(|wish| masks::mask(wish.among, rows, queries, seed)).collect())
 }
 
 /// The efforts to measure over all rows and over subsets. `None` for exact indexes.

@@ -12,7 +12,7 @@ pub(crate) mod product;
 pub(crate) mod rabitq;
 pub(crate) mod rotation;
 pub(crate) mod scalar;
-mod tables;
+pub(crate) mod tables;
 
 #[cfg(test)]
 mod tests;

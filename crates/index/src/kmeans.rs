@@ -52,6 +52,14 @@ impl<'a> Rows<'a> {
     }
 }
 
+/// How centroids are ordered: unit vectors are near where products are large.
+pub(crate) fn probing_metric(kind: VectorType) -> Metric {
+    match kind.metric() {
+        Metric::L2 | Metric::Cosine | Metric::Hamming | Metric::Jaccard => Metric::L2,
+        Metric::InnerProduct => Metric::InnerProduct,
+    }
+}
+
 /// A sample to be clustered.
 #[derive(Clone, Debug)]
 pub struct Clustering {

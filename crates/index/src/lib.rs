@@ -11,8 +11,8 @@
 //! | floor | modules |
 //! |---|---|
 //! | roof | `index` chooses the kind. `scratch`, `unsealed`, `calibration` and `accelerator` serve all kinds. |
-//! | kinds | `flat`, `ivf`, `graph`, `engines`. None of them knows another. |
-//! | ground | `vectors`, `search`, `scan`, `codes`, `kmeans`, `duplicates`, `format`, `words`, `pools` |
+//! | kinds | `flat`, `ivf`, `far`, `graph`, `engines`. None of them knows another. |
+//! | ground | `vectors`, `search`, `scan`, `codes`, `kmeans`, `masks`, `duplicates`, `format`, `words`, `pools` |
 //!
 //! # Invariants
 //! * A search returns as many rows as asked for, or all that are allowed.
@@ -47,6 +47,7 @@ mod codes;
 mod duplicates;
 mod engines;
 mod error;
+mod far;
 mod flat;
 mod format;
 mod graph;
@@ -56,6 +57,7 @@ mod ivf;
 mod kmeans;
 mod known;
 mod lines;
+mod masks;
 mod near_rows;
 mod neighbors;
 mod on_disk;
@@ -81,6 +83,7 @@ pub use ahead::{Ahead, AheadUnit};
 pub use calibration::{Calibration, calibrate, mirrored, recall_of, truths};
 pub use engines::{Faiss, HnswRs};
 pub use error::{IndexError, SearchError};
+pub use far::{Allowed, BuiltLists, Estimates, FarLists, ListPiece, Probe, RowSource};
 pub use flat::{Flat, FlatCoded};
 pub use format::{Section, section};
 pub use graph::inlined::{Former, Graph, GrowingRecords};

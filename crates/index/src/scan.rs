@@ -1,6 +1,6 @@
 //! Comparing with every row: exact.
 
-mod many;
+pub(crate) mod many;
 
 use crate::neighbors::Ranked;
 use crate::pools::Pools;

@@ -55,12 +55,13 @@ pub use machine::{
 };
 pub use merge::{
     DELETED_ONE_IN, DROPPED_ONE_IN, Merge, MergeReason, SegmentFigures, SegmentTarget, Writes,
-    choose_merge,
+    choose_merge, choose_move,
 };
 pub use placement::{Health, NodeFacts, Placement, ShardFacts, Wish, catalogue_voters};
 pub use search::calibration::Calibration;
 pub use search::cost::{Cost, estimate_build_bytes};
 pub use search::effort::Indexed;
+pub use search::far::{FarForecast, FarListFacts, FarSegment};
 pub use search::lessons::Learned;
 pub use search::plan::{
     Candidate, Candidates, Prediction, SearchPlan, Segment, Way, codes_suffice, plan_search,

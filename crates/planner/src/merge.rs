@@ -82,6 +82,8 @@ pub enum MergeReason {
     Dropped,
     /// They are small.
     Small,
+    /// They are to move to the store, or back from it.
+    Tier,
 }
 
 /// Whether new rows are still being written.
@@ -105,6 +107,12 @@ pub fn choose_merge(
     deleted(segments, target)
         .or_else(|| dropped(segments, target))
         .or_else(|| small(segments, target, writes))
+}
+
+/// The first of some segments that are to change their tier, with those after it that fit.
+pub fn choose_move(segments: &[SegmentFigures], target: SegmentTarget) -> Option<Merge> {
+    let fitting = fitting(&segments.iter().collect::<Vec<_>>(), target);
+    (!fitting.is_empty()).then(|| merge(fitting, MergeReason::Tier))
 }
 
 fn deleted(segments: &[SegmentFigures], target: SegmentTarget) -> Option<Merge> {

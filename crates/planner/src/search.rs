@@ -4,6 +4,7 @@ pub(crate) mod calibration;
 pub(crate) mod cost;
 pub(crate) mod curves;
 pub(crate) mod effort;
+pub(crate) mod far;
 pub(crate) mod filters;
 pub(crate) mod lessons;
 pub(crate) mod plan;

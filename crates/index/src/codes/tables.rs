@@ -22,6 +22,11 @@ pub(crate) struct Tables {
 }
 
 impl Tables {
+    /// Frees the floats that the tables were made of.
+    pub(crate) fn drop_floats(&mut self) {
+        self.floats = Vec::new();
+    }
+
     /// Rounds the floats of `groups` tables to bytes, padding to a multiple of four groups. Returns
     /// the lowest entry, which is the offset of each group.
     pub(super) fn quantise(&mut self, groups: usize) -> f32 {

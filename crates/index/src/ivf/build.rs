@@ -60,7 +60,11 @@ pub(super) fn build(
     }
     let assigned = assign(vectors, &centroids, progress, cancel)?;
     let members = kmeans::members(&assigned, lists);
-    let coarse = Coarse::new(kmeans::vectors(&centroids, dim, probing_metric(vectors)));
+    let coarse = Coarse::new(kmeans::vectors(
+        &centroids,
+        dim,
+        kmeans::probing_metric(vectors.vector_type()),
+    ));
     let origin = &origin(coarse.centroids());
     let source = Source { vectors, centroids: &centroids, origin, assigned: &assigned };
     let mut codec = train(params, &source, cancel)?;
@@ -80,14 +84,6 @@ pub(super) fn build(
         }
     });
     Ok(Ivf::new(params, vectors.len(), coarse, facts, Coded { codec, blocks }))
-}
-
-/// How centroids are ordered: unit vectors are near where products are large.
-pub(super) fn probing_metric(vectors: &Vectors) -> Metric {
-    match vectors.vector_type().metric() {
-        Metric::L2 | Metric::Cosine | Metric::Hamming | Metric::Jaccard => Metric::L2,
-        Metric::InnerProduct => Metric::InnerProduct,
-    }
 }
 
 /// The number of codes per row: as declared, or the default if 0 was declared.

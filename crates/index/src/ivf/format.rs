@@ -27,7 +27,7 @@
 //! [`section::IVF_BLOCKS`]: the blocks of list after list, see
 //! [`crate::codes::blocks`]. Every row is in one of them.
 
-use super::build::{probing_metric, shape};
+use super::build::shape;
 use super::{Ivf, check};
 use crate::codes::blocks::{Blocks, block_count, check_rows};
 use crate::codes::coded::{Codec, Coded};
@@ -36,6 +36,7 @@ use crate::codes::rabitq::Rabitq;
 use crate::codes::scalar::{Range as ScalarRange, Scalar, check_range};
 use crate::format::{Form, Read, damaged, section, words};
 use crate::kmeans::coarse::Coarse;
+use crate::kmeans::probing_metric;
 use crate::{IndexError, Section, Vectors};
 use bytes::Bytes;
 use std::ops::Range;
@@ -196,6 +197,6 @@ fn centroids(read: &mut Read<'_>, lists: usize, vectors: &Vectors) -> Result<Vec
     let dim = vectors.vector_type().dim();
     let words = words(section::IVF_CENTROIDS, read, Some(lists * dim))?;
     let dim = u32::try_from(dim).expect("a dimension is at most DIM_MAX");
-    let kind = VectorType::new(dim, ElementType::F32, probing_metric(vectors));
+    let kind = VectorType::new(dim, ElementType::F32, probing_metric(vectors.vector_type()));
     Vectors::new(kind.expect("floats take any metric"), words.bytes().clone())
 }

@@ -40,6 +40,10 @@ pub enum Way {
     Survivors,
     /// Compare with all rows, one block after the other.
     Scan,
+    /// Read the codes of the nearest lists of a far segment, then the rows with the best estimates.
+    FarCodes,
+    /// Read the vectors of all rows of a far segment that pass.
+    FarRows,
 }
 
 /// How one segment is searched.
@@ -97,7 +101,7 @@ impl Prediction {
 
 impl Candidates {
     /// The only way if no row passes: skip the segment.
-    fn skip() -> Self {
+    pub(super) fn skip() -> Self {
         let reason = "no row passes the filter";
         let skip = Candidate { way: Way::Skip, predicted: Some(Prediction::SKIPPED), reason };
         Self { ways: [skip; WAYS_MAX], count: 1 }
@@ -110,7 +114,12 @@ impl Candidates {
         self
     }
 
-    fn push(&mut self, candidate: Candidate) {
+    /// No way yet.
+    pub(super) fn none() -> Self {
+        Self { count: 0, ..Self::skip() }
+    }
+
+    pub(super) fn push(&mut self, candidate: Candidate) {
         self.ways[self.count] = candidate;
         self.count += 1;
     }

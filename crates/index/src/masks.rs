@@ -1,39 +1,32 @@
 //! Masks that simulate filters while recall is measured.
 
-use super::Calibration;
 use crate::Vectors;
 use crate::random::mix;
 use rayon::prelude::*;
 use vicinal_types::{Among, Bitmap, Cancel, Stopped};
 
 /// Number of clumps of rows. They imitate the values of a column that correlates with the vectors.
-const CLUMPS: u8 = 64;
+pub(crate) const CLUMPS: u8 = 64;
 
 /// Rows assigned to clumps between two deadline checks.
 const ROWS_PER_CHECK: usize = 16_384;
 
-/// The mask for each of `wishes`, without the query rows. `None` stands for all rows.
-pub(super) fn masks(
-    vectors: &Vectors,
-    wishes: &[Calibration],
+/// The mask of some of so many rows, without the rows of the queries. `None` stands for all rows.
+pub(crate) fn mask(
+    among: Among,
+    (rows, clumps): (u32, &[u8]),
     queries: &[u32],
     seed: u64,
-    cancel: &Cancel,
-) -> Result<Vec<Option<Bitmap>>, Stopped> {
-    let has_clumps = wishes.iter().any(|wish| matches!(wish.among, Among::Clumps(_)));
-    let clumps = if has_clumps { clumps(vectors, seed, cancel)? } else { Vec::new() };
-    let mask = |wish: &Calibration| {
-        let mut mask = match wish.among {
-            Among::All => return None,
-            Among::Strewn(percent) => strewn(vectors.len(), percent, seed),
-            Among::Clumps(percent) => whole_clumps(&clumps, percent),
-        };
-        for row in queries {
-            mask.remove(*row);
-        }
-        Some(mask)
+) -> Option<Bitmap> {
+    let mut mask = match among {
+        Among::All => return None,
+        Among::Strewn(percent) => strewn(rows, percent, seed),
+        Among::Clumps(percent) => whole_clumps(clumps, percent),
     };
-    Ok(wishes.iter().map(mask).collect())
+    for row in queries {
+        mask.remove(*row);
+    }
+    Some(mask)
 }
 
 fn strewn(rows: u32, percent: u8, seed: u64) -> Bitmap {
@@ -63,22 +56,20 @@ fn whole_clumps(clumps: &[u8], percent: u8) -> Bitmap {
     mask
 }
 
-/// Assigns each row to the clump of the nearest of some randomly chosen rows.
-fn clumps(vectors: &Vectors, seed: u64, cancel: &Cancel) -> Result<Vec<u8>, Stopped> {
-    let comparer = vectors.comparer();
-    let heart = |clump: u8| {
-        let row = mix(mix(seed).wrapping_sub(u64::from(clump))) % u64::from(vectors.len());
-        vectors.row(u32::try_from(row).unwrap_or(0))
-    };
-    let hearts: Vec<u8> = (0..CLUMPS).flat_map(heart).copied().collect();
-    let mut clumps = vec![0; vectors.len() as usize];
+/// Assigns each of so many rows to the clump of the nearest of some hearts.
+pub(crate) fn clumps<'a>(
+    hearts: &Vectors,
+    (rows, stored): (u32, &(dyn Fn(u32) -> &'a [u8] + Sync)),
+    cancel: &Cancel,
+) -> Result<Vec<u8>, Stopped> {
+    let mut clumps = vec![0; rows as usize];
     clumps.par_chunks_mut(ROWS_PER_CHECK).enumerate().try_for_each(|(chunk, clumps)| {
         cancel.check()?;
-        let mut keys = [0.0; CLUMPS as usize];
+        let mut keys = vec![0.0; hearts.len() as usize];
         let first = u32::try_from(chunk * ROWS_PER_CHECK).unwrap_or(u32::MAX);
         for (row, clump) in (first..).zip(clumps) {
-            comparer.keys(vectors.row(row), &hearts, &mut keys);
-            let nearest = (0_u8..).zip(keys).min_by(|a, b| a.1.total_cmp(&b.1));
+            hearts.comparer().keys(stored(row), hearts.bytes(), &mut keys);
+            let nearest = (0_u8..).zip(&keys).min_by(|a, b| a.1.total_cmp(b.1));
             *clump = nearest.map_or(0, |(clump, _)| clump);
         }
         Ok(())

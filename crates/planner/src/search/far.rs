@@ -1,0 +1,156 @@
+//! The ways through a far segment.
+//!
+//! All far segments of a search share their trips to the store. So one segment's ways are compared
+//! by their bytes, which also is right if the caches have them.
+
+use super::calibration::Calibration;
+use super::cost::Cost;
+use super::effort::{Indexed, index_effort};
+use super::plan::{Candidate, Candidates, Prediction, SearchPlan, Way};
+use super::recall::Recall;
+use crate::RowCost;
+use vicinal_types::{Effort, IndexParams, IvfCodes, IvfParams, RecallCurve};
+
+/// The time of a byte from the store, at 100 MB/s.
+const BYTE_NANOS: u64 = 10;
+
+/// The time to find a piece in L1, and to estimate one byte of codes.
+const PIECE_NANOS: f64 = 300.0;
+const CODE_BYTE_NANOS: f64 = 0.06;
+
+/// The time to choose the lists of a query.
+const PROBE_NANOS: f64 = 15_000.0;
+
+/// The pieces that share a request, as far as they do not lie closer than its gap.
+const PIECES_PER_REQUEST: u64 = 4;
+const REQUEST_GAP_BYTES: u64 = 256 << 10;
+
+/// The facts about a far segment that a search is planned by.
+#[derive(Clone, Copy)]
+pub struct FarSegment<'a> {
+    /// Its rows, deleted ones included.
+    pub rows: u64,
+    /// The live rows that pass the filter.
+    pub passing: u64,
+    /// The rows in a piece of vectors.
+    pub piece_rows: u64,
+    /// The cost of comparing with a row.
+    pub row: RowCost,
+    /// Its lists. A small segment has none.
+    pub lists: Option<FarListFacts<'a>>,
+}
+
+/// The facts about the lists of a far segment.
+#[derive(Clone, Copy)]
+pub struct FarListFacts<'a> {
+    /// Their number.
+    pub count: u64,
+    /// The bytes of all their codes.
+    pub code_bytes: u64,
+    /// The recall by effort.
+    pub curves: &'a [RecallCurve],
+    /// The lists that an effort reads, and the rows that it compares.
+    pub reach: &'a dyn Fn(usize) -> (usize, usize),
+}
+
+/// What a search is expected to take from the store if the caches are empty.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct FarForecast {
+    /// Waits for the store, one after another.
+    pub trips: u64,
+    /// Requests.
+    pub requests: u64,
+    /// Bytes of the pieces.
+    pub bytes: u64,
+}
+
+impl FarForecast {
+    /// The forecast of two reads that share their trips.
+    #[must_use]
+    pub fn beside(self, other: Self) -> Self {
+        let (requests, bytes) = (self.requests + other.requests, self.bytes + other.bytes);
+        Self { trips: self.trips.max(other.trips), requests, bytes }
+    }
+
+    /// One trip for some pieces, out of a stretch of `all_bytes`.
+    fn of_pieces(pieces: u64, bytes: u64, all_bytes: u64) -> Self {
+        let requests =
+            pieces.div_ceil(PIECES_PER_REQUEST).min(all_bytes.div_ceil(REQUEST_GAP_BYTES));
+        Self { trips: 1, requests, bytes: bytes.min(all_bytes) }
+    }
+}
+
+impl FarSegment<'_> {
+    /// Lists every way to the `k` nearest passing rows.
+    pub fn ways(&self, asked: Effort, k: usize) -> Candidates {
+        if self.passing == 0 {
+            return Candidates::skip();
+        }
+        let mut ways = Candidates::none();
+        let predict = |plan, recall| Prediction { plan, cost: self.cost(plan), recall };
+        let predicted = Some(predict(SearchPlan::Scan, Recall::EXACT));
+        ways.push(Candidate {
+            way: Way::FarRows,
+            predicted,
+            reason: "exact; reads the rows that pass",
+        });
+        if let Some(FarListFacts { curves, .. }) = self.lists {
+            // No effort is too high for the number of lists, since it also compares more rows.
+            let params =
+                IvfParams { lists: u32::MAX / 1_000, codes: IvfCodes::Rabitq { bits: 1 }, seed: 0 };
+            let (rows, calibration) = (self.rows, curves.first().map(Calibration::of));
+            let params = IndexParams::Ivf(params);
+            let indexed =
+                Indexed { rows, params, has_codes: false, calibration, curves, filtered: None };
+            // A few deleted rows are no filter.
+            let among = if self.passing * 5 >= rows * 4 { rows } else { self.passing };
+            let (predicted, reason) = match index_effort(asked, k, &indexed, among) {
+                Ok((effort, recall, why)) => {
+                    (Some(predict(SearchPlan::Index { effort }, recall)), why)
+                }
+                Err(why) => (None, why),
+            };
+            ways.push(Candidate { way: Way::FarCodes, predicted, reason });
+        }
+        ways
+    }
+
+    /// What a plan takes from the store for one query.
+    pub fn forecast(&self, plan: SearchPlan) -> FarForecast {
+        let piece_bytes = self.piece_rows * self.row.bytes;
+        let vectors = |rows: u64| {
+            let pieces = rows.min(self.passing);
+            FarForecast::of_pieces(pieces, pieces * piece_bytes, self.rows * self.row.bytes)
+        };
+        match (plan, self.lists) {
+            (SearchPlan::Skip, _) => FarForecast::default(),
+            (SearchPlan::Index { effort }, Some(lists)) => {
+                let (probed, compared) = (lists.reach)(effort);
+                let bytes = lists.code_bytes * probed as u64 / lists.count;
+                let codes = FarForecast::of_pieces(probed as u64, bytes, lists.code_bytes);
+                FarForecast { trips: 2, ..codes.beside(vectors(compared as u64)) }
+            }
+            (SearchPlan::Scan | SearchPlan::Index { .. }, _) => vectors(self.passing),
+        }
+    }
+
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it saturates")]
+    fn cost(&self, plan: SearchPlan) -> Cost {
+        let bytes = self.forecast(plan).bytes;
+        let rows = |rows: u64| {
+            let pieces = rows.min(self.rows.div_ceil(self.piece_rows));
+            rows as f64 * self.row.scattered_nanos + pieces as f64 * PIECE_NANOS
+        };
+        let nanos = match (plan, self.lists) {
+            (SearchPlan::Index { effort }, Some(lists)) => {
+                let (probed, compared) = (lists.reach)(effort);
+                let list = PIECE_NANOS + (lists.code_bytes / lists.count) as f64 * CODE_BYTE_NANOS;
+                PROBE_NANOS + probed as f64 * list + rows(self.passing.min(compared as u64))
+            }
+            (SearchPlan::Skip | SearchPlan::Scan | SearchPlan::Index { .. }, _) => {
+                rows(self.passing)
+            }
+        } as u64;
+        Cost { nanos, latency_nanos: nanos + bytes * BYTE_NANOS, memory_bytes: bytes, pages: 0 }
+    }
+}
