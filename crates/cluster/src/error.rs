@@ -140,6 +140,12 @@ pub enum ProposeError {
 /// Why a group is not caught up.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CatchUpError {
+    /// The state machine waits for the inputs of a command.
+    #[error("group {group} waits for the inputs of a command in its log")]
+    Paused {
+        /// The group.
+        group: GroupId,
+    },
     /// No such group runs on this node.
     #[error("group {group} does not run on this node")]
     UnknownGroup {

@@ -53,6 +53,7 @@ struct Inner<S: StateMachine> {
     id: NodeId,
     shared: Arc<Shared>,
     inbox: Arc<Inbox<S>>,
+    queue: Arc<ApplyQueue<S>>,
     groups_in_log: Vec<GroupId>,
     runner: Runner<S>,
 }
@@ -74,12 +75,18 @@ impl<S: StateMachine> Node<S> {
         let queue = Arc::new(ApplyQueue::new(options.commit_bytes_max));
         let (id, threads) = (options.node, options.threads);
         let apply = ApplyThread::new(Arc::clone(&shared), Arc::clone(&inbox), Arc::clone(&queue));
-        let log = LogThread::new(options, log, Arc::clone(&shared), Arc::clone(&inbox), queue);
+        let log = LogThread::new(
+            options,
+            log,
+            Arc::clone(&shared),
+            Arc::clone(&inbox),
+            Arc::clone(&queue),
+        );
         let runner = match threads {
             Threads::Own => Runner::on_threads(log, apply)?,
             Threads::ByHand => Runner::by_hand(log, apply),
         };
-        Ok(Self { inner: Arc::new(Inner { id, shared, inbox, groups_in_log, runner }) })
+        Ok(Self { inner: Arc::new(Inner { id, shared, inbox, queue, groups_in_log, runner }) })
     }
 
     /// This node's number within its cluster.
@@ -185,6 +192,11 @@ impl<S: StateMachine> Node<S> {
     /// moved to the end of the log.
     pub fn shorten_log(&self, kept: Vec<GroupId>) {
         self.inner.inbox.push(Command::Shorten { kept });
+    }
+
+    /// Lets the [paused](StateMachine::is_waiting) groups try again now, instead of at the next tick.
+    pub fn resume(&self) {
+        self.inner.queue.resume();
     }
 
     /// Whether the group has applied all entries that were final when it was added. Alone, these

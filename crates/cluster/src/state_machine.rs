@@ -33,7 +33,16 @@ pub trait StateMachine: Send + 'static {
     /// that [`GroupStart::applied`] was read from. On return, all effects are visible to readers.
     /// The call is total and deterministic: results must not depend on how commands are split into
     /// calls. A panic or a wrong number of outcomes stops the group.
+    ///
+    /// It may stop before a command whose inputs are not at hand, and return the outcomes so far.
+    /// It must then [be waiting](Self::is_waiting). The group pauses, and other groups go on. The
+    /// rest is offered again after each tick and after [`Node::resume`](crate::Node::resume).
     fn apply(&mut self, commands: &[Committed]) -> Vec<Self::Outcome>;
+
+    /// Whether the last call of [`apply`](Self::apply) has stopped before a command, unchanged by it.
+    fn is_waiting(&self) -> bool {
+        false
+    }
 
     /// Reports that all entries up to `position` are applied, including entries without a command.
     /// Called after [`apply`](Self::apply) and before the outcomes are sent. Positions only grow.

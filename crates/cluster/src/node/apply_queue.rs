@@ -43,10 +43,21 @@ pub(super) enum Task {
 }
 
 pub(super) enum Work<S: StateMachine> {
-    Add { group: GroupId, machine: S, shared: Arc<GroupShared> },
+    Add {
+        group: GroupId,
+        machine: S,
+        shared: Arc<GroupShared>,
+    },
     Entries(Entries<S::Outcome>),
-    Task { group: GroupId, task: Task },
-    Remove { group: GroupId },
+    Task {
+        group: GroupId,
+        task: Task,
+    },
+    Remove {
+        group: GroupId,
+    },
+    /// Offers the paused groups their entries again.
+    Resume,
 }
 
 /// The input queue of the `apply` thread. Pushing never blocks. Instead, the `raft-log` thread
@@ -64,13 +75,21 @@ struct State<S: StateMachine> {
     work: Vec<Work<S>>,
     /// Bytes of entries not yet applied, including entries already taken from the queue.
     bytes: usize,
+    /// Whether a group is paused, and no `Resume` is queued.
+    has_paused: bool,
     is_stopped: bool,
     is_closed: bool,
 }
 
 impl<S: StateMachine> ApplyQueue<S> {
     pub(super) fn new(batch_bytes_max: usize) -> Self {
-        let state = State { work: Vec::new(), bytes: 0, is_stopped: false, is_closed: false };
+        let state = State {
+            work: Vec::new(),
+            bytes: 0,
+            has_paused: false,
+            is_stopped: false,
+            is_closed: false,
+        };
         Self { batch_bytes_max, state: Mutex::new(state), arrived: Condvar::new() }
     }
 
@@ -89,6 +108,23 @@ impl<S: StateMachine> ApplyQueue<S> {
 
     pub(super) fn push_task(&self, group: GroupId, task: Task) {
         self.push_work(Work::Task { group, task }, 0);
+    }
+
+    /// Notes that a group is paused. Its entries no longer count as waiting.
+    pub(super) fn note_paused(&self) {
+        self.state.lock().has_paused = true;
+    }
+
+    /// Offers the paused groups their entries again, if there are any.
+    pub(super) fn resume_paused(&self) {
+        if std::mem::take(&mut self.state.lock().has_paused) {
+            self.resume();
+        }
+    }
+
+    /// Also reaches a group that is pausing right now.
+    pub(super) fn resume(&self) {
+        self.push_work(Work::Resume, 0);
     }
 
     fn push_work(&self, work: Work<S>, bytes: usize) {

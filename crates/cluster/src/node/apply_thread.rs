@@ -17,6 +17,8 @@ pub(super) struct ApplyThread<S: StateMachine> {
     shared: Arc<Shared>,
     inbox: Arc<Inbox<S>>,
     machines: BTreeMap<GroupId, Machine<S>>,
+    /// The work that is set aside for each paused group, in order.
+    paused: BTreeMap<GroupId, Vec<Work<S>>>,
     has_panicked: bool,
 }
 
@@ -31,7 +33,14 @@ impl<S: StateMachine> ApplyThread<S> {
         inbox: Arc<Inbox<S>>,
         queue: Arc<ApplyQueue<S>>,
     ) -> Self {
-        Self { queue, shared, inbox, machines: BTreeMap::new(), has_panicked: false }
+        Self {
+            queue,
+            shared,
+            inbox,
+            machines: BTreeMap::new(),
+            paused: BTreeMap::new(),
+            has_panicked: false,
+        }
     }
 
     pub(super) fn queue(&self) -> Arc<ApplyQueue<S>> {
@@ -79,6 +88,10 @@ impl<S: StateMachine> ApplyThread<S> {
                 Work::Add { group, machine, shared } => {
                     self.machines.insert(group, Machine { state: machine, shared });
                 }
+                Work::Resume => self.resume(),
+                Work::Task { group, task } if self.paused.contains_key(&group) => {
+                    self.paused.entry(group).or_default().push(Work::Task { group, task });
+                }
                 Work::Task { group, task: Task::Reads(replies) } => self.answer(group, replies),
                 Work::Task { group, task: Task::Seed(replica, task) } => {
                     self.run_seed_task(group, replica, task);
@@ -87,10 +100,34 @@ impl<S: StateMachine> ApplyThread<S> {
                     if let Some(machine) = self.machines.remove(&group) {
                         drop_machine(group, machine);
                     }
+                    // Those who wait for the group hear that it has stopped.
+                    self.resume_group(group);
                 }
             }
         }
         self.apply_all(gathered);
+    }
+
+    fn resume(&mut self) {
+        let groups: Vec<_> = self.paused.keys().copied().collect();
+        groups.into_iter().for_each(|group| self.resume_group(group));
+    }
+
+    /// Does the work that was set aside for a group, until it pauses again.
+    fn resume_group(&mut self, group: GroupId) {
+        for work in self.paused.remove(&group).into_iter().flatten() {
+            match work {
+                Work::Entries(Entries { entries, .. }) => self.apply_batch(group, entries),
+                Work::Add { .. } | Work::Task { .. } | Work::Remove { .. } | Work::Resume => {
+                    self.work(vec![work]);
+                }
+            }
+        }
+        let machine = self.machines.get(&group).filter(|of| of.shared.is_paused());
+        if let Some(machine) = machine.filter(|_| !self.paused.contains_key(&group)) {
+            machine.shared.set_paused(false);
+            self.inbox.nudge();
+        }
     }
 
     fn answer(&self, group: GroupId, reads: Vec<Reply<u64>>) {
@@ -151,36 +188,55 @@ impl<S: StateMachine> ApplyThread<S> {
         }
     }
 
-    fn apply_batch(&mut self, group: GroupId, batch: Vec<ToApply<S::Outcome>>) {
+    fn apply_batch(&mut self, group: GroupId, mut batch: Vec<ToApply<S::Outcome>>) {
         let Some(last) = batch.last() else {
             return;
         };
-        let position = LogPosition { index: last.entry.index, term: last.entry.term };
-        let mut commands = Vec::with_capacity(batch.len());
-        let mut replies = Vec::with_capacity(batch.len());
-        for ToApply { entry, reply } in batch {
-            if is_command(&entry) {
-                commands.push(Committed { index: entry.index, term: entry.term, data: entry.data });
-                replies.push(reply);
-            }
+        let last = position_of(last);
+        if let Some(aside) = self.paused.get_mut(&group) {
+            return aside.push(Work::Entries(Entries { group, entries: batch }));
         }
+        let committed = |ToApply { entry, .. }: &ToApply<_>| Committed {
+            index: entry.index,
+            term: entry.term,
+            data: entry.data.clone(),
+        };
+        let commands: Vec<_> =
+            batch.iter().filter(|of| is_command(&of.entry)).map(committed).collect();
+        let replies = |batch: Vec<ToApply<_>>| {
+            batch
+                .into_iter()
+                .filter(|of| is_command(&of.entry))
+                .map(|of| of.reply)
+                .collect::<Vec<_>>()
+        };
         let Some(machine) = self.machines.get_mut(&group) else {
             // The group stopped while these entries were queued.
             let reason = "it stopped before the write was applied".to_owned();
             let error = ProposeError::GroupStopped { group, reason };
-            return replies.into_iter().flatten().for_each(|reply| reply.send(Err(error.clone())));
+            return replies(batch)
+                .into_iter()
+                .flatten()
+                .for_each(|reply| reply.send(Err(error.clone())));
         };
-        match apply_caught(&mut machine.state, &commands, position) {
-            Ok(outcomes) => {
-                drop(commands);
-                machine.shared.set_applied(position.index);
-                for (reply, outcome) in replies.into_iter().zip(outcomes) {
-                    if let Some(reply) = reply {
-                        reply.send(Ok(outcome));
-                    }
-                }
+        let outcomes = match apply_caught(&mut machine.state, &commands, last) {
+            Ok(outcomes) => outcomes,
+            Err(reason) => return self.stop_group(group, reason, replies(batch)),
+        };
+        if let Some(waiting) = commands.get(outcomes.len()) {
+            let entries =
+                batch.split_off(batch.partition_point(|of| of.entry.index < waiting.index));
+            batch.last().map(position_of).into_iter().for_each(|done| machine.state.applied(done));
+            self.paused.insert(group, vec![Work::Entries(Entries { group, entries })]);
+            machine.shared.set_paused(true);
+            self.queue.note_paused();
+        }
+        drop(commands);
+        batch.last().into_iter().for_each(|done| machine.shared.set_applied(done.entry.index));
+        for (reply, outcome) in replies(batch).into_iter().zip(outcomes) {
+            if let Some(reply) = reply {
+                reply.send(Ok(outcome));
             }
-            Err(reason) => self.stop_group(group, reason, replies),
         }
     }
 
@@ -202,6 +258,10 @@ impl<S: StateMachine> ApplyThread<S> {
             reply.send(Err(error.clone()));
         }
     }
+}
+
+fn position_of<O>(ToApply { entry, .. }: &ToApply<O>) -> LogPosition {
+    LogPosition { index: entry.index, term: entry.term }
 }
 
 /// Applies a batch. An error says why the state can no longer be trusted.
@@ -228,6 +288,7 @@ fn apply_caught<S: StateMachine>(
     let up_to = position.index;
     match applied {
         Ok(outcomes) if outcomes.len() == commands.len() => Ok(outcomes),
+        Ok(outcomes) if outcomes.len() < commands.len() && state.is_waiting() => Ok(outcomes),
         Ok(outcomes) => Err(format!(
             "its state machine gave {} outcomes for {} commands up to index {up_to}",
             outcomes.len(),

@@ -84,9 +84,15 @@ impl<O> Group<O> {
         !self.waiting.is_empty() || self.reads.must_ask() || self.replica.has_work(ApplyRoom::Free)
     }
 
+    /// The room for its entries, given that of the node. A paused group has none.
+    pub(super) fn room(&self, of_node: ApplyRoom) -> ApplyRoom {
+        if self.shared.is_paused() { ApplyRoom::Full } else { of_node }
+    }
+
     /// The first half of a round. Returns how many commands it proposed, or `None` if it had
     /// nothing to write.
     pub(super) fn write(&mut self, turn: Turn) -> Result<Option<usize>, ReplicaError> {
+        let turn = Turn { room: self.room(turn.room), ..turn };
         self.propose_changes();
         if let Some(successor) = self.successor.take() {
             self.replica.hand_over(successor);

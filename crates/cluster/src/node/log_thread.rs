@@ -210,7 +210,7 @@ impl<S: StateMachine> LogThread<S> {
         }
         let room = self.room();
         for id in round.groups {
-            self.drive(id, |group| group.replica.synced(room));
+            self.drive(id, |group| group.replica.synced(group.room(room)));
             self.publish(id);
         }
         self.send_outbox();
@@ -264,6 +264,7 @@ impl<S: StateMachine> LogThread<S> {
         // After a pause, tick only once. Repeating the missed heartbeats would not help.
         self.next_tick =
             if now < self.next_tick + tick { self.next_tick + tick } else { now + tick };
+        self.queue.resume_paused();
         let mut due = Vec::new();
         self.ticked.retain(|&id| {
             let Some(group) = self.groups.get_mut(&id) else { return false };

@@ -9,7 +9,7 @@ use parking_lot::{Condvar, Mutex, RwLock};
 use std::any::Any;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use vicinal_storage::{Log, LogStats, Members};
@@ -223,6 +223,8 @@ pub(super) struct GroupShared {
     /// Commands in flight in this group.
     waiting: AtomicUsize,
     reads_waiting: AtomicUsize,
+    /// Whether its state machine waits for the inputs of a command.
+    is_paused: AtomicBool,
     /// Guards status and target. Rank: 2, a leaf.
     state: Mutex<GroupState>,
     moved: Condvar,
@@ -260,6 +262,7 @@ impl GroupShared {
             clock,
             waiting: AtomicUsize::new(0),
             reads_waiting: AtomicUsize::new(0),
+            is_paused: AtomicBool::new(false),
             state: Mutex::new(GroupState { status, target: None }),
             moved: Condvar::new(),
         }
@@ -292,6 +295,9 @@ impl GroupShared {
             if let Some(reason) = state.status.stopped.clone() {
                 return Err(CatchUpError::Stopped { group, reason });
             }
+            if self.is_paused() {
+                return Err(CatchUpError::Paused { group });
+            }
             let left = deadline.saturating_duration_since(self.clock.now());
             if left.is_zero() {
                 let applied = state.status.applied;
@@ -300,6 +306,16 @@ impl GroupShared {
             }
             self.moved.wait_for(&mut state, left);
         }
+    }
+
+    pub(super) fn is_paused(&self) -> bool {
+        self.is_paused.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn set_paused(&self, is_paused: bool) {
+        let _waiters = self.state.lock();
+        self.is_paused.store(is_paused, Ordering::Relaxed);
+        self.moved.notify_all();
     }
 
     pub(super) fn set_target(&self, target: u64) {

@@ -155,7 +155,7 @@ impl<S: StateMachine> LogThread<S> {
                     group.replica.check_acknowledged(&message).inspect_err(|error| {
                         shared.lost_entries.get_or_init(|| error.to_string());
                     })?;
-                    group.replica.receive(from, message, room);
+                    group.replica.receive(from, message, group.room(room));
                     Ok(())
                 });
             }
