@@ -78,6 +78,8 @@ pub(crate) struct Catalogue {
     /// Set once the log's tail is applied. No shard is opened before that, because it would apply
     /// its logged writes to an outdated schema.
     is_replayed: AtomicBool,
+    /// Shards whose replay waits for the store. Rank: a leaf.
+    late: parking_lot::Mutex<Vec<(hosting::Hosted, Arc<Shard>)>>,
     names: ArcSwap<Names>,
     /// The level in force, copied from the documents so that writes need no lock for it.
     level: AtomicU32,
@@ -157,6 +159,7 @@ impl Catalogue {
             state: RwLock::new(state),
             shards: RwLock::default(),
             is_replayed: AtomicBool::new(false),
+            late: Default::default(),
             names: ArcSwap::default(),
             unsaved: AtomicUsize::new(0),
             seen_unsaved: AtomicUsize::new(0),

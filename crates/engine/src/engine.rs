@@ -8,6 +8,7 @@ use crate::catalogue::{Catalogue, Group, StoredCatalogue};
 use crate::cluster::{Cluster, Keeper};
 use crate::options::EngineOptions;
 use crate::resources::Resources;
+use crate::resources::far_pool::FarPool;
 use crate::resources::queues::Queues;
 use crate::resources::quotas::QuotaBook;
 use crate::search::{Dispatcher, WaitingScans};
@@ -80,7 +81,9 @@ impl Engine {
         let queues = Queues::new(Arc::clone(&pools), options.searches_waiting_max);
         let background =
             opening::start_background(&options, threads, &pools, (&queues.searches, &identity))?;
-        let resources = Arc::new(Resources::new(&options, &background));
+        let far = FarPool::start(background.tiers(), threads, options.searches_waiting_max);
+        let far = far.inspect_err(|_| background.stop())?;
+        let resources = Arc::new(Resources::new(&options, &background, far));
         let (stored, (node, peers)) = StoredCatalogue::read(disk, directory.join(GROUPS_DIRECTORY))
             .and_then(|stored| {
                 start_node(&options, threads, identity, &stored).map(|it| (stored, it))
@@ -102,7 +105,7 @@ impl Engine {
             times: Arc::clone(&cluster.times),
             long_past: LongPast::new(Arc::clone(&clock)),
         });
-        let ticker = replay(&node, &catalogue)
+        let ticker = replay(&node, &catalogue, (&background, threads))
             .and_then(|()| start_ticker(Arc::clone(&upkeep), &options, threads))
             .inspect_err(|_| stop(&catalogue, &node, &background))?;
         let keeper = options.cluster.as_ref().map(|_| Keeper::start(&cluster, threads)).transpose();
@@ -256,6 +259,7 @@ impl Inner {
         }
         self.cluster.cancel_store_jobs();
         stop(&self.catalogue, &self.node, &self.background);
+        self.resources.far.stop();
         self.background.tiers().close();
     }
 }
@@ -269,7 +273,7 @@ impl Drop for Inner {
 /// Stops everything that writes, even if the engine failed to open. Nothing may touch the directory
 /// once another engine opens it.
 fn stop(catalogue: &Catalogue, node: &Node<Group>, background: &Background) {
-    for shard in catalogue.shards() {
+    for shard in catalogue.shards().into_iter().chain(catalogue.late_shards()) {
         shard.stop();
     }
     node.stop();

@@ -101,7 +101,8 @@ pub use vicinal_filter::RowFilter;
 pub use vicinal_index::{DeviceState, Work};
 pub use vicinal_machine::Measured;
 pub use vicinal_planner::{
-    Candidate, Cost, Grounds, IndexForecast, Prediction, QueryMix, Recall, SearchPlan, Way,
+    Candidate, Cost, FarForecast, Grounds, IndexForecast, Prediction, QueryMix, Recall, SearchPlan,
+    Way,
 };
 pub use vicinal_segment::columns::IdRef;
 pub use vicinal_segment::{AnswerMemory, MemoryOptions, Pressure};

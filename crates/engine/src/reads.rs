@@ -9,12 +9,15 @@ use crate::catalogue::LiveCollection;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
 use crate::request::Done;
+use crate::resources::far_pool::FarTicket;
 use crate::resources::queues::{EVALUATE_NANOS_MAX, Pool, Ticket};
 use crate::resources::quotas::QuotaBook;
 use std::sync::Arc;
 use vicinal_filter::RowFilter;
+use vicinal_segment::{Brought, Source, Wanted, bring};
 use vicinal_segment::{CompiledFilter, Passing, SealedView, SegmentView, View};
-use vicinal_types::{Cancel, Result, Stopwatch};
+use vicinal_tier::{Caching, Fetcher};
+use vicinal_types::{Bitmap, Cancel, Result, Stopwatch};
 
 /// A collection as a read finds it.
 pub(crate) struct Reading {
@@ -24,6 +27,8 @@ pub(crate) struct Reading {
     filter: Option<CompiledFilter>,
     pub(crate) quotas: Arc<QuotaBook>,
     stopwatch: Option<Arc<Stopwatch>>,
+    /// Reads far values, in a read that returns columns.
+    pub(crate) fetcher: Option<Arc<Fetcher>>,
 }
 
 impl Reading {
@@ -35,6 +40,7 @@ impl Reading {
             filter: None,
             quotas: Arc::clone(&self.quotas),
             stopwatch: None,
+            fetcher: None,
         }
     }
 
@@ -58,8 +64,32 @@ impl Reading {
         self.filter.as_ref().map_or_else(all, |filter| filter.count(&self.view, cancel))
     }
 
-    /// The rows of a segment that are to be read.
+    /// Brings the wanted far values of the first of some rows, as far as `bytes_max` allows. None if
+    /// all segments are near.
+    pub(crate) fn bring(
+        &self,
+        sources: &[Source<'_>],
+        wanted: &Wanted<'_>,
+        (bytes_max, caching): (usize, Caching),
+    ) -> Result<Option<Brought>> {
+        let bring =
+            |fetcher| bring(sources, &|column| wanted.has(column), bytes_max, (fetcher, caching));
+        self.fetcher.as_deref().map(bring).transpose()
+    }
+
+    /// The rows of a segment that are to be read. One that could not be read has none.
     pub(crate) fn passing(&self, segment: &SegmentView, cancel: &Cancel) -> Result<Passing> {
+        if self
+            .fetcher
+            .as_ref()
+            .zip(segment.far())
+            .is_some_and(|(of, far)| of.loss(&far.pack).is_some())
+        {
+            return Ok(Passing {
+                rows: Some(Arc::new(Bitmap::new(segment.row_count() as usize))),
+                ..Passing::default()
+            });
+        }
         match &self.filter {
             None => Ok(Passing::live(segment)),
             Some(filter) => filter.passing(segment, cancel),
@@ -79,11 +109,42 @@ impl CollectionHandle {
         quotas.admit_cpu(&live.info)?;
         let filter = self.compile(&live, filter)?;
         let view = live.shards.view(partial_ok)?;
-        Ok(Reading { live, view, filter, quotas, stopwatch: self.terms.stopwatch.clone() })
+        Ok(Reading {
+            live,
+            view,
+            filter,
+            quotas,
+            fetcher: None,
+            stopwatch: self.terms.stopwatch.clone(),
+        })
     }
 }
 
 impl Engine {
+    /// Like [`read`](Self::read), for work that returns columns. If these may be far, it runs on the
+    /// far pool, and perhaps more than once.
+    pub(crate) fn read_columns<T: 'static>(
+        &self,
+        mut reading: Reading,
+        (nanos, partial_ok): (u64, bool),
+        cancel: Cancel,
+        done: Done<T>,
+        work: impl Fn(&Reading, &Cancel) -> Result<T> + Send + 'static,
+    ) {
+        if !reading.view.has_far() {
+            return self.read(reading, nanos, cancel, done, work);
+        }
+        let ticket = self.resources().far_ticket(&reading.live, &cancel, partial_ok);
+        self.resources().far.run(
+            FarTicket { begins_here: false, ..ticket },
+            done,
+            move |fetcher| {
+                reading.fetcher = Some(Arc::clone(fetcher));
+                reading.quotas.charged(&reading.live.info, 1, || work(&reading, &cancel))
+            },
+        );
+    }
+
     /// Runs work that is estimated at `nanos`, not counting the filter. If both are cheap, it runs
     /// on this thread. Otherwise it runs on the read pool when its database has its turn.
     pub(crate) fn read<T: 'static>(

@@ -180,6 +180,8 @@ pub struct Page {
     pub rows: RowBatch,
     /// The cursor of the next page. `None` after the last page.
     pub next: Option<Vec<u8>>,
+    /// The far segments that a partial answer has left out, one line each.
+    pub missing: Vec<String>,
     /// The memory reserved for this answer. Keep it until the answer is sent.
     pub memory: AnswerMemory,
 }

@@ -1,5 +1,6 @@
 //! The threads, caches and limits that all searches and reads of a node share.
 
+pub(crate) mod far_pool;
 pub(crate) mod profile;
 pub(crate) mod queues;
 pub(crate) mod quotas;
@@ -9,6 +10,7 @@ use crate::options::EngineOptions;
 use crate::resources::profile::Profiler;
 use crate::resources::queues::inline_nanos_max;
 use crate::resources::quotas::QuotaBook;
+use far_pool::{FarPool, FarTicket};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use vicinal_exec::Pools;
@@ -17,14 +19,17 @@ use vicinal_segment::{
     AnswerMemory, AnswerRoom, Answers, CompiledFilter, FilterCache, FilterKey, GroupTexts,
     Scratches,
 };
+use vicinal_segment::{Brought, Source, Wanted, bring};
 use vicinal_shard::Background;
 use vicinal_shard::command::living;
-use vicinal_types::{Clock, Error, Result};
+use vicinal_tier::{Caching, Fetcher};
+use vicinal_types::{Cancel, Clock, Error, Result};
 
 /// A request holds this for as long as it runs.
 #[derive(Clone)]
 pub(crate) struct Resources {
     pub(crate) pools: Arc<Pools>,
+    pub(crate) far: Arc<FarPool>,
     pub(crate) scratches: Arc<Scratches>,
     pub(crate) quotas: Arc<QuotaBook>,
     pub(crate) profiler: Arc<Profiler>,
@@ -37,16 +42,17 @@ pub(crate) struct Resources {
     pub(crate) together_max: usize,
     /// Whether the next request of a caller may go to another node.
     pub(crate) has_peer_port: bool,
-    answer_bytes_max: usize,
+    pub(crate) answer_bytes_max: usize,
 }
 
 impl Resources {
-    pub(crate) fn new(options: &EngineOptions, background: &Background) -> Self {
+    pub(crate) fn new(options: &EngineOptions, background: &Background, far: Arc<FarPool>) -> Self {
         let (pools, clock) = (Arc::clone(background.pools()), Arc::clone(&options.clock));
         let quotas = QuotaBook::new(&options.quotas, pools.search_threads(), Arc::clone(&clock));
         Self {
             scratches: Scratches::new(options.scratch, &pools),
             pools,
+            far,
             quotas: Arc::new(quotas),
             profiler: Profiler::new(options.machine),
             filter_cache: Arc::new(FilterCache::new(options.filter_cache_bytes)),
@@ -63,6 +69,37 @@ impl Resources {
     pub(crate) fn room(&self) -> AnswerRoom {
         let memory = AnswerMemory::new(Arc::clone(&self.answers));
         AnswerRoom::new(self.answer_bytes_max, memory)
+    }
+
+    /// The ticket of a request that may need far values. The calling thread tries L1 first.
+    pub(crate) fn far_ticket(
+        &self,
+        live: &LiveCollection,
+        cancel: &Cancel,
+        partial_ok: bool,
+    ) -> FarTicket {
+        let tenant = self.quotas.tenant(&live.info).to_string();
+        FarTicket { tenant, cancel: cancel.clone(), partial_ok, begins_here: true }
+    }
+
+    /// Brings the wanted far values of all rows of an answer.
+    ///
+    /// # Errors
+    /// `Exhausted` if they do not fit into one message. Those of the store.
+    pub(crate) fn bring_all(
+        &self,
+        sources: &[Source<'_>],
+        wanted: &Wanted<'_>,
+        fetcher: &Fetcher,
+    ) -> Result<Brought> {
+        let max = self.answer_bytes_max;
+        let brought = bring(sources, &|column| wanted.has(column), max, (fetcher, Caching::Both))?;
+        if brought.len() < sources.len() {
+            return Err(Error::exhausted(format!(
+                "the answer has more than the {max} bytes of one message; ask for fewer rows or columns"
+            )));
+        }
+        Ok(brought)
     }
 
     /// A budget of `max` bytes for the strings of one search's or aggregation's groups.

@@ -2,12 +2,13 @@
 //!
 //! A search passes `request`, `dispatch`, `plan`, `run` and `answer`, in this order. A long search is
 //! cut into `units`, which threads and GPUs do in a `shared_run`. The search of one segment is
-//! [`Question::search`].
+//! [`Question::search`]. A view with far segments takes the way of `far`.
 
 mod answer;
 mod dispatch;
 mod every_row;
 mod explain;
+mod far;
 mod feedback;
 mod gpu;
 mod groups;
@@ -60,6 +61,8 @@ pub(crate) struct Request {
     /// The query vectors in stored form, one after another.
     queries: Bytes,
     room: AnswerRoom,
+    /// Reads far values, once the search runs. None if all segments are near.
+    fetcher: Option<Arc<vicinal_tier::Fetcher>>,
     pub(crate) stopwatch: Option<Arc<Stopwatch>>,
 }
 
@@ -106,6 +109,7 @@ impl Request {
             question,
             queries,
             room: self.room.another(),
+            fetcher: self.fetcher.clone(),
             stopwatch: self.stopwatch.clone(),
         }
     }

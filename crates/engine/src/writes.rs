@@ -237,11 +237,13 @@ impl Engine {
         done: impl FnOnce(Result<WriteOutcome>) + Send + 'static,
     ) {
         let Some(collection) = forwarded else {
-            return self.node().propose(
-                group,
-                command,
-                Box::new(|outcome| done(outcome_of(outcome))),
-            );
+            let (node, proposed) = (self.node().clone(), command.clone());
+            return self.catalogue().before_proposing(group, &command, move |ready| match ready {
+                Ok(()) => {
+                    node.propose(group, proposed, Box::new(|outcome| done(outcome_of(outcome))))
+                }
+                Err(error) => done(Err(error)),
+            });
         };
         let reply = |applied: Result<Applied>| {
             done(applied.and_then(|applied| match applied {

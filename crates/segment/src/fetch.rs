@@ -15,8 +15,8 @@ use arrow_array::ArrayRef;
 use std::cmp::Ordering;
 use std::sync::OnceLock;
 use vicinal_types::{
-    Bitmap, Column, ColumnType, ElementType, Error, IdType, Ids, Metric, Result, RowBatch,
-    ScalarType, Schema, VectorInput, VectorType,
+    Bitmap, Column, ColumnId, ColumnType, ElementType, Error, IdType, Ids, Metric, Result,
+    RowBatch, ScalarType, Schema, VectorInput, VectorType,
 };
 
 /// The columns that an answer holds.
@@ -70,6 +70,11 @@ impl<'a> Wanted<'a> {
         Self { columns: schema.columns().iter().collect(), defaults, is_export: true }
     }
 
+    /// Whether the answer has a column.
+    pub fn has(&self, column: ColumnId) -> bool {
+        self.columns.iter().any(|wanted| wanted.id == column)
+    }
+
     /// The type in which the elements of a vector column come.
     fn element(&self, kind: VectorType) -> ElementType {
         if self.is_export && kind.metric() == Metric::Cosine {
@@ -103,6 +108,9 @@ pub fn by_distance(view: &View) -> impl Fn(&Candidate, &Candidate) -> Ordering {
 }
 
 /// Ids and wanted columns of rows, in the order given.
+///
+/// # Panics
+/// If a wanted value is far. It must be [brought](crate::bring) first.
 pub fn fetch<'a>(
     schema: &Schema,
     wanted: &Wanted<'_>,
@@ -120,6 +128,7 @@ pub fn fetch<'a>(
     let sources: Vec<Source<'_>> = sources.collect();
     let (blocks, places) = by_block(&sources);
     for column in &wanted.columns {
+        assert!(!blocks.iter().any(|rows| rows.is_far(column.id)), "a far value is no null");
         match column.kind {
             ColumnType::Vector(kind) => {
                 let (vectors, nulls) = fetch_vectors(wanted, column, kind, &sources);

@@ -374,7 +374,7 @@ impl CompiledFilter {
 
 /// A vector column as a filter reads it: null for each block without vectors.
 fn presence<'a>(column: ColumnId, blocks: impl Iterator<Item = &'a Rows>) -> ArrayRef {
-    Arc::new(blocks.map(|rows| rows.vectors(column).map(|_| true)).collect::<BooleanArray>())
+    Arc::new(blocks.map(|rows| rows.has_vectors(column).then_some(true)).collect::<BooleanArray>())
 }
 
 /// Whether an index finds the rows of a test without looking at many values.

@@ -1,7 +1,8 @@
 //! Segments: rows in memory or in a file, and how they are filtered, searched and read.
 //!
 //! A segment grows in memory ([`MemorySegment`]), is frozen, and is then sealed into a file
-//! ([`SegmentFile`]). A [`View`] holds all segments of a shard at one moment.
+//! ([`SegmentFile`]). A [`View`] holds all segments of a shard at one moment. A merge may move
+//! the vectors of a segment to the store ([`FarColumns`]).
 //!
 //! This crate knows no log, no shard and no node. It starts no work of its own.
 //!
@@ -12,10 +13,12 @@
 mod attachments;
 mod budget;
 pub mod columns;
+mod far;
 mod fetch;
 mod filters;
 mod index_copies;
 mod memory;
+mod pack;
 mod recalls;
 mod rows;
 mod scratches;
@@ -29,6 +32,7 @@ pub use attachments::Attachments;
 pub use budget::{
     AnswerMemory, Answers, GroupTexts, MemoryBudget, MemoryOptions, MemorySource, Pressure, delay,
 };
+pub use far::{Brought, Packed, bring, download, pack_bytes, upload};
 pub use fetch::{
     AnswerRoom, Size, Source, Stage, Wanted, ask_disk, by_block, by_distance, fetch, fetch_scalars,
     id_of, source,
@@ -36,13 +40,16 @@ pub use fetch::{
 pub use filters::{CompiledFilter, FilterCache, FilterKey, Known, Passing};
 pub use index_copies::{HotIndex, HotMemory};
 pub use memory::{Chunk, GrowingGraph, MemorySegment, MemoryView, PlacedChunk, Retained};
+pub use pack::format::head_digest;
+pub use pack::{FarColumns, goes_far};
 pub use recalls::{AskedCurve, Recalls};
 pub use rows::{Codes, ColumnSizes, Rows, Run, Stretch, VectorPart, Versions};
 pub use scratches::{Buffers, Candidate, Portion, Scratches, Worker};
 pub use sealed::{
-    BuiltIndex, Claim, ColumnChoice, Dropped, FilterHistory, IndexRef, PartialIndex, ScalarIndexes,
-    SealedView, SegmentFile, SegmentPart, StoredIndex, Worth, dropped, write_segment,
+    BuiltIndex, Claim, ColumnChoice, Downloaded, Dropped, FilterHistory, IndexRef, PartialIndex,
+    ScalarIndexes, SealedView, SegmentFile, SegmentPart, StoredIndex, Worth, Written, dropped,
+    write_segment,
 };
-pub use search::{Question, SegmentPlan, Shortfall, Target};
+pub use search::{FarSearch, Question, SegmentPlan, Shortfall, Target};
 pub use tombstones::{Tombstone, read_tombstones, write_tombstones};
 pub use view::{SegmentView, View, WAY_OUT};

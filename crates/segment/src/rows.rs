@@ -7,6 +7,7 @@ pub use codes::{Codes, Stretch};
 pub use sizes::ColumnSizes;
 
 use crate::columns;
+use crate::pack::FarColumns;
 use arrow_array::{Array, ArrayRef};
 use std::borrow::Cow;
 use std::ops::Range;
@@ -27,6 +28,8 @@ pub struct Rows {
     /// and every row has its default or null. A column dropped since is still here, for replayed
     /// deletes by filter.
     pub scalars: Vec<(ColumnId, ArrayRef)>,
+    /// The columns whose values are in the store. They are missing from the two lists above.
+    pub far: Option<Arc<FarColumns>>,
 }
 
 /// The vectors of one column.
@@ -68,8 +71,8 @@ impl Rows {
         self.len() == 0
     }
 
-    /// The vectors of a column. There are none if it is null in all these rows, or was dropped
-    /// before they were written.
+    /// The vectors of a column. There are none if it is null in all these rows, was dropped
+    /// before they were written, or [is far](Self::is_far).
     #[inline]
     pub fn vectors(&self, column: ColumnId) -> Option<&VectorPart> {
         self.vectors.iter().find(|(id, _)| *id == column).map(|(_, part)| part)
@@ -82,6 +85,25 @@ impl Rows {
         self.scalars.iter().find(|(id, _)| *id == column).map(|(_, array)| array)
     }
 
+    /// Whether the rows have vectors in a column, near or far.
+    #[inline]
+    pub fn has_vectors(&self, column: ColumnId) -> bool {
+        self.vectors(column).is_some() || self.is_far(column)
+    }
+
+    /// Whether the values of a column are in the store.
+    #[inline]
+    pub fn is_far(&self, column: ColumnId) -> bool {
+        self.far.as_ref().is_some_and(|far| far.has(column))
+    }
+
+    /// The columns whose values are in the store.
+    pub fn far_columns(&self) -> impl Iterator<Item = ColumnId> {
+        self.far.iter().flat_map(|far| {
+            far.vectors.iter().map(|of| of.column).chain(far.scalars.iter().map(|of| of.column))
+        })
+    }
+
     /// Whether both have the same columns, in the same order.
     pub(crate) fn has_columns_of(&self, other: &Self) -> bool {
         let vectors = |rows: &Self| rows.vectors.iter().map(|(id, _)| *id).collect::<Vec<_>>();
@@ -91,9 +113,7 @@ impl Rows {
 
     /// Whether both lack the same nullable vector columns. Only then may they share a segment.
     pub fn has_vectors_of(&self, other: &Self, schema: &Schema) -> bool {
-        schema
-            .nullable_vectors()
-            .all(|id| self.vectors(id).is_some() == other.vectors(id).is_some())
+        schema.nullable_vectors().all(|id| self.has_vectors(id) == other.has_vectors(id))
     }
 
     /// Bytes that the columns take.
@@ -107,17 +127,24 @@ impl Rows {
     }
 
     /// Some of the rows, in the order given.
+    ///
+    /// # Panics
+    /// If they have far columns.
     pub fn take(&self, rows: &[u32]) -> Self {
-        let vectors = self.vectors.iter().map(|(column, part)| (*column, part.take(rows)));
+        assert!(self.far.is_none(), "far values are brought, not taken");
+        self.take_near(rows, &|_| true)
+    }
+
+    /// Some of the rows, with the wanted ones of the near columns.
+    pub(crate) fn take_near(&self, rows: &[u32], is_wanted: &dyn Fn(ColumnId) -> bool) -> Self {
+        let vectors = self.vectors.iter().filter(|(column, _)| is_wanted(*column));
+        let scalars = self.scalars.iter().filter(|(column, _)| is_wanted(*column));
         Self {
             ids: columns::take(&self.ids, rows),
             versions: self.versions.take(rows),
-            vectors: vectors.collect(),
-            scalars: self
-                .scalars
-                .iter()
-                .map(|(column, array)| (*column, columns::take(array, rows)))
-                .collect(),
+            vectors: vectors.map(|(column, part)| (*column, part.take(rows))).collect(),
+            scalars: scalars.map(|(column, array)| (*column, columns::take(array, rows))).collect(),
+            far: None,
         }
     }
 
@@ -139,6 +166,7 @@ impl Rows {
             vectors: vectors.collect(),
             scalars: scalars.collect(),
             ids: columns::concat(&ids),
+            far: None,
         }
     }
 }

@@ -3,18 +3,21 @@
 
 mod format;
 mod index;
+mod part;
 mod residence;
 mod scalar_indexes;
 mod stored_index;
 
-pub use format::{Dropped, SegmentPart, dropped, write_segment};
+pub use format::{Dropped, Written, dropped, write_segment};
 pub(crate) use index::LearnedCurves;
 pub use index::{BuiltIndex, Claim, FilterHistory, IndexRef, PartialIndex, Worth};
+pub use part::{Downloaded, SegmentPart};
 pub use scalar_indexes::ScalarIndexes;
 pub use stored_index::StoredIndex;
 
 use crate::columns::{self, IdRef, id_is};
 use crate::memory::Retained;
+use crate::pack::goes_far;
 use crate::rows::{ColumnSizes, Rows};
 use arrow_array::cast::AsArray;
 use arrow_array::types::Int64Type;
@@ -47,7 +50,7 @@ pub struct SegmentFile {
     id_range: Option<RangeInclusive<i64>>,
     /// The size of the file.
     pub file_bytes: u64,
-    /// Bytes of each column in the file.
+    /// Bytes of each column, in the file or in the pack.
     column_bytes: Vec<(ColumnId, u64)>,
     /// The sizes of the columns.
     pub sizes: ColumnSizes,
@@ -99,22 +102,23 @@ pub struct SealedView {
 }
 
 impl SegmentFile {
-    /// Maps a segment file and checks all of it.
+    /// Maps a segment file and checks all of it. `pack` is the name of a far segment's pack.
     ///
     /// # Errors
     /// `Corrupt` naming the file and what is wrong with it.
     pub fn open(
         disk: &dyn Disk,
-        path: &Path,
-        file: u64,
+        (path, file): (&Path, u64),
         (shard, id): (ShardId, SegmentId),
         schema: &Schema,
+        pack: Option<&str>,
     ) -> Result<Self> {
         let file = SectionFile::open(disk, path, file).map_err(Error::from)?;
-        let (rows, ids) = format::read_segment(&file, schema)?;
+        let (rows, ids) = format::read_segment(&file, schema, pack)?;
         let numbers = rows.ids.as_primitive_opt::<Int64Type>().map(|ids| ids.values());
         let id_range = numbers.and_then(|ids| Some(*ids.iter().min()?..=*ids.iter().max()?));
-        let (file_bytes, column_bytes) = (file.bytes_len(), format::column_bytes(&file));
+        let (file_bytes, mut column_bytes) = (file.bytes_len(), format::column_bytes(&file));
+        column_bytes.extend(rows.far.iter().flat_map(|far| &far.column_bytes));
         let (sizes, home) = (ColumnSizes::of(&rows), OnceLock::new());
         Ok(Self { shard, id, rows, ids, id_range, file_bytes, column_bytes, sizes, home })
     }
@@ -135,9 +139,17 @@ impl SegmentFile {
         dropped.map(|(_, bytes)| bytes).sum()
     }
 
-    /// Bytes of the largest scalar column.
+    /// Bytes of the values that are in the store, or would go there with the segment.
+    pub fn movable_bytes(&self, schema: &Schema) -> u64 {
+        let is_movable =
+            |id: ColumnId| schema.columns().iter().any(|of| of.id == id && goes_far(of));
+        self.column_bytes.iter().filter(|(id, _)| is_movable(*id)).map(|(_, bytes)| bytes).sum()
+    }
+
+    /// Bytes of the largest scalar column that may have an index.
     pub fn largest_scalar_bytes(&self, schema: &Schema) -> u64 {
-        let is_scalar = |id: ColumnId| schema.scalars().any(|(column, ..)| column.id == id);
+        let is_scalar =
+            |id: ColumnId| schema.scalars().any(|(column, ..)| column.id == id && !column.is_far);
         let scalars = self.column_bytes.iter().filter(|(id, _)| is_scalar(*id));
         scalars.map(|(_, bytes)| *bytes).max().unwrap_or(0)
     }
@@ -204,10 +216,15 @@ impl SealedView {
         self.file.file_bytes + vectors + self.scalar_indexes.file_bytes
     }
 
+    /// Bytes of its pack in the store. 0 if it is near.
+    pub fn far_bytes(&self) -> u64 {
+        self.file.rows.far.as_ref().map_or(0, |far| far.pack.bytes())
+    }
+
     /// The size of a file with the live rows and the given deleted rows, without section padding.
     /// Strings and arrays count with their actual lengths, because the remaining ones may be the
-    /// long ones.
-    pub fn merged_bytes(&self, deleted: &[u32], schema: &Schema) -> u64 {
+    /// long ones. `is_far` says whether the new segment is.
+    pub fn merged_bytes(&self, deleted: &[u32], schema: &Schema, is_far: bool) -> u64 {
         let rows = &self.file.rows;
         let count = self.live_count() + deleted.len() as u64;
         let of_array = |array: &ArrayRef| match (&self.live, array.data_type().primitive_width()) {
@@ -218,10 +235,21 @@ impl SealedView {
                 copied.map(|row| columns::value_bytes(array, row as usize) as u64).sum()
             }
         };
-        let vectors = rows.vectors.iter().map(|(_, part)| {
+        let stays = |id: ColumnId| {
+            !is_far || schema.columns().iter().any(|of| of.id == id && !goes_far(of))
+        };
+        let vectors = rows.vectors.iter().filter(|(id, _)| stays(*id)).map(|(_, part)| {
             count * (part.vectors.vector_type().row_bytes() + size_of::<f32>()) as u64
         });
-        let declared = schema.scalars().map(|(column, scalar, _)| match rows.scalars(column.id) {
+        // A head has two words a row for each column, and far values may all belong to the live rows.
+        let far = match &rows.far {
+            _ if is_far => count * 8 * schema.vectors().count() as u64,
+            Some(far) => far.value_bytes(),
+            None => 0,
+        };
+        let declared =
+            schema.scalars().filter(|(column, ..)| stays(column.id) && !rows.is_far(column.id));
+        let declared = declared.map(|(column, scalar, _)| match rows.scalars(column.id) {
             Some(array) => of_array(array),
             None => {
                 let default = columns::constant(scalar, column.default.as_ref(), 1);
@@ -229,7 +257,7 @@ impl SealedView {
             }
         });
         let columns = vectors.chain(declared).sum::<u64>();
-        columns + of_array(&rows.ids) + count * format::ROW_BYTES
+        far + columns + of_array(&rows.ids) + count * format::ROW_BYTES
     }
 
     /// Deletes a live row.
@@ -280,6 +308,10 @@ impl SealedView {
 
     /// The name of a vector column's index, with a note if it is an interim one.
     pub fn index_name(&self, column: ColumnId) -> String {
+        if let Some(far) = self.file.rows.far.as_ref().and_then(|far| far.vectors(column)) {
+            let lists = far.lists.as_ref().map(|lists| format!(", lists {}", lists.list_count()));
+            return format!("FAR{}", lists.unwrap_or_default());
+        }
         if self.file.rows.vectors(column).is_none() {
             return "none".to_owned();
         }

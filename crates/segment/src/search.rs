@@ -1,15 +1,17 @@
-//! Searching one segment. [`Question::search`] is the only way in.
+//! Searching segments. [`Question::search`] takes one that is near, and [`FarSearch`] all far ones.
 //!
 //! `ways` describes a segment to the planner. The plan then leads to an index (`indexes`) or to a
 //! scan (`scans`). Several queries can share one pass over the rows (`batches`).
 
 mod batches;
+mod far;
 mod indexes;
 mod memory;
 mod scans;
 mod shortfall;
 mod ways;
 
+pub use far::FarSearch;
 pub use shortfall::Shortfall;
 
 use crate::filters::{CompiledFilter, Passing};

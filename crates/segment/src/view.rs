@@ -2,6 +2,7 @@
 
 use crate::columns::id_ref;
 use crate::memory::MemoryView;
+use crate::pack::FarColumns;
 use crate::rows::Rows;
 use crate::sealed::SealedView;
 use std::cmp::Ordering;
@@ -62,6 +63,12 @@ impl View {
         self.segments.iter().filter(is_sealed).count()
     }
 
+    /// Whether the values of some segment are in the store.
+    #[inline]
+    pub fn has_far(&self) -> bool {
+        self.segments.iter().any(|segment| segment.far().is_some())
+    }
+
     /// Why some rows are missing, if some are.
     pub fn damage(&self) -> Option<String> {
         (!self.damaged.is_empty()).then(|| self.damaged.join("; "))
@@ -81,7 +88,16 @@ impl SegmentView {
     pub fn has_vectors(&self, column: ColumnId) -> bool {
         match self {
             Self::Memory(memory) => memory.has_vectors(column),
-            Self::Sealed(sealed) => sealed.file.rows.vectors(column).is_some(),
+            Self::Sealed(sealed) => sealed.file.rows.has_vectors(column),
+        }
+    }
+
+    /// Its columns in the store, if it is far.
+    #[inline]
+    pub fn far(&self) -> Option<&FarColumns> {
+        match self {
+            Self::Memory(_) => None,
+            Self::Sealed(sealed) => sealed.file.rows.far.as_deref(),
         }
     }
 
@@ -98,6 +114,14 @@ impl SegmentView {
         match self {
             Self::Memory(memory) => memory.id,
             Self::Sealed(sealed) => sealed.file.id,
+        }
+    }
+
+    /// Its rows, deleted ones included.
+    pub fn row_count(&self) -> u32 {
+        match self {
+            Self::Memory(memory) => memory.row_count,
+            Self::Sealed(sealed) => sealed.file.rows.len(),
         }
     }
 

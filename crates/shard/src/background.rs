@@ -22,7 +22,7 @@ const MEMORY_PART: u64 = 4;
 const SIDE_BUILDS: usize = 3;
 
 /// Jobs that wait for the store at once. A warm-up and a sweep leave the rest to updates.
-const STORE_THREADS: usize = 6;
+const STORE_THREADS: usize = 16;
 
 /// The kinds of background jobs. Each has workers of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -139,6 +139,8 @@ pub struct Background {
     tiers: Arc<Tiers>,
     /// Takes the place of every pause, if a simulation has set it.
     on_pause: OnceLock<Box<dyn Fn() + Send + Sync>>,
+    /// Called when the far values of an update have come.
+    on_fetched: OnceLock<Box<dyn Fn() + Send + Sync>>,
     work: Arc<WorkBudget>,
     meter: Arc<BuildMeter>,
     pools: Arc<Pools>,
@@ -184,6 +186,7 @@ impl Background {
             )?,
             tiers: options.tiers,
             on_pause: OnceLock::new(),
+            on_fetched: OnceLock::new(),
             work: WorkBudget::new(Arc::clone(&budget), options.disk_room),
             meter: BuildMeter::new(options.threads),
             pools,
@@ -225,6 +228,18 @@ impl Background {
     /// If it was called before.
     pub fn on_pause(&self, take_steps: Box<dyn Fn() + Send + Sync>) {
         assert!(self.on_pause.set(take_steps).is_ok(), "one simulation steps a node");
+    }
+
+    /// Has `resume` called whenever the far values of a waiting update have come.
+    ///
+    /// # Panics
+    /// If it was called before.
+    pub fn on_fetched(&self, resume: Box<dyn Fn() + Send + Sync>) {
+        assert!(self.on_fetched.set(resume).is_ok(), "one node applies the commands");
+    }
+
+    pub(crate) fn note_fetched(&self) {
+        self.on_fetched.get().inspect(|resume| resume());
     }
 
     /// The devices that builds may ask, if there are any.

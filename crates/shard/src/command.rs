@@ -121,10 +121,10 @@ pub fn encode_text(header: &Header, level: u32, text: String) -> Bytes {
     format::encode(&Envelope { level, ..header.envelope(Kind::Catalogue, 0) }, &[part])
 }
 
-/// Encodes a fence or a layout.
-pub(crate) fn encode_own(header: &Header, kind: Kind, text: String) -> Bytes {
+/// Encodes a fence or a layout that needs the given feature level.
+pub(crate) fn encode_own(header: &Header, (kind, level): (Kind, u32), text: String) -> Bytes {
     let part = Part { kind: PartKind::Text, column: ColumnId(0), bytes: text.into() };
-    format::encode(&header.envelope(kind, 0), &[part])
+    format::encode(&Envelope { level, ..header.envelope(kind, 0) }, &[part])
 }
 
 fn part(kind: PartKind, column: ColumnId, array: &ArrayRef) -> Part {
@@ -184,6 +184,7 @@ pub(crate) fn decode_rows(
         versions: Versions::of_command(index, envelope.rows),
         vectors: vectors.collect::<Result<_, _>>()?,
         scalars: scalars.collect::<Result<_, _>>()?,
+        far: None,
     })
 }
 

@@ -159,6 +159,8 @@ pub struct Shard {
     comparing: layout::Comparing,
     /// The deletion counter, shared with the state.
     deletions: Deletions,
+    /// The far values that an update waits for.
+    fetching: write::Fetching,
     /// The last command that is applied, or is being applied.
     applied_index: AtomicU64,
     /// Whether the manifest or a command since has had a long text.
@@ -193,7 +195,7 @@ impl Shard {
     }
 
     /// Its merges.
-    pub fn merges(&self) -> &Merges {
+    pub fn merges(&self) -> &Arc<Merges> {
         &self.merges
     }
 
@@ -271,7 +273,7 @@ impl Shard {
     ///
     /// # Errors
     /// `Corrupt` when a segment is damaged, `Exhausted` when segments wait for
-    /// their files.
+    /// their files, `Unavailable` when an update waits for a store that fails.
     pub fn check_writable(&self) -> Result<()> {
         let view = self.base.view.load();
         if let Some(reason) = view.damage() {
@@ -279,6 +281,7 @@ impl Shard {
                 "writes are refused while a segment is damaged, since its ids are unknown: {reason}; {WAY_OUT}"
             )));
         }
+        self.fetching.check(self.group)?;
         let frozen = view.frozen_count();
         if frozen < FROZEN_SEGMENTS_MAX {
             return Ok(());
@@ -345,6 +348,11 @@ impl Shard {
             self.freeze();
             self.request_flush();
         }
+    }
+
+    /// Queues the merges that move segments to their tier, once they are due.
+    pub fn request_packs(&self) {
+        self.merges.request_moves();
     }
 
     /// Lets the graphs over the growing segment follow its rows. After a burst of rows it seals the

@@ -69,6 +69,11 @@ struct State {
 /// Takes the position of a piece among those asked for, and its content.
 type Take<'a> = dyn FnMut(usize, &Bytes) -> Result<()> + 'a;
 
+impl Caching {
+    /// A read of more bytes is a long one.
+    pub const LONG_BYTES: u64 = 16 << 20;
+}
+
 impl Piece<'_> {
     fn key(&self) -> PieceKey {
         self.pack.key(self.number)
@@ -92,9 +97,9 @@ impl Fetcher {
         Self { tiers, reach: Reach::Store, cancel, is_counted: false, state }
     }
 
-    /// The levels that it reads.
-    pub fn tiers(&self) -> &Arc<Tiers> {
-        &self.tiers
+    /// The farthest level that it waits for.
+    pub fn reach(&self) -> Reach {
+        self.reach
     }
 
     /// Calls `take` once for each piece, in any order. All that miss share their trips to the

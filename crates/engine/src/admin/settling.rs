@@ -62,6 +62,7 @@ impl CollectionHandle {
             shard.freeze();
             shard.files().forget_flush_failure();
             shard.indexes().forget_choices_failure();
+            shard.merges().forget_move_failure();
             if shard.has_frozen() {
                 shard.request_flush();
             }
@@ -93,6 +94,7 @@ impl CollectionHandle {
             } else {
                 shard.files().check_manifest()?; // builds that it cannot name never end
                 shard.indexes().check_choices()?;
+                shard.merges().hurry_moves()?;
                 shard.indexes().request_builds();
             }
             cancel.check()?;

@@ -2,6 +2,7 @@
 
 use super::Catalogue;
 use super::state::CatalogueOutcome;
+use bytes::Bytes;
 use std::sync::{Arc, Weak};
 use vicinal_cluster::{Committed, Node, Seed, Staging, StateMachine};
 use vicinal_shard::command::format;
@@ -41,6 +42,10 @@ impl StateMachine for Group {
                 shard.apply(commands).into_iter().map(Outcome::Shard).collect()
             }
         }
+    }
+
+    fn is_waiting(&self) -> bool {
+        matches!(self, Self::Shard(shard, _) if shard.is_waiting())
     }
 
     fn applied(&mut self, position: LogPosition) {
@@ -85,6 +90,23 @@ fn adopt_shard(
     *shard = shard.adopt(position, catalogue.shard_options(group).ok_or_else(gone)?)?;
     catalogue.replace_shard(group, Arc::clone(shard));
     Ok(())
+}
+
+impl Catalogue {
+    /// Calls `then` when a command may be proposed. For an update that is after the far values of its
+    /// rows were fetched, so that a store that fails refuses it instead of pausing the shard.
+    pub(crate) fn before_proposing(
+        &self,
+        group: GroupId,
+        command: &Bytes,
+        then: impl FnOnce(Result<()>) + Send + 'static,
+    ) {
+        let open = || self.shards.read().get(&group)?.opened.clone().ok();
+        match format::is_update(command).then(open).flatten() {
+            Some(shard) => shard.prefetch(command.clone(), Box::new(then)),
+            None => then(Ok(())),
+        }
+    }
 }
 
 /// Purges the log of a shard's group as far as the shard is durable.

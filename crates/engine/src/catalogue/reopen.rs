@@ -37,6 +37,16 @@ impl Catalogue {
             }
             stays
         });
+        self.late.lock().retain(|(hosted, shard)| {
+            let stays = failed.get(&shard.group).is_some_and(|it| is_same(it, hosted));
+            if stays {
+                reopening
+                    .applying
+                    .entry(shard.group)
+                    .or_insert((hosted.clone(), Arc::clone(shard)));
+            }
+            stays
+        });
         for (group, hosted) in failed {
             if let Some((_, shard)) = reopening.applying.get(&group) {
                 if self.node.wait_caught_up(group, Duration::ZERO).is_ok() {
@@ -54,6 +64,22 @@ impl Catalogue {
                 reopening.applying.insert(group, (hosted, shard));
             }
         }
+    }
+
+    /// Hides a shard whose replay waits for the store, until it has caught up.
+    pub(crate) fn open_later(&self, shard: &Arc<Shard>) {
+        let reason = "its log has an update whose far values have not come from the store yet";
+        tracing::warn!(group = %shard.group, "a shard opens later: {reason}");
+        if let Some(hosted) = self.shards.write().get_mut(&shard.group) {
+            hosted.opened = Err((vicinal_types::ErrorKind::Unavailable, reason.to_owned()));
+            self.late.lock().push((hosted.clone(), Arc::clone(shard)));
+        }
+        self.reconcile();
+    }
+
+    /// The shards that [`open_later`](Self::open_later) still hides.
+    pub(crate) fn late_shards(&self) -> Vec<Arc<Shard>> {
+        self.late.lock().iter().map(|(_, shard)| Arc::clone(shard)).collect()
     }
 
     /// The shards that could not be opened because of a temporary error.

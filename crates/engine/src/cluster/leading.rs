@@ -68,6 +68,14 @@ impl Cluster {
                 Verdict::Refused(failure)
             });
         }
+        let (this, proposed) = (Arc::clone(self), command.clone());
+        self.catalogue.before_proposing(group, &command, move |ready| match ready {
+            Ok(()) => this.propose(group, proposed, done),
+            Err(error) => done(Verdict::Refused(error.into())),
+        });
+    }
+
+    fn propose(&self, group: GroupId, command: Bytes, done: impl FnOnce(Verdict) + Send + 'static) {
         let node = self.node.clone();
         let reply = move |outcome| {
             done(match outcome {

@@ -5,7 +5,8 @@ use crate::handle::CollectionHandle;
 use crate::reads::Reading;
 use crate::request::{Collection, Count, Done};
 use std::sync::Arc;
-use vicinal_segment::{AnswerMemory, AnswerRoom, Passing, SegmentView, Wanted, fetch, source};
+use vicinal_segment::{AnswerMemory, AnswerRoom, FarColumns, Passing, Wanted, fetch, source};
+use vicinal_tier::Caching;
 use vicinal_types::{Cancel, Result, RowBatch, limits};
 
 /// Most gRPC libraries take messages of this size without being told.
@@ -26,7 +27,8 @@ pub struct Export {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ExportPlace {
     segment: usize,
-    row: u32,
+    /// The position in the order in which the segment's values are stored.
+    position: u32,
 }
 
 /// Some rows of an export.
@@ -93,7 +95,13 @@ impl Export {
         let room = self.engine.resources().room().unbounded();
         let pager = Pager { passing: Arc::clone(&self.passing), room, bytes_max };
         let read = move |reading: &Reading, _: &Cancel| pager.page(reading, from);
-        self.engine.read(self.reading.without_filter(), PAGE_NANOS, cancel, done, read);
+        self.engine.read_columns(
+            self.reading.without_filter(),
+            (PAGE_NANOS, false),
+            cancel,
+            done,
+            read,
+        );
     }
 }
 
@@ -108,37 +116,60 @@ impl Pager {
     fn page(&self, reading: &Reading, from: ExportPlace) -> Result<Option<ExportPage>> {
         let schema = &reading.live.info.spec.schema;
         let wanted = Wanted::exported(schema);
-        let (mut sources, mut bytes, mut next) = (Vec::new(), 0, from);
-        for place in self.places(reading, from).take(limits::FETCH_ROWS_MAX) {
-            let source = source(&reading.view, place.segment, place.row);
-            bytes += wanted.size(source).most();
-            if bytes > self.bytes_max && !sources.is_empty() {
-                break;
-            }
-            sources.push(source);
-            next = ExportPlace { row: place.row + 1, ..place };
+        // The sizes of far values are known only when they have come.
+        let far: Vec<_> = reading.view.segments.iter().map(|segment| segment.far()).collect();
+        let usual: Vec<_> =
+            far.iter().map(|far| far.map_or(0, FarColumns::usual_scalar_bytes)).collect();
+        let rows = self.places(reading, from).take(limits::FETCH_ROWS_MAX);
+        let rows = rows.map(|(place, row)| (place, source(&reading.view, place.segment, row)));
+        let rows = self
+            .fitting(rows, |(place, source)| wanted.size(*source).most() + usual[place.segment]);
+        let (places, mut sources): (Vec<_>, Vec<_>) = rows.into_iter().unzip();
+        let is_long =
+            far.iter().flatten().map(|far| far.pack.bytes()).sum::<u64>() > Caching::LONG_BYTES;
+        let caching = if is_long { Caching::Neither } else { Caching::Both };
+        let brought = reading.bring(&sources, &wanted, (self.bytes_max, caching))?;
+        if let Some(brought) = &brought {
+            sources = self.fitting(brought.sources(&sources).into_iter(), |source| {
+                wanted.size(*source).most()
+            });
         }
-        if sources.is_empty() {
+        let Some(last) = sources.len().checked_sub(1).map(|last| places[last]) else {
             return Ok(None);
-        }
+        };
+        let next = ExportPlace { position: last.position + 1, ..last };
         self.room.take(sources.iter().map(|source| wanted.size(*source)));
         let memory = self.room.check()?;
         Ok(Some(ExportPage { rows: fetch(schema, &wanted, sources.iter().copied()), next, memory }))
     }
 
+    /// The first rows that fit on a page, and at least one.
+    fn fitting<T>(&self, rows: impl Iterator<Item = T>, size: impl Fn(&T) -> usize) -> Vec<T> {
+        let mut bytes = 0;
+        let fits = |(at, row): &(usize, T)| {
+            bytes += size(row);
+            *at == 0 || bytes <= self.bytes_max
+        };
+        rows.enumerate().take_while(fits).map(|(_, row)| row).collect()
+    }
+
     /// The rows that are still to be exported.
-    fn places(&self, reading: &Reading, from: ExportPlace) -> impl Iterator<Item = ExportPlace> {
+    fn places(
+        &self,
+        reading: &Reading,
+        from: ExportPlace,
+    ) -> impl Iterator<Item = (ExportPlace, u32)> {
         let segments = (from.segment..self.passing.len()).filter(|at| self.passing[*at].count > 0);
         segments.flat_map(move |segment| {
-            let first = if segment == from.segment { from.row } else { 0 };
-            let end = match &reading.view.segments[segment] {
-                SegmentView::Memory(memory) => memory.row_count,
-                SegmentView::Sealed(sealed) => sealed.file.rows.len(),
+            let first = if segment == from.segment { from.position } else { 0 };
+            let (of, passing) =
+                (&reading.view.segments[segment], self.passing[segment].rows.as_deref());
+            let row = move |position: u32| {
+                of.far().map_or(position, |far| far.stored_order()[position as usize])
             };
-            let passing = self.passing[segment].rows.as_deref();
-            let rows =
-                (first..end).filter(move |row| passing.is_none_or(|rows| rows.contains(*row)));
-            rows.map(move |row| ExportPlace { segment, row })
+            let rows = (first..of.row_count())
+                .map(move |position| (ExportPlace { segment, position }, row(position)));
+            rows.filter(move |(_, row)| passing.is_none_or(|rows| rows.contains(*row)))
         })
     }
 }

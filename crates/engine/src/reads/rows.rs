@@ -8,10 +8,13 @@ use crate::paging::marks::{self, Mark, MergedPage, PageLimits};
 use crate::paging::top_n::TopN;
 use crate::reads::Reading;
 use crate::request::{Count, Done, Get, Page, Scroll};
+use crate::resources::far_pool::{lost_lines, without_lost};
 use order::Order;
+use vicinal_segment::Brought;
 use vicinal_segment::columns::{IdRef, id_ref};
 use vicinal_segment::{AnswerRoom, SegmentView, Source, Stage, Wanted, ask_disk, fetch, source};
 use vicinal_shard::validate;
+use vicinal_tier::{Caching, Fetcher, Reach};
 use vicinal_types::{Cancel, Error, Result, RowId, limits};
 
 /// Rows visited between two checks of the deadline.
@@ -38,7 +41,31 @@ impl CollectionHandle {
     /// # Errors
     /// `NotFound` if the collection was dropped, `Invalid` for ids or columns, `Corrupt` if part of
     /// the collection is damaged and partial answers are not allowed.
-    pub fn get(&self, Get { ids, columns, partial_ok }: &Get, cancel: &Cancel) -> Result<Page> {
+    pub fn get(&self, get: &Get, cancel: &Cancel) -> Result<Page> {
+        let fetcher = self.engine.resources().far.fetcher(Reach::Store, cancel, get.partial_ok);
+        without_lost(&fetcher, get.partial_ok, &mut |fetcher| self.get_with(get, fetcher, cancel))
+    }
+
+    /// Like [`get`](Self::get), but it waits for far values on the far pool. Without a miss it
+    /// finishes before this returns.
+    pub fn get_then(&self, get: Get, cancel: Cancel, done: Done<Page>) {
+        let ticket = match self.live_part() {
+            Ok(live) => self.engine.resources().far_ticket(&live, &cancel, get.partial_ok),
+            Err(error) => return done(Err(error)),
+        };
+        let this = self.clone();
+        self.engine
+            .resources()
+            .far
+            .run(ticket, done, move |fetcher| this.get_with(&get, fetcher, &cancel));
+    }
+
+    fn get_with(
+        &self,
+        Get { ids, columns, partial_ok }: &Get,
+        fetcher: &Fetcher,
+        cancel: &Cancel,
+    ) -> Result<Page> {
         let live = self.live_part()?;
         let schema = &live.info.spec.schema;
         validate::id_list(schema, ids, limits::FETCH_ROWS_MAX, "a get")?;
@@ -52,12 +79,25 @@ impl CollectionHandle {
             let living = (0..).zip(sources).filter(|(at, _)| passing.contains(*at));
             sources = living.map(|(_, source)| source).collect();
         }
+        let brought;
+        if view.has_far() {
+            sources.retain(|(rows, _)| {
+                rows.far.as_ref().is_none_or(|far| fetcher.loss(&far.pack).is_none())
+            });
+            brought = self.engine.resources().bring_all(&sources, &wanted, fetcher)?;
+            sources = brought.sources(&sources);
+        }
         ask_disk(&wanted, sources.iter().copied(), Stage::Places);
         let room = self.engine.resources().room();
         room.take(sources.iter().map(|source| wanted.size(*source)));
         let memory = room.check()?;
         ask_disk(&wanted, sources.iter().copied(), Stage::Contents);
-        Ok(Page { rows: fetch(schema, &wanted, sources.iter().copied()), next: None, memory })
+        Ok(Page {
+            rows: fetch(schema, &wanted, sources.iter().copied()),
+            next: None,
+            missing: lost_lines(&view, fetcher),
+            memory,
+        })
     }
 
     /// Counts the rows that pass a filter. A partial answer omits the rows of damaged segments,
@@ -89,9 +129,13 @@ impl CollectionHandle {
         let nanos = walk_nanos(&reading, &scroll);
         let bytes = self.page_bytes(scroll.bytes_max);
         let room = self.engine.resources().room().unbounded();
-        self.engine.read(reading, nanos, cancel, done, move |reading, cancel| {
-            page(reading, &scroll, bytes, &room, cancel)
-        });
+        self.engine.read_columns(
+            reading,
+            (nanos, scroll.partial_ok),
+            cancel,
+            done,
+            move |reading, cancel| page(reading, &scroll, bytes, &room, cancel),
+        );
     }
 
     /// Chooses the rows of a page from the pages that [parts](Self::part) gave for this scroll.
@@ -127,6 +171,8 @@ struct Stops {
     /// Segments and their rows.
     places: Vec<(usize, u32)>,
     next: Option<Vec<u8>>,
+    /// The far values of these rows, and perhaps of some more.
+    brought: Option<Brought>,
 }
 
 /// Estimated time to find a page and read its rows, not counting the filter.
@@ -150,15 +196,17 @@ fn page(
     let schema = &reading.live.info.spec.schema;
     let wanted = Wanted::new(schema, &scroll.columns)?;
     let frame = Frame { reading, wanted: &wanted, rows_max: scroll.limit, bytes_max };
-    let Stops { places, next } = match &scroll.order_by {
+    let Stops { places, next, brought } = match &scroll.order_by {
         None => stops(&frame, &scroll.cursor, cancel)?,
         Some(order_by) => Order::new(schema, order_by)?.stops(&frame, &scroll.cursor, cancel)?,
     };
-    let sources = places.iter().map(|(segment, row)| source(&reading.view, *segment, *row));
+    let sources = frame.sources(&places, brought.as_ref());
+    let sources = sources.iter().copied();
     room.take(sources.clone().map(|source| wanted.size(source)));
     let memory = room.check()?;
     ask_disk(&wanted, sources.clone(), Stage::Contents);
-    Ok(Page { rows: fetch(schema, &wanted, sources), next, memory })
+    let missing = reading.fetcher.iter().flat_map(|of| lost_lines(&reading.view, of)).collect();
+    Ok(Page { rows: fetch(schema, &wanted, sources), next, missing, memory })
 }
 
 /// The source and the size limits of a page.
@@ -172,12 +220,20 @@ struct Frame<'a> {
 impl Frame<'_> {
     /// Makes a page of the first of these (segment, row) pairs. `cursor` encodes the cursor of a
     /// page that ends with the pair at an index.
-    fn cut(&self, mut places: Vec<(usize, u32)>, cursor: impl Fn(usize) -> Vec<u8>) -> Stops {
-        let mut fitting = self.fitting(places.iter().copied());
+    fn cut(
+        &self,
+        mut places: Vec<(usize, u32)>,
+        cursor: impl Fn(usize) -> Vec<u8>,
+    ) -> Result<Stops> {
+        let limit = (self.bytes_max.rows, Caching::Both);
+        let brought = self.reading.bring(&self.sources(&places, None), self.wanted, limit)?;
+        let sources = self.sources(&places, brought.as_ref());
+        let mut fitting =
+            self.fitting(&sources[..brought.as_ref().map_or(sources.len(), Brought::len)]);
         let next = if self.reading.live.shards.is_part() {
             let (mut marks, mut bytes) = (Vec::new(), 0);
-            for (at, &(segment, row)) in places.iter().enumerate().take(fitting + 1) {
-                let row_bytes = self.wanted.size(source(&self.reading.view, segment, row)).most();
+            for (at, source) in sources.iter().enumerate().take(fitting + 1) {
+                let row_bytes = self.wanted.size(*source).most();
                 marks.push(Mark { row_bytes, cursor: cursor(at) });
                 bytes += marks[at].cursor.len() + 2 * size_of::<u32>();
                 if at > 0 && bytes > self.bytes_max.marks {
@@ -190,14 +246,25 @@ impl Frame<'_> {
             (places.len() > fitting).then(|| cursor(fitting - 1))
         };
         places.truncate(fitting);
-        Stops { places, next }
+        Ok(Stops { places, next, brought })
     }
 
-    /// How many of the given (segment, row) pairs fit on the page. The first always fits, however
-    /// large.
-    fn fitting(&self, places: impl Iterator<Item = (usize, u32)> + Clone) -> usize {
-        let source = |(segment, row)| source(&self.reading.view, segment, row);
-        let sources = places.take(self.rows_max).map(source);
+    /// Where the columns of some (segment, row) pairs are.
+    fn sources<'s>(
+        &'s self,
+        places: &[(usize, u32)],
+        brought: Option<&'s Brought>,
+    ) -> Vec<Source<'s>> {
+        let copy = |at| brought.filter(|brought| at < brought.len())?.copy(at);
+        let source = |(at, &(segment, row))| {
+            copy(at).unwrap_or_else(|| source(&self.reading.view, segment, row))
+        };
+        places.iter().enumerate().map(source).collect()
+    }
+
+    /// How many of the given rows fit on the page. The first always fits, however large.
+    fn fitting(&self, sources: &[Source<'_>]) -> usize {
+        let sources = sources.iter().copied().take(self.rows_max);
         ask_disk(self.wanted, sources.clone(), Stage::Places);
         let mut bytes = 0_usize;
         let fits = |(at, source): &(usize, Source<'_>)| {
@@ -215,7 +282,7 @@ fn stops(frame: &Frame<'_>, cursor: &[u8], cancel: &Cancel) -> Result<Stops> {
     let limit = frame.rows_max + 1;
     let stops = next_stops(frame.reading, after.as_ref(), limit, cancel)?;
     let places = stops.iter().map(|stop| (stop.segment, stop.row)).collect();
-    Ok(frame.cut(places, |at| encode_cursor(&stops[at])))
+    frame.cut(places, |at| encode_cursor(&stops[at]))
 }
 
 /// The first `limit` live rows behind `after` that pass, in the order of a walk.

@@ -40,6 +40,8 @@ pub struct Explanation {
     pub placement: Placement,
     /// What it finds of the nearest rows; as of a [`SearchReport`](crate::request::SearchReport).
     pub recall: Option<Recall>,
+    /// What it takes from the store if the caches are empty. None if all segments are near.
+    pub far: Option<vicinal_planner::FarForecast>,
     /// The measurements, if the search was run.
     pub analysis: Option<Analysis>,
 }
@@ -130,4 +132,6 @@ pub struct Analysis {
     pub hits: u64,
     /// Distances computed.
     pub distances: u64,
+    /// The reading of far values, if the collection has far segments.
+    pub far: Option<vicinal_tier::FarWork>,
 }

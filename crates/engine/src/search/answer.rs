@@ -7,9 +7,10 @@
 
 use super::{Kind, Plan, ranking};
 use crate::request::{QueryHits, SearchAnswer, SearchReport};
+use crate::resources::far_pool::lost_lines;
 use vicinal_distance::{Comparer, kernels};
 use vicinal_planner::{Recall, SearchPlan};
-use vicinal_segment::{Candidate, Stage, Wanted, ask_disk, by_distance, fetch, source};
+use vicinal_segment::{Candidate, Source, Stage, Wanted, ask_disk, by_distance, fetch, source};
 use vicinal_types::{Nearer, Phase, Result};
 
 /// Candidates from several portions kept per query before trimming, as a multiple of k.
@@ -17,7 +18,7 @@ const CANDIDATES_KEPT: usize = 4;
 
 /// How the rows of an answer are read and scored.
 pub(super) struct Output<'a> {
-    wanted: Wanted<'a>,
+    pub(super) wanted: Wanted<'a>,
     comparer: Comparer,
 }
 
@@ -49,13 +50,23 @@ impl Plan {
     /// The rows of a query's answer. Empty if there is no room for them, which the caller checks
     /// when it combines the answers.
     pub(super) fn hits(&self, output: &Output<'_>, candidates: &[Candidate]) -> QueryHits {
+        let sources = candidates.iter().map(|found| source(&self.view, found.segment, found.row));
+        self.hits_from(output, candidates, sources)
+    }
+
+    /// [`hits`](Self::hits), given the source of each candidate.
+    pub(super) fn hits_from<'a>(
+        &self,
+        output: &Output<'_>,
+        candidates: &[Candidate],
+        sources: impl Iterator<Item = Source<'a>> + Clone,
+    ) -> QueryHits {
         // Groups and pages search and merge in rounds, which all count as searching.
         self.lap(if matches!(self.kind, Kind::Nearest) { Phase::Merge } else { Phase::Search });
-        let source_of = |found: &Candidate| source(&self.view, found.segment, found.row);
-        ask_disk(&output.wanted, candidates.iter().map(source_of), Stage::Places);
-        let sizes = candidates.iter().map(|found| output.wanted.size(source_of(found)));
+        ask_disk(&output.wanted, sources.clone(), Stage::Places);
+        let sizes = sources.clone().map(|source| output.wanted.size(source));
         let candidates = if self.room.take(sizes) { candidates } else { &[] };
-        let sources = candidates.iter().map(source_of);
+        let sources = sources.take(candidates.len());
         ask_disk(&output.wanted, sources.clone(), Stage::Contents);
         let scores = candidates.iter().map(|found| output.comparer.score(found.key)).collect();
         let rows = fetch(&self.live.info.spec.schema, &output.wanted, sources);
@@ -82,7 +93,7 @@ impl Plan {
             distances,
             passing_rows: self.parts.iter().map(|part| part.passing.count).sum(),
             recall: self.recall(),
-            far: None,
+            far: self.fetcher.as_ref().map(|fetcher| fetcher.work()),
         }
     }
 
@@ -107,14 +118,17 @@ impl Plan {
         };
         // Nothing can be missing from an empty segment in memory.
         let has_rows = |(at, _): &(&usize, &usize)| self.view.segments[**at].live_count() > 0;
-        missed.iter().filter(has_rows).map(line).collect()
+        let lost = self.fetcher.iter().flat_map(|fetcher| lost_lines(&self.view, fetcher));
+        missed.iter().filter(has_rows).map(line).chain(lost).collect()
     }
 
     /// The expected recall of the answer. For a page, it covers all pages so far. It is unknown if
     /// the deadline left something out, files are damaged, or an index was searched with an inner
     /// radius.
     pub(super) fn recall(&self) -> Option<Recall> {
-        let is_whole = self.shortfall.missed().is_empty() && self.view.damaged.is_empty();
+        let is_whole = self.shortfall.missed().is_empty()
+            && self.view.damaged.is_empty()
+            && self.fetcher.as_ref().is_none_or(|of| of.lost_count() == 0);
         let before = match &self.kind {
             Kind::Page(paging) => paging.recall(),
             Kind::Nearest | Kind::Groups(_) => Some(Recall::EXACT),

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use vicinal_exec::Permit;
 use vicinal_shard::Devices;
+use vicinal_types::Result;
 
 /// The minimum cost at admission for a search whose cost is unknown until its filter is evaluated.
 const UNKNOWN_NANOS_MIN: u64 = 100_000;
@@ -27,6 +28,9 @@ impl Dispatcher<'_> {
     pub(crate) fn start(&self, request: Request, done: Done<SearchAnswer>) {
         request.keep_sample();
         let evaluation_nanos = request.evaluation_nanos();
+        if request.view.has_far() {
+            return self.start_far(request, evaluation_nanos, done);
+        }
         if request.is_for_pool(evaluation_nanos) {
             return self.plan_on_pool(request, evaluation_nanos, done);
         }
@@ -36,6 +40,30 @@ impl Dispatcher<'_> {
                 Placement::Inline => done(plan.run_here(Threads::One)),
                 Placement::Pool | Placement::Spread(_) => self.submit(plan, done),
             },
+        }
+    }
+
+    /// Chooses the thread on which a search of far segments tries L1.
+    fn start_far(&self, request: Request, evaluation_nanos: u64, done: Done<SearchAnswer>) {
+        let run = |plan: Result<Plan>, done: Done<SearchAnswer>| match plan {
+            Ok(plan) => plan.run_far(Threads::Pool, done),
+            Err(error) => done(Err(error)),
+        };
+        if request.is_for_pool(evaluation_nanos) {
+            let ticket = request.unplanned_ticket(evaluation_nanos);
+            return self
+                .queues
+                .submit(ticket, done, move |_permit, done| run(request.plan(Threads::Pool), done));
+        }
+        match request.plan(Threads::One) {
+            Ok(plan) if plan.computing_nanos() <= plan.resources.inline_nanos_max() => {
+                plan.run_far(Threads::One, done)
+            }
+            Ok(plan) => {
+                let ticket = plan.ticket(plan.computing_nanos(), None);
+                self.queues.submit(ticket, done, move |_permit, done| run(Ok(plan), done));
+            }
+            Err(error) => done(Err(error)),
         }
     }
 

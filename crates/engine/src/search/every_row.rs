@@ -2,8 +2,8 @@
 
 use super::{Kind, Plan};
 use vicinal_distance::{Comparer, kernels};
-use vicinal_segment::{Candidate, Rows, SegmentView, Source};
-use vicinal_types::{Result, Stopped};
+use vicinal_segment::{Candidate, Rows, SegmentView, Source, source};
+use vicinal_types::Result;
 
 /// Rows compared in one block. Cancellation is checked between blocks.
 const BLOCK_ROWS: usize = 512;
@@ -16,7 +16,11 @@ impl Plan {
         query: &[u8],
         at: usize,
         mut show: impl FnMut(Candidate, Source<'a>),
-    ) -> Result<u64, Stopped> {
+    ) -> Result<u64> {
+        if let Some(far) = self.far_search().filter(|_| self.is_far(at)) {
+            return far
+                .each_row(query, at, &mut |found| show(found, source(&self.view, at, found.row)));
+        }
         let blocks: Vec<(&Rows, u32)> = match &self.view.segments[at] {
             SegmentView::Sealed(sealed) => {
                 self.count_search(at);

@@ -19,6 +19,7 @@ use vicinal_index::Work;
 use vicinal_planner::Cost;
 use vicinal_segment::{Candidate, Portion, SegmentPlan, SegmentView, Worker};
 use vicinal_storage::pages_read_by_thread;
+use vicinal_tier::Fetcher;
 use vicinal_types::{Clock, Error, Result, Stopped};
 
 /// The settings for explaining a search.
@@ -84,14 +85,31 @@ impl Request {
         let explaining =
             Explaining { clock: Arc::clone(&resources.clock), hand_off_nanos, explain };
         queues.submit(self.unplanned_ticket(self.evaluation_nanos()), done, move |permit, done| {
-            let explained = resources.quotas.charged(&collection, 1, || self.explain(&explaining));
-            drop(permit);
-            done(explained);
+            let start = explaining.clock.now();
+            let planned = resources.quotas.charged(&collection, 1, || self.explain(&explaining));
+            let (mut plan, explanation, analysis) = match planned {
+                Ok(planned) => planned,
+                Err(error) => return done(Err(error)),
+            };
+            let is_run = matches!(explain, Explain::Analyze | Explain::Compare(_));
+            let far = (is_run && plan.view.has_far())
+                .then(|| resources.far_ticket(&plan.live, &plan.cancel, false));
+            let (quotas, mut permit) = (Arc::clone(&resources.quotas), Some(permit));
+            let mut run = move |fetcher: Option<&Arc<Fetcher>>| {
+                let (mut explanation, _permit) = (explanation.clone(), permit.take());
+                fetcher.into_iter().for_each(|fetcher| plan.begin_attempt(fetcher));
+                let run = || plan.run_explained(&explaining, start, analysis, &mut explanation);
+                is_run.then(|| quotas.charged(&collection, 1, run)).transpose().map(|_| explanation)
+            };
+            match far {
+                Some(ticket) => resources.far.run(ticket, done, move |fetcher| run(Some(fetcher))),
+                None => done(run(None)),
+            }
         });
     }
 
-    fn explain(self, explaining: &Explaining) -> Result<Explanation> {
-        let start = explaining.clock.now();
+    /// Plans the search. Also returns the time of that.
+    fn explain(self, explaining: &Explaining) -> Result<(Plan, Explanation, Analysis)> {
         let mut analysis = Analysis::default();
         let evaluation_nanos = self.evaluation_nanos();
         let (mut segments, mut parts) = (Vec::new(), Vec::new());
@@ -125,27 +143,27 @@ impl Request {
         let columns_nanos = self.columns_nanos();
         let estimated_nanos = predicted.latency_nanos.saturating_add(columns_nanos);
         let parts = parts.into_iter().map(|(way, passing)| SegmentPlan::new(&way, passing));
-        let mut plan = Plan { estimated_nanos, parts: parts.collect(), request: self };
+        let plan = Plan { estimated_nanos, parts: parts.collect(), request: self };
         let placement = plan.placement(evaluation_nanos);
         let searched = latency(placement, predicted, slowest, explaining.hand_off_nanos);
         let latency_nanos = searched.saturating_add(evaluation_nanos).saturating_add(columns_nanos);
 
-        let mut explanation = Explanation {
+        let far = plan.far_forecast(&plan.output()?);
+        let trips = far.map_or(0, |far| far.trips * nanos(plan.resources.far.tiers().trip()));
+        let explanation = Explanation {
+            far,
             vector_column: plan.column_name(),
             k: plan.k,
             effort: plan.search.effort,
             segments,
             predicted,
-            latency_nanos,
+            latency_nanos: latency_nanos.saturating_add(trips),
             filter_nanos: evaluation_nanos,
             placement,
             recall: plan.recall(),
             analysis: None,
         };
-        if let Explain::Analyze | Explain::Compare(_) = explaining.explain {
-            plan.run_explained(explaining, start, analysis, &mut explanation)?;
-        }
-        Ok(explanation)
+        Ok((plan, explanation, analysis))
     }
 
     fn column_name(&self) -> String {
@@ -204,6 +222,7 @@ impl Plan {
         self.analyze(explaining, explanation, &mut analysis)?;
         analysis.total_nanos = explaining.since(start);
         explanation.recall = self.recall();
+        analysis.far = self.fetcher.as_ref().map(|fetcher| fetcher.work());
         explanation.analysis = Some(analysis);
         if let Explain::Compare(rounds) = explaining.explain
             && let Kind::Nearest = self.kind
@@ -222,8 +241,8 @@ impl Plan {
     ) -> Result<()> {
         let output = self.output()?;
         let threads = match explanation.placement {
-            Placement::Spread(_) => Threads::Pool,
-            Placement::Inline | Placement::Pool => Threads::One,
+            Placement::Spread(_) if self.fetcher.is_none() => Threads::Pool,
+            Placement::Inline | Placement::Pool | Placement::Spread(_) => Threads::One,
         };
         let query = &self.queries[..];
         if let Kind::Groups(grouping) = &self.kind {
@@ -239,14 +258,23 @@ impl Plan {
         let (found, nanos) = explaining.timed(|| self.measured(query, explaining, threads));
         analysis.search_nanos = nanos;
         let (mut candidates, parts) = found?;
+        let (far, nanos) =
+            explaining.timed(|| self.far_search().map(|far| far.nearest(query, self.k)));
+        let (far, of_far) = far.transpose()?.unwrap_or_default();
+        candidates.extend(far.into_iter().flatten());
+        analysis.search_nanos += nanos;
         let (_, nanos) = explaining.timed(|| self.keep_nearest(&mut candidates));
         analysis.merge_nanos = nanos;
-        let (hits, nanos) = explaining.timed(|| self.hits(&output, &candidates));
+        let (hits, nanos) = explaining.timed(|| self.any_hits(&output, &candidates));
+        let hits = hits?;
         self.room.check()?;
         analysis.columns_nanos = nanos;
         analysis.hits = hits.scores.len() as u64;
-        analysis.distances = parts.iter().map(|part| part.work.distances).sum();
-        for of_segment in parts.chunk_by(|a, b| a.segment == b.segment) {
+        analysis.distances = of_far + parts.iter().map(|part| part.work.distances).sum::<u64>();
+        // Far segments are searched together, so none has figures of its own.
+        for of_segment in
+            parts.chunk_by(|a, b| a.segment == b.segment).filter(|of| !self.is_far(of[0].segment))
+        {
             let at = of_segment[0].segment;
             explanation.segments[at].analysis = Some(self.together(at, of_segment));
         }

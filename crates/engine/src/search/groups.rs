@@ -202,7 +202,7 @@ impl Plan {
             }
         };
         let (candidates, groups) = gathered.finish()?;
-        let hits = self.hits(output, &candidates);
+        let hits = self.any_hits(output, &candidates)?;
         Ok((QueryHits { groups, ..hits }, distances))
     }
 

@@ -31,8 +31,8 @@ use std::cmp::Ordering;
 use vicinal_distance::{Comparer, Kernels, kernels};
 use vicinal_planner::{Recall, SearchPlan};
 use vicinal_segment::columns::{IdRef, id_ref};
-use vicinal_segment::{Candidate, SegmentPlan, Worker, source};
-use vicinal_types::{ColumnId, Error, Result, Stopped, VectorType};
+use vicinal_segment::{Candidate, Worker, source};
+use vicinal_types::{ColumnId, Error, Result, VectorType};
 
 /// Extra rows requested from an index beyond a page. They cover ties with the previous page's last
 /// row and with the last row found.
@@ -189,7 +189,10 @@ impl Plan {
     ) -> Result<(QueryHits, u64)> {
         let run =
             |at| self.resources.scratches.with(|worker| self.page_of(query, at, paging, worker));
-        let (mut stops, distances) = threads.gather(self.parts.len(), run)?;
+        let (mut stops, of_near) = threads.gather(self.parts.len(), run)?;
+        let (far, of_far) = self.far_page(query, paging)?;
+        stops.extend(far);
+        let distances = of_near + of_far;
         stops.sort_unstable();
         stops.truncate(paging.rows + 1);
         let row_count = stops.len().min(paging.rows);
@@ -207,7 +210,7 @@ impl Plan {
             let seen = seen.saturating_add(row_count as u64);
             (stops.len() > row_count).then(|| cursor(&stops[row_count - 1], seen))
         };
-        Ok((QueryHits { next, ..self.hits(output, &candidates) }, distances))
+        Ok((QueryHits { next, ..self.any_hits(output, &candidates)? }, distances))
     }
 
     /// The first rows of a segment after the previous page, at most a page plus one. Also returns
@@ -218,16 +221,19 @@ impl Plan {
         at: usize,
         paging: &Paging,
         worker: &mut Worker,
-    ) -> Result<(Vec<Stop<'_>>, u64), Stopped> {
+    ) -> Result<(Vec<Stop<'_>>, u64)> {
         let mut distances = 0;
         match self.parts[at].plan {
+            _ if self.is_far(at) => return Ok((Vec::new(), 0)),
             SearchPlan::Skip => return Ok((Vec::new(), 0)),
             SearchPlan::Scan => {}
             SearchPlan::Index { .. } => {
                 for k in [self.k, GROWTH * self.k] {
                     worker.candidates.clear();
                     distances += self.search_segment(query, at, k, worker)?;
-                    if let Some(stops) = self.settled(query, &self.parts[at], k, paging, worker) {
+                    let asked = (k, self.parts[at].passing.count);
+                    if let Some(stops) = self.settled(query, asked, paging, &mut worker.candidates)
+                    {
                         return Ok((stops, distances));
                     }
                 }
@@ -237,19 +243,36 @@ impl Plan {
         Ok((stops, distances + compared))
     }
 
-    /// The first rows after the previous page, among those that a search of a segment for `k` rows
+    /// [`page_of`](Self::page_of) for all far segments together.
+    fn far_page(&self, query: &[u8], paging: &Paging) -> Result<(Vec<Stop<'_>>, u64)> {
+        let Some(far) = self.far_search() else { return Ok((Vec::new(), 0)) };
+        let mut distances = 0;
+        for k in [self.k, GROWTH * self.k] {
+            let (mut found, computed) = far.nearest(query, k)?;
+            distances += computed;
+            if let Some(stops) = self.settled(query, (k, far.passing_rows()), paging, &mut found[0])
+            {
+                return Ok((stops, distances));
+            }
+        }
+        let of_segment = |at| {
+            if self.is_far(at) { self.compare_all(query, at, paging) } else { Ok((Vec::new(), 0)) }
+        };
+        let (stops, compared) = Threads::One.gather(self.parts.len(), of_segment)?;
+        Ok((stops, distances + compared))
+    }
+
+    /// The first rows after the previous page, among those that a search of `passing` rows for `k`
     /// found. `None` if rows not found could come before them.
     fn settled(
         &self,
         query: &[u8],
-        part: &SegmentPlan,
-        k: usize,
+        (k, passing): (usize, u64),
         paging: &Paging,
-        worker: &mut Worker,
+        found: &mut Vec<Candidate>,
     ) -> Option<Vec<Stop<'_>>> {
-        let found = &mut worker.candidates;
-        let k = part.k_of(k);
-        let is_all = found.len() as u64 >= part.passing.count;
+        let k = k.min(usize::try_from(passing).unwrap_or(usize::MAX));
+        let is_all = found.len() as u64 >= passing;
         if !is_all && found.len() < k {
             // An index that was given a radius may stop there.
             return self.keys.most.is_finite().then(|| self.behind(query, found, paging));
@@ -270,8 +293,10 @@ impl Plan {
         let comparer = paging.comparer();
         let stop = |found: &Candidate| {
             let (rows, row) = source(&self.view, found.segment, found.row);
-            let vectors = &rows.vectors(self.column)?.vectors;
-            let key = comparer.key(query, vectors.row(row));
+            // The key of a far row is already that of the walk's kernels.
+            let near =
+                rows.vectors(self.column).map(|part| comparer.key(query, part.vectors.row(row)));
+            let key = near.unwrap_or(found.key);
             let id = id_ref(&rows.ids, row as usize);
             let is_wanted = self.keys.contains(key) && paging.is_behind(key, id);
             let (segment, row) = (found.segment, found.row);
@@ -289,7 +314,7 @@ impl Plan {
         query: &[u8],
         at: usize,
         paging: &Paging,
-    ) -> Result<(Vec<Stop<'_>>, u64), Stopped> {
+    ) -> Result<(Vec<Stop<'_>>, u64)> {
         let mut first = TopN::new(paging.rows + 1);
         let distances = self.each_row(query, at, |Candidate { key, segment, row }, place| {
             if first.end().is_some_and(|end: &Stop<'_>| key > end.key) {

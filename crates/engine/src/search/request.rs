@@ -66,7 +66,18 @@ impl Request {
             }
         }
         let room = resources.room();
-        Ok(Self { room, stopwatch: None, resources, live, view, search, kind, question, queries })
+        Ok(Self {
+            room,
+            fetcher: None,
+            stopwatch: None,
+            resources,
+            live,
+            view,
+            search,
+            kind,
+            question,
+            queries,
+        })
     }
 }
 

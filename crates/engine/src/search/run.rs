@@ -31,7 +31,11 @@ impl Plan {
         self.resources.quotas.charged(&self.live.info, threads.count(), || {
             let (output, count) = (self.output()?, self.query_count());
             let rounds = match &self.kind {
-                Kind::Nearest => return self.run_nearest(&output),
+                Kind::Nearest => {
+                    let far =
+                        self.far_search().map(|far| self.run_nearest_far(&far, &output, threads));
+                    return far.unwrap_or_else(|| self.run_nearest(&output));
+                }
                 Kind::Page(paging) => {
                     vec![self.run_page(&self.queries, paging, &output, threads)?]
                 }
@@ -56,24 +60,25 @@ impl Plan {
     }
 
     /// The nearest rows of one query in order, and the distances computed.
-    pub(super) fn nearest(
-        &self,
-        query: &[u8],
-        threads: Threads,
-    ) -> Result<(Vec<Candidate>, u64), Stopped> {
+    pub(super) fn nearest(&self, query: &[u8], threads: Threads) -> Result<(Vec<Candidate>, u64)> {
         let run = |portions| {
             let mut rows = Vec::new();
             let distances = self.run_unit(portions, query, 1, |found| rows.append(found))?;
-            Ok((rows, distances))
+            Ok::<_, Stopped>((rows, distances))
         };
         let portions;
-        let (mut rows, distances) = match threads {
+        let (mut rows, mut distances) = match threads {
             Threads::One => run(None)?,
             Threads::Pool => {
                 portions = self.all_portions();
                 threads.gather(portions.len(), |at| run(Some(&portions[at..=at])))?
             }
         };
+        if let Some(far) = self.far_search() {
+            let (found, computed) = far.nearest(query, self.k)?;
+            rows.extend(found.into_iter().flatten());
+            distances += computed;
+        }
         self.keep_nearest(&mut rows);
         Ok((rows, distances))
     }

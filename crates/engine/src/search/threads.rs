@@ -1,7 +1,7 @@
 //! Whether a step of a search runs on one thread or on the whole pool.
 
 use rayon::prelude::*;
-use vicinal_types::{Result, Stopped};
+use vicinal_types::Result;
 
 /// A single-query search predicted to take at least this long is spread over the pool.
 const SPREAD_NANOS_MIN: u64 = 1_000_000;
@@ -46,11 +46,11 @@ impl Threads {
     }
 
     /// Like [`map`](Self::map), but joins the rows and adds up the distances computed.
-    pub(super) fn gather<T: Send>(
+    pub(super) fn gather<T: Send, E: Send>(
         self,
         count: usize,
-        step: impl Fn(usize) -> Result<(Vec<T>, u64), Stopped> + Sync,
-    ) -> Result<(Vec<T>, u64), Stopped> {
+        step: impl Fn(usize) -> Result<(Vec<T>, u64), E> + Sync,
+    ) -> Result<(Vec<T>, u64), E> {
         let found = self.map(count, step)?;
         let distances = found.iter().map(|(_, distances)| distances).sum();
         Ok((found.into_iter().flat_map(|(rows, _)| rows).collect(), distances))

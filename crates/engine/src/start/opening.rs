@@ -8,16 +8,21 @@ use crate::start::outdated;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
-use vicinal_cluster::{Node, NodeOptions, Peering};
+use vicinal_cluster::{CatchUpError, Node, NodeOptions, Peering};
 use vicinal_exec::{Admission, PoolOptions, Pools};
 use vicinal_segment::MemoryBudget;
-use vicinal_shard::{Background, BackgroundOptions, Devices, DiskRoom, unlisted};
+use vicinal_shard::{Background, BackgroundOptions, Devices, DiskRoom, JobKind, unlisted};
 use vicinal_storage::{DirLock, Disk, IDENTITY_FILE, Identity, Log, LogOptions, startup_probe};
 use vicinal_tier::{Surroundings, Tiers};
 use vicinal_types::{Error, GroupId, Result, Threads};
 
 /// How long the log of one group may take to be applied at start.
 const CATCH_UP_MAX: Duration = Duration::from_secs(3_600);
+
+/// A start waits so many pauses in all for the far values of updates in the logs. Shards that still
+/// lack them open later.
+const FETCH_LOOKS: usize = 500;
+const FETCH_LOOK: Duration = Duration::from_millis(2);
 
 /// A leader keeps this part of the longest log for followers that are behind.
 const FOLLOWERS_PART: u64 = 4;
@@ -130,13 +135,29 @@ fn begin_process(options: &EngineOptions, identity: Identity) -> Result<Arc<Proc
 }
 
 /// Replays the log, starting with the catalogue, which opens the shards.
-pub(crate) fn replay(node: &Node<Group>, catalogue: &Arc<Catalogue>) -> Result<()> {
+pub(crate) fn replay(
+    node: &Node<Group>,
+    catalogue: &Arc<Catalogue>,
+    (background, threads): (&Background, Threads),
+) -> Result<()> {
+    let resumed = node.clone();
+    background.on_fetched(Box::new(move || resumed.resume()));
     node.add_group(catalogue.start(), Group::Catalogue(Arc::clone(catalogue)));
     node.wait_caught_up(GroupId::CATALOGUE, CATCH_UP_MAX)?;
     catalogue.replayed();
     catalogue.remove_strays()?;
+    let mut looks = 0..FETCH_LOOKS;
     for shard in catalogue.shards() {
-        match node.wait_caught_up(shard.group, CATCH_UP_MAX) {
+        let mut caught_up = node.wait_caught_up(shard.group, CATCH_UP_MAX);
+        while matches!(caught_up, Err(CatchUpError::Paused { .. })) && looks.next().is_some() {
+            match threads {
+                Threads::Own => background.pause(FETCH_LOOK),
+                Threads::ByHand => _ = background.step(JobKind::Store),
+            }
+            caught_up = node.wait_caught_up(shard.group, CATCH_UP_MAX);
+        }
+        match caught_up {
+            Err(CatchUpError::Paused { .. }) => catalogue.open_later(&shard),
             // Other replicas serve the shard, and the steward replaces this one.
             Err(error) if catalogue.peers().is_in_cluster() => tracing::error!("{error}"),
             caught_up => caught_up?,

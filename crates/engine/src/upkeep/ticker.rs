@@ -97,6 +97,7 @@ impl Rounds {
             shard.indexes().request_builds();
             shard.indexes().request_copies();
             shard.request_growth();
+            shard.request_packs();
             shard.learning().request_recall();
             if is_merging {
                 shard.request_merges(shard.merges().writes());

@@ -6,7 +6,7 @@ mod identity;
 mod layout;
 mod moves;
 mod recovery;
-mod rig;
+pub(crate) mod rig;
 mod seeds;
 mod snapshots;
 mod steward;

@@ -4,6 +4,7 @@ mod blocking;
 mod catalogue;
 mod cluster;
 mod crash;
+mod far;
 mod filters;
 mod fixture;
 mod indexes;

@@ -40,6 +40,11 @@ impl ColumnSizes {
             size.row_count += row_count;
             size.bytes += bytes(array);
         }
+        for far in rows.far.iter().flat_map(|far| &far.scalars) {
+            let size = self.scalars.entry(far.column).or_default();
+            size.row_count += row_count;
+            size.bytes += far.sizes.iter().copied().map(u64::from).sum::<u64>();
+        }
     }
 
     /// Bytes of the largest column in a file of all these rows. Rows older than a column count with

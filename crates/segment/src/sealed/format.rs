@@ -7,6 +7,7 @@
 //! | 3               |       1 | rows in the order of 2: rows × u32                |
 //! | 4               |       1 | versions: runs of first row (4), ordinal (4),     |
 //! |                 |         | Raft index (8)                                    |
+//! | 5               |       1 | the head of a far segment (see `pack::format`)    |
 //! | 0x1000000 + col |       1 | vectors of a column: rows × row bytes             |
 //! | 0x2000000 + col |       1 | norms of a cosine column: rows × f32              |
 //! | 0x3000000 + col |       1 | scalars of a column (see `columns::format`)       |
@@ -17,10 +18,11 @@
 //! section was added after the file was written; a section without a column is of one
 //! that was dropped, and kept for deletes by filter that may be applied again.
 //! A nullable vector column without a section is null in all rows of the file.
+//! A far segment has no sections for the columns that its head names.
 
-use super::IdIndex;
+use super::{IdIndex, SegmentPart};
 use crate::columns;
-use crate::memory::MemoryView;
+use crate::pack::{self, goes_far};
 use crate::rows::{Rows, Run, VectorPart, Versions};
 use arrow_array::{Array, ArrayRef, new_null_array};
 use arrow_buffer::{Buffer, ScalarBuffer};
@@ -31,12 +33,15 @@ use std::path::Path;
 use std::sync::Arc;
 use vicinal_index::Vectors;
 use vicinal_storage::{Disk, SectionFile, SectionWriter, SegmentError};
-use vicinal_types::{Column, ColumnId, ColumnType, Error, Result, Schema, VectorType, Version};
+use vicinal_types::{
+    Column, ColumnId, ColumnType, Error, Result, ScalarType, Schema, VectorType, Version,
+};
 
 const IDS: u32 = 1;
 const HASHES: u32 = 2;
 const HASH_ROWS: u32 = 3;
 const VERSIONS: u32 = 4;
+const HEAD: u32 = 5;
 const VECTORS: u32 = 0x0100_0000;
 const NORMS: u32 = 0x0200_0000;
 const SCALARS: u32 = 0x0300_0000;
@@ -46,39 +51,6 @@ const RUN_BYTES: usize = 16;
 /// Maximum overhead of a row beyond its columns: its hash, its row number and a run of versions.
 pub(crate) const ROW_BYTES: u64 = 8 + 4 + RUN_BYTES as u64;
 
-/// A block of rows, and which of them go into a file.
-pub struct SegmentPart<'a> {
-    /// The rows.
-    pub rows: &'a Rows,
-    /// The hash of each row's id, if already computed.
-    pub hashes: Option<&'a [u64]>,
-    /// The positions of the rows to write, ascending.
-    pub kept: Vec<u32>,
-}
-
-impl<'a> SegmentPart<'a> {
-    /// The rows of a segment in memory that `kept` lists by ascending segment row.
-    pub fn of_memory(view: &'a MemoryView, kept: &[u32]) -> Vec<Self> {
-        let mut rest = kept;
-        let parts = view.chunks.iter().map(|placed| {
-            let end = placed.first_row + placed.chunk.len();
-            let (of_chunk, after) = rest.split_at(rest.partition_point(|row| *row < end));
-            rest = after;
-            Self {
-                rows: &placed.chunk.rows,
-                hashes: Some(&placed.chunk.hashes),
-                kept: of_chunk.iter().map(|row| row - placed.first_row).collect(),
-            }
-        });
-        parts.collect()
-    }
-
-    fn hash(&self, row: u32) -> u64 {
-        let row = row as usize;
-        self.hashes.map_or_else(|| columns::id_ref(&self.rows.ids, row).hash(), |all| all[row])
-    }
-}
-
 /// How to treat dropped columns that the rows still have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Dropped<'a> {
@@ -87,6 +59,17 @@ pub enum Dropped<'a> {
     Kept(&'a [Column]),
     /// Leave them out of the file.
     Left,
+}
+
+/// The columns of a new file.
+#[derive(Clone, Copy, Debug)]
+pub struct Written<'a> {
+    /// The declared columns.
+    pub schema: &'a Schema,
+    /// What becomes of the others.
+    pub dropped: Dropped<'a>,
+    /// The head of a far segment's pack. The columns that go far are then left out.
+    pub head: Option<&'a [u8]>,
 }
 
 /// Writes the kept rows of the parts, one part after another, with the columns of
@@ -99,15 +82,21 @@ pub fn write_segment(
     path: &Path,
     file: u64,
     parts: &[SegmentPart<'_>],
-    schema: &Schema,
-    dropped: Dropped<'_>,
+    Written { schema, dropped, head }: Written<'_>,
 ) -> Result<u64, SegmentError> {
-    let mut writer = SectionWriter::create(Arc::clone(disk), path, file)?;
+    let create = if head.is_some() { SectionWriter::create_far } else { SectionWriter::create };
+    let mut writer = create(Arc::clone(disk), path, file)?;
+    let is_near = |column: &Column| head.is_none() || !goes_far(column);
     // Vectors are most of the data, so they are written straight from where they are.
-    for (column, _) in schema.vectors() {
+    for (column, _) in schema.vectors().filter(|(column, _)| is_near(column)) {
         write_vectors(&mut writer, parts, column.id)?;
     }
-    write_scalars(&mut writer, parts, schema)?;
+    for (column, scalar, _) in schema.scalars().filter(|(column, ..)| is_near(column)) {
+        write_scalars(&mut writer, parts, column, scalar)?;
+    }
+    if let Some(head) = head {
+        writer.section(HEAD, pack::format::VERSION, head)?;
+    }
     if let Dropped::Kept(known) = dropped {
         write_dropped(&mut writer, parts, schema, known)?;
     }
@@ -120,28 +109,19 @@ fn write_vectors(
     parts: &[SegmentPart<'_>],
     column: ColumnId,
 ) -> Result<(), SegmentError> {
-    if parts.iter().all(|part| part.rows.vectors(column).is_none()) {
-        return Ok(());
-    }
-    let parts: Vec<_> = parts
-        .iter()
-        .map(|part| {
-            let vectors = part.rows.vectors(column);
-            (&part.kept, vectors.expect("the rows of a segment have the same vector columns"))
-        })
-        .collect();
+    let Some(parts) = SegmentPart::all_vectors(parts, column) else { return Ok(()) };
     writer.begin(VECTORS + column.0, SECTION_VERSION)?;
-    for (kept, part) in &parts {
+    for (part, kept) in &parts {
         let row_bytes = part.vectors.vector_type().row_bytes();
         for run in kept.chunk_by(|a, b| a + 1 == *b) {
             let first = run[0] as usize * row_bytes;
             writer.write(&part.vectors.bytes()[first..][..run.len() * row_bytes])?;
         }
     }
-    if parts[0].1.norms.is_some() {
+    if parts[0].0.norms.is_some() {
         writer.begin(NORMS + column.0, SECTION_VERSION)?;
-        for (kept, part) in &parts {
-            for &row in *kept {
+        for (part, kept) in &parts {
+            for &row in &**kept {
                 let norm = part.norms.as_ref().map_or(1.0, |norms| norms[row as usize]);
                 writer.write(&norm.to_le_bytes())?;
             }
@@ -150,25 +130,23 @@ fn write_vectors(
     Ok(())
 }
 
-/// Writes the schema's scalar columns. Rows older than a column get its default. If all rows are
-/// older, the column is left out, as in a file that predates it.
+/// Writes a scalar column. Rows older than it get its default. If all rows are older, the column is
+/// left out, as in a file that predates it.
 fn write_scalars(
     writer: &mut SectionWriter,
     parts: &[SegmentPart<'_>],
-    schema: &Schema,
+    column: &Column,
+    scalar: ScalarType,
 ) -> Result<(), SegmentError> {
-    for (column, scalar, _) in schema.scalars() {
-        if parts.iter().all(|part| part.rows.scalars(column.id).is_none()) {
-            continue;
-        }
-        let of_part = |part: &SegmentPart<'_>| match part.rows.scalars(column.id) {
-            Some(array) => columns::take(array, &part.kept),
-            None => columns::constant(scalar, column.default.as_ref(), part.kept.len()),
-        };
-        let arrays: Vec<ArrayRef> = parts.iter().map(of_part).collect();
-        write_column(writer, SCALARS + column.id.0, &arrays)?;
+    if parts.iter().all(|part| part.scalars(column.id).is_none()) {
+        return Ok(());
     }
-    Ok(())
+    let of_part = |part: &SegmentPart<'_>| match part.scalars(column.id) {
+        Some((array, kept)) => columns::take(array, &kept),
+        None => columns::constant(scalar, column.default.as_ref(), part.kept.len()),
+    };
+    let arrays: Vec<ArrayRef> = parts.iter().map(of_part).collect();
+    write_column(writer, SCALARS + column.id.0, &arrays)
 }
 
 fn write_dropped(
@@ -253,15 +231,22 @@ pub(crate) fn column_bytes(file: &SectionFile) -> Vec<(ColumnId, u64)> {
 ///
 /// # Errors
 /// `Corrupt` if a section is missing, damaged or contradicts the others.
-pub(crate) fn read_segment(file: &SectionFile, schema: &Schema) -> Result<(Rows, IdIndex)> {
+pub(crate) fn read_segment(
+    file: &SectionFile,
+    schema: &Schema,
+    pack: Option<&str>,
+) -> Result<(Rows, IdIndex)> {
     let file = Reader { file };
     let ids = file.column(IDS)?;
     if columns::array_to_ids(&ids, schema.id_type()).is_none() {
         return Err(file.wrong("the id column"));
     }
     let len = ids.len();
-    let is_there =
-        |column: &Column| !column.vector.nullable || file.file.has_section(VECTORS + column.id.0);
+    let far = file.far(pack, len, schema)?;
+    let is_there = |column: &Column| {
+        let is_far = far.as_ref().is_some_and(|far| far.has(column.id));
+        !is_far && (!column.vector.nullable || file.file.has_section(VECTORS + column.id.0))
+    };
     let vectors = schema
         .vectors()
         .filter(|(column, _)| is_there(column))
@@ -293,7 +278,7 @@ pub(crate) fn read_segment(file: &SectionFile, schema: &Schema) -> Result<(Rows,
     let versions = versions.ok_or_else(|| file.wrong("the version section"))?;
     let index = read_id_index(file.section(HASHES)?, file.section(HASH_ROWS)?, len);
     let index = index.ok_or_else(|| file.wrong("the id index"))?;
-    Ok((Rows { ids, versions, vectors, scalars }, index))
+    Ok((Rows { ids, versions, vectors, scalars, far }, index))
 }
 
 /// The sections of a file, with errors that name it.
@@ -316,6 +301,24 @@ impl Reader<'_> {
     fn wrong(&self, what: &str) -> Error {
         let path = self.file.path().display();
         Error::corrupt(format!("{what} of segment file {path} contradicts the rest of it"))
+    }
+
+    /// The far columns. The manifest names a pack just if the file has a head.
+    fn far(
+        &self,
+        pack: Option<&str>,
+        len: usize,
+        schema: &Schema,
+    ) -> Result<Option<Arc<pack::FarColumns>>> {
+        let Some(name) = pack else {
+            return if self.file.has_section(HEAD) {
+                Err(self.wrong("a head without a pack"))
+            } else {
+                Ok(None)
+            };
+        };
+        let far = pack::format::decode(self.section(HEAD)?, name, len, schema);
+        far.map(|far| Some(Arc::new(far))).ok_or_else(|| self.wrong("the head"))
     }
 
     fn column(&self, kind: u32) -> Result<ArrayRef> {

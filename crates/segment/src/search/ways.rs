@@ -3,13 +3,15 @@
 use super::{Question, SegmentPlan};
 use crate::filters::Passing;
 use crate::memory::GrowingGraph;
+use crate::pack::FarColumns;
 use crate::recalls::AskedCurve;
 use crate::sealed::{BuiltIndex, LearnedCurves, PartialIndex, SealedView};
 use crate::view::SegmentView;
 use arc_swap::Guard;
+use vicinal_index::FarLists;
 use vicinal_planner::{
-    Calibration, Candidates, DiskReads, EffortUnit, Indexed, RowCost, SearchPlan, Segment, Way,
-    partial_index_after, plan_search,
+    Calibration, Candidates, DiskReads, EffortUnit, FarForecast, FarListFacts, FarSegment, Indexed,
+    RowCost, SearchPlan, Segment, Way, partial_index_after, plan_search,
 };
 use vicinal_types::{Density, Effort, IndexParams, Result};
 
@@ -47,6 +49,14 @@ impl Question {
             let asked = partial.asked_curve();
             return self.partial_ways(segment, passing.count, partial.indexed(&asked));
         }
+        let first_k = || self.first_k(EffortUnit::Lists(0));
+        if let Some(ways) = segment.far().and_then(|far| {
+            self.far_facts(far, passing.count, first_k(), |facts| {
+                facts.ways(self.effort, first_k())
+            })
+        }) {
+            return ways;
+        }
         let (taught, asked);
         let graph = self.memory_of(segment).and_then(|memory| memory.graph(self.column));
         let index = match (graph, segment) {
@@ -68,6 +78,36 @@ impl Question {
             SegmentView::Memory(_) => self.cost,
         };
         self.ways(k, Segment { rows, passing, index, row, is_coded })
+    }
+
+    /// What a plan of a far segment takes from the store for one query. None if the column is near.
+    pub fn forecast(&self, segment: &SegmentView, part: &SegmentPlan) -> Option<FarForecast> {
+        let k = self.first_k(EffortUnit::Lists(0));
+        self.far_facts(segment.far()?, part.passing.count, k, |facts| facts.forecast(part.plan))
+    }
+
+    /// Describes a far segment to the planner, for a search of `k` rows. None if the column is near.
+    pub(super) fn far_facts<T>(
+        &self,
+        far: &FarColumns,
+        passing: u64,
+        k: usize,
+        ask: impl FnOnce(&FarSegment<'_>) -> T,
+    ) -> Option<T> {
+        let of = far.vectors(self.column)?;
+        let reach = |effort| {
+            let reach =
+                |lists: &FarLists| (lists.probed(effort, passing), lists.compared(k, effort));
+            of.lists.as_ref().map_or((0, 0), reach)
+        };
+        let lists = of.lists.as_ref().map(|lists| FarListFacts {
+            count: lists.list_count().into(),
+            code_bytes: far.pack.bytes_of(of.starts[0]..of.piece_of(0)),
+            curves: &of.curves,
+            reach: &reach,
+        });
+        let (rows, piece_rows) = (of.order.len().into(), of.piece_rows.into());
+        Some(ask(&FarSegment { rows, passing, piece_rows, row: self.cost, lists }))
     }
 
     /// Whether a partial index can promise the requested recall. For a very high target, the

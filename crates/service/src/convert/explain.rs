@@ -21,6 +21,7 @@ pub(crate) fn explanation_out(explanation: Explanation) -> v1::ExplainResponse {
         filter_nanos,
         placement,
         recall,
+        far,
         analysis,
     } = explanation;
     let (placement, threads) = match placement {
@@ -43,7 +44,11 @@ pub(crate) fn explanation_out(explanation: Explanation) -> v1::ExplainResponse {
         recall: recall.map(recall_out),
         nodes: Vec::new(),
         predicted_network_us: 0.0,
-        far: None,
+        far: far.map(|far| v1::FarForecast {
+            trips: far.trips,
+            requests: far.requests,
+            bytes: far.bytes,
+        }),
     }
 }
 
@@ -74,8 +79,8 @@ fn way_out(candidate: &Candidate) -> v1::PlanCandidate {
         Way::Skip => v1::PlanWay::Skip,
         Way::Index => v1::PlanWay::Index,
         Way::PartialIndex => v1::PlanWay::PartialIndex,
-        Way::Codes => v1::PlanWay::Codes,
-        Way::Survivors => v1::PlanWay::Survivors,
+        Way::Codes | Way::FarCodes => v1::PlanWay::Codes,
+        Way::Survivors | Way::FarRows => v1::PlanWay::Survivors,
         Way::Scan => v1::PlanWay::Scan,
     };
     let effort = candidate.predicted.map_or(0, |predicted| match predicted.plan {
@@ -90,7 +95,7 @@ fn way_out(candidate: &Candidate) -> v1::PlanCandidate {
         recall: candidate.predicted.map(|predicted| recall_out(predicted.recall)),
         reason: candidate.reason.to_owned(),
         run: None,
-        is_far: false,
+        is_far: matches!(candidate.way, Way::FarCodes | Way::FarRows),
     }
 }
 
@@ -145,6 +150,7 @@ fn analysis_out(analysis: Analysis) -> v1::SearchAnalysis {
         total_nanos,
         hits,
         distances,
+        far,
     } = analysis;
     v1::SearchAnalysis {
         filter_us: micros(filter_nanos),
@@ -155,7 +161,7 @@ fn analysis_out(analysis: Analysis) -> v1::SearchAnalysis {
         total_us: micros(total_nanos),
         hits,
         distances,
-        far: None,
+        far: far.map(super::tiers::far_work_out),
     }
 }
 

@@ -27,9 +27,10 @@ impl Local {
         let columns = convert::columns_in(request.columns)?;
         cancel.cancel().check()?;
         let get = Get { ids, columns, partial_ok: convert::partial_ok_in(options) };
-        let found = collection.get(&get, cancel.cancel())?;
+        let get = |done| collection.get_then(get, cancel.cancel().clone(), done);
+        let found = self.called_back(call, &cancel, get).await?;
         call.keep(found.memory);
-        let missing_rows = missing_rows(&collection, options)?;
+        let missing_rows = [missing_rows(&collection, options)?, found.missing].concat();
         let rows = Some(convert::rows_out(&collection, found.rows)?);
         Ok(v1::GetResponse { rows, missing_rows, read_at: Vec::new() })
     }
@@ -66,7 +67,8 @@ impl Local {
         let page = page.await?;
         call.keep(page.memory);
         let rows = Some(convert::rows_out(&collection, page.rows)?);
-        let next = page.next.unwrap_or_default();
+        let (next, missing_rows) =
+            (page.next.unwrap_or_default(), [missing_rows, page.missing].concat());
         Ok(v1::ScrollResponse { rows, next, missing_rows, read_at: Vec::new() })
     }
 

@@ -327,6 +327,11 @@ pub(crate) fn is_fence(command: &[u8]) -> bool {
     command.get(KIND) == Some(&Kind::Fence.code())
 }
 
+/// Whether a command is an update, by one byte.
+pub fn is_update(command: &[u8]) -> bool {
+    command.get(KIND) == Some(&Kind::Update.code())
+}
+
 /// Reads the stamp of a command.
 pub(crate) fn stamp_of(command: &[u8]) -> Result<Stamp, CommandError> {
     let header = check(command)?;

@@ -17,6 +17,9 @@ pub(crate) enum Request {
     /// Asks the leader for all merges that pay off, with the follower's applied index. The answer
     /// says whether any are still to come.
     Merges(u64),
+    /// Asks the leader to move all segments to their tier now. The answer is empty, or says why
+    /// that fails.
+    Moves,
     /// Asks for the digests of all sealed segments.
     Digests,
     /// Asks for the vector indexes of a segment.
@@ -49,6 +52,16 @@ impl Shard {
                 self.base.check_leads()?;
                 self.request_merges(Writes::Quiet);
                 Ok(transfers::encode(&self.merges.are_coming_for(applied)?))
+            }
+            Request::Moves => {
+                self.base.check_leads()?;
+                Ok(self
+                    .merges
+                    .hurry_moves()
+                    .err()
+                    .map(|error| error.to_string())
+                    .unwrap_or_default()
+                    .into())
             }
             Request::Digests => Ok(transfers::encode(&self.digests())),
             Request::Offer(segment) => Ok(transfers::encode(&self.indexes.offer(segment)?)),

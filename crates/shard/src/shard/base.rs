@@ -4,6 +4,7 @@
 mod fences;
 mod freezes;
 mod replicas;
+mod tier;
 
 pub(super) use replicas::Decision;
 

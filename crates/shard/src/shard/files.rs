@@ -19,7 +19,7 @@ mod verification;
 pub(crate) use folder::{SEED_DIRECTORY, remove_folder};
 pub(crate) use id_range::IdRange;
 pub use last_schema::{LoggedSchema, last_schema};
-pub(crate) use layout::{Layout, MergeStep, digest};
+pub(crate) use layout::{Layout, MergeStep, digest, digest_of};
 pub(crate) use lending::Described;
 pub(crate) use load::{open_state, remove_leftovers};
 pub use manifest::applied;

@@ -220,9 +220,13 @@ impl Shard {
         let file = self.files.take_file();
         let (schema, dropped) = (&settings.schema, Dropped::Kept(&settings.dropped));
         let parts = SegmentPart::of_memory(view, kept);
-        self.files.write_rows(file, &parts, schema, dropped)?;
+        self.files.write_rows(
+            file,
+            &parts,
+            vicinal_segment::Written { schema, dropped, head: None },
+        )?;
         let rows = u32::try_from(kept.len()).expect("rows have 32-bit offsets");
-        let sealed = self.files.open_rows(file, view.id, schema);
+        let sealed = self.files.open_rows(file, view.id, schema, None);
         // The file is noted even if it cannot be opened, so that it is removed then.
         let ids = sealed.as_ref().ok().and_then(|sealed| IdRange::of(&sealed.rows.ids));
         let digest = self.base.peers().and(sealed.as_ref().ok()).map(|sealed| digest(&sealed.rows));

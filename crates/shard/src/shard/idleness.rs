@@ -144,6 +144,7 @@ impl Shard {
             || self.indexes.have_pending_work()
             || self.learning.has_pending_work()
             || self.merges.are_planned()
+            || self.merges.has_tier_work()
     }
 
     /// When the growing segment will be old enough to be frozen, if it has changes.

@@ -54,15 +54,19 @@ impl Shard {
         match decision {
             Decision::Freeze { segment } if state.first_growing() <= segment => state.freeze(),
             Decision::Freeze { .. } => {}
-            Decision::Merge { after, inputs, as_of, is_rewrite } => {
+            Decision::Packed { segment, pack, schema_version } => {
+                self.merges.accept_pack(segment, pack, schema_version);
+            }
+            Decision::Merge { after, inputs, as_of, is_rewrite, is_far } => {
                 // A replay cannot tell whether the merge was accepted, so each one takes a number.
                 let step = MergeStep {
                     output: state.take_segment(),
                     inputs,
                     as_of,
                     is_rewrite,
-                    is_far: false,
+                    is_far,
                     pack: None,
+                    pack_schema: 0,
                 };
                 self.merges.accept((after, position.index), step);
                 state.first_change.get_or_insert_with(|| self.base.clock.now());

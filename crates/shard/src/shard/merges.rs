@@ -19,10 +19,14 @@
 //! vertex's record encodes its neighbours relative to itself, so few codes stay the same when
 //! neighbours change.
 //!
-//! A replicated shard takes its merges from the log: see `proposals` and `steps`.
+//! A replicated shard takes its merges from the log: see `proposals` and `steps`. Merges also move
+//! segments to the store and back: see `moves` and `packs`.
 
+mod cost;
 mod install;
+mod moves;
 mod output;
+mod packs;
 mod proposals;
 mod steps;
 
@@ -30,7 +34,7 @@ use super::base::Base;
 use super::files::Files;
 use super::indexes::Indexes;
 use super::write::{SealedState, State};
-use crate::background::{Background, WorkBytes, WorkShare};
+use crate::background::{Background, WorkShare};
 use output::Input;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -41,7 +45,7 @@ use std::time::{Duration, Instant};
 use vicinal_planner::{
     DELETED_ONE_IN, Merge, MergeReason, SegmentFigures, SegmentTarget, Writes, choose_merge,
 };
-use vicinal_segment::{ColumnSizes, SealedView, SegmentFile, SegmentView};
+use vicinal_segment::{ColumnSizes, SegmentView};
 use vicinal_types::{Cancel, Error, Result, SegmentId, limits};
 
 /// The size that a segment should reach before merging leaves it alone, whatever the collection's
@@ -52,6 +56,10 @@ const TARGET_ROWS: u64 = 1 << 20;
 const TARGET_BYTES_MIN: u64 = 512 << 20;
 const TARGET_BYTES_MAX: u64 = 4 << 30;
 const TARGET_MEMORY_PART: u64 = 16;
+
+/// The same for a far segment. Every search pays for each one, and its lists need little memory.
+const FAR_TARGET_ROWS: u64 = 8 << 20;
+const FAR_TARGET_BYTES: u64 = 64 << 30;
 
 /// After this long without writes, all segments that fit together are merged.
 const QUIET: Duration = Duration::from_secs(20);
@@ -77,11 +85,14 @@ struct Queue {
     /// The log index of the last merge that was accepted from the log.
     last_logged: u64,
     proposing: proposals::Proposing,
+    moving: moves::Moving,
 }
 
 #[derive(Debug)]
 struct Planned {
     merge: Merge,
+    /// Whether the new segment is far.
+    is_far: bool,
     is_running: bool,
     /// Rows that it copies; 0 until it runs.
     rows: u64,
@@ -92,6 +103,9 @@ struct Planned {
     /// Its progress, if the log has decided it.
     logged: Option<steps::Logged>,
 }
+
+/// A rule of the planner that picks segments to merge.
+type Choose<'a> = &'a dyn Fn(&[SegmentFigures], SegmentTarget) -> Option<Merge>;
 
 /// The running and the queued merges.
 #[derive(Clone, Debug, Default)]
@@ -145,9 +159,7 @@ impl Merges {
         let Some(background) = self.base.background.upgrade() else {
             return false;
         };
-        let failed_at = self.queue.lock().failed_at;
-        let is_stopped = self.base.cancel.check().is_err() || self.base.view().damage().is_some();
-        if is_stopped || self.base.is_soon_after(failed_at) {
+        if !self.may_plan() {
             return false;
         }
         let has_no_more = if self.base.peers().is_none() {
@@ -161,6 +173,17 @@ impl Merges {
             false
         };
         has_no_more && self.next_merge(Deletions::All, writes).is_some() && !self.base.has_frozen()
+    }
+
+    fn may_plan(&self) -> bool {
+        let is_stopped = self.base.cancel.check().is_err() || self.base.view().damage().is_some();
+        !is_stopped && !self.is_resting()
+    }
+
+    /// Whether a merge failed so recently that none should begin.
+    fn is_resting(&self) -> bool {
+        let queue = self.queue.lock();
+        self.base.is_soon_after(queue.failed_at) || queue.moving.is_resting(self.base.clock.now())
     }
 
     /// Queues the merges of a shard that decides by itself. Returns whether none is left to wait.
@@ -259,13 +282,32 @@ impl Merges {
     /// The next merge that fits on the disk and in memory. If a merge does not fit, the choice is
     /// repeated without its largest segment.
     fn next_merge(&self, deletions: Deletions, writes: Writes) -> Option<Merge> {
-        let background = self.base.background.upgrade()?;
-        let (mut figures, target) = (self.figures(deletions), self.segment_target());
+        let mut figures = self.figures(deletions);
+        // The disk may be filling with segments that wait for the store.
+        if self.base.view().has_far() && !self.due_moves().is_empty() {
+            figures.clear();
+        }
+        self.fitting_merge(figures, deletions, &|figures, target| {
+            choose_merge(figures, target, writes)
+        })
+    }
+
+    /// The first choice among some segments that fits on the disk and in memory.
+    fn fitting_merge(
+        &self,
+        mut figures: Vec<SegmentFigures>,
+        deletions: Deletions,
+        choose: Choose<'_>,
+    ) -> Option<Merge> {
+        let (background, target) = (self.base.background.upgrade()?, self.segment_target());
         loop {
-            let merge = self.choose_merge(&figures, target, writes)?;
+            let merge = self.choose_by_columns(&figures, target, choose)?;
             let cost = self.merge_cost(&merge.segments, deletions);
+            // Joining far segments frees no disk, so it leaves half of the room to writes.
+            let is_join = merge.reason == MergeReason::Small && self.goes_far(&merge.segments);
+            let disk = if is_join { 3 * cost.disk } else { cost.disk };
             let fits = cost.memory <= background.job_room();
-            if fits && background.disk_room().has_room(cost.disk, cost.given_back) {
+            if fits && background.disk_room().has_room(disk, cost.given_back) {
                 return Some(merge);
             }
             let merged = figures.iter().filter(|of| merge.segments.contains(&of.id));
@@ -274,12 +316,23 @@ impl Merges {
         }
     }
 
-    /// Asks the planner about each set of segments that have the same vector columns.
     fn choose_merge(
         &self,
         figures: &[SegmentFigures],
         target: SegmentTarget,
         writes: Writes,
+    ) -> Option<Merge> {
+        self.choose_by_columns(figures, target, &|figures, target| {
+            choose_merge(figures, target, writes)
+        })
+    }
+
+    /// Asks the planner about each set of segments that have the same vector columns.
+    fn choose_by_columns(
+        &self,
+        figures: &[SegmentFigures],
+        target: SegmentTarget,
+        choose: Choose<'_>,
     ) -> Option<Merge> {
         // The schema is taken after the view, so it knows every column that segments have.
         let (view, settings) = (self.base.view(), self.base.settings());
@@ -290,12 +343,15 @@ impl Merges {
             let columns = settings.schema.nullable_vectors().map(|id| segment.has_vectors(id));
             sets.entry(columns.collect()).or_default().push(*of);
         }
-        let merges = sets.values().filter_map(|set| choose_merge(set, target, writes));
+        let merges = sets.values().filter_map(|set| choose(set, target));
         // Merges that free space go first.
         merges.min_by_key(|merge| merge.reason == MergeReason::Small)
     }
 
     fn segment_target(&self) -> SegmentTarget {
+        if self.base.is_far() {
+            return SegmentTarget { rows: FAR_TARGET_ROWS, bytes: FAR_TARGET_BYTES };
+        }
         let declared = self.base.settings().segments;
         let memory = self.base.background.upgrade().map_or(0, |of| of.budget().limit());
         let bytes = (memory / TARGET_MEMORY_PART).clamp(TARGET_BYTES_MIN, TARGET_BYTES_MAX);
@@ -334,11 +390,24 @@ impl Merges {
                 let rows = u64::from(sealed.file.rows.len());
                 let is_heavy = u64::from(sealed.deleted_count) * DELETED_ONE_IN > rows;
                 let is_ready = is_heavy || self.indexes.has_vector_indexes(sealed);
+                let is_ready =
+                    is_ready && !self.base.is_misplaced(sealed) && self.is_readable(sealed);
                 (is_ready && !self.is_merging(sealed.file.id)).then_some(sealed.file.id)
             }
             SegmentView::Memory(_) => None,
         };
         let ready: Vec<_> = view.segments.iter().filter_map(is_ready).collect();
+        self.figures_of(&ready, deletions, deletions == Deletions::Durable)
+    }
+
+    /// The figures of some segments. With `waits`, those are left out whose deletions should be
+    /// flushed first.
+    fn figures_of(
+        &self,
+        ready: &[SegmentId],
+        deletions: Deletions,
+        waits: bool,
+    ) -> Vec<SegmentFigures> {
         let schema = &self.base.settings().schema;
         let state = self.base.state.read();
         // Wait while writes in the log's tail read dropped columns, because a merge removes those.
@@ -351,13 +420,14 @@ impl Merges {
         let is_due = |of: &&SealedState| {
             let since = of.tombstones.len() as u64 - durable(of);
             let rows = u64::from(of.view.file.rows.len());
-            deletions == Deletions::All || since * DELETED_ONE_IN <= rows
+            !waits || since * DELETED_ONE_IN <= rows
         };
         let figures = sealed.filter(is_due).map(|of| SegmentFigures {
             id: of.view.file.id,
             rows: u64::from(of.view.file.rows.len()),
             deleted_rows: of.tombstones_up_to(deletions.end(&state)).len() as u64,
-            bytes: of.view.file.file_bytes,
+            bytes: of.view.file.file_bytes
+                + of.view.file.rows.far.as_ref().map_or(0, |far| far.value_bytes()),
             column_bytes: ColumnSizes::largest(&[&of.view.file.sizes], scalars()),
             dropped_bytes: of.view.file.dropped_bytes(schema),
         });
@@ -371,8 +441,16 @@ impl Merges {
         let segments = merge.segments.clone();
         let cancel = self.base.cancel.part();
         let (bytes, cancel_it) = (work.memory, cancel.clone());
-        let planned =
-            Planned { merge, is_running: false, bytes, rows: 0, cancel: cancel_it, logged: None };
+        let is_far = self.goes_far(&segments);
+        let planned = Planned {
+            merge,
+            is_far,
+            is_running: false,
+            bytes,
+            rows: 0,
+            cancel: cancel_it,
+            logged: None,
+        };
         let mut queue = self.queue.lock();
         queue.planned.push(planned);
         self.announce(&queue);
@@ -386,48 +464,6 @@ impl Merges {
             self.forget_merge(&segments);
         }
         submitted.is_ok()
-    }
-
-    /// The estimated cost of merging the segments: memory for index builds, and disk for the
-    /// indexes and copied rows. If no row is copied, nothing is written.
-    fn merge_cost(&self, segments: &[SegmentId], deletions: Deletions) -> WorkBytes {
-        let schema = &self.base.settings().schema;
-        let (mut rows, mut cost) = (0, WorkBytes::default());
-        let copied = self.copied(segments, deletions);
-        for (view, deleted) in &copied {
-            rows += view.live_count() + deleted.len() as u64;
-            cost.disk += view.merged_bytes(deleted, schema);
-            cost.given_back += view.file_bytes();
-        }
-        let files: Vec<_> = copied.iter().map(|(view, _)| &*view.file).collect();
-        let indexes = self.index_cost(rows, segments, &files);
-        WorkBytes { memory: indexes.memory, disk: cost.disk + indexes.disk, ..cost }
-    }
-
-    /// The estimated cost of indexing `rows` rows that replace `segments`, with the vector columns
-    /// of some files.
-    fn index_cost(&self, rows: u64, segments: &[SegmentId], files: &[&SegmentFile]) -> WorkBytes {
-        let (schema, mut cost) = (&self.base.settings().schema, WorkBytes::default());
-        let has_vectors = |id| rows > 0 && files.iter().any(|of| of.rows.vectors(id).is_some());
-        for (column, kind) in schema.vectors().filter(|(column, _)| has_vectors(column.id)) {
-            let params = self.indexes.foresee(column.id, kind, rows, segments);
-            let of_index = WorkBytes::of_index(rows, kind, &params);
-            cost.memory += of_index.memory;
-            cost.disk += of_index.disk;
-        }
-        cost
-    }
-
-    /// The segments, each with the deleted rows that a merge must still copy.
-    fn copied(&self, segments: &[SegmentId], deletions: Deletions) -> Vec<(SealedView, Vec<u32>)> {
-        let state = self.base.state.read();
-        let of_segment = |id: &SegmentId| {
-            let of = &state.sealed[state.sealed_at(*id)?];
-            let left_out = of.tombstones_up_to(deletions.end(&state)).len();
-            let copied = of.tombstones[left_out..].iter().map(|tombstone| tombstone.row);
-            Some((of.view.clone(), copied.collect()))
-        };
-        segments.iter().filter_map(of_segment).collect()
     }
 
     /// Stops the merges that this replica began by itself, once the log decides them.
@@ -475,7 +511,11 @@ impl Merges {
         let (names, now) = (names(segments), self.base.clock.now());
         let seconds = now.saturating_duration_since(started).as_secs_f64();
         let has_failed = outcome.is_err() && cancel.check().is_ok();
-        self.queue.lock().failed_at = has_failed.then_some(now);
+        let mut queue = self.queue.lock();
+        queue.failed_at = has_failed.then_some(now);
+        let meets_store = self.base.is_far() || self.base.view().has_far();
+        queue.moving.note_end(outcome.as_ref().err().filter(|_| has_failed && meets_store), now);
+        drop(queue);
         match outcome {
             Ok(written) => {
                 metrics::histogram!("vicinal_compaction_seconds").record(seconds);
@@ -503,14 +543,19 @@ impl Merges {
         self.files.check_manifest()?;
         let Some(inputs) = self.inputs(segments, Deletions::Durable) else { return Ok(0) };
         let rows: usize = inputs.iter().map(Input::kept_count).sum();
+        let mut is_far = false;
         for planned in &mut self.queue.lock().planned {
             if planned.merge.segments == segments {
+                is_far = planned.is_far;
                 (planned.is_running, planned.rows) = (true, rows as u64);
             }
         }
         let mut files: Vec<PathBuf> = Vec::new();
         let written = pool.install(|| {
-            let mut output = self.write_merged_rows(&inputs, None, &mut files)?;
+            if is_far && rows > 0 {
+                return self.write_far(&inputs, cancel, &mut files).map(Some);
+            }
+            let mut output = self.write_merged_rows(&inputs, None, cancel, &mut files)?;
             if let Some(output) = &mut output {
                 self.index_output(&inputs, output, cancel, pool, &mut files)?;
             }

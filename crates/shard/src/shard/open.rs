@@ -40,6 +40,11 @@ impl Shard {
             (body.needs.has_long_texts, requests != body.requests_file);
         let deletions = state.deletions.clone();
         let base = Arc::new(Base::new(&options, state, body.fence.clone(), applied_micros));
+        if let Some(background) = base.background.upgrade() {
+            let view = base.view();
+            let far = view.segments.iter().filter_map(|segment| segment.far());
+            far.for_each(|far| background.tiers().register(base.collection, &far.pack));
+        }
         let files = Arc::new(Files::new(base.clone(), options, manifest, &seeds.staged_names()));
         let learning = Arc::new(Learning::new(base.clone(), files.clone()));
         let indexes = Arc::new(Indexes::new(base.clone(), files.clone(), learning.clone()));
@@ -54,6 +59,7 @@ impl Shard {
             seeds,
             comparing: Comparing::default(),
             deletions,
+            fetching: Default::default(),
             applied_index: AtomicU64::new(applied.index),
             has_long_texts: AtomicBool::new(has_long_texts),
             has_lost_requests,

@@ -3,7 +3,9 @@
 mod apply;
 mod copies;
 mod deletions;
+mod far_values;
 mod fence;
+mod fetching;
 mod live_rows;
 mod lookup;
 mod requests;
@@ -11,6 +13,7 @@ mod state;
 mod update;
 
 pub use deletions::Deletions;
+pub(crate) use far_values::Fetching;
 pub(crate) use fence::Fence;
 pub use live_rows::Applied;
 pub use lookup::RowPlace;

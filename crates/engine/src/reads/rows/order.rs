@@ -125,7 +125,7 @@ impl<'a> Order<'a> {
         }
         let stops = first.stops.into_sorted();
         let places = stops.iter().map(|stop| (stop.segment, stop.row)).collect();
-        Ok(frame.cut(places, |at| self.encode(&stops[at])))
+        frame.cut(places, |at| self.encode(&stops[at]))
     }
 
     /// Offers the rows of a block that pass. The block starts at `first_row` in its segment.

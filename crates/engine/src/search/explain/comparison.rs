@@ -5,9 +5,9 @@ use crate::request::explanation::{ExplainedSegment, WayRun};
 use crate::search::Plan;
 use std::mem::replace;
 use std::time::Duration;
-use vicinal_planner::SearchPlan;
-use vicinal_segment::{SegmentPlan, SegmentView};
-use vicinal_types::{Result, Stopped};
+use vicinal_planner::{Prediction, SearchPlan};
+use vicinal_segment::{FarSearch, Passing, SegmentPlan, SegmentView};
+use vicinal_types::Result;
 
 /// No new round starts after this time. The first round always runs, however slow its ways are.
 const ROUNDS_FOR: Duration = Duration::from_secs(1);
@@ -33,7 +33,7 @@ impl Plan {
         explaining: &Explaining,
         rounds: usize,
         segments: &mut [ExplainedSegment],
-    ) -> Result<(), Stopped> {
+    ) -> Result<()> {
         let nanos_max = ROUNDS_FOR.as_nanos() / segments.len().max(1) as u128;
         for (at, segment) in segments.iter_mut().enumerate() {
             let ways = segment.ways.iter().enumerate();
@@ -61,9 +61,19 @@ impl Plan {
         at: usize,
         segment: &ExplainedSegment,
         run: &mut Runs,
-    ) -> Result<(), Stopped> {
+    ) -> Result<()> {
         let Some(predicted) = &segment.ways[run.way].predicted else { return Ok(()) };
         let part = SegmentPlan::new(predicted, self.parts[at].passing.clone());
+        if let Some(far) = self.far_search().filter(|_| self.is_far(at)) {
+            let mut parts =
+                vec![SegmentPlan::new(&Prediction::SKIPPED, Passing::default()); self.parts.len()];
+            parts[at] = part;
+            let (found, nanos) = explaining
+                .timed(|| FarSearch { parts: &parts, ..far }.nearest(&self.queries, self.k));
+            run.nanos.push(nanos);
+            run.keys = found?.0.iter().flatten().map(|found| found.key).collect();
+            return Ok(());
+        }
         let planned = replace(&mut self.parts[at], part);
         let outcome = self.resources.scratches.with(|worker| {
             for other in self.others(at, run.nanos.len(), predicted.cost.nanos) {
@@ -78,7 +88,7 @@ impl Plan {
             outcome
         });
         self.parts[at] = planned;
-        outcome.map(|_| ())
+        Ok(outcome.map(drop)?)
     }
 
     /// Rows of a sealed segment to use as warm-up queries, different in each round. Empty for a

@@ -9,7 +9,7 @@ use crate::search::threads::Threads;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use vicinal_segment::{Candidate, View, by_distance, source};
-use vicinal_types::{Result, Stopped};
+use vicinal_types::Result;
 
 /// Extra entries kept beyond the wanted ones, so that trimming is rare.
 const SPARE: usize = 64;
@@ -21,7 +21,7 @@ impl Plan {
         query: &[u8],
         gathered: &Gathered<'_>,
         threads: Threads,
-    ) -> Result<(Vec<Candidate>, u64), Stopped> {
+    ) -> Result<(Vec<Candidate>, u64)> {
         let (grouping, wanted) = (gathered.grouping, gathered.grouping.wanted);
         let (found, distances) = threads.gather(self.parts.len(), |at| {
             let mut nearest = NearestGroups::new(&self.view, wanted);
@@ -30,7 +30,7 @@ impl Plan {
                     nearest.offer(candidate, grouping.key(source));
                 }
             })?;
-            Ok((nearest.into_rows(), distances))
+            Result::<_>::Ok((nearest.into_rows(), distances))
         })?;
         // Keep one row per group, not one per group and segment. Other rows of the group may lie
         // between those.
@@ -48,7 +48,7 @@ impl Plan {
         query: &[u8],
         gathered: &Gathered<'_>,
         threads: Threads,
-    ) -> Result<(Vec<Candidate>, u64), Stopped> {
+    ) -> Result<(Vec<Candidate>, u64)> {
         let size = gathered.grouping.size;
         threads.gather(self.parts.len(), |at| {
             let mut groups: HashMap<GroupKey<'_>, Vec<Candidate>> = HashMap::new();

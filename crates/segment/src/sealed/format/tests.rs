@@ -48,6 +48,7 @@ fn chunk(schema: &Schema, first: i64, index: u64) -> Chunk {
         (column.id, columns::constant(scalar, Some(&value(scalar)), ROWS as usize))
     });
     Chunk::new(Rows {
+        far: None,
         ids: Arc::new(ids),
         versions: Versions::of_command(index, ROWS),
         vectors: vec![(ColumnId(1), VectorPart::new(vectors, None))],
@@ -76,8 +77,15 @@ fn sealed_with(
     let kept: Vec<u32> = (0..segment.view.row_count).collect();
     let path = dir.join("1.rows");
     let parts = SegmentPart::of_memory(&segment.view, &kept);
-    write_segment(&disk, &path, 9, &parts, written, Dropped::Kept(dropped)).expect("written");
-    SegmentFile::open(&*disk, &path, 9, (GroupId(1), SegmentId(1)), opened)
+    write_segment(
+        &disk,
+        &path,
+        9,
+        &parts,
+        Written { schema: written, dropped: Dropped::Kept(dropped), head: None },
+    )
+    .expect("written");
+    SegmentFile::open(&*disk, (&path, 9), (GroupId(1), SegmentId(1)), opened, None)
         .expect("what was written opens")
 }
 

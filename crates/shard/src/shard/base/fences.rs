@@ -86,11 +86,11 @@ impl Base {
         let done = move |_| {
             base.upgrade().inspect(|base| base.fences.lock().is_proposing = false);
         };
-        replicas.propose(self.encode_own(Kind::Fence, text), Box::new(done));
+        replicas.propose(self.encode_own((Kind::Fence, 1), text), Box::new(done));
     }
 
     /// Encodes a command that the shard proposes itself.
-    pub(crate) fn encode_own(&self, kind: Kind, text: String) -> Bytes {
+    pub(crate) fn encode_own(&self, kind: (Kind, u32), text: String) -> Bytes {
         let wall_micros = self.clock.unix_micros();
         let order_micros = wall_micros.max(self.applied_micros().saturating_add(1));
         let header = Header {

@@ -7,6 +7,7 @@ use crate::shard::replica::{Replicas, Reply};
 use crate::transfers::Ask;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use vicinal_tier::StoredPack;
 use vicinal_types::{Error, NodeId, Result, SegmentId};
 
 /// The text of a layout command. Each has a condition, so a repeated or outdated one does nothing.
@@ -17,8 +18,21 @@ pub(crate) enum Decision {
     Freeze { segment: SegmentId },
     /// Merges segments, if `after` is still the log index of the last accepted merge. Otherwise the
     /// leader planned it without knowing a merge that may have the same inputs.
-    Merge { after: u64, inputs: Vec<SegmentId>, as_of: u64, is_rewrite: bool },
+    Merge {
+        after: u64,
+        inputs: Vec<SegmentId>,
+        as_of: u64,
+        is_rewrite: bool,
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_far: bool,
+    },
+    /// Names the pack of a far merge, made with that version of the schema. Without a pack it
+    /// cancels the merge. Only the first one for a segment counts.
+    Packed { segment: SegmentId, pack: Option<StoredPack>, schema_version: u32 },
 }
+
+/// The feature level of far merges.
+const FAR_LEVEL: u32 = 10;
 
 impl Base {
     /// The shard's replicas, if its log decides its layout.
@@ -34,7 +48,12 @@ impl Base {
     pub(crate) fn propose_layout(&self, decision: &Decision, done: Reply<()>) {
         let Some(peers) = self.peers() else { return done(Ok(())) };
         let text = serde_json::to_string(decision).expect("numbers and lists are always JSON");
-        peers.propose(self.encode_own(Kind::Layout, text), done);
+        let is_far =
+            matches!(decision, Decision::Merge { is_far: true, .. } | Decision::Packed { .. });
+        peers.propose(
+            self.encode_own((Kind::Layout, if is_far { FAR_LEVEL } else { 1 }), text),
+            done,
+        );
     }
 
     /// Refuses a request that only the leader can fulfil.

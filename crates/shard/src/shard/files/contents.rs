@@ -9,7 +9,7 @@ use crate::shard::write::Remembered;
 use std::sync::Arc;
 use vicinal_index::Index;
 use vicinal_segment::{
-    Dropped, Rows, ScalarIndexes, SealedView, SegmentFile, SegmentPart, Tombstone, VectorPart,
+    Rows, ScalarIndexes, SealedView, SegmentFile, SegmentPart, Tombstone, VectorPart, Written,
     write_segment, write_tombstones,
 };
 use vicinal_storage::SectionWriter;
@@ -21,10 +21,9 @@ impl Files {
         &self,
         file: u64,
         parts: &[SegmentPart<'_>],
-        schema: &Schema,
-        dropped: Dropped<'_>,
+        written: Written<'_>,
     ) -> Result<()> {
-        write_segment(&self.disk, &self.path(FileKind::Rows, file), file, parts, schema, dropped)?;
+        write_segment(&self.disk, &self.path(FileKind::Rows, file), file, parts, written)?;
         Ok(())
     }
 
@@ -33,9 +32,10 @@ impl Files {
         file: u64,
         id: SegmentId,
         schema: &Schema,
+        pack: Option<&str>,
     ) -> Result<SegmentFile> {
         let path = self.path(FileKind::Rows, file);
-        SegmentFile::open(&*self.disk, &path, file, (self.base.group, id), schema)
+        SegmentFile::open(&*self.disk, (&path, file), (self.base.group, id), schema, pack)
     }
 
     pub(crate) fn write_tombstones(&self, tombstones: &[Tombstone]) -> Result<TombstonesEntry> {

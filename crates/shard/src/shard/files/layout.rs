@@ -1,5 +1,6 @@
 //! The part of a manifest that keeps the segments of all replicas equal.
 
+use crate::document::is_zero;
 use serde::{Deserialize, Serialize};
 use vicinal_segment::Rows;
 use vicinal_segment::columns::id_ref;
@@ -37,13 +38,23 @@ pub(crate) struct MergeStep {
     /// The pack of a far segment, once the log has named it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) pack: Option<StoredPack>,
+    /// The version of the schema that the pack was made with. It may lack columns of earlier ones.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(crate) pack_schema: u64,
 }
 
 /// A hash over the ids and versions of a segment's rows, in order. Replicas compare it, and
 /// manifests store it, so it must never change.
 pub(crate) fn digest(rows: &Rows) -> u64 {
+    digest_of(std::iter::once((rows, 0..rows.len())))
+}
+
+/// The digest of a segment that will have some rows of each of these blocks.
+pub(crate) fn digest_of<'a>(
+    parts: impl Iterator<Item = (&'a Rows, impl Iterator<Item = u32>)>,
+) -> u64 {
     let mut hash = Xxh3::new();
-    for row in 0..rows.len() {
+    for (rows, row) in parts.flat_map(|(rows, kept)| kept.map(move |row| (rows, row))) {
         let version = rows.versions.get(row);
         let mut bytes = [0; 20];
         bytes[..8].copy_from_slice(&id_ref(&rows.ids, row as usize).hash().to_le_bytes());
@@ -64,7 +75,7 @@ mod tests {
     fn rows(ids: [i64; 3], index: u64) -> Rows {
         let ids = Arc::new(Int64Array::from(ids.to_vec()));
         let versions = Versions::of_command(index, 3);
-        Rows { ids, versions, vectors: Vec::new(), scalars: Vec::new() }
+        Rows { ids, versions, vectors: Vec::new(), scalars: Vec::new(), far: None }
     }
 
     #[test]

@@ -67,7 +67,8 @@ pub(crate) fn open_segment(
     entry: &mut SegmentEntry,
 ) -> Result<SealedState> {
     let path = file_path(dir, FileKind::Rows, entry.file);
-    let sealed = SegmentFile::open(disk, &path, entry.file, (shard, entry.id), schema)?;
+    let sealed =
+        SegmentFile::open(disk, (&path, entry.file), (shard, entry.id), schema, entry.pack_name())?;
     if sealed.rows.len() != entry.rows {
         let (found, expected) = (sealed.rows.len(), entry.rows);
         let path = path.display();

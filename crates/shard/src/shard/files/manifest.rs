@@ -317,6 +317,11 @@ impl SegmentEntry {
         }
     }
 
+    /// The name of its pack, if it is far.
+    pub(crate) fn pack_name(&self) -> Option<&str> {
+        self.pack.as_ref().map(|pack| pack.name.as_str())
+    }
+
     /// Describes the rows that are missing because of a problem with the segment's files.
     pub(crate) fn loss(&self, problem: &dyn fmt::Display) -> String {
         let (id, rows) = (self.id, self.rows);

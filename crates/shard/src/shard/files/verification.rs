@@ -163,10 +163,10 @@ impl ShardFiles<'_> {
             .and_then(|()| {
                 SegmentFile::open(
                     &*findings.disk,
-                    &path,
-                    entry.file,
+                    (&path, entry.file),
                     (self.group, entry.id),
                     self.schema,
+                    entry.pack_name(),
                 )
                 .map_err(|error| error.to_string())
             })

@@ -86,6 +86,9 @@ impl Build {
 impl Indexes {
     /// The vector columns of a sealed segment whose index differs from the chosen one.
     pub(crate) fn missing_indexes(&self, view: &SealedView) -> Vec<(ColumnId, IndexParams)> {
+        if self.base.awaits_pack(view) {
+            return Vec::new();
+        }
         let settings = self.base.settings();
         let wanted = settings.schema.vectors().filter_map(|(column, _)| {
             let params = view.choice(column.id)?.choice.params;
@@ -99,9 +102,11 @@ impl Indexes {
         self.has_choices(view) && self.missing_indexes(view).is_empty()
     }
 
-    /// Whether a segment has all indexes that it should have.
+    /// Whether a segment has all indexes that it should have, and is in its tier.
     pub fn is_indexed(&self, view: &SealedView) -> bool {
-        self.has_vector_indexes(view) && self.has_scalar_indexes(view)
+        self.has_vector_indexes(view)
+            && self.has_scalar_indexes(view)
+            && !self.base.is_misplaced(view)
     }
 
     /// The queued or running build for a column of a segment.

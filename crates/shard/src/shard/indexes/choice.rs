@@ -262,6 +262,9 @@ impl Indexes {
     /// Whether a segment's indexes were chosen under the current declaration and need no
     /// replacement.
     pub fn has_choices(&self, view: &SealedView) -> bool {
+        if self.base.awaits_pack(view) {
+            return true;
+        }
         let settings = self.base.settings();
         let mut columns = settings.schema.vectors().map(|(column, _)| column.id);
         columns.all(|column| {

@@ -44,12 +44,13 @@ impl Indexes {
     }
 
     /// Whether a column is scanned although it should have an index. A pending merge makes no
-    /// difference, since it takes as long as a build.
+    /// difference, since it takes as long as a build, unless it makes a pack.
     fn waits_for_index(&self, sealed: &SealedView, column: ColumnId) -> bool {
         let chosen = sealed.choice(column).map(|chosen| chosen.choice.params);
         sealed.index(column).is_none()
             && chosen != Some(IndexParams::Flat)
             && sealed.file.rows.vectors(column).is_some()
+            && !(self.is_merging(sealed.file.id) && self.base.awaits_pack(sealed))
     }
 
     /// Builds the lists of only one segment, because others wait for their codes meanwhile.

@@ -41,7 +41,11 @@ impl Merges {
         let entry = output.as_ref().map(|output| entry(output, tombstones));
         let written = output.as_ref().map_or(0, Output::bytes);
         let obsolete = self.name_merge((inputs, step), entry)?;
+        let far = output.as_ref().and_then(|output| output.sealed.rows.far.clone());
         let replaced = self.show_merge(inputs, output);
+        if let Some((far, tiers)) = far.zip(self.base.tiers()) {
+            tiers.note_merged(self.base.collection, &far.pack);
+        }
         // The next flush must not store the step as open.
         step.inspect(|step| self.forget_merge(&step.inputs));
         self.files.retire(&replaced);
@@ -158,6 +162,7 @@ fn entry(output: &Output, tombstones: Option<TombstonesEntry>) -> SegmentEntry {
     SegmentEntry {
         ids: IdRange::of(&output.sealed.rows.ids),
         digest: output.digest,
+        pack: output.pack.clone(),
         tombstones,
         indexes: output.indexes.iter().map(index).collect(),
         choices: output.choices.clone(),

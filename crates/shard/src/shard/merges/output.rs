@@ -8,10 +8,13 @@ use std::sync::Arc;
 use vicinal_index::Progress;
 use vicinal_segment::columns::{IdRef, id_ref};
 use vicinal_segment::{
-    BuiltIndex, ColumnChoice, Dropped, Rows, SealedView, SegmentFile, SegmentPart, Tombstone,
-    dropped,
+    BuiltIndex, ColumnChoice, Downloaded, Dropped, Rows, SealedView, SegmentFile, SegmentPart,
+    Tombstone, Written, dropped,
 };
-use vicinal_types::{Bitmap, Cancel, ColumnId, Error, IndexParams, Result, SegmentId, Version};
+use vicinal_tier::StoredPack;
+use vicinal_types::{
+    Bitmap, Cancel, ColumnId, Error, IndexParams, Result, Schema, SegmentId, Version,
+};
 
 /// A segment that is merged.
 #[derive(Debug)]
@@ -36,6 +39,8 @@ pub(super) struct Output {
     pub(super) indexes: Vec<(u64, Arc<BuiltIndex>)>,
     /// Whether the merge left out dropped columns.
     pub(super) leaves_columns: bool,
+    /// Its pack, if it is far.
+    pub(super) pack: Option<StoredPack>,
 }
 
 /// A small checksum of a set of rows. Two sets with the same sum have the same ids and versions,
@@ -71,6 +76,15 @@ impl Input {
     /// How many of its rows the new segment has.
     pub(super) fn kept_count(&self) -> usize {
         self.kept.len()
+    }
+
+    /// Its kept rows, with the far values if they are needed.
+    pub(super) fn part<'a>(
+        &'a self,
+        downloaded: Option<&'a Downloaded>,
+    ) -> Option<SegmentPart<'a>> {
+        let (rows, kept) = (&self.view.file.rows, self.kept.clone());
+        (!kept.is_empty()).then_some(SegmentPart { rows, hashes: None, kept, downloaded })
     }
 
     /// The position of a row among the kept rows.
@@ -148,38 +162,50 @@ impl Merges {
         &self,
         inputs: &[Input],
         decided: Option<SegmentId>,
+        cancel: &Cancel,
         files: &mut Vec<PathBuf>,
     ) -> Result<Option<Output>> {
-        let inputs_with_rows = || inputs.iter().filter(|input| !input.kept.is_empty());
-        if inputs_with_rows().next().is_none() {
+        if inputs.iter().all(|input| input.kept.is_empty()) {
             return Ok(None);
         }
+        let id = decided.map_or_else(|| self.take_segment(), Ok)?;
+        let write = |parts: &[SegmentPart<'_>], schema: &Schema| {
+            self.write_output((inputs, parts, schema), (id, decided.is_some()), None, files)
+        };
         // Read the schema after the inputs, so that it knows every column of their rows.
-        let schema = Arc::clone(&self.files.durable_settings().schema);
-        let parts: Vec<_> = inputs_with_rows()
-            .map(|input| SegmentPart {
-                rows: &input.view.file.rows,
-                hashes: None,
-                kept: input.kept.clone(),
-            })
-            .collect();
-        let (id, file) = (decided.map_or_else(|| self.take_segment(), Ok)?, self.files.take_file());
-        let leaves_columns = !dropped(&parts, &schema).is_empty();
+        self.with_values(inputs, &self.files.durable_settings().schema, cancel, write).map(Some)
+    }
+
+    /// Writes the file of the new segment, with the number that was decided or taken. With a pack and
+    /// its head, the segment is far.
+    pub(super) fn write_output(
+        &self,
+        (inputs, parts, schema): (&[Input], &[SegmentPart<'_>], &Schema),
+        (id, is_decided): (SegmentId, bool),
+        far: Option<(&StoredPack, &[u8])>,
+        files: &mut Vec<PathBuf>,
+    ) -> Result<Output> {
+        let is_dropped = |id: ColumnId| schema.columns().iter().all(|column| column.id != id);
+        let leaves_columns = !dropped(parts, schema).is_empty()
+            || parts.iter().any(|part| part.rows.far_columns().any(is_dropped));
         if leaves_columns && !self.may_drop_columns() {
             return Err(Error::conflict("a column that recent writes read was just dropped"));
         }
-        self.files.write_rows(file, &parts, &schema, Dropped::Left)?;
-        drop(parts);
+        let (file, (pack, head)) = (self.files.take_file(), far.unzip());
+        self.files.write_rows(file, parts, Written { schema, dropped: Dropped::Left, head })?;
         files.push(self.files.path(FileKind::Rows, file));
-        let sealed = self.files.open_rows(file, id, &schema)?;
+        let sealed = self.files.open_rows(file, id, schema, pack.map(|pack| pack.name.as_str()))?;
         check_rows(inputs, &sealed.rows)?;
-        let (digest, sealed) = (decided.map(|_| digest(&sealed.rows)), Arc::new(sealed));
-        let (choices, indexes) = (Vec::new(), Vec::new());
-        Ok(Some(Output { sealed, file, digest, choices, indexes, leaves_columns }))
+        if let (Some(far), Some(background)) = (&sealed.rows.far, self.base.background.upgrade()) {
+            background.tiers().register(self.base.collection, &far.pack);
+        }
+        let (digest, sealed) = (is_decided.then(|| digest(&sealed.rows)), Arc::new(sealed));
+        let (choices, indexes, pack) = (Vec::new(), Vec::new(), pack.cloned());
+        Ok(Output { sealed, file, digest, choices, indexes, leaves_columns, pack })
     }
 
     /// A number for the output of a merge that this replica decided by itself.
-    fn take_segment(&self) -> Result<SegmentId> {
+    pub(super) fn take_segment(&self) -> Result<SegmentId> {
         let mut state = self.base.state.write();
         self.check_undecided()?;
         Ok(state.take_segment())

@@ -30,6 +30,27 @@ impl Merges {
     /// Proposes the next merge that pays off, if this replica leads. Returns whether unflushed
     /// deletions should be looked at.
     pub(super) fn propose_next_merge(self: &Arc<Self>, writes: Writes) -> bool {
+        self.propose_merge(&|| self.next_merge(Deletions::Durable, writes), writes == Writes::Quiet)
+    }
+
+    /// Whether the files hold the last fence. A merge writes with the schema of the files. And until
+    /// these hold the first fence, a restart may cut and number the segments anew.
+    pub(super) fn has_durable_fence(&self) -> bool {
+        let durable = self.base.state.read().durable;
+        self.has_fence_at(durable)
+    }
+
+    fn has_fence_at(&self, index: u64) -> bool {
+        self.base.fence_at(index).is_some_and(|fence| fence.version == self.base.fence_version())
+    }
+
+    /// Proposes the merge that `next` chooses. Returns true if there is none, or if the files lack
+    /// the last fence.
+    pub(super) fn propose_merge(
+        self: &Arc<Self>,
+        next: &dyn Fn() -> Option<Merge>,
+        is_quiet: bool,
+    ) -> bool {
         let queue = self.queue.lock();
         let is_busy = queue.planned.len() >= OPEN_MAX || queue.has_waiting_step();
         // This is read before the segments are, so that the plan knows every merge up to it.
@@ -38,21 +59,19 @@ impl Merges {
             return false;
         }
         drop(queue);
-        let Some(Merge { segments, reason }) = self.next_merge(Deletions::Durable, writes) else {
+        let Some(Merge { segments, reason }) = next() else {
             return true;
         };
         let (as_of, is_rewrite) = (self.base.state.read().durable, reason != MergeReason::Small);
-        // A merge writes with the schema of the files. And until these hold the first fence, a
-        // restart may cut and number the segments anew.
-        if self.base.fence_at(as_of).is_none_or(|fence| fence.version != self.base.fence_version())
-        {
+        if !self.has_fence_at(as_of) {
             return true;
         }
-        let waits = writes == Writes::Quiet && !is_rewrite && self.is_rewriting();
+        let waits = is_quiet && !is_rewrite && self.is_rewriting();
         if waits || std::mem::replace(&mut self.queue.lock().proposing.is_under_way, true) {
             return false;
         }
-        let decision = Decision::Merge { after, inputs: segments, as_of, is_rewrite };
+        let is_far = self.goes_far(&segments);
+        let decision = Decision::Merge { after, inputs: segments, as_of, is_rewrite, is_far };
         let this = Arc::downgrade(self);
         // A merge that was not accepted is planned again.
         let done = move |_| {

@@ -3,11 +3,14 @@
 //! A step waits until this replica's files hold the deletions that it leaves out. Its rows are then
 //! written, and it waits for their indexes, which one replica builds. The inputs serve searches
 //! until then. A restart begins every open step anew.
+//!
+//! A far step waits for its pack instead, which the leader uploads. A new leader begins that again.
 
 use super::Merges;
 use super::output::{Input, Output};
 use super::{Deletions, Planned, Queue, names};
 use crate::background::{Background, WorkBytes};
+use crate::shard::base::Decision;
 use crate::shard::files::{FileKind, Layout, MergeStep};
 use crate::shard::indexes::{Lacking, Readiness, Taken, Verdict};
 use std::collections::BTreeSet;
@@ -16,7 +19,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
 use vicinal_planner::{Merge, MergeReason};
-use vicinal_types::{Cancel, Error, Result, SegmentId};
+use vicinal_segment::{Packed, SealedView};
+use vicinal_tier::StoredPack;
+use vicinal_types::{Cancel, Error, Result, Schema, SegmentId};
 
 /// A replica with more open steps asks to be replaced. It lacks the room or the speed to follow, and
 /// a seed brings the merged segments at once.
@@ -95,8 +100,8 @@ impl Queue {
 fn plan(step: MergeStep, cancel: &Cancel) -> Planned {
     let reason = if step.is_rewrite { MergeReason::Deleted } else { MergeReason::Small };
     let merge = Merge { segments: step.inputs.clone(), reason };
-    let logged = Some(Logged { step, stage: Stage::Waiting });
-    Planned { merge, is_running: false, rows: 0, bytes: 0, cancel: cancel.part(), logged }
+    let (is_far, logged) = (step.is_far, Some(Logged { step, stage: Stage::Waiting }));
+    Planned { merge, is_far, is_running: false, rows: 0, bytes: 0, cancel: cancel.part(), logged }
 }
 
 impl Merges {
@@ -107,6 +112,28 @@ impl Merges {
         if self.base.peers().is_some() && queue.last_logged == after {
             queue.last_logged = index;
             queue.planned.push(plan(step, &self.base.cancel));
+            self.announce(&queue);
+        }
+    }
+
+    /// Gives a far step its pack, or cancels it. Neither happens to a step that has a pack.
+    pub(crate) fn accept_pack(
+        &self,
+        segment: SegmentId,
+        pack: Option<StoredPack>,
+        schema_version: u32,
+    ) {
+        let mut queue = self.queue.lock();
+        let lacks =
+            |of: &Logged| of.step.output == segment && of.step.is_far && of.step.pack.is_none();
+        let Some(at) = queue.planned.iter().position(|of| of.logged.as_ref().is_some_and(lacks))
+        else {
+            return;
+        };
+        if let (Some(logged), Some(_)) = (&mut queue.planned[at].logged, &pack) {
+            (logged.step.pack, logged.step.pack_schema) = (pack, schema_version.into());
+        } else {
+            queue.planned.remove(at).cancel.cancel();
             self.announce(&queue);
         }
     }
@@ -129,7 +156,7 @@ impl Merges {
         let open: Vec<_> = self.queue.lock().logged().cloned().collect();
         open.iter().filter(|of| matches!(of.stage, Stage::Waiting)).try_for_each(|of| {
             let what = format!("merging segments {}", names(&of.step.inputs));
-            background.check_job(&what, self.rows_cost(&of.step))
+            background.check_job(&what, self.step_cost(&of.step))
         })
     }
 
@@ -137,7 +164,7 @@ impl Merges {
     pub(crate) fn tend(self: &Arc<Self>) {
         let Some(background) = self.base.background.upgrade() else { return };
         let queue = self.queue.lock();
-        let (open, failed_at): (Vec<_>, _) = (queue.logged().cloned().collect(), queue.failed_at);
+        let open: Vec<_> = queue.logged().cloned().collect();
         drop(queue);
         let behind =
             || format!("it is over {STEPS_MAX} merges behind, and may lack disk or memory");
@@ -146,9 +173,13 @@ impl Merges {
         }
         for Logged { step, stage } in &open {
             match stage {
-                Stage::Waiting if !self.base.is_soon_after(failed_at) && self.can_begin(step) => {
+                Stage::Waiting if !self.is_resting() && self.can_begin(step) => {
                     self.indexes.stop_builds(&step.inputs);
-                    self.queue_rows(&background, step);
+                    if !self.lacks_pack(step) {
+                        self.queue_rows(&background, step);
+                    } else if self.base.decides_layout() {
+                        self.queue_pack(&background, step);
+                    }
                 }
                 Stage::Waiting | Stage::Working => {}
                 Stage::Written(written) => self.find_indexes(&background, step, written),
@@ -158,11 +189,13 @@ impl Merges {
 
     /// Whether the files hold the inputs of a step, and the deletions that it leaves out.
     fn can_begin(&self, step: &MergeStep) -> bool {
+        let lacks_fence = step.pack_schema > 0
+            && u64::from(self.files.durable_settings().schema_version) < step.pack_schema;
         let state = self.base.state.read();
         if !state.damaged.is_empty() {
             return false;
         }
-        if state.durable < step.as_of {
+        if state.durable < step.as_of || lacks_fence {
             let is_applied = state.applied.index >= step.as_of;
             drop(state);
             // A freeze that apply made by itself may lie before an empty entry on this replica.
@@ -184,16 +217,77 @@ impl Merges {
         missing.is_empty()
     }
 
-    fn rows_cost(&self, step: &MergeStep) -> WorkBytes {
-        WorkBytes { memory: 0, ..self.merge_cost(&step.inputs, Deletions::UpTo(step.as_of)) }
+    /// Whether a step waits for the leader's upload. One that keeps no row needs none.
+    fn lacks_pack(&self, step: &MergeStep) -> bool {
+        let copied = || self.copied(&step.inputs, Deletions::UpTo(step.as_of));
+        let has_rows =
+            |(view, deleted): &(SealedView, Vec<u32>)| view.live_count() > 0 || !deleted.is_empty();
+        step.is_far && step.pack.is_none() && copied().iter().any(has_rows)
+    }
+
+    fn step_cost(&self, step: &MergeStep) -> WorkBytes {
+        WorkBytes {
+            memory: 0,
+            ..self.rows_cost(&step.inputs, Deletions::UpTo(step.as_of), step.is_far)
+        }
+    }
+
+    fn step_inputs(&self, step: &MergeStep) -> Result<Vec<Input>> {
+        let gone = || Error::internal("a segment went away before it was merged");
+        self.inputs(&step.inputs, Deletions::UpTo(step.as_of)).ok_or_else(gone)
+    }
+
+    /// Uploads the pack of a step, and proposes it. It proposes to cancel the step instead if the
+    /// shard is near again, an input is damaged, or this node has no room for the inputs.
+    fn queue_pack(self: &Arc<Self>, background: &Background, step: &MergeStep) {
+        let cost = self.pack_cost(&step.inputs, Deletions::UpTo(step.as_of));
+        let is_readable = |(view, _): &(SealedView, _)| self.is_readable(view);
+        let is_wanted = self.base.is_far()
+            && self.copied(&step.inputs, Deletions::All).iter().all(is_readable)
+            && background.disk_room().has_room(cost.disk, 0);
+        let weak = Arc::downgrade(self);
+        let pack = move |this: &Self, step: &MergeStep, pool: &_, _: &mut _| {
+            let (settings, segment) = (this.files.durable_settings(), step.output);
+            let upload = || this.upload_step(step, &settings.schema, pool);
+            let pack = is_wanted.then(upload).transpose()?;
+            // If the proposal is lost, the step is still without a pack, and gets another.
+            let done = move |_| {
+                weak.upgrade()
+                    .inspect(|this| this.queue.lock().set_stage(segment, Stage::Waiting, None));
+            };
+            let decision =
+                Decision::Packed { segment, pack, schema_version: settings.schema_version };
+            this.base.propose_layout(&decision, Box::new(done));
+            Ok(())
+        };
+        let cost = if is_wanted { cost } else { WorkBytes::default() };
+        self.queue_stage(background, (step, Stage::Waiting), cost, pack);
+    }
+
+    fn upload_step(
+        &self,
+        step: &MergeStep,
+        schema: &Schema,
+        pool: &rayon::ThreadPool,
+    ) -> Result<StoredPack> {
+        let (inputs, cancel) = (self.step_inputs(step)?, &self.base.cancel);
+        let Packed { stored, head, .. } =
+            pool.install(|| self.pack(&inputs, (step.output, schema), cancel))?;
+        self.store()?.put_head(&stored.name, head.to_vec(), cancel)?;
+        self.queue.lock().moving.uploaded = Some((stored.name.clone(), head));
+        Ok(stored)
     }
 
     fn queue_rows(self: &Arc<Self>, background: &Background, step: &MergeStep) {
         let started = self.base.clock.now();
         let write = move |this: &Self, step: &MergeStep, pool: &_, files: &mut _| {
-            let gone = || Error::internal("a segment went away before it was merged");
-            let inputs = this.inputs(&step.inputs, Deletions::UpTo(step.as_of)).ok_or_else(gone)?;
-            let write = || this.write_merged_rows(&inputs, Some(step.output), files);
+            let inputs = this.step_inputs(step)?;
+            if let Some(pack) = &step.pack {
+                let output = this.write_packed(&inputs, (step.output, pack), files)?;
+                return this.finish_step(step, &inputs, Some(output), started, files);
+            }
+            let write =
+                || this.write_merged_rows(&inputs, Some(step.output), &this.base.cancel, files);
             let Some(output) = rayon::ThreadPool::install(pool, write)? else {
                 this.finish_step(step, &inputs, None, started, files)?;
                 return Ok(());
@@ -202,7 +296,7 @@ impl Merges {
             this.queue.lock().set_stage(step.output, stage, None);
             Ok(())
         };
-        self.queue_stage(background, (step, Stage::Waiting), self.rows_cost(step), write);
+        self.queue_stage(background, (step, Stage::Waiting), self.step_cost(step), write);
     }
 
     fn find_indexes(

@@ -1,9 +1,10 @@
 //! Applies committed commands to a shard.
 
+use super::far_values::Lacking;
 use super::fence::Fence;
 use super::live_rows::{Applied, Existing, existing, passing};
 use super::state::State;
-use super::update::apply_update;
+use super::update::{apply_update, find};
 use crate::command::format::{self, Envelope, Kind, Part};
 use crate::command::{
     Guard, NeededLevel, NullVectors, Updated, UpdatedRows, decode_filter, decode_guard, decode_ids,
@@ -48,25 +49,41 @@ impl Write {
 }
 
 impl Shard {
-    /// Applies commands in order; one outcome each.
+    /// Applies commands in order; one outcome each. It stops before an update whose far values are
+    /// not at hand, and [is waiting](Self::is_waiting) then. The rest must be offered again later.
     ///
     /// # Panics
     /// If an entry is not a command of this shard, which means a bug or another program's log. The
     /// group stops and reports it.
     pub fn apply(self: &Arc<Self>, commands: &[Committed]) -> Vec<Applied> {
-        let is_fence = |command: &Committed| format::is_fence(&command.data);
-        if !commands.iter().any(is_fence) {
-            return self.apply_run(commands);
+        let mut outcomes = Vec::with_capacity(commands.len());
+        if self.is_waiting() && self.keeps_waiting() {
+            return outcomes;
         }
-        commands.split_inclusive(is_fence).flat_map(|run| self.apply_run(run)).collect()
+        let mut runs = commands.split_inclusive(|command| format::is_fence(&command.data));
+        let lacking = runs.find_map(|run| self.apply_run(run, &mut outcomes));
+        if self.fetching.is_waiting.swap(lacking.is_some(), Ordering::AcqRel)
+            && !outcomes.is_empty()
+        {
+            self.fetching.fetch.lock().failure = None;
+        }
+        if let Some(lacking) = lacking {
+            self.fetch_for(lacking, &commands[outcomes.len()..]);
+        }
+        outcomes
     }
 
-    /// Applies commands that have one schema: only the last one may be a fence.
-    fn apply_run(self: &Arc<Self>, commands: &[Committed]) -> Vec<Applied> {
+    /// Applies commands that have one schema: only the last one may be a fence. Returns what the
+    /// update lacks at which it has stopped.
+    fn apply_run(
+        self: &Arc<Self>,
+        commands: &[Committed],
+        outcomes: &mut Vec<Applied>,
+    ) -> Option<Lacking> {
         let decoded: Vec<_> = commands.iter().map(|command| self.decode(command)).collect();
         let settings = self.settings();
         let limits = settings.segments;
-        let mut outcomes = Vec::with_capacity(commands.len());
+        let (before, mut lacking) = (outcomes.len(), Lacking::default());
         let mut state = self.base.state.write();
         for (command, (envelope, write)) in commands.iter().zip(decoded) {
             if state.all_growing().any(|growing| is_too_much(growing, &write, &settings)) {
@@ -76,7 +93,11 @@ impl Shard {
                 self.has_long_texts.store(true, Ordering::Release);
             }
             let position = LogPosition { index: command.index, term: command.term };
-            outcomes.push(self.apply_one(&mut state, position, &envelope, write, &settings));
+            let command_of = (position, &envelope, write);
+            let applied =
+                self.apply_one(&mut state, command_of, &settings, &mut lacking).transpose();
+            let Some(outcome) = applied else { break };
+            outcomes.push(outcome);
             state.applied = position;
             self.applied_index.store(command.index, Ordering::Release);
             self.base.applied_micros.fetch_max(envelope.time.order_micros, Ordering::AcqRel);
@@ -91,14 +112,14 @@ impl Shard {
         }
         self.base.publish(&mut state);
         drop(state);
-        let done = || outcomes.iter().flatten();
+        let done = || outcomes[before..].iter().flatten();
         let written = done().map(|of| of.inserted + of.replaced).sum();
         self.indexes.count_writes(written, done().map(|of| of.replaced + of.deleted).sum());
         self.base.freeze_if_full();
         if self.has_frozen() {
             self.request_flush();
         }
-        outcomes
+        (outcomes.len() < before + commands.len()).then_some(lacking)
     }
 
     /// Records the applied position, which also covers entries without a command.
@@ -161,19 +182,19 @@ impl Shard {
         }
     }
 
+    /// Gives no outcome for an update that has to wait. `lacking` then says for what.
     fn apply_one(
         &self,
         state: &mut State,
-        position: LogPosition,
-        envelope: &Envelope,
-        write: Write,
+        (position, envelope, write): (LogPosition, &Envelope, Write),
         settings: &Settings,
-    ) -> Applied {
+        lacking: &mut Lacking,
+    ) -> Result<Option<WriteOutcome>, (ErrorKind, String)> {
         let (schema, index) = (&*settings.schema, position.index);
         let repeated = envelope.request.and_then(|request| state.requests.get(request, index));
         if let Some((first, mut outcome)) = repeated {
             outcome.positions = vec![(self.group, first)];
-            return Ok(outcome);
+            return Ok(Some(outcome));
         }
         if self.is_replicated() && !matches!(write, Write::Fence(_) | Write::Layout(_)) {
             self.check_schema(envelope, &write, schema)?;
@@ -193,7 +214,13 @@ impl Shard {
             }
             Write::Delete { ids, guard } => apply_delete(state, index, &ids, &guard),
             Write::DeleteWhere(filter) => apply_delete_where(state, index, &filter),
-            Write::Update(update) => apply_update(state, index, &update, settings)?,
+            Write::Update(update) => {
+                let targets = find(state, &update)?;
+                *lacking = Lacking::default();
+                lacking.add(state, &update, &targets.places);
+                let Some(far) = self.far_values(index, lacking) else { return Ok(None) };
+                apply_update(state, index, (&update, targets, &far), settings)?
+            }
             Write::Fence(fence) => {
                 // Earlier rows followed the catalogue, so they must not share a file with later ones.
                 if self.base.become_replicated() && state.first_change.is_some() {
@@ -209,7 +236,7 @@ impl Shard {
             state.requests.insert(index, request, &outcome);
         }
         outcome.positions = vec![(self.group, index)];
-        Ok(outcome)
+        Ok(Some(outcome))
     }
 
     /// Refuses a write that does not fit the schema of the last fence.

@@ -8,6 +8,7 @@
 //! safe, because a refusal keeps those columns until it is durable. Replicas merge at different
 //! times, so for them a column stops counting at its fence.
 
+use super::far_values::FarValues;
 use super::state::{LiveRow, State};
 use crate::command::Updated;
 use crate::shard::Settings;
@@ -22,6 +23,7 @@ pub(super) struct Copies<'a> {
     pub(super) update: &'a Updated,
     pub(super) places: &'a [LiveRow],
     pub(super) settings: &'a Settings,
+    pub(super) far: &'a FarValues,
 }
 
 impl Copies<'_> {
@@ -29,7 +31,7 @@ impl Copies<'_> {
     pub(super) fn check(&self, state: &mut State, index: u64) -> Result<(), (ErrorKind, String)> {
         // Comparing values is slow. Most updates fit even if their defaults are counted.
         let stored = self.values(state).map(|(_, array, row)| columns::value_bytes(array, row));
-        if stored.sum::<usize>() <= UPDATED_BYTES_MAX {
+        if stored.sum::<usize>() <= UPDATED_BYTES_MAX && !self.far.are_too_many {
             return Ok(());
         }
         let (mut bytes, mut defaults) = (0, BTreeMap::new());
@@ -39,7 +41,7 @@ impl Copies<'_> {
                 bytes += columns::value_bytes(array, row);
             }
         }
-        if bytes <= UPDATED_BYTES_MAX {
+        if bytes <= UPDATED_BYTES_MAX && !self.far.are_too_many {
             return Ok(());
         }
         // A replay after a crash must find all these columns, including any dropped since.
@@ -59,7 +61,7 @@ impl Copies<'_> {
         state: &'s State,
     ) -> impl Iterator<Item = (ColumnId, &'s ArrayRef, usize)> {
         self.places.iter().flat_map(move |place| {
-            let (rows, row) = state.source(*place);
+            let (rows, row) = self.far.source(state.source(*place));
             let kept = rows.scalars.iter().filter(|(id, _)| self.update.copies(*id));
             kept.map(move |(id, array)| (*id, array, row as usize))
         })

@@ -1,6 +1,7 @@
 //! Applies committed updates. Each row is rewritten with its new and its unchanged values.
 
 use super::copies::Copies;
+use super::far_values::FarValues;
 use super::live_rows::{Applied, Existing, existing, passing};
 use super::state::{LiveRow, State};
 use crate::command::{Updated, UpdatedRows};
@@ -15,23 +16,22 @@ use vicinal_types::{ColumnId, ErrorKind, Version};
 /// The rows to update: the place of each and the position of its new values. Also lists the ids
 /// without a row.
 #[derive(Default)]
-struct Targets {
-    places: Vec<LiveRow>,
+pub(super) struct Targets {
+    pub(super) places: Vec<LiveRow>,
     values: Vec<u32>,
     missing: Vec<u32>,
 }
 
 /// Gives live rows new versions with the columns that the update sets.
-pub(crate) fn apply_update(
+pub(super) fn apply_update(
     state: &mut State,
     index: u64,
-    update: &Updated,
+    (update, targets, far): (&Updated, Targets, &FarValues),
     settings: &Settings,
 ) -> Applied {
-    let targets = find(state, update)?;
-    Copies { update, places: &targets.places, settings }.check(state, index)?;
+    Copies { update, places: &targets.places, settings, far }.check(state, index)?;
     let chunks: Vec<_> =
-        write_anew(state, index, update, &targets).into_iter().map(Chunk::new).collect();
+        write_anew((state, far), index, update, &targets).into_iter().map(Chunk::new).collect();
     for (ordinal, place) in (0..).zip(&targets.places) {
         state.delete(*place, Version { index, ordinal });
     }
@@ -43,7 +43,7 @@ pub(crate) fn apply_update(
     Ok(WriteOutcome { replaced, left_out: targets.missing, ..WriteOutcome::default() })
 }
 
-fn find(state: &State, update: &Updated) -> Result<Targets, (ErrorKind, String)> {
+pub(super) fn find(state: &State, update: &Updated) -> Result<Targets, (ErrorKind, String)> {
     let mut targets = Targets::default();
     match &update.rows {
         UpdatedRows::Ids { ids, guard } => {
@@ -79,8 +79,14 @@ fn find(state: &State, update: &Updated) -> Result<Targets, (ErrorKind, String)>
 /// stay apart: what a row has that lacks such a column is not known any more, and a
 /// filter of the log that is applied again may yet read it.
 /// Rows that lack different vectors stay apart too, because they go into different segments.
-fn write_anew(state: &State, index: u64, update: &Updated, targets: &Targets) -> Vec<Rows> {
-    let sources: Vec<_> = targets.places.iter().map(|place| state.source(*place)).collect();
+fn write_anew(
+    (state, far): (&State, &FarValues),
+    index: u64,
+    update: &Updated,
+    targets: &Targets,
+) -> Vec<Rows> {
+    let sources: Vec<_> =
+        targets.places.iter().map(|place| far.source(state.source(*place))).collect();
     let (blocks, places) = by_block(&sources);
     let dropped: Vec<_> = blocks.iter().map(|rows| dropped_columns(rows, update)).collect();
     let nullable: Vec<_> = update.schema.nullable_vectors().collect();
@@ -159,6 +165,7 @@ impl Group<'_> {
             versions,
             vectors: vectors.collect(),
             scalars: scalars.chain(dropped).chain(given).collect(),
+            far: None,
         }
     }
 

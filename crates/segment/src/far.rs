@@ -1,0 +1,9 @@
+//! Moves values between segments and the store: into a pack, out of it, or a few rows at a time.
+
+mod bring;
+mod download;
+mod upload;
+
+pub use bring::{Brought, bring};
+pub use download::download;
+pub use upload::{Packed, pack_bytes, upload};

@@ -1,0 +1,85 @@
+//! Brings all far values of a segment to this machine for a merge, past the caches.
+
+use super::bring::scalars_in;
+use crate::columns;
+use crate::pack::FarColumns;
+use crate::rows::VectorPart;
+use crate::sealed::Downloaded;
+use bytes::Bytes;
+use std::ops::Range;
+use std::path::Path;
+use std::sync::Arc;
+use vicinal_index::Vectors;
+use vicinal_storage::{Disk, SectionFile, SectionWriter};
+use vicinal_tier::{Caching, Fetcher};
+use vicinal_types::{Error, Result, Schema};
+
+/// The stored bytes that are fetched at once.
+const WINDOW_BYTES: u64 = 16 << 20;
+
+/// Fetches the columns that the schema has. The vectors go into a scratch file with the given
+/// path and number, which the caller removes when it has done with them.
+///
+/// # Errors
+/// As [`Fetcher::each`], or those of the disk.
+pub fn download(
+    far: &FarColumns,
+    schema: &Schema,
+    fetcher: &Fetcher,
+    (disk, path, file): (&Arc<dyn Disk>, &Path, u64),
+) -> Result<Downloaded> {
+    let is_declared = |id| schema.columns().iter().any(|column| column.id == id);
+    let (all, mut downloaded) = (0..far.order.len(), Downloaded::default());
+    let mut writer = SectionWriter::create(Arc::clone(disk), path, file)?;
+    let mut columns = Vec::new();
+    for of in far.vectors.iter().filter(|of| is_declared(of.column)) {
+        let mut norms = Vec::new();
+        writer.begin(of.column.0, 1)?;
+        in_order(far, of.pieces(all.clone()), fetcher, &mut |piece, content| {
+            let (vectors, stored) = of.split(piece, content).ok_or_else(|| far.wrong(piece))?;
+            norms.extend(stored.as_chunks().0.iter().map(|norm| f32::from_le_bytes(*norm)));
+            writer.write(vectors).map_err(Error::from)
+        })?;
+        columns.push((of, norms));
+    }
+    writer.finish()?;
+    let scratch = SectionFile::open(&**disk, path, file)?;
+    for (of, norms) in columns {
+        let vectors = Vectors::new(of.kind, scratch.section(of.column.0)?.bytes)?;
+        let part = VectorPart::new(vectors, of.has_norms.then(|| norms.into()));
+        downloaded.vectors.push((of.column, part, of.order.places.clone()));
+    }
+    for of in far.scalars.iter().filter(|of| is_declared(of.column)) {
+        let mut arrays = Vec::new();
+        in_order(far, of.pieces(all.clone()), fetcher, &mut |piece, content| {
+            scalars_in(far, of, piece, content).map(|array| arrays.push(array))
+        })?;
+        let array = columns::concat(&arrays.iter().collect::<Vec<_>>());
+        downloaded.scalars.push((of.column, array, far.order.places.clone()));
+    }
+    Ok(downloaded)
+}
+
+/// Hands some pieces to `take` in their order.
+fn in_order(
+    far: &FarColumns,
+    mut left: Range<u32>,
+    fetcher: &Fetcher,
+    take: &mut dyn FnMut(u32, &Bytes) -> Result<()>,
+) -> Result<()> {
+    while !left.is_empty() {
+        let window =
+            left.clone().take_while(|next| far.pack.bytes_of(left.start..*next) < WINDOW_BYTES);
+        let pieces: Vec<_> = window.map(|number| far.piece(number)).collect();
+        let mut contents = vec![Bytes::new(); pieces.len()];
+        fetcher.each(&pieces, Caching::Neither, &mut |at, content| {
+            contents[at] = content.clone();
+            Ok(())
+        })?;
+        for (piece, content) in pieces.iter().zip(&contents) {
+            take(piece.number, content)?;
+            left.start = piece.number + 1;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,105 @@
+//! The memory and the disk that a merge takes.
+
+use super::{Deletions, Merges};
+use crate::background::WorkBytes;
+use vicinal_segment::{SealedView, SegmentFile, pack_bytes};
+use vicinal_types::SegmentId;
+
+impl Merges {
+    /// The estimated cost of merging the segments into the tier that they should be in.
+    pub(super) fn merge_cost(&self, segments: &[SegmentId], deletions: Deletions) -> WorkBytes {
+        let is_far = self.goes_far(segments);
+        let rows = self.rows_cost(segments, deletions, is_far);
+        let pack = if is_far { self.pack_cost(segments, deletions) } else { WorkBytes::default() };
+        WorkBytes { memory: rows.memory + pack.memory, disk: rows.disk + pack.disk, ..rows }
+    }
+
+    /// The part of it that every replica has: memory for index builds, and disk for the indexes and
+    /// copied rows. If no row is copied, nothing is written.
+    pub(super) fn rows_cost(
+        &self,
+        segments: &[SegmentId],
+        deletions: Deletions,
+        is_far: bool,
+    ) -> WorkBytes {
+        let schema = &self.base.settings().schema;
+        let (mut rows, mut cost) = (0, WorkBytes::default());
+        let copied = self.copied(segments, deletions);
+        for (view, deleted) in &copied {
+            let kept = view.live_count() + deleted.len() as u64;
+            rows += kept;
+            cost.disk += if kept > 0 { view.merged_bytes(deleted, schema, is_far) } else { 0 };
+            cost.given_back += view.file_bytes();
+        }
+        if is_far {
+            return cost;
+        }
+        let files: Vec<_> = copied.iter().map(|(view, _)| &*view.file).collect();
+        let (indexes, fetched) =
+            (self.index_cost(rows, segments, &files), self.download_cost(&copied));
+        WorkBytes {
+            memory: indexes.memory + fetched.memory,
+            disk: cost.disk + indexes.disk + fetched.disk,
+            ..cost
+        }
+    }
+
+    /// The part that only the maker of the pack has. Near inputs need no disk for it.
+    pub(super) fn pack_cost(&self, segments: &[SegmentId], deletions: Deletions) -> WorkBytes {
+        let copied = self.copied(segments, deletions);
+        let rows =
+            copied.iter().map(|(view, deleted)| view.live_count() + deleted.len() as u64).sum();
+        let fetched = self.download_cost(&copied);
+        WorkBytes {
+            memory: fetched.memory + pack_bytes(rows, &self.base.settings().schema),
+            ..fetched
+        }
+    }
+
+    /// Vectors of far inputs go to the disk, and their other values to memory, twice for a moment.
+    fn download_cost(&self, copied: &[(SealedView, Vec<u32>)]) -> WorkBytes {
+        let kept =
+            copied.iter().filter(|(view, deleted)| view.live_count() > 0 || !deleted.is_empty());
+        let mut cost = WorkBytes::default();
+        for far in kept.filter_map(|(view, _)| view.file.rows.far.as_ref()) {
+            cost.memory += 2 * far.scalar_bytes();
+            cost.disk += far.value_bytes() - far.scalar_bytes();
+        }
+        cost
+    }
+
+    /// The estimated cost of indexing `rows` rows that replace `segments`, with the vector columns
+    /// of some files.
+    pub(super) fn index_cost(
+        &self,
+        rows: u64,
+        segments: &[SegmentId],
+        files: &[&SegmentFile],
+    ) -> WorkBytes {
+        let (schema, mut cost) = (&self.base.settings().schema, WorkBytes::default());
+        let has_vectors = |id| rows > 0 && files.iter().any(|of| of.rows.has_vectors(id));
+        for (column, kind) in schema.vectors().filter(|(column, _)| has_vectors(column.id)) {
+            let params = self.indexes.foresee(column.id, kind, rows, segments);
+            let of_index = WorkBytes::of_index(rows, kind, &params);
+            cost.memory += of_index.memory;
+            cost.disk += of_index.disk;
+        }
+        cost
+    }
+
+    /// The segments, each with the deleted rows that a merge must still copy.
+    pub(super) fn copied(
+        &self,
+        segments: &[SegmentId],
+        deletions: Deletions,
+    ) -> Vec<(SealedView, Vec<u32>)> {
+        let state = self.base.state.read();
+        let of_segment = |id: &SegmentId| {
+            let of = &state.sealed[state.sealed_at(*id)?];
+            let left_out = of.tombstones_up_to(deletions.end(&state)).len();
+            let copied = of.tombstones[left_out..].iter().map(|tombstone| tombstone.row);
+            Some((of.view.clone(), copied.collect()))
+        };
+        segments.iter().filter_map(of_segment).collect()
+    }
+}
