@@ -18,14 +18,17 @@ fn start() -> (Cluster, SimObjects) {
             (Duration::from_millis(500), Duration::ZERO);
     });
     for (name, tier) in [("far", Tier::Far), ("near", Tier::Near)] {
-        cluster.any().create_collection("", spec(name, Metric::L2, tier), None).unwrap();
+        cluster
+            .any()
+            .create_collection("", spec(name, Metric::L2, tier), None)
+            .expect("a healthy cluster");
     }
     (cluster, store)
 }
 
 fn write(cluster: &Cluster, write: &Write) {
     for name in ["far", "near"] {
-        cluster.any().write_blocking("", name, write.clone(), None).unwrap();
+        cluster.any().write_blocking("", name, write.clone(), None).expect("a healthy cluster");
     }
 }
 

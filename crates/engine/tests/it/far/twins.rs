@@ -30,13 +30,17 @@ pub(super) struct Twins {
 }
 
 pub(super) fn spec(name: &str, metric: Metric, tier: Tier) -> CollectionSpec {
-    let kind = VectorType::new(64, ElementType::F32, metric).unwrap();
+    let kind =
+        VectorType::new(64, ElementType::F32, metric).expect("a healthy engine and right input");
     let columns = vec![
         Column::vector(ColumnId(1), "v", kind),
         Column { is_far: true, ..Column::scalar(ColumnId(2), "text", ScalarType::String, true) },
         Column::scalar(ColumnId(3), "number", ScalarType::Int64, false),
     ];
-    let mut spec = CollectionSpec::new(name, Schema::new(IdType::Int64, columns).unwrap());
+    let mut spec = CollectionSpec::new(
+        name,
+        Schema::new(IdType::Int64, columns).expect("a healthy engine and right input"),
+    );
     spec.indexes.insert("v".into(), IndexSpec { kind: IndexKind::Flat, ..IndexSpec::default() });
     spec.tiering.tier = tier;
     spec
@@ -53,7 +57,10 @@ pub(super) fn vector(id: i64) -> Vec<f32> {
 
 pub(super) fn rows(ids: Range<i64>) -> RowBatch {
     let text = |id: i64| {
-        (id % 7 != 0).then(|| format!("row {id} ").repeat(usize::try_from(id % 9).unwrap()))
+        (id % 7 != 0).then(|| {
+            format!("row {id} ")
+                .repeat(usize::try_from(id % 9).expect("a healthy engine and right input"))
+        })
     };
     RowBatch {
         ids: Ids::Int(ids.clone().collect()),
@@ -67,7 +74,7 @@ pub(super) fn rows(ids: Range<i64>) -> RowBatch {
 }
 
 pub(super) fn filter(text: &str) -> RowFilter {
-    RowFilter::new(Expression::parse(text).unwrap())
+    RowFilter::new(Expression::parse(text).expect("a healthy engine and right input"))
 }
 
 /// An update that keeps the vector and the text.
@@ -106,7 +113,11 @@ pub(super) fn assert_same(far: &RowBatch, near: &RowBatch) {
 pub(super) fn assert_same_rows(engine: &Engine) {
     let (mut cursor, all) = (Vec::new(), ["**".to_owned()]);
     loop {
-        let page = |name| engine.scroll("", name, &cursor, 1_500, &all, &Cancel::never()).unwrap();
+        let page = |name| {
+            engine
+                .scroll("", name, &cursor, 1_500, &all, &Cancel::never())
+                .expect("a healthy engine and right input")
+        };
         let (far, near) = (page("far"), page("near"));
         assert_same(&far.rows, &near.rows);
         assert_eq!(far.next, near.next);
@@ -119,14 +130,16 @@ pub(super) fn assert_same_rows(engine: &Engine) {
 pub(super) fn tiers_of(engine: &Engine) -> (usize, usize) {
     let search = Search { effort: Effort::Exact, ..query(0, 1) };
     let (sender, receiver) = std::sync::mpsc::channel();
-    let done = Box::new(move |explained| sender.send(explained).unwrap());
-    engine.collection("", "far").unwrap().explain(
+    let done = Box::new(move |explained| {
+        sender.send(explained).expect("a healthy engine and right input")
+    });
+    engine.collection("", "far").expect("a healthy engine and right input").explain(
         search,
         vicinal_engine::Explain::Plan,
         Cancel::never(),
         done,
     );
-    let segments = receiver.recv().unwrap().unwrap().segments;
+    let segments = receiver.recv().expect("a healthy engine and right input").unwrap().segments;
     let sealed = segments.iter().filter(|of| of.state == vicinal_engine::SegmentState::Sealed);
     let far = sealed.clone().filter(|of| of.index.starts_with("FAR")).count();
     (far, sealed.count() - far)
@@ -137,8 +150,14 @@ impl Twins {
     pub(super) fn with(metric: Metric, count: i64) -> Self {
         let (disk, store, l2) = (SimDisk::new(1), SimObjects::new(1), SimPieceCache::new(64 << 20));
         let twins = Self { engine: open(&disk, &store, &l2, |_| ()), disk, store, l2 };
-        twins.engine.create_collection("", spec("far", metric, Tier::Far), None).unwrap();
-        twins.engine.create_collection("", spec("near", metric, Tier::Near), None).unwrap();
+        twins
+            .engine
+            .create_collection("", spec("far", metric, Tier::Far), None)
+            .expect("a healthy engine and right input");
+        twins
+            .engine
+            .create_collection("", spec("near", metric, Tier::Near), None)
+            .expect("a healthy engine and right input");
         twins.add(0..count);
         twins
     }
@@ -155,13 +174,18 @@ impl Twins {
 
     pub(super) fn flush(&self) {
         for name in ["far", "near"] {
-            self.engine.flush("", name, true, &Cancel::never()).unwrap();
+            self.engine
+                .flush("", name, true, &Cancel::never())
+                .expect("a healthy engine and right input");
         }
     }
 
     pub(super) fn write(&self, write: &Write) {
         let outcome = |name| {
-            let outcome = self.engine.write_blocking("", name, write.clone(), None).unwrap();
+            let outcome = self
+                .engine
+                .write_blocking("", name, write.clone(), None)
+                .expect("a healthy engine and right input");
             (outcome.inserted, outcome.replaced, outcome.deleted, outcome.left_out)
         };
         assert_eq!(outcome("far"), outcome("near"));
@@ -170,7 +194,9 @@ impl Twins {
     pub(super) fn declare(&self, edit: impl FnOnce(&mut CollectionSpec)) {
         let mut declared = spec("far", Metric::L2, Tier::Far);
         edit(&mut declared);
-        self.engine.apply_collection("", declared, ApplyMode::default(), None).unwrap();
+        self.engine
+            .apply_collection("", declared, ApplyMode::default(), None)
+            .expect("a healthy engine and right input");
     }
 
     pub(super) fn search(&self, name: &str, search: Search) -> Result<SearchAnswer> {
@@ -179,12 +205,14 @@ impl Twins {
 
     /// What a search of the far collection reads.
     pub(super) fn work(&self, search: Search) -> FarWork {
-        self.search("far", search).unwrap().report.far.unwrap()
+        self.search("far", search).expect("a healthy engine and right input").report.far.unwrap()
     }
 
     /// Checks that both give the same answer. Returns the far one's.
     pub(super) fn assert_same_answer(&self, search: &Search) -> SearchAnswer {
-        let [far, near] = ["far", "near"].map(|name| self.search(name, search.clone()).unwrap());
+        let [far, near] = ["far", "near"].map(|name| {
+            self.search(name, search.clone()).expect("a healthy engine and right input")
+        });
         assert_eq!(far.results.len(), near.results.len());
         for (far, near) in far.results.iter().zip(&near.results) {
             assert_same(&far.rows, &near.rows);
@@ -218,5 +246,5 @@ fn open(
     options.tiering.cache = Some(Arc::new(l2.clone()));
     options.tiering.warm_up.clear();
     tune(&mut options);
-    Engine::open(options).unwrap()
+    Engine::open(options).expect("a healthy engine and right input")
 }
