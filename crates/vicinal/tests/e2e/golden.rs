@@ -5,6 +5,7 @@
 //! one.
 
 mod answers;
+mod far;
 mod life;
 mod member;
 
