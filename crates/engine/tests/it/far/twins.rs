@@ -139,7 +139,11 @@ pub(super) fn tiers_of(engine: &Engine) -> (usize, usize) {
         Cancel::never(),
         done,
     );
-    let segments = receiver.recv().expect("a healthy engine and right input").unwrap().segments;
+    let segments = receiver
+        .recv()
+        .expect("a healthy engine and right input")
+        .expect("an answer with far segments")
+        .segments;
     let sealed = segments.iter().filter(|of| of.state == vicinal_engine::SegmentState::Sealed);
     let far = sealed.clone().filter(|of| of.index.starts_with("FAR")).count();
     (far, sealed.count() - far)
@@ -205,7 +209,11 @@ impl Twins {
 
     /// What a search of the far collection reads.
     pub(super) fn work(&self, search: Search) -> FarWork {
-        self.search("far", search).expect("a healthy engine and right input").report.far.unwrap()
+        self.search("far", search)
+            .expect("a healthy engine and right input")
+            .report
+            .far
+            .expect("an answer with far segments")
     }
 
     /// Checks that both give the same answer. Returns the far one's.
