@@ -31,6 +31,11 @@ const K_MIN: usize = 10;
 /// Above this effort, more rows are compared too.
 const EFFORT_USUAL: f64 = 64.0;
 
+/// A row is also compared if its estimate lies within so many of its deviations of the k-th, up to
+/// so many times the usual number of rows.
+const DEVIATIONS: f32 = 2.0;
+const DOUBTED_TIMES: usize = 4;
+
 /// The centroids and sizes of the lists of one column.
 #[derive(Debug)]
 pub struct FarLists {
@@ -60,8 +65,17 @@ pub struct Allowed<'a> {
 #[derive(Debug, Default)]
 pub struct Probe {
     tables: Tables,
-    /// The lists to read, nearest first, each with its centroid's term in the keys of its rows.
-    pub lists: Vec<(u32, f32)>,
+    /// The lists to read, nearest first.
+    pub lists: Vec<(u32, Terms)>,
+}
+
+/// What a query and a list add to the estimates of the list's rows.
+#[derive(Clone, Copy, Debug)]
+pub struct Terms {
+    /// The centroid's term in the keys.
+    base: f32,
+    /// The length that scales the errors of the codes.
+    reach: f32,
 }
 
 /// Codes of consecutive places of one list.
@@ -78,11 +92,20 @@ pub struct ListPiece<'a> {
 /// The best estimates of one query, over any number of segments.
 #[derive(Clone, Debug)]
 pub struct Estimates {
+    k: usize,
+    /// The rows that are compared in any case.
     count: usize,
     /// No worse estimate can be among the best.
     bound: f32,
-    /// The estimate, the segment and the place.
-    best: Vec<(f32, u32, u32)>,
+    best: Vec<Estimate>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Estimate {
+    key: f32,
+    deviation: f32,
+    segment: u32,
+    place: u32,
 }
 
 impl FarLists {
@@ -182,7 +205,7 @@ impl FarLists {
                 if count > 0 {
                     probe
                         .lists
-                        .push((nearest.id(), self.term(nearest.id(), nearest.key(), square)));
+                        .push((nearest.id(), self.terms(nearest.id(), nearest.key(), square)));
                     seen += count;
                 }
                 if probe.lists.len() >= lists && seen >= rows {
@@ -193,12 +216,12 @@ impl FarLists {
         probe
     }
 
-    /// Adds the estimates of the allowed rows of a piece. `term` is that of its list in the probe.
+    /// Adds the estimates of the allowed rows of a piece. `terms` are those of its list in the probe.
     /// Returns false if the piece has other codes than those of its places.
     #[must_use]
     pub fn estimate(
         &self,
-        (probe, term): (&Probe, f32),
+        (probe, terms): (&Probe, Terms),
         ListPiece { codes, places, segment }: ListPiece<'_>,
         allowed: Allowed<'_>,
         estimates: &mut Estimates,
@@ -217,7 +240,7 @@ impl FarLists {
                 biases: block.bias(),
                 scales: block.scale(),
                 errors: block.error(),
-                base: term,
+                base: terms.base,
                 step: tables.step,
                 offset: tables.offset,
                 reach: 0.0,
@@ -228,10 +251,16 @@ impl FarLists {
             let mut good = if estimates.bound == f32::INFINITY { lanes } else { good & lanes };
             while good != 0 {
                 let lane = good.trailing_zeros();
-                estimates.best.push((keys[lane as usize], segment, first + lane));
+                let (key, error) = (keys[lane as usize], block.error()[lane as usize]);
+                estimates.best.push(Estimate {
+                    key,
+                    deviation: error * terms.reach,
+                    segment,
+                    place: first + lane,
+                });
                 good &= good - 1;
             }
-            if estimates.best.len() >= 2 * estimates.count {
+            if estimates.best.len() >= 2 * estimates.kept() {
                 estimates.trim();
             }
         }
@@ -242,12 +271,14 @@ impl FarLists {
         self.starts[self.starts.len() - 1]
     }
 
-    /// A centroid's term in the keys of its rows, from its own key.
-    fn term(&self, list: u32, key: f32, query_square: f32) -> f32 {
-        match self.kind.metric() {
-            Metric::Cosine => (key - query_square - self.norms[list as usize]) / 2.0,
-            Metric::L2 | Metric::InnerProduct | Metric::Hamming | Metric::Jaccard => key,
-        }
+    /// The terms of a list, from its centroid's key.
+    fn terms(&self, list: u32, key: f32, query_square: f32) -> Terms {
+        let (base, reach) = match self.kind.metric() {
+            Metric::Cosine => ((key - query_square - self.norms[list as usize]) / 2.0, key.sqrt()),
+            Metric::InnerProduct => (key, query_square.sqrt()),
+            Metric::L2 | Metric::Hamming | Metric::Jaccard => (key, key.sqrt()),
+        };
+        Terms { base, reach }
     }
 }
 
@@ -276,26 +307,36 @@ impl Allowed<'_> {
 }
 
 impl Estimates {
-    /// Keeps the best `count`.
-    pub fn new(count: usize) -> Self {
-        Self { count: count.max(1), bound: f32::INFINITY, best: Vec::new() }
+    /// For a search of `k` rows that compares at least `count`.
+    pub fn new(k: usize, count: usize) -> Self {
+        Self { k: k.max(K_MIN), count: count.max(1), bound: f32::INFINITY, best: Vec::new() }
     }
 
-    /// The segments and places of the best, in no order. They do not depend on the order of the pieces.
+    /// The segments and places of the rows to compare. They do not depend on the order of the pieces.
     pub fn into_places(mut self) -> impl Iterator<Item = (u32, u32)> {
         self.trim();
-        self.best.into_iter().map(|(_, segment, place)| (segment, place))
+        self.best.sort_unstable_by(Self::order);
+        let last = self.best.get(self.k - 1).map_or(f32::INFINITY, |last| last.key);
+        let counts = move |(at, of): &(usize, Estimate)| {
+            *at < self.count || of.key - DEVIATIONS * of.deviation <= last
+        };
+        self.best.into_iter().enumerate().filter(counts).map(|(_, of)| (of.segment, of.place))
+    }
+
+    fn kept(&self) -> usize {
+        self.count.saturating_mul(DOUBTED_TIMES).min(usize::MAX / 2)
     }
 
     fn trim(&mut self) {
-        if self.best.len() > self.count {
-            let (_, last, _) = self.best.select_nth_unstable_by(self.count - 1, Self::order);
-            self.bound = if last.0.is_nan() { f32::INFINITY } else { last.0 };
-            self.best.truncate(self.count);
+        let kept = self.kept();
+        if self.best.len() > kept {
+            let (_, last, _) = self.best.select_nth_unstable_by(kept - 1, Self::order);
+            self.bound = if last.key.is_nan() { f32::INFINITY } else { last.key };
+            self.best.truncate(kept);
         }
     }
 
-    fn order(a: &(f32, u32, u32), b: &(f32, u32, u32)) -> std::cmp::Ordering {
-        a.0.total_cmp(&b.0).then((a.1, a.2).cmp(&(b.1, b.2)))
+    fn order(a: &Estimate, b: &Estimate) -> std::cmp::Ordering {
+        a.key.total_cmp(&b.key).then((a.segment, a.place).cmp(&(b.segment, b.place)))
     }
 }

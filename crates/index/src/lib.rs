@@ -83,7 +83,7 @@ pub use ahead::{Ahead, AheadUnit};
 pub use calibration::{Calibration, calibrate, mirrored, recall_of, truths};
 pub use engines::{Faiss, HnswRs};
 pub use error::{IndexError, SearchError};
-pub use far::{Allowed, BuiltLists, Estimates, FarLists, ListPiece, Probe, RowSource};
+pub use far::{Allowed, BuiltLists, Estimates, FarLists, ListPiece, Probe, RowSource, Terms};
 pub use flat::{Flat, FlatCoded};
 pub use format::{Section, section};
 pub use graph::inlined::{Former, Graph, GrowingRecords};

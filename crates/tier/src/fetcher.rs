@@ -125,7 +125,10 @@ impl Fetcher {
         }
         missing.sort_unstable_by_key(|at| pieces[*at].key());
         for round in in_rounds(&missing, |at| pieces[*at].bytes()) {
-            let mut left = round.to_vec();
+            let mut left = self.read_l2(pieces, round, caching, take)?;
+            if !left.is_empty() && self.reach < Reach::Store {
+                return Err(self.miss());
+            }
             while !left.is_empty() {
                 left = self.read(pieces, &left, caching, take)?;
             }
@@ -154,7 +157,7 @@ impl Fetcher {
         self.state.lock().work
     }
 
-    /// Reads pieces that L1 lacks. Returns those that another thread was to read, and gave up.
+    /// Reads pieces that both caches lack. Returns those that another thread was to read, and gave up.
     fn read(
         &self,
         pieces: &[Piece<'_>],
@@ -164,9 +167,6 @@ impl Fetcher {
     ) -> Result<Vec<usize>> {
         let mut claim = self.tiers.flights.claim(wanted.iter().map(|at| pieces[*at].key()));
         let (own, others): (Vec<_>, Vec<_>) = (0..wanted.len()).partition(|at| claim.is_own(*at));
-        if !others.is_empty() && self.reach < Reach::Store {
-            return Err(self.miss());
-        }
         let (of_own, before): (Vec<_>, _) =
             (own.iter().map(|at| pieces[wanted[*at]]).collect(), self.work().trips);
         self.read_own(&of_own, caching, &mut |at, content| {
@@ -197,12 +197,9 @@ impl Fetcher {
         Ok(left)
     }
 
-    /// Reads pieces from L2, and the rest from the store.
+    /// Reads pieces from the store that no other thread is reading.
     fn read_own(&self, pieces: &[Piece<'_>], caching: Caching, take: &mut Take<'_>) -> Result<()> {
-        let mut missing = self.read_l2(pieces, take)?;
-        if !missing.is_empty() && self.reach < Reach::Store {
-            return Err(self.miss());
-        }
+        let mut missing: Vec<_> = (0..pieces.len()).collect();
         // A piece that fails its checksum is read once more.
         for _ in 0..2 {
             let (requests, mut damaged) = (requests(pieces, &missing), Vec::new());
@@ -221,12 +218,17 @@ impl Fetcher {
         errors.into_iter().next().map_or(Ok(()), Err)
     }
 
-    /// Takes the pieces that L2 has. Returns the positions of the others.
-    fn read_l2(&self, pieces: &[Piece<'_>], take: &mut Take<'_>) -> Result<Vec<usize>> {
-        let Some(cache) = self.tiers.options.cache.as_ref().filter(|_| !pieces.is_empty()) else {
-            return Ok((0..pieces.len()).collect());
-        };
-        let keys: Vec<_> = pieces.iter().map(Piece::key).collect();
+    /// Takes the wanted pieces that L2 has, and returns the others. It claims none, so it never
+    /// depends on a thread that waits for the store.
+    fn read_l2(
+        &self,
+        pieces: &[Piece<'_>],
+        wanted: &[usize],
+        caching: Caching,
+        take: &mut Take<'_>,
+    ) -> Result<Vec<usize>> {
+        let Some(cache) = &self.tiers.options.cache else { return Ok(wanted.to_vec()) };
+        let keys: Vec<_> = wanted.iter().map(|at| pieces[*at].key()).collect();
         let began = self.now();
         let stored = cache.load(&keys, &self.cancel);
         let open = |(key, stored): (&PieceKey, Option<Bytes>)| self.open(*key, &stored?, "L2");
@@ -234,10 +236,18 @@ impl Fetcher {
         let figures = self.figures(&opened, began);
         self.state.lock().work.l2 += figures;
         metrics::histogram!("vicinal_tier_wait_seconds", "level" => "l2").record(figures.time);
-        for (at, content) in opened.iter().enumerate() {
-            content.as_ref().map_or(Ok(()), |content| take(at, content))?;
+        let mut missing = Vec::new();
+        for ((at, key), content) in wanted.iter().zip(keys).zip(opened) {
+            let Some(content) = content else {
+                missing.push(*at);
+                continue;
+            };
+            take(*at, &content)?;
+            if caching == Caching::Both {
+                self.tiers.l1.insert(key, content);
+            }
         }
-        Ok((0..pieces.len()).filter(|at| opened[*at].is_none()).collect())
+        Ok(missing)
     }
 
     /// Makes requests at the same time. Adds the pieces that fail their checksum to `damaged`.

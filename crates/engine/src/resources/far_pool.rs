@@ -5,7 +5,10 @@
 //! through while the store hangs.
 
 use crate::request::Done;
+use parking_lot::Mutex;
+use std::collections::HashMap;
 use std::sync::Arc;
+use std::thread::ThreadId;
 use std::time::Duration;
 use vicinal_exec::{Admission, Workers};
 use vicinal_segment::View;
@@ -24,6 +27,8 @@ pub(crate) struct FarPool {
     tiers: Arc<Tiers>,
     /// For L2 and for the store. Without them, a request waits on its own thread.
     queues: Option<[(Admission, Workers); 2]>,
+    /// The waits of its threads, to be cancelled when the node stops. None after that. Rank: a leaf.
+    waits: Mutex<Option<HashMap<ThreadId, Cancel>>>,
 }
 
 /// A request that may need far values.
@@ -61,7 +66,11 @@ impl FarPool {
         } else {
             None
         };
-        Ok(Arc::new(Self { tiers: Arc::clone(tiers), queues }))
+        Ok(Arc::new(Self {
+            tiers: Arc::clone(tiers),
+            queues,
+            waits: Mutex::new(Some(HashMap::new())),
+        }))
     }
 
     /// The node's caches and store.
@@ -100,15 +109,30 @@ impl FarPool {
         Arc::new(Fetcher::new(&self.tiers, reach, cancel))
     }
 
-    /// Ends the threads after the requests that they have begun.
+    /// Ends the threads. Their requests stop waiting for the store.
     pub(crate) fn stop(&self) {
+        self.waits.lock().take().iter().flat_map(HashMap::values).for_each(Cancel::cancel);
         self.queues.iter().flatten().for_each(|(_, workers)| workers.stop());
     }
 
     fn attempt(self: &Arc<Self>, ticket: FarTicket, reach: Reach, mut attempt: Attempt) {
-        if !attempt(Ok(&self.fetcher(reach, &ticket.cancel, ticket.partial_ok))) {
+        let wait =
+            (reach > Reach::L1 && self.queues.is_some()).then(|| self.begin_wait(&ticket.cancel));
+        let fetcher =
+            self.fetcher(reach, wait.as_ref().unwrap_or(&ticket.cancel), ticket.partial_ok);
+        if !attempt(Ok(&fetcher)) {
             self.queue(ticket, reach, attempt);
         }
+    }
+
+    /// A part of a request that also ends when the node stops. It replaces this thread's last one.
+    fn begin_wait(&self, request: &Cancel) -> Cancel {
+        let wait = request.part();
+        match &mut *self.waits.lock() {
+            Some(waits) => drop(waits.insert(std::thread::current().id(), wait.clone())),
+            None => wait.cancel(),
+        }
+        wait
     }
 
     /// Queues a request for which a reach was not enough.

@@ -135,8 +135,10 @@ fn recall(
     let comparer = Comparer::new(source.kind, kernels());
     let found = |(own, truth): &(u32, Vec<f32>)| {
         let query = (source.row)(*own);
-        let (probe, mut best) =
-            (lists.probe(query, (k, effort), allowed), Estimates::new(lists.compared(k, effort)));
+        let (probe, mut best) = (
+            lists.probe(query, (k, effort), allowed),
+            Estimates::new(k, lists.compared(k, effort)),
+        );
         for &(list, term) in &probe.lists {
             let piece =
                 ListPiece { codes: &codes[list as usize], places: lists.places(list), segment: 0 };

@@ -12,7 +12,7 @@ use crate::view::View;
 use bytes::Bytes;
 use std::ops::Range;
 use vicinal_distance::Comparer;
-use vicinal_index::{Allowed, Estimates, FarLists, KeyRange, ListPiece, Probe};
+use vicinal_index::{Allowed, Estimates, FarLists, KeyRange, ListPiece, Probe, Terms};
 use vicinal_planner::{EffortUnit, SearchPlan};
 use vicinal_tier::{Caching, Fetcher, Piece};
 use vicinal_types::Result;
@@ -20,8 +20,8 @@ use vicinal_types::Result;
 /// The pairs of a query and a segment that share a trip. Each has tables of a few kilobytes.
 const PROBES_MAX: usize = 8_192;
 
-/// The estimates that the queries of one trip keep.
-const ESTIMATES_MAX: usize = 1 << 20;
+/// The rows that the queries of one trip usually compare. They keep eight times as many estimates.
+const ESTIMATES_MAX: usize = 1 << 18;
 
 /// Factor by which the request grows when too few of the results are wanted.
 const GROWTH: usize = 4;
@@ -191,8 +191,8 @@ impl<'a> FarSearch<'a> {
         (wanted, compared): (usize, usize),
     ) -> Result<Vec<Pick>> {
         let mut probes: Vec<(usize, Probe)> = Vec::new();
-        // The segment, the list, the probe, and the list's term in it.
-        let mut looks: Vec<(u32, u32, usize, f32)> = Vec::new();
+        // The segment, the list, the probe, and the list's terms in it.
+        let mut looks: Vec<(u32, u32, usize, Terms)> = Vec::new();
         for (number, target) in (0..).zip(targets) {
             let Some((lists, effort)) = target.lists else { continue };
             self.question.cancel.check()?;
@@ -219,7 +219,7 @@ impl<'a> FarSearch<'a> {
                 asked.push((target, lists, places, looks));
             }
         }
-        let mut best = vec![Estimates::new(compared); some.len()];
+        let mut best = vec![Estimates::new(wanted, compared); some.len()];
         self.fetcher.each(&pieces, Caching::Both, &mut |at, codes| {
             let (target, lists, places, looks) = &asked[at];
             let is_whole = looks.iter().all(|&(segment, _, probe, term)| {

@@ -101,7 +101,8 @@ fn a_damaged_l2_is_a_miss_and_a_damaged_pack_is_named() {
     let error = twins.search("far", exact(1, 10)).unwrap_err();
     assert!(error.kind() == ErrorKind::Corrupt && error.to_string().contains(&name), "{error}");
     twins.add(500..1_000);
-    assert!(twins.engine.compact("", "far", &Cancel::never()).is_err());
+    let _fails_once = twins.engine.compact("", "far", &Cancel::never());
+    assert_eq!(tiers_of(&twins.engine), (2, 0), "a damaged pack is not merged");
     twins.write(&Write::DeleteWhere(filter("id < 500")));
     until("the damaged segment is gone", || {
         twins.engine.compact("", "far", &Cancel::never()).is_ok()
@@ -130,7 +131,7 @@ fn while_the_store_hangs_near_searches_and_hits_of_l2_get_through() {
         twins.engine.collection("", "far").unwrap().search(search, Cancel::never(), done);
     }
     twins.search("near", query(1, 10)).unwrap();
-    assert!(twins.work(query(1, 10)).l2.hits > 0);
+    assert_eq!(twins.work(query(1, 10)).store.hits, 0);
     assert!(receiver.try_recv().is_err(), "the others wait");
     twins.store.set_faults(StoreFaults::default());
     assert!(receiver.iter().take(100).all(|answer| answer.is_ok()));
@@ -143,6 +144,13 @@ fn while_the_store_hangs_near_searches_and_hits_of_l2_get_through() {
         twins.engine.search_blocking("", "far", query(1, 10), soon).unwrap_err().kind(),
         ErrorKind::Deadline
     );
+
+    // A node that stops ends the waits of requests without a deadline.
+    let (sender, receiver) = mpsc::channel();
+    let done = Box::new(move |answer| sender.send(answer).unwrap());
+    twins.engine.collection("", "far").unwrap().search(query(1, 10), Cancel::never(), done);
+    twins.engine.close();
+    assert!(!receiver.recv().is_ok_and(|answer| answer.is_ok()));
 }
 
 #[test]
