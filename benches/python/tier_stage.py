@@ -84,7 +84,9 @@ class Node:
         if self.process.poll() is not None:
             sys.exit(f"tiers: the server did not start: {self.log.read_text()[-800:]}")
         line = [PROGRAM, "health", "--http", self.http]
-        return subprocess.run(line, env=self.plain, capture_output=True).returncode == 0
+        return (
+            subprocess.run(line, env=self.plain, capture_output=True, check=False).returncode == 0
+        )
 
     def stop(self, *, forget_l2: bool = False) -> None:
         self.process.terminate()
@@ -94,7 +96,9 @@ class Node:
 
     def run(self, *words: object) -> str:
         line = [PROGRAM, *map(str, words)]
-        return subprocess.run(line, env=self.plain, stdout=subprocess.PIPE, check=True).stdout.decode()
+        return subprocess.run(
+            line, env=self.plain, stdout=subprocess.PIPE, check=True
+        ).stdout.decode()
 
     def json(self, *words: object) -> dict[str, Any]:
         answer: dict[str, Any] = json.loads(self.run(*words, "--json"))
@@ -111,7 +115,9 @@ class Node:
         return 1024 * int(status.split("RssAnon:")[1].split()[0])
 
 
-def create(db: vicinal.Database, name: str, tier: Literal["near", "far"], index: str = "flat") -> vicinal.Collection:
+def create(
+    db: vicinal.Database, name: str, tier: Literal["near", "far"], index: str = "flat"
+) -> vicinal.Collection:
     columns = {"text": vicinal.Column(str, far=True), "number": int, "topic": int}
     vector = vicinal.Vector(384, "cosine", index=index)
     return db.create(name, vector=vector, columns=columns, tier=tier)
@@ -122,10 +128,14 @@ def insert(collection: vicinal.Collection, vectors: Floats, first: int = 0) -> N
     ids = np.arange(first, first + len(vectors))
     texts = [f"the text of row {at}, which only answers need" * (1 + at % 3) for at in ids]
     topics = np.argmax(vectors[:, :20], axis=1)
-    collection.insert({"id": ids, "vector": vectors, "text": texts, "number": ids % 1000, "topic": topics})
+    collection.insert(
+        {"id": ids, "vector": vectors, "text": texts, "number": ids % 1000, "topic": topics}
+    )
 
 
-def load(db: vicinal.Database, name: str, tier: Literal["near", "far"], index: str = "flat") -> vicinal.Collection:
+def load(
+    db: vicinal.Database, name: str, tier: Literal["near", "far"], index: str = "flat"
+) -> vicinal.Collection:
     """Puts wordnet384 into one segment."""
     say(f"loading {name}")
     collection = create(db, name, tier, index)

@@ -9,6 +9,7 @@ import tempfile
 import threading
 import time
 from collections.abc import Callable
+from functools import partial
 from itertools import count, cycle
 from pathlib import Path
 from statistics import median
@@ -17,7 +18,20 @@ from typing import Any
 import numpy as np
 import vicinal
 from slow_store import SlowStore
-from tier_stage import DATASETS, MB, STARTED, Node, create, disk_bytes, insert, load, row, say, until, wordnet
+from tier_stage import (
+    DATASETS,
+    MB,
+    STARTED,
+    Node,
+    create,
+    disk_bytes,
+    insert,
+    load,
+    row,
+    say,
+    until,
+    wordnet,
+)
 
 COLD_SEARCHES = 21
 NO_WARM_UP = {"tiering__warm_up": "[]"}
@@ -27,7 +41,9 @@ def directory(scratch: Path) -> dict[str, str]:
     return {"VICINAL_TIERING__STORE": str(scratch / "store")}
 
 
-def timed(search: Callable[..., vicinal.Hits], *given: object, **options: object) -> tuple[float, Any]:
+def timed(
+    search: Callable[..., vicinal.Hits], *given: object, **options: object
+) -> tuple[float, Any]:
     """Returns the milliseconds of a search, and its reads of far values."""
     began = time.perf_counter()
     far = search(*given, **options).report["far"]
@@ -63,10 +79,16 @@ def levels(scratch: Path) -> None:
     node.run("warm", "-c", "far")
     asked = ["--query", DATASETS / "wordnet384.query.f16.npy", "--seconds", 5]
     asked += ["--truth", DATASETS / "wordnet384.query.truth.i32.npy"]
-    loads = [[node.json("bench", "load", "-c", name, *asked) for name in ["far", "near"]] for _ in range(3)]
+    loads = [
+        [node.json("bench", "load", "-c", name, *asked) for name in ["far", "near"]]
+        for _ in range(3)
+    ]
     rates = [median(pair[at]["qps"] for pair in loads) for at in range(2)]
     recalls = " and ".join(f"{figures['recall']:.3f}" for figures in loads[0])
-    row("all in L1", f"{rates[0]:,.0f} queries/s, {rates[0] / rates[1]:.2f} of a near `IVF_RABITQ`; recalls {recalls}")
+    row(
+        "all in L1",
+        f"{rates[0]:,.0f} queries/s, {rates[0] / rates[1]:.2f} of a near `IVF_RABITQ`; recalls {recalls}",
+    )
 
 
 def recall(scratch: Path) -> None:
@@ -77,11 +99,22 @@ def recall(scratch: Path) -> None:
         queries = wordnet(part)
         truths = near.search_batch(queries, filter=text, exact=True)
         found = far.search_batch(queries, filter=text)
-        right = [hits.scores >= truth.scores[-1] - 1e-6 for hits, truth in zip(found, truths, strict=True)]
+        right = [
+            hits.scores >= truth.scores[-1] - 1e-6
+            for hits, truth in zip(found, truths, strict=True)
+        ]
         bound = found[0].report["recall"]["at_least"]
-        row(f"recall of `{part}`" + (f" where `{text}`" if text else ""), f"{np.mean(right):.3f}; promised {bound:.3f}")
-    exact = [of.search_batch(wordnet("query")[:200], exact=True, columns="text") for of in [far, near]]
-    same = sum(list(a.ids) == list(b.ids) and list(a["text"]) == list(b["text"]) for a, b in zip(*exact, strict=True))
+        row(
+            f"recall of `{part}`" + (f" where `{text}`" if text else ""),
+            f"{np.mean(right):.3f}; promised {bound:.3f}",
+        )
+    exact = [
+        of.search_batch(wordnet("query")[:200], exact=True, columns="text") for of in [far, near]
+    ]
+    same = sum(
+        list(a.ids) == list(b.ids) and list(a["text"]) == list(b["text"])
+        for a, b in zip(*exact, strict=True)
+    )
     row("exact answers", f"{same} of 200 equal those of a near copy")
 
 
@@ -89,7 +122,11 @@ def large(scratch: Path) -> None:
     limits = {"storage__limit_bytes": 300 * MB, "memory__limit_bytes": 512 << 20}
     limits |= {"storage__log_max_bytes": 64 * MB, "storage__log_file_bytes": 8 * MB}
     limits |= {"storage__disk_reserve_bytes": 16 * MB, "tiering__l2_bytes": 32 << 20}
-    node, base, queries = Node(scratch / "data", directory(scratch), **limits), wordnet("base"), wordnet("query")
+    node, base, queries = (
+        Node(scratch / "data", directory(scratch), **limits),
+        wordnet("base"),
+        wordnet("query"),
+    )
     far, noise, peaks = create(node.start(), "far", "far"), np.random.default_rng(1), [0, 0]
 
     def watch() -> None:
@@ -114,7 +151,9 @@ def large(scratch: Path) -> None:
         time.sleep(0.5)
     assert (len(far), far.count("topic = 99")) == (1_960_000, 3_000)
     times = [timed(far.search, query)[0] for query in queries[:100]]
-    pairs = zip(far.search_batch(queries[:100]), far.search_batch(queries[:100], exact=True), strict=True)
+    pairs = zip(
+        far.search_batch(queries[:100]), far.search_batch(queries[:100], exact=True), strict=True
+    )
     right = np.mean([hits.scores >= truth.scores[-1] - 1e-6 for hits, truth in pairs])
     segments = node.json("stats")["collections"][0]["sealed_segments"]
     figures = f"at most {peaks[0] / MB:.0f} MB of disk and {peaks[1] / 2**20:.0f} MiB of memory"
@@ -139,24 +178,34 @@ def hang(scratch: Path) -> None:
         db[name].flush(wait_indexed=True)
     create(db, "written", "near")
     db["far"].update_where("id < 100", {"topic": 99})
+
+    def rates_of(db: vicinal.Database) -> tuple[float, float]:
+        searched, written = db["searched"], db["written"]
+        searches = rate(lambda: searched.search(base[0]))
+        return searches, rate(lambda: insert(written, base[:10], 10 * next(ids)))
+
     rates: dict[bool, list[tuple[float, float]]] = {False: [], True: []}
     for hangs in [False, True] * 5:
         node.stop(forget_l2=True)
         store.answers.clear() if hangs else store.answers.set()
         # The start replays the update, which pauses if the store hangs.
         db = node.start()
-        searched, written = db["searched"], db["written"]
         waiting = [threading.Thread(target=miss, args=(db["other"], query)) for query in base[:64]]
         for thread in waiting:
             thread.start()
         time.sleep(0.5)
         assert not hangs or "opens later" in node.log.read_text()
-        searches = rate(lambda: searched.search(base[0]))  # noqa: B023
-        rates[hangs].append((searches, rate(lambda: insert(written, base[:10], 10 * next(ids)))))  # noqa: B023
+        rates[hangs].append(rates_of(db))
         store.answers.set()
-        until("the update is applied", lambda: node.log.exists() and is_open(db["far"]))  # noqa: B023
-    kept = [median(b[at] / a[at] for a, b in zip(rates[False], rates[True], strict=True)) for at in range(2)]
-    row("a store that hangs, with an update paused", f"other collections keep {kept[0]:.0%} of their searches and {kept[1]:.0%} of their writes")
+        until("the update is applied", partial(is_open, db["far"]))
+    kept = [
+        median(b[at] / a[at] for a, b in zip(rates[False], rates[True], strict=True))
+        for at in range(2)
+    ]
+    row(
+        "a store that hangs, with an update paused",
+        f"other collections keep {kept[0]:.0%} of their searches and {kept[1]:.0%} of their writes",
+    )
 
 
 def miss(collection: vicinal.Collection, query: object) -> None:
@@ -180,7 +229,14 @@ def cluster(scratch: Path) -> None:
 
     def join(node: Node) -> None:
         (scratch / "token").write_text(nodes[0].run("cluster", "invite"))
-        node.start("--cluster-address", node.peer, "--join", nodes[0].address, "--token-file", str(scratch / "token"))
+        node.start(
+            "--cluster-address",
+            node.peer,
+            "--join",
+            nodes[0].address,
+            "--token-file",
+            str(scratch / "token"),
+        )
 
     db = nodes[0].start("--cluster-address", nodes[0].peer)
     for node in nodes[1:3]:
@@ -199,20 +255,33 @@ def cluster(scratch: Path) -> None:
         node.run("flush", "-c", "far", "--wait-indexed")
     far = vicinal.connect(leader.address)["far"]
     until("the garbage is swept", lambda: store.packs() == len(far.describe()["segments"]) - 1)
-    whole = sum(np.isclose(page["vector"], base[page.ids], atol=1e-6).all(axis=1).sum() for page in far.export())
-    row("three nodes, the leader killed while it packs", f"{whole:,} of {len(base):,} rows whole; one pack for each segment")
+    whole = sum(
+        np.isclose(page["vector"], base[page.ids], atol=1e-6).all(axis=1).sum()
+        for page in far.export()
+    )
+    row(
+        "three nodes, the leader killed while it packs",
+        f"{whole:,} of {len(base):,} rows whole; one pack for each segment",
+    )
     join(nodes[3])
     columns = {"text": vicinal.Column(str, far=True), "number": int, "topic": int}
     vector = vicinal.Vector(384, "cosine", index="flat")
     vicinal.connect(leader.address).apply("far", vector=vector, columns=columns, readers=1)
     until("the reader has its files", lambda: any((nodes[3].folder / "groups").glob("*/*.rows")))
     nodes[0].run("cluster", "status", "--wait", "whole", "--nodes", 4)
-    row("a new reader", f"its directory has {disk_bytes(nodes[3].folder / 'groups') / base.nbytes:.1%} of the vectors' bytes")
+    row(
+        "a new reader",
+        f"its directory has {disk_bytes(nodes[3].folder / 'groups') / base.nbytes:.1%} of the vectors' bytes",
+    )
 
 
 def wear(scratch: Path) -> None:
     small = {"tiering__l1_bytes": 1 << 20, "tiering__l2_bytes": 32 << 20}
-    node, queries, seconds = Node(scratch / "data", directory(scratch), **small), wordnet("query"), int(os.environ.get("WEAR_S", 600))
+    node, queries, seconds = (
+        Node(scratch / "data", directory(scratch), **small),
+        wordnet("query"),
+        int(os.environ.get("WEAR_S", "600")),
+    )
     far = load(node.start(), "far", "far")
 
     def answer(at: int) -> object:
@@ -233,13 +302,18 @@ def wear(scratch: Path) -> None:
     flip_bits(node.folder / "cache")
     far = node.start()["far"]
     changed += sum(answer(at) != first[at] for at in range(len(queries)))
-    row(f"{seconds} s of reads through a small L2, then flipped bits", f"{changed} of {searches + len(queries):,} answers changed; the slowest took {slowest:.2f} s")
+    row(
+        f"{seconds} s of reads through a small L2, then flipped bits",
+        f"{changed} of {searches + len(queries):,} answers changed; the slowest took {slowest:.2f} s",
+    )
 
 
 def flip_bits(folder: Path) -> None:
     for path in (path for path in folder.rglob("*") if path.is_file() and path.stat().st_size):
         with path.open("r+b", buffering=0) as file:
-            for place in [random.randrange(min(size, path.stat().st_size)) for size in [4096, *[1 << 40] * 20]]:
+            for place in [
+                random.randrange(min(size, path.stat().st_size)) for size in [4096, *[1 << 40] * 20]
+            ]:
                 os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, place)[0] ^ 4]), place)
 
 
@@ -252,24 +326,50 @@ def older(scratch: Path) -> None:
     node.stop()
 
     def files() -> dict[Path, bytes]:
-        paths = (path for name in ["data", "snapshots", "store"] for path in (scratch / name).rglob("*"))
-        return {path: hashlib.sha256(path.read_bytes()).digest() for path in paths if path.is_file() and path.name != "LOCK"}
+        paths = (
+            path for name in ["data", "snapshots", "store"] for path in (scratch / name).rglob("*")
+        )
+        return {
+            path: hashlib.sha256(path.read_bytes()).digest()
+            for path in paths
+            if path.is_file() and path.name != "LOCK"
+        }
 
     def refusal(*words: str) -> str:
-        ended = subprocess.run([old, *words], env=node.plain, capture_output=True, text=True, timeout=30)
-        return "refuses" if ended.returncode != 0 and "far segments" in ended.stderr else f"says {ended.stderr!r} of"
+        ended = subprocess.run(
+            [old, *words], env=node.plain, capture_output=True, text=True, timeout=30, check=False
+        )
+        return (
+            "refuses"
+            if ended.returncode != 0 and "far segments" in ended.stderr
+            else f"says {ended.stderr!r} of"
+        )
 
     before, of_directory = files(), refusal("serve")
     node.plain["VICINAL_STORAGE__DIRECTORY"] = str(scratch / "empty")
     STARTED.append(subprocess.Popen([old, "serve"], env=node.plain, stderr=subprocess.DEVNULL))
-    until("it serves", lambda: subprocess.run([old, "stats"], env=node.plain, capture_output=True).returncode == 0)
-    figures = f"{of_directory} the directory, {refusal('snapshot', 'restore', snapshot)} the snapshot"
-    version = subprocess.run([old, "--version"], capture_output=True, text=True).stdout.strip()
+    until(
+        "it serves",
+        lambda: (
+            subprocess.run(
+                [old, "stats"], env=node.plain, capture_output=True, check=False
+            ).returncode
+            == 0
+        ),
+    )
+    figures = (
+        f"{of_directory} the directory, {refusal('snapshot', 'restore', snapshot)} the snapshot"
+    )
+    version = subprocess.run(
+        [old, "--version"], capture_output=True, text=True, check=True
+    ).stdout.strip()
     row(version, f"{figures}, and changes {'nothing' if files() == before else 'files'}")
 
 
 def main() -> None:
-    checks = {check.__name__: check for check in [levels, recall, large, hang, cluster, wear, older]}
+    checks = {
+        check.__name__: check for check in [levels, recall, large, hang, cluster, wear, older]
+    }
     if unknown := set(sys.argv[1:]) - set(checks):
         sys.exit(f"tiers: there is no check {unknown.pop()}; there are {', '.join(checks)}")
     print("| check | result |\n|---|---|")
