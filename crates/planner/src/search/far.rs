@@ -104,12 +104,16 @@ impl FarSegment<'_> {
                 Indexed { rows, params, has_codes: false, calibration, curves, filtered: None };
             // A few deleted rows are no filter.
             let among = if self.passing * 5 >= rows * 4 { rows } else { self.passing };
-            let (predicted, reason) = match index_effort(asked, k, &indexed, among) {
-                Ok((effort, recall, why)) => {
-                    (Some(predict(SearchPlan::Index { effort }, recall)), why)
-                }
-                Err(why) => (None, why),
-            };
+            // A filter may lie in other clumps than the measured ones, so it never lowers the effort.
+            let least = index_effort(asked, k, &indexed, rows).map_or(0, |(effort, ..)| effort);
+            let chosen = index_effort(asked, k, &indexed, among);
+            let (predicted, reason) =
+                match chosen.map(|(effort, recall, why)| (effort.max(least), recall, why)) {
+                    Ok((effort, recall, why)) => {
+                        (Some(predict(SearchPlan::Index { effort }, recall)), why)
+                    }
+                    Err(why) => (None, why),
+                };
             ways.push(Candidate { way: Way::FarCodes, predicted, reason });
         }
         ways
