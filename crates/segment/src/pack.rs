@@ -121,6 +121,11 @@ impl FarColumns {
         &self.order.rows
     }
 
+    /// The measured recall of a vector column by effort. Empty if it has no lists.
+    pub fn calibration(&self, column: ColumnId) -> &[(u32, f32)] {
+        self.vectors(column).and_then(|of| of.curves.first()).map_or(&[], |curve| &curve.points)
+    }
+
     pub(crate) fn vectors(&self, column: ColumnId) -> Option<&FarVectors> {
         self.vectors.iter().find(|of| of.column == column)
     }

@@ -155,7 +155,7 @@ fn describe_segment(
                 rows: u64::from(sealed.file.rows.len()),
                 deleted_rows: u64::from(sealed.deleted_count),
                 bytes: sealed.file_bytes(),
-                far_bytes: 0,
+                far_bytes: sealed.far_bytes(),
                 digest: shard.digest(sealed.file.id),
                 indexes: indexes.chain(scalars).collect(),
             })
@@ -175,7 +175,13 @@ fn describe_index(
     let wanted = chosen.map(|chosen| chosen.choice.params);
     let missing = wanted.filter(|wanted| building.is_none() && params_of(built) != *wanted);
     let wait = missing.and_then(|params| shard.indexes().build_waits(&sealed.file, kind, &params));
+    let far = sealed.file.rows.far.as_deref().filter(|far| far.has(column.id));
     let mut reason = match chosen {
+        _ if far.is_some() && shard.indexes().is_misplaced(sealed) => {
+            "it waits to come back from the store".to_owned()
+        }
+        _ if far.is_some() => "its vectors are in the store".to_owned(),
+        _ if shard.indexes().is_misplaced(sealed) => "it waits to move to its tier".to_owned(),
         Some(chosen) if shard.indexes().has_choices(sealed) => chosen.choice.reason.clone(),
         None if sealed.file.rows.vectors(column.id).is_none() => {
             "its rows have no vectors in this column".to_owned()
@@ -204,7 +210,10 @@ fn describe_index(
         profile: chosen.map(|chosen| chosen.profile),
         distinct_values: None,
         spread: None,
-        calibration: built.map_or_else(Vec::new, |built| built.calibration().to_vec()),
+        calibration: match far {
+            Some(far) => far.calibration(column.id).to_vec(),
+            None => built.map_or_else(Vec::new, |built| built.calibration().to_vec()),
+        },
         live_queries: learned.map_or(0, |learned| learned.live),
         live_calibration: learned.map_or_else(Vec::new, |learned| learned.points.clone()),
     }
@@ -287,6 +296,7 @@ fn count_segments(stats: &mut CollectionStats, shard: &Shard, view: &View) {
             SegmentView::Sealed(sealed) => {
                 stats.sealed_segments += 1;
                 stats.indexed_segments += u64::from(shard.indexes().is_indexed(sealed));
+                stats.far_bytes += sealed.far_bytes();
                 stats.cold_bytes += sealed.cold_bytes();
             }
         }

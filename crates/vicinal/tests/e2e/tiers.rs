@@ -52,7 +52,7 @@ fn load(server: &Server) -> u64 {
     assert!(number(&segment["far_bytes"]) > 5 * number(&segment["bytes"]), "{segment}");
     assert_has(
         &server.run(&["describe", "-c", "words"]),
-        &["tier       far, ", ", far", "far bytes"],
+        &["tier       far, ", ", far", "FAR BYTES"],
     );
     assert_has(
         &server.fails(&["count", "-c", "words", "--filter", "gloss = 'a'"]),

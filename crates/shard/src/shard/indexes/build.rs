@@ -109,6 +109,11 @@ impl Indexes {
             && !self.base.is_misplaced(view)
     }
 
+    /// Whether a segment is in the other tier than it should be.
+    pub fn is_misplaced(&self, view: &SealedView) -> bool {
+        self.base.is_misplaced(view)
+    }
+
     /// The queued or running build for a column of a segment.
     pub fn build_of(&self, segment: SegmentId, column: ColumnId) -> Option<Arc<Build>> {
         let build = self.builds.lock().get(&(segment, column)).cloned();
