@@ -31,7 +31,8 @@ pub use shard::{
     Applied, AskedFor, Build, Deletions, Files, Footprint, Indexes, Learning, LoggedSchema, Merges,
     PinnedShard, RecallDrift, RecordedQuery, RemotePin, RemoteShard, Replicas, Reply, RowPlace,
     Settings, Shadow, Shard, ShardFiles, ShardLog, ShardOptions, Space, applied, check_staged,
-    install, is_of_long_texts, is_of_replicas, last_schema, params_of, staged_names,
+    install, is_of_far_segments, is_of_long_texts, is_of_replicas, last_schema, packs_of_state,
+    params_of, staged_names, with_copied_packs,
 };
 pub use transfers::{FileInfo, Transfers};
 pub use write::{Missing, Selection, Update, UpsertCondition, Write, WriteOutcome};

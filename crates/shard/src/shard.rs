@@ -33,7 +33,8 @@ mod write;
 
 pub use files::{
     Files, LoggedSchema, PinnedShard, RemotePin, RemoteShard, ShardFiles, applied, check_staged,
-    install, is_of_long_texts, is_of_replicas, last_schema, staged_names,
+    install, is_of_far_segments, is_of_long_texts, is_of_replicas, last_schema, packs_of_state,
+    staged_names, with_copied_packs,
 };
 pub use idleness::Footprint;
 pub use indexes::{Build, Indexes, Shadow, params_of};

@@ -12,7 +12,7 @@ use vicinal_cluster::Freshness;
 use vicinal_types::{CollectionId, Error, GroupId, RequestId, Result};
 
 /// The time that a declaration gives the store and the nodes to show the marker.
-const MARKER_TIME: Duration = Duration::from_secs(20);
+pub(super) const MARKER_TIME: Duration = Duration::from_secs(20);
 
 impl Engine {
     /// Waits until this node's catalogue has every change that was acknowledged before the call.

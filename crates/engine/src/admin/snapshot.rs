@@ -1,7 +1,8 @@
 //! Snapshots: copying a collection out, and restoring it.
 //!
 //! Sealed files never change, so a snapshot is a list of them plus the state that names them. The
-//! engine exports and imports the files. The caller decides where they are stored.
+//! engine exports and imports the files. The caller decides where they are stored. The pack of a far
+//! segment counts as one of the files. It comes from the store and goes back there, past the disk.
 
 mod replicas;
 mod restore;
@@ -13,9 +14,13 @@ use crate::handle::CollectionHandle;
 use bytes::Bytes;
 use replicas::RemoteFile;
 use serde::{Deserialize, Serialize};
-use vicinal_shard::document::{CLUSTER, Feature, LONG_TEXTS};
-use vicinal_shard::{PinnedShard, is_of_long_texts, is_of_replicas};
+use std::sync::Arc;
+use vicinal_shard::document::{CLUSTER, FAR, Feature, LONG_TEXTS};
+use vicinal_shard::{
+    PinnedShard, is_of_far_segments, is_of_long_texts, is_of_replicas, packs_of_state,
+};
 use vicinal_storage::SectionFile;
+use vicinal_tier::{Hold, StoredPack, Tiers};
 use vicinal_types::{Cancel, CollectionSpec, Error, Result, SlotRange};
 
 /// A snapshot's metadata about a collection.
@@ -64,10 +69,11 @@ pub struct PinnedFile {
     source: Source,
 }
 
-/// The node that has a pinned file.
+/// Where a pinned file is.
 enum Source {
     Here(SectionFile),
     There(RemoteFile),
+    Store { tiers: Arc<Tiers>, pack: StoredPack, _hold: Hold },
 }
 
 /// One shard of a [`Pinned`] collection.
@@ -80,23 +86,49 @@ struct ShardPin {
 }
 
 impl ShardPin {
-    fn of(slots: SlotRange, PinnedShard { state, files, rows, .. }: PinnedShard) -> Self {
+    /// The pin of a replica on this node.
+    fn of(slots: SlotRange, pinned: PinnedShard, tiers: &Arc<Tiers>) -> Result<Self> {
         let named =
             |(name, file)| PinnedFile { name: file_name(slots, name), source: Source::Here(file) };
-        Self { slots, state, rows, files: files.into_iter().map(named).collect() }
+        let files = pinned.files.into_iter().map(named).collect();
+        Self { slots, state: pinned.state, rows: pinned.rows, files }.with_packs(tiers)
+    }
+
+    /// Adds the packs that its manifest names to its files.
+    fn with_packs(mut self, tiers: &Arc<Tiers>) -> Result<Self> {
+        for pack in packs_of_state(&self.state)? {
+            let (name, _hold) = (pack_file_name(&pack), tiers.hold(&pack.name));
+            let source = Source::Store { tiers: Arc::clone(tiers), pack, _hold };
+            self.files.push(PinnedFile { name, source });
+        }
+        Ok(self)
     }
 }
 
 impl SnapshotCollection {
     /// The feature that a program needs to restore it, if any.
     pub fn needs(&self) -> Option<Feature> {
+        let declared = declaration::needs(&self.spec);
+        if declared == Some(FAR) || self.states().iter().any(|(_, state)| is_of_far_segments(state))
+        {
+            return Some(FAR);
+        }
         if self.has_long_texts() {
             return Some(LONG_TEXTS);
         }
         if self.states().into_iter().any(|(_, state)| is_of_replicas(state)) {
             return Some(CLUSTER);
         }
-        declaration::needs(&self.spec)
+        declared
+    }
+
+    /// The packs of its far segments. A restore puts them into the store, and not on the disk.
+    ///
+    /// # Errors
+    /// `Corrupt` or `Invalid` if the snapshot is malformed.
+    pub fn packs(&self) -> Result<Vec<StoredPack>> {
+        let packs = self.states().into_iter().map(|(_, state)| packs_of_state(state));
+        Ok(packs.collect::<Result<Vec<_>>>()?.concat())
     }
 
     fn has_long_texts(&self) -> bool {
@@ -117,25 +149,51 @@ fn file_name(slots: SlotRange, name: String) -> String {
     if slots == SlotRange::ALL { name } else { format!("{}/{name}", slots.first()) }
 }
 
+/// The name of a pack among the files of its collection.
+fn pack_file_name(pack: &StoredPack) -> String {
+    format!("{}.pack", pack.name)
+}
+
 impl PinnedFile {
     /// Its length.
     pub fn bytes_len(&self) -> u64 {
         match &self.source {
             Source::Here(file) => file.bytes_len(),
             Source::There(file) => file.info.bytes,
+            Source::Store { pack, .. } => pack.bytes,
+        }
+    }
+
+    /// Its SHA-256 in hex, if that is known without reading it. So it is for a pack.
+    pub fn sha256(&self) -> Option<&str> {
+        match &self.source {
+            Source::Here(_) | Source::There(_) => None,
+            Source::Store { pack, .. } => Some(&pack.sha256),
+        }
+    }
+
+    /// Its bytes in parts, with the errors of [`read`](Self::read). Only a few parts of a pack are
+    /// in memory at once, and its damage may show only after the last one.
+    pub fn parts<'a>(&'a self, cancel: &'a Cancel) -> Box<dyn Iterator<Item = Result<Bytes>> + 'a> {
+        match &self.source {
+            Source::Here(_) | Source::There(_) => Box::new(std::iter::once(self.read(cancel))),
+            Source::Store { tiers, pack, .. } => Box::new(tiers.stream(pack, cancel)),
         }
     }
 
     /// Its bytes, checked for damage. A file of another node is fetched first, and takes room on
-    /// this node's disk while the bytes live.
+    /// this node's disk while the bytes live. A pack is read into memory.
     ///
     /// # Errors
-    /// `Corrupt` naming the file and what is wrong with it. `Unavailable` if its node does not give
-    /// it, `Exhausted` if the disk has no room for it.
+    /// `Corrupt` naming the file and what is wrong with it. `Unavailable` if its node or the store
+    /// does not give it, `Exhausted` if the disk has no room for it.
     pub fn read(&self, cancel: &Cancel) -> Result<Bytes> {
         match &self.source {
             Source::Here(file) => Ok(file.verify_all().map(|()| file.bytes())?),
             Source::There(file) => file.read(cancel),
+            Source::Store { .. } => {
+                Ok(self.parts(cancel).collect::<Result<Vec<_>>>()?.concat().into())
+            }
         }
     }
 }
@@ -163,8 +221,9 @@ impl CollectionHandle {
         } else {
             live.shards.view(false)?;
             self.seal_all(&live.shards, cancel)?;
+            let tiers = self.engine.background().tiers();
             let pin =
-                |of: &Member| Ok(ShardPin::of(of.slots, live.shards.shard(of)?.files().pin()?));
+                |of: &Member| ShardPin::of(of.slots, live.shards.shard(of)?.files().pin()?, tiers);
             live.shards.members().iter().map(pin).collect::<Result<_>>()?
         };
         let (mut rows, mut shards, mut files) = (0, Vec::new(), Vec::new());

@@ -30,7 +30,10 @@ pub use pins::PinnedShard;
 pub(crate) use planted_bugs::misopen;
 pub use remote::{RemotePin, RemoteShard};
 pub(crate) use restore::decode_state;
-pub use restore::{check_staged, install, is_of_long_texts, is_of_replicas, staged_names};
+pub use restore::{
+    check_staged, install, is_of_far_segments, is_of_long_texts, is_of_replicas, packs_of_state,
+    staged_names, with_copied_packs,
+};
 pub use verification::ShardFiles;
 
 use super::base::Base;

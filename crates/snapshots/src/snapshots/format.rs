@@ -2,7 +2,7 @@
 //!
 //! | key                          | what                                        |
 //! |------------------------------|---------------------------------------------|
-//! | `files/<ab>/<sha256 in hex>` | a file of a shard, under what it holds; `ab` are the first two digits |
+//! | `files/<ab>/<sha256 in hex>` | a file of a shard or a pack, under what it holds; `ab` are the first two digits |
 //! | `snapshots/<id>`             | a manifest: which files make which collections |
 //! | `damaged/<sha256 in hex>`    | nothing; says that the file was found damaged, and is to be written anew |
 //!

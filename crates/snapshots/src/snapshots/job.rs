@@ -17,6 +17,9 @@ pub struct Job {
     rate: Option<u64>,
     /// When the bytes admitted so far will have been transferred at `rate`. Rank: a leaf.
     through: Mutex<Instant>,
+    /// Held while a pack is copied. Each has several parts in memory, so they take turns. Rank:
+    /// above `through`.
+    pub(super) pack_turn: Mutex<()>,
     files: AtomicU64,
     files_total: AtomicU64,
     bytes: AtomicU64,
@@ -40,6 +43,7 @@ impl Job {
             rate: (rate > 0).then_some(rate),
             through: Mutex::new(clock.now()),
             clock,
+            pack_turn: Mutex::new(()),
             files: AtomicU64::new(0),
             files_total: AtomicU64::new(0),
             bytes: AtomicU64::new(0),

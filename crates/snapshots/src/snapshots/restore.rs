@@ -3,7 +3,7 @@
 use super::format::{Manifest, ManifestCollection};
 use super::job::Job;
 use super::list::manifest;
-use super::transfer::{fetch, for_each};
+use super::transfer::{Target, fetch, fetch_pack, for_each};
 use super::{Snapshots, Work, blocking, id_in};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -52,10 +52,11 @@ impl Snapshots {
             let bytes = chosen.iter().fold(0, |sum: u64, of| sum.saturating_add(of.bytes()));
             job.expect(chosen.iter().map(|of| of.files.len() as u64).sum(), bytes);
             let mut staged = Vec::new();
-            let mut left = bytes;
-            for of in chosen {
+            let near = chosen.iter().map(near_bytes).collect::<Result<Vec<_>>>()?;
+            let mut left = near.iter().fold(0, |sum: u64, bytes| sum.saturating_add(*bytes));
+            for (of, bytes) in chosen.into_iter().zip(near) {
                 let staging = self.stage(&of, &wanted.to, left).await?;
-                left = left.saturating_sub(of.bytes());
+                left = left.saturating_sub(bytes);
                 staged.push((of, staging));
             }
             let mut restored = Vec::new();
@@ -96,9 +97,12 @@ impl Snapshots {
             let (store, job) = (store.clone(), Arc::clone(job));
             let staging = Arc::clone(&staging);
             async move {
+                if staging.is_pack(&file.name) {
+                    return fetch_pack(&store, &file, staging, &job).await;
+                }
                 let name = file.name.clone();
                 let into = blocking(move || staging.create(&name)).await?;
-                fetch(&store, &file, Some(into), &job).await
+                fetch(&store, &file, Target::File(into), &job).await
             }
         });
         copied.await?;
@@ -121,6 +125,12 @@ impl Snapshots {
         tracing::info!(collection = name, bytes, "restored from a snapshot");
         Ok(Restored { id, database, collection: name, rows: collection.rows, bytes })
     }
+}
+
+/// The bytes that a collection's files take on the disk.
+fn near_bytes(of: &ManifestCollection) -> Result<u64> {
+    let packs = of.collection.packs()?;
+    Ok(packs.iter().fold(of.bytes(), |left, pack| left.saturating_sub(pack.bytes)))
 }
 
 /// The collections of a snapshot that are asked for.

@@ -1,17 +1,19 @@
 //! Snapshots over a directory, without a network.
 
+mod far;
+
 use super::format::{FileHash, ManifestFile};
 use super::job::Progress;
 use super::transfer::put;
 use super::*;
 use std::path::Path;
 use tempfile::TempDir;
-use vicinal_engine::{Compaction, EngineOptions, RestoreAs, Write};
+use vicinal_engine::{Compaction, EngineOptions, RestoreAs, TierOptions, Write};
 use vicinal_storage::{Disk as _, SimDisk};
 use vicinal_store::{Object, PART_BYTES};
 use vicinal_types::{
     Cancel, CollectionSpec, Column, ColumnId, ElementType, ErrorKind, IdType, Ids, Metric,
-    RowBatch, Schema, SystemClock, VectorInput, VectorType,
+    RowBatch, Schema, SystemClock, Tier, VectorInput, VectorType,
 };
 
 /// An engine with a collection `points` of ten rows, and a directory as its store.
@@ -42,6 +44,12 @@ fn write(engine: &Engine, ids: std::ops::Range<i64>) {
 
 impl Desk {
     fn new() -> Self {
+        Self::with(TierOptions::default())
+    }
+
+    /// With a store, the collection is far.
+    fn with(tiering: TierOptions) -> Self {
+        let tier = if tiering.objects.is_some() { Tier::Far } else { Tier::Near };
         let directory = tempfile::tempdir().expect("a directory");
         let store = directory.path().join("store").display().to_string();
         let options = EngineOptions {
@@ -49,6 +57,7 @@ impl Desk {
             build_threads: 1,
             flush_workers: 1,
             pin_threads: false,
+            tiering,
             compaction: Compaction::OnRequest,
             disk_reserve_bytes: 0,
             ..EngineOptions::new(Arc::new(SimDisk::new(1)), "data".into(), Arc::new(SystemClock))
@@ -56,7 +65,8 @@ impl Desk {
         let engine = Engine::open(options).expect("an empty disk");
         let kind = VectorType::new(2, ElementType::F32, Metric::L2).expect("a type");
         let schema = Schema::new(IdType::Int64, vec![Column::vector(ColumnId(1), "v", kind)]);
-        let spec = CollectionSpec::new("points", schema.expect("a right schema"));
+        let mut spec = CollectionSpec::new("points", schema.expect("a right schema"));
+        spec.tiering.tier = tier;
         engine.create_collection("", spec, None).expect("a right declaration");
         write(&engine, 0..10);
         let config = SnapshotsConfig { store, ..SnapshotsConfig::default() };

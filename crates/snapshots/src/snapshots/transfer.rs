@@ -6,11 +6,12 @@ use super::job::Job;
 use bytes::Bytes;
 use sha2::{Digest as _, Sha256};
 use std::sync::Arc;
+use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tracing::Instrument as _;
-use vicinal_engine::{PinnedFile, StagedFile};
+use vicinal_engine::{PinnedFile, StagedFile, Staging};
 use vicinal_store::{FILES_AT_ONCE, PART_BYTES, Store, Writer};
-use vicinal_types::{Error, ErrorKind, Result};
+use vicinal_types::{Cancel, Error, ErrorKind, Result};
 
 /// Runs `work` for every item, several at a time, and returns the outcomes in item order. After a
 /// failure it starts nothing new, but waits for running work.
@@ -69,7 +70,7 @@ pub(super) async fn put(store: &Store, key: &str, mut bytes: Bytes, job: &Job) -
 }
 
 /// Finishes an object if all of it was written, and else removes its parts.
-pub(super) async fn end(writer: Writer, written: Result<()>) -> Result<()> {
+async fn end(writer: Writer, written: Result<()>) -> Result<()> {
     if written.is_ok() {
         return writer.finish().await;
     }
@@ -84,26 +85,22 @@ pub(super) struct Sent {
     pub(super) is_new: bool,
 }
 
-/// Verifies a file and uploads it, unless the store has a copy that is not known to be damaged.
+/// Verifies a file and uploads it, unless the store has a copy that is not known to be damaged. A
+/// pack is then not even read.
 pub(super) async fn send(store: Store, file: PinnedFile, job: Arc<Job>) -> Result<Sent> {
-    let name = file.name.clone();
-    let cancel = job.cancel().clone();
-    let (data, sha256) = blocking(move || {
-        let (data, mut hasher) = (file.read(&cancel)?, Sha256::new());
-        for part in data.chunks(PART_BYTES) {
-            cancel.check()?;
-            hasher.update(part);
-        }
-        Ok((data, FileHash::finish(hasher)))
-    })
-    .await?;
-    let (key, bytes) = (sha256.key(), data.len() as u64);
-    let mark = sha256.mark();
+    let (name, bytes, cancel) = (file.name.clone(), file.bytes_len(), job.cancel().clone());
+    let (content, sha256) = match file.sha256().map(|hash| FileHash::try_from(hash.to_owned())) {
+        Some(hash) => (Content::Pack(file), hash.map_err(Error::corrupt)?),
+        None => blocking(move || read(&file, &cancel)).await?,
+    };
+    let (key, mark) = (sha256.key(), sha256.mark());
     let is_marked = store.size(&mark).await?.is_some();
     // A stored file of the wrong length is damaged, so replace it.
     let is_new = is_marked || store.size(&key).await? != Some(bytes);
-    if is_new {
-        put(&store, &key, data, &job).await?;
+    match content {
+        Content::Read(data) if is_new => put(&store, &key, data, &job).await?,
+        Content::Pack(file) if is_new => put_pack(&store, &key, file, &job).await?,
+        Content::Read(_) | Content::Pack(_) => {}
     }
     if is_marked {
         store.remove(&mark).await?;
@@ -113,14 +110,113 @@ pub(super) async fn send(store: Store, file: PinnedFile, job: Arc<Job>) -> Resul
     Ok(Sent { file: ManifestFile { name, bytes, sha256 }, is_new })
 }
 
-/// Reads a whole file from a store, and writes it to `into` if given.
+/// What is sent.
+enum Content {
+    Read(Bytes),
+    /// It is still in the store of far segments.
+    Pack(PinnedFile),
+}
+
+/// Reads and hashes a file. This blocks.
+fn read(file: &PinnedFile, cancel: &Cancel) -> Result<(Content, FileHash)> {
+    let (data, mut hasher) = (file.read(cancel)?, Sha256::new());
+    for part in data.chunks(PART_BYTES) {
+        cancel.check()?;
+        hasher.update(part);
+    }
+    Ok((Content::Read(data), FileHash::finish(hasher)))
+}
+
+/// Copies a pack from store to store. The object appears only if the bytes had the pack's hash.
+async fn put_pack(store: &Store, key: &str, file: PinnedFile, job: &Job) -> Result<()> {
+    let _turn = job.pack_turn.lock().await;
+    let mut writer = store.writer(key, file.bytes_len()).await?;
+    let ((sender, parts), cancel) = (mpsc::channel(1), job.cancel().clone());
+    let reading = blocking(move || {
+        for part in file.parts(&cancel) {
+            if sender.blocking_send(part?).is_err() {
+                break;
+            }
+        }
+        Ok(())
+    });
+    let writing = async {
+        // A failure drops the receiver, which ends the reading.
+        let mut parts: mpsc::Receiver<Bytes> = parts;
+        while let Some(part) = parts.recv().await {
+            job.pace(part.len() as u64).await?;
+            writer.write(part).await?;
+        }
+        Ok(())
+    };
+    let (read, written) = tokio::join!(reading, writing);
+    end(writer, read.and(written)).await
+}
+
+/// Copies a pack from a snapshot into the store of far segments.
+///
+/// # Errors
+/// As [`fetch`] and [`Staging::upload`].
+pub(super) async fn fetch_pack(
+    store: &Store,
+    file: &ManifestFile,
+    staging: Arc<Staging>,
+    job: &Job,
+) -> Result<()> {
+    let _turn = job.pack_turn.lock().await;
+    let ((sender, mut parts), name, cancel) =
+        (mpsc::channel(1), file.name.clone(), job.cancel().clone());
+    let uploading = blocking(move || {
+        let cut = || Some(Err(Error::cancelled("the pack was not fetched")));
+        let mut parts = std::iter::from_fn(|| {
+            parts.blocking_recv().map_or_else(cut, |part: Option<Bytes>| part.map(Ok))
+        });
+        staging.upload(&name, &mut parts, &cancel)
+    });
+    let (fetched, uploaded) =
+        tokio::join!(fetch(store, file, Target::Upload(sender), job), uploading);
+    fetched.and(uploaded)
+}
+
+/// Where a fetched file goes.
+pub(super) enum Target {
+    Nowhere,
+    File(StagedFile),
+    /// It gets `None` after the last part, if the file is whole. It tells its own failure.
+    Upload(mpsc::Sender<Option<Bytes>>),
+}
+
+impl Target {
+    /// Adds a part, and says whether more are wanted. This blocks.
+    fn append(&mut self, part: Bytes) -> Result<bool> {
+        match self {
+            Self::Nowhere => Ok(true),
+            Self::File(file) => file.append(&part).map(|()| true),
+            Self::Upload(parts) => Ok(parts.blocking_send(Some(part)).is_ok()),
+        }
+    }
+
+    /// Ends a file that is whole. This blocks.
+    fn finish(self) -> Result<()> {
+        match self {
+            Self::Nowhere => Ok(()),
+            Self::File(file) => file.finish(),
+            Self::Upload(parts) => {
+                let _has_failed = parts.blocking_send(None);
+                Ok(())
+            }
+        }
+    }
+}
+
+/// Reads a whole file from a store.
 ///
 /// # Errors
 /// `Corrupt` if the file is missing or damaged.
 pub(super) async fn fetch(
     store: &Store,
     file: &ManifestFile,
-    mut into: Option<StagedFile>,
+    mut into: Target,
     job: &Job,
 ) -> Result<()> {
     let key = file.sha256.key();
@@ -138,14 +234,15 @@ pub(super) async fn fetch(
         let end = file.bytes.min(at + PART_BYTES as u64);
         job.pace(end - at).await?;
         let part: Bytes = store.read(&key, at..end).await?;
-        (hasher, into) = blocking(move || {
+        let is_wanted;
+        (hasher, is_wanted, into) = blocking(move || {
             hasher.update(&part);
-            if let Some(into) = &mut into {
-                into.append(&part)?;
-            }
-            Ok((hasher, into))
+            Ok((hasher, into.append(part)?, into))
         })
         .await?;
+        if !is_wanted {
+            return Ok(());
+        }
         job.add_bytes(end - at);
         at = end;
     }
@@ -153,9 +250,7 @@ pub(super) async fn fetch(
     if found != file.sha256 {
         return Err(damaged(format!("has SHA-256 {found}")));
     }
-    if let Some(into) = into {
-        blocking(move || into.finish()).await?;
-    }
+    blocking(move || into.finish()).await?;
     job.add_file();
     Ok(())
 }

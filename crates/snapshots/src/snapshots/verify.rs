@@ -3,7 +3,7 @@
 use super::format::{Manifest, ManifestFile};
 use super::job::Job;
 use super::list::manifest;
-use super::transfer::{damage, fetch, for_each, put};
+use super::transfer::{Target, damage, fetch, for_each, put};
 use super::{Snapshots, Work, id_in};
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -51,7 +51,7 @@ impl Snapshots {
             let reasons = for_each(files, |file| {
                 let (store, job) = (store.clone(), Arc::clone(&job));
                 async move {
-                    let Err(error) = fetch(&store, &file, None, &job).await else {
+                    let Err(error) = fetch(&store, &file, Target::Nowhere, &job).await else {
                         return Ok(None);
                     };
                     let reason = damage(error)?;

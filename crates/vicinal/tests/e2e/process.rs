@@ -64,6 +64,8 @@ pub(crate) struct Setup {
     pub(crate) program: PathBuf,
     directory: PathBuf,
     settings: Vec<(String, String)>,
+    /// The endpoint of its buckets, on loopback.
+    bucket: Option<String>,
 }
 
 /// A server that is starting, or has failed to start.
@@ -95,6 +97,7 @@ impl Setup {
             program: built_program(),
             directory: directory.join("data"),
             settings: Vec::new(),
+            bucket: None,
         };
         setup
             .with("SERVER__ADDRESS", "127.0.0.1:0")
@@ -116,6 +119,12 @@ impl Setup {
         self
     }
 
+    /// Reaches buckets at an endpoint, with dummy keys and no `AWS_` variable of the user's.
+    #[cfg(feature = "s3")]
+    pub(crate) fn with_bucket_at(self, endpoint: &str) -> Self {
+        Self { bucket: Some(endpoint.to_owned()), ..self }
+    }
+
     /// Where the data is.
     pub(crate) fn data(&self) -> &Path {
         &self.directory
@@ -125,6 +134,14 @@ impl Setup {
     pub(crate) fn spawn(&self) -> Starting {
         let mut command = command_of(&self.program, ["serve"]);
         command.env("VICINAL_STORAGE__DIRECTORY", &self.directory);
+        if let Some(endpoint) = &self.bucket {
+            let names = std::env::vars_os().map(|(name, _)| name);
+            for name in names.filter(|name| name.to_string_lossy().starts_with("AWS_")) {
+                command.env_remove(name);
+            }
+            command.env("AWS_ENDPOINT", endpoint).env("AWS_ALLOW_HTTP", "true");
+            command.env("AWS_ACCESS_KEY_ID", "test").env("AWS_SECRET_ACCESS_KEY", "testtest");
+        }
         for (key, value) in &self.settings {
             command.env(format!("VICINAL_{key}"), value);
         }

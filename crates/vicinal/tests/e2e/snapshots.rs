@@ -3,6 +3,7 @@
 
 #[cfg(feature = "s3")]
 mod buckets;
+mod far;
 
 use crate::process::{Server, Setup, Starting, names, until, write_file};
 use serde_json::Value as Json;
@@ -96,8 +97,12 @@ fn rows(ids: impl IntoIterator<Item = i64>) -> Rows {
     Rows::new(ids).vectors("v", &vectors).column("word", words)
 }
 
+fn vector_type() -> VectorType {
+    VectorType::new(DIM, ElementType::F32, Metric::L2).expect("a type")
+}
+
 async fn points(client: &Client) -> Collection {
-    let vector = VectorType::new(DIM, ElementType::F32, Metric::L2).expect("a type");
+    let vector = vector_type();
     let limits = SegmentLimits { max_rows: SEGMENT_ROWS, ..SegmentLimits::default() };
     let index = IndexSpec { kind: IndexKind::Hnsw, ..IndexSpec::default() };
     let spec = CollectionSpec::new("points").segments(limits).column("word", ScalarType::String);

@@ -126,7 +126,8 @@ impl CollectionHandle {
         let member = live.shards.members().iter().find(|member| member.group == route.shard);
         let member = member.ok_or_else(|| Error::unavailable("the collection's shards changed"))?;
         let pinned = live.shards.shard(member)?.pin_from(index)?;
-        Ok(pinned.map(|pinned| ShardPin::of(route.slots, pinned)))
+        let tiers = self.engine.background().tiers();
+        pinned.map(|pinned| ShardPin::of(route.slots, pinned, tiers)).transpose()
     }
 }
 
@@ -143,12 +144,9 @@ impl Engine {
             }
         };
         let files = pin.files().iter().map(of_file).collect();
-        Ok(Some(ShardPin {
-            slots: route.slots,
-            state: pin.state().clone(),
-            rows: pin.rows(),
-            files,
-        }))
+        let pin =
+            ShardPin { slots: route.slots, state: pin.state().clone(), rows: pin.rows(), files };
+        pin.with_packs(self.background().tiers()).map(Some)
     }
 
     fn remote_shard(&self, group: ShardId, node: NodeId) -> RemoteShard {

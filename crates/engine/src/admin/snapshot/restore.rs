@@ -1,19 +1,23 @@
 //! Imports the files of a snapshot and turns them into a collection.
 
-use super::{SnapshotCollection, file_name};
+use super::{SnapshotCollection, file_name, pack_file_name};
+use crate::admin::changes::MARKER_TIME;
 use crate::catalogue::{
     CatalogueCommand, CatalogueOutcome, Restored, check_engines, database_name,
 };
 use crate::engine::Engine;
 use crate::request::Collection;
 use crate::resources::quotas::{Coming, Holding, Share};
+use bytes::Bytes;
+use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use vicinal_shard::command::NeededLevel;
-use vicinal_shard::{check_staged, staged_names};
+use vicinal_shard::{check_staged, staged_names, with_copied_packs};
 use vicinal_storage::{Disk, DiskFile, LogPosition};
-use vicinal_types::{CollectionId, Error, ErrorKind, Result, SlotRange};
+use vicinal_tier::{Hold, StoredPack};
+use vicinal_types::{Cancel, CollectionId, Error, ErrorKind, Result, SlotRange};
 
 /// The name that a restored collection gets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -33,6 +37,11 @@ pub struct Staging {
     names: BTreeSet<String>,
     /// Where the file of each name goes.
     paths: BTreeMap<String, PathBuf>,
+    /// The pack of each name that is one.
+    packs: BTreeMap<String, StoredPack>,
+    /// The copies in the store, by the names of their originals. They are held until the collection
+    /// names them. Rank: a leaf.
+    copies: Mutex<BTreeMap<String, (StoredPack, Hold)>>,
     collection: SnapshotCollection,
     command: CatalogueCommand,
     /// The quota share reserved until the collection exists.
@@ -49,11 +58,13 @@ pub struct StagedFile {
 
 impl Engine {
     /// Checks that a collection can be restored here under that name, and prepares to stage its
-    /// files, `bytes` in total.
+    /// files, which take `bytes` on the disk. For far segments this is a
+    /// [use of the store](Self::use_store).
     ///
     /// # Errors
     /// `AlreadyExists` if the name is taken, `Exhausted` if the disk or a quota has no room,
-    /// `Corrupt` or `Invalid` if the snapshot is malformed.
+    /// `Corrupt` or `Invalid` if the snapshot is malformed, `Invalid` if it needs a store and there
+    /// is none.
     pub fn stage(
         &self,
         collection: &SnapshotCollection,
@@ -68,14 +79,10 @@ impl Engine {
         if collection.has_long_texts() {
             NeededLevel::LONG_TEXTS.check(self.level().in_force)?;
         }
+        let packs = self.packs_to_restore(collection)?;
         let database = to.database.as_deref().unwrap_or(&collection.database);
         let root = self.catalogue().staging_dir();
-        let (mut files, mut positions) = (Vec::new(), Vec::new());
-        for (slots, state) in collection.states() {
-            let (names, applied) = staged_names(state, &root)?;
-            files.push((slots, names));
-            positions.push((slots, applied));
-        }
+        let (files, positions) = shards_to_restore(collection, &root)?;
         let disk = &self.options().disk;
         disk.create_dir_all(&root).map_err(|error| unusable(&root, error))?;
         self.check_room(&root, bytes)?;
@@ -93,14 +100,20 @@ impl Engine {
             next_column: collection.next_column,
             restored: restored.clone(),
         };
-        self.catalogue().read(|state| state.check(&command, None))?;
-        let brings = Holding { rows: collection.rows, memory_bytes: 0, disk_bytes: bytes };
+        let is_far = self.check_change(&command, None)? || !packs.is_empty();
+        let disk_bytes = packs.values().fold(bytes, |sum, pack| sum.saturating_add(pack.bytes));
+        let brings = Holding { rows: collection.rows, memory_bytes: 0, disk_bytes };
         let share = self.share(&newcomer, Coming { adds: brings, ..Coming::default() })?;
+        if is_far {
+            self.use_store(&self.cluster().within(MARKER_TIME))?;
+        }
         let mut staging = Staging {
             engine: self.clone(),
             dirs: Vec::new(),
-            names: BTreeSet::new(),
+            names: packs.keys().cloned().collect(),
             paths: BTreeMap::new(),
+            packs,
+            copies: Mutex::default(),
             collection: collection.clone(),
             command,
             _share: share,
@@ -110,6 +123,19 @@ impl Engine {
             staging.add_shard(root.join(restored.folder(slots)), slots, names)?;
         }
         Ok(staging)
+    }
+
+    /// The packs of a collection, by their names among its files.
+    fn packs_to_restore(&self, of: &SnapshotCollection) -> Result<BTreeMap<String, StoredPack>> {
+        let (packs, name) = (of.packs()?, &of.spec.name);
+        if (of.spec.tiering.is_far() || !packs.is_empty()) && !self.background().tiers().has_store()
+        {
+            return Err(Error::invalid(format!(
+                "collection `{name}` of the snapshot is far, and node {} has no store for its vectors; set tiering.store on all nodes and restart them",
+                self.node_id()
+            )));
+        }
+        Ok(packs.into_iter().map(|pack| (pack_file_name(&pack), pack)).collect())
     }
 
     /// Names folders for the files of some shards that do not exist yet.
@@ -150,17 +176,35 @@ impl Staging {
         &self.names
     }
 
-    /// Begins a file.
+    /// Whether the file of a name is a pack, which is [uploaded](Self::upload).
+    pub fn is_pack(&self, name: &str) -> bool {
+        self.packs.contains_key(name)
+    }
+
+    /// Puts a pack into the store under a new name. Sweeps remove it if the restore fails.
+    ///
+    /// # Errors
+    /// `Corrupt` if the collection has no such pack, or the bytes lack its hash. `Unavailable` if
+    /// the store is away, `Exhausted` if it is full. Those of the parts.
+    pub fn upload(
+        &self,
+        name: &str,
+        parts: &mut dyn Iterator<Item = Result<Bytes>>,
+        cancel: &Cancel,
+    ) -> Result<()> {
+        let pack = self.packs.get(name).ok_or_else(|| unknown_file(name))?;
+        let copy = self.engine.background().tiers().upload_copy(pack, parts, cancel)?;
+        self.copies.lock().insert(pack.name.clone(), copy);
+        Ok(())
+    }
+
+    /// Begins a file that is no pack.
     ///
     /// # Errors
     /// `Corrupt` if the collection has no file of that name, so only known names become paths.
     /// `Unavailable` if the disk refuses the file.
     pub fn create(&self, name: &str) -> Result<StagedFile> {
-        let Some(path) = self.paths.get(name).cloned() else {
-            return Err(Error::corrupt(format!(
-                "the snapshot brings a file {name:?}, which its collection does not have"
-            )));
-        };
+        let path = self.paths.get(name).cloned().ok_or_else(|| unknown_file(name))?;
         let file = self.disk().create_new(&path).map_err(|error| unusable(&path, error))?;
         Ok(StagedFile {
             file,
@@ -177,7 +221,8 @@ impl Staging {
     pub fn install(mut self) -> Result<CollectionId> {
         let spec = &self.collection.spec;
         for (dir, (_, state)) in self.dirs.iter().zip(self.collection.states()) {
-            check_staged(self.disk(), dir, &spec.schema, state)?;
+            let state = with_copied_packs(state, &|pack| self.copy_of(pack))?;
+            check_staged(self.disk(), dir, &spec.schema, &state)?;
         }
         let root = self.engine.catalogue().staging_dir();
         self.disk().sync_dir(&root).map_err(|error| unusable(&root, error))?;
@@ -196,6 +241,13 @@ impl Staging {
             live.shards.all()?.for_each(|shard| shard.indexes().request_builds());
         }
         Ok(id)
+    }
+
+    fn copy_of(&self, pack: &StoredPack) -> Result<StoredPack> {
+        let copy = self.copies.lock().get(&pack.name).map(|(copy, _)| copy.clone());
+        copy.ok_or_else(|| {
+            Error::corrupt(format!("the snapshot lacks file {}", pack_file_name(pack)))
+        })
     }
 
     /// Makes the folder for the files of one shard.
@@ -247,6 +299,26 @@ impl StagedFile {
         }
         self.file.sync().map_err(|error| unusable(&self.path, error))
     }
+}
+
+/// Something of each shard.
+type ByShard<T> = Vec<(SlotRange, T)>;
+
+/// The names of each shard's files, and the position up to which they hold its log.
+fn shards_to_restore(
+    collection: &SnapshotCollection,
+    root: &Path,
+) -> Result<(ByShard<BTreeSet<String>>, ByShard<LogPosition>)> {
+    let of_shard = |(slots, state)| {
+        staged_names(state, root).map(|(names, applied)| ((slots, names), (slots, applied)))
+    };
+    collection.states().into_iter().map(of_shard).collect()
+}
+
+fn unknown_file(name: &str) -> Error {
+    Error::corrupt(format!(
+        "the snapshot brings a file {name:?}, which its collection does not have"
+    ))
 }
 
 /// Whether an error says that the command was not, and never will be, applied.

@@ -46,6 +46,10 @@ pub(crate) fn restore(engine: &Engine, kept: &Kept, to: &RestoreAs) -> Result<Co
     let bytes = kept.files.iter().map(|(_, bytes)| bytes.len() as u64).sum();
     let staging = engine.stage(&kept.collection, to, bytes)?;
     for (name, bytes) in &kept.files {
+        if staging.is_pack(name) {
+            staging.upload(name, &mut std::iter::once(Ok(bytes.clone())), &Cancel::never())?;
+            continue;
+        }
         let mut file = staging.create(name)?;
         file.append(bytes)?;
         file.finish()?;

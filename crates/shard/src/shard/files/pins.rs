@@ -2,6 +2,7 @@
 
 use super::Files;
 use vicinal_storage::{LogPosition, SectionFile};
+use vicinal_tier::Hold;
 use vicinal_types::{Error, Result};
 
 /// The files of a shard at one moment. They stay readable even if they are removed.
@@ -14,6 +15,8 @@ pub struct PinnedShard {
     pub rows: u64,
     /// The files hold every write up to here.
     pub position: LogPosition,
+    /// They keep the packs of its far segments in the store.
+    _holds: Vec<Hold>,
 }
 
 impl Files {
@@ -39,6 +42,9 @@ impl Files {
         let state = serde_json::to_value(&manifest.body);
         let state = state.expect("numbers and lists are always JSON");
         let (rows, position) = (manifest.body.live_count(), manifest.body.applied());
-        Ok(PinnedShard { state, files, rows, position })
+        let background = self.base.background.upgrade();
+        let hold = |name| Some(background.as_ref()?.tiers().hold(name));
+        let _holds = manifest.body.packs().filter_map(|pack| hold(&pack.name)).collect();
+        Ok(PinnedShard { state, files, rows, position, _holds })
     }
 }

@@ -19,6 +19,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 use vicinal_storage::{Disk, LogPosition, ManifestStore};
+use vicinal_tier::StoredPack;
 use vicinal_types::{CollectionId, Error, Result, Schema, ShardId};
 
 /// The names of the files that a shard's state needs, and the position up to which they hold every
@@ -46,6 +47,34 @@ pub fn is_of_replicas(state: &serde_json::Value) -> bool {
 /// Whether a shard's state shows that it has had long texts.
 pub fn is_of_long_texts(state: &serde_json::Value) -> bool {
     decode_state(state, Path::new("a snapshot")).is_ok_and(|body| body.needs.has_long_texts)
+}
+
+/// Whether a shard's state has far segments, or was about to get one.
+pub fn is_of_far_segments(state: &serde_json::Value) -> bool {
+    decode_state(state, Path::new("a snapshot")).is_ok_and(|body| body.needs.is_far)
+}
+
+/// The packs that a shard's state names.
+///
+/// # Errors
+/// As [`staged_names`].
+pub fn packs_of_state(state: &serde_json::Value) -> Result<Vec<StoredPack>> {
+    Ok(decode_state(state, Path::new("a snapshot"))?.packs().cloned().collect())
+}
+
+/// A shard's state with a copy in place of each pack.
+///
+/// # Errors
+/// As [`staged_names`], and those of `copy_of`.
+pub fn with_copied_packs(
+    state: &serde_json::Value,
+    copy_of: &dyn Fn(&StoredPack) -> Result<StoredPack>,
+) -> Result<serde_json::Value> {
+    let mut body = decode_state(state, Path::new("a snapshot"))?;
+    for pack in body.segments.iter_mut().filter_map(|entry| entry.pack.as_mut()) {
+        *pack = copy_of(pack)?;
+    }
+    Ok(serde_json::to_value(&body).expect("numbers and lists are always JSON"))
 }
 
 /// Checks that the staged files fully match the state, and makes them durable.
@@ -108,6 +137,8 @@ impl Body {
     /// The manifest for a restored shard, which begins alone whatever its origin was.
     fn without_replicas(mut self) -> Self {
         (self.fence, self.layout) = (None, None);
+        let has_packs = self.packs().next().is_some();
+        self.needs.is_far = has_packs;
         self
     }
 }
