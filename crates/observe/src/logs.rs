@@ -3,7 +3,7 @@
 use crate::error::SetupError;
 use std::io::IsTerminal as _;
 use tracing::Subscriber;
-use tracing_subscriber::filter::Targets;
+use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
@@ -16,13 +16,17 @@ type Lines = Box<dyn Subscriber + Send + Sync>;
 const SERVER: &str = "vicinal_server";
 
 /// The other crates that it stands for.
-const SERVER_PARTS: [&str; 5] = [
+const SERVER_PARTS: [&str; 6] = [
     "vicinal_gate",
     "vicinal_observe",
     "vicinal_service",
     "vicinal_snapshots",
+    "vicinal_store",
     "vicinal_transport",
 ];
+
+/// The start of the targets of foyer, which tells its own steps at the level `info`.
+const FOYER: &str = "foyer";
 
 /// Whether text lines are coloured.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -47,7 +51,7 @@ where
     W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
 {
     let filter: Result<Targets, _> = config.level.parse();
-    let filter = widened(filter.map_err(|error| SetupError::Logs(error.to_string()))?);
+    let filter = quiet_foyer(widened(filter.map_err(|error| SetupError::Logs(error.to_string()))?));
     let lines = tracing_subscriber::fmt::layer().with_writer(writer);
     let filtered = tracing_subscriber::registry().with(filter);
     Ok(match config.format {
@@ -66,6 +70,15 @@ fn widened(filter: Targets) -> Targets {
     let Some(level) = level_of(SERVER) else { return filter };
     let parts = SERVER_PARTS.map(|part| (part, level_of(part).unwrap_or(level)));
     filter.with_targets(parts)
+}
+
+/// Lets foyer only warn at the level `info`, unless it has a level of its own.
+fn quiet_foyer(filter: Targets) -> Targets {
+    let is_named = filter.iter().any(|(target, _)| target == FOYER);
+    if is_named || filter.default_level() != Some(LevelFilter::INFO) {
+        return filter;
+    }
+    filter.with_target(FOYER, LevelFilter::WARN)
 }
 
 #[cfg(test)]
@@ -124,6 +137,15 @@ mod tests {
         assert_eq!(written("warn,vicinal_server=debug", LogFormat::Text).len(), 3);
         assert_eq!(written("vicinal_server=debug,vicinal_observe=warn", LogFormat::Text).len(), 1);
         assert_eq!(written("warn,vicinal_engine=debug", LogFormat::Text).len(), 1);
+    }
+
+    #[test]
+    fn foyer_only_warns_unless_more_is_asked_for() {
+        let tells = |level: &str| {
+            let filter = quiet_foyer(level.parse().expect("a filter"));
+            filter.would_enable("foyer_storage::store", &tracing::Level::INFO)
+        };
+        assert_eq!(["info", "debug", "info,foyer=info"].map(tells), [false, true, true]);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! A bucket as the store: a scripted server on loopback, and the real one of `tests/s3.sh`.
 
-use crate::{content, refused, within};
+use crate::{content, refused};
 use parking_lot::Mutex;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use vicinal_storage::{ObjectRange, Objects, check_objects};
 use vicinal_store::{ObjectsOptions, PART_BYTES, StoreObjects};
-use vicinal_types::{Cancel, ErrorKind};
+use vicinal_types::{Cancel, Clock as _, ErrorKind, SystemClock};
 
 /// Options with an explicit endpoint and dummy keys, and nothing of the environment.
 fn options(endpoint: &str, url: &str, secret: &str) -> ObjectsOptions {
@@ -78,6 +78,10 @@ fn answer(stream: TcpStream, script: &impl Fn(&str) -> Option<String>, seen: &Mu
         let _reset = reader.read_to_end(&mut Vec::new());
         seen.lock().push("closed".to_owned());
     }
+}
+
+fn within(ms: u64) -> Cancel {
+    Cancel::new(Arc::new(SystemClock), Some(SystemClock.now() + Duration::from_millis(ms)))
 }
 
 fn http(status: u16, body: &str) -> Option<String> {

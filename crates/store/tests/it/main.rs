@@ -6,19 +6,13 @@ mod cache;
 mod directory;
 
 use bytes::Bytes;
-use std::sync::Arc;
-use std::time::Duration;
-use vicinal_types::{Cancel, Clock as _, Error, ErrorKind, Result, SystemClock};
+use vicinal_types::{Error, ErrorKind, Result};
 
 /// Bytes that depend on a seed.
 fn content(seed: u64, len: usize) -> Bytes {
     let mut bytes = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15).to_le_bytes().repeat(len / 8 + 1);
     bytes.truncate(len);
     bytes.into()
-}
-
-fn within(ms: u64) -> Cancel {
-    Cancel::new(Arc::new(SystemClock), Some(SystemClock.now() + Duration::from_millis(ms)))
 }
 
 #[track_caller]
