@@ -362,7 +362,7 @@ memory:
 quotas:
   # By database, for all of its collections together. rows, memory_bytes (growing
   # segments, id maps, tombstones, builds, copies of indexes, files that are not
-  # mapped), disk_bytes (files, and rows that are about to become files), cpu_share (of all
+  # mapped), disk_bytes (files, packs, and rows that are about to become files), cpu_share (of all
   # search threads' time, above 0, at most 1; searches, scrolls, aggregates and counts by
   # filter use it up), requests_per_s, bytes_per_s (of request messages).
   databases: {}

@@ -148,12 +148,25 @@ fn worth_sealing(live: &LiveCollection) -> impl Iterator<Item = &Arc<Shard>> {
     live.shards.open().filter(move |shard| !shard.has_frozen() && shard.growing_bytes() >= least)
 }
 
-/// The rows, memory and disk space that a collection holds.
+/// The rows, memory and disk space that a collection holds. Its packs count as disk space.
 pub(crate) fn holding(live: &LiveCollection) -> Holding {
-    live.shards.open().map(|shard| holding_of_shard(shard)).sum()
+    let of_shard = |shard: &Arc<Shard>| {
+        let near = holding_of_shard(shard);
+        Holding { disk_bytes: near.disk_bytes + far_bytes_of_shard(shard), ..near }
+    };
+    live.shards.open().map(of_shard).sum()
 }
 
-/// One shard's part of [`holding`].
+/// The size of a shard's packs.
+pub(crate) fn far_bytes_of_shard(shard: &Shard) -> u64 {
+    let of_segment = |segment: &SegmentView| match segment {
+        SegmentView::Sealed(sealed) => sealed.far_bytes(),
+        SegmentView::Memory(_) => 0,
+    };
+    shard.view().segments.iter().map(of_segment).sum()
+}
+
+/// What one shard holds on this node.
 pub(crate) fn holding_of_shard(shard: &Shard) -> Holding {
     let view = shard.view();
     let Footprint { growing_bytes, id_map_bytes, history_bytes, .. } = shard.footprint();

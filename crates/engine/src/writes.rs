@@ -267,7 +267,7 @@ impl Engine {
                 Some(Holding {
                     rows: it.rows,
                     memory_bytes: it.memory_bytes,
-                    disk_bytes: it.disk_bytes,
+                    disk_bytes: it.disk_bytes + it.far_bytes,
                 })
             });
         elsewhere.chain([holding(live)]).sum()

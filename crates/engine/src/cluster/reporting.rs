@@ -5,7 +5,7 @@ use super::reception::take_receipt;
 use crate::catalogue::Hosted;
 use crate::peers::format::Call;
 use crate::peers::{MembersReport, ReplicaReport, Report, Standing};
-use crate::upkeep::holding_of_shard;
+use crate::upkeep::{far_bytes_of_shard, holding_of_shard};
 use bytes::Bytes;
 use std::sync::Arc;
 use std::time::Duration;
@@ -78,6 +78,7 @@ impl Cluster {
             rows: holding.rows,
             memory_bytes: holding.memory_bytes,
             disk_bytes: holding.disk_bytes,
+            far_bytes: hosted.seeded().map_or(0, |shard| far_bytes_of_shard(shard)),
             awaits_seed: hosted.opened.is_ok() && hosted.seeded().is_none(),
             seed_bytes: hosted.opened.as_ref().ok().and_then(|shard| shard.seed_progress()),
             problem,

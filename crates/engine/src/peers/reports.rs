@@ -58,6 +58,9 @@ pub(crate) struct ReplicaReport {
     pub(crate) rows: u64,
     pub(crate) memory_bytes: u64,
     pub(crate) disk_bytes: u64,
+    /// The size of its packs, which count for quotas and take no room on its node.
+    #[serde(default, skip_serializing_if = "vicinal_shard::document::is_zero")]
+    pub(crate) far_bytes: u64,
     /// It is open, and has never had its group's state.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) awaits_seed: bool,
