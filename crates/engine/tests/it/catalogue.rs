@@ -7,4 +7,6 @@ pub(crate) mod documents;
 mod levels;
 mod names;
 mod reopening;
+pub(crate) mod store;
+pub(crate) mod tiers;
 mod vector_columns;

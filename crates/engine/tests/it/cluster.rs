@@ -10,3 +10,4 @@ pub(crate) mod rig;
 mod seeds;
 mod snapshots;
 mod steward;
+mod store;
