@@ -360,7 +360,12 @@ impl Drop for Fetcher {
         let State { work, has_missed, .. } = self.state.get_mut();
         // After a miss the request begins again, and would count its pieces twice.
         if self.is_counted && !*has_missed && *work != FarWork::default() {
-            self.tiers.counted.lock().reads += *work;
+            let mut counted = self.tiers.counted.lock();
+            counted.reads += *work;
+            // A store that lacked its marker is back once it gives all pieces.
+            if work.store.hits > 0 && work.store.misses == 0 {
+                counted.failure = None;
+            }
         }
     }
 }

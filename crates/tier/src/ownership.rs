@@ -44,7 +44,7 @@ impl Tiers {
     /// `Unavailable` with the way out.
     pub fn check_marker(&self, cancel: &Cancel) -> Result<()> {
         let own = &self.around.cluster;
-        match self.text(MARKER, cancel)? {
+        let checked = match self.text(MARKER, cancel)? {
             Some(found) if found.trim() == own => Ok(()),
             Some(found) => Err(Error::unavailable(format!(
                 "the store belongs to cluster {}, and this is {own}; give each cluster a tiering.store of its own, or take this one over with `vicinal store claim`",
@@ -53,7 +53,9 @@ impl Tiers {
             None => Err(Error::unavailable(format!(
                 "the store lacks its marker {MARKER}, so it counts as away; check that tiering.store is mounted, and is the same on all nodes"
             ))),
-        }
+        };
+        self.counted.lock().failure = checked.as_ref().err().map(Error::to_string);
+        checked
     }
 
     /// Checks that this cluster may upload and remove objects.

@@ -184,7 +184,7 @@ impl Tiers {
             l1_bytes: self.memory_bytes().0,
             l1_capacity_bytes: self.options.l1_bytes,
             l2: self.options.cache.as_ref().map(|cache| cache.figures()).unwrap_or_default(),
-            failure: self.store.failure(),
+            failure: self.store.failure().or(counted.failure),
             ..counted
         }
     }

@@ -63,8 +63,10 @@ fn a_store_without_its_marker_is_away_and_has_lost_nothing() {
     refused(node.read(&pack, &[0]), Unavailable, "check that tiering.store is mounted");
     refused(stream(&node, &stored), Unavailable, "lacks its marker");
     refused(node.tiers.get_head(pack.name(), &Cancel::never()), Unavailable, "lacks its marker");
+    assert!(node.tiers.figures().failure.is_some_and(|reason| reason.contains("lacks its marker")));
     node.store.edit(|objects| *objects = mounted);
     node.read(&pack, &[0]).expect("it is back");
+    assert_eq!(node.tiers.figures().failure, None);
 }
 
 #[test]
