@@ -83,12 +83,13 @@ upgrade-check: deps ## Upgrades three nodes under load from OLD=PROGRAM, goes ba
 crash: deps ## Crashes at every disk call, prints the counts, looks for bugs planted on purpose
 	$(TESTS) --workspace --test engine -- --nocapture crash::points crash::planted
 
-SIMULATED := $(if $(filter engine,$(ONLY)),,--test cluster-tests) $(if $(filter cluster,$(ONLY)),,--test engine)
+SIMULATED := $(if $(or $(FAR),$(filter engine,$(ONLY))),,--test cluster-tests) $(if $(filter cluster,$(ONLY)),,--test engine)
 
-sim: deps ## Simulates clusters and engines: SEED= SEEDS= MINUTES= ONLY=cluster|engine TRACE=1 BUGS=all
+sim: deps ## Simulates clusters and engines: SEED= SEEDS= MINUTES= ONLY=cluster|engine FAR=1 TRACE=1 BUGS=all
 	@case '$(ONLY)' in '' | cluster | engine) ;; *) echo 'ONLY is cluster or engine' >&2; exit 2 ;; esac
 	VICINAL_SIM_SEED=$(SEED) VICINAL_SIM_SEEDS=$(SEEDS) VICINAL_SIM_MINUTES=$(MINUTES) VICINAL_SIM_TRACE=$(TRACE) \
-		$(TESTS) --workspace $(SIMULATED) -- --nocapture --test-threads=1 $(if $(BUGS),planted,seeds_find_nothing)
+		$(TESTS) --workspace $(SIMULATED) -- --nocapture --test-threads=1 \
+		$(if $(BUGS),planted$(if $(FAR),_bugs_of_tiers),$(if $(FAR),far_)seeds_find_nothing)
 
 fuzz: deps ## Looks for stored bytes that break a decoder, FUZZ_SECONDS=60 for each target
 	tests/fuzz/run.sh $(or $(FUZZ_SECONDS),60)

@@ -66,6 +66,7 @@ scrape
 requests_before=$(requests)
 heap=$(($(metric vicinal_memory_used_bytes) - $(awk '/^vicinal_memory_bytes.*"allocator/ { sum += $NF }
     END { printf "%.0f", sum }' "$scratch/metrics")))
+touch "$scratch/watched"
 # A scrape is large and dear, so it stays outside of the measured time.
 sleep 15
 
@@ -76,11 +77,12 @@ cpu=$(($(cpu_ns) - cpu_before)) took_us=$((${EPOCHREALTIME/./} - began))
 resident_kib=$(awk '$1 == "RssAnon:" { print $2 }' "/proc/$server/status")
 scrape
 requests_after=$(requests)
+written=$(find "$scratch" -path "$scratch/store/*" -newer "$scratch/watched" | wc -l)
 idle=$(metric vicinal_idle_shards)
 stop
 
 printf '%s, %s %s collections of 50 rows, %s s\n\n' "$(setting)" "$collections" "$tier" "$watch_s"
-printf '| idle shards | %% of a core | heap, MB | with free pages and stacks, MB | requests to the store |\n|---:|---:|---:|---:|---:|\n'
+printf '| idle shards | %% of a core | heap, MB | with free pages and stacks, MB | reads of the store | its changed files |\n|---:|---:|---:|---:|---:|---:|\n'
 awk -v idle="${idle:-0}" -v ns="$cpu" -v us="$took_us" -v heap="$heap" -v kib="$resident_kib" \
-    -v requests="$((requests_after - requests_before))" \
-    'BEGIN { printf "| %d | %.2f | %.1f | %.1f | %d |\n", idle, ns / us / 10, heap / 1e6, kib * 1024 / 1e6, requests }'
+    -v written="$written" -v requests="$((requests_after - requests_before))" \
+    'BEGIN { printf "| %d | %.2f | %.1f | %.1f | %d | %d |\n", idle, ns / us / 10, heap / 1e6, kib * 1024 / 1e6, requests, written }'

@@ -6,7 +6,7 @@
 //! the rest and compares it with the model. [`failures`] makes each call fail instead, and
 //! [`flips`] flips bits in durable data. Deliberate bugs (`seeded`)
 //! show that the harness detects them. The [`driver`] gives an engine its threads, or a
-//! [`scheduler`] that stands in for them.
+//! [`scheduler`] that stands in for them. A node with far collections also has a [`store`].
 //!
 //! `VICINAL_CRASH_SEEDS` is the number of torn disks for each call,
 //! `VICINAL_CRASH_EVERY=1` lets every call fail instead of every fifth.
@@ -22,6 +22,7 @@ pub(crate) mod scheduler;
 pub(crate) mod script;
 pub(crate) mod snapshots;
 pub(crate) mod step;
+pub(crate) mod store;
 pub(crate) mod world;
 
 use crate::blocking::Blocking as _;

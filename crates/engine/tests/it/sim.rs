@@ -2,13 +2,15 @@
 //! seed decides a whole run.
 //!
 //! A [`run`] draws requests, steps and faults from its seed, and compares every answer with a
-//! [`model`]. [`scripts`] plays the scripts of the crash harness in the same way.
+//! [`model`]. [`scripts`] plays the scripts of the crash harness in the same way. The runs of
+//! [`far`] have a store.
 //! `docs/internals/testing.md` says how to run a range of seeds, or to look at one.
 
 mod by_hand;
 mod clusters;
 mod draw;
 mod events;
+mod far;
 mod faults;
 mod findings;
 mod model;
@@ -23,7 +25,7 @@ use vicinal_cluster_tests::{Trace, check_repeats, sweep};
 use vicinal_storage::SimDisk;
 
 fn run(seed: u64, trace: &mut Trace) {
-    Run::new(seed, SimDisk::new(seed), trace).play();
+    Run::new((seed, draw::Draw::new(seed)), SimDisk::new(seed), trace).play();
 }
 
 #[test]

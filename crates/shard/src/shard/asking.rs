@@ -55,6 +55,7 @@ impl Shard {
             }
             Request::Moves => {
                 self.base.check_leads()?;
+                self.merges.forget_unawaited_failure();
                 Ok(self
                     .merges
                     .hurry_moves()

@@ -1,7 +1,7 @@
 //! The writes of a script.
 
 use crate::fixture::rows;
-use arrow_array::{ArrayRef, Int64Array};
+use arrow_array::{ArrayRef, Int64Array, StringArray};
 use std::ops::Range;
 use std::sync::Arc;
 use vicinal_engine::{Engine, Missing, RowFilter, Selection, Update, UpsertCondition, Write};
@@ -22,6 +22,8 @@ pub(crate) enum Change {
     DeleteWhere(Filter),
     /// Sets the declared columns, and keeps the added ones.
     Update(Vec<i64>, i64, Option<Filter>),
+    /// Makes `word` null, which it is already in ids that three divides. All other values are copied.
+    ClearWord(Vec<i64>),
     /// Sets one added column of all rows that pass.
     UpdateWhere(Filter, String, i64),
 }
@@ -69,6 +71,12 @@ impl Change {
                 };
                 Write::Update(Update { rows, vectors, null_vectors, scalars })
             }
+            Self::ClearWord(ids) => Write::Update(Update {
+                rows: Selection::Ids(Ids::Int(ids.clone())),
+                vectors: Vec::new(),
+                null_vectors: Vec::new(),
+                scalars: vec![(ColumnId(2), Arc::new(StringArray::new_null(ids.len())))],
+            }),
             Self::UpdateWhere(filter, name, value) => {
                 let column = info.spec.schema.column(name);
                 let column = column.ok_or_else(|| Error::not_found(format!("no column {name}")))?;

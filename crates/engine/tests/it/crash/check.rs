@@ -4,6 +4,7 @@ use super::change::Change;
 use super::driver::Driver;
 use super::script::Script;
 use super::step::Step;
+use super::store::{Named, check_named, tiers_of};
 use super::world::{World, counts};
 use crate::blocking::Blocking as _;
 use std::collections::BTreeSet;
@@ -46,7 +47,7 @@ pub(crate) fn check(disk: &SimDisk, expected: &Expected<'_>) -> Result<(), Strin
 
 fn check_all(disk: &SimDisk, expected: &Expected<'_>) -> Result<(), String> {
     let engine = expected.driver.open(disk).map_err(said("it does not open"))?;
-    let checked = check_open(&engine, expected);
+    let checked = check_store(&engine, disk, expected).and_then(|()| check_open(&engine, expected));
     // Everything that was visible must survive another crash.
     disk.power_off();
     engine.close();
@@ -61,6 +62,12 @@ fn check_all(disk: &SimDisk, expected: &Expected<'_>) -> Result<(), String> {
         return Err(differs("what was shown is lost by another crash", &again, &[&shown]));
     }
     is_sound(disk)
+}
+
+/// The store must have every object that a manifest names.
+fn check_store(engine: &Engine, disk: &SimDisk, expected: &Expected<'_>) -> Result<(), String> {
+    let Some(store) = &expected.driver.store else { return Ok(()) };
+    check_named(&Named::on(disk, &tiers_of(engine)), &store.objects())
 }
 
 fn check_open(engine: &Engine, expected: &Expected<'_>) -> Result<World, String> {

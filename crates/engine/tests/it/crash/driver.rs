@@ -1,11 +1,12 @@
 //! How the engines of a run are set up and how their threads run.
 
 use super::scheduler::Scheduler;
+use super::store::{Store, hasty_tiers, make_far};
 use crate::fixture::{options, spec};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use vicinal_engine::{Engine, EngineOptions};
-use vicinal_storage::SimDisk;
+use vicinal_engine::{Engine, EngineOptions, JobKind};
+use vicinal_storage::{SimDisk, StoreFaults};
 use vicinal_types::{Cancel, Clock, CollectionSpec, Metric, Result, SystemClock};
 
 /// Bytes of a log file in scripts: it rotates every few writes.
@@ -18,6 +19,8 @@ pub(crate) struct Driver {
     pub(crate) spec: CollectionSpec,
     /// Takes the steps of the engine. Without it, the engine has threads.
     pub(crate) scheduler: Option<Arc<Scheduler>>,
+    /// The store of far collections. It needs a scheduler.
+    pub(crate) store: Option<Arc<Store>>,
 }
 
 impl Default for Driver {
@@ -30,17 +33,43 @@ impl Default for Driver {
         let mut spec = spec(Metric::L2);
         spec.segments.max_rows = 40;
         spec.segments.max_interval_s = 1_000_000;
-        Self { options, spec, scheduler: None }
+        Self { options, spec, scheduler: None, store: None }
     }
 }
 
 impl Driver {
+    /// Gives the node a store, and makes its collections far.
+    pub(crate) fn with_store(mut self, seed: u64) -> Self {
+        self.options.tiering = hasty_tiers();
+        make_far(&mut self.spec);
+        Self { store: Some(Store::new(seed)), ..self }
+    }
+
     pub(crate) fn open(&self, disk: &SimDisk) -> Result<Engine> {
-        let options = EngineOptions { disk: Arc::new(disk.clone()), ..self.options.clone() };
+        let mut options = EngineOptions { disk: Arc::new(disk.clone()), ..self.options.clone() };
+        if let Some(store) = &self.store {
+            options.tiering.objects = Some(Arc::new(store.objects()));
+            options.tiering.cache = Some(Arc::new(store.cache()));
+        }
         match &self.scheduler {
-            Some(scheduler) => scheduler.open(disk, options),
+            Some(scheduler) => scheduler.open((disk, self.store.clone()), options),
             None => Engine::open(options),
         }
+    }
+
+    /// Lets time pass in which the store has some faults. Afterwards it works.
+    pub(crate) fn pass(&self, engine: &Engine, time: Duration, faults: StoreFaults) {
+        let both = self.scheduler.as_ref().zip(self.store.as_ref());
+        let (scheduler, store) = both.expect("the script has a store");
+        store.objects().set_faults(faults);
+        for lagging in [JobKind::Flush, JobKind::Merge] {
+            scheduler.pass(engine, time / 2);
+            // However far its jobs lag, an upload must meet the faults.
+            scheduler.drain(engine, lagging);
+        }
+        store.heal();
+        // A node asks a store that has kept failing only once a second.
+        scheduler.clock.even.advance(Duration::from_secs(1));
     }
 
     /// Begins a call that may wait, and returns the token that ends the wait.

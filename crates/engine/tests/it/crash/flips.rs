@@ -142,7 +142,7 @@ fn what_files_say_of_each_other_is_verified() {
     // The log was purged, so an older manifest lacks the purged writes.
     let disk = SimDisk::new(1);
     let images = record(&Script::seal(), &disk);
-    let before = images[images.len() / 2].disk(1);
+    let before = images[images.len() / 2].disk.disk(1);
     let old = manifests(&before).pop().expect("a manifest");
     for path in manifests(&disk) {
         disk.remove(&path).expect("a file");

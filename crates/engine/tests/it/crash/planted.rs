@@ -74,3 +74,12 @@ fn every_planted_bug_is_caught() {
     say(&format!("{} of {} planted bugs caught", rows.len(), Bug::ALL.len()));
     assert_eq!(missed, [], "bugs that the harness does not notice");
 }
+
+#[test]
+fn planted_bugs_of_tiers_are_caught() {
+    for bug in Bug::OF_TIERS {
+        let caught = try_script(bug, &Script::far(1)).err();
+        let Caught { at, how } = caught.unwrap_or_else(|| panic!("{bug:?} is not noticed"));
+        say(&format!("{bug:?}, call {at}: {how:.150}"));
+    }
+}

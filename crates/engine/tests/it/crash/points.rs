@@ -3,10 +3,11 @@
 use super::check::{Expected, check};
 use super::say;
 use super::script::{CALLS_MIN, Script};
+use super::store::listing;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use vicinal_storage::{DiskCall, DiskImage, SimDisk, Survivors};
+use vicinal_storage::{DiskCall, DiskImage, SimDisk, SimObjects, Survivors};
 
 /// Where the harness found something.
 #[derive(Debug)]
@@ -25,28 +26,38 @@ pub(crate) struct Tally {
     pub(crate) different: usize,
 }
 
-/// Runs a script once, taking a disk image before each disk call.
-pub(crate) fn record(script: &Script, disk: &SimDisk) -> Vec<DiskImage> {
+/// The disk before a call, and the store at that moment.
+pub(crate) struct Image {
+    pub(crate) disk: DiskImage,
+    objects: Option<SimObjects>,
+}
+
+/// Runs a script once, taking an image before each disk call.
+pub(crate) fn record(script: &Script, disk: &SimDisk) -> Vec<Image> {
     let counter = Arc::new(AtomicU64::new(0));
     disk.record(Arc::clone(&counter));
+    script.driver.store.iter().for_each(|store| store.record());
     let played = script.play(disk, &counter);
     if let Some(engine) = &played.engine {
         engine.close();
     }
     assert_eq!((played.failed, played.said), (None, vec![]), "{} runs cleanly", script.name);
-    disk.take_images()
+    let (disks, stores) = (disk.take_images(), script.driver.store.as_ref().map(|it| it.images()));
+    assert!(stores.as_ref().is_none_or(|stores| stores.len() == disks.len()), "one for each call");
+    let mut stores = stores.into_iter().flatten();
+    disks.into_iter().map(|disk| Image { disk, objects: stores.next() }).collect()
 }
 
 /// Crashes at every call of a recorded run in every way, until something is wrong.
 pub(crate) fn crash_everywhere(
     script: &Script,
-    images: &[DiskImage],
+    images: &[Image],
     seeds: u64,
 ) -> Result<Tally, Caught> {
     let worlds = script.worlds();
     let mut seen = BTreeSet::new();
     let mut tally = Tally::default();
-    for (at, image) in (1_u64..).zip(images) {
+    for (at, Image { disk: image, objects }) in (1_u64..).zip(images) {
         let expected = Expected::at(script, &worlds, image.tag);
         let torn = (0..seeds).map(|seed| (Survivors::Torn, seed));
         let others = Survivors::ALL.into_iter().filter(|survivors| *survivors != Survivors::Torn);
@@ -54,10 +65,13 @@ pub(crate) fn crash_everywhere(
             let disk = image.disk(at << 8 | seed);
             disk.crash_leaving(survivors);
             tally.crashes += 1;
-            if !seen.insert((disk.fingerprint(), image.tag)) {
+            if !seen.insert((disk.fingerprint(), objects.as_ref().map(listing), image.tag)) {
                 continue;
             }
             tally.different += 1;
+            if let Some((store, objects)) = script.driver.store.as_ref().zip(objects.as_ref()) {
+                store.replace(objects.copy(at));
+            }
             check(&disk, &expected).map_err(|error| Caught {
                 at: usize::try_from(at).unwrap_or(usize::MAX),
                 how: format!("{survivors:?} survived {image:?}: {error}"),
@@ -122,6 +136,11 @@ fn a_crash_at_any_call_with_request_ids_does_each_write_once() {
 #[test]
 fn a_crash_at_any_call_of_snapshots_loses_nothing() {
     say(&passes(&Script::snapshot()));
+}
+
+#[test]
+fn a_crash_at_any_call_of_far_segments_loses_nothing() {
+    say(&passes(&Script::far(1)));
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Stands in for the operating system's scheduler: a seed decides which thread takes each step.
 
+use super::store::Store;
 use parking_lot::Mutex;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
@@ -25,7 +26,7 @@ pub(crate) const JOBS: [JobKind; 6] = [
 /// The time that passes before each round of the ticker, as in a server.
 const TICK: Duration = Duration::from_millis(250);
 
-/// Steps that a call waits before a full disk gets room again.
+/// Steps that a call waits before a full disk gets room again, and the store works.
 const STEPS_UNTIL_ROOM: u32 = 40;
 
 /// Steps after which a call counts as hanging. The longest waits take a few hundred.
@@ -72,6 +73,7 @@ struct State {
     rng: SmallRng,
     /// The disk of the engine that was opened last.
     disk: SimDisk,
+    store: Option<Arc<Store>>,
     /// How likely each thread is to come next. Each start draws new weights, so that any thread may
     /// lag far behind the others.
     weights: Vec<(EngineThread, u32)>,
@@ -90,6 +92,7 @@ impl Scheduler {
         let state = Mutex::new(State {
             rng: SmallRng::seed_from_u64(seed),
             disk: SimDisk::new(seed),
+            store: None,
             weights: Vec::new(),
             running: Vec::new(),
             cancel: Cancel::never(),
@@ -100,13 +103,20 @@ impl Scheduler {
         Arc::new(Self { clock: Arc::default(), state })
     }
 
-    /// Opens an engine whose steps this scheduler takes. The options must name the same disk.
-    pub(crate) fn open(self: &Arc<Self>, disk: &SimDisk, options: EngineOptions) -> Result<Engine> {
-        self.state.lock().start(disk);
+    /// Opens an engine whose steps this scheduler takes. The options must name the same disk and
+    /// store.
+    pub(crate) fn open(
+        self: &Arc<Self>,
+        (disk, store): (&SimDisk, Option<Arc<Store>>),
+        options: EngineOptions,
+    ) -> Result<Engine> {
+        self.state.lock().start(disk, store);
         let watching = Arc::downgrade(self);
         disk.watch(move |call, path| {
             if let Some(scheduler) = watching.upgrade() {
                 scheduler.before_call(call, path);
+                let state = scheduler.state.lock();
+                state.store.iter().filter(|_| !state.disk.is_off()).for_each(|it| it.take_image());
             }
         });
         let (clock, scheduler) = (self.clock.clone(), Arc::clone(self));
@@ -129,6 +139,7 @@ impl Scheduler {
         assert!(state.waited < STEPS_MAX, "a call still waits after {STEPS_MAX} steps");
         if state.waited == STEPS_UNTIL_ROOM {
             state.disk.set_capacity(None);
+            state.store.iter().for_each(|store| store.heal());
         }
         if state.disk.is_off() {
             state.cancel.cancel();
@@ -148,6 +159,19 @@ impl Scheduler {
             }
             threads.retain(|(other, _)| *other != thread);
         }
+    }
+
+    /// Takes steps until some time has passed.
+    pub(crate) fn pass(&self, engine: &Engine, time: Duration) {
+        let end = self.clock.now() + time;
+        while self.clock.now() < end && !self.state.lock().disk.is_off() {
+            self.step(engine);
+        }
+    }
+
+    /// Runs the jobs of one kind until none is left.
+    pub(crate) fn drain(&self, engine: &Engine, kind: JobKind) {
+        while self.step_of(engine, Job(kind)) {}
     }
 
     /// Cuts the power `ahead` calls after a thread next uses the disk, unless the engine ends first.
@@ -202,11 +226,13 @@ impl Scheduler {
 }
 
 impl State {
-    fn start(&mut self, disk: &SimDisk) {
+    fn start(&mut self, disk: &SimDisk, store: Option<Arc<Store>>) {
         (self.disk, self.waited, self.ambush) = (disk.clone(), 0, None);
         let mut draw = |weights: [u32; 3]| weights[self.rng.random_range(0..weights.len())];
         self.weights = vec![(Ticker, 4), (Log, draw([4, 16, 64])), (Apply, draw([4, 16, 64]))];
         self.weights.extend(JOBS.map(|kind| (Job(kind), draw([1, 8, 64]))));
+        self.weights.extend(store.iter().map(|_| (Job(JobKind::Store), draw([1, 8, 64]))));
+        self.store = store;
     }
 
     /// The threads that can take a step. During a flush that leaves out merges, which would wait

@@ -1,7 +1,8 @@
 //! The scripts. Each is a run of the database that stresses one of its parts.
 
-use super::change::Change;
+use super::change::{Change, Filter};
 use super::driver::Driver;
+use super::scheduler::Scheduler;
 use super::snapshots::Snapshots;
 use super::step::{Step, Stop};
 use super::world::World;
@@ -9,9 +10,10 @@ use crate::fixture::range;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 use vicinal_engine::Engine;
-use vicinal_storage::{SimDisk, Survivors};
-use vicinal_types::{IndexKind, Result};
+use vicinal_storage::{SimDisk, SimObjects, StoreFaults, Survivors};
+use vicinal_types::{IndexKind, Result, Tier};
 
 /// Disk calls that a script makes at least.
 pub(crate) const CALLS_MIN: u64 = 300;
@@ -40,6 +42,7 @@ impl Script {
         Self { name, steps, driver: Driver::default() }
     }
 
+    /// The scripts that need no store.
     pub(crate) fn all() -> Vec<Self> {
         vec![
             Self::log(),
@@ -74,6 +77,7 @@ impl Script {
     pub(crate) fn play(&self, disk: &SimDisk, counter: &Arc<AtomicU64>) -> Played {
         let (engine, snapshots) = (None, Snapshots::default());
         let mut played = Played { engine, snapshots, done: 0, failed: None, said: Vec::new() };
+        self.driver.store.iter().for_each(|store| store.replace(SimObjects::new(1)));
         // After a failure at start the disk is good again.
         for _ in 0..2 {
             match self.driver.open(disk) {
@@ -294,6 +298,37 @@ impl Script {
             }
         }
         Self::new("requests: exactly once", steps)
+    }
+
+    /// Far segments are packed, updated, merged, brought back and swept, while the store comes and
+    /// goes. The seed decides the order of steps.
+    pub(crate) fn far(seed: u64) -> Self {
+        let sound = StoreFaults::default();
+        let (full, away) =
+            (StoreFaults { is_full: true, ..sound }, StoreFaults { is_away: true, ..sound });
+        let mut steps = vec![Step::Create("points"), Step::AddColumn("points", "first", 3)];
+        for (round, faults) in (0..).zip([full, away, StoreFaults { one_in: 2, ..sound }]) {
+            let base = round * 30;
+            let filter = Filter { ids: base / 2..base + 9, is_odd: false };
+            steps.push(insert("points", base..base + 45, 2 * round));
+            steps.push(Step::Pass(2, faults));
+            steps.push(Step::Flush("points"));
+            steps.push(write("points", Change::UpdateWhere(filter, "first".into(), round)));
+            steps.push(write("points", Change::ClearWord(vec![3, base + 12, 999])));
+            steps.push(delete("points", &[base + 20, base / 3]));
+            steps.push(if round == 1 {
+                Step::Restart(Stop::Kill)
+            } else {
+                Step::Compact("points")
+            });
+        }
+        steps.extend([Step::Retier("points", Tier::Near), Step::Pass(4, sound)]);
+        steps.extend([Step::Retier("points", Tier::Far), Step::Flush("points")]);
+        steps.extend([Step::Drop("points"), Step::Pass(3, sound)]);
+        let scheduler = Some(Scheduler::new(seed));
+        let mut driver = Driver { scheduler, ..Driver::default() }.with_store(seed);
+        driver.options.tiering.pack_after = Duration::ZERO;
+        Self { name: "far: pack, update, bring back, sweep", steps, driver }
     }
 
     /// Holds snapshots while their files are merged away, their collection is dropped and the node

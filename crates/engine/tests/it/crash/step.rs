@@ -4,11 +4,12 @@ use super::change::{Change, EXTRA};
 use super::driver::Driver;
 use super::snapshots::Snapshots;
 use crate::blocking::Blocking as _;
+use std::time::Duration;
 use vicinal_engine::{ApplyMode, Engine, Write};
-use vicinal_storage::{SimDisk, Survivors};
+use vicinal_storage::{SimDisk, StoreFaults, Survivors};
 use vicinal_types::{
     CollectionSpec, Column, ColumnIndex, IndexKind, IndexSpec, RequestId, Result, ScalarType,
-    ScalarValue, Schema,
+    ScalarValue, Schema, Tier,
 };
 
 #[derive(Clone, Debug)]
@@ -33,6 +34,10 @@ pub(crate) enum Step {
     Compact(&'static str),
     /// Another kind of index for all segments, and one of a scalar column.
     Reindex(&'static str, IndexKind),
+    /// Declares another tier, and does not wait for the segments.
+    Retier(&'static str, Tier),
+    /// Lets so many seconds pass, in which the store has these faults.
+    Pass(u64, StoreFaults),
     /// Takes a snapshot and holds it. The fields are the collection and the snapshot's name.
     Pin(&'static str, &'static str),
     /// Copies the files of a snapshot that is held, and lets it go.
@@ -56,7 +61,15 @@ pub(crate) enum Stop {
 impl Step {
     /// Whether later steps depend on this one. If such a step fails, the script ends.
     pub(crate) fn is_needed(&self) -> bool {
-        !matches!(self, Self::Flush(_) | Self::Compact(_) | Self::Reindex(..) | Self::Restart(_))
+        !matches!(
+            self,
+            Self::Flush(_)
+                | Self::Compact(_)
+                | Self::Reindex(..)
+                | Self::Retier(..)
+                | Self::Pass(..)
+                | Self::Restart(_)
+        )
     }
 
     /// Does any step except a restart.
@@ -100,6 +113,15 @@ impl Step {
                 spec.schema = Schema::new(spec.schema.id_type(), sorted.collect())?;
                 engine.apply_collection("", spec, ApplyMode::default(), None)?;
                 flush(name)
+            }
+            Self::Retier(name, tier) => {
+                let mut spec = engine.collection("", name)?.spec.clone();
+                spec.tiering.tier = *tier;
+                engine.apply_collection("", spec, ApplyMode::default(), None).map(|_| ())
+            }
+            Self::Pass(seconds, faults) => {
+                driver.pass(engine, Duration::from_secs(*seconds), *faults);
+                Ok(())
             }
             Self::Pin(of, name) => snapshots.pin(engine, of, name, &cancel),
             Self::Keep(name) => snapshots.keep(name),

@@ -82,6 +82,8 @@ impl World {
             Step::Flush(_)
             | Step::Compact(_)
             | Step::Reindex(..)
+            | Step::Retier(..)
+            | Step::Pass(..)
             | Step::Keep(_)
             | Step::Restart(_) => {}
         }
@@ -120,6 +122,11 @@ impl Collection {
                 self.rows.retain(|id, row| !filter.passes(*id, row.form))
             }
             Change::Update(ids, form, filter) => return self.update(ids, *form, filter.as_ref()),
+            Change::ClearWord(ids) => {
+                let missing = (0..).zip(ids).filter(|(_, id)| !self.rows.contains_key(id));
+                outcome.left_out = missing.map(|(place, _)| place).collect();
+                outcome.replaced = (ids.len() - outcome.left_out.len()) as u64;
+            }
             Change::UpdateWhere(filter, column, value) => {
                 let rows = self.rows.range_mut(filter.ids.clone());
                 for (_, row) in rows.filter(|(id, row)| filter.passes(**id, row.form)) {

@@ -3,12 +3,14 @@
 //!
 //! [`world`] moves the time on. Meanwhile [`clients`] write and read, [`errands`] change the cluster,
 //! and [`faults`] strike. Each run also has one of the operator's [`mishaps`]. At the [`ending`] every answer is held against the [`history`].
+//! The runs of [`far`] have a store.
 
 mod cases;
 mod clients;
 mod columns;
 mod ending;
 mod errands;
+mod far;
 mod faults;
 mod history;
 mod host;

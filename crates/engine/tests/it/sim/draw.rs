@@ -6,10 +6,12 @@ use crate::crash::step::{Step, Stop};
 use crate::crash::world::World;
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
+use std::collections::BTreeSet;
 use std::ops::Range;
-use vicinal_engine::{Compaction, Missing};
-use vicinal_storage::Survivors;
-use vicinal_types::{IndexKind, IndexSpec};
+use std::time::Duration;
+use vicinal_engine::{Compaction, Missing, WarmUp};
+use vicinal_storage::{StoreFaults, Survivors};
+use vicinal_types::{IndexKind, IndexSpec, Tier};
 
 /// Shards of every collection.
 pub(super) const SHARDS: u32 = 3;
@@ -31,12 +33,19 @@ pub(super) struct Draw {
     rng: SmallRng,
     /// The last request id that was given out.
     request: u8,
+    /// Whether the nodes have a store.
+    pub(super) has_store: bool,
 }
 
 impl Draw {
     pub(super) fn new(seed: u64) -> Self {
         // The scheduler starts from the seed itself, and must not draw the same numbers.
-        Self { rng: SmallRng::seed_from_u64(!seed), request: 0 }
+        Self { rng: SmallRng::seed_from_u64(!seed), request: 0, has_store: false }
+    }
+
+    /// The same for a run with a store.
+    pub(super) fn far(seed: u64) -> Self {
+        Self { has_store: true, ..Self::new(seed) }
     }
 
     pub(super) fn within(&mut self, range: Range<u64>) -> u64 {
@@ -74,7 +83,32 @@ impl Draw {
             let graph = IndexSpec { kind: IndexKind::Hnsw, ..IndexSpec::default() };
             spec.indexes.insert("v".into(), graph);
         }
+        if self.has_store { self.with_store(driver) } else { driver }
+    }
+
+    fn with_store(&mut self, driver: Driver) -> Driver {
+        let mut driver = driver.with_store(self.rng.random());
+        let tiering = &mut driver.options.tiering;
+        tiering.l1_bytes = self.pick(&[1, 4 << 10, 1 << 20]);
+        tiering.pack_after = Duration::from_secs(self.pick(&[0, 0, 2]));
+        tiering.keep = tiering.sweep * self.pick(&[0, 3]);
+        tiering.warm_up = self.pick(&[vec![], vec![WarmUp::Frequency, WarmUp::Correlation]]);
+        driver.spec.tiering.tier = self.tier();
         driver
+    }
+
+    pub(super) fn tier(&mut self) -> Tier {
+        self.pick(&[Tier::Far, Tier::Far, Tier::Far, Tier::Near])
+    }
+
+    /// A fault of the store, and its name.
+    pub(super) fn store_fault(&mut self) -> (&'static str, StoreFaults) {
+        let (sound, one_in) = (StoreFaults::default(), self.pick(&[2, 4, 16]));
+        self.pick(&[
+            ("store fails now and then", StoreFaults { one_in, ..sound }),
+            ("store is away", StoreFaults { is_away: true, ..sound }),
+            ("store is full", StoreFaults { is_full: true, ..sound }),
+        ])
     }
 
     /// The name of a collection that exists.
@@ -96,6 +130,10 @@ impl Draw {
             (7, _) => Change::DeleteWhere(self.filter(IDS / 4)),
             (8, _) => Change::Update(ids, form, None),
             (9, _) => Change::Update(ids, form, Some(self.filter(IDS))),
+            (11..13, _) if self.has_store => {
+                let ids = BTreeSet::from_iter(ids.iter().map(|id| id - id % 3));
+                Change::ClearWord(ids.into_iter().collect())
+            }
             (10, Some(column)) => Change::UpdateWhere(self.filter(IDS / 4), column.clone(), form),
             _ => Change::Upsert(ids, form),
         };

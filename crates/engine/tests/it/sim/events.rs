@@ -6,6 +6,7 @@ use crate::crash::step::{Step, Stop};
 use vicinal_cluster_tests::Trace;
 use vicinal_engine::{EngineThread, JobKind};
 use vicinal_storage::Survivors;
+use vicinal_types::Tier;
 
 /// A sweep fails if one of these never happened.
 #[rustfmt::skip]
@@ -83,11 +84,15 @@ pub(super) fn of_step(step: &Step) -> &'static str {
             Change::DeleteWhere(_) => "delete by filter",
             Change::Update(_, _, None) => "update",
             Change::Update(_, _, Some(_)) => "conditional update",
+            Change::ClearWord(_) => "update that copies",
             Change::UpdateWhere(..) => "update by filter",
         },
         Step::Flush(_) => "flush",
         Step::Compact(_) => "compact",
         Step::Reindex(..) => "reindex",
+        Step::Retier(_, Tier::Near) => "declared near",
+        Step::Retier(..) => "declared far",
+        Step::Pass(..) => "time passes",
         Step::Pin(..) => "pin",
         Step::Keep(_) => "keep",
         Step::Restore(..) => "restore",

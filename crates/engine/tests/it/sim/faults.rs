@@ -81,6 +81,7 @@ impl Run<'_> {
                     self.is_troubled = true;
                     self.disk.fail_call(self.draw.within(1..120));
                 }
+                3 => self.plant_store_fault(),
                 _ => {}
             }
             if let Some(found) = self.try_start() {
@@ -90,7 +91,8 @@ impl Run<'_> {
             let crash = self.draw.crash();
             self.end(crash);
         };
-        if self.model.can_retry() && !self.draw.one_in(5) {
+        let keeps_order = !self.model.open.iter().any(|open| self.may_be_refused_late(&open.step));
+        if self.model.can_retry() && keeps_order && !self.draw.one_in(5) {
             self.retry();
             if !self.model.open.is_empty() {
                 return;
@@ -129,6 +131,7 @@ impl Run<'_> {
             }
         }
         self.disk.set_capacity(None);
+        self.driver.store.iter().for_each(|store| store.heal());
         // Work that was under way has complained about the lost disk.
         self.warnings.take();
         self.is_troubled = false;

@@ -23,7 +23,7 @@ fn a_restore_does_not_share_its_folder_with_an_earlier_one_when_the_clock_repeat
     let mut script = Script::new("two restores at one time", steps);
     script.driver.options.clock = Arc::new(TestClock::default());
     let mut images = record(&script, &SimDisk::new(1));
-    images.retain(|image| image.tag == 2 * script.steps.len() as u64 - 1);
+    images.retain(|image| image.disk.tag == 2 * script.steps.len() as u64 - 1);
     let tally = crash_everywhere(&script, &images, 0).expect("the second restore is atomic");
     assert!(tally.different > 5, "{tally:?}");
 }

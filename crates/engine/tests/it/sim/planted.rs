@@ -1,5 +1,6 @@
 //! The simulator finds bugs that are planted on purpose.
 
+use super::draw::Draw;
 use super::run::Run;
 use crate::crash::say;
 use vicinal_cluster_tests::first_finding;
@@ -24,7 +25,7 @@ fn the_simulator_finds_planted_bugs() {
         let found = first_finding(0..SEEDS, |seed, trace| {
             let disk = SimDisk::new(seed);
             disk.plant(Some(*bug));
-            Run::new(seed, disk, trace).play();
+            Run::new((seed, Draw::new(seed)), disk, trace).play();
         });
         found.inspect(|(seed, how)| say(&format!("{bug:?}, seed {seed}: {how:.100}"))).is_none()
     };

@@ -18,7 +18,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{self, TryRecvError};
 use vicinal_cluster_tests::Trace;
-use vicinal_engine::Engine;
+use vicinal_engine::{Engine, JobKind};
 use vicinal_storage::{DiskCall, SimDisk};
 use vicinal_types::{Error, ErrorKind, RequestId, Result};
 
@@ -44,6 +44,8 @@ pub(super) struct Run<'a> {
     /// The last failed disk call that was counted.
     pub(super) struck: Option<(DiskCall, PathBuf)>,
     pub(super) warnings: Warnings,
+    /// The requests and removals of the store when it was last checked.
+    pub(super) store_seen: (u64, usize),
     snapshots: Snapshots,
     snapshot: Snapshot,
 }
@@ -57,8 +59,8 @@ enum Snapshot {
 }
 
 impl<'a> Run<'a> {
-    pub(super) fn new(seed: u64, disk: SimDisk, trace: &'a mut Trace) -> Self {
-        let (mut draw, scheduler) = (Draw::new(seed), Scheduler::new(seed));
+    pub(super) fn new((seed, mut draw): (u64, Draw), disk: SimDisk, trace: &'a mut Trace) -> Self {
+        let scheduler = Scheduler::new(seed);
         let driver = Driver { scheduler: Some(Arc::clone(&scheduler)), ..draw.driver() };
         Self {
             trace,
@@ -71,6 +73,7 @@ impl<'a> Run<'a> {
             is_troubled: false,
             struck: None,
             warnings: Warnings::default(),
+            store_seen: (0, 0),
             snapshots: Snapshots::default(),
             snapshot: Snapshot::Missing,
         }
@@ -109,6 +112,7 @@ impl<'a> Run<'a> {
                 let change = self.draw.change(&self.model.shape);
                 self.call(change);
             }
+            (42..45 | 67..77, name) if self.draw.has_store => self.act_on_store(name),
             (42..45, Some(name)) if may_change => self.advance_snapshot(name),
             (45..47, Some(name)) if may_change => self.call(Step::Flush(name)),
             (47..49, Some(name)) if may_change => self.call(Step::Compact(name)),
@@ -132,6 +136,7 @@ impl<'a> Run<'a> {
                 self.call(Step::Compact(name));
             }
         }
+        self.wait_for_tidy_store();
         self.check_reads();
         self.end(Stop::Clean);
         is_sound(&self.disk).unwrap_or_else(|error| panic!("at the end: {error}"));
@@ -161,9 +166,13 @@ impl<'a> Run<'a> {
     fn write(&mut self, step: Step) {
         self.happen(of_step(&step));
         let Some(answer) = self.send(&step) else { return };
+        let may_be_refused = self.may_be_refused_late(&step);
         self.model.open.push_back(Request { step, answer });
         if self.model.awaited() > 2 {
             self.happen("several writes under way");
+        }
+        if may_be_refused {
+            self.wait_for_writes();
         }
     }
 
@@ -177,6 +186,10 @@ impl<'a> Run<'a> {
         let done = Box::new(move |outcome| drop(sender.send(outcome)));
         let collection = engine.collection("", to).expect("the model has the collection");
         collection.write(write, request.map(|number| RequestId([number; 16])), done);
+        // The model knows no write that overtakes an update while its far values are fetched.
+        if self.fetches_first(step) {
+            self.scheduler.drain(&engine, JobKind::Store);
+        }
         let Ok(at_once) = receiver.try_recv() else { return Some(Answer::Awaited(receiver)) };
         self.excuse(&at_once.expect_err("no thread has taken a step"));
         self.happen("write refused");
@@ -187,6 +200,7 @@ impl<'a> Run<'a> {
     pub(super) fn collect(&mut self) {
         record(&self.scheduler, self.trace);
         self.count_struck();
+        self.check_store();
         let logged = self.warnings.take();
         assert!(self.is_troubled || logged.is_empty(), "without a cause, it logs {logged:?}");
         for at in 0..self.model.open.len() {
@@ -221,7 +235,7 @@ impl<'a> Run<'a> {
     }
 
     /// Makes a call that waits. Writes may be under way meanwhile.
-    fn call(&mut self, step: Step) {
+    pub(super) fn call(&mut self, step: Step) {
         self.try_call(step);
     }
 

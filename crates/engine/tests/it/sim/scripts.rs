@@ -18,11 +18,17 @@ const CRASH_EVERY: usize = 37;
 /// A seed lets about so many calls fail, each in a run of its own.
 const FAILURES: u64 = 3;
 
-/// Plays one of the scripts, and crashes it.
+/// Plays one of the scripts that need no store.
 fn run(seed: u64, trace: &mut Trace) {
     let mut scripts = Script::all();
     let number = usize::try_from(seed).expect("a seed fits a usize");
-    let (mut script, scheduler) = (scripts.remove(number % scripts.len()), Scheduler::new(seed));
+    play(scripts.remove(number % scripts.len()), seed, trace);
+}
+
+/// Plays a script, and crashes it.
+fn play(mut script: Script, seed: u64, trace: &mut Trace) {
+    let (number, scheduler) =
+        (usize::try_from(seed).expect("a seed fits a usize"), Scheduler::new(seed));
     script.driver.scheduler = Some(Arc::clone(&scheduler));
     trace.count(script.word());
     let disk = SimDisk::new(seed);
@@ -40,6 +46,11 @@ fn run(seed: u64, trace: &mut Trace) {
 #[test]
 fn the_crash_scripts_lose_nothing_in_any_order_of_steps() {
     sweep("crash scripts", 8, &Vec::from_iter(Script::all().iter().map(Script::word)), run);
+}
+
+#[test]
+fn the_far_script_loses_nothing_in_any_order_of_steps() {
+    sweep("far script", 1, &["far"], |seed, trace| play(Script::far(seed), seed, trace));
 }
 
 #[test]

@@ -4,18 +4,35 @@
 
 use parking_lot::Mutex;
 use std::fmt::Debug;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use tracing::field::Field;
 use tracing::span::{Attributes, Id, Record};
-use tracing::{Event, Level, Metadata, Subscriber};
+use tracing::{Dispatch, Event, Level, Metadata, Subscriber};
 
 /// Words of the messages that a healthy node may log: about the end of the log after a crash, a
-/// graph of very few rows, and a merge that gives way to a write.
-const HARMLESS: [&str; 3] = ["torn", "reaches recall", "while segments were merged"];
+/// graph of very few rows, and a merge that gives way to a write. Damage to L2 and a skipped sweep
+/// excuse no failure, so they count as harmless too.
+const HARMLESS: [&str; 5] = [
+    "torn",
+    "reaches recall",
+    "while segments were merged",
+    "from L2 fails its checksum",
+    "sweep of the store is skipped",
+];
 
 /// Clones share their messages.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub(crate) struct Warnings(Arc<Mutex<Vec<String>>>);
+
+impl Default for Warnings {
+    fn default() -> Self {
+        // While there is only one subscriber, `tracing` switches a message off for all threads if
+        // one without a subscriber logs it first. So a second one is kept, which hears nothing.
+        static SECOND: OnceLock<Dispatch> = OnceLock::new();
+        SECOND.get_or_init(|| Dispatch::new(Self(Arc::default())));
+        Self(Arc::default())
+    }
+}
 
 impl Warnings {
     /// Takes the messages that need a fault as their cause.

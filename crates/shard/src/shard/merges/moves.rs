@@ -79,6 +79,15 @@ impl Merges {
         queue.moving.unreadable.clear();
     }
 
+    /// Forgets a failure from before anybody waited. A follower that begins to wait then gets a new
+    /// attempt, as a caller on the leader does.
+    pub(crate) fn forget_unawaited_failure(&self) {
+        let hurried_at = self.queue.lock().moving.hurried_at;
+        if hurried_at.is_none_or(|at| self.base.clock.now() >= at + HURRY_FOR) {
+            self.forget_move_failure();
+        }
+    }
+
     /// Makes all moves due. Call it again and again until the segments are in their tier.
     ///
     /// # Errors

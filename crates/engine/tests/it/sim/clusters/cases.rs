@@ -3,16 +3,23 @@
 use super::columns::with_expiry;
 use super::errands::Errand;
 use super::run::{Run, Setting};
+use crate::blocking::Blocking as _;
 use crate::crash::step::Stop;
-use crate::fixture::{insert, range};
+use crate::fixture::{NAME, insert, range};
+use crate::sim::draw::Draw;
 use std::sync::atomic::Ordering;
 use vicinal_engine::{Engine, JobKind};
-use vicinal_types::{CollectionSpec, ErrorKind, NodeId};
+use vicinal_storage::StoreFaults;
+use vicinal_types::{Cancel, CollectionSpec, ErrorKind, NodeId, Tier};
 
 impl Run {
     /// A node with a collection of one shard, which should have three voters.
     fn alone(declare: impl FnOnce(&mut CollectionSpec)) -> Self {
-        let run = Self::new(1, Setting::Calm);
+        Self::alone_by(Draw::new(1), declare)
+    }
+
+    fn alone_by(draw: Draw, declare: impl FnOnce(&mut CollectionSpec)) -> Self {
+        let run = Self::with(draw, Setting::Calm);
         let mut world = run.0.lock();
         (world.spec.shards, world.spec.replicas, world.spec.readers) = (1, None, 0);
         declare(&mut world.spec);
@@ -126,4 +133,21 @@ fn a_new_leader_wakes_an_idle_shard() {
     run.0.lock().end_process(leader, Stop::Kill, u64::MAX / 2);
     let engine = run.engine(other.0);
     run.wait_within(5_000, "the shard is woken", |_| engine.stats().idle_shards == 0);
+}
+
+#[test]
+fn a_flush_on_a_follower_is_not_told_an_old_failure_of_the_store() {
+    let run = Run::alone_by(Draw::far(1), |spec| spec.tiering.tier = Tier::Far);
+    run.join_two();
+    run.pass(6_000);
+    let leader = run.engine(1).cluster_status().shards[1].leader.expect("a leader").0;
+    let flush = |node| run.engine(node).flush("", NAME, true, &Cancel::never());
+    let objects = run.0.lock().store.as_ref().expect("a store").objects.clone();
+    insert(&run.engine(leader), &range(0..10), 0).expect("rows");
+    objects.set_faults(StoreFaults { is_away: true, ..StoreFaults::default() });
+    let error = flush(leader % 3 + 1).expect_err("the store is away");
+    assert!(error.to_string().contains("connection was refused"), "{error}");
+    objects.set_faults(StoreFaults::default());
+    run.pass(2_500);
+    flush(leader % 3 + 1).expect("the leader tries again at once");
 }

@@ -160,6 +160,9 @@ impl World {
         let (batch, count) = match batch.and_then(|batch| Ok((batch.rows, count?))) {
             Ok(both) => both,
             Err(_) if self.hosts[&node].is_troubled => return None,
+            Err(error) if self.store.as_ref().is_some_and(|it| it.excuses(&error, self.now)) => {
+                return None;
+            }
             Err(error) => panic!("node {node} cannot read shard {shard}: {error}"),
         };
         let rows = self.columns.rows(&batch, &part.spec.schema);

@@ -22,6 +22,7 @@ impl Run {
     pub(super) fn end(&self) {
         self.settle();
         self.flush();
+        self.wait_for_tidy_store();
         self.wait("replicas have the same segments", |world| world.is_whole() && world.is_even());
         let mut world = self.0.lock();
         for (shard, node) in world.replicas() {

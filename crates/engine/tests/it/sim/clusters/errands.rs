@@ -2,7 +2,7 @@
 //! node, and repeats it until it is done.
 
 use super::clients::{EXPIRED, check_cause};
-use super::columns::{expired_row, new_column};
+use super::columns::{expired_row, new_column, with_column};
 use super::network::{Address, Millis, contact_at};
 use super::rivals::{Declaration, Rivals};
 use super::world::World;
@@ -17,8 +17,8 @@ use vicinal_engine::{
     Applicant, Applied, ApplyMode, Engine, NodeState, ShardStatus, Welcome, Write, join,
 };
 use vicinal_types::{
-    Cancel, Clock as _, CollectionSpec, Column, Error, ErrorKind, Ids, NodeId, RequestId, Result,
-    ShardId,
+    Cancel, Clock as _, CollectionId, CollectionSpec, Column, Error, ErrorKind, Ids, NodeId,
+    RequestId, Result, ShardId, Tier,
 };
 
 #[rustfmt::skip]
@@ -54,6 +54,9 @@ pub(super) enum Errand {
     DropColumn(String),
     Flush,
     Compact,
+    /// Gives the collection another tier. The declaration has all columns that live.
+    Retier(Tier, Vec<Column>),
+    ClaimStore,
     Join(Address),
     Drain(NodeId),
     AwaitDrained(NodeId),
@@ -73,7 +76,7 @@ pub(super) enum Errand {
 /// What the world must learn of an errand that is done.
 enum Effect {
     None,
-    Created(Vec<ShardId>),
+    Created(CollectionId, Vec<ShardId>),
     Applied(Applied),
     Added(Column),
     Rights(u64),
@@ -105,8 +108,9 @@ impl Attempt {
         match &self.errand {
             Errand::Create => {
                 engine.create_collection("", self.spec.clone(), request)?;
-                let owners = engine.collection("", NAME)?.shards_of(&Ids::Int(range(0..IDS)))?;
-                return Ok(Effect::Created(owners));
+                let collection = engine.collection("", NAME)?;
+                let owners = collection.shards_of(&Ids::Int(range(0..IDS)))?;
+                return Ok(Effect::Created(collection.id, owners));
             }
             Errand::WriteExpired => {
                 engine.write_blocking("", NAME, Write::Upsert(expired_row(EXPIRED)), request)?;
@@ -129,6 +133,12 @@ impl Attempt {
             Errand::DropColumn(name) => engine.drop_column("", NAME, name, request)?,
             Errand::Flush => engine.flush("", NAME, false, &self.cancel).map(drop)?,
             Errand::Compact => engine.compact("", NAME, &self.cancel).map(drop)?,
+            Errand::Retier(tier, columns) => {
+                let mut spec = columns.iter().cloned().fold(self.spec.clone(), with_column);
+                spec.tiering.tier = *tier;
+                engine.apply_collection("", spec, ApplyMode::default(), request)?;
+            }
+            Errand::ClaimStore => engine.claim_store(&self.cancel).map(drop)?,
             Errand::Join(address) => {
                 let welcome = engine.admit(Applicant::new(self.request.0, contact_at(*address)))?;
                 return Ok(Effect::Admitted(Box::new(welcome), *address));
@@ -164,6 +174,9 @@ impl Errand {
             Self::DropColumn(_) => "drop column",
             Self::Flush => "flush",
             Self::Compact => "compact",
+            Self::Retier(Tier::Near, _) => "declared near",
+            Self::Retier(..) => "declared far",
+            Self::ClaimStore => "claim the store",
             Self::Join(_) => "join",
             Self::Drain(_) => "drain",
             Self::AwaitDrained(_) => "drained",
@@ -186,6 +199,11 @@ impl World {
         let (count, live) =
             (self.operator.count, Vec::from_iter(self.columns.live.keys().cloned()));
         let errand = match self.draw.within(0..30) {
+            8..12 | 29 if self.store.is_some() => {
+                let mut columns = Vec::from_iter(self.columns.live.values().cloned());
+                columns.sort_by_key(|column| column.id);
+                Errand::Retier(self.draw.tier(), columns)
+            }
             0..12 if live.len() == COLUMNS_MAX || (!live.is_empty() && self.draw.one_in(2)) => {
                 let name = self.draw.pick(&live);
                 self.columns.live.remove(&name);
@@ -308,7 +326,9 @@ impl World {
     fn take_effect(&mut self, errand: &Errand, node: NodeId, effect: Effect) {
         match effect {
             Effect::None => {}
-            Effect::Created(owners) => self.history.owners = owners,
+            Effect::Created(id, owners) => {
+                (self.collection_id, self.history.owners) = (Some(id), owners)
+            }
             Effect::Applied(applied) => self.operator.rivals.end(&applied),
             Effect::Rights(version) => self.clients.rights = version,
             Effect::Added(column) => drop(self.columns.live.insert(column.name.clone(), column)),
@@ -317,6 +337,9 @@ impl World {
                 join(&disk, &self.options.directory, &welcome).expect("an empty disk");
                 self.add_host(welcome.node, address, disk);
             }
+        }
+        if let Errand::Retier(tier, _) = errand {
+            self.spec.tiering.tier = *tier;
         }
         if let Errand::Remove { node, .. } = errand {
             let off = self.now + self.draw.pick(&[0, 3_000]);

@@ -67,7 +67,7 @@ impl World {
         self.draw.pick(&[20, 20, 500, 2_000, 7_000])
     }
 
-    fn has_faults(&self) -> bool {
+    pub(super) fn has_faults(&self) -> bool {
         !matches!(self.setting, Setting::Calm)
     }
 

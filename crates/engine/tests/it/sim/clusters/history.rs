@@ -102,6 +102,7 @@ impl History {
             | Change::Upsert(ids, _)
             | Change::UpsertIf(ids, ..)
             | Change::Delete(ids)
+            | Change::ClearWord(ids)
             | Change::Update(ids, ..) => ids,
             Change::DeleteWhere(_) | Change::UpdateWhere(..) => return (part, Vec::new()),
         };

@@ -2,13 +2,14 @@
 
 use super::network::{Address, Millis, Port, Target, contact_at};
 use crate::crash::scheduler::{JOBS, JumpingClock};
+use crate::crash::store::small_cache;
 use crate::sim::draw::Draw;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use vicinal_engine::EngineThread::{Apply, Job, Keeper, Log, Ticker};
 use vicinal_engine::{ClusterOptions, Engine, EngineOptions, JobKind, Standing};
-use vicinal_storage::SimDisk;
+use vicinal_storage::{SimDisk, SimPieceCache};
 use vicinal_types::{NodeId, Result};
 
 /// The time between two steps of the world, which is the keeper's period.
@@ -34,6 +35,8 @@ pub(super) struct Host {
     /// The addresses of `--join`.
     pub(super) join: Vec<Address>,
     pub(super) disk: SimDisk,
+    /// L2, if the cluster has a store.
+    pub(super) cache: SimPieceCache,
     pub(super) clock: Arc<JumpingClock>,
     pub(super) engine: Option<Engine>,
     /// Whether the cluster should have this node in the end.
@@ -68,6 +71,7 @@ impl Host {
             address,
             join: Vec::new(),
             disk,
+            cache: small_cache(),
             clock: Arc::default(),
             engine: None,
             is_member: true,
@@ -94,6 +98,11 @@ impl Host {
     ) -> Result<()> {
         self.paces = JOBS.map(|kind| (kind, draw.pick(&[1, 1, 5, 40]))).into();
         self.paces.push((JobKind::Transfer, draw.pick(&[1, 1, 3])));
+        let mut tiering = options.tiering.clone();
+        if tiering.objects.is_some() {
+            self.paces.push((JobKind::Store, draw.pick(&[1, 1, 5])));
+            tiering.cache = Some(Arc::new(self.cache.clone()));
+        }
         let port = Arc::new(self.port.clone());
         let cluster = ClusterOptions {
             join: self.join.iter().map(Address::to_string).collect(),
@@ -108,6 +117,7 @@ impl Host {
             random_seed: seed,
             entropy: u128::from(seed).to_le_bytes(),
             cluster: Some(cluster),
+            tiering,
             ..options.clone()
         };
         self.engine = Some(Engine::open_by_hand(options, move |_| tick())?);

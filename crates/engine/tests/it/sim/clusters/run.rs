@@ -7,7 +7,7 @@ use super::network::Millis;
 use super::world::World;
 use crate::crash::change::Change;
 use crate::fixture::range;
-use crate::sim::draw::IDS;
+use crate::sim::draw::{Draw, IDS};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use vicinal_cluster_tests::Trace;
@@ -37,8 +37,12 @@ pub(super) struct Run(pub(super) Arc<Mutex<World>>);
 impl Run {
     /// A world with one node, which starts with the first tick.
     pub(super) fn new(seed: u64, setting: Setting) -> Self {
+        Self::with(Draw::new(seed), setting)
+    }
+
+    pub(super) fn with(draw: Draw, setting: Setting) -> Self {
         Self(Arc::new_cyclic(|this| {
-            let mut world = World::new(seed, setting, this.clone());
+            let mut world = World::new(draw, setting, this.clone());
             let (address, disk) = (world.new_address(), world.new_disk());
             world.add_host(NodeId(1), address, disk);
             Mutex::new(world)
@@ -47,18 +51,21 @@ impl Run {
 
     /// Plays a run, and panics at the first thing that is wrong.
     pub(super) fn play(seed: u64, setting: Setting, trace: &mut Trace) {
-        let run = Self::new(seed, setting);
-        let _listening = tracing::subscriber::set_default(run.0.lock().warnings.clone());
-        run.begin();
-        run.storm(STORMS[0]);
-        if matches!(setting, Setting::Faults) {
-            run.settle();
-            let mishap = run.0.lock().draw_mishap();
-            run.suffer(mishap);
+        Self::new(seed, setting).play_through(trace);
+    }
+
+    pub(super) fn play_through(self, trace: &mut Trace) {
+        let _listening = tracing::subscriber::set_default(self.0.lock().warnings.clone());
+        self.begin();
+        self.storm(STORMS[0]);
+        if matches!(self.0.lock().setting, Setting::Faults) {
+            self.settle();
+            let mishap = self.0.lock().draw_mishap();
+            self.suffer(mishap);
         }
-        run.storm(STORMS[1]);
-        run.end();
-        std::mem::swap(trace, &mut run.0.lock().trace);
+        self.storm(STORMS[1]);
+        self.end();
+        std::mem::swap(trace, &mut self.0.lock().trace);
     }
 
     /// Plays a run whose only fault is one mishap.

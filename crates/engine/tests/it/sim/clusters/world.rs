@@ -3,6 +3,7 @@
 use super::clients::Clients;
 use super::columns::{Columns, with_expiry};
 use super::errands::Operator;
+use super::far::Store;
 use super::history::History;
 use super::host::{Host, TICK};
 use super::network::{Address, Kind, Machine, Millis, Network, Packet, Port, unreached};
@@ -20,7 +21,7 @@ use std::time::Duration;
 use vicinal_cluster_tests::Trace;
 use vicinal_engine::{CollectionHandle, Engine, EngineOptions, JobKind};
 use vicinal_storage::SimDisk;
-use vicinal_types::{CollectionSpec, NodeId, SegmentId, ShardId};
+use vicinal_types::{CollectionId, CollectionSpec, NodeId, SegmentId, ShardId};
 
 pub(super) const EVENTS: &[&str] =
     &["flush job", "merge job", "build job", "digests compared", "packet reaches another node"];
@@ -37,6 +38,9 @@ pub(super) struct World {
     pub(super) draw: Draw,
     pub(super) options: EngineOptions,
     pub(super) spec: CollectionSpec,
+    /// The id of the clients' collection.
+    pub(super) collection_id: Option<CollectionId>,
+    pub(super) store: Option<Store>,
     pub(super) network: Arc<Mutex<Network>>,
     pub(super) hosts: BTreeMap<NodeId, Host>,
     /// Processes that do not belong to the cluster, such as copies of its nodes.
@@ -64,10 +68,11 @@ pub(super) struct World {
 }
 
 impl World {
-    pub(super) fn new(seed: u64, setting: Setting, this: Weak<Mutex<Self>>) -> Self {
-        let mut draw = Draw::new(seed);
+    pub(super) fn new(mut draw: Draw, setting: Setting, this: Weak<Mutex<Self>>) -> Self {
         let driver = draw.driver();
         let (mut options, mut spec) = (driver.options, driver.spec);
+        let store = driver.store.map(|store| Store::new(store.objects()));
+        options.tiering.objects = store.as_ref().map(|store| Arc::new(store.objects.clone()) as _);
         options.log_file_bytes = 32 << 10;
         options.log_max_bytes = draw.pick(&[128 << 10, 1 << 30]);
         options.log_waits_for_room = true;
@@ -87,6 +92,8 @@ impl World {
             draw,
             options,
             spec,
+            collection_id: None,
+            store,
             network: Arc::default(),
             hosts: BTreeMap::new(),
             strays: Vec::new(),
@@ -196,6 +203,7 @@ impl World {
         assert!(self.now < RUN_MAX, "a call still waits, on node {:?}", self.busy);
         self.machines().for_each(|host| host.clock.even.advance(Duration::from_millis(TICK)));
         self.tick_faults();
+        self.tick_store();
         let arrivals = self.network.lock().advance(self.now, &mut self.draw, &mut self.trace);
         arrivals.into_iter().for_each(|packet| self.deliver(packet));
         let failed = self.network.lock().take_failed(None);
@@ -204,6 +212,7 @@ impl World {
             self.tick_host(node);
         }
         self.tick_strays();
+        self.check_store(false);
         self.tick_clients();
     }
 
@@ -303,6 +312,12 @@ impl World {
                 self.happen(event, node);
                 self.compare_digests(node);
             }
+        }
+        if jobs.contains(&JobKind::Store) {
+            self.trace.count("store job");
+        }
+        if jobs.contains(&JobKind::Merge) {
+            self.check_store(true);
         }
         if (is_off || is_gone) && !self.busy.contains(&node) {
             let (crash, down) = (self.draw.crash(), self.downtime());

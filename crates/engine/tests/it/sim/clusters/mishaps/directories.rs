@@ -76,6 +76,8 @@ impl Run {
             assert!(!known.iter().any(is_told), "the copy of node {} serves", stray.node());
         }
         world.end_strays();
+        drop(world);
+        self.claim_store();
     }
 
     /// A node starts from an earlier copy of its directory. It must catch up or refuse to serve.
