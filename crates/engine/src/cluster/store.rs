@@ -199,6 +199,9 @@ impl Cluster {
             names.names.extend(shard.pack_names());
         }
         names.names.extend(self.background.tiers().names());
+        // After a failed commit the disk may have a manifest with other names than the one in memory.
+        // That is checked last, since a merge holds its pack until its commit has failed.
+        self.replicas(None)?.iter().try_for_each(|(_, shard)| shard.files().check_manifest())?;
         Ok(names)
     }
 

@@ -4,11 +4,15 @@ use super::by_hand::open;
 use super::warnings::Warnings;
 use crate::blocking::Blocking as _;
 use crate::crash::change::Change;
+use crate::crash::driver::Driver;
 use crate::crash::points::{crash_everywhere, record};
+use crate::crash::scheduler::Scheduler;
 use crate::crash::script::Script;
 use crate::crash::step::{Step, Stop};
-use crate::fixture::{NAME, range, rows};
+use crate::crash::store::{Named, check_named, listing, tiers_of};
+use crate::fixture::{NAME, insert, range, rows};
 use std::sync::Arc;
+use std::time::Duration;
 use vicinal_engine::{EngineThread, JobKind, Write};
 use vicinal_storage::{DiskCall, SimDisk};
 use vicinal_types::{RequestId, TestClock};
@@ -47,4 +51,29 @@ fn a_flush_that_meets_a_drop_does_not_complain() {
         assert!(engine.collection("", NAME).is_err(), "no file {dropped_at} was written");
         assert_eq!(warnings.take(), [""; 0]);
     }
+}
+
+#[test]
+fn a_sweep_keeps_the_pack_of_a_manifest_whose_commit_is_in_doubt() {
+    let (disk, scheduler) = (SimDisk::new(1), Scheduler::new(1));
+    let driver =
+        Driver { scheduler: Some(Arc::clone(&scheduler)), ..Driver::default() }.with_store(1);
+    let objects = driver.store.as_ref().expect("a store").objects();
+    let engine = driver.open(&disk).expect("an empty disk");
+    let (failing, store) = (disk.clone(), objects.clone());
+    disk.watch(move |call, path| {
+        let is_commit = call == DiskCall::Rename && path.to_string_lossy().contains("1/MANIFEST");
+        if is_commit && listing(&store).iter().any(|name| name.ends_with(".pack")) {
+            failing.fail_sync(1);
+        }
+    });
+    engine.create_collection("", driver.spec.clone(), None).expect("a right declaration");
+    insert(&engine, &range(0..50), 0).expect("rows");
+    scheduler.pass(&engine, Duration::from_secs(30));
+    disk.watch(|_, _| ());
+    assert_eq!(disk.struck().map(|(call, _)| call), Some(DiskCall::SyncDir));
+    let named = Named::on(&disk, &tiers_of(&engine));
+    assert!(named[0].segments.values().any(Option::is_some), "{named:?}");
+    assert_eq!(check_named(&named, &objects), Ok(()));
+    engine.close();
 }
