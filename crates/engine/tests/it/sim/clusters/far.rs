@@ -127,7 +127,13 @@ impl Run {
 }
 
 fn run_with(setting: Setting, seed: u64, trace: &mut Trace) {
-    Run::with(Draw::far(seed), setting).play_through(trace);
+    let run = Run::with(Draw::far(seed), setting);
+    // With several replicas the skipped node must lag far behind, which takes dozens of seeds.
+    if matches!(setting, Setting::Planted(Bug::SweepSkipsNode)) {
+        let spec = &mut run.0.lock().spec;
+        (spec.shards, spec.replicas, spec.readers) = (4, Some(1), 0);
+    }
+    run.play_through(trace);
 }
 
 fn run(seed: u64, trace: &mut Trace) {
