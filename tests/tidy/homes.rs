@@ -15,7 +15,7 @@ const HOMES: &[(&str, &[&str])] = &[
     ("cluster", &["raft"]),
     ("config", &["serde-saphyr"]),
     ("exec", &["hwlocality"]),
-    ("files", &["arrow-ipc", "hdf5-pure", "parquet", "zip", "zstd"]),
+    ("files", &["arrow-ipc", "hdf5-pure", "parquet", "zip"]),
     ("filter", &["chrono", "regex"]),
     ("gpu", &["cudarc"]),
     ("index", &["faiss", "faiss-sys", "hnsw_rs"]),

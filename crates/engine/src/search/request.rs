@@ -65,11 +65,11 @@ impl Request {
                 question.passed_over = Some(share / view.segments.len().max(1));
             }
         }
-        let room = resources.room();
+        let (room, fetcher, stopwatch) = (resources.room(), None, None);
         Ok(Self {
             room,
-            fetcher: None,
-            stopwatch: None,
+            fetcher,
+            stopwatch,
             resources,
             live,
             view,
