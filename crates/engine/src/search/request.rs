@@ -9,7 +9,7 @@ use crate::resources::Resources;
 use std::sync::Arc;
 use vicinal_index::KeyRange;
 use vicinal_planner::RowCost;
-use vicinal_segment::{Question, Shortfall, Wanted, vectors};
+use vicinal_segment::{Question, Shortfall, View, Wanted, vectors};
 use vicinal_types::{Cancel, Error, Metric, Nearer, Result, VectorInput, VectorType, limits};
 
 impl Request {
@@ -60,9 +60,7 @@ impl Request {
             Kind::Page(paging) => {
                 question.k = paging.rows_of_an_index();
                 question.keys.least = question.keys.least.max(paging.least());
-                let share = live.shards.share_of(paging.seen());
-                let share = usize::try_from(share).unwrap_or(usize::MAX);
-                question.passed_over = Some(share / view.segments.len().max(1));
+                question.passed_over = Some(passed_over(&live, &view, paging));
             }
         }
         let (room, fetcher, stopwatch) = (resources.room(), None, None);
@@ -79,6 +77,12 @@ impl Request {
             queries,
         })
     }
+}
+
+/// About how many rows of each segment were on the pages before this one.
+fn passed_over(live: &LiveCollection, view: &View, paging: &Paging) -> usize {
+    let share = usize::try_from(live.shards.share_of(paging.seen())).unwrap_or(usize::MAX);
+    share / view.segments.len().max(1)
 }
 
 /// Checks the search's limits and returns the number of query vectors.
