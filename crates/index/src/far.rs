@@ -5,7 +5,6 @@
 //! The rows of a segment are stored list after list. A row's position in that order is its *place*.
 
 mod build;
-mod curves;
 
 pub use build::{BuiltLists, RowSource};
 

@@ -1,6 +1,8 @@
 //! Sorting rows into lists, putting similar lists side by side, and making their codes.
 
-use super::{FarLists, curves};
+mod curves;
+
+use super::FarLists;
 use crate::codes::blocks::BlockMut;
 use crate::codes::coded::Codec;
 use crate::codes::encode::Encoder;
@@ -51,14 +53,14 @@ pub struct BuiltLists {
 
 impl RowSource<'_> {
     /// Some of the rows, copied together.
-    pub(super) fn gather(&self, rows: impl Iterator<Item = u32>) -> Vectors {
+    fn gather(&self, rows: impl Iterator<Item = u32>) -> Vectors {
         let mut bytes = Vec::with_capacity(rows.size_hint().0 * self.kind.row_bytes());
         rows.for_each(|row| bytes.extend_from_slice((self.row)(row)));
         Vectors::new(self.kind, bytes.into()).expect("whole rows of one segment")
     }
 
     /// About `count` rows, each drawn from a stretch of its own.
-    pub(super) fn sample(&self, count: usize, seed: u64) -> Vec<u32> {
+    fn sample(&self, count: usize, seed: u64) -> Vec<u32> {
         let (all, count) = (u64::from(self.count), (count as u64).clamp(1, self.count.into()));
         let drawn = (0..count).map(|at| {
             let (start, end) = (at * all / count, (at + 1) * all / count);

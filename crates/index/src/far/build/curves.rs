@@ -1,7 +1,8 @@
 //! Measures the recall of far lists with the two steps of a search. The queries are stored rows,
 //! each left out of its own answer.
 
-use super::{Allowed, BuiltLists, Estimates, K_MIN, ListPiece, RowSource};
+use super::{BuiltLists, RowSource};
+use crate::far::{Allowed, Estimates, K_MIN, ListPiece};
 use crate::masks::{self, CLUMPS};
 use crate::neighbors::TopK;
 use crate::random::mix;
