@@ -254,7 +254,7 @@ def cluster(scratch: Path) -> None:
     for node in [*others, leader]:
         node.run("flush", "-c", "far", "--wait-indexed")
     far = vicinal.connect(leader.address)["far"]
-    until("the garbage is swept", lambda: store.packs() == len(far.describe()["segments"]) - 1)
+    until("the garbage is swept", lambda: store.packs() == len(far.describe()["segments"]))
     whole = sum(
         np.isclose(page["vector"], base[page.ids], atol=1e-6).all(axis=1).sum()
         for page in far.export()

@@ -109,7 +109,6 @@ fn pack_in(folder: &Path) -> PathBuf {
 }
 
 /// Damages the pack, and puts it back.
-#[expect(clippy::disallowed_methods, reason = "the test plays the store's failure")]
 async fn damage(server: &Server, pack: &Path) {
     let whole = std::fs::read(pack).expect("a pack");
     write_file(pack, whole.iter().map(|byte| !byte).collect::<Vec<_>>());
@@ -146,7 +145,6 @@ fn bring_back(server: &Server, directory: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[expect(clippy::disallowed_methods, reason = "the store's directory is the admin's to make")]
 async fn a_far_collection_is_searched_shown_verified_warmed_and_brought_back() {
     let directory = tempfile::tempdir().expect("a directory");
     let store = directory.path().join("store");
