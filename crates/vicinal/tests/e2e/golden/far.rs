@@ -55,9 +55,8 @@ fn answers(server: &Server, directory: &Path) -> String {
         let search =
             ["search", "-c", "far", "--vector-column", "v", "--id", id, "-k", "3", "--effort", "4"];
         let found = server.run(&[&search[..], &["--columns", "text", "--json"]].concat());
-        let found: serde_json::Value = serde_json::from_str(&found).expect("one object");
-        assert!(found["hits"].as_array().is_some_and(|hits| hits.len() == 3), "{found}");
-        answers += &format!("near {id}: {}\n", found["hits"]);
+        assert_eq!(found.lines().count(), 3, "{found}");
+        answers += &format!("near {id}:\n{found}");
     }
     answers
 }
