@@ -128,9 +128,10 @@ def large(scratch: Path) -> None:
         wordnet("query"),
     )
     far, noise, peaks = create(node.start(), "far", "far"), np.random.default_rng(1), [0, 0]
+    ended = threading.Event()
 
     def watch() -> None:
-        while node.process.poll() is None:
+        while not ended.is_set():
             peaks[:] = max(peaks[0], disk_bytes(node.folder)), max(peaks[1], node.heap_bytes())
             time.sleep(0.05)
 
@@ -147,7 +148,8 @@ def large(scratch: Path) -> None:
     busy = time.monotonic()
     # After 20 s without writes, all segments that fit together are merged.
     while time.monotonic() < busy + 25:
-        busy = time.monotonic() if node.json("stats")["collections"][0]["merges_running"] else busy
+        if node.json("stats")["collections"][0]["space"]["merges_running"]:
+            busy = time.monotonic()
         time.sleep(0.5)
     assert (len(far), far.count("topic = 99")) == (1_960_000, 3_000)
     times = [timed(far.search, query)[0] for query in queries[:100]]
@@ -155,6 +157,7 @@ def large(scratch: Path) -> None:
         far.search_batch(queries[:100]), far.search_batch(queries[:100], exact=True), strict=True
     )
     right = np.mean([hits.scores >= truth.scores[-1] - 1e-6 for hits, truth in pairs])
+    ended.set()
     segments = node.json("stats")["collections"][0]["sealed_segments"]
     figures = f"at most {peaks[0] / MB:.0f} MB of disk and {peaks[1] / 2**20:.0f} MiB of memory"
     figures += f"; loaded in {seconds:.0f} s; {segments} segments; p50 {median(times):.0f} ms at recall {right:.3f}"
