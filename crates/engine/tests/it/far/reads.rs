@@ -69,17 +69,19 @@ fn the_recall_is_at_least_the_promised_one() {
             let truth =
                 twins.search("near", Search { effort: Effort::Exact, ..search.clone() }).unwrap();
             let found = twins.search("far", search).unwrap();
-            let right = found.results.iter().zip(&truth.results).map(|(found, truth)| {
+            let recalls = found.results.iter().zip(&truth.results).map(|(found, truth)| {
                 assert_eq!(found.scores.len(), k);
-                ids(&found.rows).iter().filter(|id| ids(&truth.rows).contains(id)).count()
+                let (found, truth) = (ids(&found.rows), ids(&truth.rows));
+                found.iter().filter(|id| truth.contains(id)).count() as f32 / k as f32
             });
-            let (recall, promised) = (
-                right.sum::<usize>() as f32 / (200 * k) as f32,
-                found.report.recall.unwrap().at_least,
-            );
+            let recalls: Vec<_> = recalls.collect();
+            let recall = recalls.iter().sum::<f32>() / 200.0;
+            // The promise is for the mean of all queries. These are a sample, with a standard error.
+            let error = recalls.iter().map(|of| (of - recall).powi(2)).sum::<f32>().sqrt() / 200.0;
+            let promised = found.report.recall.unwrap().at_least;
             assert!(
-                recall >= promised && promised >= 0.949,
-                "{metric} {k} {text:?}: {recall} {promised}"
+                recall + 2.0 * error >= promised && promised >= 0.949,
+                "{metric} {k} {text:?}: {recall} ± {error}, promised {promised}"
             );
             assert!(
                 text.is_some() || k > 10 || found.report.distances * 10 < truth.report.distances,
