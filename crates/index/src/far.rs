@@ -5,6 +5,7 @@
 //! The rows of a segment are stored list after list. A row's position in that order is its *place*.
 
 mod build;
+mod margins;
 
 pub use build::{BuiltLists, RowSource};
 
@@ -14,10 +15,13 @@ use crate::codes::rabitq::Rabitq;
 use crate::codes::tables::Tables;
 use crate::kmeans::coarse::{self, Coarse, CoarseScratch};
 use crate::kmeans::probing_metric;
+use crate::neighbors::Ranked;
 use crate::vectors::Vectors;
 use crate::words::Words;
 use bytes::Bytes;
+use margins::Margins;
 use std::ops::Range;
+use std::sync::OnceLock;
 use vicinal_distance::{Facts, kernels};
 use vicinal_types::{Bitmap, ElementType, Metric, VectorType};
 
@@ -49,6 +53,8 @@ pub struct FarLists {
     starts: Vec<u32>,
     /// Rows that are compared for each one wanted. It is measured, and follows the codes' error.
     depth: u32,
+    /// Made by the first search.
+    margins: OnceLock<Margins>,
 }
 
 /// The rows that a search may find.
@@ -128,6 +134,7 @@ impl FarLists {
             coarse: Coarse::new(centroids),
             starts,
             depth,
+            margins: OnceLock::new(),
         })
     }
 
@@ -196,20 +203,23 @@ impl FarLists {
         let usual = allowed.mask.map_or(0, |_| passing * effort.min(all) as u64 / all as u64);
         let (rows, square) = (usual.max(k as u64), values.iter().map(|x| x * x).sum::<f32>());
         let mut scratch = CoarseScratch::default();
-        for asked in [lists + lists / 4, all] {
-            let mut seen = 0;
+        for asked in [(lists + lists / 4).max(margins::NEAREST), all] {
+            let nearest = self.coarse.nearest(&values, asked.min(all), &mut scratch);
+            let (limit, mut seen) = (self.limit(nearest, lists), 0);
             probe.lists.clear();
-            for nearest in self.coarse.nearest(&values, asked.min(all), &mut scratch) {
-                let count = allowed.count(self.places(nearest.id()));
-                if count > 0 {
-                    probe
-                        .lists
-                        .push((nearest.id(), self.terms(nearest.id(), nearest.key(), square)));
-                    seen += count;
-                }
-                if probe.lists.len() >= lists && seen >= rows {
+            for near in nearest {
+                let is_within = near.key() < limit;
+                if probe.lists.len() >= lists && seen >= rows && !is_within {
                     return probe;
                 }
+                let count = allowed.count(self.places(near.id()));
+                if count > 0 {
+                    probe.lists.push((near.id(), self.terms(near.id(), near.key(), square)));
+                    seen += count;
+                }
+            }
+            if asked >= all {
+                break;
             }
         }
         probe
@@ -268,6 +278,15 @@ impl FarLists {
 
     fn row_count(&self) -> u32 {
         self.starts[self.starts.len() - 1]
+    }
+
+    /// Lists with a key below this are read too. Inner products have no margin: their keys grow with
+    /// the query's length.
+    fn limit(&self, nearest: &[Ranked], lists: usize) -> f32 {
+        if self.kind.metric() == Metric::InnerProduct {
+            return f32::NEG_INFINITY;
+        }
+        self.margins.get_or_init(|| Margins::new(&self.coarse)).limit(nearest, lists)
     }
 
     /// The terms of a list, from its centroid's key.
