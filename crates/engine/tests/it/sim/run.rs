@@ -159,7 +159,9 @@ impl<'a> Run<'a> {
             self.disk.is_off() || matches!(self.disk.struck(), Some((DiskCall::Map, _)));
         let is_damage = error.kind() == ErrorKind::Corrupt && !is_unread;
         let is_grave = is_damage || error.kind() == ErrorKind::Internal;
-        let has_cause = self.is_troubled || error.retry_hint().is_some();
+        // A stop does not wait for an update that waits for the store, nor for the writes behind it.
+        let is_cut_off = self.draw.has_store && error.to_string().contains("node is stopping");
+        let has_cause = self.is_troubled || is_cut_off || error.retry_hint().is_some();
         assert!(has_cause && !is_grave, "{:?} without a cause: {error}", error.kind());
     }
 
