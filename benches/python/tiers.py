@@ -21,7 +21,9 @@ from slow_store import SlowStore
 from tier_stage import (
     DATASETS,
     MB,
+    PROGRAM,
     STARTED,
+    Floats,
     Node,
     create,
     disk_bytes,
@@ -193,13 +195,13 @@ def hang(scratch: Path) -> None:
         store.answers.clear() if hangs else store.answers.set()
         # The start replays the update, which pauses if the store hangs.
         db = node.start()
-        waiting = [threading.Thread(target=miss, args=(db["other"], query)) for query in base[:64]]
-        for thread in waiting:
-            thread.start()
-        time.sleep(0.5)
+        waiting = [miss(node, query) for query in base[:64]]
+        time.sleep(1.5)
+        assert not hangs or all(search.poll() is None for search in waiting)
         assert not hangs or "opens later" in node.log.read_text()
         rates[hangs].append(rates_of(db))
         store.answers.set()
+        assert all(search.wait() == 0 for search in waiting)
         until("the update is applied", partial(is_open, db["far"]))
     kept = [
         median(b[at] / a[at] for a, b in zip(rates[False], rates[True], strict=True))
@@ -211,11 +213,12 @@ def hang(scratch: Path) -> None:
     )
 
 
-def miss(collection: vicinal.Collection, query: object) -> None:
-    try:
-        collection.search(query)
-    except vicinal.Error as error:
-        say(f"a search that missed has ended: {error}")
+def miss(node: Node, query: Floats) -> subprocess.Popen[bytes]:
+    """Searches from a process of its own. Threads would compete with the one that is timed."""
+    line = [PROGRAM, "search", "-c", "other", f"--vector={','.join(map(str, query))}", "--json"]
+    quiet = subprocess.DEVNULL
+    STARTED.append(subprocess.Popen(line, env=node.plain, stdout=quiet, stderr=quiet))
+    return STARTED[-1]
 
 
 def is_open(collection: vicinal.Collection) -> bool:
