@@ -1,10 +1,11 @@
 //! Whether a node can stop without costing a group its majority.
 
-use crate::admin::cluster_status::ShardStatus;
+use crate::admin::cluster_status::{ReplicaStatus, ShardStatus};
+use crate::catalogue::{Duty, ReplicaEntry};
 use crate::cluster::title;
 use crate::engine::Engine;
 use std::collections::BTreeSet;
-use vicinal_types::{GroupId, NodeId, Result};
+use vicinal_types::{GroupId, NodeId, ReplicaId, Result};
 
 /// A voter that lacks more entries would hold up writes if they needed it.
 const LAG_MAX: u64 = 1_000;
@@ -28,7 +29,7 @@ impl Engine {
         let alone = self.groups_meant_for_only(node);
         let of_group = |shard: &ShardStatus| {
             let voters = || shard.replicas.iter().filter(|it| it.votes);
-            let sound = voters().filter(|it| it.problem.is_none() && it.lag <= LAG_MAX);
+            let sound = voters().filter(|it| is_sound(it));
             let (all, others) = (voters().count(), sound.filter(|it| it.node != node).count());
             // Any replica may have a vote that the reports do not show yet.
             let is_needed = shard.replicas.iter().any(|it| it.node == node) && 2 * others <= all;
@@ -41,6 +42,9 @@ impl Engine {
                 collection => format!("shard {} of collection `{collection}`", shard.shard),
             };
             let text = match all {
+                _ if !is_needed && self.change_needs(shard, node) => {
+                    format!("the voters of {name} are changing, and that needs node {node}")
+                }
                 _ if !is_needed => return None,
                 _ if is_only => format!("node {node} has the only voter of {name}"),
                 0 => format!("no voter of {name} has reported"),
@@ -59,6 +63,25 @@ impl Engine {
         Ok(self.restart_obstacles(node)?.into_iter().map(|it| it.text).collect())
     }
 
+    /// Whether a replica still goes by voters that have no majority without a node. While voters change,
+    /// the former ones need a majority too, and each replica goes by what it has learned so far.
+    fn change_needs(&self, shard: &ShardStatus, node: NodeId) -> bool {
+        let sound = || shard.replicas.iter().filter(|it| is_sound(it));
+        let needs = |voters: &[ReplicaId]| {
+            let votes = |it: &&ReplicaStatus| voters.contains(&it.replica);
+            let others = sound().filter(votes).filter(|it| it.node != node).count();
+            shard.replicas.iter().filter(votes).any(|it| it.node == node)
+                && 2 * others <= voters.len()
+        };
+        let report = |it: &ReplicaStatus| {
+            let entry = ReplicaEntry { replica: it.replica, node: it.node, duty: Duty::Reads };
+            self.cluster().report_of(shard.shard, &entry)
+        };
+        sound()
+            .filter_map(report)
+            .any(|it| needs(&it.members.voters) || needs(&it.members.outgoing))
+    }
+
     /// The groups that the cluster will give no voter on another node, if they have none now.
     fn groups_meant_for_only(&self, node: NodeId) -> BTreeSet<GroupId> {
         if self.cluster().peers.roster().is_draining(node) {
@@ -71,4 +94,8 @@ impl Engine {
             shards.filter(|it| it.voters == [node] && (has_no_room || it.voters_asked() == 1));
         alone.map(|it| it.group).chain(has_no_room.then_some(GroupId::CATALOGUE)).collect()
     }
+}
+
+fn is_sound(replica: &ReplicaStatus) -> bool {
+    replica.problem.is_none() && replica.lag <= LAG_MAX
 }

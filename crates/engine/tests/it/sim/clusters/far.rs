@@ -148,6 +148,12 @@ fn far_seeds_find_nothing() {
     sweep("cluster with a store", 6, &expected, run);
 }
 
+/// In this seed the only voter of a shard is asked to remove itself while two others become voters.
+#[test]
+fn a_node_stays_while_a_change_of_voters_needs_it() {
+    assert_eq!(first_finding(356..357, run), None);
+}
+
 #[test]
 fn far_seeds_run_twice_leave_equal_traces() {
     check_repeats(0..1, run);
