@@ -138,10 +138,19 @@ def large(scratch: Path) -> None:
             time.sleep(0.05)
 
     threading.Thread(target=watch, daemon=True).start()
-    began = time.monotonic()
+    began, refusals = time.monotonic(), 0
     for copy in range(20):
         say(f"{copy * len(base):,} rows")
-        insert(far, base + noise.standard_normal(base.shape, np.float32) * 0.02, copy * len(base))
+        vectors = base + noise.standard_normal(base.shape, np.float32) * 0.02
+        # A load that outruns the uploads is refused for a while. Rows that exist are skipped.
+        while True:
+            try:
+                insert(far, vectors, copy * len(base))
+                break
+            except vicinal.ResourceExhausted:
+                refusals += 1
+                if refusals > 50:
+                    raise
     far.flush(wait_indexed=True)
     seconds = time.monotonic() - began
     far.update_where("id < 3000", {"topic": 99})
@@ -162,7 +171,7 @@ def large(scratch: Path) -> None:
     ended.set()
     segments = node.json("stats")["collections"][0]["sealed_segments"]
     figures = f"at most {peaks[0] / MB:.0f} MB of disk and {peaks[1] / 2**20:.0f} MiB of memory"
-    figures += f"; loaded in {seconds:.0f} s; {segments} segments; p50 {median(times):.0f} ms at recall {right:.3f}"
+    figures += f"; loaded in {seconds:.0f} s with {refusals} refusals; {segments} segments; p50 {median(times):.0f} ms at recall {right:.3f}"
     row("3 GB of vectors in 300 MB and 512 MiB", figures)
 
 

@@ -2,7 +2,7 @@
 //!
 //! Segments are built in memory and then freed, hundreds of megabytes at a time. The system
 //! allocator keeps most of that in the process. jemalloc's background thread returns free pages
-//! within ten seconds.
+//! within a second, as `.cargo/config.toml` sets it.
 
 #[cfg(feature = "jemalloc")]
 #[global_allocator]

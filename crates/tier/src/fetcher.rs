@@ -166,7 +166,19 @@ impl Fetcher {
         take: &mut Take<'_>,
     ) -> Result<Vec<usize>> {
         let mut claim = self.tiers.flights.claim(wanted.iter().map(|at| pieces[*at].key()));
-        let (own, others): (Vec<_>, Vec<_>) = (0..wanted.len()).partition(|at| claim.is_own(*at));
+        let (claimed, others): (Vec<_>, Vec<_>) =
+            (0..wanted.len()).partition(|at| claim.is_own(*at));
+        let mut own = Vec::with_capacity(claimed.len());
+        for at in claimed {
+            // Another thread's read may have ended since this one missed the caches.
+            let (l1, key) = (&self.tiers.l1, pieces[wanted[at]].key());
+            let Some(content) = l1.contains_key(&key).then(|| l1.get(&key)).flatten() else {
+                own.push(at);
+                continue;
+            };
+            claim.land(at, &content);
+            take(wanted[at], &content)?;
+        }
         let (of_own, before): (Vec<_>, _) =
             (own.iter().map(|at| pieces[wanted[*at]]).collect(), self.work().trips);
         self.read_own(&of_own, caching, &mut |at, content| {
