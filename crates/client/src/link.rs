@@ -1,5 +1,7 @@
 //! A connection to one server, and the settings by which it is made.
 
+mod wire;
+
 use crate::credentials::{Authorization, Credentials};
 use crate::error::{Error, Result, root, with_tls_hint};
 use crate::key_source::KeySource;
@@ -12,6 +14,7 @@ use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Endpoint;
 use tonic::{Request, Response, Status};
 use tonic_health::pb::health_client::HealthClient;
+use wire::Wire;
 
 /// Bytes in flight on a stream before the receiver has to confirm: a batch of
 /// rows or hits fits, so no transfer waits for a round trip in the middle.
@@ -25,7 +28,7 @@ const CONNECTION_WINDOW_BYTES: u32 = 16 << 20;
 const PING_PAUSE: Duration = Duration::from_secs(20);
 
 /// A connection whose requests all carry the credentials.
-type Channel = InterceptedService<tonic::transport::Channel, Authorization>;
+type Channel = InterceptedService<Wire, Authorization>;
 
 /// A connection to one server. It is made again when it breaks.
 #[derive(Clone)]
@@ -51,7 +54,7 @@ impl LinkOptions {
             address: address.to_owned(),
             reason: with_tls_hint(root(&error)),
         })?;
-        let channel = InterceptedService::new(channel, authorization);
+        let channel = InterceptedService::new(Wire(channel), authorization);
         Ok(self.link(channel))
     }
 
@@ -62,7 +65,7 @@ impl LinkOptions {
             .http2_keep_alive_interval(PING_PAUSE)
             .keep_alive_timeout(PING_PAUSE)
             .keep_alive_while_idle(true);
-        let channel = InterceptedService::new(endpoint.connect_lazy(), authorization);
+        let channel = InterceptedService::new(Wire(endpoint.connect_lazy()), authorization);
         Ok(self.link(channel))
     }
 

@@ -113,10 +113,10 @@ impl Gate {
         handle: impl FnOnce(http::Request<Metered<B>>) -> Answer,
     ) -> HeldResponse {
         let record = Arc::new(self.auth.records.start(rpc, remote, request.headers()));
-        let id = record.id;
+        let digits = hex(record.id);
         let span = tracing::error_span!(
             "request",
-            request_id = %format_args!("{id:016x}"),
+            request_id = %str::from_utf8(&digits).unwrap_or_default(),
             rpc = rpc.name(),
             collection = field::Empty,
         );
@@ -131,7 +131,9 @@ impl Gate {
         }
         .instrument(span)
         .await;
-        if let Ok(id) = HeaderValue::try_from(format!("{id:016x}")) {
+        if let Ok(mut id) = HeaderValue::from_bytes(&digits) {
+            // It never comes again, so it stays out of the tables of HPACK.
+            id.set_sensitive(true);
             response.headers_mut().insert(REQUEST_ID, id);
         }
         if !rpc.is_ours() || response.extensions().get::<Status>().is_some() {
@@ -279,6 +281,11 @@ impl Gate {
             None => tracing::debug!(took_us, "ok"),
         }
     }
+}
+
+/// The 16 digits of a request id.
+fn hex(id: u64) -> [u8; 16] {
+    std::array::from_fn(|at| b"0123456789abcdef"[(id >> (60 - 4 * at) & 15) as usize])
 }
 
 async fn refuse(

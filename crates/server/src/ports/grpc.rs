@@ -4,11 +4,13 @@
 //! and limits neither connections nor handshakes.
 
 mod connection;
+mod cork;
 
 use super::ACCEPT_PAUSE;
 use crate::door::GrpcDoor;
 use crate::entrance::Entrance;
 use connection::Connection;
+use cork::Corked;
 use hyper::server::conn::http2;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
@@ -185,24 +187,25 @@ impl GrpcPort {
         let end = opened.checked_add(age.saturating_add(grace));
         let service = service_fn(move |request| {
             let (door, remote) = (Arc::clone(&door), Arc::clone(&remote));
-            async move {
+            // Boxed, or hyper and tokio would copy its kilobytes five times.
+            Box::pin(async move {
                 // A client may ignore the request to leave, to keep a withdrawn certificate.
                 if end.is_some_and(|end| Instant::now() > end) {
                     return Err("the connection is older than server.connection_age_ms");
                 }
                 Ok(door.answer(request, remote).await)
-            }
+            })
         });
-        let io = TokioIo::new(Connection::new(stream, self.handshakes.timeout));
-        let mut connection = pin!(self.http2.serve_connection(io, service));
+        let (io, cork) = Corked::new(Connection::new(stream, self.handshakes.timeout));
+        let mut connection = pin!(self.http2.serve_connection(TokioIo::new(io), service));
         let ended = tokio::select! {
-            ended = connection.as_mut() => ended,
+            ended = cork.drive(connection.as_mut()) => ended,
             _ = tokio::time::timeout(age, stopped(&mut stop)) => {
                 connection.as_mut().graceful_shutdown();
-                connection.await
+                cork.drive(connection).await
             }
         };
-        if let Err(error) = ended {
+        if let Err(error) = ended.and_then(|ended| ended.map_err(std::io::Error::other)) {
             tracing::debug!(%error, "a connection ended early");
         }
     }
