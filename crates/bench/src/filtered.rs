@@ -209,7 +209,8 @@ async fn load(
         k: args.k,
         effort: args.how.effort(),
         vector_column: args.vector_column.clone(),
-        filter: filter.filter(),
+        filters: Vec::from_iter(filter.filter()),
+        columns: Vec::new(),
         options: Default::default(),
     };
     drive(clients, load, &mut filter.tally).await?;

@@ -1,5 +1,6 @@
 //! `vicinal bench load`: a server under load.
 
+mod filters;
 mod idle;
 mod observers;
 mod outcome;
@@ -33,6 +34,7 @@ Examples:
   vicinal bench load -c sift --query query.npy --truth truth.npy --k 10 --effort 64 --clients 8 --seconds 10
   vicinal bench load -c sift --query query.npy --truth truth.npy --min-recall 0.95 --rate 5000 --json
   vicinal bench load --address 127.0.0.1:7878 -c words --query query.npy --clients 1
+  vicinal bench load -c docs --query query.npy --filter 'tenant = {t}' --values tenants.jsonl --columns title
   vicinal bench load -c sift --query query.npy --clients 64 --idle 10000
   vicinal bench load --address a:7878,b:7878,c:7878 -c sift --query query.npy --consistency bounded
 
@@ -56,6 +58,19 @@ pub(crate) struct Args {
     /// Number of rows to find per query.
     #[arg(long, short, default_value_t = 10)]
     k: u32,
+
+    /// Search only the rows that pass this filter.
+    #[arg(long, value_name = "TEXT")]
+    filter: Option<String>,
+
+    /// Values for the filter's parameters, a JSON object on each line. Each request takes the next
+    /// line. The truth is for the first pass over the queries; -1 stands for no row.
+    #[arg(long, value_name = "FILE", requires = "filter")]
+    values: Option<PathBuf>,
+
+    /// The columns to return with each hit.
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    columns: Vec<String>,
 
     #[command(flatten)]
     how: EffortArgs,
@@ -118,7 +133,9 @@ pub(super) struct Load {
     pub(super) k: u32,
     pub(super) effort: Option<Effort>,
     pub(super) vector_column: String,
-    pub(super) filter: Option<Filter>,
+    /// Requests take them in turn. Empty for no filter.
+    pub(super) filters: Vec<Filter>,
+    pub(super) columns: Vec<String>,
     pub(super) options: ReadOptions,
 }
 
@@ -142,9 +159,10 @@ async fn measure(args: &Args) -> Result<Report, Failure> {
     if let (Some(truth), Some(path)) = (&truth, &args.truth) {
         queries.check_truth(path, truth, args.k)?;
     }
+    let filters = filters::read(args.filter.as_deref(), args.values.as_deref())?;
     let idle = Idle::open(&args.target, args.idle, args.clients).await?;
     let clients = connect(&args.target, args.clients).await?;
-    warm_up(args, &clients, &queries).await?;
+    warm_up(args, &clients, &queries, filters.last()).await?;
 
     let cpu_before = observers.cpu_times().await?;
     let started = SystemClock.now();
@@ -156,7 +174,8 @@ async fn measure(args: &Args) -> Result<Report, Failure> {
         k: args.k,
         effort: args.how.effort(),
         vector_column: args.vector_column.clone(),
-        filter: None,
+        filters,
+        columns: args.columns.clone(),
         options: args.replicas.options(),
     };
     let mut tally = Tally::new(load.queries.len());
@@ -210,9 +229,20 @@ pub(super) async fn connect(target: &Target, count: u32) -> Result<Vec<Collectio
 
 /// Sends one query per client before timing starts, because a connection's first query also pays
 /// for the handshake. This also catches invalid requests.
-async fn warm_up(args: &Args, clients: &[Collection], queries: &Queries) -> Result<(), Failure> {
+async fn warm_up(
+    args: &Args,
+    clients: &[Collection],
+    queries: &Queries,
+    filter: Option<&Filter>,
+) -> Result<(), Failure> {
     for client in clients {
-        let search = client.search(queries.vector(0)).vector_column(&args.vector_column);
+        let mut search = client
+            .search(queries.vector(0))
+            .vector_column(&args.vector_column)
+            .columns(&args.columns);
+        if let Some(filter) = filter {
+            search = search.filter(filter.clone());
+        }
         search.k(args.k).effort(args.how.effort()).options(args.replicas.options()).send().await?;
     }
     Ok(())
@@ -224,14 +254,18 @@ async fn send_until_the_end(client: Collection, load: Arc<Load>) -> Outcome {
     while let Some((number, due)) = load.pacing.next().await {
         let query = load.queries.number(number);
         let mut search = client.search(load.queries.vector(query)).k(load.k).effort(load.effort);
-        if let Some(filter) = &load.filter {
-            search = search.filter(filter.clone());
+        let turn = usize::try_from(number).unwrap_or_default();
+        if let Some(at) = turn.checked_rem(load.filters.len()) {
+            search = search.filter(load.filters[at].clone());
         }
+        search = search.columns(&load.columns);
+        // Later passes pair a query with other values than its truth is for.
+        let judged = (load.filters.len() < 2 || turn == query).then_some(query);
         let answer =
             search.vector_column(&load.vector_column).options(load.options.clone()).send().await;
         let latency = SystemClock.now().saturating_duration_since(due);
         match answer {
-            Ok(found) => outcome.answered(query, latency, found),
+            Ok(found) => outcome.answered(judged, latency, found),
             Err(error) => outcome.failed(error.code()),
         }
     }

@@ -174,6 +174,9 @@ fn segment_line(segment: &SegmentPlan) -> String {
     if segment.filter_remembered {
         line.push_str(" (remembered)");
     }
+    if !segment.indexed_paths.is_empty() {
+        line.push_str(&format!("; indexed: {}", segment.indexed_paths.join(", ")));
+    }
     line
 }
 
@@ -342,6 +345,7 @@ fn segment_json(segment: &SegmentPlan) -> Value {
         "rows": segment.rows,
         "passing_rows": segment.passing_rows,
         "filter_remembered": segment.filter_remembered,
+        "indexed_paths": segment.indexed_paths,
         "index": segment.index,
         "ways": ways.collect::<Vec<_>>(),
         "analysis": segment.analysis.as_ref().map(|analysis| json!({

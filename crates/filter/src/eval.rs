@@ -1,5 +1,8 @@
 //! Evaluates a filter on blocks of rows, one test at a time. Each test yields one bit per row.
 //!
+//! Indexes are asked first, and their answers are combined as whole sets. Once few rows are left,
+//! the other tests read the values of those rows instead of asking.
+//!
 //! A chain passes the undecided rows to each of its parts, and stops when none are left. Numeric
 //! tests process whole blocks without branching. Other tests examine only the rows they are given.
 
@@ -9,8 +12,9 @@ mod condition;
 mod leaf;
 mod sets;
 
+use crate::lookup::{Looked, Lookup};
 use crate::operand::ColumnRef;
-use crate::plan::{Leaf, Plan, Test};
+use crate::plan::{Condition, Leaf, Plan, Test};
 use arrow_array::{Array, ArrayRef};
 use arrow_buffer::NullBuffer;
 use bits::{BLOCK_ROWS, Bits, Block};
@@ -21,6 +25,20 @@ use vicinal_types::{Bitmap, Cancel, ScalarType, Stopped};
 
 /// Rows evaluated between two deadline checks.
 const ROWS_PER_LOOK: usize = 4 * BLOCK_ROWS;
+
+/// If at most one in so many rows is left, reading their values is faster than an index of a column.
+const ROWS_PER_VALUE: usize = 1_024;
+
+/// The same for documents, which must be parsed.
+const ROWS_PER_DOCUMENT: usize = 16_384;
+
+/// The indexes of some rows. `None` says that there is no answer.
+pub struct Indexes<'a> {
+    /// Exactly the rows for which a test is true. None of them is null.
+    pub of_leaf: &'a mut dyn FnMut(&Leaf) -> Option<Bitmap>,
+    /// The answer to a condition on JSON.
+    pub of_lookup: &'a dyn Fn(&Lookup) -> Option<Looked>,
+}
 
 /// The columns of some rows, as Arrow arrays of one length.
 #[derive(Clone, Debug)]
@@ -128,17 +146,19 @@ impl Columns {
     }
 
     /// Evaluates a plan just once, if every column it reads is the same in all rows.
-    fn answer_once(&self, plan: &Plan) -> Result<Option<bool>, EvaluateError> {
-        let mut is_one = !self.repeated.is_empty();
+    fn answer_once(&self, plan: &Plan, lookups: &[Lookup]) -> Result<Option<bool>, EvaluateError> {
+        if self.repeated.is_empty() {
+            return Ok(None);
+        }
+        let mut is_one = true;
         plan.columns(&mut |column| is_one &= self.is_repeated(column));
         if !is_one {
             return Ok(None);
         }
         let one = Self { row_count: 1, arrays: self.repeated.clone(), repeated: Vec::new() };
-        let never = Cancel::never();
-        Ok(Some(
-            evaluate(plan, &one, None, &never, &mut Begun::default(), &mut |_| None)?.contains(0),
-        ))
+        let until = (&Cancel::never(), &mut Begun::default());
+        let none = Indexes { of_leaf: &mut |_| None, of_lookup: &|_| None };
+        Ok(Some(evaluate((plan, lookups), &one, None, until, none)?.contains(0)))
     }
 }
 
@@ -148,18 +168,22 @@ fn check_rows(what: &'static str, found: usize, expected: usize) -> Result<(), E
 
 /// The rows for which a plan is true.
 pub(crate) fn evaluate(
-    plan: &Plan,
+    (plan, lookups): (&Plan, &[Lookup]),
     columns: &Columns,
     within: Option<&Bitmap>,
-    cancel: &Cancel,
-    begun: &mut Begun,
-    index: &mut dyn FnMut(&Leaf) -> Option<Bitmap>,
+    (cancel, begun): (&Cancel, &mut Begun),
+    indexes: Indexes<'_>,
 ) -> Result<Bitmap, EvaluateError> {
     let row_count = columns.row_count;
     if let Some(within) = within {
         check_rows("the set of rows asked for", within.len(), row_count)?;
     }
-    let task = Task::bind(plan, columns, index)?;
+    let mut task = Binder { columns, lookups, indexes }.bind(plan, None)?;
+    if let Task::Rows(rows) = &mut task {
+        within.inspect(|within| rows.intersect(within));
+        *begun = Begun::default();
+        return Ok(std::mem::replace(rows, Bitmap::new(0)));
+    }
     let first_row = begun.rows();
     let words = &mut begun.words;
     words.reserve(row_count.div_ceil(64).saturating_sub(words.len()));
@@ -169,6 +193,10 @@ pub(crate) fn evaluate(
             cancel.check()?;
         }
         let block = Block { start, len: BLOCK_ROWS.min(row_count - start) };
+        if task.rules_out(block) {
+            words.resize(words.len() + block.len.div_ceil(64), 0);
+            continue;
+        }
         let mut mask = block.full();
         if let Some(within) = within {
             let asked = &within.words()[start / 64..];
@@ -191,12 +219,8 @@ enum Task<'a> {
         nulls: Option<&'a NullBuffer>,
         is_negated: bool,
     },
-    /// A test that an index answered.
-    Answer {
-        rows: Bitmap,
-        nulls: Option<&'a NullBuffer>,
-        is_negated: bool,
-    },
+    /// The rows that indexes have found. In a chain they come first.
+    Rows(Bitmap),
     Leaf {
         task: LeafTask<'a>,
         nulls: Option<&'a NullBuffer>,
@@ -208,39 +232,133 @@ enum Task<'a> {
     },
 }
 
-impl<'a> Task<'a> {
-    fn bind(
-        plan: &'a Plan,
-        columns: &'a Columns,
-        index: &mut dyn FnMut(&Leaf) -> Option<Bitmap>,
-    ) -> Result<Self, EvaluateError> {
-        if let Some(answer) = columns.answer_once(plan)? {
-            return Ok(Self::Constant(answer));
+/// Turns plans into tasks.
+struct Binder<'a, 'i> {
+    columns: &'a Columns,
+    lookups: &'a [Lookup],
+    indexes: Indexes<'i>,
+}
+
+impl<'a> Binder<'a, '_> {
+    /// `left` is the number of rows that can still pass, if they are known to be few.
+    fn bind(&mut self, plan: &'a Plan, left: Option<usize>) -> Result<Task<'a>, EvaluateError> {
+        if let Some(answer) = self.columns.answer_once(plan, self.lookups)? {
+            return Ok(Task::Constant(answer));
         }
-        let mut all = |plans: &'a [Plan]| -> Result<Vec<Self>, EvaluateError> {
-            plans.iter().map(|plan| Self::bind(plan, columns, index)).collect()
-        };
-        Ok(match plan {
-            Plan::Constant(value) => Self::Constant(*value),
-            Plan::And(plans) => Self::And(all(plans)?),
-            Plan::Or(plans) => Self::Or(all(plans)?),
+        let row_count = self.columns.row_count;
+        let are_many = |one_in: usize| left.is_none_or(|left| left > row_count / one_in);
+        match plan {
+            Plan::Constant(value) => Ok(Task::Constant(*value)),
+            Plan::And(plans) => self.and(plans, left),
+            Plan::Or(plans) => self.or(plans, left),
             Plan::Leaf { leaf, is_negated } => {
-                let array = columns.array(leaf.column)?;
-                let (nulls, is_negated) = (array.nulls(), *is_negated);
-                if leaf.test == Test::IsNull {
-                    return Ok(Self::Null { nulls, is_negated });
-                }
-                if let Some(rows) = index(leaf) {
-                    check_rows("an index's answer", rows.len(), columns.row_count)?;
-                    return Ok(Self::Answer { rows, nulls, is_negated });
-                }
-                Self::Leaf { task: LeafTask::bind(leaf, array)?, nulls, is_negated }
+                self.leaf(leaf, *is_negated, are_many(ROWS_PER_VALUE))
             }
-            Plan::Condition { condition, is_negated } => Self::Condition {
-                task: ConditionTask::bind(condition, columns)?,
-                is_negated: *is_negated,
-            },
-        })
+            Plan::Condition { condition, is_negated } => self.condition(condition, *is_negated),
+            Plan::Path { lookup, condition, is_negated } => {
+                let (read, lookup) =
+                    (self.condition(condition, *is_negated)?, &self.lookups[*lookup]);
+                let looked = are_many(ROWS_PER_DOCUMENT).then(|| (self.indexes.of_lookup)(lookup));
+                let Some(Looked { rows, unsure }) = looked.flatten() else { return Ok(read) };
+                check_rows("an index's answer", rows.len(), row_count)?;
+                let unsure = unsure.map(|unsure| Task::And(vec![Task::Rows(unsure), read]));
+                Ok(Task::chain(Some(rows), Vec::from_iter(unsure), Task::Or))
+            }
+        }
+    }
+
+    /// Asks about the parts that probably leave few rows first. The tasks keep the order of the plans.
+    fn and(
+        &mut self,
+        plans: &'a [Plan],
+        mut left: Option<usize>,
+    ) -> Result<Task<'a>, EvaluateError> {
+        let mut order: Vec<_> = plans.iter().enumerate().collect();
+        order.sort_by_cached_key(|(_, plan)| !plan.is_narrow());
+        let (mut all, mut tasks) = (None::<Bitmap>, Vec::new());
+        for (asked, (at, plan)) in (1..).zip(order) {
+            match self.bind(plan, left)? {
+                Task::Rows(mut rows) => {
+                    all.inspect(|all| rows.intersect(all));
+                    if asked < plans.len() && left.is_none() {
+                        left = rows.count_up_to(rows.len() / ROWS_PER_VALUE);
+                    }
+                    all = Some(rows);
+                }
+                task @ (Task::Constant(_)
+                | Task::And(_)
+                | Task::Or(_)
+                | Task::Null { .. }
+                | Task::Leaf { .. }
+                | Task::Condition { .. }) => tasks.push((at, task)),
+            }
+        }
+        tasks.sort_by_key(|(at, _)| *at);
+        Ok(Task::chain(all, tasks.into_iter().map(|(_, task)| task).collect(), Task::And))
+    }
+
+    fn or(&mut self, plans: &'a [Plan], left: Option<usize>) -> Result<Task<'a>, EvaluateError> {
+        let (mut all, mut tasks) = (None::<Bitmap>, Vec::new());
+        for plan in plans {
+            match (self.bind(plan, left)?, &mut all) {
+                (Task::Rows(rows), Some(all)) => all.unite(&rows),
+                (Task::Rows(rows), None) => all = Some(rows),
+                (task, _) => tasks.push(task),
+            }
+        }
+        Ok(Task::chain(all, tasks, Task::Or))
+    }
+
+    fn leaf(
+        &mut self,
+        leaf: &'a Leaf,
+        is_negated: bool,
+        asks: bool,
+    ) -> Result<Task<'a>, EvaluateError> {
+        let array = self.columns.array(leaf.column)?;
+        let nulls = array.nulls();
+        if leaf.test == Test::IsNull {
+            return Ok(Task::Null { nulls, is_negated });
+        }
+        let Some(rows) = asks.then(|| (self.indexes.of_leaf)(leaf)).flatten() else {
+            return Ok(Task::Leaf { task: LeafTask::bind(leaf, array)?, nulls, is_negated });
+        };
+        check_rows("an index's answer", rows.len(), self.columns.row_count)?;
+        if !is_negated {
+            return Ok(Task::Rows(rows));
+        }
+        let mut words = rows.inverted().into_words();
+        if let Some(nulls) = nulls {
+            let valid = nulls.inner().bit_chunks();
+            words.iter_mut().zip(valid.iter_padded()).for_each(|(word, valid)| *word &= valid);
+        }
+        Ok(Task::Rows(Bitmap::from_words(words, self.columns.row_count)))
+    }
+
+    fn condition(
+        &self,
+        condition: &'a Condition,
+        is_negated: bool,
+    ) -> Result<Task<'a>, EvaluateError> {
+        Ok(Task::Condition { task: ConditionTask::bind(condition, self.columns)?, is_negated })
+    }
+}
+
+impl Task<'_> {
+    /// A chain of the rows that indexes found, and of other tasks.
+    fn chain(rows: Option<Bitmap>, others: Vec<Self>, join: fn(Vec<Self>) -> Self) -> Self {
+        match rows {
+            Some(rows) if others.is_empty() => Self::Rows(rows),
+            Some(_) | None => join(rows.map(Self::Rows).into_iter().chain(others).collect()),
+        }
+    }
+
+    /// Whether indexes have left no row of a block.
+    fn rules_out(&self, block: Block) -> bool {
+        let Self::And(tasks) = self else { return false };
+        let Some(Self::Rows(rows)) = tasks.first() else { return false };
+        let words = &rows.words()[block.start / 64..][..block.len.div_ceil(64)];
+        words.iter().fold(0, |any, word| any | word) == 0
     }
 
     /// Sets `out` to the rows of `mask` that pass.
@@ -278,14 +396,10 @@ impl<'a> Task<'a> {
                 bits::keep_valid(&mut valid, *nulls, block);
                 bits::resolve(out, &valid, !is_negated);
             }
-            Self::Answer { rows, nulls, is_negated } => {
-                let mut known = *mask;
-                bits::keep_valid(&mut known, *nulls, block);
-                *out = known;
+            Self::Rows(rows) => {
+                *out = *mask;
                 let words = &rows.words()[block.start / 64..];
-                let mut found: Bits = [0; _];
-                found.iter_mut().zip(words).for_each(|(found, word)| *found = *word);
-                bits::resolve(out, &found, *is_negated);
+                out.iter_mut().zip(words).for_each(|(out, word)| *out &= word);
             }
             Self::Leaf { task, nulls, is_negated } => {
                 *out = *mask;

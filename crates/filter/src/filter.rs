@@ -1,19 +1,24 @@
 //! A filter that fits a schema, ready to be evaluated.
 
 use crate::check;
+use crate::cost::Help;
 use crate::error::FilterError;
-use crate::eval::{self, Begun, Columns, EvaluateError};
+use crate::eval::{self, Begun, Columns, EvaluateError, Indexes};
 use crate::expression::Expression;
+use crate::lookup::Lookup;
 use crate::operand::ColumnRef;
 use crate::plan::{Leaf, Plan};
 use crate::value::Parameters;
+use std::hash::{Hash as _, Hasher as _};
 use vicinal_types::{Bitmap, Cancel, Schema};
+use xxhash_rust::xxh3::Xxh3Default;
 
 /// A filter whose names, types and parameters fit a schema.
 #[derive(Clone, Debug)]
 pub struct Filter {
     plan: Plan,
     columns: Vec<ColumnRef>,
+    lookups: Vec<Lookup>,
 }
 
 impl Filter {
@@ -30,11 +35,15 @@ impl Filter {
         now: i64,
     ) -> Result<Self, FilterError> {
         let plan = check::check(expression, schema, parameters, now)?.ordered();
-        let mut columns = Vec::new();
+        let (mut columns, mut lookups) = (Vec::new(), Vec::new());
+        let plan = plan.with_lookups(&mut |condition, is_negated| {
+            lookups.push(Lookup::of(condition, is_negated)?);
+            Some(lookups.len() - 1)
+        });
         plan.columns(&mut |column| columns.push(column));
         columns.sort_unstable();
         columns.dedup();
-        Ok(Self { plan, columns })
+        Ok(Self { plan, columns, lookups })
     }
 
     /// The columns that are read, ascending, each once.
@@ -46,22 +55,47 @@ impl Filter {
     pub fn constant(&self) -> Option<bool> {
         match &self.plan {
             Plan::Constant(value) => Some(*value),
-            Plan::And(_) | Plan::Or(_) | Plan::Leaf { .. } | Plan::Condition { .. } => None,
+            Plan::And(_)
+            | Plan::Or(_)
+            | Plan::Leaf { .. }
+            | Plan::Condition { .. }
+            | Plan::Path { .. } => None,
         }
     }
 
-    /// The tests of single columns, in the order in which [`evaluate`](Self::evaluate)
-    /// asks an index about them.
+    /// The tests of single columns, the cheapest first.
     pub fn leaves(&self) -> Vec<&Leaf> {
         let mut leaves = Vec::new();
         self.plan.leaves(&mut |leaf| leaves.push(leaf));
         leaves
     }
 
+    /// The conditions on JSON that an index can answer.
+    pub fn lookups(&self) -> &[Lookup] {
+        &self.lookups
+    }
+
+    /// A number that is equal for filters on the same columns and paths, whatever their constants.
+    pub fn form(&self) -> u64 {
+        let mut hasher = Xxh3Default::new();
+        self.columns.hash(&mut hasher);
+        let mut paths: Vec<_> = self.lookups.iter().map(Lookup::path).collect();
+        paths.dedup();
+        paths.hash(&mut hasher);
+        hasher.finish()
+    }
+
     /// Estimates the nanoseconds needed to evaluate `rows` rows. `is_answered` says which tests an
-    /// index answers.
-    pub fn nanos(&self, rows: u64, is_answered: &dyn Fn(&Leaf) -> bool) -> u64 {
-        rows.saturating_mul(self.plan.picos(is_answered)) / 1_000
+    /// index answers. For a lookup that one answers, `values_read` gives the values that must be read
+    /// one by one.
+    pub fn nanos(
+        &self,
+        rows: u64,
+        is_answered: &dyn Fn(&Leaf) -> bool,
+        values_read: &dyn Fn(&Lookup) -> Option<usize>,
+    ) -> u64 {
+        let values_read = &|lookup: usize| values_read(&self.lookups[lookup]);
+        self.plan.picos(rows, &Help { is_answered, values_read }) / 1_000
     }
 
     /// The rows that pass.
@@ -79,11 +113,12 @@ impl Filter {
         within: Option<&Bitmap>,
         index: &mut dyn FnMut(&Leaf) -> Option<Bitmap>,
     ) -> Result<Bitmap, EvaluateError> {
-        self.evaluate_until((&Cancel::never(), &mut Begun::default()), columns, within, index)
+        let indexes = Indexes { of_leaf: index, of_lookup: &|_| None };
+        self.evaluate_until((&Cancel::never(), &mut Begun::default()), columns, within, indexes)
     }
 
-    /// A cancellable [`evaluate`](Self::evaluate). If it is stopped, `begun` holds the progress.
-    /// Pass it again to resume.
+    /// A cancellable [`evaluate`](Self::evaluate) that also asks indexes of JSON. If it is stopped,
+    /// `begun` holds the progress. Pass it again to resume.
     ///
     /// # Errors
     /// The errors of [`evaluate`](Self::evaluate), and [`EvaluateError::Stopped`] soon after
@@ -93,8 +128,8 @@ impl Filter {
         (cancel, begun): (&Cancel, &mut Begun),
         columns: &Columns,
         within: Option<&Bitmap>,
-        index: &mut dyn FnMut(&Leaf) -> Option<Bitmap>,
+        indexes: Indexes<'_>,
     ) -> Result<Bitmap, EvaluateError> {
-        eval::evaluate(&self.plan, columns, within, cancel, begun, index)
+        eval::evaluate((&self.plan, &self.lookups), columns, within, (cancel, begun), indexes)
     }
 }

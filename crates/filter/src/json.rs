@@ -10,11 +10,11 @@ use vicinal_types::limits;
 /// steps.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Path {
-    steps: Vec<Step>,
+    pub(crate) steps: Vec<Step>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
-enum Step {
+pub(crate) enum Step {
     Key(String),
     Index(usize),
 }

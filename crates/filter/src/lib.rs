@@ -104,6 +104,7 @@ mod expression;
 mod filter;
 mod grammar;
 mod json;
+mod lookup;
 mod number;
 mod operand;
 mod parse;
@@ -111,19 +112,22 @@ mod pattern;
 mod plan;
 mod print;
 mod row_filter;
+mod terms;
 mod time;
 mod token;
 mod tree;
 mod value;
 
 pub use error::FilterError;
-pub use eval::{Begun, Columns, EvaluateError};
+pub use eval::{Begun, Columns, EvaluateError, Indexes};
 pub use expression::Expression;
 pub use filter::Filter;
+pub use lookup::{Looked, Lookup, TermTest, Terms};
 pub use operand::ColumnRef;
 pub use pattern::{Like, Regex};
 pub use plan::{Leaf, Set, Test};
 pub use row_filter::RowFilter;
+pub use terms::{ITEMS, Pieces, UNLISTED, path_text};
 pub use time::{
     DateOrder, TimeUnit, TimestampError, parse_timestamp, parse_timestamp_in, print_timestamp,
 };

@@ -58,6 +58,13 @@ pub(crate) fn exact_float(int: i64) -> Option<f64> {
     compare(int, float).is_eq().then_some(float)
 }
 
+/// The greatest float that is not above the integer, and what the integer has more.
+pub(crate) fn float_and_rest(int: i64) -> (f64, u16) {
+    let near = nearest_float(int);
+    let below = if compare(int, near).is_lt() { near.next_down() } else { near };
+    (below, u16::try_from(int - to_int(below)).expect("floats below 2⁶³ are at most 1,024 apart"))
+}
+
 #[expect(clippy::cast_possible_truncation, reason = "saturates; callers ask within the range")]
 fn to_int(float: f64) -> i64 {
     float as i64
@@ -128,8 +135,7 @@ pub(crate) fn floats_to_int(comparison: Comparison, side: Side, constant: i64) -
     if let Some(float) = exact_float(constant) {
         return floats_to_float(comparison, side, float);
     }
-    let near = nearest_float(constant);
-    let below = if compare(constant, near).is_lt() { near.next_down() } else { near };
+    let (below, _) = float_and_rest(constant);
     match (comparison, side) {
         (Comparison::Equal, _) => (f64::INFINITY, f64::NEG_INFINITY),
         (_, Side::Right) => (f64::NEG_INFINITY, below),

@@ -98,7 +98,7 @@ impl Set {
     }
 }
 
-/// A condition that no index answers.
+/// A condition that is no test of a whole column.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Condition {
     Compare(Comparison, Operand, Operand),
@@ -137,6 +137,12 @@ pub(crate) enum Plan {
         condition: Condition,
         is_negated: bool,
     },
+    /// A condition that an index of JSON can answer, by the filter's lookup of this number.
+    Path {
+        lookup: usize,
+        condition: Condition,
+        is_negated: bool,
+    },
 }
 
 impl Plan {
@@ -154,7 +160,11 @@ impl Plan {
                 Self::Or(inner) if !is_and => {
                     inner.into_iter().for_each(|plan| meet(&mut kept, plan, false));
                 }
-                Self::And(_) | Self::Or(_) | Self::Leaf { .. } | Self::Condition { .. } => {
+                Self::And(_)
+                | Self::Or(_)
+                | Self::Leaf { .. }
+                | Self::Condition { .. }
+                | Self::Path { .. } => {
                     meet(&mut kept, plan, is_and);
                 }
             }
@@ -202,7 +212,7 @@ impl Plan {
     /// Calls `found` for each leaf.
     pub(crate) fn leaves<'a>(&'a self, found: &mut dyn FnMut(&'a Leaf)) {
         match self {
-            Self::Constant(_) | Self::Condition { .. } => {}
+            Self::Constant(_) | Self::Condition { .. } | Self::Path { .. } => {}
             Self::And(plans) | Self::Or(plans) => {
                 plans.iter().for_each(|plan| plan.leaves(found));
             }
@@ -271,13 +281,59 @@ impl Plan {
     pub(crate) fn ordered(self) -> Self {
         let sort = |plans: Vec<Self>| {
             let mut plans: Vec<Self> = plans.into_iter().map(Self::ordered).collect();
-            plans.sort_by_cached_key(|plan| plan.picos(&|_| false));
+            plans.sort_by_cached_key(Self::row_picos);
             plans
         };
         match self {
             Self::And(plans) => Self::And(sort(plans)),
             Self::Or(plans) => Self::Or(sort(plans)),
-            plan @ (Self::Constant(_) | Self::Leaf { .. } | Self::Condition { .. }) => plan,
+            plan @ (Self::Constant(_)
+            | Self::Leaf { .. }
+            | Self::Condition { .. }
+            | Self::Path { .. }) => plan,
+        }
+    }
+
+    /// Marks the conditions that `number` has a lookup for.
+    pub(crate) fn with_lookups(
+        self,
+        number: &mut dyn FnMut(&Condition, bool) -> Option<usize>,
+    ) -> Self {
+        let mut all =
+            |plans: Vec<Self>| plans.into_iter().map(|of| of.with_lookups(number)).collect();
+        match self {
+            Self::And(plans) => Self::And(all(plans)),
+            Self::Or(plans) => Self::Or(all(plans)),
+            Self::Condition { condition, is_negated } => match number(&condition, is_negated) {
+                Some(lookup) => Self::Path { lookup, condition, is_negated },
+                None => Self::Condition { condition, is_negated },
+            },
+            plan @ (Self::Constant(_) | Self::Leaf { .. } | Self::Path { .. }) => plan,
+        }
+    }
+
+    /// Whether it asks for single values, which few rows usually have.
+    pub(crate) fn is_narrow(&self) -> bool {
+        match self {
+            Self::Constant(value) => !value,
+            Self::And(plans) => plans.iter().any(Self::is_narrow),
+            Self::Or(plans) => plans.iter().all(Self::is_narrow),
+            Self::Leaf { leaf, is_negated } => {
+                let is_point = matches!(leaf.test, Test::IntRange { min, max } if min == max);
+                let is_set =
+                    matches!(leaf.test, Test::In(_) | Test::ContainsAny(_) | Test::ContainsAll(_));
+                !is_negated && (is_point || is_set)
+            }
+            Self::Condition { condition, is_negated }
+            | Self::Path { condition, is_negated, .. } => {
+                let is_range = matches!(
+                    condition,
+                    Condition::Compare(Comparison::Less | Comparison::LessOrEqual, ..)
+                        | Condition::IsNull(_)
+                        | Condition::Text(..)
+                );
+                !is_negated && !is_range
+            }
         }
     }
 
@@ -287,7 +343,7 @@ impl Plan {
             Self::Constant(_) => {}
             Self::And(plans) | Self::Or(plans) => plans.iter().for_each(|plan| plan.columns(found)),
             Self::Leaf { leaf, .. } => found(leaf.column),
-            Self::Condition { condition, .. } => {
+            Self::Condition { condition, .. } | Self::Path { condition, .. } => {
                 condition.operands(&mut |operand| operand.columns(found));
             }
         }

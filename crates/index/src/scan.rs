@@ -141,8 +141,13 @@ impl Scan<'_> {
         let (start, end) = (self.base_row, self.base_row + self.vectors.len());
         assert!(end as usize <= allowed.len(), "the mask has {} rows of {end}", allowed.len());
         let (mut rows, mut gathered, mut rows_since_check) = ([0; GATHERED_MAX], 0, 0);
-        for word_start in (start - start % WORD_ROWS..end).step_by(WORD_ROWS as usize) {
-            let mut word = allowed.words()[(word_start / WORD_ROWS) as usize];
+        let first_word = (start / WORD_ROWS) as usize;
+        let runs = Bitmap::runs(&allowed.words()[first_word..end.div_ceil(WORD_ROWS) as usize]);
+        for (at, mut word) in
+            runs.flat_map(|(at, run)| (first_word + at..).zip(run.iter().copied()))
+        {
+            #[expect(clippy::cast_possible_truncation, reason = "the word begins before `end`")]
+            let word_start = at as u32 * WORD_ROWS;
             if word_start < start {
                 word &= u64::MAX << (start - word_start);
             }

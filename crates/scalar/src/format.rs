@@ -74,7 +74,7 @@ pub(crate) fn encode(parts: &Parts) -> Vec<u8> {
     bytes
 }
 
-fn put<T: Copy>(bytes: &mut Vec<u8>, values: &[T], write: impl Fn(T, &mut Vec<u8>)) {
+pub(crate) fn put<T: Copy>(bytes: &mut Vec<u8>, values: &[T], write: impl Fn(T, &mut Vec<u8>)) {
     values.iter().for_each(|value| write(*value, bytes));
     bytes.resize(bytes.len().next_multiple_of(ALIGNMENT), 0);
 }
@@ -121,14 +121,18 @@ pub(crate) fn decode(bytes: &Bytes) -> Result<Parts, OpenError> {
     Ok(parts)
 }
 
-struct Rest<'a> {
-    bytes: &'a Bytes,
-    at: usize,
+/// The parts that are still to be read.
+pub(crate) struct Rest<'a> {
+    pub(crate) bytes: &'a Bytes,
+    pub(crate) at: usize,
 }
 
 impl Rest<'_> {
     /// The next part; copied only if it is not aligned.
-    fn take<T: ArrowNativeType>(&mut self, len: usize) -> Result<ScalarBuffer<T>, OpenError> {
+    pub(crate) fn take<T: ArrowNativeType>(
+        &mut self,
+        len: usize,
+    ) -> Result<ScalarBuffer<T>, OpenError> {
         let size = len.checked_mul(size_of::<T>()).ok_or(OpenError::Wrong("header"))?;
         let end = self.at.checked_add(size).ok_or(OpenError::Wrong("header"))?;
         let padded = end.checked_next_multiple_of(ALIGNMENT).ok_or(OpenError::Wrong("header"))?;

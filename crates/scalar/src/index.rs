@@ -140,6 +140,22 @@ impl ScalarIndex {
         Some(Bitmap::from_words(words, self.parts.rows))
     }
 
+    /// Whether it finds the rows of a test without looking at many values.
+    pub fn answers_quickly(&self, leaf: &Leaf) -> bool {
+        let Some(order) = self.order().filter(|_| self.scalar == leaf.scalar) else { return false };
+        match &leaf.test {
+            Test::In(set) | Test::ContainsAny(set) | Test::ContainsAll(set) => {
+                order.looks_up(set, self.parts.rows)
+            }
+            Test::IsNull
+            | Test::IntRange { .. }
+            | Test::FloatRange { .. }
+            | Test::TextRange { .. }
+            | Test::Prefix(_) => true,
+            Test::Like(_) | Test::Matches(_) => false,
+        }
+    }
+
     /// How many rows a test is true for, where that is known without finding them.
     pub fn count(&self, leaf: &Leaf) -> Option<usize> {
         if self.scalar != leaf.scalar {
@@ -191,7 +207,7 @@ impl ScalarIndex {
     }
 
     fn no_rows(&self) -> Vec<u64> {
-        vec![0; words::word_count(self.parts.rows)]
+        Bitmap::new(self.parts.rows).into_words()
     }
 
     /// Where in the order of values a test is true.

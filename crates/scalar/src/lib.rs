@@ -10,12 +10,13 @@
 //! | sorted | the rows in the order of their values | 4 a row, and 2 a row; none if the column is in order | `=`, `in`, ranges, prefixes, `like 'a%…'` |
 //! | inverted | the rows of each item | to 2 an item, 14 an item that is there once | `contains`, `contains_any`, `contains_all` |
 //! | trigram | the rows of each three bytes | to 2 a byte | `like`, prefixes and `=` of three bytes or more |
+//! | [paths](PathIndex) | the rows of each value at each path of JSON | 4 a value; a distinct value or key 12 and its text | conditions on one path |
 //!
 //! Bitmap and sorted indexes use 2 extra bytes per row so that ranges of any width take the same
 //! time. These hold a bitmap of the rows before each sixteenth of the order.
 //!
 //! # Invariants
-//! * Values are not stored again: an index reads those of its column, at places it has.
+//! * Values are not stored again, except by an index of paths. The others read those of their column.
 //! * Answers are exact and have no null rows. What an index cannot say, or not faster
 //!   than a look at all values does, it does not answer.
 //! * Bytes are checked when they are opened. After that no answer panics; a wrong order
@@ -51,6 +52,7 @@ mod format;
 mod index;
 mod kind;
 mod order;
+mod paths;
 mod postings;
 mod trigrams;
 mod values;
@@ -60,3 +62,4 @@ pub use choose::{AUTO_ROWS_MIN, BITMAP_VALUES_MAX, Profile, choose};
 pub use error::{BuildError, OpenError};
 pub use index::{ScalarIndex, Spread};
 pub use kind::Kind;
+pub use paths::{PathIndex, PathSummary};

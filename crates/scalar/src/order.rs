@@ -97,10 +97,14 @@ impl<'a> Order<'a> {
         start..self.partition(start, begins)
     }
 
+    /// Whether looking up the members of a set is faster than scanning all `rows` rows.
+    pub(crate) fn looks_up(&self, set: &Set, rows: usize) -> bool {
+        set.len().min(self.len()) <= MEMBERS_MIN.max(rows / ROWS_PER_MEMBER)
+    }
+
     /// Where the members of a set are, each a range; see [`ranges`](Self::ranges).
     pub(crate) fn members(&self, set: &Set, rows: usize) -> Option<Vec<Range<usize>>> {
-        let searches = set.len().min(self.len());
-        if searches > MEMBERS_MIN.max(rows / ROWS_PER_MEMBER) {
+        if !self.looks_up(set, rows) {
             return None;
         }
         let members: Vec<Key<'_>> = match set {
@@ -118,7 +122,8 @@ impl<'a> Order<'a> {
         let mut from = 0;
         for member in members {
             let start = self.first_not_below(from, member);
-            from = self.first_above(start, member);
+            let is_there = start < self.len() && self.key(start) == member;
+            from = if is_there { self.first_above(start, member) } else { start };
             if start < from {
                 ranges.push(start..from);
             }

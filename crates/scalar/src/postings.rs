@@ -100,8 +100,15 @@ impl Postings {
         for container in self.containers(keys) {
             let words = &mut words[container.chunk * CONTAINER_WORDS..];
             if container.is_listed() {
-                for low in self.list(container) {
-                    op(&mut words[usize::from(low / 64)], 1 << (low % 64));
+                let set = |words: &mut [u64]| {
+                    for low in self.list(container) {
+                        op(&mut words[usize::from(low / 64)], 1 << (low % 64));
+                    }
+                };
+                // With a whole chunk the compiler checks no bounds.
+                match words.first_chunk_mut::<CONTAINER_WORDS>() {
+                    Some(whole) => set(whole),
+                    None => set(words),
                 }
             } else {
                 words

@@ -18,6 +18,12 @@ pub(crate) fn flip(words: &mut [u64], row: u32) {
     words[row as usize / 64] ^= 1 << (row % 64);
 }
 
+/// Sets a row's bit.
+#[inline]
+pub(crate) fn set(words: &mut [u64], row: u32) {
+    words[row as usize / 64] |= 1 << (row % 64);
+}
+
 /// Flips the bits of consecutive rows.
 pub(crate) fn flip_range(words: &mut [u64], rows: Range<usize>) {
     if rows.is_empty() {

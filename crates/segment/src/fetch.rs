@@ -12,6 +12,8 @@ use crate::scratches::Candidate;
 use crate::vectors;
 use crate::view::View;
 use arrow_array::ArrayRef;
+use arrow_array::cast::AsArray as _;
+use arrow_array::types::Int64Type;
 use std::cmp::Ordering;
 use std::sync::OnceLock;
 use vicinal_types::{
@@ -117,7 +119,7 @@ pub fn fetch<'a>(
     sources: impl Iterator<Item = Source<'a>> + Clone,
 ) -> RowBatch {
     let ids = match schema.id_type() {
-        IdType::Int64 => Ids::Int(sources.clone().map(int_id).collect()),
+        IdType::Int64 => Ids::Int(int_ids(sources.clone())),
         IdType::String => Ids::Str(sources.clone().map(str_id).collect()),
     };
     let mut batch =
@@ -144,11 +146,16 @@ pub fn fetch<'a>(
     batch
 }
 
-fn int_id((rows, row): Source<'_>) -> i64 {
-    match id_ref(&rows.ids, row as usize) {
-        IdRef::Int(id) => id,
-        IdRef::Str(_) => unreachable!("segments are opened with ids of the schema's type"),
-    }
+/// The column is looked up once for rows of one block. The reads then overlap.
+fn int_ids<'a>(sources: impl Iterator<Item = Source<'a>>) -> Vec<i64> {
+    let mut last: Option<(&Rows, &[i64])> = None;
+    let id = |(rows, row): Source<'a>| {
+        last.take_if(|(known, _)| !std::ptr::eq(*known, rows));
+        let (_, ids) =
+            last.get_or_insert_with(|| (rows, rows.ids.as_primitive::<Int64Type>().values()));
+        ids[row as usize]
+    };
+    sources.map(id).collect()
 }
 
 fn str_id((rows, row): Source<'_>) -> String {

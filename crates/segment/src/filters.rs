@@ -1,6 +1,8 @@
 //! Filters over the rows of segments, compiled once per request and evaluated once per segment.
 
 mod cache;
+mod ids;
+mod indexed;
 
 pub use cache::{FilterCache, FilterKey};
 
@@ -8,14 +10,18 @@ use crate::columns;
 use crate::fetch::{Source, by_block, fetch_scalars};
 use crate::memory::{MemoryView, PlacedChunk};
 use crate::rows::Rows;
-use crate::sealed::{FilterHistory, PartialIndex, SealedView};
+use crate::sealed::{AlikeSearches, FilterHistory, PartialIndex, SealedView};
 use crate::view::{SegmentView, View};
 use arrow_array::cast::AsArray as _;
 use arrow_array::{Array as _, ArrayRef, BooleanArray};
 use cache::{Kept, Part};
+use indexed::IndexedRows;
+use std::cell::Cell;
 use std::fmt;
 use std::sync::Arc;
-use vicinal_filter::{Begun, ColumnRef, Columns, EvaluateError, Filter, Leaf, RowFilter, Test};
+use vicinal_filter::{
+    Begun, ColumnRef, Columns, EvaluateError, Filter, Indexes, Leaf, Lookup, RowFilter,
+};
 use vicinal_types::{
     Bitmap, Cancel, Column, ColumnId, ColumnType, Density, Error, Result, ScalarType, Schema,
 };
@@ -27,6 +33,10 @@ const USUAL_TEXT_BYTES: usize = 1_024;
 /// microseconds.
 const CACHED_CHUNK_ROWS: u32 = 2_048;
 
+/// A result that takes longer is cached at once. Others are cached when their filter comes again,
+/// since most filters never do, and keeping one costs more than an index's answer.
+const SLOW_NANOS: u64 = 250_000;
+
 /// A filter checked against a schema. The schema also supplies the values for rows that lack a
 /// column.
 pub struct CompiledFilter {
@@ -37,6 +47,8 @@ pub struct CompiledFilter {
     also: Option<Box<Self>>,
     /// The cache and key for the results, if they are cached.
     cached: Option<(Arc<FilterCache>, FilterKey)>,
+    /// Whether the same filter came a short while ago.
+    is_repeated: bool,
 }
 
 /// The rows of a segment that may be found: not deleted, and passing the filter.
@@ -52,6 +64,8 @@ pub struct Passing {
     pub found: Option<Arc<FilterHistory>>,
     /// An index of only these rows, to be searched instead of the segment's.
     pub partial: Option<Arc<PartialIndex>>,
+    /// The searches of the segment's index that are like this one, if they are learned from.
+    pub alike: Option<Arc<AlikeSearches>>,
 }
 
 /// The rows that pass, and the statistics of searches among them.
@@ -65,7 +79,7 @@ impl Passing {
             SegmentView::Sealed(sealed) => (&sealed.live, sealed.file.rows.len()),
         };
         let density = Density::strewn(segment.live_count(), rows.into());
-        Self { rows: live.clone(), count: density.count, density, found: None, partial: None }
+        Self { rows: live.clone(), count: density.count, density, ..Self::default() }
     }
 
     /// The rows of a set.
@@ -74,7 +88,7 @@ impl Passing {
             Some(found) => found.density_of(&rows),
             None => rows.density(),
         };
-        Self { rows: Some(rows), count: density.count, density, found, partial: None }
+        Self { rows: Some(rows), count: density.count, density, found, ..Self::default() }
     }
 }
 
@@ -94,12 +108,12 @@ impl CompiledFilter {
         let filter = Filter::new(&filter.expression, schema, &filter.parameters, now)?;
         let is_read = |column: &&Column| filter.columns().contains(&ColumnRef::Column(column.id));
         let columns = schema.columns().iter().filter(is_read).cloned().collect();
-        Ok(Self { filter, columns, also: None, cached: None })
+        Ok(Self { filter, columns, also: None, cached: None, is_repeated: false })
     }
 
     /// Makes the filter cache its results for later requests with the same filter.
     pub fn cached(self, cache: Arc<FilterCache>, asked: FilterKey) -> Self {
-        Self { cached: Some((cache, asked)), ..self }
+        Self { is_repeated: cache.is_repeated(&asked), cached: Some((cache, asked)), ..self }
     }
 
     /// A filter for the rows that pass both filters. The result of each is cached separately.
@@ -129,28 +143,72 @@ impl CompiledFilter {
         self.columns.iter().chain(also).map(|column| column.id)
     }
 
+    /// A number for the columns and paths that it reads, unless the same filter came just before.
+    pub(crate) fn form_if_new(&self) -> Option<u64> {
+        (self.cached.is_some() && !self.is_repeated).then(|| self.filter.form())
+    }
+
+    /// The JSON paths whose rows in a segment come from indexes, like `meta $.year`.
+    pub fn indexed_paths(&self, segment: &SegmentView) -> Vec<String> {
+        let is_indexed = |lookup: &&Lookup| match segment {
+            SegmentView::Sealed(sealed) => IndexedRows::Sealed(sealed).looks_up(lookup),
+            SegmentView::Memory(memory) => {
+                memory.chunks.iter().any(|placed| self.indexed(placed).looks_up(lookup))
+            }
+        };
+        let text = |lookup: &Lookup| {
+            let column =
+                self.columns.iter().find(|of| ColumnRef::Column(of.id) == lookup.column)?;
+            Some(format!("{} {}", column.name, lookup.path_text()))
+        };
+        let mut paths: Vec<_> =
+            self.filter.lookups().iter().filter(is_indexed).filter_map(text).collect();
+        paths.sort_unstable();
+        paths.dedup();
+        paths
+    }
+
     /// Estimated time to evaluate the filter on all segments.
     pub fn estimated_nanos(&self, view: &View) -> u64 {
         let nanos = |segment: &SegmentView| match segment {
             SegmentView::Memory(memory) => {
-                let parts =
-                    memory.chunks.iter().filter(|placed| !self.is_kept(part_of(memory, placed)));
-                let (rows, of_texts) = parts.fold((0, 0), |(count, nanos), placed| {
-                    let rows = &placed.chunk.rows;
-                    (count + u64::from(rows.len()), nanos + self.long_text_nanos(rows))
-                });
-                self.filter.nanos(rows, &|_| false) + of_texts
+                let of_chunk = |placed: &PlacedChunk| match self.nanos(self.indexed(placed)) {
+                    nanos if self.keeps(nanos) && self.is_kept(part_of(memory, placed)) => 0,
+                    nanos => nanos,
+                };
+                memory.chunks.iter().map(of_chunk).sum()
             }
             SegmentView::Sealed(sealed) if self.is_kept(whole(sealed)) => 0,
-            SegmentView::Sealed(sealed) => {
-                let rows = &sealed.file.rows;
-                let of_rows =
-                    self.filter.nanos(rows.len().into(), &|leaf| is_answered(sealed, leaf));
-                of_rows + self.long_text_nanos(rows)
-            }
+            SegmentView::Sealed(sealed) => self.nanos(IndexedRows::Sealed(sealed)),
         };
         let nanos: u64 = view.segments.iter().map(nanos).sum();
         nanos.saturating_add(self.also.as_ref().map_or(0, |also| also.estimated_nanos(view)))
+    }
+
+    /// Estimated time to evaluate the filter on some rows, with the indexes that they have now.
+    fn nanos(&self, of: IndexedRows<'_>) -> u64 {
+        let reads_values = Cell::new(self.filter.lookups().is_empty());
+        let values_read = |lookup: &Lookup| {
+            let read = of.values_read(lookup);
+            reads_values.set(reads_values.get() || read != Some(0));
+            read
+        };
+        let is_answered = |leaf: &Leaf| {
+            let is_answered = of.is_answered(leaf);
+            reads_values.set(reads_values.get() || !is_answered);
+            is_answered
+        };
+        let nanos = self.filter.nanos(of.rows().len().into(), &is_answered, &values_read);
+        nanos + if reads_values.get() { self.long_text_nanos(of.rows()) } else { 0 }
+    }
+
+    /// Whether a result that takes so long is cached.
+    fn keeps(&self, nanos: u64) -> bool {
+        self.is_repeated || nanos > SLOW_NANOS
+    }
+
+    fn indexed<'a>(&'a self, placed: &'a PlacedChunk) -> IndexedRows<'a> {
+        IndexedRows::Chunk(&placed.chunk, self.cached.as_ref().map(|_| &self.columns[..]))
     }
 
     /// The time for text that the costs of a row do not cover, at a nanosecond a byte.
@@ -242,18 +300,18 @@ impl CompiledFilter {
     }
 
     fn own_of_sealed(&self, sealed: &SealedView, cancel: &Cancel) -> Result<Known, EvaluateError> {
-        let live = sealed.live.as_deref();
-        let evaluate = |within, begun: &mut Begun| {
-            self.evaluate(&sealed.file.rows, within, cancel, begun, |leaf| match leaf.column {
-                ColumnRef::Id => None,
-                ColumnRef::Column(id) => sealed.scalar_index(id)?.answer(leaf),
-            })
+        let (live, of) = (sealed.live.as_deref(), IndexedRows::Sealed(sealed));
+        let once = || Ok((Arc::new(self.evaluate(of, live, cancel, &mut Begun::default())?), None));
+        let Some((cache, asked)) = &self.cached else { return once() };
+        let kept = match cache.get(asked, whole(sealed)) {
+            Some(kept) => kept,
+            None if self.is_repeated || self.keeps(self.nanos(of)) => {
+                cache.keep(asked, whole(sealed), cancel, |begun| {
+                    self.evaluate(of, None, cancel, begun)
+                })?
+            }
+            None => return once(),
         };
-        let Some((cache, asked)) = &self.cached else {
-            return Ok((Arc::new(evaluate(live, &mut Begun::default())?), None));
-        };
-        let part = whole(sealed);
-        let kept = cache.get(asked, part, cancel, |begun| evaluate(None, begun))?;
         let Kept { rows: mut passing, found } = kept;
         if let Some(live) = live {
             Arc::make_mut(&mut passing).intersect(live);
@@ -270,12 +328,13 @@ impl CompiledFilter {
         let mut all = Bitmap::new(memory.row_count as usize);
         for placed in &memory.chunks {
             cancel.check()?;
-            let evaluate = |begun: &mut Begun| {
-                self.evaluate(&placed.chunk.rows, None, cancel, begun, |_| None)
-            };
+            let (of, part) = (self.indexed(placed), part_of(memory, placed));
+            let evaluate = |begun: &mut Begun| self.evaluate(of, None, cancel, begun);
+            let is_kept = || self.is_repeated || self.keeps(self.nanos(of));
             match &self.cached {
-                Some((cache, asked)) if placed.chunk.len() >= CACHED_CHUNK_ROWS => {
-                    let kept = cache.get(asked, part_of(memory, placed), cancel, evaluate)?;
+                Some((cache, asked)) if placed.chunk.len() >= CACHED_CHUNK_ROWS && is_kept() => {
+                    let keep = || cache.keep(asked, part, cancel, evaluate);
+                    let kept = cache.get(asked, part).map_or_else(keep, Ok)?;
                     all.insert_from(placed.first_row, &kept.rows);
                 }
                 Some(_) | None => {
@@ -322,14 +381,13 @@ impl CompiledFilter {
     /// The rows that pass. Indexes are used where possible.
     fn evaluate(
         &self,
-        rows: &Rows,
+        of: IndexedRows<'_>,
         within: Option<&Bitmap>,
         cancel: &Cancel,
         begun: &mut Begun,
-        mut index: impl FnMut(&Leaf) -> Option<Bitmap>,
     ) -> Result<Bitmap, EvaluateError> {
-        let row_count = rows.ids.len();
-        let mut columns = Columns::new(row_count);
+        let rows = of.rows();
+        let mut columns = Columns::new(rows.ids.len());
         for &column in self.filter.columns() {
             let array = match column {
                 ColumnRef::Id => Some(&rows.ids),
@@ -345,7 +403,11 @@ impl CompiledFilter {
                 None => columns.insert_repeated(column, self.default(column)?)?,
             }
         }
-        self.filter.evaluate_until((cancel, begun), &columns, within, &mut index)
+        let indexes = Indexes {
+            of_leaf: &mut |leaf| of.answer(leaf),
+            of_lookup: &|lookup| of.look_up(lookup, cancel),
+        };
+        self.filter.evaluate_until((cancel, begun), &columns, within, indexes)
     }
 
     /// The value of a column for rows that lack it.
@@ -375,15 +437,6 @@ impl CompiledFilter {
 /// A vector column as a filter reads it: null for each block without vectors.
 fn presence<'a>(column: ColumnId, blocks: impl Iterator<Item = &'a Rows>) -> ArrayRef {
     Arc::new(blocks.map(|rows| rows.has_vectors(column).then_some(true)).collect::<BooleanArray>())
-}
-
-/// Whether an index finds the rows of a test without looking at many values.
-fn is_answered(sealed: &SealedView, leaf: &Leaf) -> bool {
-    let ColumnRef::Column(column) = leaf.column else { return false };
-    let looks_at_many = matches!(leaf.test, Test::Like(_) | Test::Matches(_));
-    let is_of_items = matches!(leaf.test, Test::ContainsAny(_) | Test::ContainsAll(_));
-    let index = sealed.scalar_index(column).filter(|_| !looks_at_many);
-    index.is_some_and(|index| is_of_items || index.count(leaf).is_some())
 }
 
 /// Converts an evaluation failure to the caller's error.

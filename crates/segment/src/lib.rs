@@ -12,6 +12,7 @@
 
 mod attachments;
 mod budget;
+mod column_index;
 pub mod columns;
 mod far;
 mod fetch;
@@ -46,9 +47,9 @@ pub use recalls::{AskedCurve, Recalls};
 pub use rows::{Codes, ColumnSizes, Rows, Run, Stretch, VectorPart, Versions};
 pub use scratches::{Buffers, Candidate, Portion, Scratches, Worker};
 pub use sealed::{
-    BuiltIndex, Claim, ColumnChoice, Downloaded, Dropped, FilterHistory, IndexRef, PartialIndex,
-    ScalarIndexes, SealedView, SegmentFile, SegmentPart, StoredIndex, Worth, Written, dropped,
-    write_segment,
+    AlikeSearches, AskedQuery, BuiltIndex, Claim, ColumnChoice, Downloaded, Dropped, FilterHistory,
+    IndexRef, PartialIndex, ScalarIndexes, SealedView, SegmentFile, SegmentPart, StoredIndex,
+    Worth, Written, dropped, write_segment,
 };
 pub use search::{FarSearch, Question, SegmentPlan, Shortfall, Target};
 pub use tombstones::{Tombstone, read_tombstones, write_tombstones};

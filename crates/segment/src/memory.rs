@@ -10,6 +10,7 @@ mod graph;
 mod retained;
 
 pub use chunk::Chunk;
+pub(crate) use chunk::ChunkIndexes;
 pub use graph::GrowingGraph;
 pub use retained::Retained;
 
@@ -116,10 +117,11 @@ impl MemoryView {
         self.chunks.iter().map(|placed| placed.chunk.bytes()).sum()
     }
 
-    /// Bytes of the rows, graphs and deletion bitmap.
+    /// Bytes of the rows, their indexes and the deletion bitmap.
     pub fn bytes(&self) -> usize {
         let graphs: usize = self.graphs.iter().map(|graph| graph.bytes()).sum();
-        self.row_bytes() + graphs + self.live.as_ref().map_or(0, |live| live.len() / 8)
+        let scalars: usize = self.chunks.iter().map(|placed| placed.chunk.indexes.bytes()).sum();
+        self.row_bytes() + graphs + scalars + self.live.as_ref().map_or(0, |live| live.len() / 8)
     }
 
     /// The stretches that hold a column's vectors for a range of rows. Rows written after the

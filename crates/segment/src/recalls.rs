@@ -16,8 +16,14 @@ use vicinal_types::{Among, RecallCurve};
 pub type AskedCurve = Guard<Option<Arc<RecallCurve>>>;
 
 /// Recall by effort.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Recalls {
+    /// Neighbours that are asked for.
+    k: u32,
+    /// The efforts tried in turn, until all neighbours are found.
+    efforts: Vec<u32>,
+    /// At this many queries, their weight is halved.
+    queries_max: f32,
     /// Rank: a leaf.
     tally: Mutex<Tally>,
     curve: ArcSwapOption<RecallCurve>,
@@ -30,10 +36,11 @@ struct Tally {
     /// How many of the queries were rows.
     rows: f32,
     /// For each effort, the sum of the shares (0 to 1) of neighbours that the queries missed.
-    missed: [f32; EFFORTS.len()],
+    missed: Vec<f32>,
 }
 
-/// The efforts tried in turn, until all neighbours are found.
+/// The efforts for ten neighbours. More neighbours multiply them, and fewer add the smaller ones.
+const SMALL_EFFORTS: [u32; 5] = [1, 2, 3, 5, 7];
 const EFFORTS: [u32; 12] = [10, 14, 20, 28, 40, 56, 80, 112, 160, 224, 320, 512];
 
 /// Rows sampled as queries each time the row count doubles.
@@ -46,12 +53,27 @@ const QUERIES_MIN: f32 = 128.0;
 /// grows.
 const QUERIES_MAX: f32 = 512.0;
 
+impl Default for Recalls {
+    fn default() -> Self {
+        Self::new(Self::K, QUERIES_MAX)
+    }
+}
+
 impl Recalls {
-    /// Neighbours that are asked for.
+    /// Neighbours that are asked for, unless another number is given.
     pub const K: u32 = 10;
 
     /// No queries are run below this row count, because results on few rows are soon out of date.
     pub const ROWS_MIN: u32 = 1_024;
+
+    /// Measures the recall of `k` neighbours, by up to `queries_max` recent queries.
+    pub(crate) fn new(k: u32, queries_max: f32) -> Self {
+        let scaled = EFFORTS.map(|effort| (effort * k.max(Self::K)).div_ceil(Self::K));
+        let efforts: Vec<_> =
+            SMALL_EFFORTS.into_iter().filter(|effort| *effort >= k).chain(scaled).collect();
+        let tally = Mutex::new(Tally { missed: vec![0.0; efforts.len()], ..Tally::default() });
+        Self { k, efforts, queries_max, tally, curve: ArcSwapOption::empty() }
+    }
 
     /// Whether this row is sampled as a query.
     pub(crate) fn wants(row: u32) -> bool {
@@ -81,9 +103,9 @@ impl Recalls {
         mut search: impl FnMut(usize) -> Result<Vec<Neighbor>, E>,
     ) -> Result<(), E> {
         let Some(last) = truth.last() else { return Ok(()) };
-        let mut missed = [0.0; EFFORTS.len()];
-        for (missed, effort) in missed.iter_mut().zip(EFFORTS) {
-            let found = search(effort as usize)?;
+        let mut missed = vec![0.0; self.efforts.len()];
+        for (missed, effort) in missed.iter_mut().zip(&self.efforts) {
+            let found = search(*effort as usize)?;
             // Any of several equally near rows counts as right.
             let right = found.iter().filter(|found| found.key <= last.key).count();
             *missed = 1.0 - right.min(truth.len()) as f32 / truth.len() as f32;
@@ -92,17 +114,17 @@ impl Recalls {
             }
         }
         let mut tally = self.tally.lock();
-        tally.add(&missed);
+        tally.add(&missed, self.queries_max);
         if tally.queries >= QUERIES_MIN {
-            self.curve.store(Some(Arc::new(tally.curve())));
+            self.curve.store(Some(Arc::new(tally.curve(self.k, &self.efforts))));
         }
         Ok(())
     }
 }
 
 impl Tally {
-    fn add(&mut self, missed: &[f32; EFFORTS.len()]) {
-        if self.queries >= QUERIES_MAX {
+    fn add(&mut self, missed: &[f32], queries_max: f32) {
+        if self.queries >= queries_max {
             self.queries /= 2.0;
             self.rows /= 2.0;
             self.missed.iter_mut().for_each(|missed| *missed /= 2.0);
@@ -111,12 +133,12 @@ impl Tally {
         self.missed.iter_mut().zip(missed).for_each(|(sum, missed)| *sum += missed);
     }
 
-    fn curve(&self) -> RecallCurve {
-        let points = EFFORTS.iter().zip(self.missed);
+    fn curve(&self, k: u32, efforts: &[u32]) -> RecallCurve {
+        let points = efforts.iter().zip(&self.missed);
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "some hundred")]
         let (queries, live) = (self.queries as u32, (self.queries - self.rows) as u32);
         RecallCurve {
-            k: Recalls::K,
+            k,
             among: Among::All,
             queries,
             live,

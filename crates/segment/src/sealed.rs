@@ -9,8 +9,10 @@ mod scalar_indexes;
 mod stored_index;
 
 pub use format::{Dropped, Written, dropped, write_segment};
-pub(crate) use index::LearnedCurves;
-pub use index::{BuiltIndex, Claim, FilterHistory, IndexRef, PartialIndex, Worth};
+pub use index::{
+    AlikeSearches, AskedQuery, BuiltIndex, Claim, FilterHistory, IndexRef, PartialIndex, Worth,
+};
+pub(crate) use index::{LearnedCurves, Likeness};
 pub use part::{Downloaded, SegmentPart};
 pub use scalar_indexes::ScalarIndexes;
 pub use stored_index::StoredIndex;
@@ -32,9 +34,14 @@ use vicinal_planner::{Hardness, IndexChoice};
 use vicinal_scalar::ScalarIndex;
 use vicinal_storage::{Disk, SectionFile};
 use vicinal_types::{
-    Bitmap, ColumnId, Error, IndexParams, IndexSpec, Result, Schema, SegmentId, ShardId,
-    VectorProfile,
+    Bitmap, ColumnId, Error, IndexParams, IndexSpec, Result, ScalarType, Schema, SegmentId,
+    ShardId, VectorProfile,
 };
+
+/// The usual memory for building an index of paths: a multiple of the documents' bytes, up to so much
+/// for each. Longer documents mostly have long strings, of which the index keeps only a hash.
+const PATHS_BUILD_FACTOR: u64 = 2;
+const PATHS_BUILD_ROW_BYTES: u64 = 1_024;
 
 /// The rows of a sealed segment.
 #[derive(Debug)]
@@ -48,6 +55,8 @@ pub struct SegmentFile {
     ids: IdIndex,
     /// The smallest and largest integer id: most lookups of new ids end here.
     id_range: Option<RangeInclusive<i64>>,
+    /// Whether the ids are integers in ascending order.
+    ids_ascend: bool,
     /// The size of the file.
     pub file_bytes: u64,
     /// Bytes of each column, in the file or in the pack.
@@ -117,10 +126,22 @@ impl SegmentFile {
         let (rows, ids) = format::read_segment(&file, schema, pack)?;
         let numbers = rows.ids.as_primitive_opt::<Int64Type>().map(|ids| ids.values());
         let id_range = numbers.and_then(|ids| Some(*ids.iter().min()?..=*ids.iter().max()?));
+        let ids_ascend = numbers.is_some_and(|ids| ids.is_sorted());
         let (file_bytes, mut column_bytes) = (file.bytes_len(), format::column_bytes(&file));
         column_bytes.extend(rows.far.iter().flat_map(|far| &far.column_bytes));
         let (sizes, home) = (ColumnSizes::of(&rows), OnceLock::new());
-        Ok(Self { shard, id, rows, ids, id_range, file_bytes, column_bytes, sizes, home })
+        Ok(Self {
+            shard,
+            id,
+            rows,
+            ids,
+            id_range,
+            ids_ascend,
+            file_bytes,
+            column_bytes,
+            sizes,
+            home,
+        })
     }
 
     /// The NUMA node that holds and searches this segment. The first call picks the node that holds
@@ -146,12 +167,16 @@ impl SegmentFile {
         self.column_bytes.iter().filter(|(id, _)| is_movable(*id)).map(|(_, bytes)| bytes).sum()
     }
 
-    /// Bytes of the largest scalar column that may have an index.
+    /// Bytes of the largest scalar column that may have an index. JSON counts with what the build of
+    /// its index takes.
     pub fn largest_scalar_bytes(&self, schema: &Schema) -> u64 {
-        let is_scalar =
-            |id: ColumnId| schema.scalars().any(|(column, ..)| column.id == id && !column.is_far);
-        let scalars = self.column_bytes.iter().filter(|(id, _)| is_scalar(*id));
-        scalars.map(|(_, bytes)| *bytes).max().unwrap_or(0)
+        let of_column = |(id, bytes): &(ColumnId, u64)| {
+            let (_, scalar, _) = schema.scalars().find(|(of, ..)| of.id == *id && !of.is_far)?;
+            let most = u64::from(self.rows.len()) * PATHS_BUILD_ROW_BYTES;
+            let of_paths = most.min(bytes * PATHS_BUILD_FACTOR);
+            Some(if scalar == ScalarType::Json { of_paths } else { *bytes })
+        };
+        self.column_bytes.iter().filter_map(of_column).max().unwrap_or(0)
     }
 
     /// The row of an id, even if deleted. An id has at most one row here, but several ids may share
@@ -169,6 +194,12 @@ impl SegmentFile {
         rows.iter().copied().find(|row| id_is(&self.rows.ids, *row as usize, id))
     }
 
+    /// The ids, if they are integers in ascending order.
+    pub(crate) fn ascending_ids(&self) -> Option<&[i64]> {
+        let ids = self.rows.ids.as_primitive_opt::<Int64Type>().filter(|_| self.ids_ascend)?;
+        Some(ids.values())
+    }
+
     /// Hashes and rows from the first hash that is not below `hash`, ascending.
     pub fn by_hash_from(&self, hash: u64) -> impl Iterator<Item = (u64, u32)> + '_ {
         let first = self.first_at_or_after(hash);
@@ -176,13 +207,22 @@ impl SegmentFile {
         hashes.zip(self.ids.rows[first..].iter().copied())
     }
 
-    /// Hashes are spread evenly, so the position is first guessed from the value. A few doubling
-    /// steps bracket it, then a binary search finds it.
+    /// Hashes are spread evenly, so the position is first guessed from the value, and corrected by
+    /// the hash found there. A few doubling steps bracket it, then a binary search finds it.
     fn first_at_or_after(&self, hash: u64) -> usize {
         let hashes = &self.ids.hashes[..];
         let len = hashes.len();
-        let guess = (u128::from(hash) * len as u128) >> 64;
-        let guess = usize::try_from(guess).expect("below the length");
+        let places = |apart: u64| {
+            usize::try_from((u128::from(apart) * len as u128) >> 64).expect("below the length")
+        };
+        let mut guess = places(hash);
+        for _ in 0..2 {
+            guess = match hashes.get(guess) {
+                Some(there) if *there < hash => (guess + places(hash - there)).min(len - 1),
+                Some(there) => guess.saturating_sub(places(there - hash)),
+                None => guess,
+            };
+        }
         let (mut low, mut high, mut step) = (guess, guess, 8);
         while low > 0 && hashes[low] >= hash {
             low = low.saturating_sub(step);

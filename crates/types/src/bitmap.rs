@@ -1,5 +1,13 @@
 //! A set of row offsets as bits: allowed rows, deleted rows.
 
+use std::ops::Range;
+
+/// Words that are passed over at once if they have no row.
+const RUN_WORDS: usize = 8;
+
+/// The words that tell how a large set is packed.
+const SAMPLE_WORDS: usize = 1_024;
+
 /// How densely the rows of a set are packed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Density {
@@ -34,7 +42,27 @@ pub struct Bitmap {
 impl Bitmap {
     /// The empty set over `len` rows.
     pub fn new(len: usize) -> Self {
-        Self { words: vec![0; len.div_ceil(64)], len }
+        // Asked for zeroed memory, jemalloc gives pages back and faults them in again. That takes
+        // fifty times as long as writing the zeros, so the compiler must not join these two lines.
+        let mut words = std::hint::black_box(Vec::with_capacity(len.div_ceil(64)));
+        words.resize(len.div_ceil(64), 0);
+        Self { words, len }
+    }
+
+    /// The set of consecutive rows, over `len` rows.
+    ///
+    /// # Panics
+    /// If the rows end beyond `len`.
+    pub fn of_range(rows: Range<usize>, len: usize) -> Self {
+        assert!(rows.end <= len, "rows up to {} of {len}", rows.end);
+        let mut set = Self::new(len);
+        if !rows.is_empty() {
+            let (first, last) = (rows.start / 64, (rows.end - 1) / 64);
+            set.words[first..=last].fill(u64::MAX);
+            set.words[first] &= u64::MAX << (rows.start % 64);
+            set.words[last] &= u64::MAX >> (63 - (rows.end - 1) % 64);
+        }
+        set
     }
 
     /// The full set over `len` rows.
@@ -89,7 +117,25 @@ impl Bitmap {
         self.words.iter().map(|word| word.count_ones() as usize).sum()
     }
 
-    /// How densely its rows are packed.
+    /// How many rows are in the set, unless they are more than `most`.
+    pub fn count_up_to(&self, most: usize) -> Option<usize> {
+        Self::runs(&self.words).try_fold(0, |count, (_, run)| {
+            let more: usize = run.iter().map(|word| word.count_ones() as usize).sum();
+            Some(count + more).filter(|count| *count <= most)
+        })
+    }
+
+    /// Short runs of words that together hold all rows, each with the position of its first word.
+    /// Empty stretches are passed over at the speed of memory.
+    #[inline]
+    pub fn runs(words: &[u64]) -> impl Iterator<Item = (usize, &[u64])> {
+        let (whole, rest) = words.as_chunks::<RUN_WORDS>();
+        let has_rows = |run: &[u64; RUN_WORDS]| run.iter().fold(0, |any, word| any | word) != 0;
+        let filled = whole.iter().enumerate().filter(move |(_, run)| has_rows(run));
+        filled.map(|(at, run)| (at * RUN_WORDS, &run[..])).chain([(whole.len() * RUN_WORDS, rest)])
+    }
+
+    /// How densely its rows are packed. The count is exact. In a large set the rest is from a sample.
     pub fn density(&self) -> Density {
         let add = |mut all: Density, word: &u64| {
             let count = word.count_ones();
@@ -99,7 +145,16 @@ impl Bitmap {
             all.alone += u64::from(count) * (1 - is_dense);
             all
         };
-        self.words.iter().fold(Density::default(), add)
+        let step = self.words.len().div_ceil(SAMPLE_WORDS).max(1);
+        let sample = self.words.iter().step_by(step).fold(Density::default(), add);
+        if step == 1 {
+            return sample;
+        }
+        let is_sparse = sample.count < (SAMPLE_WORDS / RUN_WORDS) as u64;
+        let count = is_sparse.then(|| self.count_up_to(usize::MAX)).flatten();
+        let count = count.unwrap_or_else(|| self.count()) as u64;
+        let dense = (count * (sample.count - sample.alone)).checked_div(sample.count).unwrap_or(0);
+        Density { count, blocks: (sample.blocks * step as u64).min(dense), alone: count - dense }
     }
 
     /// Whether `row` is in the set.
@@ -161,6 +216,31 @@ impl Bitmap {
         self.words.iter_mut().zip(&other.words).for_each(|(word, other)| *word &= other);
     }
 
+    /// Adds the rows of a set of the same length.
+    ///
+    /// # Panics
+    /// If the lengths differ.
+    pub fn unite(&mut self, other: &Self) {
+        assert_eq!(other.len, self.len, "sets of different lengths");
+        self.words.iter_mut().zip(&other.words).for_each(|(word, other)| *word |= other);
+    }
+
+    /// Takes out the rows that `other` has.
+    pub fn subtract(&mut self, other: &Self) {
+        self.words.iter_mut().zip(&other.words).for_each(|(word, other)| *word &= !other);
+    }
+
+    /// The rows that are not in the set.
+    pub fn inverted(mut self) -> Self {
+        self.words.iter_mut().for_each(|word| *word = !*word);
+        Self::from_words(self.words, self.len)
+    }
+
+    /// The [`words`](Self::words), to be changed.
+    pub fn into_words(self) -> Vec<u64> {
+        self.words
+    }
+
     /// The bits, 64 rows a word, lowest row first; bits past the end are zero.
     pub fn words(&self) -> &[u64] {
         &self.words
@@ -193,6 +273,24 @@ mod tests {
     }
 
     #[test]
+    fn sets_combine_as_their_rows_do() {
+        let rows = |set: &Bitmap| set.iter().collect::<Vec<_>>();
+        for (start, end) in [(0, 0), (0, 1), (63, 65), (64, 128), (700, 1_100), (1_099, 1_100)] {
+            let range = Bitmap::of_range(start as usize..end as usize, 1_100);
+            assert_eq!(rows(&range), Vec::from_iter(start..end));
+            let count = (end - start) as usize;
+            assert_eq!(range.count_up_to(count), Some(count));
+            assert_eq!(range.density().count, count as u64);
+            let mut rest = range.clone().inverted();
+            assert_eq!(rest.count_up_to(1_099 - count), None);
+            rest.unite(&range);
+            assert_eq!(rest, Bitmap::full(1_100));
+            rest.subtract(&range);
+            assert_eq!(rows(&rest), Vec::from_iter((0..start).chain(end..1_100)));
+        }
+    }
+
+    #[test]
     fn rows_stand_together_or_alone() {
         let mut set = Bitmap::new(1_000);
         (64..150).for_each(|row| assert!(set.insert(row)));
@@ -201,6 +299,18 @@ mod tests {
         assert_eq!(density, Density { count: 98, blocks: 2, alone: 12 });
         assert_eq!(Density::strewn(98, 1_000), Density { count: 98, blocks: 0, alone: 98 });
         assert_eq!(Density::strewn(400, 1_000), Density { count: 400, blocks: 16, alone: 0 });
+    }
+
+    #[test]
+    fn a_sample_tells_how_a_large_set_is_packed() {
+        let together = Bitmap::of_range(100_000..600_000, 1_000_000).density();
+        assert_eq!((together.count, together.alone), (500_000, 0));
+        assert!(together.blocks.abs_diff(500_000 / 64) < 20, "{together:?}");
+        for step in [10, 5_000] {
+            let mut apart = Bitmap::new(1_000_000);
+            (0..1_000_000).step_by(step).for_each(|row| _ = apart.insert(row));
+            assert_eq!(apart.density(), Density::strewn(1_000_000 / step as u64, 1_000_000));
+        }
     }
 
     #[test]

@@ -63,6 +63,7 @@ impl<'a> RecallCurves<'a> {
             calibration: self.curves.first().map(vicinal_planner::Calibration::of),
             curves: &self.curves,
             filtered: None,
+            alike: None,
         };
         let segment = vicinal_planner::Segment {
             rows,

@@ -48,7 +48,13 @@ impl Outcome {
         }
     }
 
-    pub(crate) fn answered(&mut self, query: usize, latency: Duration, found: Found<Hits>) {
+    /// Counts an answer. `judged` is the query whose recall it shows, if any.
+    pub(crate) fn answered(
+        &mut self,
+        judged: Option<usize>,
+        latency: Duration,
+        found: Found<Hits>,
+    ) {
         self.latencies.record(latency);
         self.answered += 1;
         self.from_cache += u64::from(found.report.from_cache);
@@ -56,7 +62,9 @@ impl Outcome {
             *self.answered_by.entry(*node).or_default() += 1;
         }
         let Found { hits, nearer, .. } = found;
-        self.answers.entry(query).or_insert(Answer { hits, nearer });
+        if let Some(query) = judged {
+            self.answers.entry(query).or_insert(Answer { hits, nearer });
+        }
     }
 
     pub(crate) fn failed(&mut self, code: Code) {
@@ -123,7 +131,9 @@ impl Tally {
             let Ids::Int(ids) = hits.rows.ids() else {
                 return Some(0.0);
             };
-            Some(hits::by_ids(ids, &hits.scores, &truth.row(query)[..k], nearer))
+            let truth = &truth.row(query)[..k];
+            let truth = &truth[..truth.iter().take_while(|id| **id >= 0).count()];
+            (!truth.is_empty()).then(|| hits::by_ids(ids, &hits.scores, truth, nearer))
         })
     }
 

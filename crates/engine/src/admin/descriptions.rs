@@ -11,10 +11,13 @@ use crate::upkeep::holding_of_shard;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_planner::{QueryMix, shortfall};
-use vicinal_scalar::{ScalarIndex, Spread};
+use vicinal_scalar::{PathSummary, ScalarIndex, Spread};
 use vicinal_segment::{SealedView, SegmentView, View, columns};
 use vicinal_shard::{Shard, Space, params_of};
 use vicinal_types::{Column, ColumnIndex, Result, ScalarType, VectorType};
+
+/// The paths of a JSON column that a description names.
+const PATHS_NAMED: usize = 12;
 
 impl CollectionHandle {
     /// Returns the collection's declaration and the state of its segments and indexes.
@@ -219,6 +222,21 @@ fn describe_index(
     }
 }
 
+/// Names the commonest paths of an index.
+fn paths_text(PathSummary { path_count, common, unlisted }: &PathSummary) -> String {
+    let mut text = format!("auto: every path, {path_count} in all");
+    if !common.is_empty() {
+        text += &format!(": {}", common.join(", "));
+    }
+    if common.len() < *path_count {
+        text += ", …";
+    }
+    if *unlisted > 0 {
+        text += &format!("; documents that every filter must read: {unlisted}");
+    }
+    text
+}
+
 /// The index of a scalar column, if it has one or is about to.
 fn describe_scalar_index(
     shard: &Shard,
@@ -230,11 +248,13 @@ fn describe_scalar_index(
     let is_building = shard.indexes().builds_scalar_indexes(sealed.file.id)
         && !indexes.is_as_declared(column, scalar, &sealed.file.rows);
     let index = sealed.scalar_index(column.id);
-    if index.is_none() && !is_building {
+    let paths = indexes.paths(column.id).map(|paths| paths_text(&paths.summary(PATHS_NAMED)));
+    if index.is_none() && paths.is_none() && !is_building {
         return None;
     }
+    let without_values = if paths.is_some() { "paths" } else { "none" };
     let reason = match column.index {
-        ColumnIndex::Auto => "auto: by its type and values",
+        ColumnIndex::Auto => paths.as_deref().unwrap_or("auto: by its type and values"),
         ColumnIndex::None
         | ColumnIndex::Bitmap
         | ColumnIndex::Sorted
@@ -243,7 +263,7 @@ fn describe_scalar_index(
     };
     Some(SegmentIndexDescription {
         column: column.name.clone(),
-        index: index.map_or("none".to_owned(), |index| index.kind().to_string()),
+        index: index.map_or(without_values.to_owned(), |index| index.kind().to_string()),
         building: is_building.then(|| (column.index.to_string(), 0.0)),
         bytes: indexes.bytes(column.id),
         reason: reason.to_owned(),

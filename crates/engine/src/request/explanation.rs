@@ -72,6 +72,8 @@ pub struct ExplainedSegment {
     pub passing: u64,
     /// Whether the rows that pass were remembered from an earlier search.
     pub filter_remembered: bool,
+    /// The JSON paths of the filter whose rows come from indexes, like `meta $.year`.
+    pub indexed_paths: Vec<String>,
     /// Its index, as `describe` names it.
     pub index: String,
     /// All ways to search the segment.

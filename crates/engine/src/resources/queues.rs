@@ -18,7 +18,7 @@ const INLINE_HAND_OFFS: f64 = 10.0;
 const INLINE_NANOS: RangeInclusive<f64> = 500_000.0..=1_000_000.0;
 
 /// A filter that takes less than this is evaluated on the calling thread.
-pub(crate) const EVALUATE_NANOS_MAX: u64 = 100_000;
+pub(crate) const EVALUATE_NANOS_MAX: u64 = 250_000;
 
 /// The pool that runs a long read.
 #[derive(Clone, Copy, Debug)]

@@ -129,6 +129,10 @@ impl Request {
                 rows: segment.live_count(),
                 passing: passing.count,
                 filter_remembered,
+                indexed_paths: self
+                    .filter
+                    .as_ref()
+                    .map_or_else(Vec::new, |of| of.indexed_paths(segment)),
                 index,
                 ways: ways.all().to_vec(),
                 chosen: ways.best_at(),

@@ -2,7 +2,7 @@
 
 use super::Request;
 use vicinal_planner::SearchPlan;
-use vicinal_segment::{Recalls, SegmentPlan, SegmentView, Worth};
+use vicinal_segment::{Passing, Recalls, SegmentPlan, SegmentView, Worth};
 use vicinal_types::Effort;
 
 impl Request {
@@ -43,6 +43,16 @@ impl Request {
             let asked = (self.column, self.k, Some(filter));
             for shard in self.live.shards.open() {
                 shard.learning().record(asked, worth, &self.queries, self.vector.row_bytes());
+            }
+        }
+    }
+
+    /// Offers the queries to the indexes that learn from searches like this one.
+    pub(super) fn offer_to_alike(&self, parts: &[SegmentPlan]) {
+        for Passing { alike, rows, count, .. } in parts.iter().map(|part| &part.passing) {
+            if let Some(alike) = alike.as_ref().filter(|_| self.teaches_recall()) {
+                let queries = self.queries.chunks_exact(self.vector.row_bytes());
+                queries.for_each(|query| alike.offer(query, rows.as_ref(), *count));
             }
         }
     }

@@ -122,7 +122,8 @@ impl Plan {
 
     /// Lets the portions compete for a query. Within a radius they do not, since all rows count.
     pub(super) fn begin_query(&self, portions: &[Portion], buffers: &mut Buffers) {
-        if portions.len() > 1 && self.keys == KeyRange::ALL {
+        let mut with_rows = portions.iter().filter(|of| self.parts[of.segment].passing.count > 0);
+        if with_rows.nth(1).is_some() && self.keys == KeyRange::ALL {
             buffers.compete();
         }
     }

@@ -2,6 +2,7 @@
 
 mod choices;
 mod growing;
+mod json_paths;
 mod learning;
 mod partial_index;
 mod promises;

@@ -45,6 +45,11 @@ pub(super) fn is_dense(bits: &Bits, block: Block) -> bool {
     bits.iter().map(|word| word.count_ones() as usize).sum::<usize>() > block.len / 8
 }
 
+/// Whether so few bits are set that even the cheapest test should look only at their rows.
+pub(super) fn is_sparse(bits: &Bits) -> bool {
+    bits.iter().filter(|word| **word != 0).count() <= bits.len() / 4
+}
+
 /// Copies the bits of a block from a buffer of bits.
 pub(super) fn load(buffer: &[u8], offset: usize, block: Block, out: &mut Bits) {
     *out = [0; _];

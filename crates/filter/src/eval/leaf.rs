@@ -82,6 +82,12 @@ impl<'a> LeafTask<'a> {
         let start = block.start;
         match self {
             Self::Never => *out = [0; _],
+            Self::IntRange(values, min, max) if bits::is_sparse(mask) => {
+                each(mask, out, |row| (*min..=*max).contains(&values.get(start + row)));
+            }
+            Self::FloatRange(values, min, max) if bits::is_sparse(mask) => {
+                each(mask, out, |row| (*min..=*max).contains(&values.get(start + row)));
+            }
             Self::IntRange(values, min, max) => int_range(*values, *min, *max, block, out),
             Self::FloatRange(values, min, max) => float_range(*values, *min, *max, block, out),
             Self::Bools(values, set) => {
@@ -165,7 +171,9 @@ fn float_range(values: Floats<'_>, min: f64, max: f64, block: Block, out: &mut B
 }
 
 fn int_set(values: Ints<'_>, set: &IntSet, block: Block, mask: &Bits, out: &mut Bits) {
-    if let (Ints::I64(values), IntSet::Few(_) | IntSet::Dense { .. }) = (values, set) {
+    if let (Ints::I64(values), IntSet::Few(_) | IntSet::Dense { .. }) = (values, set)
+        && !bits::is_sparse(mask)
+    {
         return pack(block.of(values), out, |value| set.contains(value));
     }
     each(mask, out, |row| set.contains(values.get(block.start + row)));

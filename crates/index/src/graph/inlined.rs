@@ -56,7 +56,7 @@ use origin::Origin;
 use records::Layout;
 use vicinal_distance::{Comparer, kernels};
 use vicinal_types::{Cancel, ElementType, GraphParams, Stopped, VectorType};
-use walk::{Contiguous, Reach, Walk};
+use walk::{Contiguous, Reach, Sift, Walk};
 
 pub(crate) use build::Hints;
 pub(crate) use candidates::NEAR_ROWS;
@@ -67,6 +67,9 @@ pub(crate) use walk::GraphScratch;
 
 /// Expanding one vertex costs as much as scanning this many rows.
 const ROWS_PER_VERTEX: u64 = 8;
+
+/// A smaller table would leave most of its large page empty.
+const HOT_ORDER_BYTES_MIN: usize = 1 << 20;
 
 /// A graph as it is stored and searched.
 #[derive(Clone, Debug)]
@@ -152,13 +155,20 @@ impl Graph {
 
     /// Bytes that a copy in large pages takes.
     pub(crate) fn hot_bytes(&self) -> usize {
-        self.records.len() + self.codes.words().bytes().len()
+        let order = self.hot_order().map_or(0, |order| order.bytes().len());
+        self.records.len() + self.codes.words().bytes().len() + order
     }
 
-    /// The same graph with its records and codes in memory of their own.
+    /// The rows of the vertices, if they are worth a copy. A walk under a new filter reads thousands.
+    fn hot_order(&self) -> Option<&Words> {
+        Some(&self.order).filter(|order| order.bytes().len() >= HOT_ORDER_BYTES_MIN)
+    }
+
+    /// The same graph with what walks read in memory of its own.
     pub(crate) fn hot_copy(&self) -> Option<Self> {
         let (records, codes) = (Hot::copy(&self.records)?, self.codes.hot_copy()?);
-        Some(Self { records, codes, on_disk: OnDisk::default(), ..self.clone() })
+        let order = self.hot_order().map_or_else(|| Some(self.order.clone()), Words::hot_copy)?;
+        Some(Self { records, codes, order, on_disk: OnDisk::default(), ..self.clone() })
     }
 
     /// The number of record lines that a walk prefetches, and whether it was measured.
@@ -238,9 +248,15 @@ impl Graph {
         let vertices = Passing { graph: self, allowed, known, count: passing };
         let passes = |vertex| vertices.has(vertex);
         let passes = allowed.is_some().then_some(&passes as &dyn Fn(u32) -> bool);
+        let sift: Sift<'_> = &|block, lanes| vertices.sift(block, lanes);
         let expanded_max = allowed.map_or(u64::MAX, |_| passing as u64 / ROWS_PER_VERTEX);
-        let reach =
-            Reach { without, passes, expanded_max, ..Reach::new(search.effort, search.k, cancel) };
+        let reach = Reach {
+            without,
+            passes,
+            sift: Some(sift),
+            expanded_max,
+            ..Reach::new(search.effort, search.k, cancel)
+        };
         let reach = reach.among(passing, self.rows as usize);
         let rivals = search.competes.then_some(&mut **rivals);
         let ended = self.walk(vectors, query, reach, rivals, scratch, work);

@@ -45,6 +45,7 @@ impl SegmentFacts<'_> {
             calibration: None,
             curves: &[],
             filtered: None,
+            alike: None,
         };
         let plain = Cost::of_index(effort, &indexed, self.rows, row);
         let passing = Density::strewn(self.rows.div_ceil(FILTERED_ONE_IN), self.rows);

@@ -20,7 +20,7 @@ pub fn partial_index_after(
     (index, passing): (&Indexed<'_>, u64),
     (vector, row): (VectorType, RowCost),
 ) -> Option<u64> {
-    let alone = Indexed { rows: passing, filtered: None, ..*index };
+    let alone = Indexed { rows: passing, filtered: None, alike: None, ..*index };
     let all = Density::strewn(passing, passing);
     let segment = Segment { rows: passing, passing: all, index: Some(alone), row, is_coded: false };
     let alone = plan_search(effort, k, &segment).best().cost.latency_nanos;
@@ -54,6 +54,7 @@ mod tests {
             }),
             curves: &[],
             filtered: None,
+            alike: None,
         };
         let asked = (Effort::MinRecall(0.95), 10);
         let after = |passing| {

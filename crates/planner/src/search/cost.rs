@@ -262,6 +262,7 @@ mod tests {
             calibration: None,
             curves: &[],
             filtered: None,
+            alike: None,
         }
     }
 

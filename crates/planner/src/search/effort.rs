@@ -23,6 +23,8 @@ pub struct Indexed<'a> {
     pub curves: &'a [RecallCurve],
     /// The curve from users' queries under this exact filter, if there were enough of them.
     pub filtered: Option<Calibration<'a>>,
+    /// The curve from users' searches that are like this one, if there were enough of them.
+    pub alike: Option<Calibration<'a>>,
 }
 
 /// An effort, its expected recall, and the reason for choosing it.
@@ -87,9 +89,13 @@ pub(crate) fn index_effort(
             (named, near.recall_at(named), "the request names the effort")
         }
         Effort::MinRecall(target) => {
-            let Some(effort) = near.effort_for(target) else {
-                return Err("no measured effort promises the recall asked for");
+            let effort = near.effort_for(target);
+            let alike = indexed.alike.map(|alike| Near::one(alike, unit, k));
+            let (near, scope, effort) = match alike.filter(|of| knows_better(of, effort, target)) {
+                Some(alike) => (alike, Scope::Alike, alike.effort_for(target)),
+                None => (near, scope, effort),
             };
+            let effort = effort.ok_or("no measured effort promises the recall asked for")?;
             let effort = match filtered {
                 Some(filtered) if indexed.has_codes => {
                     whole_way(effort, &filtered, indexed.rows, passing)
@@ -100,6 +106,11 @@ pub(crate) fn index_effort(
             (effort, recall, scope.reason(recall.grounds))
         }
     };
+    within_limits(choice, unit)
+}
+
+/// Refuses an effort with which an index is of no use.
+fn within_limits(choice: EffortChoice, unit: EffortUnit) -> Result<EffortChoice, &'static str> {
     match unit {
         _ if choice.0 > EFFORT_MAX => Err("the effort needed is above the limit"),
         // Recall was never measured for this many lists, and they hold half of the rows.
@@ -110,6 +121,15 @@ pub(crate) fn index_effort(
     }
 }
 
+/// Whether searches that are alike should decide instead of the curves that gave `effort`. They do if
+/// they promise the target for less, or if they surely miss it with that effort. Few of them promise
+/// little, which alone is no reason for more.
+fn knows_better(alike: &Near<'_>, effort: Option<usize>, target: f32) -> bool {
+    let Some(effort) = effort else { return true };
+    let Recall { expected, at_least, .. } = alike.recall_at(effort);
+    at_least >= target || expected + (expected - at_least) < target
+}
+
 /// The rows among which a recall was measured.
 #[derive(Clone, Copy)]
 enum Scope {
@@ -118,6 +138,8 @@ enum Scope {
     Share,
     /// Those that pass this very filter.
     Filter,
+    /// Those of searches like this one.
+    Alike,
 }
 
 impl Scope {
@@ -125,6 +147,9 @@ impl Scope {
     fn reason(self, grounds: Grounds) -> &'static str {
         match (self, grounds) {
             (Self::Filter, _) => "the smallest effort that promises the recall under this filter",
+            (Self::Alike, _) => {
+                "the smallest effort that promises the recall to searches like this one"
+            }
             (_, Grounds::Assumed) => "nothing was measured yet: an effort that is usually enough",
             (Self::Share, _) => "the smallest effort that promises the recall among so many",
             (Self::All, _) => "the smallest effort measured to promise the recall",

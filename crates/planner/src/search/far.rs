@@ -100,8 +100,15 @@ impl FarSegment<'_> {
                 IvfParams { lists: u32::MAX / 1_000, codes: IvfCodes::Rabitq { bits: 1 }, seed: 0 };
             let (rows, calibration) = (self.rows, curves.first().map(Calibration::of));
             let params = IndexParams::Ivf(params);
-            let indexed =
-                Indexed { rows, params, has_codes: false, calibration, curves, filtered: None };
+            let indexed = Indexed {
+                rows,
+                params,
+                has_codes: false,
+                calibration,
+                curves,
+                filtered: None,
+                alike: None,
+            };
             // A few deleted rows are no filter.
             let among = if self.passing * 5 >= rows * 4 { rows } else { self.passing };
             // A filter may lie in other clumps than the measured ones, so it never lowers the effort.

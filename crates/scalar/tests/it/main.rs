@@ -4,3 +4,4 @@ mod agreement;
 mod choice;
 mod columns;
 mod hostile;
+mod paths;

@@ -5,17 +5,23 @@
 
 use crate::sealed::FilterHistory;
 use moka::sync::Cache;
+use std::hash::{Hash, Hasher};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
 use std::time::Duration;
 use vicinal_filter::{Begun, EvaluateError, RowFilter};
 use vicinal_tier::{LevelCounters, LevelFigures};
 use vicinal_types::{Bitmap, Cancel, Clock as _, SegmentId, ShardId, SystemClock};
+use xxhash_rust::xxh3::xxh3_64;
 
 /// An entry that is unused for this long is dropped, with its indexes.
 const IDLE_MAX: Duration = Duration::from_secs(600);
 
 /// How long the partial result of an interrupted evaluation is kept.
 const BEGUN_MAX: Duration = Duration::from_secs(60);
+
+/// A filter is a repeated one if it comes again before so many others have come.
+const RECENT: usize = 256;
 
 /// The rows that pass, keyed by filter and part of a segment.
 pub struct FilterCache {
@@ -24,6 +30,9 @@ pub struct FilterCache {
     /// little time each has.
     begun: Cache<Key, Arc<Begun>>,
     counters: LevelCounters,
+    /// A ring with a part of the hash of each recent filter, and the count of all that it has had.
+    recent: [AtomicU32; RECENT],
+    recent_count: AtomicUsize,
 }
 
 /// The cache entry for a set of immutable rows.
@@ -50,12 +59,20 @@ struct Key {
 }
 
 /// Identifies a filter among those of one collection.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FilterKey {
     /// In another schema version, the same names may mean other columns.
     schema_version: u32,
     /// The filter, plus the request's time if the filter depends on it.
     filter: Arc<str>,
+    /// Of that text, which may be long.
+    hash: u64,
+}
+
+impl Hash for FilterKey {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        hasher.write_u64(self.hash);
+    }
 }
 
 impl FilterKey {
@@ -65,7 +82,7 @@ impl FilterKey {
         if filter.expression.uses_now() {
             text.push_str(&format!("\nnow() = {now_micros}"));
         }
-        Self { schema_version, filter: text.into() }
+        Self { schema_version, hash: xxh3_64(text.as_bytes()), filter: text.into() }
     }
 }
 
@@ -94,7 +111,20 @@ impl FilterCache {
             kept: kept.time_to_idle(IDLE_MAX).build(),
             begun: begun.time_to_live(BEGUN_MAX).build(),
             counters: LevelCounters::default(),
+            recent: [const { AtomicU32::new(0) }; RECENT],
+            recent_count: AtomicUsize::new(0),
         }
+    }
+
+    /// Notes a request's filter, and says whether it is a repeated one. A wrong answer costs only time.
+    pub(super) fn is_repeated(&self, asked: &FilterKey) -> bool {
+        let hash = u32::try_from(asked.hash >> 32).unwrap_or_default();
+        if self.recent.iter().any(|recent| recent.load(Ordering::Relaxed) == hash) {
+            return true;
+        }
+        let at = self.recent_count.fetch_add(1, Ordering::Relaxed);
+        self.recent[at % RECENT].store(hash, Ordering::Relaxed);
+        false
     }
 
     /// Drops entries that are no longer used.
@@ -114,11 +144,19 @@ impl FilterCache {
         Some(kept.found.density_of(&kept.rows).count)
     }
 
-    /// The rows that pass, from the cache or by evaluating the filter. If another caller is
-    /// evaluating it, this call waits. If that caller is interrupted, this one continues where it
-    /// stopped.
-    #[inline]
-    pub(super) fn get(
+    /// The rows that pass, if they are cached. It counts as a hit or a miss.
+    pub(super) fn get(&self, asked: &FilterKey, part: Part) -> Option<Kept> {
+        // Nothing depends on this time, so a simulation needs no clock of its own here.
+        let began = SystemClock.now();
+        let known = self.kept.get(&Key { asked: asked.clone(), part });
+        let bytes = known.as_ref().map(|kept| kept.rows.len().div_ceil(8) as u64);
+        self.counters.count(bytes, SystemClock.now().saturating_duration_since(began));
+        known
+    }
+
+    /// Evaluates a filter and caches its rows. If another caller is evaluating it, this call waits.
+    /// If that caller is interrupted, this one continues where it stopped.
+    pub(super) fn keep(
         &self,
         asked: &FilterKey,
         part: Part,
@@ -126,14 +164,6 @@ impl FilterCache {
         evaluate: impl Fn(&mut Begun) -> Result<Bitmap, EvaluateError>,
     ) -> Result<Kept, EvaluateError> {
         let key = Key { asked: asked.clone(), part };
-        // Nothing depends on this time, so a simulation needs no clock of its own here.
-        let began = SystemClock.now();
-        let known = self.kept.get(&key);
-        let bytes = known.as_ref().map(|kept| kept.rows.len().div_ceil(8) as u64);
-        self.counters.count(bytes, SystemClock.now().saturating_duration_since(began));
-        if let Some(kept) = known {
-            return Ok(kept);
-        }
         let keep = || {
             let mut begun =
                 self.begun.remove(&key).map_or_else(Begun::default, Arc::unwrap_or_clone);
@@ -166,18 +196,32 @@ impl FilterCache {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::sync::atomic::{AtomicBool, Ordering};
+    use std::sync::atomic::AtomicBool;
     use std::thread;
     use vicinal_types::{Stopped, limits};
 
     #[test]
+    fn a_filter_is_repeated_until_many_others_have_come() {
+        let cache = FilterCache::new(0);
+        let is_repeated = |number: u64| {
+            cache.is_repeated(&FilterKey {
+                schema_version: 1,
+                filter: "".into(),
+                hash: number << 32,
+            })
+        };
+        assert!(!(1..=256).any(is_repeated) && (1..=256).all(is_repeated));
+        assert_eq!([257, 2, 1].map(is_repeated), [false, true, false]);
+    }
+
+    #[test]
     fn who_waits_for_another_that_stops_goes_on_by_himself() {
         let cache = FilterCache::new(limits::FILTER_BYTES_MAX as u64);
-        let asked = FilterKey { schema_version: 1, filter: "a = 1".into() };
+        let asked = FilterKey { schema_version: 1, filter: "a = 1".into(), hash: 1 };
         let (part, is_there) =
             (Part::Sealed(ShardId::default(), SegmentId(1)), AtomicBool::new(false));
         let get = |cancel: &Cancel, evaluate: &dyn Fn() -> Result<Bitmap, EvaluateError>| {
-            cache.get(&asked, part, cancel, |_| evaluate()).map(|kept| kept.rows.count())
+            cache.keep(&asked, part, cancel, |_| evaluate()).map(|kept| kept.rows.count())
         };
         thread::scope(|scope| {
             let first = Cancel::never();

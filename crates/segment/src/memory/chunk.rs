@@ -1,5 +1,9 @@
 //! A block of rows in memory that never changes once it is published.
 
+mod indexes;
+
+pub(crate) use indexes::ChunkIndexes;
+
 use crate::columns::id_ref;
 use crate::rows::Rows;
 
@@ -10,13 +14,14 @@ pub struct Chunk {
     pub rows: Rows,
     /// The hash of each row's id.
     pub hashes: Vec<u64>,
+    pub(crate) indexes: ChunkIndexes,
 }
 
 impl Chunk {
     /// The rows with their ids hashed.
     pub fn new(rows: Rows) -> Self {
         let hashes = (0..rows.ids.len()).map(|row| id_ref(&rows.ids, row).hash()).collect();
-        Self { rows, hashes }
+        Self { rows, hashes, indexes: ChunkIndexes::default() }
     }
 
     /// Two chunks of the same columns as one.
@@ -24,6 +29,7 @@ impl Chunk {
         Self {
             rows: Rows::concat(&[&a.rows, &b.rows]),
             hashes: [a.hashes.as_slice(), &b.hashes].concat(),
+            indexes: ChunkIndexes::default(),
         }
     }
 
@@ -38,7 +44,7 @@ impl Chunk {
         self.len() == 0
     }
 
-    /// Bytes that it takes in memory.
+    /// Bytes that it takes in memory, without the indexes of its scalar columns.
     pub fn bytes(&self) -> usize {
         self.rows.bytes() + self.hashes.len() * 8 + self.rows.versions.runs.len() * 24
     }

@@ -1,9 +1,12 @@
 //! The index of a vector column in a sealed segment, and what searches have learned about it.
 
+mod alike;
 mod filter_history;
 mod lessons;
 mod partial;
 
+pub(crate) use alike::Likeness;
+pub use alike::{AlikeSearches, AskedQuery};
 pub use filter_history::{Claim, FilterHistory, Worth};
 pub(crate) use lessons::LearnedCurves;
 pub use partial::PartialIndex;
@@ -11,6 +14,7 @@ pub use partial::PartialIndex;
 use super::SegmentFile;
 use crate::attachments::Attachments;
 use crate::index_copies::{HotIndex, HotMemory};
+use alike::Kinds;
 use arc_swap::{ArcSwapOption, Guard};
 use bytes::Bytes;
 use lessons::Lessons;
@@ -33,6 +37,8 @@ pub struct BuiltIndex {
     /// The recall curves measured when the index was built.
     pub curves: Vec<RecallCurve>,
     lessons: Lessons,
+    /// The recall of searches for other numbers of neighbours, or under new filters.
+    pub alike: Kinds,
     /// The partial indexes that frequent filters search instead.
     pub partial: Attachments<FilterHistory, PartialIndex>,
     /// The number of the first recorded query that was not yet run on this index.
@@ -61,6 +67,7 @@ impl BuiltIndex {
             hot,
             curves,
             lessons,
+            alike: Kinds::default(),
             partial: Attachments::default(),
             next_query: AtomicU64::new(0),
             next_filtered: AtomicU64::new(0),

@@ -2,12 +2,17 @@
 
 mod format;
 
+use crate::column_index::{BuiltScalar, has_paths};
 use crate::rows::Rows;
+use arrow_array::cast::AsArray as _;
 use std::path::Path;
 use std::sync::Arc;
-use vicinal_scalar::{BuildError, Profile, ScalarIndex, choose};
+use vicinal_scalar::{BuildError, PathIndex, Profile, ScalarIndex, choose};
 use vicinal_storage::{Disk, SectionFile};
 use vicinal_types::{Cancel, Column, ColumnId, ColumnIndex, Error, Result, ScalarType, Schema};
+
+/// Fewer documents are parsed in the time of a search.
+const PATHS_ROWS_MIN: usize = 256;
 
 /// The contents of a segment's scalar index file. Empty if there is no file.
 #[derive(Debug, Default)]
@@ -28,7 +33,7 @@ pub(crate) struct Indexed {
 /// A built index and its size. A column has none if no index was chosen.
 #[derive(Debug)]
 struct Built {
-    index: ScalarIndex,
+    index: BuiltScalar,
     bytes: u64,
 }
 
@@ -50,25 +55,33 @@ impl ScalarIndexes {
         for (column, declared) in format::read_table(&file)? {
             let living = schema.scalars().find(|(living, ..)| living.id == column);
             let values = living.zip(rows.scalars(column));
-            let built = match (values, format::read_index(&file, column)?) {
-                (Some(((_, scalar, _), array)), Some(bytes)) => {
-                    let index = ScalarIndex::open(&bytes, scalar, array).map_err(|error| {
-                        let path = path.display();
-                        let what = format!("the index of column number {column} in {path}");
-                        Error::corrupt(format!("{what} cannot be used")).caused_by(error)
-                    })?;
-                    Some(Built { index, bytes: bytes.len() as u64 })
-                }
-                (None, _) | (_, None) => None,
-            };
+            let mut built = None;
+            if let Some(((_, scalar, _), array)) = values
+                && let Some(bytes) = format::read_index(&file, column, scalar)?
+            {
+                let index = BuiltScalar::open(&bytes, scalar, array).map_err(|error| {
+                    let what = format!("the index of column number {column} in {}", path.display());
+                    Error::corrupt(format!("{what} cannot be used")).caused_by(error)
+                })?;
+                built = Some(Built { index, bytes: bytes.len() as u64 });
+            }
             columns.push(Indexed { column, declared, built });
         }
         Ok(Self { columns, file_bytes: file.bytes_len() })
     }
 
-    /// The index of a column, if it has one.
-    #[inline]
+    /// The index of a column's values, if it has one.
     pub fn index(&self, column: ColumnId) -> Option<&ScalarIndex> {
+        self.built(column)?.values()
+    }
+
+    /// The index of a JSON column, if it has one.
+    pub fn paths(&self, column: ColumnId) -> Option<&PathIndex> {
+        self.built(column)?.paths()
+    }
+
+    #[inline]
+    pub(crate) fn built(&self, column: ColumnId) -> Option<&BuiltScalar> {
         let indexed = self.columns.iter().find(|indexed| indexed.column == column);
         indexed?.built.as_ref().map(|built| &built.index)
     }
@@ -85,7 +98,8 @@ impl ScalarIndexes {
         if rows.scalars(column.id).is_none() || !may_have(column, scalar, rows) {
             return indexed.is_none_or(|indexed| indexed.built.is_none());
         }
-        indexed.is_some_and(|indexed| indexed.declared == column.index)
+        let is_whole = |indexed: &Indexed| scalar != ScalarType::Json || indexed.built.is_some();
+        indexed.is_some_and(|indexed| indexed.declared == column.index && is_whole(indexed))
     }
 
     /// Whether all columns of a schema have their declared indexes, and no other column has one.
@@ -120,20 +134,18 @@ impl ScalarIndexes {
             cancel.check()?;
             table.push((column.id, column.index));
             let is_there = self.is_as_declared(column, scalar, rows);
-            let known = self.index(column.id).filter(|_| is_there);
-            let bytes = match known {
-                Some(index) => Ok(Some(index.to_bytes())),
-                None if is_there => Ok(None),
-                None => build(column.index, scalar, array),
-            };
-            match bytes {
-                Ok(Some(bytes)) => indexes.push((column.id, bytes)),
-                Ok(None) => {}
-                // It is not tried again: the values will not change.
-                Err(error) => {
-                    tracing::warn!("column `{}` of {}: {error}", column.name, path.display());
+            let bytes = match self.built(column.id) {
+                known if is_there => known.map(BuiltScalar::to_bytes),
+                _ if scalar == ScalarType::Json => {
+                    Some(PathIndex::build(array.as_string(), cancel)?.to_bytes())
                 }
-            }
+                // It is not tried again: the values will not change.
+                _ => build(column.index, scalar, array).unwrap_or_else(|error| {
+                    tracing::warn!("column `{}` of {}: {error}", column.name, path.display());
+                    None
+                }),
+            };
+            indexes.extend(bytes.map(|bytes| (column.id, scalar, bytes)));
         }
         if table.is_empty() {
             return Ok(false);
@@ -146,7 +158,9 @@ impl ScalarIndexes {
 /// Whether a segment of this size can have an index on the column at all.
 fn may_have(column: &Column, scalar: ScalarType, rows: &Rows) -> bool {
     let profile = Profile { rows: rows.len() as usize, nulls: 0, distinct: 0 };
-    !column.is_far && choose(column.index, scalar, &profile).is_some()
+    let is_chosen = choose(column.index, scalar, &profile).is_some();
+    !column.is_far
+        && (is_chosen || has_paths(column.index, scalar) && profile.rows >= PATHS_ROWS_MIN)
 }
 
 fn build(

@@ -4,11 +4,12 @@ use super::{Question, SegmentPlan};
 use crate::filters::Passing;
 use crate::memory::GrowingGraph;
 use crate::pack::FarColumns;
-use crate::recalls::AskedCurve;
-use crate::sealed::{BuiltIndex, LearnedCurves, PartialIndex, SealedView};
+use crate::recalls::{AskedCurve, Recalls};
+use crate::sealed::{AlikeSearches, BuiltIndex, LearnedCurves, Likeness, PartialIndex, SealedView};
 use crate::view::SegmentView;
 use arc_swap::Guard;
-use vicinal_index::FarLists;
+use std::sync::Arc;
+use vicinal_index::{FarLists, KeyRange};
 use vicinal_planner::{
     Calibration, Candidates, DiskReads, EffortUnit, FarForecast, FarListFacts, FarSegment, Indexed,
     RowCost, SearchPlan, Segment, Way, partial_index_after, plan_search,
@@ -18,11 +19,16 @@ use vicinal_types::{Density, Effort, IndexParams, Result};
 /// A recall that any graph promises, given enough effort.
 const RECALL_EASY: f32 = 0.98;
 
+/// Searches are learned from if so many rows pass for each neighbour. Otherwise a scan is near.
+const ROWS_PER_NEIGHBOR: u64 = 32;
+
 /// The recall learned from users' queries on a segment's index.
 pub(super) struct Taught {
     curves: LearnedCurves,
     /// The recall learned from searches with the current filter.
     filtered: AskedCurve,
+    /// The recall learned from searches that are like this one.
+    alike: AskedCurve,
 }
 
 impl Question {
@@ -31,8 +37,10 @@ impl Question {
         if !segment.has_vectors(self.column) {
             return Ok(Passing::default());
         }
-        let Some(filter) = &self.filter else { return Ok(Passing::live(segment)) };
-        let mut passing = filter.passing(segment, &self.cancel)?;
+        let mut passing = match &self.filter {
+            Some(filter) => filter.passing(segment, &self.cancel)?,
+            None => Passing::live(segment),
+        };
         if let (SegmentView::Sealed(sealed), Some(found)) = (segment, &passing.found) {
             let partial = sealed.index(self.column).and_then(|built| built.partial.get(found));
             let partial = partial.filter(|partial| partial.suits(sealed));
@@ -40,7 +48,29 @@ impl Question {
             passing.partial =
                 partial.filter(|partial| self.is_promised(partial, segment, passing.count));
         }
+        if let (SegmentView::Sealed(sealed), None) = (segment, &passing.partial) {
+            passing.alike = self.alike(sealed, passing.count);
+        }
         Ok(passing)
+    }
+
+    /// The searches of a segment's graph that are like this one. None for the search that its first
+    /// curve is for, and for a repeated filter: those learn by themselves.
+    fn alike(&self, sealed: &SealedView, passing: u64) -> Option<Arc<AlikeSearches>> {
+        let is_plain = self.keys == KeyRange::ALL && self.passed_over.is_none();
+        let are_many = passing >= (ROWS_PER_NEIGHBOR * self.k as u64).max(Recalls::ROWS_MIN.into());
+        if !is_plain || !are_many || !matches!(self.effort, Effort::MinRecall(_)) {
+            return None;
+        }
+        let (built, k) = (sealed.index(self.column)?, u32::try_from(self.k).ok()?);
+        let measured = built.measured().filter(|_| !built.is_interim)?;
+        let filter = match self.filter.as_ref().filter(|_| passing < sealed.live_count()) {
+            Some(filter) => Some((filter.form_if_new()?, (sealed.live_count() / passing).ilog2())),
+            None if k == measured.k => return None,
+            None => None,
+        };
+        let is_graph = EffortUnit::of(&built.index().params()) == EffortUnit::Candidates;
+        built.alike.of(is_graph.then_some(Likeness { k, filter })?)
     }
 
     /// Every way through a segment, given the rows that pass.
@@ -211,7 +241,8 @@ impl Question {
         let (rows, params) = (sealed.live_count(), built.index().params());
         let has_codes = matches!(params, IndexParams::Graph(_));
         let filtered = taught.filtered.as_deref().map(Calibration::of);
-        Some(Indexed { rows, params, has_codes, calibration, curves, filtered })
+        let alike = taught.alike.as_deref().map(Calibration::of);
+        Some(Indexed { rows, params, has_codes, calibration, curves, filtered, alike })
     }
 
     /// The recall learned from users' queries on a segment's index, for these passing rows.
@@ -223,6 +254,10 @@ impl Question {
         Taught {
             curves: built.map(BuiltIndex::learned_curves),
             filtered: filtered.unwrap_or_else(|| Guard::from_inner(None)),
+            alike: passing
+                .alike
+                .as_ref()
+                .map_or_else(|| Guard::from_inner(None), |of| of.recalls.curve()),
         }
     }
 }
@@ -234,5 +269,13 @@ pub(super) fn memory_indexed<'a>(
     rows: u64,
 ) -> Indexed<'a> {
     let (params, calibration) = (graph.params(), graph.calibration(asked));
-    Indexed { rows, params, has_codes: false, calibration, curves: &[], filtered: None }
+    Indexed {
+        rows,
+        params,
+        has_codes: false,
+        calibration,
+        curves: &[],
+        filtered: None,
+        alike: None,
+    }
 }

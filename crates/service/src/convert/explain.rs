@@ -68,6 +68,7 @@ fn segment_out(segment: ExplainedSegment) -> v1::SegmentPlan {
         rows: segment.rows,
         passing_rows: segment.passing,
         filter_remembered: segment.filter_remembered,
+        indexed_paths: segment.indexed_paths,
         index: segment.index,
         ways: ways.collect(),
         analysis: segment.analysis.map(segment_analysis_out),

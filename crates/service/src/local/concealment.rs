@@ -43,6 +43,8 @@ pub(super) fn explanation(answer: &mut v1::ExplainResponse) {
     answer.segments.retain(|segment| segment.passing_rows > 0);
     for segment in &mut answer.segments {
         segment.rows = segment.passing_rows;
+        // They would name the paths of the rule.
+        segment.indexed_paths.clear();
         segment.ways.retain(|way| way.chosen);
         segment.ways.iter_mut().for_each(|way| way.predicted = None);
         segment.analysis = segment.analysis.take().map(|analysis| {

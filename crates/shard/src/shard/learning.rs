@@ -4,8 +4,10 @@
 //! so recorded queries are rerun on every index when there is time, including indexes built later.
 //! Each runs exactly and with every measured effort. Later searches use the result, and it is saved
 //! to the manifest periodically. Queries with a frequent filter are rerun among the rows that pass
-//! it, and their result applies only to that filter.
+//! it, and their result applies only to that filter. Searches for other numbers of neighbours, and those
+//! under new filters, are learned by kind (`alike`).
 
+mod alike;
 mod queries;
 
 pub use queries::{AskedFor, RecordedQuery};
@@ -34,7 +36,7 @@ const TOGETHER: usize = 16;
 /// Limits the share of one thread's time spent on learning. Each pair is a query count and a
 /// divisor, which applies until an index has had that many queries. After that only changes are
 /// left to learn, and `SHARE_LATER` applies.
-const SHARES: [(f64, u32); 2] = [(256.0, 5), (1_024.0, 20)];
+const SHARES: [(f64, u32); 2] = [(512.0, 4), (1_024.0, 50)];
 const SHARE_LATER: u32 = 100;
 
 /// Like `SHARES`, for the queries with one filter.
@@ -54,6 +56,8 @@ pub struct Learning {
     is_running: AtomicBool,
     /// The end of the current pause, for unfiltered and for filtered queries. Rank: leaves.
     pauses: [Mutex<Option<Instant>>; 2],
+    /// When searches that are alike were last rerun, and for how long. Rank: a leaf.
+    alike_rerun: Mutex<Option<(Instant, Duration)>>,
 }
 
 /// Queries to rerun on one index.
@@ -110,8 +114,8 @@ fn learners(segment: &SegmentView) -> impl Iterator<Item = Learner<'_>> {
 
 impl Learning {
     pub(super) fn new(base: Arc<Base>, files: Arc<Files>) -> Self {
-        let (is_running, pauses) = Default::default();
-        Self { base, files, recorded: Recorded::default(), is_running, pauses }
+        let (is_running, pauses, alike_rerun) = Default::default();
+        Self { base, files, recorded: Recorded::default(), is_running, pauses, alike_rerun }
     }
 
     /// Queues a rerun of some recorded queries, to improve later searches. It has a lower priority
@@ -124,13 +128,19 @@ impl Learning {
             is_over && self.next_lesson(&view, *scope).is_some()
         };
         let due: Vec<_> = [Scope::AllRows, Scope::Filtered].into_iter().filter(is_due).collect();
-        if due.is_empty() || self.is_running.swap(true, Ordering::AcqRel) {
+        let are_alike_due = self.are_alike_due(&view);
+        if (due.is_empty() && !are_alike_due) || self.is_running.swap(true, Ordering::AcqRel) {
             return;
         }
         let submitted = self.base.background.upgrade().is_some_and(|background| {
             let learning = Arc::clone(self);
             let job = move || {
-                let learn = || due.iter().for_each(|of| learning.learn_for(LEARN_FOR, *of));
+                let learn = || {
+                    due.iter().for_each(|of| learning.learn_for(LEARN_FOR, *of));
+                    if are_alike_due {
+                        learning.learn_alike(LEARN_FOR);
+                    }
+                };
                 // A panic would leave the job "running" for ever. The worker reports the panic.
                 let outcome = catch_unwind(AssertUnwindSafe(learn));
                 learning.is_running.store(false, Ordering::Release);
@@ -147,6 +157,7 @@ impl Learning {
     pub(super) fn has_pending_work(&self) -> bool {
         let view = self.base.view();
         [Scope::AllRows, Scope::Filtered].iter().any(|of| self.next_lesson(&view, *of).is_some())
+            || alike::next(&view).is_some()
     }
 
     /// The next filtered or unfiltered queries for the index that is farthest behind, if any.

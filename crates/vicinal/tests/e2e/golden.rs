@@ -8,6 +8,7 @@ mod answers;
 mod far;
 mod life;
 mod member;
+mod paths;
 
 use crate::kinds::compare_slowly;
 use crate::process::{Setup, names, vicinal, write_file};

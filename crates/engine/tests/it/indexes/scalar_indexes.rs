@@ -185,6 +185,11 @@ fn check_counts(engine: &Engine, at: &str) {
     check("number between 30001 and 40002", &|_, number| (30_001..=40_002).contains(&number));
     check("number in [11, 12, 4002, 49991]", &|_, n| [11, 12, 4_002, 49_991].contains(&n));
     check("not (number > 100)", &|_, number| number <= 100);
+    check("id not in [3, 150, 1050, 5050, 9999]", &|_, n| {
+        ![3, 150, 1_050, 5_050].contains(&(n / 10))
+    });
+    check("id between 90 and 110", &|_, number| (90..=110).contains(&(number / 10)));
+    check("id > 150", &|_, number| number / 10 > 150);
     check("word = 'word 77.1'", &|word, _| word == Some("word 77.1"));
     check("word != 'word 77.1'", &|word, _| word.is_some_and(|word| word != "word 77.1"));
     check("word is null", &|word, _| word.is_none());

@@ -121,7 +121,8 @@ fn a_trial_takes_the_largest_segments_of_all_shards() {
 #[test]
 fn queries_by_usual_filters_are_asked_again_by_these() {
     let (_, engine) = indexed(graph(64));
-    for id in 0..80 {
+    // The first search leaves no trace, and the next 64 make the filter a frequent one.
+    for id in 0..81 {
         let search = Search { effort: Effort::MinRecall(0.9), ..filtered(id, "number >= 900") };
         engine.search_blocking("", NAME, search, Cancel::never()).expect("a search");
     }

@@ -205,8 +205,9 @@ fn the_filter_cache_counts_its_look_ups() {
         answer.expect("a search");
         engine.stats().filter_cache
     };
-    let (first, second) = (search(), search());
-    assert_eq!((first.misses, second.misses), (1, 1));
+    // A quick filter is kept when it comes again.
+    let (_, first, second) = (search(), search(), search());
+    assert_eq!((first.misses, second.misses), (2, 2));
     assert!(second.hits > first.hits && second.time > first.time, "{first:?}, {second:?}");
     assert_eq!(second.bytes, second.hits * 50_u64.div_ceil(8));
 }

@@ -172,8 +172,9 @@ fn filters_are_counted_and_remembered() {
     assert_eq!(growing.ways[growing.chosen].way, Way::Skip);
     assert_eq!(sealed.ways[sealed.chosen].way, Way::Survivors);
     assert!(!sealed.filter_remembered && said.filter_nanos > 0);
+    assert!(!explain(&engine, few.clone(), false).segments[0].filter_remembered, "it was new");
     let said = explain(&engine, few, true);
-    assert!(said.segments[0].filter_remembered, "the first one left it behind");
+    assert!(said.segments[0].filter_remembered, "the second one left it behind");
     let part = said.segments[0].analysis.as_ref().expect("it was run");
     // When passing rows are close together, the rows between them are compared, too.
     assert!((49..=64).contains(&part.work.distances) && part.found == 10, "{part:?}");

@@ -139,7 +139,10 @@ impl Graph {
             let mut words = (0..).zip(allowed.words().chunks(WORDS_PER_CHECK as usize));
             words.try_for_each(|(at, words)| {
                 rows.clear();
-                add_rows(words, at * WORDS_PER_CHECK * 64, rows);
+                for (word, run) in Bitmap::runs(words) {
+                    #[expect(clippy::cast_possible_truncation, reason = "below WORDS_PER_CHECK")]
+                    add_rows(run, (at * WORDS_PER_CHECK + word as u32) * 64, rows);
+                }
                 rows.truncate(rows.partition_point(|row| *row < self.rows));
                 offer(rows)
             })

@@ -6,6 +6,8 @@
 //! saves going through all bits.
 
 use super::Graph;
+use super::records::LANES;
+use super::walk::{lanes, lanes_where};
 use crate::search::KnownRows;
 use vicinal_types::Bitmap;
 
@@ -37,6 +39,22 @@ impl Passing<'_> {
             None => by_row(),
         }
     }
+
+    /// Those of some lanes whose vertices may be results.
+    pub(super) fn sift(&self, vertices: &[u32], wanted: u32) -> u32 {
+        let (Some(allowed), None) = (self.allowed, self.known) else {
+            return lanes_where(wanted, |at| self.has(vertices[at]));
+        };
+        // Each of these reads may wait for memory. In a loop of their own they all wait together.
+        let (order, mut rows) = (self.graph.order.get(), [0; LANES]);
+        lanes(wanted).for_each(|at| rows[at] = order[vertices[at] as usize]);
+        let passing = lanes_where(wanted, |at| allowed.contains(rows[at]));
+        let by_copy = |at: usize| {
+            self.graph.duplicates.of(rows[at]).iter().any(|copy| allowed.contains(*copy))
+        };
+        let others = if self.graph.duplicates.is_empty() { 0 } else { wanted & !passing };
+        passing | lanes_where(others, by_copy)
+    }
 }
 
 impl Graph {
@@ -57,6 +75,7 @@ impl Graph {
     }
 
     /// Whether a row or a copy of it is allowed.
+    #[inline]
     pub(super) fn any_passes(&self, row: u32, allowed: Option<&Bitmap>) -> bool {
         let passes = |row| allowed.is_none_or(|allowed| allowed.contains(row));
         passes(row) || self.duplicates.of(row).iter().any(|&copy| passes(copy))

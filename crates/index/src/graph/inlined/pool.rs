@@ -214,6 +214,13 @@ impl Pool {
         self.others.first().is_some_and(|other| nearest.is_none_or(|nearest| other < nearest))
     }
 
+    /// The key above which a non-passing vertex is not kept.
+    #[inline]
+    pub(super) fn others_bound(&self) -> f32 {
+        let bounds = [self.closed.get(self.effort / OTHERS_NEAR), self.others.get(OTHERS_MAX - 1)];
+        bounds.into_iter().flatten().min().map_or(f32::INFINITY, |bound| bound.key())
+    }
+
     fn is_near(&self, other: Ranked) -> bool {
         self.closed.get(self.effort / OTHERS_NEAR).is_none_or(|near| other < *near)
     }

@@ -113,10 +113,15 @@ pub(super) struct Reach<'a> {
     pub(super) without: Option<u32>,
     /// Which vertices may be results; `None`: all.
     pub(super) passes: Option<&'a dyn Fn(u32) -> bool>,
+    /// The same for the lanes of a block, if that is faster than one by one.
+    pub(super) sift: Option<Sift<'a>>,
     /// A walk gives up after this many vertices, because comparing with all rows is then cheaper.
     pub(super) expanded_max: u64,
     pub(super) cancel: &'a Cancel,
 }
+
+/// Takes the vertices of a block and some of its lanes. Returns those of the lanes that pass.
+pub(super) type Sift<'a> = &'a dyn Fn(&[u32], u32) -> u32;
 
 /// The factor on the effort when a walk finds itself surrounded by non-passing vertices.
 const FARTHER: usize = 4;
@@ -125,7 +130,16 @@ impl<'a> Reach<'a> {
     /// A walk among all vertices that never gives up.
     pub(super) fn new(effort: usize, wanted: usize, cancel: &'a Cancel) -> Self {
         let (neighbor, expanded_max) = (NEIGHBOR, u64::MAX);
-        Self { effort, wanted, neighbor, without: None, passes: None, expanded_max, cancel }
+        Self {
+            effort,
+            wanted,
+            neighbor,
+            without: None,
+            passes: None,
+            sift: None,
+            expanded_max,
+            cancel,
+        }
     }
 
     /// The equivalent reach when only `passing` of `vertices` vertices may be results. Those have
@@ -303,9 +317,21 @@ impl<R: Records> Walk<'_, R> {
                 (block.ids[at] as usize) < self.vertices
                     && scratch.visits.is_wanted(block.ids[at], keys[at], answer)
             };
-            let wanted = lanes(near).fold(0, |all, at| all | u32::from(is_wanted(at)) << at);
-            for (key, neighbor) in lanes(wanted).map(|lane| (keys[lane], block.ids[lane])) {
-                let is_kept = if self.may_be_result(neighbor) {
+            let mut wanted = lanes_where(near, is_wanted);
+            let mut passing = wanted;
+            if let Some(passes) = self.reach.passes {
+                passing = match self.reach.sift {
+                    Some(sift) => sift(block.ids, wanted),
+                    None => lanes_where(wanted, |at| passes(block.ids[at])),
+                };
+                // Under a strict filter most of these lanes are neither results nor near.
+                let near = scratch.pool.others_bound();
+                let others = (0..LANES).fold(0, |all, at| all | u32::from(keys[at] <= near) << at);
+                wanted &= passing | others;
+            }
+            for lane in lanes(wanted) {
+                let (key, neighbor) = (keys[lane], block.ids[lane]);
+                let is_kept = if passing >> lane & 1 == 1 {
                     scratch.pool.offer(kernels, key, neighbor)
                 } else {
                     scratch.pool.offer_other(kernels, key, neighbor)
@@ -318,9 +344,15 @@ impl<R: Records> Walk<'_, R> {
     }
 }
 
+/// Those of some lanes for which a test holds. It has no branch, so the reads of the tests overlap.
+#[inline]
+pub(super) fn lanes_where(bits: u32, holds: impl Fn(usize) -> bool) -> u32 {
+    lanes(bits).fold(0, |all, at| all | u32::from(holds(at)) << at)
+}
+
 /// The lanes whose bits are set.
 #[inline]
-fn lanes(mut bits: u32) -> impl Iterator<Item = usize> {
+pub(super) fn lanes(mut bits: u32) -> impl Iterator<Item = usize> {
     std::iter::from_fn(move || {
         let lane = (bits != 0).then(|| bits.trailing_zeros() as usize)?;
         bits &= bits - 1;

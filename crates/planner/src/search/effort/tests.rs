@@ -19,7 +19,15 @@ const CURVE: Calibration<'_> = Calibration {
 const GRAPH: IndexParams = IndexParams::Graph(GraphParams { m: 16, ef_construction: 128, seed: 0 });
 
 fn graph(rows: u64, calibration: Option<Calibration<'_>>) -> Indexed<'_> {
-    Indexed { rows, params: GRAPH, has_codes: false, calibration, curves: &[], filtered: None }
+    Indexed {
+        rows,
+        params: GRAPH,
+        has_codes: false,
+        calibration,
+        curves: &[],
+        filtered: None,
+        alike: None,
+    }
 }
 
 /// The plan for an unfiltered search.
@@ -165,6 +173,7 @@ fn an_effort_of_lists_is_at_most_all_of_them() {
         calibration: Some(curve),
         curves: &[],
         filtered: None,
+        alike: None,
     };
     let check = |effort, k, expected| assert_eq!(chosen(effort, k, &indexed), expected);
     // k says nothing about lists.
@@ -382,4 +391,36 @@ fn the_bound_clears_the_target_for_any_number_of_neighbours() {
             assert!((target - 5e-4..target + 0.02).contains(&bound), "{k} at {target}: {bound}");
         }
     }
+}
+
+#[test]
+fn searches_that_are_alike_decide_where_they_know_better() {
+    let curve = |k, queries, points: &[(u32, f32)]| {
+        let (points, visits) = (points.to_vec(), Vec::new());
+        RecallCurve { k, among: Among::All, queries, live: queries, points, visits }
+    };
+    let built = curve(10, 4_000, &[(10, 0.8), (20, 0.96), (40, 0.98), (80, 0.999)]);
+    let effort = |target, alike: Option<&RecallCurve>| {
+        let (calibration, alike) = (Some(Calibration::of(&built)), alike.map(Calibration::of));
+        let (rows, params) = (1_000_000, GRAPH);
+        let indexed = Indexed {
+            rows,
+            params,
+            has_codes: true,
+            calibration,
+            curves: &[],
+            filtered: None,
+            alike,
+        };
+        index_effort(Effort::MinRecall(target), 1, &indexed, rows).ok().map(|(effort, ..)| effort)
+    };
+    let easy = [(2, 0.9), (5, 0.98), (10, 0.99), (80, 1.0)];
+    assert_eq!(
+        [None, Some(&curve(1, 2_000, &easy))].map(|of| effort(0.95, of)),
+        [Some(20), Some(5)]
+    );
+    let few = curve(1, 128, &easy);
+    assert_eq!(effort(0.99, Some(&few)), effort(0.99, None), "too few to promise so much");
+    let hard = curve(1, 2_000, &[(20, 0.7), (80, 0.9), (160, 0.99)]);
+    assert!(effort(0.95, Some(&hard)).is_some_and(|effort| effort > 120), "they miss the target");
 }

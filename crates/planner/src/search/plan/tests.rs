@@ -32,6 +32,7 @@ fn planned(params: IndexParams, effort: Effort, passing: u64) -> Candidates {
         calibration,
         curves: &[],
         filtered: None,
+        alike: None,
     });
     let segment = Segment {
         rows: ROWS,

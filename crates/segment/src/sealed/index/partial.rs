@@ -97,6 +97,7 @@ impl PartialIndex {
             calibration: curve.map(Calibration::of),
             curves: &[],
             filtered: None,
+            alike: None,
         }
     }
 

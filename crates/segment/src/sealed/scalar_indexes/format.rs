@@ -5,19 +5,22 @@
 //! | 1               |       1 | columns, 8 bytes each: number (4), what was        |
 //! |                 |         | declared (1), zero (3)                             |
 //! | 0x1000000 + col |       1 | index of a column, as `vicinal-scalar` writes it   |
+//! | 0x2000000 + col |       1 | index of the paths of a JSON column                |
 //!
 //! The declared kind is 0 auto, 1 none, 2 bitmap, 3 sorted, 4 inverted, 5 trigram. A column has no
-//! section if no index was chosen for it. Integers are little-endian. Every section begins at a
+//! section if no index was chosen for it. A JSON column stands in the table like any other, so a
+//! program that knows no paths takes it for one without an index. Integers are little-endian. Every section begins at a
 //! multiple of 4096 bytes, so mapped indexes are read in place.
 
 use bytes::Bytes;
 use std::path::Path;
 use std::sync::Arc;
 use vicinal_storage::{Disk, Section, SectionFile, SectionWriter, SegmentError};
-use vicinal_types::{ColumnId, ColumnIndex, Error, Result};
+use vicinal_types::{ColumnId, ColumnIndex, Error, Result, ScalarType};
 
 const TABLE: u32 = 1;
 const INDEXES: u32 = 0x0100_0000;
+const PATHS: u32 = 0x0200_0000;
 const SECTION_VERSION: u16 = 1;
 const ENTRY_BYTES: usize = 8;
 
@@ -36,7 +39,7 @@ pub(super) fn write(
     path: &Path,
     file: u64,
     table: &[(ColumnId, ColumnIndex)],
-    indexes: &[(ColumnId, Vec<u8>)],
+    indexes: &[(ColumnId, ScalarType, Vec<u8>)],
 ) -> Result<(), SegmentError> {
     let mut writer = SectionWriter::create(Arc::clone(disk), path, file)?;
     writer.begin(TABLE, SECTION_VERSION)?;
@@ -46,8 +49,8 @@ pub(super) fn write(
         writer.write(&column.0.to_le_bytes())?;
         writer.write(&[*code, 0, 0, 0])?;
     }
-    for (column, bytes) in indexes {
-        writer.section(INDEXES + column.0, SECTION_VERSION, bytes)?;
+    for (column, scalar, bytes) in indexes {
+        writer.section(first_section(*scalar) + column.0, SECTION_VERSION, bytes)?;
     }
     writer.finish()?;
     Ok(())
@@ -75,12 +78,20 @@ pub(super) fn read_table(file: &SectionFile) -> Result<Vec<(ColumnId, ColumnInde
 ///
 /// # Errors
 /// `Corrupt` if the bytes are damaged.
-pub(super) fn read_index(file: &SectionFile, column: ColumnId) -> Result<Option<Bytes>> {
-    let Some(kind) = INDEXES.checked_add(column.0) else { return Ok(None) };
+pub(super) fn read_index(
+    file: &SectionFile,
+    column: ColumnId,
+    scalar: ScalarType,
+) -> Result<Option<Bytes>> {
+    let Some(kind) = first_section(scalar).checked_add(column.0) else { return Ok(None) };
     if !file.has_section(kind) {
         return Ok(None);
     }
     checked(file, file.section(kind)?).map(Some)
+}
+
+fn first_section(scalar: ScalarType) -> u32 {
+    if scalar == ScalarType::Json { PATHS } else { INDEXES }
 }
 
 fn checked(file: &SectionFile, section: Section) -> Result<Bytes> {

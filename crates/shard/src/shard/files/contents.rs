@@ -9,11 +9,11 @@ use crate::shard::write::Remembered;
 use std::sync::Arc;
 use vicinal_index::Index;
 use vicinal_segment::{
-    Rows, ScalarIndexes, SealedView, SegmentFile, SegmentPart, Tombstone, VectorPart, Written,
-    write_segment, write_tombstones,
+    Rows, ScalarIndexes, SegmentFile, SegmentPart, Tombstone, VectorPart, Written, write_segment,
+    write_tombstones,
 };
 use vicinal_storage::SectionWriter;
-use vicinal_types::{Result, Schema, SegmentId};
+use vicinal_types::{Cancel, Result, Schema, SegmentId};
 
 impl Files {
     /// Writes the rows of a segment into the file of this number.
@@ -68,17 +68,17 @@ impl Files {
         open_index(&*self.disk, &self.path(FileKind::Index, file), file, part)
     }
 
-    /// Writes the scalar indexes that a schema declares. Returns the file's number, unless the
-    /// segment needs none.
+    /// Writes the scalar indexes that a schema declares, and copies those that are known. Returns the
+    /// file's number, unless the rows need none.
     pub(crate) fn write_scalar_indexes(
         &self,
-        view: &SealedView,
+        (known, rows): (&ScalarIndexes, &Rows),
         schema: &Schema,
+        cancel: &Cancel,
     ) -> Result<Option<u64>> {
-        let (file, rows, cancel) = (self.take_file(), &view.file.rows, &self.base.cancel);
+        let file = self.take_file();
         let path = self.path(FileKind::ScalarIndexes, file);
-        let is_written =
-            view.scalar_indexes.write(&self.disk, &path, file, rows, schema, cancel)?;
+        let is_written = known.write(&self.disk, &path, file, rows, schema, cancel)?;
         Ok(is_written.then_some(file))
     }
 

@@ -1,8 +1,8 @@
 //! Giving sealed segments the indexes of scalar columns that are declared.
 //!
 //! All scalar indexes of a segment are in one file, which is rewritten when a declaration changes.
-//! That takes less than a second for a million rows. Until the file exists, filters read the
-//! columns.
+//! That takes a second or two for a million rows. Until the file exists, filters read the
+//! columns. A merge that builds its vector indexes writes this file too.
 
 use super::Indexes;
 use crate::background::WorkBytes;
@@ -93,7 +93,8 @@ impl Indexes {
         self.base.cancel.check()?;
         self.files.check_manifest()?;
         let schema = Arc::clone(&self.base.settings().schema);
-        let Some(file) = self.files.write_scalar_indexes(view, &schema)? else {
+        let known = (&*view.scalar_indexes, &view.file.rows);
+        let Some(file) = self.files.write_scalar_indexes(known, &schema, &self.base.cancel)? else {
             return self.install_scalar_indexes(view, None);
         };
         let installed = self

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use vicinal_segment::{CompiledFilter, Worth};
+use vicinal_segment::{CompiledFilter, SegmentView, Worth};
 use vicinal_types::ColumnId;
 
 /// Maximum number of queries kept. It is enough to tell recall 0.99 from 0.992.
@@ -198,7 +198,13 @@ impl Learning {
 
     /// Bytes of the queries that are remembered.
     pub(crate) fn recorded_bytes(&self) -> usize {
-        self.recorded.plain.bytes() + self.recorded.filtered.bytes()
+        let view = self.base.view();
+        let sealed = view.segments.iter().filter_map(|segment| match segment {
+            SegmentView::Sealed(sealed) => Some(sealed),
+            SegmentView::Memory(_) => None,
+        });
+        let alike: usize = sealed.flat_map(|of| &of.indexes).map(|built| built.alike.bytes()).sum();
+        self.recorded.plain.bytes() + self.recorded.filtered.bytes() + alike
     }
 
     /// The recent queries on a column with this filter.

@@ -102,11 +102,11 @@ impl Merges {
         let place = state.sealed.iter().position(is_input).unwrap_or(state.sealed.len());
         let all = std::mem::take(&mut state.sealed);
         let (replaced, mut left): (Vec<_>, Vec<_>) = all.into_iter().partition(is_input);
-        if let Some(Output { sealed, digest, choices, indexes, .. }) = output {
+        if let Some(Output { sealed, digest, choices, indexes, scalar_indexes, .. }) = output {
             let mut view = SealedView {
                 file: sealed,
                 indexes: indexes.into_iter().map(|(_, index)| index).collect(),
-                scalar_indexes: Arc::default(),
+                scalar_indexes: scalar_indexes.map(|(_, indexes)| indexes).unwrap_or_default(),
                 choices: choices.into(),
                 live: None,
                 deleted_count: 0,
@@ -165,6 +165,7 @@ fn entry(output: &Output, tombstones: Option<TombstonesEntry>) -> SegmentEntry {
         pack: output.pack.clone(),
         tombstones,
         indexes: output.indexes.iter().map(index).collect(),
+        scalar_indexes: output.scalar_indexes.as_ref().map(|(file, _)| *file),
         choices: output.choices.clone(),
         ..SegmentEntry::new(output.sealed.id, output.file, output.sealed.rows.len())
     }

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use vicinal_index::Progress;
 use vicinal_segment::columns::{IdRef, id_ref};
 use vicinal_segment::{
-    BuiltIndex, ColumnChoice, Downloaded, Dropped, Rows, SealedView, SegmentFile, SegmentPart,
-    Tombstone, Written, dropped,
+    BuiltIndex, ColumnChoice, Downloaded, Dropped, Rows, ScalarIndexes, SealedView, SegmentFile,
+    SegmentPart, Tombstone, Written, dropped,
 };
 use vicinal_tier::StoredPack;
 use vicinal_types::{
@@ -37,6 +37,8 @@ pub(super) struct Output {
     pub(super) choices: Vec<ColumnChoice>,
     /// Its indexes and the numbers of their files.
     pub(super) indexes: Vec<(u64, Arc<BuiltIndex>)>,
+    /// The indexes of its scalar columns, and the number of their file.
+    pub(super) scalar_indexes: Option<(u64, Arc<ScalarIndexes>)>,
     /// Whether the merge left out dropped columns.
     pub(super) leaves_columns: bool,
     /// Its pack, if it is far.
@@ -201,7 +203,16 @@ impl Merges {
         }
         let (digest, sealed) = (is_decided.then(|| digest(&sealed.rows)), Arc::new(sealed));
         let (choices, indexes, pack) = (Vec::new(), Vec::new(), pack.cloned());
-        Ok(Output { sealed, file, digest, choices, indexes, leaves_columns, pack })
+        Ok(Output {
+            sealed,
+            file,
+            digest,
+            choices,
+            indexes,
+            scalar_indexes: None,
+            leaves_columns,
+            pack,
+        })
     }
 
     /// A number for the output of a merge that this replica decided by itself.
@@ -238,7 +249,27 @@ impl Merges {
             self.add_index(output, built);
         }
         output.choices = choices;
+        output.scalar_indexes = self.index_scalars(&sealed.rows, cancel, files)?;
         Ok(())
+    }
+
+    /// Builds the scalar indexes before searches arrive. Filters on JSON would take a thousand times as
+    /// long without them, and leave their build no time.
+    fn index_scalars(
+        &self,
+        rows: &Rows,
+        cancel: &Cancel,
+        files: &mut Vec<PathBuf>,
+    ) -> Result<Option<(u64, Arc<ScalarIndexes>)>> {
+        let (none, schema) = (ScalarIndexes::default(), Arc::clone(&self.base.settings().schema));
+        if none.are_as_declared(&schema, rows) {
+            return Ok(None);
+        }
+        let Some(file) = self.files.write_scalar_indexes((&none, rows), &schema, cancel)? else {
+            return Ok(None);
+        };
+        files.push(self.files.path(FileKind::ScalarIndexes, file));
+        Ok(Some((file, Arc::new(self.files.open_scalar_indexes(file, rows, &schema)?))))
     }
 
     pub(super) fn add_index(&self, output: &mut Output, (file, built): (u64, BuiltIndex)) {

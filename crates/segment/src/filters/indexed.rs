@@ -1,0 +1,84 @@
+//! Rows that never change, with the indexes that a filter can ask about them.
+
+use super::ids;
+use crate::column_index::BuiltScalar;
+use crate::memory::{Chunk, ChunkIndexes};
+use crate::rows::Rows;
+use crate::sealed::SealedView;
+use vicinal_filter::{ColumnRef, Leaf, Looked, Lookup};
+use vicinal_types::{Bitmap, Cancel, Column, ColumnIndex, ScalarType};
+
+/// A sealed segment, or a chunk of one in memory.
+#[derive(Clone, Copy)]
+pub(super) enum IndexedRows<'a> {
+    Sealed(&'a SealedView),
+    /// With the columns whose indexes may be built now. None for a write, which filters only once.
+    Chunk(&'a Chunk, Option<&'a [Column]>),
+}
+
+impl<'a> IndexedRows<'a> {
+    pub(super) fn rows(self) -> &'a Rows {
+        match self {
+            Self::Sealed(sealed) => &sealed.file.rows,
+            Self::Chunk(chunk, _) => &chunk.rows,
+        }
+    }
+
+    /// Whether an index that is there finds the rows of a test without looking at many values.
+    pub(super) fn is_answered(self, leaf: &Leaf) -> bool {
+        if let (Self::Sealed(sealed), ColumnRef::Id) = (self, leaf.column) {
+            return ids::is_answered(&sealed.file, &leaf.test);
+        }
+        let index = self.index(leaf.column).and_then(BuiltScalar::values);
+        index.is_some_and(|index| index.answers_quickly(leaf))
+    }
+
+    /// The values that an index that is there leaves to be read one by one.
+    pub(super) fn values_read(self, lookup: &Lookup) -> Option<usize> {
+        Some(self.index(lookup.column)?.paths()?.values_read(lookup))
+    }
+
+    /// Whether a lookup has an index, or would get one.
+    pub(super) fn looks_up(self, lookup: &Lookup) -> bool {
+        let is_due = |declared| ChunkIndexes::is_due(self.rows(), ScalarType::Json, declared);
+        self.index(lookup.column).is_some() || self.declared(lookup.column).is_some_and(is_due)
+    }
+
+    pub(super) fn answer(self, leaf: &Leaf) -> Option<Bitmap> {
+        if let (Self::Sealed(sealed), ColumnRef::Id) = (self, leaf.column) {
+            return ids::answer(&sealed.file, &leaf.test);
+        }
+        self.build(leaf.column, leaf.scalar)?.values()?.answer(leaf)
+    }
+
+    pub(super) fn look_up(self, lookup: &Lookup, cancel: &Cancel) -> Option<Looked> {
+        self.build(lookup.column, ScalarType::Json)?.paths()?.answer(lookup, cancel)
+    }
+
+    fn index(self, column: ColumnRef) -> Option<&'a BuiltScalar> {
+        match (self, column) {
+            (Self::Sealed(_), ColumnRef::Id) => None,
+            (Self::Sealed(sealed), ColumnRef::Column(id)) => sealed.scalar_indexes.built(id),
+            (Self::Chunk(chunk, _), _) => chunk.indexes.get(&chunk.rows, column),
+        }
+    }
+
+    /// The index of a column. That of a chunk is built if it is missing.
+    fn build(self, column: ColumnRef, scalar: ScalarType) -> Option<&'a BuiltScalar> {
+        match (self, self.declared(column)) {
+            (Self::Chunk(chunk, _), Some(declared)) => {
+                chunk.indexes.build(&chunk.rows, (column, scalar), declared)
+            }
+            (Self::Sealed(_) | Self::Chunk(..), _) => self.index(column),
+        }
+    }
+
+    /// How a column is declared, if its index may be built now.
+    fn declared(self, column: ColumnRef) -> Option<ColumnIndex> {
+        let Self::Chunk(_, Some(columns)) = self else { return None };
+        match column {
+            ColumnRef::Id => Some(ColumnIndex::Auto),
+            ColumnRef::Column(id) => columns.iter().find(|of| of.id == id).map(|of| of.index),
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! A data directory with an index of JSON paths. Its terms must keep their meaning.
+
+use super::{GOLDEN, copy, versions};
+use crate::process::{Server, Setup, write_file};
+use std::path::Path;
+
+const DECLARATION: &str = "\
+collection: paths
+id: int64
+vectors:
+  - { name: v, dimension: 1, metric: l2 }
+columns:
+  - { name: meta, type: json }
+";
+
+/// Each class of terms, items, and positions.
+const CONDITIONS: [&str; 9] = [
+    "json_get(meta, '$.even') = true",
+    "json_get(meta, '$.big') > 9007199254741001",
+    "json_get(meta, '$.by.score') <= -3.5",
+    "json_get(meta, '$.by.name') like 'n1%'",
+    "json_get(meta, '$.long') = {long}",
+    "contains(json_get(meta, '$.tags'), 4)",
+    "json_get(meta, '$.tags[1]') = 1",
+    "length(json_get(meta, '$.tags')) = 3",
+    "json_get(meta, '$.by') is not null",
+];
+
+fn long(id: u64) -> String {
+    format!("{id:0200}")
+}
+
+fn row(id: u64) -> String {
+    let (even, big, long) = (id.is_multiple_of(2), (1 << 53) + id, long(id % 4));
+    let (by, tags) =
+        (format!(r#"{{"score":-{}.5,"name":"n{id}"}}"#, id % 9), Vec::from_iter(0..id % 7));
+    let meta =
+        format!(r#"{{"even":{even},"big":{big},"by":{by},"long":"{long}","tags":{tags:?}}}"#);
+    format!("{{\"id\":{id},\"v\":[{id}],\"meta\":{meta}}}\n")
+}
+
+fn answers(server: &Server) -> String {
+    let described = server.run(&["describe", "-c", "paths", "--json"]);
+    assert!(described.contains("every path, 7 in all"), "{described}");
+    let count = |condition: &str| {
+        let filter = condition.replace("{long}", &format!("'{}'", long(1)));
+        format!("{condition}: {}", server.run(&["count", "-c", "paths", "--filter", &filter]))
+    };
+    CONDITIONS.map(count).concat()
+}
+
+#[test]
+fn indexes_of_paths_of_released_versions_give_their_answers() {
+    let folders =
+        versions().into_iter().map(|version| Path::new(GOLDEN).join(version).join("paths"));
+    let folders: Vec<_> = folders.filter(|folder| folder.exists()).collect();
+    assert!(!folders.is_empty(), "no release in {GOLDEN} has an index of paths");
+    for folder in folders {
+        let directory = tempfile::tempdir().expect("a directory");
+        let setup = Setup::new(directory.path());
+        copy(&folder.join("data"), setup.data());
+        let server = setup.start();
+        let expected = std::fs::read_to_string(folder.join("answers.txt")).expect("a text");
+        assert_eq!(answers(&server), expected);
+        assert!(!server.http("/metrics").1.contains("vicinal_scalar_index_build_seconds_count"));
+    }
+}
+
+/// Also generates the folder `paths` of a release.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_of_everything_in_json_survives_a_kill() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let [declaration, rows] = ["paths.yaml", "rows.jsonl"].map(|name| directory.path().join(name));
+    let setup = Setup::new(directory.path());
+    let server = setup.start();
+    write_file(&declaration, DECLARATION);
+    write_file(&rows, (0..300).map(row).collect::<String>());
+    server.run(&["apply", "-f", &declaration.display().to_string()]);
+    server.run(&["import", "-c", "paths", "--wait-indexed", &rows.display().to_string()]);
+    let expected = answers(&server);
+    let counts = expected.lines().filter_map(|line| line.rsplit_once(": ")).map(|(_, count)| count);
+    assert_eq!(
+        Vec::from_iter(counts),
+        ["150", "290", "198", "111", "75", "85", "214", "43", "300"]
+    );
+    let version = server.client().await.stats().await.expect("figures").version;
+    server.kill();
+    if std::env::var_os("UPDATE").is_some() && std::env::var_os("BINARY").is_some() {
+        let golden = Path::new(GOLDEN).join(version).join("paths");
+        copy(setup.data(), &golden.join("data"));
+        write_file(&golden.join("answers.txt"), expected.clone());
+    }
+    assert_eq!(answers(&setup.start()), expected);
+}
