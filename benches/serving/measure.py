@@ -1,0 +1,185 @@
+"""The parts of benches/serving.sh, and their tables."""
+
+import argparse
+import json
+import os
+import subprocess
+import sys
+from contextlib import ExitStack
+from pathlib import Path
+from statistics import median, quantiles
+
+from files import FILTERED, METRICS, PLAIN, UNFILTERED, Case, Files
+from server import Report, Server
+
+CPU = "server_cpu_us_per_query"
+PARTS = ["plain", "filters", "writes", "growing", "qdrant", "milvus", "pgvector"]
+PEERS = {"qdrant": "Qdrant's engine", "milvus": "Milvus", "pgvector": "pgvector"}
+ROUND_SECONDS = 2
+
+
+def say(text: str) -> None:
+    print(f"serving: {text}", file=sys.stderr, flush=True)
+
+
+def row(*cells: object) -> None:
+    print("| " + " | ".join(map(str, cells)) + " |", flush=True)
+
+
+def head(title: str, *cells: str) -> None:
+    print(f"\n{title}\n")
+    row(*cells)
+    print("|---|" + "--:|" * (len(cells) - 1))
+
+
+def middle(rounds: list[Report], field: str) -> float:
+    return float(median(report[field] for report in rounds))
+
+
+def figures(rounds: list[Report]) -> list[str]:
+    whole = [f"{middle(rounds, field):,.0f}" for field in (CPU, "qps", "p99_us")]
+    return [*whole, f"{middle(rounds, 'recall'):.3f}"]
+
+
+def ratio(rounds: list[Report], others: list[Report]) -> str:
+    """Returns the median of the pairs' ratios of CPU time, with the quartiles of many pairs."""
+    ratios = [own[CPU] / other[CPU] for own, other in zip(rounds, others, strict=True)]
+    if len(ratios) < 8:
+        return f"{median(ratios):.2f}"
+    low, half, high = quantiles(ratios, n=4)
+    return f"{half:.2f} ({low:.2f} to {high:.2f})"
+
+
+class Run:
+    """The measurements of one set."""
+
+    def __init__(self, options: argparse.Namespace, files: Files, servers: list[Server]) -> None:
+        self.options, self.files, self.servers = options, files, servers
+        self.name, self.new = files.folder.name, servers[0]
+        self.cpu_us: dict[str, float] = {}
+
+    def load(self) -> None:
+        head(f"{self.name}: the load", "program", "s until indexed", "CPU s until merged")
+        for server, name in zip(self.servers, ["VICINAL", "OLD"], strict=False):
+            say(f"loading {self.name} into {name}")
+            row(name, *(f"{seconds:.0f}" for seconds in server.load()))
+
+    def plain(self) -> None:
+        """Without filters, in turn with the other program."""
+        for server in self.servers:
+            for case in UNFILTERED[:3]:
+                server.search(case, self.options.warm / 3, "warm")
+        titles = ["CPU µs", "searches/s", "p99 µs", "recall"]
+        others = ["OLD: CPU µs", "recall", "CPU ÷ OLD"] if self.servers[1:] else []
+        head(f"{self.name}: without a filter", "search", *titles, *others)
+        for case in UNFILTERED:
+            is_goal = case.k >= 10 and not case.columns
+            rounds: list[list[Report]] = [[] for _ in self.servers]
+            for _ in range(self.options.pairs if is_goal else self.options.rounds):
+                for server, reports in zip(self.servers, rounds, strict=True):
+                    reports.append(server.search(case, ROUND_SECONDS, "queries", "sealed"))
+            old = [[*figures(of)[::3], ratio(rounds[0], of)] for of in rounds[1:]]
+            row(case.name, *figures(rounds[0]), *(cell for cells in old for cell in cells))
+            self.cpu_us[case.name] = middle(rounds[0], CPU)
+
+    def filters(self, state: str, warm_seconds: float) -> None:
+        """Each round has all filters, and a search without one."""
+        for case in FILTERED:
+            self.new.search(case, warm_seconds / len(FILTERED), "warm")
+        rounds: dict[Case, list[Report]] = {case: [] for case in [PLAIN, *FILTERED]}
+        for _ in range(self.options.rounds):
+            for case, reports in rounds.items():
+                reports.append(self.new.search(case, ROUND_SECONDS, "queries", state))
+        described = self.new.run(self.new.program, "describe", "-c", "rows")
+        segments = ", ".join(f"{it['rows']:,} {it['state']}" for it in described["segments"])
+        titles = ["CPU µs", "searches/s", "p99 µs", "recall", "CPU ÷ unfiltered"]
+        olds = self.servers[1:] if state == "sealed" else []
+        head(f"{self.name}: rows {segments}", "filter", *titles, *("OLD: CPU µs" for _ in olds))
+        for case, reports in rounds.items():
+            old = [f"{it.search(case, ROUND_SECONDS, 'queries')[CPU]:,.0f}" for it in olds]
+            row(case.name, *figures(reports), ratio(reports, rounds[PLAIN]), *old)
+            if state == "sealed":
+                self.cpu_us.setdefault(case.name, middle(reports, CPU))
+
+    def writes(self) -> None:
+        """Rounds at rest, and then as long as rows are left to be written."""
+        cases = [PLAIN, FILTERED[-1]]
+        rest = [self.new.search(case, ROUND_SECONDS, "queries") for case in cases * 3]
+        writer, busy = self.new.start_writing(), list[Report]()
+        while writer.poll() is None and len(busy) < 12:
+            busy += [self.new.search(case, ROUND_SECONDS / 2, "queries") for case in cases]
+        if writer.poll():
+            raise SystemExit("the writer failed")
+        writer.terminate()
+        writer.wait()
+        titles = ["CPU µs", "searches/s", "p99 µs", "rate ÷ at rest"]
+        head(f"{self.name}: while 1,000 rows a second are written", "search", *titles)
+        for at, case in enumerate(cases):
+            whole = [f"{middle(busy[at::2], field):,.0f}" for field in (CPU, "qps", "p99_us")]
+            share = middle(busy[at::2], "qps") / middle(rest[at::2], "qps")
+            row(case.name, *whole, f"{share:.2f}")
+
+    def growing(self) -> None:
+        self.new.run(self.new.program, *self.new.import_words("growing"))
+        self.filters("growing", self.options.warm / 4)
+
+    def peers(self, names: list[str]) -> None:
+        from plot import plot
+
+        found = {"Vicinal": {name: (cpu_us, 1.0) for name, cpu_us in self.cpu_us.items()}}
+        for name in names:
+            say(f"{self.name} in {name}")
+            line = [sys.executable, "-B", str(Path(__file__).with_name("peers.py")), name]
+            if name == "milvus":
+                line = ["unshare", "-rn", "sh", "-c", 'ip link set lo up && exec "$@"', "-", *line]
+            subprocess.run([*line, self.files.folder], stdout=sys.stderr, check=True)
+            found[PEERS[name]] = json.loads((self.files.folder / f"{name}.json").read_text())
+        head(f"{self.name}: CPU µs at recall 0.95, and ÷ Vicinal", "search", *found)
+        for case, own in self.cpu_us.items():
+            cells = [f"{own:,.0f}"]
+            for cpu_us, recall in (of[case] for of in list(found.values())[1:]):
+                short = f", recall {recall:.2f}" if recall < 0.95 else ""
+                cells.append(f"{cpu_us:,.0f} ({cpu_us / own:.1f}{short})")
+            row(case, *cells)
+        plot(found, self.name, self.files.folder / "peers.svg")
+
+
+def measure(options: argparse.Namespace, files: Files) -> None:
+    say(f"making the files of {files.folder.name}")
+    files.make()
+    programs = [options.program, *filter(None, [os.environ.get("OLD")])]
+    with ExitStack() as stack:
+        servers = []
+        for program, name in zip(programs, ["new", "old"], strict=False):
+            servers.append(Server(program, options.program, files, name))
+            stack.callback(servers[-1].close)
+        run = Run(options, files, servers)
+        run.load()
+        if "plain" in options.parts:
+            run.plain()
+        if "filters" in options.parts:
+            run.filters("sealed", options.warm)
+        if "writes" in options.parts:
+            run.writes()
+        if "growing" in options.parts:
+            run.growing()
+    if peers := [name for name in PEERS if name in options.parts]:
+        run.peers(peers)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="benches/serving.sh")
+    parser.add_argument("program", help=argparse.SUPPRESS)
+    parser.add_argument("folder", type=Path, metavar="DIR")
+    parser.add_argument("--sets", nargs="+", choices=list(METRICS), default=list(METRICS))
+    parser.add_argument("--parts", nargs="+", choices=PARTS, default=PARTS)
+    parser.add_argument("--warm", type=float, default=60, help="seconds of other queries first")
+    parser.add_argument("--pairs", type=int, default=15, help="rounds of k 10 and k 100")
+    parser.add_argument("--rounds", type=int, default=3, help="rounds of the other searches")
+    options = parser.parse_args()
+    for name in options.sets:
+        measure(options, Files(options.folder.resolve() / name))
+
+
+if __name__ == "__main__":
+    main()

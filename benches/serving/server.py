@@ -1,0 +1,93 @@
+"""A Vicinal server with one set, and rounds of searches against it."""
+
+import json
+import os
+import random
+import shutil
+import subprocess
+import time
+from pathlib import Path
+from typing import Any
+
+from files import Case, Files
+
+Report = dict[str, Any]
+
+
+class Server:
+    """`client` is the program that sends the searches. It is the same for all servers."""
+
+    def __init__(self, program: str, client: str, files: Files, name: str) -> None:
+        self.program, self.client, self.files = program, client, files
+        self.folder, port = files.folder / name, random.randrange(20_000, 30_000, 2)
+        self.settings = {k: v for k, v in os.environ.items() if not k.startswith("VICINAL_")}
+        self.settings |= {
+            "VICINAL_ADDRESS": f"127.0.0.1:{port}",
+            "VICINAL_SERVER__ADDRESS": f"127.0.0.1:{port}",
+            "VICINAL_HTTP__ADDRESS": f"127.0.0.1:{port + 1}",
+            "VICINAL_STORAGE__DIRECTORY": str(self.folder),
+        }
+        shutil.rmtree(self.folder, ignore_errors=True)
+        with self.folder.with_suffix(".log").open("wb") as log:
+            line = [program, "serve"]
+            self.process = subprocess.Popen(line, env=self.settings, stdout=log, stderr=log)
+        line = [program, "stats"]
+        while subprocess.run(line, env=self.settings, capture_output=True, check=False).returncode:
+            if self.process.poll() is not None:
+                raise SystemExit(f"{program} did not start: see {self.folder}.log")
+            time.sleep(0.1)
+
+    def close(self) -> None:
+        self.process.kill()
+        self.process.wait()
+        shutil.rmtree(self.folder)
+
+    def run(self, program: str, *words: object) -> Report:
+        line = [program, *map(str, words), "--json"]
+        done = subprocess.run(line, env=self.settings, stdout=subprocess.PIPE, check=True)
+        report: Report = json.loads(done.stdout)
+        return report
+
+    def import_words(self, state: str) -> list[str]:
+        rows = self.files.folder / state
+        words = ["import", "-c", "rows", "--metric", self.files.metric, "--type", "meta=json"]
+        return [*words, "--columns", f"{rows}.parquet", f"{rows}.npy"]
+
+    def load(self) -> tuple[float, float]:
+        """Returns the seconds until all rows are indexed, and the CPU seconds until it is idle."""
+        began = time.monotonic()
+        self.run(self.program, *self.import_words("sealed"), "--wait-indexed")
+        seconds = time.monotonic() - began
+        # Merges begin some time after the last write.
+        self.run(self.program, "flush", "-c", "rows", "--compact")
+        cpu_us, before = self.cpu_us(), -(10**9)
+        while cpu_us - before > 100_000:
+            time.sleep(1)
+            cpu_us, before = self.cpu_us(), cpu_us
+        return seconds, cpu_us / 1e6
+
+    def cpu_us(self) -> int:
+        return int(self.run(self.program, "stats")["cpu_us"])
+
+    def start_writing(self) -> "subprocess.Popen[bytes]":
+        """Writes the growing rows at 1,000 a second, in batches of 100."""
+        words = [*self.import_words("growing"), "--rate", "1000", "--batch-rows", "100"]
+        return subprocess.Popen(
+            [self.program, *words], env=self.settings, stdout=subprocess.DEVNULL
+        )
+
+    def search(self, case: Case, seconds: float, use: str, state: str | None = None) -> Report:
+        """Searches with 8 clients. With a state of the rows, the report has the recall."""
+        folder: Path = self.files.folder
+        words: list[object] = ["bench", "load", "-c", "rows", "--query", folder / f"{use}.npy"]
+        words += ["-k", case.k, "--min-recall", 0.95, "--seconds", seconds]
+        if case.kind.text:
+            words += ["--filter", case.kind.text, "--values", self.files.values(case.kind, use)]
+        if case.columns:
+            words += ["--columns", ",".join(case.columns)]
+        if state:
+            words += ["--truth", self.files.truth(case.kind, state)]
+        report = self.run(self.client, *words)
+        if report["errors"]:
+            raise SystemExit(f"{case.name}: searches failed: {report['errors']}")
+        return report
