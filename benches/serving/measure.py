@@ -129,7 +129,7 @@ class Run:
         found = {"Vicinal": {name: (cpu_us, 1.0) for name, cpu_us in self.cpu_us.items()}}
         for name in names:
             say(f"{self.name} in {name}")
-            line = [sys.executable, "-B", str(Path(__file__).with_name("peers.py")), name]
+            line = [sys.executable, "-B", str(Path(__file__).with_name("peer.py")), name]
             if name == "milvus":
                 line = ["unshare", "-rn", "sh", "-c", 'ip link set lo up && exec "$@"', "-", *line]
             subprocess.run([*line, self.files.folder], stdout=sys.stderr, check=True)

@@ -1,14 +1,14 @@
 """The rows and requests of benches/serving.sh: what applications store and ask.
 
 Every filter stands here once for Vicinal and once as a mask, from which the true answers come.
-The peers spell them in peers.py.
+The peers spell them in peer.py.
 """
 
 import json
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeAlias
 
 import numpy as np
 import pyarrow as pa
@@ -19,9 +19,9 @@ TENANTS, GROUPS, AUTHORS, SOURCES = 5_000, 500, 1_000, 2_000
 YEARS = range(1990, 2026)
 LANGUAGES = ["en", "de", "fr", "es", "zh"]
 
-Floats = NDArray[np.float32]
-Integers = NDArray[np.int64]
-Mask = NDArray[np.bool_]
+Floats: TypeAlias = NDArray[np.float32]
+Integers: TypeAlias = NDArray[np.int64]
+Mask: TypeAlias = NDArray[np.bool_]
 Values = dict[str, Any]
 
 

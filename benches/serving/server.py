@@ -13,6 +13,9 @@ from files import Case, Files
 
 Report = dict[str, Any]
 
+# Merges begin some time after the last write. A server that rests for this long has none left.
+QUIET_SECONDS = 35
+
 
 class Server:
     """`client` is the program that sends the searches. It is the same for all servers."""
@@ -58,12 +61,11 @@ class Server:
         began = time.monotonic()
         self.run(self.program, *self.import_words("sealed"), "--wait-indexed")
         seconds = time.monotonic() - began
-        # Merges begin some time after the last write.
-        self.run(self.program, "flush", "-c", "rows", "--compact")
-        cpu_us, before = self.cpu_us(), -(10**9)
-        while cpu_us - before > 100_000:
+        cpu_us, quiet = self.cpu_us(), 0
+        while quiet < QUIET_SECONDS:
             time.sleep(1)
             cpu_us, before = self.cpu_us(), cpu_us
+            quiet = quiet + 1 if cpu_us - before < 100_000 else 0
         return seconds, cpu_us / 1e6
 
     def cpu_us(self) -> int:

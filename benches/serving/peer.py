@@ -1,4 +1,4 @@
-"""Gives one peer the rows and searches of a set: peers.py qdrant|milvus|pgvector FOLDER.
+"""Gives one peer the rows and searches of a set: peer.py qdrant|milvus|pgvector FOLDER.
 
 Each peer has a graph of m 16, and its own indexes on the filtered fields. One client searches with
 more and more effort until the recall is 0.95. The CPU time there, and the recall, go to NAME.json.
@@ -186,7 +186,7 @@ def postgres(folder: Path) -> Iterator[Any]:
         shutil.chown(folder, user)
 
     def run(program: str, *words: str) -> None:
-        line = [programs / program, "-D", folder / "data", *words]
+        line = [str(programs / program), "-D", str(folder / "data"), *words]
         subprocess.run(line, check=True, user=user, cwd=folder, stdout=subprocess.DEVNULL)
 
     run("initdb", "-U", "postgres", "-A", "trust", "-E", "UTF8", "--no-locale", "--no-sync")
