@@ -10,6 +10,7 @@ use crate::postings::{Merge, Postings};
 use crate::words;
 use arrow_buffer::ScalarBuffer;
 use std::ops::Range;
+use vicinal_types::Bitmap;
 
 /// The number of checkpoints. Their bitmaps take 2 bytes per row in total.
 const STEPS: usize = 16;
@@ -152,7 +153,7 @@ impl Cumulative {
         }
         order.flip(before..len, &mut now);
         // A duplicate row is flipped back, so fewer bits are set than were flipped.
-        if now != valid || order.weight(0..len) != words::count(valid) {
+        if now != valid || order.weight(0..len) != Bitmap::count_in(valid) {
             return Err(OpenError::Wrong("set of rows"));
         }
         Ok(())

@@ -313,7 +313,7 @@ impl ScalarIndex {
         let Column::Texts(column) = &self.column else { return None };
         let Parts { places, postings, rows, .. } = &self.parts;
         let mut found = trigrams::candidates(places, postings, texts, *rows)?;
-        if words::count(&found) > rows / ROWS_PER_CANDIDATE {
+        if Bitmap::count_in(&found) > rows / ROWS_PER_CANDIDATE {
             return None;
         }
         let wrong: Vec<u32> = words::rows(&found)

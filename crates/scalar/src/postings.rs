@@ -9,6 +9,7 @@ use crate::error::{BuildError, OpenError};
 use crate::words;
 use arrow_buffer::ScalarBuffer;
 use std::ops::Range;
+use vicinal_types::Bitmap;
 
 /// Rows of a chunk.
 const CHUNK_ROWS: usize = 1 << 16;
@@ -169,7 +170,7 @@ impl Postings {
             (Some(last), rest @ 1..) => last >> rest,
             _ => 0,
         };
-        past_end == 0 && outside.iter().all(|word| *word == 0) && words::count(inside) == count
+        past_end == 0 && outside.iter().all(|word| *word == 0) && Bitmap::count_in(inside) == count
     }
 }
 

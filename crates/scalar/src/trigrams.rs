@@ -7,6 +7,7 @@ use crate::error::BuildError;
 use crate::postings::{Builder, Merge, Postings};
 use crate::words;
 use arrow_array::{Array, StringArray};
+use vicinal_types::Bitmap;
 
 /// From this length on a string repeats so many trigrams that they are first made distinct.
 const LONG_BYTES_MIN: usize = 256;
@@ -92,7 +93,7 @@ pub(crate) fn candidates(
         let mut other = vec![0; found.len()];
         postings.merge(key..key + 1, Merge::Or, &mut other);
         found.iter_mut().zip(&other).for_each(|(word, other)| *word &= other);
-        count = words::count(&found);
+        count = Bitmap::count_in(&found);
     }
     Some(found)
 }

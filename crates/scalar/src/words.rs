@@ -7,11 +7,6 @@ pub(crate) fn word_count(rows: usize) -> usize {
     rows.div_ceil(64)
 }
 
-/// Rows that are set.
-pub(crate) fn count(words: &[u64]) -> usize {
-    words.iter().map(|word| word.count_ones() as usize).sum()
-}
-
 /// Flips a row's bit.
 #[inline]
 pub(crate) fn flip(words: &mut [u64], row: u32) {
@@ -66,7 +61,7 @@ mod tests {
                 let expected =
                     u32::try_from(start).expect("small")..u32::try_from(end).expect("small");
                 assert!(rows(&words).eq(expected), "{start}..{end}");
-                assert_eq!(count(&words), end - start);
+                assert_eq!(vicinal_types::Bitmap::count_in(&words), end - start);
             }
         }
     }

@@ -114,14 +114,30 @@ impl Bitmap {
 
     /// How many rows are in the set.
     pub fn count(&self) -> usize {
-        self.words.iter().map(|word| word.count_ones() as usize).sum()
+        Self::count_in(&self.words)
+    }
+
+    /// How many rows below `end` are in the set.
+    ///
+    /// # Panics
+    /// If `end` is beyond [`len`](Self::len).
+    pub fn count_below(&self, end: usize) -> usize {
+        assert!(end <= self.len, "rows up to {end} of {}", self.len);
+        let rest = self.words.get(end / 64).map_or(0, |word| word & ((1 << (end % 64)) - 1));
+        Self::count_in(&self.words[..end / 64]) + rest.count_ones() as usize
+    }
+
+    /// How many bits of some words are set.
+    #[inline]
+    pub fn count_in(words: &[u64]) -> usize {
+        // The sum cannot overflow, and a check would keep the loop from being vectorised.
+        words.iter().fold(0, |count, word| count.wrapping_add(word.count_ones() as usize))
     }
 
     /// How many rows are in the set, unless they are more than `most`.
     pub fn count_up_to(&self, most: usize) -> Option<usize> {
         Self::runs(&self.words).try_fold(0, |count, (_, run)| {
-            let more: usize = run.iter().map(|word| word.count_ones() as usize).sum();
-            Some(count + more).filter(|count| *count <= most)
+            Some(count + Self::count_in(run)).filter(|count| *count <= most)
         })
     }
 
@@ -281,6 +297,10 @@ mod tests {
             let count = (end - start) as usize;
             assert_eq!(range.count_up_to(count), Some(count));
             assert_eq!(range.density().count, count as u64);
+            assert_eq!(
+                [end.max(1) as usize - 1, 1_100].map(|end| range.count_below(end)),
+                [count.max(1) - 1, count]
+            );
             let mut rest = range.clone().inverted();
             assert_eq!(rest.count_up_to(1_099 - count), None);
             rest.unite(&range);

@@ -254,6 +254,7 @@ impl Graph {
             without,
             passes,
             sift: Some(sift),
+            sifted: vertices.sifted(),
             expanded_max,
             ..Reach::new(search.effort, search.k, cancel)
         };

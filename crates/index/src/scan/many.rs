@@ -166,8 +166,7 @@ fn is_sparse(vectors: &Vectors, allowed: &Bitmap, base_row: u32) -> bool {
     let (start, end) = (base_row as usize, base_row as usize + vectors.len() as usize);
     assert!(end <= allowed.len(), "the mask has {} rows of {end}", allowed.len());
     let words = &allowed.words()[start / 64..end.div_ceil(64)];
-    let passing: usize = words.iter().map(|word| word.count_ones() as usize).sum();
-    passing < vectors.len() as usize / SPARSE
+    Bitmap::count_in(words) < vectors.len() as usize / SPARSE
 }
 
 /// How far the sum of a tile may be from that of a pair.

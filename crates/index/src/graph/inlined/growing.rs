@@ -32,7 +32,7 @@ use parking_lot::Mutex;
 use slots::{Reading, Slots};
 use std::sync::atomic::{AtomicU32, Ordering};
 use vicinal_distance::{kernels, prefetch_far};
-use vicinal_types::{Bitmap, Cancel, ElementType, GraphParams, Stopped};
+use vicinal_types::{Cancel, ElementType, GraphParams, Stopped};
 
 /// Blocks of landmarks at most.
 const LANDMARK_BLOCKS: usize = landmarks::COUNT_MAX / LANES;
@@ -165,7 +165,7 @@ impl GrowingRecords {
         let row = &row;
         widen(search, scratch, |search, scratch| {
             let end = visible as usize;
-            let passing = search.allowed.map_or(end, |mask| count_below(mask, end));
+            let passing = search.allowed.map_or(end, |mask| mask.count_below(end));
             let allowed = search.allowed.filter(|_| passing < end);
             let k = search.k.min(passing);
             let search = Search { k, effort: search.effort.max(k), allowed, ..*search };
@@ -398,14 +398,6 @@ fn walk_pays<F>(task: &GrowingSearch<'_, F>) -> bool {
         None => search.effort < *visible as usize,
         Some(_) => walked.saturating_mul(SCANNED_PER_CANDIDATE) < *passing as u64,
     }
-}
-
-/// How many rows below `end` a mask allows.
-fn count_below(mask: &Bitmap, end: usize) -> usize {
-    assert!(mask.len() >= end, "the mask has {} rows of {end}", mask.len());
-    let (whole, rest) = (&mask.words()[..end / 64], mask.words().get(end / 64));
-    let rest = rest.map_or(0, |word| (word & ((1 << (end % 64)) - 1)).count_ones());
-    whole.iter().map(|word| word.count_ones() as usize).sum::<usize>() + rest as usize
 }
 
 #[cfg(test)]

@@ -25,7 +25,7 @@ pub(super) struct Passing<'a> {
     pub(super) count: usize,
 }
 
-impl Passing<'_> {
+impl<'a> Passing<'a> {
     #[inline]
     pub(super) fn has(&self, vertex: u32) -> bool {
         let by_row = || {
@@ -38,6 +38,12 @@ impl Passing<'_> {
             }
             None => by_row(),
         }
+    }
+
+    /// The large table that [`sift`](Self::sift) reads, if any.
+    pub(super) fn sifted(&self) -> &'a [u32] {
+        let is_read = self.allowed.is_some() && self.known.is_none();
+        self.graph.hot_order().filter(|_| is_read).map_or(&[], |order| order.get())
     }
 
     /// Those of some lanes whose vertices may be results.

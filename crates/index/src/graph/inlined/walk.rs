@@ -23,7 +23,7 @@ use super::visits::Visits;
 use crate::Work;
 use crate::neighbors::Ranked;
 use crate::rivals::Rivals;
-use vicinal_distance::{Comparer, Kernels, prefetch_far, prefetch_pages};
+use vicinal_distance::{Comparer, Kernels, prefetch, prefetch_far, prefetch_pages};
 use vicinal_types::{Cancel, Stopped};
 
 /// Sums of signs are lowered by a fraction of the distance from the query to the current vertex.
@@ -115,6 +115,8 @@ pub(super) struct Reach<'a> {
     pub(super) passes: Option<&'a dyn Fn(u32) -> bool>,
     /// The same for the lanes of a block, if that is faster than one by one.
     pub(super) sift: Option<Sift<'a>>,
+    /// What `sift` reads for each vertex, if that is too large for the caches. Otherwise empty.
+    pub(super) sifted: &'a [u32],
     /// A walk gives up after this many vertices, because comparing with all rows is then cheaper.
     pub(super) expanded_max: u64,
     pub(super) cancel: &'a Cancel,
@@ -137,6 +139,7 @@ impl<'a> Reach<'a> {
             without: None,
             passes: None,
             sift: None,
+            sifted: &[],
             expanded_max,
             cancel,
         }
@@ -281,6 +284,18 @@ impl<R: Records> Walk<'_, R> {
         }
     }
 
+    /// Prefetches what `sift` will read for the neighbours in a record.
+    #[inline]
+    fn ask_sifted(&self, record: &[u8]) {
+        let sifted = self.reach.sifted;
+        let blocks = if sifted.is_empty() { 0 } else { self.layout.degree / LANES };
+        for block in 0..blocks {
+            let neighbors = self.layout.block(record, block).ids.iter();
+            let entries = neighbors.filter_map(|vertex| sifted.get(*vertex as usize));
+            entries.for_each(|entry| prefetch(std::slice::from_ref(entry)));
+        }
+    }
+
     #[inline]
     fn may_be_result(&self, vertex: u32) -> bool {
         self.reach.passes.is_none_or(|passes| passes(vertex))
@@ -297,6 +312,7 @@ impl<R: Records> Walk<'_, R> {
     fn expand(&self, vertex: u32, next: Option<u32>, scratch: &mut GraphScratch) {
         let (kernels, record) = (self.kernels, self.records.record(vertex));
         let [before, mut during, mut after] = self.ahead(next, scratch.pool.next());
+        self.ask_sifted(record);
         prefetch_far(before);
         let key = self.comparer.key(&scratch.stored, &record[self.layout.vector.clone()]);
         scratch.found.push(Ranked::new(key, vertex));

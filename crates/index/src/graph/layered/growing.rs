@@ -29,7 +29,7 @@ use parking_lot::Mutex;
 use std::marker::PhantomData;
 use std::sync::atomic::{AtomicU32, Ordering};
 use vicinal_distance::{Comparer, kernels};
-use vicinal_types::{Bitmap, Cancel, HnswCodes, Stopped, VectorType};
+use vicinal_types::{Cancel, HnswCodes, Stopped, VectorType};
 
 /// Rows compared between two deadline checks.
 const SCANNED_PER_CHECK: u32 = 512;
@@ -205,7 +205,8 @@ impl GrowingHnsw {
         cancel: &Cancel,
     ) -> Result<Found, Stopped> {
         let rows = self.rows(row, visible);
-        let passing = search.allowed.map_or(visible as usize, |mask| count_below(mask, visible));
+        let passing =
+            search.allowed.map_or(visible as usize, |mask| mask.count_below(visible as usize));
         let allowed = search.allowed.filter(|_| passing < visible as usize);
         let k = search.k.min(passing);
         let search = Search { k, effort: search.effort.max(k), allowed, ..*search };
@@ -455,13 +456,4 @@ fn scan<'v, F: Fn(u32) -> &'v [u8]>(
         }
     }
     Ok(())
-}
-
-/// How many rows below `visible` a mask allows.
-fn count_below(mask: &Bitmap, visible: u32) -> usize {
-    let end = visible as usize;
-    assert!(mask.len() >= end, "the mask has {} rows of {end}", mask.len());
-    let (whole, rest) = (&mask.words()[..end / 64], mask.words().get(end / 64));
-    let rest = rest.map_or(0, |word| (word & ((1 << (end % 64)) - 1)).count_ones());
-    whole.iter().map(|word| word.count_ones() as usize).sum::<usize>() + rest as usize
 }

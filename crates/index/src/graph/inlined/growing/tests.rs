@@ -4,7 +4,7 @@ use super::*;
 use crate::graph::inlined::walk::Records as _;
 use bytes::Bytes;
 use proptest::prelude::*;
-use vicinal_types::{Metric, VectorType};
+use vicinal_types::{Bitmap, Metric, VectorType};
 
 fn rows(dim: u32, values: &[f32]) -> Vectors {
     let kind = VectorType::new(dim, ElementType::F32, Metric::L2).expect("a right type");
