@@ -296,7 +296,9 @@ impl World {
         let jobs = host.step(self.now, &mut self.draw);
         let is_outdated = host.engine.as_ref().is_some_and(Engine::is_outdated);
         let is_wronged = is_outdated && !host.is_put_back;
-        let (is_off, has_cause) = (host.disk.is_off(), host.is_troubled || host.is_put_back);
+        // Sweeps do not ask a removed node, so it may miss objects.
+        let has_cause = host.is_troubled || host.is_put_back || host.gone_at.is_some();
+        let is_off = host.disk.is_off();
         for text in self.warnings.take() {
             self.note(format_args!("node {node} logs: {text}"));
             // Another replica would take its place, and so hide the fault.
