@@ -96,11 +96,14 @@ impl Upkeep {
         let shards = self.catalogue.shards();
         let count =
             |shard: &Arc<Shard>| shard.idle_footprint().unwrap_or_else(|| shard.footprint());
+        // Writes on their way are counted first, so that none is missed on its way into a shard.
+        let (_, waiting) = self.node.waiting();
         let sum: Footprint = shards.iter().map(count).sum();
         self.background.set_index_bytes(sum.index_bytes);
         let used = self.components_with(sum).into_iter().map(|(_, bytes)| bytes).sum();
         self.budget().set_counted(used);
-        self.seal_for_the_disk(sum.unsealed_bytes);
+        // They will take room in the log, too.
+        self.seal_for_the_disk(sum.unsealed_bytes + 2 * waiting as u64);
         if self.budget().pressure() == Pressure::Calm {
             if self.budget().is_wanted() {
                 shards.iter().any(|shard| shard.indexes().give_back_copy());

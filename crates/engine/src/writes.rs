@@ -108,6 +108,9 @@ impl CollectionHandle {
         let bytes = self.engine.check_commands(&commands)? as u64 + copied_bytes;
         let share = if makes_room { None } else { self.engine.share_of(&live, write, bytes)? };
         budget.add(if is_local { bytes } else { copied_bytes });
+        if is_local {
+            self.engine.background().disk_room().admit(bytes);
+        }
         Ok(Proposal { commands, share, forwarded })
     }
 

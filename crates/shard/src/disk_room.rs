@@ -1,8 +1,9 @@
 //! Tracks free space on the data directory's disk, and holds back work before it fills.
 //!
 //! Rows and deletions in memory will become files, so their bytes count as used. Otherwise they
-//! could not be sealed on a full disk, and the log could not drop them. There are also three marks,
-//! all derived from `disk_reserve_bytes`:
+//! could not be sealed on a full disk, and the log could not drop them. A write counts from its
+//! admission on, because a load can write more than the reserve between two checks. There are also
+//! three marks, all derived from `disk_reserve_bytes`:
 //! * From twice the reserve on writes wait, the less is free the longer.
 //! * Below the reserve writes are refused, and what is in memory is sealed early.
 //! * Files that are made in the background, by merges and index builds, leave half of it. Merges
@@ -69,6 +70,18 @@ impl DiskRoom {
     /// Updates the byte count of rows and deletions in memory.
     pub fn set_unsealed(&self, bytes: u64) {
         self.unsealed.store(bytes, Ordering::Relaxed);
+    }
+
+    /// Counts an admitted write until the next check: once for the log, and once for its file.
+    pub fn admit(&self, bytes: u64) {
+        self.use_up(bytes);
+        self.unsealed.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    /// Lowers the free bytes of the last check, if there was one.
+    fn use_up(&self, bytes: u64) {
+        let less = |available: u64| (available < u64::MAX).then(|| available.saturating_sub(bytes));
+        let _unknown = self.available.fetch_update(Ordering::Relaxed, Ordering::Relaxed, less);
     }
 
     /// Free bytes. Under `storage.limit_bytes`, what was written since the last check counts too.
@@ -148,9 +161,9 @@ impl DiskRoom {
         if self.reserve == 0 || bytes <= available {
             return Ok(());
         }
-        let dir = self.directory.display();
+        let (dir, within) = (self.directory.display(), self.within_limit());
         Err(Error::exhausted(format!(
-            "rows in memory take {bytes} bytes, and the disk of {dir} has {available} free"
+            "rows in memory take {bytes} bytes, and the disk of {dir} has {available} free{within}; make more room"
         )))
     }
 
@@ -173,12 +186,7 @@ impl DiskRoom {
 impl Drop for DiskShare {
     fn drop(&mut self) {
         // The file most likely exists by now, but the free space has not been refreshed yet.
-        let less = |available: u64| match available {
-            u64::MAX => None,
-            bytes => Some(bytes.saturating_sub(self.bytes)),
-        };
-        let available = &self.room.available;
-        let _unknown = available.fetch_update(Ordering::Relaxed, Ordering::Relaxed, less);
+        self.room.use_up(self.bytes);
         self.room.promised.fetch_sub(self.bytes, Ordering::Relaxed);
     }
 }
@@ -229,6 +237,16 @@ mod tests {
         assert!(error.contains("has room for 1500"), "{error}");
         assert!(room.check_job("a merge", 1_501, 1_600).is_ok(), "it gives back more");
         assert!(room.take(1_500, 0).is_some());
+    }
+
+    #[test]
+    fn a_write_counts_before_the_next_check() {
+        let (_, room) = room(3_000);
+        room.admit(1_000);
+        room.check_write().expect("2,000 are left, and as many are needed");
+        room.admit(1);
+        let error = room.check_write().expect_err("one too many").to_string();
+        assert!(error.contains("1999 bytes free, writes need 2001"), "{error}");
     }
 
     #[test]

@@ -119,6 +119,7 @@ impl Cluster {
         }
         shard.prepare(command)?;
         self.background.budget().add(command.len() as u64);
+        self.background.disk_room().admit(command.len() as u64);
         Ok(())
     }
 

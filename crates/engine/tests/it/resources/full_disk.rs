@@ -1,11 +1,12 @@
 //! Tests filling a disk with writes, and freeing space on it.
 
-use crate::fixture::{contents, delete, insert, open, options, range, spec};
+use crate::blocking::Blocking as _;
+use crate::fixture::{NAME, contents, delete, insert, open, options, range, spec};
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_engine::{Compaction, Engine, EngineOptions};
 use vicinal_storage::SimDisk;
-use vicinal_types::{Clock as _, ErrorKind, Metric, SystemClock};
+use vicinal_types::{Cancel, Clock as _, ErrorKind, Metric, SystemClock};
 
 #[test]
 fn a_disk_that_writes_filled_has_room_again_when_rows_are_deleted() {
@@ -29,12 +30,7 @@ fn a_disk_that_writes_filled_has_room_again_when_rows_are_deleted() {
     while refusals < 100 {
         assert!(SystemClock.now() < end, "the disk is never full: {next} rows");
         match insert(&engine, &range(next..next + BATCH), 0) {
-            Ok(_) => {
-                (next, refusals) = (next + BATCH, 0);
-                // Free space is checked four times a second, and the reserve must last between
-                // checks.
-                std::thread::park_timeout(Duration::from_millis(25));
-            }
+            Ok(_) => (next, refusals) = (next + BATCH, 0),
             Err(error) => {
                 assert_eq!(error.kind(), ErrorKind::Exhausted, "{error}");
                 refusals += 1;
@@ -54,6 +50,26 @@ fn a_disk_that_writes_filled_has_room_again_when_rows_are_deleted() {
         }
     };
     assert_eq!(refused, None, "the deleted rows have given their room back");
+    engine.close();
+}
+
+#[test]
+fn a_burst_of_writes_leaves_room_to_seal_its_rows() {
+    let disk = SimDisk::new(3);
+    let options = EngineOptions { disk_reserve_bytes: 300_000, ..options(Arc::new(disk.clone())) };
+    // The engine looks at the disk when it starts, and then only four times a second.
+    disk.set_capacity(Some(1_500_000));
+    let engine = Engine::open(options).expect("an empty disk");
+    engine.create_collection("", spec(Metric::L2), None).expect("a right declaration");
+    let batches = (0..).map(|first| insert(&engine, &range(first * 500..(first + 1) * 500), 0));
+    let (accepted, refusal) =
+        batches.enumerate().find_map(|(at, of)| Some((at, of.err()?))).expect("no end");
+    assert!(refusal.to_string().contains("writes need"), "{refusal}");
+    assert!(accepted > 2, "{refusal}");
+    let end = SystemClock.now() + Duration::from_secs(120);
+    let cancel = Cancel::new(Arc::new(SystemClock), Some(end));
+    engine.flush("", NAME, false, &cancel).expect("the rows fit, if not their index");
+    assert_eq!((contents(&engine).len(), engine.failure()), (accepted * 500, None));
     engine.close();
 }
 
