@@ -2,7 +2,7 @@
 
 use super::errands::Errand;
 use super::network::Millis;
-use super::run::{Run, Setting};
+use super::run::{HEALING_MAX, Run, Setting};
 use super::world::World;
 use crate::crash::say;
 use crate::crash::store::{Named, check_named, check_tidy};
@@ -116,7 +116,8 @@ impl Run {
 
     /// Waits until the store has one pack for each far segment, and no other.
     pub(super) fn wait_for_tidy_store(&self) {
-        self.wait("the store is tidy", |world| {
+        // After failures of the store, merges rest for up to a minute.
+        self.wait_within(HEALING_MAX + 60_000, "the store is tidy", |world| {
             if world.store.is_none() || !world.now.is_multiple_of(500) {
                 return world.store.is_none();
             }

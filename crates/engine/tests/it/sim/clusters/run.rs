@@ -17,7 +17,7 @@ use vicinal_types::NodeId;
 const STORMS: [Millis; 2] = [11_000, 4_000];
 
 /// The longest wait for anything once the faults have ended.
-const HEALING_MAX: Millis = 40_000;
+pub(super) const HEALING_MAX: Millis = 40_000;
 
 /// An idle operator begins an errand in one of so many ticks.
 const ERRAND_ONE_IN: u64 = 15;
