@@ -96,7 +96,7 @@ class Run:
         olds = self.servers[1:] if state == "sealed" else []
         head(f"{self.name}: rows {segments}", "filter", *titles, *("OLD: CPU µs" for _ in olds))
         for case, reports in rounds.items():
-            old = [f"{it.search(case, ROUND_SECONDS, 'queries')[CPU]:,.0f}" for it in olds]
+            old = [f"{it.slow_search(case, ROUND_SECONDS)[CPU]:,.0f}" for it in olds]
             row(case.name, *figures(reports), ratio(reports, rounds[PLAIN]), *old)
             if state == "sealed":
                 self.cpu_us.setdefault(case.name, middle(reports, CPU))

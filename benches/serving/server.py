@@ -80,6 +80,23 @@ class Server:
 
     def search(self, case: Case, seconds: float, use: str, state: str | None = None) -> Report:
         """Searches with 8 clients. With a state of the rows, the report has the recall."""
+        return self.whole(case, self.attempt(case, seconds, use, state))
+
+    def slow_search(self, case: Case, seconds: float) -> Report:
+        """Searches with one client if the server refuses the load of eight."""
+        report = self.attempt(case, seconds, "queries", None)
+        if list(report["errors"]) == ["ResourceExhausted"]:
+            report = self.attempt(case, seconds, "queries", None, "--clients", "1")
+        return self.whole(case, report)
+
+    def whole(self, case: Case, report: Report) -> Report:
+        if report["errors"]:
+            raise SystemExit(f"{case.name}: searches of {self.program} failed: {report['errors']}")
+        return report
+
+    def attempt(
+        self, case: Case, seconds: float, use: str, state: str | None, *more: str
+    ) -> Report:
         folder: Path = self.files.folder
         words: list[object] = ["bench", "load", "-c", "rows", "--query", folder / f"{use}.npy"]
         words += ["-k", case.k, "--min-recall", 0.95, "--seconds", seconds]
@@ -89,7 +106,4 @@ class Server:
             words += ["--columns", ",".join(case.columns)]
         if state:
             words += ["--truth", self.files.truth(case.kind, state)]
-        report = self.run(self.client, *words)
-        if report["errors"]:
-            raise SystemExit(f"{case.name}: searches failed: {report['errors']}")
-        return report
+        return self.run(self.client, *words, *more)
