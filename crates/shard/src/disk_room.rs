@@ -31,6 +31,8 @@ pub struct DiskRoom {
     available: AtomicU64,
     /// Bytes of files that are being made.
     promised: AtomicU64,
+    /// The part of them that no removed file will give back.
+    lasting: AtomicU64,
     /// Bytes of rows and deletions in memory, which the next flushes write.
     unsealed: AtomicU64,
 }
@@ -39,6 +41,7 @@ pub struct DiskRoom {
 pub struct DiskShare {
     room: Arc<DiskRoom>,
     bytes: u64,
+    lasting: u64,
 }
 
 impl DiskRoom {
@@ -50,6 +53,7 @@ impl DiskRoom {
             reserve,
             available: AtomicU64::new(u64::MAX),
             promised: AtomicU64::new(0),
+            lasting: AtomicU64::new(0),
             unsealed: AtomicU64::new(0),
         };
         Arc::new(room)
@@ -95,10 +99,14 @@ impl DiskRoom {
         self.disk.left_of_limit().map_or("", |_| " within storage.limit_bytes")
     }
 
-    /// Bytes that must be free for writes to be accepted.
+    /// Bytes that must be free for writes to be accepted. An index is written only at the end of its
+    /// build, so writes leave its room free meanwhile.
     fn needed(&self) -> u64 {
-        let unsealed = if self.reserve == 0 { 0 } else { self.unsealed.load(Ordering::Relaxed) };
-        self.reserve.saturating_add(unsealed)
+        if self.reserve == 0 {
+            return 0;
+        }
+        let coming = [&self.unsealed, &self.lasting].map(|bytes| bytes.load(Ordering::Relaxed));
+        coming.into_iter().fold(self.reserve, u64::saturating_add)
     }
 
     /// Refuses requests that add data while the disk is nearly full. Reads and requests that free
@@ -133,7 +141,9 @@ impl DiskRoom {
         let fits = |all: &u64| bytes == 0 || *all <= room;
         let promise = |promised: u64| promised.checked_add(bytes).filter(fits);
         self.promised.fetch_update(Ordering::Relaxed, Ordering::Relaxed, promise).ok()?;
-        Some(DiskShare { room: Arc::clone(self), bytes })
+        let lasting = bytes.saturating_sub(given_back);
+        self.lasting.fetch_add(lasting, Ordering::Relaxed);
+        Some(DiskShare { room: Arc::clone(self), bytes, lasting })
     }
 
     /// Refuses a job whose file has no room, even alone.
@@ -188,6 +198,7 @@ impl Drop for DiskShare {
         // The file most likely exists by now, but the free space has not been refreshed yet.
         self.room.use_up(self.bytes);
         self.room.promised.fetch_sub(self.bytes, Ordering::Relaxed);
+        self.room.lasting.fetch_sub(self.lasting, Ordering::Relaxed);
     }
 }
 
@@ -247,6 +258,20 @@ mod tests {
         room.admit(1);
         let error = room.check_write().expect_err("one too many").to_string();
         assert!(error.contains("1999 bytes free, writes need 2001"), "{error}");
+    }
+
+    #[test]
+    fn writes_leave_the_room_of_an_index_that_is_being_built() {
+        let (_, room) = room(4_000);
+        let (index, _merge) = (room.take(1_500, 0), room.take(2_000, 2_000));
+        room.set_unsealed(1_500);
+        room.check_write().expect("a merge gives its room back");
+        room.set_unsealed(1_501);
+        let error = room.check_write().expect_err("one too many").to_string();
+        assert!(error.contains("4000 bytes free, writes need 4001"), "{error}");
+        drop(index.expect("of 3,500"));
+        room.look();
+        room.check_write().expect("the build has ended without a file");
     }
 
     #[test]
