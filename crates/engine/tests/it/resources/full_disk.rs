@@ -32,8 +32,8 @@ fn a_disk_that_writes_filled_has_room_again_when_rows_are_deleted() {
         match insert(&engine, &range(next..next + BATCH), 0) {
             Ok(_) => {
                 (next, refusals) = (next + BATCH, 0);
-                // Rows must be sealed on the way. Deletes are never refused, so they can take the
-                // room of rows that are still in memory.
+                // The background work must keep up. Deletes are never refused, so they can take
+                // the room of rows that are still in memory.
                 std::thread::park_timeout(Duration::from_millis(25));
             }
             Err(error) => {
