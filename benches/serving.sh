@@ -23,11 +23,6 @@ if [[ ${1:--} == -* ]]; then
 fi
 need_vicinal
 venv=$1/venv
-if ! cmp -s "$here/serving/requirements.txt" "$venv/requirements.txt"; then
-    say "installing Python packages into $venv"
-    python3 -m venv "$venv"
-    "$venv/bin/pip" install --quiet --disable-pip-version-check -r "$here/serving/requirements.txt"
-    cp "$here/serving/requirements.txt" "$venv"
-fi
+install_python "$venv" "$here/serving/requirements.txt"
 printf '%s, %s\n' "$(setting)" "$(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | head -n 1)"
 PYTHONPATH=$here/vectors "$venv/bin/python" -B "$here/serving/measure.py" "$vicinal" "$@"

@@ -94,3 +94,12 @@ field() { tr -d '\n' | sed -n 's/.*"'"$1"'": *"\{0,1\}\([^",}]*\).*/\1/p'; }
 
 # Prints the day, the cores and the program.
 setting() { printf '%s, %s cores, %s' "$(date -u +%F)" "$(nproc)" "$("$vicinal" --version)"; }
+
+# install_python FOLDER REQUIREMENTS: makes an environment with these packages, unless it has them.
+install_python() {
+    ! cmp -s "$2" "$1/requirements.txt" || return 0
+    say "installing Python packages into $1"
+    python3 -m venv "$1"
+    "$1/bin/pip" install --quiet --disable-pip-version-check -r "$2"
+    cp "$2" "$1/requirements.txt"
+}

@@ -22,12 +22,7 @@ if [[ ${1:--} == -* ]]; then
 fi
 need_vicinal
 venv=$1/venv
-if ! cmp -s "$here/vectors/requirements.txt" "$venv/requirements.txt"; then
-    say "installing Python packages into $venv"
-    python3 -m venv "$venv"
-    "$venv/bin/pip" install --quiet --disable-pip-version-check -r "$here/vectors/requirements.txt"
-    cp "$here/vectors/requirements.txt" "$venv"
-fi
+install_python "$venv" "$here/vectors/requirements.txt"
 printf 'One of %s cores, %s, %s\n\n' "$(nproc)" \
     "$(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | head -n 1)" "$("$vicinal" --version)"
 "$venv/bin/python" -B "$here/vectors/board.py" "$vicinal" "$@"
