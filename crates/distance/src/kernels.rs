@@ -3,11 +3,13 @@
 mod bits;
 mod codes;
 mod order;
+pub(crate) mod packed;
 mod signs;
 pub(crate) mod tiles;
 mod transform;
 
 use half::{bf16, f16};
+use packed::{PackedCodes, PackedQuery};
 use tiles::Tiles;
 use vicinal_types::limits;
 use zerocopy::IntoBytes;
@@ -99,6 +101,7 @@ pub struct Kernels {
     pub(crate) dot_u4: Kernel,
     pub(crate) bit_dot: unsafe fn(&[u8], &[u8]) -> u32,
     pub(crate) bit_keys: BitKeys,
+    pub(crate) packed_keys: unsafe fn(&PackedQuery<'_>, PackedCodes<'_>, &[u32], &mut [f32]),
     pub(crate) table_sum: unsafe fn(&[f32], &[u8]) -> f32,
     pub(crate) table_sum_rows: unsafe fn(&[f32], &[u8], &mut [f32]),
     pub(crate) fastscan: unsafe fn(&[u8], &[u8], &mut [u32; 32]),

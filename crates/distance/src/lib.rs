@@ -38,6 +38,9 @@ mod selection;
 mod x86_64;
 
 pub use comparer::Comparer;
+pub use kernels::packed::{
+    PACKED_SPARE_BYTES, PACKED_TERMS_BYTES, PackedBits, PackedCodes, PackedQuery, PackedView,
+};
 pub use kernels::{Estimate, Facts, Isa, Kernels, Levels, RECORDS_AT_ONCE, Way};
-pub use prefetch::{prefetch, prefetch_far, prefetch_pages};
+pub use prefetch::{prefetch, prefetch_each, prefetch_far, prefetch_pages};
 pub use selection::{ISA_VARIABLE, SelectError, available, from_environment, kernels, select};

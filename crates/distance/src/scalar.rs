@@ -5,6 +5,7 @@ pub(crate) mod codes;
 pub(crate) mod cosine;
 pub(crate) mod fastscan;
 pub(crate) mod order;
+pub(crate) mod packed;
 pub(crate) mod signs;
 pub(crate) mod transform;
 
@@ -31,6 +32,7 @@ pub(crate) static KERNELS: Kernels = Kernels {
     dot_u4: kernel!(codes::dot_u4),
     bit_dot: bits::bit_dot,
     bit_keys: bits::bit_keys,
+    packed_keys: packed::packed_keys,
     table_sum: codes::table_sum,
     table_sum_rows: codes::table_sum_rows,
     fastscan: fastscan::fastscan,

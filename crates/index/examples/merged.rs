@@ -20,7 +20,7 @@ use vicinal_types::{
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
-const PARAMS: GraphParams = GraphParams { m: 16, ef_construction: 128, seed: 3 };
+const PARAMS: GraphParams = GraphParams::inlined(16, 128, 3);
 const QUERIES: usize = 500;
 const EFFORTS: [usize; 4] = [16, 24, 48, 96];
 

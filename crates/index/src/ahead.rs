@@ -68,7 +68,7 @@ impl Index {
     /// code, or is walked on disk.
     pub fn ahead(&self, vectors: &Vectors) -> Option<Ahead> {
         let (unit, (count, is_measured)) = match self {
-            Self::Graph(graph) => (AheadUnit::Lines, graph.ahead()),
+            Self::Graph(graph) => (AheadUnit::Lines, graph.ahead()?),
             Self::Hnsw(hnsw) => (AheadUnit::Rows, hnsw.ahead(vectors)),
             Self::Flat(_)
             | Self::FlatCoded(_)

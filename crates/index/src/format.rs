@@ -33,6 +33,10 @@ pub mod section {
     pub const GRAPH_LANDMARKS: u32 = 13;
     /// Graph: the contrast that is usual among the rows. It may be absent.
     pub const GRAPH_CONTRAST: u32 = 14;
+    /// Compact graph: the first code of every vertex.
+    pub const GRAPH_CODES: u32 = 15;
+    /// Compact graph: the centres of the regions.
+    pub const GRAPH_REGIONS: u32 = 16;
     /// IVF: how many rows each list has and how far they reach.
     pub const IVF_LISTS: u32 = 20;
     /// IVF: the centroids of the lists.
@@ -82,7 +86,7 @@ pub(crate) enum Form {
 const FORMS: [(Form, u32, u16); 8] = [
     (Form::Flat, 1, 1),
     (Form::Hnsw, 2, 1),
-    (Form::Graph, 3, 2),
+    (Form::Graph, 3, 3),
     (Form::Ivf, 4, 1),
     (Form::FlatCoded, 5, 1),
     (Form::HnswRs, 6, 1),

@@ -1,5 +1,6 @@
 //! Memory for data that every search touches.
 
+use crate::IndexError;
 use bytes::Bytes;
 use memmap2::{Advice, MmapMut};
 
@@ -19,10 +20,21 @@ impl Hot {
     /// `None` if the system has no memory for it.
     pub(crate) fn new(len: usize) -> Option<Self> {
         let map = MmapMut::map_anon(len.checked_add(LARGE_PAGE)?).ok()?;
-        // This is only a hint: without large pages, everything works but is slower.
-        let _wish = map.advise(Advice::HugePage);
         let start = map.as_ptr().align_offset(LARGE_PAGE);
+        // This is only a hint: without large pages, everything works but is slower. The end stays
+        // in small pages, or the smallest index would take megabytes.
+        let _wish = map.advise_range(Advice::HugePage, start, len - len % LARGE_PAGE);
         Some(Self { map, start, len })
+    }
+
+    /// Like `new`, with an error for builds.
+    pub(crate) fn zeroed(bytes: usize) -> Result<Self, IndexError> {
+        Self::new(bytes).ok_or(IndexError::NoMemory { bytes })
+    }
+
+    #[inline]
+    pub(crate) fn bytes(&self) -> &[u8] {
+        &self.map[self.start..][..self.len]
     }
 
     pub(crate) fn bytes_mut(&mut self) -> &mut [u8] {

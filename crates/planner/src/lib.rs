@@ -16,7 +16,7 @@
 //! let points = &[(32, 0.90), (64, 0.97), (128, 0.99)];
 //! let calibration =
 //!     Some(Calibration { k: 10, samples: 256, points, live: 0, new_rows: 0, visits: &[] });
-//! let params = IndexParams::Graph(GraphParams { m: 16, ef_construction: 128, seed: 0 });
+//! let params = IndexParams::Graph(GraphParams::inlined(16, 128, 0));
 //! let (rows, vector) = (250_000, VectorType::new(128, ElementType::F32, Metric::L2)?);
 //! let index = Some(Indexed { rows, params, has_codes: true, calibration, curves: &[], filtered: None, alike: None });
 //! let row = MachineProfile::TYPICAL.row_cost(vector);

@@ -10,7 +10,7 @@ use std::fmt;
 
 pub use engines::{FaissIvfPq, FaissParams, ForeignGraph};
 pub use lists::{FlatCodes, IvfCodes, IvfParams};
-pub use params::{GraphParams, HnswCodes, HnswParams, IndexParams};
+pub use params::{GraphCodes, GraphParams, HnswCodes, HnswParams, IndexParams};
 
 /// Which index a sealed segment gets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]

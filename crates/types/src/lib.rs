@@ -162,8 +162,8 @@ pub use ids::{
     ShardId, Version,
 };
 pub use index::{
-    FaissIvfPq, FaissParams, ForeignGraph, GraphParams, HnswCodes, HnswParams, IndexCodes,
-    IndexEngine, IndexKind, IndexLayout, IndexObjective, IndexParams, IndexSpec,
+    FaissIvfPq, FaissParams, ForeignGraph, GraphCodes, GraphParams, HnswCodes, HnswParams,
+    IndexCodes, IndexEngine, IndexKind, IndexLayout, IndexObjective, IndexParams, IndexSpec,
 };
 pub use index::{FlatCodes, IvfCodes, IvfParams};
 pub use json::{JsonError, check_json};

@@ -5,8 +5,8 @@ use rayon::{ThreadPool, ThreadPoolBuilder};
 use std::sync::LazyLock;
 use vicinal_index::{Index, IndexError, IndexParams, Progress, Scratch, Search, Section, Vectors};
 use vicinal_types::{
-    Bitmap, Cancel, ElementType, FlatCodes, ForeignGraph, GraphParams, HnswCodes, HnswParams,
-    IvfCodes, IvfParams, Metric, VectorType,
+    Bitmap, Cancel, ElementType, FlatCodes, ForeignGraph, GraphCodes, GraphParams, HnswCodes,
+    HnswParams, IvfCodes, IvfParams, Metric, VectorType,
 };
 
 /// More than one block of codes, and some copies.
@@ -56,12 +56,20 @@ fn kinds() -> Vec<IndexParams> {
     let lists = lists.map(|codes| IndexParams::Ivf(IvfParams { lists: 5, codes, seed: 1 }));
     let others = [
         IndexParams::Flat,
-        IndexParams::Graph(GraphParams { m: 16, ef_construction: 16, seed: 1 }),
+        IndexParams::Graph(GraphParams::inlined(16, 16, 1)),
         IndexParams::HnswRs(ForeignGraph { m: 4, ef_construction: 16 }),
     ];
     let layered = codes.map(|codes| IndexParams::Hnsw(graph(codes)));
     let paged = codes.map(|codes| IndexParams::Paged(graph(codes)));
-    others.into_iter().chain(layered).chain(paged).chain(lists).chain(flat).collect()
+    let compact = GraphParams { codes: GraphCodes::Compact, ..GraphParams::inlined(16, 16, 1) };
+    others
+        .into_iter()
+        .chain(layered)
+        .chain(paged)
+        .chain(lists)
+        .chain(flat)
+        .chain([IndexParams::Graph(compact)])
+        .collect()
 }
 
 /// Rows that look random and are the same each time.

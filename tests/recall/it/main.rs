@@ -13,8 +13,7 @@ use vicinal_types::{
     Cancel, FlatCodes, ForeignGraph, GraphParams, HnswCodes, HnswParams, IvfCodes, IvfParams,
 };
 
-const INLINED: IndexParams =
-    IndexParams::Graph(GraphParams { m: 16, ef_construction: 128, seed: 1 });
+const INLINED: IndexParams = IndexParams::Graph(GraphParams::inlined(16, 128, 1));
 
 fn layered(codes: HnswCodes) -> HnswParams {
     HnswParams { m: 16, ef_construction: 128, seed: 1, codes }

@@ -2,6 +2,7 @@
 
 mod bits;
 mod codes;
+mod packed;
 mod signs;
 mod transform;
 

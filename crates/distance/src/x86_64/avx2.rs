@@ -11,6 +11,7 @@ mod codes;
 mod cosine;
 mod fastscan;
 mod order;
+mod packed;
 pub(super) mod signs;
 mod tiles;
 mod transform;
@@ -42,6 +43,7 @@ pub(super) const TABLE: Kernels = Kernels {
     dot_u4: kernel!(codes::dot_u4, None),
     bit_dot: bits::bit_dot,
     bit_keys: bits::bit_keys,
+    packed_keys: packed::packed_keys,
     table_sum: scalar::codes::table_sum,
     table_sum_rows: scalar::codes::table_sum_rows,
     fastscan: fastscan::fastscan,

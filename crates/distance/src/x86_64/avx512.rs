@@ -13,6 +13,7 @@ mod codes;
 mod fastscan;
 mod halves;
 mod order;
+mod packed;
 mod signs;
 mod tiles;
 mod transform;
@@ -45,6 +46,7 @@ const TABLE: Kernels = Kernels {
     dot_u4: kernel!(codes::dot_u4, None),
     bit_dot: codes::bit_dot,
     bit_keys: super::avx512bw::bit_keys,
+    packed_keys: packed::packed_keys,
     table_sum: scalar::codes::table_sum,
     table_sum_rows: scalar::codes::table_sum_rows,
     fastscan: fastscan::fastscan,

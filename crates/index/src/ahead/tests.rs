@@ -20,7 +20,7 @@ fn vectors() -> Vectors {
 
 fn walked(vectors: &Vectors) -> [Index; 3] {
     let hnsw = |codes| IndexParams::Hnsw(HnswParams { m: 8, ef_construction: 40, seed: 1, codes });
-    let graph = IndexParams::Graph(GraphParams { m: 16, ef_construction: 40, seed: 1 });
+    let graph = IndexParams::Graph(GraphParams::inlined(16, 40, 1));
     let pool = rayon::ThreadPoolBuilder::new().num_threads(1).build().expect("a pool");
     [hnsw(HnswCodes::None), hnsw(HnswCodes::Sq4), graph].map(|params| {
         Index::build(&params, vectors, &pool, &Progress::default(), &Cancel::never())

@@ -61,7 +61,7 @@ fn sections_are_as_long_as_they_were() {
     let hnsw = |codes| HnswParams { m, ef_construction, seed, codes };
     let ivf = |codes| IndexParams::Ivf(IvfParams { lists: 1, codes, seed });
     let params = [
-        IndexParams::Graph(GraphParams { m, ef_construction, seed }),
+        IndexParams::Graph(GraphParams::inlined(m, ef_construction, seed)),
         IndexParams::Hnsw(hnsw(HnswCodes::Sq4)),
         IndexParams::Hnsw(hnsw(HnswCodes::Rabitq1)),
         IndexParams::Paged(hnsw(HnswCodes::Sq8)),

@@ -8,12 +8,15 @@
 //!
 //! There is only one layer. Landmarks, which are vertices spread over the whole graph, replace the
 //! upper layers. Rows with equal or nearly equal vectors share one vertex.
+//!
+//! A *compact* graph has the same links and the same rule for stopping, but [shared] codes.
 
+mod body;
 mod build;
 mod candidates;
 mod code_scan;
-mod compact;
 mod contrast;
+mod draft;
 mod encode;
 mod format;
 mod former;
@@ -23,6 +26,7 @@ mod landmarks;
 mod links;
 mod mask;
 mod origin;
+mod packed;
 mod partition;
 mod places;
 mod pool;
@@ -30,13 +34,15 @@ mod probes;
 mod prune;
 mod query;
 mod records;
+mod regions;
 mod repair;
+mod shared;
+mod sketch;
 mod stored;
 mod twins;
 mod visits;
 mod walk;
 
-use super::codes::BitCodes;
 use crate::duplicates::Duplicates;
 use crate::hot::Hot;
 use crate::neighbors::Ranked;
@@ -47,16 +53,15 @@ use crate::scan::exact;
 use crate::search::Target;
 use crate::words::Words;
 use crate::{Found, IndexError, Neighbor, Progress, Search, Section, Vectors, Work};
+use body::{Body, Inlined};
 use bytes::Bytes;
-use code_scan::Way;
+use code_scan::{ScanCodes, Way};
 use contrast::Contrast;
-use landmarks::Landmarks;
 use mask::Passing;
 use origin::Origin;
-use records::Layout;
-use vicinal_distance::{Comparer, kernels};
-use vicinal_types::{Cancel, ElementType, GraphParams, Stopped, VectorType};
-use walk::{Contiguous, Reach, Sift, Walk};
+use vicinal_distance::kernels;
+use vicinal_types::{Cancel, ElementType, GraphParams, Stopped};
+use walk::{Contiguous, InlinedSteps, Reach, Sift, Walk};
 
 pub(crate) use build::Hints;
 pub(crate) use candidates::NEAR_ROWS;
@@ -76,14 +81,9 @@ const HOT_ORDER_BYTES_MIN: usize = 1 << 20;
 pub struct Graph {
     params: GraphParams,
     rows: u32,
-    /// The type of the vectors in records, both as its number in the format and as a type.
-    element: u32,
-    stored: VectorType,
-    comparer: Comparer,
-    layout: Layout,
+    body: Body,
     origin: Origin,
     contrast: Contrast,
-    landmarks: Landmarks,
     /// One record a vertex; the first vertex is the root, from which all others
     /// can be reached.
     records: Bytes,
@@ -93,7 +93,7 @@ pub struct Graph {
     order: Words,
     duplicates: Duplicates,
     /// The codes of all rows, for searches under filters that few rows pass.
-    codes: BitCodes,
+    codes: ScanCodes,
 }
 
 impl Graph {
@@ -142,10 +142,13 @@ impl Graph {
         self.records.len()
             + self.order.bytes().len()
             + self.origin.mean.bytes().len()
-            + self.landmarks.bytes().len()
+            + self.body.bytes()
             + self.origin.rotation.bytes()
             + self.duplicates.bytes()
-            + self.codes.held_bytes()
+            + match &self.codes {
+                ScanCodes::Bits(codes) => codes.held_bytes(),
+                ScanCodes::Shared(vertices) => vertices.bytes().len(),
+            }
     }
 
     /// The records, and how much of them is only on disk.
@@ -156,7 +159,9 @@ impl Graph {
     /// Bytes that a copy in large pages takes.
     pub(crate) fn hot_bytes(&self) -> usize {
         let order = self.hot_order().map_or(0, |order| order.bytes().len());
-        self.records.len() + self.codes.words().bytes().len() + order
+        let bits = if let ScanCodes::Bits(of) = &self.codes { of.words().bytes().len() } else { 0 };
+        let shared = if let Body::Shared(shared) = &self.body { shared.codes.len() } else { 0 };
+        self.records.len() + bits + shared + order
     }
 
     /// The rows of the vertices, if they are worth a copy. A walk under a new filter reads thousands.
@@ -166,19 +171,42 @@ impl Graph {
 
     /// The same graph with what walks read in memory of its own.
     pub(crate) fn hot_copy(&self) -> Option<Self> {
-        let (records, codes) = (Hot::copy(&self.records)?, self.codes.hot_copy()?);
+        let records = Hot::copy(&self.records)?;
         let order = self.hot_order().map_or_else(|| Some(self.order.clone()), Words::hot_copy)?;
-        Some(Self { records, codes, order, on_disk: OnDisk::default(), ..self.clone() })
+        let mut copy = Self { records, order, on_disk: OnDisk::default(), ..self.clone() };
+        if let ScanCodes::Bits(codes) = &mut copy.codes {
+            *codes = codes.hot_copy()?;
+        }
+        if let Body::Shared(shared) = &mut copy.body {
+            shared.codes = Hot::copy(&shared.codes)?;
+        }
+        Some(copy)
     }
 
-    /// The number of record lines that a walk prefetches, and whether it was measured.
-    pub(crate) fn ahead(&self) -> (usize, bool) {
-        let lines = self.layout.ahead.unwrap_or(self.layout.lines());
-        (lines, self.layout.ahead.is_some())
+    /// The number of record lines that a walk prefetches, and whether it was measured. A walk over
+    /// shared codes has no such choice.
+    pub(crate) fn ahead(&self) -> Option<(usize, bool)> {
+        let Body::Inlined(Inlined { layout, .. }) = &self.body else { return None };
+        Some((layout.ahead.unwrap_or(layout.lines()), layout.ahead.is_some()))
     }
 
     pub(crate) fn set_ahead(&mut self, lines: Option<usize>) {
-        self.layout.ahead = lines;
+        if let Body::Inlined(inlined) = &mut self.body {
+            inlined.layout.ahead = lines;
+        }
+    }
+
+    /// Calls `visit` with the neighbours of a vertex.
+    fn links(&self, vertex: u32, visit: impl FnMut(u32)) {
+        // Damaged records may name vertices that do not exist.
+        let mut records = self.records.chunks_exact(self.body.record_bytes());
+        let Some(record) = records.nth(vertex as usize) else { return };
+        match &self.body {
+            Body::Inlined(inlined) => inlined.layout.links(record, visit),
+            Body::Shared(shared) => {
+                shared.links(record).iter().copied().filter(|to| *to != vertex).for_each(visit);
+            }
+        }
     }
 
     /// Which rows share a vertex.
@@ -322,38 +350,31 @@ impl Graph {
         let (kernels, kind) = (kernels(), vectors.vector_type());
         let vertices = self.order.get().len();
         // Graphs of version 1 have rougher estimates, and the recalls stored with them must hold.
-        let more = if self.layout.has_pulls { 0 } else { reach.effort / 3 };
+        let is_rough = matches!(&self.body, Body::Inlined(of) if !of.layout.has_pulls);
+        let more = if is_rough { reach.effort / 3 } else { 0 };
         let reach = Reach { effort: reach.effort.saturating_add(more), ..reach };
         scratch.begin(vertices, &reach);
         if let Some(rivals) = &mut rivals {
             scratch.compete(rivals, self.rows);
         }
-        scratch.query.prepare(kind, query, &self.origin);
-        scratch.judge(self.contrast, &reach);
-        scratch.stored.resize(self.stored.row_bytes(), 0);
-        stored::convert(kind, query, self.stored, &mut scratch.stored);
-        let passes = |vertex| reach.passes.is_none_or(|passes| passes(vertex));
-        let mut seeds = self.landmarks.nearest(kernels, &scratch.query, passes);
-        // A walk that leaves out the only landmark of a small graph begins at another vertex.
-        if reach.without == Some(seeds[0].1) && seeds[1].0 == f32::INFINITY {
-            seeds[0].1 = u32::from(seeds[0].1 == 0);
-        }
-        for (key, vertex) in seeds {
-            if key < f32::INFINITY && (vertex as usize) < vertices {
-                scratch.offer(kernels, key, vertex);
+        let records = &Contiguous { bytes: &self.records, record_bytes: self.body.record_bytes() };
+        let walk = Walk { kernels, records, is_on_disk: self.on_disk.is_any(), vertices, reach };
+        let ended = match &self.body {
+            Body::Inlined(Inlined { comparer, layout, landmarks, .. }) => {
+                scratch.query.prepare(kind, query, &self.origin);
+                scratch.judge(self.contrast, &reach);
+                scratch.stored.resize(layout.vector.len(), 0);
+                stored::convert(kind, query, comparer.vector_type(), &mut scratch.stored);
+                walk.begin_at(landmarks, scratch);
+                walk.over_inlined(InlinedSteps { comparer, layout }, scratch, work)
             }
-        }
-        let walk = Walk {
-            kernels,
-            comparer: &self.comparer,
-            layout: &self.layout,
-            records: &Contiguous { bytes: &self.records, record_bytes: self.layout.bytes },
-            is_on_disk: self.on_disk.is_any(),
-            bytes_ahead: self.layout.bytes_ahead(),
-            vertices,
-            reach,
+            Body::Shared(shared) => {
+                scratch.query.rotate(kind, query, &self.origin);
+                scratch.judge(self.contrast, &reach);
+                shared.packer.prepare(&scratch.query, shared.shape.bits, &mut scratch.views);
+                walk.over_shared(shared, scratch, work)
+            }
         };
-        let ended = walk.run(scratch, work);
         if let Some(rivals) = rivals {
             scratch.end_competition(rivals);
         }
@@ -371,26 +392,28 @@ impl Graph {
         work: &mut Work,
     ) -> Vec<Neighbor> {
         let (order, found) = (self.order.get(), &mut scratch.found);
+        if search.allowed.is_some() {
+            found.retain(|found| self.any_passes(order[found.id() as usize], search.allowed));
+        }
+        // Twins of the next few vertices may be nearer than the last row of the answer.
+        let needed = if self.duplicates.is_empty() { search.k } else { stored::reranked(search.k) };
+        let (keep, margin) = match &self.body {
+            Body::Inlined(of) if of.comparer.vector_type() == vectors.vector_type() => {
+                (needed, None)
+            }
+            Body::Inlined(_) => (stored::reranked(search.k), Some(stored::ERROR_MARGIN)),
+            Body::Shared(_) => (search.k + search.effort.max(needed), Some(stored::PACKED_MARGIN)),
+        };
         for found in found.iter_mut() {
             *found = Ranked::new(found.key(), order[found.id() as usize]);
         }
-        if !self.duplicates.is_empty() || search.allowed.is_some() {
-            found.retain(|found| self.any_passes(found.id(), search.allowed));
-        }
-        let is_exact = self.stored == vectors.vector_type();
-        let keep = if is_exact && self.duplicates.is_empty() {
-            search.k
-        } else {
-            stored::reranked(search.k)
-        };
         if found.len() > keep {
             found.select_nth_unstable(keep);
             found.truncate(keep);
         }
         found.sort_unstable();
-        if !is_exact {
-            let needed = if self.duplicates.is_empty() { search.k } else { keep };
-            stored::compare_again(vectors, query, needed, found, work);
+        if let Some(margin) = margin {
+            stored::compare_again(vectors, query, (needed, margin), found, work);
         }
         if self.duplicates.is_empty() {
             let mut neighbors = pools.results(search.k.min(found.len()));
@@ -399,8 +422,7 @@ impl Graph {
         }
         let passes = |row: &u32| search.allowed.is_none_or(|allowed| allowed.contains(*row));
         pools.top.reset(search.k);
-        // Twins of the next few vertices may be nearer than the last row of the answer.
-        let mut spare = keep - search.k;
+        let mut spare = needed - search.k;
         for found in found.iter() {
             if found.key() > pools.top.threshold() {
                 let Some(left) = spare.checked_sub(1) else { break };

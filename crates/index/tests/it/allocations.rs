@@ -92,7 +92,7 @@ fn every_kind() -> Vec<IndexParams> {
     all.extend(flat.into_iter().chain(lists));
     all.extend(codes.map(|codes| IndexParams::Hnsw(hnsw(codes))));
     all.extend(codes[1..].iter().map(|codes| IndexParams::Paged(hnsw(*codes))));
-    all.push(IndexParams::Graph(GraphParams { m: 16, ef_construction: 64, seed: 42 }));
+    all.push(IndexParams::Graph(GraphParams::inlined(16, 64, 42)));
     all
 }
 
@@ -142,7 +142,7 @@ fn searches_of_growing_graphs_allocate_nothing() {
     check_growing(&queries, |query, search, scratch| {
         graph.search(row, ROWS, query, search, scratch, &never).expect("not stopped")
     });
-    let params = GraphParams { m: 16, ef_construction: 64, seed: 42 };
+    let params = GraphParams::inlined(16, 64, 42);
     let graph = GrowingRecords::new(params, &vectors, ROWS).expect("right parameters");
     (0..ROWS).for_each(|_| graph.insert_next(row).expect("there is memory"));
     check_growing(&queries, |query, search, scratch| {

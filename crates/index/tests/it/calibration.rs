@@ -76,7 +76,7 @@ fn curves_among_some_rows_predict_searches_under_masks() {
     let all = clustered(8_100, 16, 20, 6);
     let (base, queries) = all.split_at(8_000 * 16);
     let (vectors, queries) = (store(l2(16), base), store(l2(16), queries));
-    let params = IndexParams::Graph(GraphParams { m: 16, ef_construction: 32, seed: 42 });
+    let params = IndexParams::Graph(GraphParams::inlined(16, 32, 42));
     let index = build_as(params, &vectors, 2);
     let wish = |k, among, queries| Calibration { k, among, queries };
     let wishes = [
@@ -144,7 +144,7 @@ fn every_index_is_measured_among_some_of_its_rows() {
 
 #[test]
 fn a_tiny_graph_reaches_full_recall_38() {
-    let graph = IndexParams::Graph(GraphParams { m: 16, ef_construction: 32, seed: 42 });
+    let graph = IndexParams::Graph(GraphParams::inlined(16, 32, 42));
     for rows in (2..20).chain([40, 70, 130]) {
         let vectors = store(l2(8), &clustered(rows, 8, 1, 3));
         for index in [build_as(graph, &vectors, 1), build(&vectors, 16, 32, 1)] {

@@ -67,8 +67,13 @@ fn graph_in_pages_conforms() {
 
 #[test]
 fn graph_with_codes_of_neighbours_conforms() {
-    let params = GraphParams { m: 16, ef_construction: 64, seed: 42 };
+    let params = GraphParams::inlined(16, 64, 42);
     conforms(IndexParams::Graph(params), 128);
+}
+
+#[test]
+fn compact_graph_conforms() {
+    conforms(crate::compact::COMPACT, 128);
 }
 
 #[test]

@@ -11,7 +11,7 @@ const DIM: usize = 96;
 const ROWS: usize = 6_000;
 const QUERIES: usize = 100;
 const TOPICS: u64 = 400;
-const PARAMS: GraphParams = GraphParams { m: 16, ef_construction: 64, seed: 3 };
+const PARAMS: GraphParams = GraphParams::inlined(16, 64, 3);
 
 /// Vectors like those of texts: each is about one topic, and less about some more.
 fn texts(metric: Metric, count: usize, weights: &[f32], seed: u64) -> Vectors {

@@ -23,7 +23,7 @@ fn what_was_found_by_the_deadline_is_right_and_leaves_nothing_behind() {
     let keys: BTreeMap<_, _> = all.iter().map(|near| (near.row, near.key)).collect();
     let graph = |codes| HnswParams { m: 8, ef_construction: 32, seed: 42, codes };
     for params in [
-        IndexParams::Graph(GraphParams { m: 16, ef_construction: 32, seed: 42 }),
+        IndexParams::Graph(GraphParams::inlined(16, 32, 42)),
         IndexParams::Hnsw(graph(HnswCodes::None)),
         IndexParams::Hnsw(graph(HnswCodes::Sq8)),
         IndexParams::Paged(graph(HnswCodes::Sq8)),

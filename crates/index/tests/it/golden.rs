@@ -98,7 +98,7 @@ fn results_and_work_of_graphs_are_pinned() {
     let (vectors, queries) = data();
     let layered = |codes| HnswParams { m: 8, ef_construction: 40, seed: 42, codes };
     let codes = [HnswCodes::None, HnswCodes::Sq8, HnswCodes::Sq4, HnswCodes::Rabitq1];
-    let inlined = IndexParams::Graph(GraphParams { m: 16, ef_construction: 40, seed: 42 });
+    let inlined = IndexParams::Graph(GraphParams::inlined(16, 40, 42));
     let layers = codes.map(|codes| IndexParams::Hnsw(layered(codes)));
     let pages = codes.map(|codes| IndexParams::Paged(layered(codes)));
     let mut text = String::from("# index, query, effort: work, row=key …\n");

@@ -8,7 +8,7 @@ use vicinal_types::{Bitmap, Cancel, ElementType, GraphParams, Metric, VectorType
 const ROWS: usize = 4_000;
 
 fn build_on(vectors: &Vectors, threads: usize) -> Index {
-    let params = IndexParams::Graph(GraphParams { m: 16, ef_construction: 64, seed: 3 });
+    let params = IndexParams::Graph(GraphParams::inlined(16, 64, 3));
     Index::build(&params, vectors, &pool(threads), &Progress::default(), &Cancel::never())
         .expect("right parameters")
 }
@@ -113,7 +113,7 @@ fn work_is_pinned() {
     const SEEDS: std::ops::Range<u64> = 1..9;
     let (vectors, queries) = data(24, ElementType::U8, Metric::L2);
     let graphs = SEEDS.map(|seed| {
-        let params = IndexParams::Graph(GraphParams { m: 16, ef_construction: 64, seed });
+        let params = IndexParams::Graph(GraphParams::inlined(16, 64, seed));
         build_as(params, &vectors, 2)
     });
     let graphs: Vec<Index> = graphs.collect();

@@ -8,7 +8,7 @@ use vicinal_types::{Bitmap, Cancel, ElementType, GraphParams, Metric, Stopped, V
 const M: u32 = 16;
 
 fn graph(vectors: &Vectors, m: u32, capacity: u32) -> GrowingRecords {
-    let params = GraphParams { m, ef_construction: 64, seed: 3 };
+    let params = GraphParams::inlined(m, 64, 3);
     let sample = first(vectors, vectors.len().min(500));
     GrowingRecords::new(params, &sample, capacity).expect("right parameters")
 }
@@ -244,7 +244,7 @@ fn long_searches_see_what_was_there_when_they_began() {
 #[test]
 fn bounds_parameters_and_cancelling_are_respected() {
     let vectors = store(l2(4), &clustered(500, 4, 3, 1));
-    let params = GraphParams { m: 1, ef_construction: 64, seed: 3 };
+    let params = GraphParams::inlined(1, 64, 3);
     let error = GrowingRecords::new(params, &vectors, 10).expect_err("m is too small");
     assert!(matches!(error, IndexError::Parameter { name: "m", .. }));
     let bits = VectorType::new(64, ElementType::Binary, Metric::Hamming).expect("a right type");

@@ -10,7 +10,7 @@ use vicinal_types::{
     Cancel, ElementType, GraphParams, HnswCodes, HnswParams, IvfCodes, Metric, VectorType,
 };
 
-const GRAPH: IndexParams = IndexParams::Graph(GraphParams { m: 16, ef_construction: 64, seed: 3 });
+const GRAPH: IndexParams = IndexParams::Graph(GraphParams::inlined(16, 64, 3));
 
 fn question(params: &IndexParams, rows: &Vectors) -> Option<Question> {
     Question::of(params, rows, &pool(2)).expect("right parameters")

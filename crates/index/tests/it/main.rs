@@ -2,6 +2,7 @@
 
 mod allocations;
 mod calibration;
+mod compact;
 mod conformance;
 mod contrast;
 mod data;

@@ -21,7 +21,7 @@ fn fixtures() -> [Fixture; 2] {
     let all = clustered(ROWS as usize + 40, dim, CLUSTERS as usize, 2);
     let (base, queries) = all.split_at(ROWS as usize * dim);
     let (vectors, queries) = (store(l2(16), base), store(l2(16), queries));
-    let coded = IndexParams::Graph(GraphParams { m: 16, ef_construction: 64, seed: 42 });
+    let coded = IndexParams::Graph(GraphParams::inlined(16, 64, 42));
     let (progress, cancel) = (Progress::default(), Cancel::never());
     let coded = Index::build(&coded, &vectors, &pool(2), &progress, &cancel).expect("a graph");
     let of = |index| Fixture { index, vectors: vectors.clone(), queries: queries.clone() };
@@ -90,7 +90,7 @@ fn knowing_the_rows_beforehand_changes_nothing_that_is_found() {
     // Copies share a vertex, which passes if one of them does.
     rows.copy_within(0..ROWS as usize / 10 * 16, ROWS as usize / 2 * 16);
     let vectors = store(l2(16), &rows);
-    let params = IndexParams::Graph(GraphParams { m: 16, ef_construction: 64, seed: 42 });
+    let params = IndexParams::Graph(GraphParams::inlined(16, 64, 42));
     let (progress, never) = (Progress::default(), Cancel::never());
     let index = Index::build(&params, &vectors, &pool(2), &progress, &never).expect("a graph");
     let mut scratch = Scratch::default();
@@ -122,7 +122,7 @@ fn deleted_neighbourhoods_leave_the_rest_to_be_found() {
     for params in [
         graph(HnswCodes::None),
         graph(HnswCodes::Sq8),
-        IndexParams::Graph(GraphParams { m: 16, ef_construction: 64, seed: 42 }),
+        IndexParams::Graph(GraphParams::inlined(16, 64, 42)),
     ] {
         for (element, metric) in [
             (ElementType::F32, Metric::L2),

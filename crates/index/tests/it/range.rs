@@ -72,7 +72,7 @@ fn check_index(params: IndexParams) {
 
 #[test]
 fn graphs_find_all_within_a_distance_for_what_they_cost() {
-    check_index(IndexParams::Graph(GraphParams { m: 16, ef_construction: 64, seed: 42 }));
+    check_index(IndexParams::Graph(GraphParams::inlined(16, 64, 42)));
     for codes in [HnswCodes::None, HnswCodes::Sq8] {
         check_index(IndexParams::Hnsw(hnsw(codes)));
     }
@@ -95,7 +95,7 @@ fn growing_graphs_do_as_well() {
             .search(row, vectors.len(), query, search, &mut scratch, &Cancel::never())
             .expect("not stopped")
     });
-    let params = GraphParams { m: 16, ef_construction: 64, seed: 42 };
+    let params = GraphParams::inlined(16, 64, 42);
     let graph = GrowingRecords::new(params, &vectors, vectors.len()).expect("right parameters");
     for _ in 0..vectors.len() {
         graph.insert_next(|row| vectors.row(row)).expect("there is memory");

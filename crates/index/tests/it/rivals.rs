@@ -30,7 +30,7 @@ impl Segments {
                 1 => Part::Sealed(build_as(IndexParams::Flat, &vectors, 1)),
                 3 => Part::Growing(Box::new(grown(&vectors))),
                 _ => {
-                    let params = GraphParams { m: 16, ef_construction: 64, seed: 42 };
+                    let params = GraphParams::inlined(16, 64, 42);
                     Part::Sealed(build_as(IndexParams::Graph(params), &vectors, 1))
                 }
             };
@@ -95,7 +95,7 @@ impl Segments {
 }
 
 fn grown(vectors: &Vectors) -> GrowingRecords {
-    let params = GraphParams { m: 16, ef_construction: 64, seed: 3 };
+    let params = GraphParams::inlined(16, 64, 3);
     let graph = GrowingRecords::new(params, vectors, vectors.len()).expect("right parameters");
     for _ in 0..vectors.len() {
         graph.insert_next(|row| vectors.row(row)).expect("there is memory");

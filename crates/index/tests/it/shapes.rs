@@ -11,7 +11,7 @@ use vicinal_types::{Among, Bitmap, Cancel, ElementType, GraphParams, Metric, Vec
 
 const ROWS: usize = 4_000;
 const QUERIES: usize = 60;
-const GRAPH: IndexParams = IndexParams::Graph(GraphParams { m: 16, ef_construction: 128, seed: 1 });
+const GRAPH: IndexParams = IndexParams::Graph(GraphParams::inlined(16, 128, 1));
 
 /// The rows, and the last vectors as queries.
 fn split(metric: Metric, dim: u32, values: &[f32]) -> (Vectors, Vectors) {
@@ -119,7 +119,7 @@ fn every_tight_cluster_is_found_though_there_are_more_than_landmarks() {
 #[test]
 fn a_growing_graph_links_rows_past_the_hubs() {
     let (rows, queries) = around_hubs();
-    let params = GraphParams { m: 16, ef_construction: 64, seed: 1 };
+    let params = GraphParams::inlined(16, 64, 1);
     let graph = GrowingRecords::new(params, &rows, rows.len()).expect("room");
     let (row, search, never) = (|row| rows.row(row), Search::new(10, 128), Cancel::never());
     (0..rows.len()).for_each(|_| graph.insert_next(row).expect("room"));

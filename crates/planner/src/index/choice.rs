@@ -1,6 +1,8 @@
 //! Chooses a segment's index: the declared one, or else the one with the best forecast.
 
-use super::declaration::{GRAPH_ROWS_MIN, LISTS_ROWS_MIN, are_equal, declared};
+use super::declaration::{
+    GRAPH_ROWS_MIN, LISTS_ROWS_MIN, are_equal, compact, declared, has_compact,
+};
 use crate::{EffortUnit, IndexForecast, SegmentFacts, estimate_build_bytes};
 use serde::{Deserialize, Serialize};
 use vicinal_types::{
@@ -154,7 +156,8 @@ fn candidates(segment: &SegmentFacts<'_>, spec: &IndexSpec) -> Vec<IndexParams> 
             ];
             let lists = lists.into_iter().filter(|_| rows >= LISTS_ROWS_MIN);
             let lists = lists.map(|kind| of(kind, Auto));
-            flat.into_iter().chain(graphs).chain(lists).collect()
+            let compact = has_compact(vector, spec).then(|| compact(spec));
+            flat.into_iter().chain(graphs).chain(compact).chain(lists).collect()
         }
     }
 }
@@ -218,6 +221,8 @@ impl Scale<'_> {
             IndexObjective::Memory if price > self.cheapest * SLOWER_MAX => {
                 (Against::TooSlow, price)
             }
+            // Smaller indexes compare many rows again, so they are fast only with the rows in memory.
+            IndexObjective::Memory if of.params.is_compact() => (Against::Nothing, 0.0),
             IndexObjective::Memory => (Against::Nothing, bytes / worth),
             IndexObjective::Latency | IndexObjective::Throughput => {
                 // The fitted sets are less informative about unusual vectors.

@@ -1,9 +1,9 @@
 //! Resolves index declarations to parameters for a given number of rows.
 
 use vicinal_types::{
-    ElementType, FaissIvfPq, FaissParams, FlatCodes, ForeignGraph, GraphParams, HnswCodes,
-    HnswParams, IndexCodes, IndexEngine, IndexKind, IndexLayout, IndexObjective, IndexParams,
-    IndexSpec, IvfCodes, IvfParams, VectorType, limits,
+    ElementType, FaissIvfPq, FaissParams, FlatCodes, ForeignGraph, GraphCodes, GraphParams,
+    HnswCodes, HnswParams, IndexCodes, IndexEngine, IndexKind, IndexLayout, IndexObjective,
+    IndexParams, IndexSpec, IvfCodes, IvfParams, VectorType, limits,
 };
 
 /// Rows below which a graph is never built, even when it is asked for: one page
@@ -125,11 +125,31 @@ fn graph(vector: VectorType, spec: &IndexSpec) -> IndexParams {
         (IndexEngine::Native, IndexLayout::Paged) => {
             IndexParams::Paged(hnsw(steering(vector, spec)))
         }
+        (IndexEngine::Native, IndexLayout::Memory)
+            if spec.objective == IndexObjective::Memory && has_compact(vector, spec) =>
+        {
+            compact(spec)
+        }
         (IndexEngine::Native, IndexLayout::Memory) => match codes(vector, spec) {
             Some(codes) => IndexParams::Hnsw(hnsw(codes)),
-            None => IndexParams::Graph(GraphParams { m, ef_construction, seed }),
+            None => IndexParams::Graph(GraphParams::inlined(m, ef_construction, seed)),
         },
     }
+}
+
+/// Below this many dimensions, a compact graph is hardly smaller than one with 8-bit codes.
+const COMPACT_DIM_MIN: usize = 256;
+
+/// Whether a declaration leaves the codes open, for vectors that suit a compact graph.
+pub(crate) fn has_compact(vector: VectorType, spec: &IndexSpec) -> bool {
+    let is_float =
+        matches!(vector.element(), ElementType::F32 | ElementType::F16 | ElementType::Bf16);
+    spec.codes == IndexCodes::Auto && is_float && vector.dim() >= COMPACT_DIM_MIN
+}
+
+pub(crate) fn compact(spec: &IndexSpec) -> IndexParams {
+    let inlined = GraphParams::inlined(spec.m, spec.ef_construction, 0);
+    IndexParams::Graph(GraphParams { codes: GraphCodes::Compact, ..inlined })
 }
 
 /// The codes of a graph, or `None` if they are inlined in its records. Binary vectors have no

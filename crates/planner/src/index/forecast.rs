@@ -12,6 +12,9 @@ use vicinal_types::{Density, Effort, IndexParams};
 /// If nothing is known about the filters in use, one in this many rows is assumed to pass.
 const FILTERED_ONE_IN: u64 = 10;
 
+/// About how many times as long a compact graph takes as one with inlined codes.
+const COMPACT_TIMES: f64 = 1.3;
+
 /// The forecast for an index.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct IndexForecast {
@@ -62,6 +65,8 @@ impl SegmentFacts<'_> {
         let waited =
             share_beyond_caches(busy as f64) * read * self.machine.shared_byte_nanos(cores);
         let nanos = (mean(plain.nanos, filtered.nanos) / cores).max(waited);
+        let times = if params.is_compact() { COMPACT_TIMES } else { 1.0 };
+        let (latency, nanos) = (latency * times, nanos * times);
         IndexForecast {
             params,
             effort: u32::try_from(effort).unwrap_or(u32::MAX),

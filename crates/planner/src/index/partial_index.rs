@@ -42,7 +42,7 @@ mod tests {
         let points = &[(16, 0.90), (32, 0.96), (64, 0.98)];
         let index = Indexed {
             rows: 100_000,
-            params: IndexParams::Graph(GraphParams { m: 16, ef_construction: 128, seed: 0 }),
+            params: IndexParams::Graph(GraphParams::inlined(16, 128, 0)),
             has_codes: true,
             calibration: Some(Calibration {
                 k: 10,

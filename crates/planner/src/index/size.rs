@@ -25,6 +25,10 @@ pub(crate) fn memory_bytes(rows: u64, vector: VectorType, params: &IndexParams) 
         IndexParams::Flat | IndexParams::Faiss(FaissParams::Flat) => row,
         IndexParams::FlatCodes(FlatCodes::Sq8) => dim + FACTS_BYTES,
         IndexParams::FlatCodes(FlatCodes::Rabitq) => dim / 8 + FACTS_BYTES,
+        // Codes of two and four bits with their terms, links, and the maps between rows and vertices.
+        IndexParams::Graph(of) if params.is_compact() => {
+            dim.next_multiple_of(64) * 6 / 8 + 4 * u64::from(2 * of.m).next_multiple_of(32) + 24
+        }
         IndexParams::Graph(params) => {
             let links = u64::from(2 * params.m).next_multiple_of(32);
             2 * dim.next_multiple_of(32) + links * (dim.next_multiple_of(RECORD_DIMS) / 8 + 12)

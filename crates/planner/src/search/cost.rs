@@ -187,6 +187,10 @@ pub fn estimate_build_bytes(rows: u64, vector: VectorType, params: &IndexParams)
     let (row_bytes, learnt_rows) = match params {
         IndexParams::Flat => (0, 0),
         IndexParams::Hnsw(params) => (graph(params.m) + hnsw_code_bytes(params.codes, dim), 0),
+        // Links both ways, and a copy of the row where a byte a dimension is too coarse.
+        IndexParams::Graph(of) if params.is_compact() => {
+            (vector.row_bytes() as u64 + 18 * u64::from(2 * of.m).next_multiple_of(32), 0)
+        }
         IndexParams::Graph(params) => (graph_build_row_bytes(params.m, dim, vector), 0),
         IndexParams::Paged(params) => {
             let code = hnsw_code_bytes(params.codes, dim);
@@ -254,7 +258,7 @@ mod tests {
     }
 
     fn graph(rows: u64) -> Indexed<'static> {
-        let params = GraphParams { m: 16, ef_construction: 128, seed: 0 };
+        let params = GraphParams::inlined(16, 128, 0);
         Indexed {
             rows,
             params: IndexParams::Graph(params),

@@ -63,7 +63,7 @@ impl GrowingGraph {
             (graph, IndexParams::Hnsw(params))
         } else {
             let HnswParams { m, ef_construction, seed, codes: _ } = params;
-            let params = GraphParams { m, ef_construction, seed };
+            let params = GraphParams::inlined(m, ef_construction, seed);
             let sample = sample(view, column, kind)?;
             let graph = Kind::Records(Box::new(GrowingRecords::new(params, &sample, capacity)?));
             (graph, IndexParams::Graph(params))

@@ -13,7 +13,7 @@ pub enum IndexParams {
     Flat,
     /// A navigable small-world graph.
     Hnsw(HnswParams),
-    /// A graph whose vertices carry 1-bit codes of their neighbours.
+    /// A graph of one layer, with one record for each vertex.
     Graph(GraphParams),
     /// Scan the codes of every row, then compare the rows that the codes do not rule out.
     FlatCodes(FlatCodes),
@@ -28,7 +28,7 @@ pub enum IndexParams {
     Faiss(FaissParams),
 }
 
-/// The parameters of a graph whose vertices carry codes of their neighbours.
+/// The parameters of a graph of records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GraphParams {
     /// A vertex has 2 × `m` links, rounded up to a multiple of 32. Range: 2 to 256.
@@ -38,6 +38,42 @@ pub struct GraphParams {
     pub ef_construction: u32,
     /// Decides the rotation, the leaders of the partition and the landmarks.
     pub seed: u64,
+    /// Where the codes lie that steer a walk. Older releases ignore the field, and build anew.
+    #[serde(default, skip_serializing_if = "GraphCodes::are_inlined")]
+    pub codes: GraphCodes,
+}
+
+/// The codes of a graph of records, from the largest to the smallest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum GraphCodes {
+    /// Each record has its own codes of all its neighbours.
+    #[default]
+    Inlined,
+    /// Each vertex has one code, which all its neighbours share.
+    Compact,
+}
+
+impl GraphParams {
+    /// A graph with inlined codes.
+    pub const fn inlined(m: u32, ef_construction: u32, seed: u64) -> Self {
+        Self { m, ef_construction, seed, codes: GraphCodes::Inlined }
+    }
+}
+
+impl GraphCodes {
+    /// Their name in messages.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Inlined => "inlined",
+            Self::Compact => "compact",
+        }
+    }
+
+    /// Whether they are [`Inlined`](Self::Inlined).
+    pub fn are_inlined(&self) -> bool {
+        *self == Self::Inlined
+    }
 }
 
 /// The parameters of an HNSW graph.
@@ -70,6 +106,11 @@ pub enum HnswCodes {
 }
 
 impl IndexParams {
+    /// Whether it is a graph with [compact](GraphCodes::Compact) codes.
+    pub fn is_compact(&self) -> bool {
+        matches!(self, Self::Graph(GraphParams { codes: GraphCodes::Compact, .. }))
+    }
+
     /// The same index with another seed: two builds that differ in nothing else
     /// are equally good.
     #[must_use]
@@ -120,8 +161,8 @@ impl fmt::Display for IndexParams {
             Self::Paged(HnswParams { m, ef_construction, codes, .. }) => {
                 write!(f, "HNSW m={m} ef_construction={ef_construction} codes={codes} layout=paged")
             }
-            Self::Graph(GraphParams { m, ef_construction, .. }) => {
-                write!(f, "HNSW m={m} ef_construction={ef_construction} codes=inlined")
+            Self::Graph(GraphParams { m, ef_construction, codes, .. }) => {
+                write!(f, "HNSW m={m} ef_construction={ef_construction} codes={}", codes.name())
             }
             Self::FlatCodes(codes) => write!(f, "FLAT codes={codes}"),
             Self::Ivf(params) => params.fmt(f),

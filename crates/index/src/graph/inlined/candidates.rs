@@ -1,9 +1,11 @@
 //! Approximate nearest neighbours of every row, found within leaves.
 
-use super::compact::Compact;
+use super::links::Links;
+use super::sketch::Sketch;
 use crate::neighbors::Ranked;
 use parking_lot::Mutex;
 use rayon::prelude::*;
+use vicinal_distance::kernels;
 use vicinal_types::{Cancel, Stopped};
 
 /// Nearest rows of every row that a build looks at, where they are known.
@@ -36,9 +38,7 @@ pub(super) struct Quota {
 pub(super) struct Candidates {
     /// The place of the leaves' row 0.
     first: u32,
-    width: usize,
-    /// Sorted lists of several rows; free places are at their ends.
-    parts: Vec<Mutex<Vec<Ranked>>>,
+    lists: Links,
 }
 
 impl Candidates {
@@ -47,21 +47,40 @@ impl Candidates {
     ///
     /// The result does not depend on the order of the leaves.
     pub(super) fn find(
-        compact: &Compact,
+        sketch: &Sketch,
         leaves: &[Vec<u32>],
         Quota { from_leaf, width }: Quota,
         cancel: &Cancel,
     ) -> Result<Self, Stopped> {
-        let rows = compact.rows();
-        let part = || Mutex::new(vec![Ranked::FARTHEST; ROWS_PER_LOCK * width]);
-        let parts = std::iter::repeat_with(part).take(rows.div_ceil(ROWS_PER_LOCK)).collect();
-        let this = Self { first: 0, width, parts };
+        let mut lists = Links::new(sketch.rows(), width);
+        let parts: Vec<_> =
+            lists.places().chunks_mut(ROWS_PER_LOCK * width).map(Mutex::new).collect();
+        let offer = |row: u32, near: &[Ranked]| {
+            let mut part = parts[row as usize / ROWS_PER_LOCK].lock();
+            merge(near, &mut part[row as usize % ROWS_PER_LOCK * width..][..width]);
+        };
         leaves.par_iter().try_for_each_init(Leaf::default, |leaf, rows| {
             cancel.check()?;
-            leaf.compare(compact, rows, from_leaf, |row, near| this.offer(row, near));
+            leaf.compare(sketch, rows, from_leaf, offer);
             Ok(())
         })?;
-        Ok(this)
+        Ok(Self { first: 0, lists })
+    }
+
+    /// Chooses links among the candidates, in their memory.
+    pub(super) fn into_links(
+        self,
+        sketch: &Sketch,
+        degree: usize,
+        cancel: &Cancel,
+    ) -> Result<Links, Stopped> {
+        let mut links = self.lists;
+        let near = |place: u32, out: &mut Vec<Ranked>| {
+            sketch.rank(place, out);
+            Ok(())
+        };
+        links.choose(sketch, degree, near, cancel)?;
+        Ok(links)
     }
 
     /// Numbers the rows of the leaves from place `first` on.
@@ -70,31 +89,25 @@ impl Candidates {
     }
 
     /// The candidates of a place with their plain keys, nearest first.
-    pub(super) fn of(&self, compact: &Compact, place: u32, out: &mut Vec<Ranked>) {
-        let row = (place - self.first) as usize;
-        let part = self.parts[row / ROWS_PER_LOCK].lock();
-        let list = &part[row % ROWS_PER_LOCK * self.width..][..self.width];
-        let count = list.partition_point(|candidate| *candidate < Ranked::FARTHEST);
-        let others = list[..count].iter().map(|candidate| self.first + candidate.id());
-        others.clone().for_each(|other| compact.prefetch(other));
+    pub(super) fn of(&self, sketch: &Sketch, place: u32, out: &mut Vec<Ranked>) {
+        let list = self.lists.of(place - self.first);
         out.clear();
-        out.extend(others.map(|other| Ranked::new(compact.key(place, other), other)));
-        out.sort_unstable();
+        out.extend(list.iter().map(|other| Ranked::new(0.0, self.first + other.id())));
+        sketch.rank(place, out);
     }
+}
 
-    /// Merges `near`, sorted, into a row's list.
-    fn offer(&self, row: u32, near: &[Ranked]) {
-        let mut part = self.parts[row as usize / ROWS_PER_LOCK].lock();
-        let list = &mut part[row as usize % ROWS_PER_LOCK * self.width..][..self.width];
-        for &candidate in near {
-            if candidate >= list[self.width - 1] {
-                break;
-            }
-            let at = list.partition_point(|other| *other < candidate);
-            if list[at] != candidate {
-                list.copy_within(at..self.width - 1, at + 1);
-                list[at] = candidate;
-            }
+/// Merges `near`, sorted, into a row's list.
+fn merge(near: &[Ranked], list: &mut [Ranked]) {
+    let last = list.len() - 1;
+    for &candidate in near {
+        if candidate >= list[last] {
+            break;
+        }
+        let at = list.partition_point(|other| *other < candidate);
+        if list[at] != candidate {
+            list.copy_within(at..last, at + 1);
+            list[at] = candidate;
         }
     }
 }
@@ -111,19 +124,19 @@ impl Leaf {
     /// Calls `offer` with every row and its nearest, at most `count`.
     fn compare(
         &mut self,
-        compact: &Compact,
+        sketch: &Sketch,
         rows: &[u32],
         count: usize,
         offer: impl Fn(u32, &[Ranked]),
     ) {
         let Self { codes, keys, near } = self;
-        compact.gather(rows.iter().copied(), codes);
-        let weights = compact.weights_of(rows);
+        sketch.gather(rows.iter().copied(), codes);
+        let weights = sketch.weights_of(rows);
         for (block, codes_of_block) in
-            rows.chunks(BLOCK_ROWS).zip(codes.chunks(BLOCK_ROWS * compact.row_bytes()))
+            rows.chunks(BLOCK_ROWS).zip(codes.chunks(BLOCK_ROWS * sketch.row_bytes()))
         {
             keys.resize(block.len() * rows.len(), 0.0);
-            compact.keys_many(codes_of_block, codes, keys);
+            sketch.keys_many(codes_of_block, codes, keys);
             for (&row, keys) in block.iter().zip(keys.chunks_exact_mut(rows.len())) {
                 keys.iter_mut().zip(&weights).for_each(|(key, weight)| *key *= weight);
                 nearest(row, rows, keys, count, near);
@@ -134,29 +147,25 @@ impl Leaf {
 }
 
 /// The `count` nearest of `rows` to `row`, sorted, without itself.
-fn nearest(row: u32, rows: &[u32], keys: &[f32], count: usize, near: &mut Vec<Ranked>) {
+pub(super) fn nearest(row: u32, rows: &[u32], keys: &[f32], count: usize, near: &mut Vec<Ranked>) {
+    let (kernels, mut threshold) = (kernels(), f32::INFINITY);
     near.clear();
-    let mut threshold = f32::INFINITY;
-    for (keys, rows) in keys.chunks(16).zip(rows.chunks(16)) {
-        if keys.iter().all(|&key| key > threshold) {
-            continue;
+    near.resize(count, Ranked::FARTHEST);
+    for (keys, rows) in keys.chunks(32).zip(rows.chunks(32)) {
+        let mut bits = [0];
+        kernels.at_most(keys, threshold, &mut bits);
+        let [mut bits] = bits;
+        while bits != 0 {
+            let at = bits.trailing_zeros() as usize;
+            bits &= bits - 1;
+            let ranked = Ranked::new(keys[at], rows[at]);
+            if rows[at] != row && ranked < near[count - 1] {
+                kernels.insert_sorted(Ranked::numbers(near), ranked.number());
+            }
         }
-        for (&key, &other) in keys.iter().zip(rows) {
-            let ranked = Ranked::new(key, other);
-            if key > threshold || other == row {
-                continue;
-            }
-            if near.len() == count {
-                if near.last().is_some_and(|worst| *worst < ranked) {
-                    continue;
-                }
-                near.pop();
-            }
-            let at = near.partition_point(|other| *other < ranked);
-            near.insert(at, ranked);
-            if near.len() == count {
-                threshold = near[count - 1].key();
-            }
+        if near[count - 1] < Ranked::FARTHEST {
+            threshold = near[count - 1].key();
         }
     }
+    near.truncate(near.partition_point(|found| *found < Ranked::FARTHEST));
 }

@@ -1,13 +1,20 @@
-//! Looking through the 1-bit codes of the rows that pass a filter.
+//! Looking through the codes of the rows that pass a filter.
 //!
 //! The fewer rows pass, the more vertices a walk needs to get from one passing row to the next.
 //! Reading a code costs one cache line, wherever the row is.
 
 use super::Graph;
+use super::body::Body;
+use super::packed::Views;
+use super::places::places_of;
+use super::query::Query;
+use super::shared::Shared;
+use crate::duplicates::Duplicates;
 use crate::graph::codes::{BitCodes, BitQuery};
 use crate::neighbors::Ranked;
 use crate::pools::Memory;
 use crate::scan::rerank;
+use crate::words::Words;
 use crate::{Neighbor, Search, Vectors, Work};
 use vicinal_distance::RECORDS_AT_ONCE;
 use vicinal_types::{Bitmap, Cancel, Stopped};
@@ -29,11 +36,32 @@ const RERANKED_PER_CANDIDATE: usize = 3;
 /// the ratio of all rows to passing rows. Measured on 384 dimensions.
 const CODES_PER_CANDIDATE: u64 = 60;
 
+/// The codes that a scan reads.
+#[derive(Clone, Debug)]
+pub(super) enum ScanCodes {
+    /// Codes of its own, of one bit a dimension and in the order of the rows.
+    Bits(BitCodes),
+    /// The graph's shared codes. It holds the vertex of every row.
+    Shared(Words),
+}
+
+impl ScanCodes {
+    /// Takes the row of every vertex.
+    pub(super) fn shared(order: &[u32], duplicates: &Duplicates, rows: u32) -> Self {
+        let places = places_of(order, rows);
+        let vertices = duplicates.vertices_of_all(rows).into_iter().map(|row| places[row as usize]);
+        Self::Shared(Words::aligned(rows as usize, vertices))
+    }
+}
+
 /// Scratch memory reused between scans of codes.
 #[derive(Debug, Default)]
 pub(super) struct CodedScratch {
     values: Vec<f32>,
     query: BitQuery,
+    rotated: Query,
+    views: Views,
+    vertices: Vec<u32>,
     rows: Vec<u32>,
     nearest: Nearest,
 }
@@ -115,13 +143,25 @@ impl Graph {
         work: &mut Work,
         cancel: &Cancel,
     ) -> Result<Vec<Neighbor>, Stopped> {
-        let CodedScratch { values, query: prepared, rows, nearest } = scratch;
-        self.codes.prepare(query, values, prepared);
+        let CodedScratch { values, query: prepared, rotated, views, vertices, rows, nearest } =
+            scratch;
+        let mut look = match (&self.codes, &self.body) {
+            (ScanCodes::Bits(codes), _) => {
+                codes.prepare(query, values, prepared);
+                Look::Bits(codes, prepared)
+            }
+            (ScanCodes::Shared(of_rows), Body::Shared(shared)) => {
+                rotated.rotate(vectors.vector_type(), query, &self.origin);
+                shared.packer.prepare(rotated, shared.shape.bits, views);
+                Look::Shared { shared, views, of_rows: of_rows.get(), vertices }
+            }
+            (ScanCodes::Shared(_), Body::Inlined(_)) => panic!("inlined codes come with bits"),
+        };
         nearest.begin(reranked(search));
-        let mut offer = |rows: &[u32]| {
+        let offer = |rows: &[u32]| {
             cancel.check()?;
             work.estimates += rows.len() as u64;
-            look_at(&self.codes, prepared, rows, nearest);
+            look.at(rows, nearest);
             Ok(())
         };
         let passing = search.passing(self.rows);
@@ -136,16 +176,7 @@ impl Graph {
                     &all
                 }
             };
-            let mut words = (0..).zip(allowed.words().chunks(WORDS_PER_CHECK as usize));
-            words.try_for_each(|(at, words)| {
-                rows.clear();
-                for (word, run) in Bitmap::runs(words) {
-                    #[expect(clippy::cast_possible_truncation, reason = "below WORDS_PER_CHECK")]
-                    add_rows(run, (at * WORDS_PER_CHECK + word as u32) * 64, rows);
-                }
-                rows.truncate(rows.partition_point(|row| *row < self.rows));
-                offer(rows)
-            })
+            offer_allowed(allowed, self.rows, rows, offer)
         };
         search.cut(looked, work)?;
         nearest.cut();
@@ -156,6 +187,25 @@ impl Graph {
         neighbors.extend(nearest.iter().take(search.k).map(|found| found.neighbor()));
         Ok(neighbors)
     }
+}
+
+/// Offers the allowed rows below `end`, a list at a time. `rows` is the memory for these lists.
+fn offer_allowed(
+    allowed: &Bitmap,
+    end: u32,
+    rows: &mut Vec<u32>,
+    mut offer: impl FnMut(&[u32]) -> Result<(), Stopped>,
+) -> Result<(), Stopped> {
+    let mut words = (0..).zip(allowed.words().chunks(WORDS_PER_CHECK as usize));
+    words.try_for_each(|(at, words)| {
+        rows.clear();
+        for (word, run) in Bitmap::runs(words) {
+            #[expect(clippy::cast_possible_truncation, reason = "below WORDS_PER_CHECK")]
+            add_rows(run, (at * WORDS_PER_CHECK + word as u32) * 64, rows);
+        }
+        rows.truncate(rows.partition_point(|row| *row < end));
+        offer(rows)
+    })
 }
 
 /// Adds the rows whose bits are set, from row `first` on, a multiple of 64.
@@ -178,7 +228,36 @@ fn add_rows(words: &[u64], first: u32, rows: &mut Vec<u32>) {
     }
 }
 
-/// Offers rows by their codes.
+/// Codes with a query that is prepared for them.
+enum Look<'a> {
+    Bits(&'a BitCodes, &'a BitQuery),
+    Shared { shared: &'a Shared, views: &'a Views, of_rows: &'a [u32], vertices: &'a mut Vec<u32> },
+}
+
+impl Look<'_> {
+    /// Offers rows by their codes.
+    fn at(&mut self, rows: &[u32], nearest: &mut Nearest) {
+        let (shared, views, of_rows, vertices) = match self {
+            Self::Bits(codes, query) => return look_at(codes, query, rows, nearest),
+            Self::Shared { shared, views, of_rows, vertices } => (shared, views, of_rows, vertices),
+        };
+        vertices.clear();
+        vertices.extend(rows.iter().map(|row| of_rows[*row as usize]));
+        let mut later = vertices.chunks(RECORDS_AT_ONCE).skip(1);
+        for (some, rows) in vertices.chunks(RECORDS_AT_ONCE).zip(rows.chunks(RECORDS_AT_ONCE)) {
+            shared.ask(later.next().unwrap_or_default());
+            let keys = &mut [0.0; RECORDS_AT_ONCE][..some.len()];
+            shared.estimate(views, some, keys);
+            for (&key, &row) in keys.iter().zip(rows) {
+                if key <= nearest.bound {
+                    nearest.offer(Ranked::new(key, row));
+                }
+            }
+        }
+    }
+}
+
+/// Offers rows by their 1-bit codes.
 fn look_at(codes: &BitCodes, query: &BitQuery, rows: &[u32], nearest: &mut Nearest) {
     let mut keys = [0.0; RECORDS_AT_ONCE];
     codes.ask(&rows[..rows.len().min(CODES_AHEAD)]);

@@ -1,10 +1,9 @@
 //! Making the records of a finished graph.
 
-use super::links::Links;
+use super::links::Targets;
 use super::origin::Origin;
 use super::records::{LaneScratch, Layout, Point, RecordLink};
 use crate::Vectors;
-use crate::neighbors::Ranked;
 use rayon::prelude::*;
 use vicinal_distance::prefetch;
 use vicinal_types::Metric;
@@ -38,55 +37,41 @@ impl Encoder {
         Point { rotated, mean_dot: self.mean_dots[place as usize] }
     }
 
-    /// Encodes the differences from a point to some places, each given with its vertex.
+    /// Encodes the differences from a point to some vertices.
     pub(super) fn block(
         &self,
         layout: &Layout,
         from: Point<'_>,
         centre: &[f32],
-        ends: impl ExactSizeIterator<Item = (u32, u32)>,
+        ends: &[u32],
         record: &mut [u8],
     ) {
         record[layout.codes.start..].fill(0);
         let mut scratch = LaneScratch::default();
         (ends.len()..layout.degree).for_each(|lane| layout.put_nothing(lane, record));
-        for (at, (place, vertex)) in ends.enumerate() {
-            let lane = RecordLink { at, vertex, from, to: self.point(place), centre };
+        for (at, &vertex) in ends.iter().enumerate() {
+            let lane = RecordLink { at, vertex, from, to: self.point(vertex), centre };
             layout.put(self.metric, &lane, &mut scratch, record);
         }
     }
 
-    /// Writes the records of all vertices: `order` names the place of each, and `own`
-    /// writes a vector.
+    /// Writes the records of all vertices. `own` writes a vector.
     pub(super) fn records(
         &self,
         layout: &Layout,
-        links: &Links,
-        order: &[u32],
+        targets: &Targets,
         own: impl Fn(u32, &mut [u8]) + Sync,
         out: &mut [u8],
     ) {
-        let mut numbers = vec![0; order.len()];
-        for (number, &place) in (0..).zip(order) {
-            numbers[place as usize] = number;
-        }
-        out.par_chunks_exact_mut(layout.bytes).zip(order).for_each_init(
-            <(Vec<Ranked>, Vec<f32>)>::default,
-            |(near, centre), (record, &place)| {
-                links.of(place).clone_into(near);
-                near.sort_unstable();
-                near.iter().for_each(|link| prefetch(self.point(link.id()).rotated));
-                own(place, &mut record[layout.vector.clone()]);
-                let from = self.point(place);
-                centre_of(
-                    from.rotated,
-                    near.iter().map(|link| self.point(link.id()).rotated),
-                    centre,
-                );
-                let ends = near.iter().map(|link| (link.id(), numbers[link.id() as usize]));
-                self.block(layout, from, centre, ends, record);
-            },
-        );
+        let records = out.par_chunks_exact_mut(layout.bytes).zip(0..u32::MAX);
+        records.for_each_init(Vec::new, |centre, (record, vertex)| {
+            let near = targets.taken(vertex);
+            near.iter().for_each(|to| prefetch(self.point(*to).rotated));
+            own(vertex, &mut record[layout.vector.clone()]);
+            let from = self.point(vertex);
+            centre_of(from.rotated, near.iter().map(|to| self.point(*to).rotated), centre);
+            self.block(layout, from, centre, near, record);
+        });
     }
 }
 

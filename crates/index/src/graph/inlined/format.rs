@@ -31,11 +31,21 @@
 //!
 //! Version 2 has the layout of version 1. Its factors carry pulls, and the copies of a vertex may
 //! be twins instead of equal rows.
+//!
+//! Version 3 is the compact graph. Its header names the rows' own type, and its records are those of
+//! [shared codes](super::shared). Its landmarks are a word for each vertex. In place of 1-bit codes
+//! it has [`section::GRAPH_CODES`], and [`section::GRAPH_REGIONS`] with a float a dimension for each
+//! centre. Graphs with inlined codes stay at version 2.
 
+use super::body::{Body, Inlined};
+use super::code_scan::ScanCodes;
 use super::contrast::Contrast;
 use super::landmarks::Landmarks;
 use super::origin::{Origin, rotated_dim};
+use super::packed::Packer;
 use super::records::{Layout, degree};
+use super::regions::Regions;
+use super::shared::{Shape, Shared};
 use super::{Graph, check, stored};
 use crate::duplicates::{Duplicates, read_duplicates};
 use crate::format::{Form, Read, damaged, section, words};
@@ -45,7 +55,7 @@ use crate::{IndexError, OnDisk, Section, Vectors};
 use bytes::Bytes;
 use std::ops::Range;
 use vicinal_distance::{Comparer, kernels};
-use vicinal_types::{Bitmap, ElementType, GraphParams, VectorType};
+use vicinal_types::{Bitmap, ElementType, GraphCodes, GraphParams, VectorType};
 
 const KIND: Range<usize> = 0..4;
 const ROWS: Range<usize> = KIND.end..KIND.end + 4;
@@ -57,25 +67,33 @@ const SEED: Range<usize> = ELEMENT.end..ELEMENT.end + 8;
 const HEADER_BYTES: usize = SEED.end;
 const _: () = assert!(HEADER_BYTES == 32, "the table above says so");
 
+const COMPACT_VERSION: u16 = 3;
+
 pub(super) fn encode(graph: &Graph) -> Vec<Section> {
-    let parts = [
+    let (version, landmarks) = match &graph.body {
+        Body::Inlined(of) => (1 + u16::from(of.layout.has_pulls), of.landmarks.bytes()),
+        Body::Shared(of) => (COMPACT_VERSION, of.landmarks.bytes()),
+    };
+    let mut parts = vec![
         (section::HEADER, Bytes::from(header(graph))),
         (section::GRAPH_RECORDS, graph.records.clone()),
         (section::GRAPH_ORDER, graph.order.bytes().clone()),
         (section::GRAPH_MEAN, graph.origin.mean.bytes().clone()),
-        (section::GRAPH_LANDMARKS, graph.landmarks.bytes().clone()),
+        (section::GRAPH_LANDMARKS, landmarks.clone()),
         (section::HNSW_DUPLICATES, graph.duplicates.words().bytes().clone()),
-        (section::HNSW_CODES, graph.codes.words().bytes().clone()),
-        (section::HNSW_CENTRE, graph.codes.centre().bytes().clone()),
     ];
+    if let ScanCodes::Bits(codes) = &graph.codes {
+        parts.push((section::HNSW_CODES, codes.words().bytes().clone()));
+        parts.push((section::HNSW_CENTRE, codes.centre().bytes().clone()));
+    }
+    if let Body::Shared(shared) = &graph.body {
+        parts.push((section::GRAPH_CODES, shared.codes.clone()));
+        parts.push((section::GRAPH_REGIONS, shared.packer.regions.words().bytes().clone()));
+    }
     let Contrast { spread, usual } = graph.contrast;
     let contrast = (section::GRAPH_CONTRAST, Words::from_floats(&[spread, usual]).bytes().clone());
     let contrast = (usual > 0.0).then_some(contrast);
-    let mut sections = Form::Graph.sections(parts.into_iter().chain(contrast));
-    if !graph.layout.has_pulls {
-        sections.iter_mut().for_each(|(_, version, _)| *version = 1);
-    }
-    sections
+    parts.into_iter().chain(contrast).map(|(section, bytes)| (section, version, bytes)).collect()
 }
 
 fn header(graph: &Graph) -> Vec<u8> {
@@ -87,13 +105,20 @@ fn header(graph: &Graph) -> Vec<u8> {
     put(VERTICES, graph.order.get().len() as u32);
     put(M, graph.params.m);
     put(EF_CONSTRUCTION, graph.params.ef_construction);
-    put(ELEMENT, graph.element);
+    put(
+        ELEMENT,
+        if let Body::Inlined(of) = &graph.body {
+            element(of.comparer.vector_type(), of.rows)
+        } else {
+            0
+        },
+    );
     header[SEED].copy_from_slice(&graph.params.seed.to_le_bytes());
     header
 }
 
 /// The number of the type of the vectors in records.
-pub(super) fn element(stored: VectorType, kind: VectorType) -> u32 {
+fn element(stored: VectorType, kind: VectorType) -> u32 {
     match stored.element() {
         element if element == kind.element() => 0,
         ElementType::F16 => 1,
@@ -134,41 +159,73 @@ pub(super) fn decode(
     }
     let seed = header[SEED].iter().rev().fold(0, |seed, &byte| seed << 8 | u64::from(byte));
     let (m, ef_construction) = (word(header, M), word(header, EF_CONSTRUCTION));
-    let params = GraphParams { m, ef_construction, seed };
+    let codes = if version == COMPACT_VERSION { GraphCodes::Compact } else { GraphCodes::Inlined };
+    let params = GraphParams { m, ef_construction, seed, codes };
     check(params).map_err(|error| damaged(section::HEADER, error.to_string()))?;
     let element = word(header, ELEMENT);
     let stored = stored_type(element, kind).map_err(|reason| damaged(section::HEADER, reason))?;
-    let rotated_dim = rotated_dim(kind);
-    let layout = Layout::new(stored.row_bytes(), rotated_dim, degree(params));
     let duplicates = read_duplicates(read, rows)?;
     let order = words(section::GRAPH_ORDER, read, Some(vertices as usize))?;
     check_order(order.get(), rows, &duplicates)?;
     let mean = words(section::GRAPH_MEAN, read, Some(kind.dim()))?;
-    let records = words(section::GRAPH_RECORDS, read, Some(layout.bytes / 4 * vertices as usize))?;
+    let origin = Origin::at(mean, vectors, seed);
+    let (body, codes) = if codes.are_inlined() {
+        let layout = Layout::new(stored.row_bytes(), rotated_dim(kind), degree(params));
+        let layout = Layout { has_pulls: version >= 2, ..layout };
+        (inlined(read, [kind, stored], layout)?, ScanCodes::Bits(bit_codes(read, vectors, seed)?))
+    } else {
+        if duplicates.vertices_of_all(rows).into_iter().any(|row| duplicates.is_duplicate(row)) {
+            return Err(damaged(section::HNSW_DUPLICATES, "a copy has copies".into()));
+        }
+        let shape = Shape::new(rotated_dim(kind), degree(params));
+        (
+            shared(read, (kind, &origin), shape, vertices)?,
+            ScanCodes::shared(order.get(), &duplicates, rows),
+        )
+    };
+    let records =
+        words(section::GRAPH_RECORDS, read, Some(body.record_bytes() / 4 * vertices as usize))?;
+    let (records, contrast, on_disk) =
+        (records.bytes().clone(), contrast(read)?, OnDisk::default());
+    Ok(Graph { params, rows, body, origin, contrast, records, on_disk, order, duplicates, codes })
+}
+
+fn inlined(
+    read: &mut Read<'_>,
+    [rows, stored]: [VectorType; 2],
+    layout: Layout,
+) -> Result<Body, IndexError> {
     let landmarks = Words::new(read(section::GRAPH_LANDMARKS)?)
-        .and_then(|words| Landmarks::new(words.bytes().clone(), rotated_dim))
+        .and_then(|words| Landmarks::new(words.bytes().clone(), rotated_dim(rows)))
         .ok_or_else(|| damaged(section::GRAPH_LANDMARKS, "it has no whole blocks".into()))?;
+    let comparer = Comparer::new(stored, kernels());
+    Ok(Body::Inlined(Inlined { rows, comparer, layout, landmarks }))
+}
+
+fn bit_codes(read: &mut Read<'_>, vectors: &Vectors, seed: u64) -> Result<BitCodes, IndexError> {
+    let (kind, rows) = (vectors.vector_type(), vectors.len());
     let centre = words(section::HNSW_CENTRE, read, Some(kind.dim()))?;
     let codes = words(section::HNSW_CODES, read, None)?;
-    let codes = BitCodes::open(kind, seed, rows, centre, codes).ok_or_else(|| {
+    BitCodes::open(kind, seed, rows, centre, codes).ok_or_else(|| {
         damaged(section::HNSW_CODES, format!("they are not the 1-bit codes of {rows} rows"))
-    })?;
-    Ok(Graph {
-        params,
-        rows,
-        element,
-        stored,
-        comparer: Comparer::new(stored, kernels()),
-        layout: Layout { has_pulls: version >= 2, ..layout },
-        origin: Origin::at(mean, vectors, seed),
-        contrast: contrast(read)?,
-        landmarks,
-        records: records.bytes().clone(),
-        on_disk: OnDisk::default(),
-        order,
-        duplicates,
-        codes,
     })
+}
+
+fn shared(
+    read: &mut Read<'_>,
+    (kind, origin): (VectorType, &Origin),
+    shape: Shape,
+    vertices: u32,
+) -> Result<Body, IndexError> {
+    let landmarks = words(section::GRAPH_LANDMARKS, read, None)?;
+    if landmarks.get().iter().any(|vertex| *vertex >= vertices) {
+        return Err(damaged(section::GRAPH_LANDMARKS, "one of them is no vertex".into()));
+    }
+    let regions = Regions::new(words(section::GRAPH_REGIONS, read, None)?, kind.dim())
+        .ok_or_else(|| damaged(section::GRAPH_REGIONS, "it has no whole centres".into()))?;
+    let codes = words(section::GRAPH_CODES, read, Some(shape.code_bytes / 4 * vertices as usize))?;
+    let packer = Packer::new(kind, origin, regions);
+    Ok(Body::Shared(Shared { shape, packer, codes: codes.bytes().clone(), landmarks }))
 }
 
 fn contrast(read: &mut Read<'_>) -> Result<Contrast, IndexError> {

@@ -14,14 +14,14 @@
 //! So nothing is searched for twice: a merge costs walks for the rows of its smaller segments.
 
 use super::candidates::{CANDIDATES, CANDIDATES_PER_LINK, Candidates, EXPANDED_PER_NEAREST};
-use super::compact::Compact;
 use super::places::{NO_PLACE, Places};
-use super::records::{LANES, Layout, degree};
+use super::records::degree;
+use super::sketch::Sketch;
 use super::walk::{GraphScratch, Reach};
 use super::{Graph, GrowingRecords, partition};
 use crate::duplicates::Duplicates;
 use crate::neighbors::Ranked;
-use crate::{Vectors, Work};
+use crate::{IndexError, Vectors, Work};
 use std::cell::RefCell;
 use vicinal_types::{Cancel, GraphParams, Stopped};
 
@@ -116,15 +116,9 @@ impl<'a> Former<'a> {
     /// Calls `visit` with the neighbours of a vertex.
     fn links(&self, vertex: u32, mut visit: impl FnMut(u32)) {
         match self.graph {
-            Kind::Built(graph) => {
-                let (start, bytes) = (vertex as usize * graph.layout.bytes, graph.layout.bytes);
-                // Damaged records may name vertices that do not exist.
-                if let Some(record) = graph.records.get(start..start + bytes) {
-                    neighbors(&graph.layout, record, &mut visit);
-                }
-            }
+            Kind::Built(graph) => graph.links(vertex, visit),
             Kind::Growing(graph) => {
-                graph.with_record(vertex, |layout, record| neighbors(layout, record, &mut visit));
+                graph.with_record(vertex, |layout, record| layout.links(record, &mut visit));
             }
         }
     }
@@ -149,14 +143,6 @@ fn number(count: usize) -> u32 {
     u32::try_from(count).expect("rows fit 32 bits")
 }
 
-fn neighbors(layout: &Layout, record: &[u8], visit: &mut impl FnMut(u32)) {
-    for block in 0..layout.degree / LANES {
-        let block = layout.block(record, block);
-        let ways = block.ids.iter().zip(block.adds).filter(|(_, add)| **add < f32::INFINITY);
-        ways.for_each(|(&neighbor, _)| visit(neighbor));
-    }
-}
-
 /// The information that former graphs have about the rows of a new one.
 pub(super) struct Heritage<'a> {
     /// The former graphs, largest first.
@@ -178,12 +164,12 @@ impl<'a> Heritage<'a> {
     /// Gives every row but copies a place.
     pub(super) fn new(
         vectors: &Vectors,
-        compact: Compact,
+        sketch: Sketch,
         mut formers: Vec<Former<'a>>,
         duplicates: &Duplicates,
         seed: u64,
         cancel: &Cancel,
-    ) -> Result<(Places, Self), Stopped> {
+    ) -> Result<(Places, Self), IndexError> {
         formers.sort_by_key(|former| std::cmp::Reverse(former.kept.len()));
         let vertex_of = duplicates.vertices_of_all(vectors.len());
         let mut place_of = vec![NO_PLACE; vectors.len() as usize];
@@ -209,7 +195,7 @@ impl<'a> Heritage<'a> {
             .filter(|&row| !duplicates.is_duplicate(row) && place_of[row as usize] == NO_PLACE)
             .collect();
         let first = number(rows.len());
-        let mut leaves = partition::leaves(&compact, strays, seed, cancel)?;
+        let mut leaves = partition::leaves(&sketch, strays, seed, cancel)?;
         for row in leaves.iter_mut().flatten() {
             let place = &mut place_of[*row as usize];
             if *place == NO_PLACE {
@@ -218,9 +204,9 @@ impl<'a> Heritage<'a> {
             }
             *row = *place - first;
         }
-        let of_strays = compact.gathered(&rows[first as usize..]);
+        let of_strays = sketch.gathered(&rows[first as usize..])?;
         let strays = Candidates::find(&of_strays, &leaves, CANDIDATES, cancel)?.starting_at(first);
-        let places = Places { compact: compact.gathered(&rows), rows, leaves: Vec::new() };
+        let places = Places { sketch: sketch.reordered(&rows), rows, leaves: Vec::new() };
         Ok((places, Self { formers: known, homes, strays }))
     }
 
@@ -235,15 +221,16 @@ impl<'a> Heritage<'a> {
         cancel: &Cancel,
     ) -> Result<(), Stopped> {
         thread_local!(static SCRATCH: RefCell<(GraphScratch, Vec<u32>)> = RefCell::default());
-        let (own, degree) = (places.compact.row(place), degree(params));
+        let (own, degree) = (places.sketch.row(place), degree(params));
         out.clear();
         let home = self.homes.get(place as usize).copied();
         if home.is_none() {
-            self.strays.of(&places.compact, place, out);
+            self.strays.of(&places.sketch, place, out);
         }
         SCRATCH.with_borrow_mut(|(scratch, near)| {
             near.clear();
             let larger = home.map_or(self.formers.len(), |(graph, _)| graph as usize);
+            vectors.ask_disk((larger > 0).then(|| places.rows[place as usize]));
             let row = vectors.row(places.rows[place as usize]);
             let effort = (params.ef_construction / EXPANDED_PER_NEAREST) as usize;
             let reach = Reach::new(effort, 0, cancel);
@@ -264,12 +251,12 @@ impl<'a> Heritage<'a> {
             near.sort_unstable();
             near.dedup();
             near.retain(|&other| other != place && other != NO_PLACE);
-            near.iter().for_each(|&other| places.compact.prefetch(other));
-            let key = |other| places.compact.comparer().key(own, places.compact.row(other));
+            near.iter().for_each(|&other| places.sketch.prefetch(other));
+            let key = |other| places.sketch.comparer().key(own, places.sketch.row(other));
             out.extend(near.iter().map(|&other| Ranked::new(key(other), other)));
             Ok(())
         })?;
-        places.compact.shortlist(out, degree * CANDIDATES_PER_LINK);
+        places.sketch.shortlist(out, degree * CANDIDATES_PER_LINK);
         Ok(())
     }
 }

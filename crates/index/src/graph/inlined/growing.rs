@@ -18,7 +18,7 @@ mod slots;
 
 use super::contrast::Contrast;
 use super::records::{LANES, Layout};
-use super::walk::{GraphScratch, Reach, Walk};
+use super::walk::{GraphScratch, InlinedSteps, Reach, Walk};
 use super::{check, landmarks, stored};
 use crate::neighbors::Ranked;
 use crate::pools::{Memory, Pools};
@@ -278,15 +278,13 @@ impl GrowingRecords {
         }
         let walk = Walk {
             kernels,
-            comparer: &frame.comparer,
-            layout: &frame.layout,
             records: reading,
-            bytes_ahead: frame.layout.bytes_ahead(),
             is_on_disk: false,
             vertices: vertices as usize,
             reach,
         };
-        let ended = walk.run(scratch, work);
+        let steps = InlinedSteps { comparer: &frame.comparer, layout: &frame.layout };
+        let ended = walk.over_inlined(steps, scratch, work);
         if let Some(rivals) = rivals {
             scratch.end_competition(rivals);
         }

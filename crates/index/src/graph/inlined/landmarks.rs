@@ -34,29 +34,14 @@ impl Landmarks {
         Layout::new(0, rotated_dim, LANES)
     }
 
-    /// Chooses vertices at random, and one of every island; `order` names their places. The root,
-    /// vertex 0, is always among them.
-    pub(super) fn choose(encoder: &Encoder, links: &Links, order: &[u32], seed: u64) -> Self {
-        let count = (order.len() / VERTICES_PER_LANDMARK).min(COUNT_MAX - 1);
-        let mut vertices: Vec<u32> = (0..count as u64)
-            .map(|at| {
-                let number = mix(mix(!seed).wrapping_add(at)) % order.len() as u64;
-                #[expect(clippy::cast_possible_truncation, reason = "below the vertices")]
-                let vertex = number as u32;
-                vertex
-            })
-            .chain((!order.is_empty()).then_some(0))
-            .collect();
-        vertices.extend(islands::without(&vertices, links, order));
-        vertices.sort_unstable();
-        vertices.dedup();
+    /// Codes the ways to some vertices.
+    pub(super) fn encode(encoder: &Encoder, vertices: &[u32]) -> Self {
         let layout = Self::layout(encoder.dim);
         let mut bytes = vec![0; vertices.len().div_ceil(LANES) * layout.bytes];
         let origin = vec![0.0; encoder.dim];
         let from = Point { rotated: &origin, mean_dot: 0.0 };
         for (vertices, block) in vertices.chunks(LANES).zip(bytes.chunks_exact_mut(layout.bytes)) {
-            let ends = vertices.iter().map(|&vertex| (order[vertex as usize], vertex));
-            encoder.block(&layout, from, &origin, ends, block);
+            encoder.block(&layout, from, &origin, vertices, block);
         }
         Self { layout, bytes: Bytes::from(bytes) }
     }
@@ -90,19 +75,49 @@ pub(super) fn nearest<'a>(
     query: &Query,
     counts: impl Fn(u32) -> bool,
 ) -> [(f32, u32); SEEDS] {
-    let mut best = [(f32::INFINITY, 0); SEEDS];
+    let mut best = Seeds::default();
     for block in blocks {
         let mut keys = [0.0; LANES];
-        let outlook = Outlook { bound: best[SEEDS - 1].0, ..Outlook::at(query.mean_key) };
+        let outlook = Outlook { bound: best.0[SEEDS - 1].0, ..Outlook::at(query.mean_key) };
         let mut near = block.estimate(kernels, query, outlook, &mut keys);
         while near != 0 {
             let lane = near.trailing_zeros() as usize;
             near &= near - 1;
-            if keys[lane] < best[SEEDS - 1].0 && counts(block.ids[lane]) {
-                best[SEEDS - 1] = (keys[lane], block.ids[lane]);
-                best.sort_unstable_by(|a, b| a.0.total_cmp(&b.0));
-            }
+            best.offer(keys[lane], block.ids[lane], &counts);
         }
     }
-    best
+    best.0
+}
+
+/// The nearest landmarks so far with their keys, padded with infinity and vertex 0.
+pub(super) struct Seeds(pub(super) [(f32, u32); SEEDS]);
+
+impl Default for Seeds {
+    fn default() -> Self {
+        Self([(f32::INFINITY, 0); SEEDS])
+    }
+}
+
+impl Seeds {
+    #[inline]
+    pub(super) fn offer(&mut self, key: f32, vertex: u32, counts: impl Fn(u32) -> bool) {
+        if key < self.0[SEEDS - 1].0 && counts(vertex) {
+            self.0[SEEDS - 1] = (key, vertex);
+            self.0.sort_unstable_by(|a, b| a.0.total_cmp(&b.0));
+        }
+    }
+}
+
+/// Chooses up to `count` vertices at random, and one of every island. The root, vertex 0, is always
+/// among them. `order` names the place of each vertex.
+pub(super) fn choose(links: &Links, order: &[u32], count: usize, seed: u64) -> Vec<u32> {
+    let count = (links.len() / VERTICES_PER_LANDMARK).min(count - 1);
+    #[expect(clippy::cast_possible_truncation, reason = "below the vertices")]
+    let random = |at| (mix(mix(!seed).wrapping_add(at)) % links.len() as u64) as u32;
+    let mut vertices: Vec<u32> =
+        (0..count as u64).map(random).chain((0..1).take(links.len())).collect();
+    vertices.extend(islands::without(&vertices, links, order));
+    vertices.sort_unstable();
+    vertices.dedup();
+    vertices
 }

@@ -5,7 +5,8 @@
 //! Leaves are small enough to compare all pairs of their rows, which needs no random access. This
 //! is the partitioning of PiPNN (Rubel et al., 2026).
 
-use super::compact::Compact;
+use super::candidates::nearest;
+use super::sketch::Sketch;
 use crate::random::mix;
 use rayon::prelude::*;
 use vicinal_types::{Cancel, Stopped};
@@ -30,7 +31,7 @@ struct Group {
 
 /// The leaves; every row is in at least one.
 pub(super) fn leaves(
-    compact: &Compact,
+    sketch: &Sketch,
     rows: Vec<u32>,
     seed: u64,
     cancel: &Cancel,
@@ -42,25 +43,25 @@ pub(super) fn leaves(
         let (small, large): (Vec<_>, Vec<_>) =
             open.into_iter().partition(|group| group.rows.len() <= LEAF_ROWS_MAX);
         leaves.extend(small.into_iter().map(|group| group.rows));
-        let cut = large.into_par_iter().map(|group| cut(compact, &group));
+        let cut = large.into_par_iter().map(|group| cut(sketch, &group));
         open = cut.flatten_iter().collect();
     }
     Ok(leaves)
 }
 
 /// Cuts a group around random leaders.
-fn cut(compact: &Compact, group: &Group) -> Vec<Group> {
+fn cut(sketch: &Sketch, group: &Group) -> Vec<Group> {
     let fanout = FANOUT[group.depth.min(FANOUT.len() - 1)];
     let wanted = (group.rows.len() * fanout).div_ceil(LEAF_ROWS_MAX / 2);
     let leaders = leaders(group, wanted.clamp(2, LEADERS_MAX));
     let fanout = fanout.min(leaders.len() / 2).max(1);
     let mut codes = Vec::new();
-    compact.gather(leaders.iter().copied(), &mut codes);
-    let weights = compact.weights_of(&leaders);
+    sketch.gather(leaders.iter().copied(), &mut codes);
+    let weights = sketch.weights_of(&leaders);
     let nearest: Vec<u32> = group
         .rows
         .par_chunks(BLOCK_ROWS)
-        .flat_map_iter(|rows| nearest_leaders(compact, &codes, &weights, rows, fanout))
+        .flat_map_iter(|rows| nearest_leaders(sketch, &codes, &weights, rows, fanout))
         .collect();
     let mut groups: Vec<Vec<u32>> = vec![Vec::new(); leaders.len()];
     for (row, nearest) in group.rows.iter().zip(nearest.chunks_exact(fanout)) {
@@ -85,24 +86,23 @@ fn leaders(group: &Group, count: usize) -> Vec<u32> {
 
 /// The numbers of the `fanout` nearest leaders of every row.
 fn nearest_leaders(
-    compact: &Compact,
+    sketch: &Sketch,
     leaders: &[u8],
     weights: &[f32],
     rows: &[u32],
     fanout: usize,
 ) -> Vec<u32> {
     let mut codes = Vec::new();
-    compact.gather(rows.iter().copied(), &mut codes);
+    sketch.gather(rows.iter().copied(), &mut codes);
     let count = weights.len();
     let mut keys = vec![0.0; rows.len() * count];
-    compact.keys_many(&codes, leaders, &mut keys);
+    sketch.keys_many(&codes, leaders, &mut keys);
     let mut chosen = Vec::with_capacity(rows.len() * fanout);
-    let mut ranked: Vec<(f32, u32)> = Vec::new();
-    for keys in keys.chunks_exact(count) {
-        ranked.clear();
-        ranked.extend(keys.iter().zip(weights).map(|(key, weight)| key * weight).zip(0..));
-        ranked.select_nth_unstable_by(fanout - 1, |a, b| a.0.total_cmp(&b.0).then(a.1.cmp(&b.1)));
-        chosen.extend(ranked[..fanout].iter().map(|ranked| ranked.1));
+    let (numbers, mut near): (Vec<u32>, _) = ((0..).take(count).collect(), Vec::new());
+    for keys in keys.chunks_exact_mut(count) {
+        keys.iter_mut().zip(weights).for_each(|(key, weight)| *key *= weight);
+        nearest(u32::MAX, &numbers, keys, fanout, &mut near);
+        chosen.extend(near.iter().map(|leader| leader.id()));
     }
     chosen
 }

@@ -3,8 +3,8 @@
 //! Per-row work, such as searching for a row or choosing its links, then touches data that is still
 //! cached from the previous row.
 
-use super::compact::Compact;
 use super::partition;
+use super::sketch::Sketch;
 use crate::Vectors;
 use crate::duplicates::Duplicates;
 use rayon::prelude::*;
@@ -18,7 +18,7 @@ pub(super) struct Places {
     /// The row at each place.
     pub(super) rows: Vec<u32>,
     /// The code at each place.
-    pub(super) compact: Compact,
+    pub(super) sketch: Sketch,
     /// Places near each other; every place is in at least one leaf.
     pub(super) leaves: Vec<Vec<u32>>,
 }
@@ -27,19 +27,19 @@ impl Places {
     /// Cuts all rows but copies into leaves, on the pool it is called in.
     pub(super) fn new(
         vectors: &Vectors,
-        compact: Compact,
+        sketch: Sketch,
         duplicates: &Duplicates,
         seed: u64,
         cancel: &Cancel,
     ) -> Result<Self, Stopped> {
         let members = (0..vectors.len()).filter(|&row| !duplicates.is_duplicate(row)).collect();
-        let mut leaves = partition::leaves(&compact, members, seed, cancel)?;
+        let mut leaves = partition::leaves(&sketch, members, seed, cancel)?;
         let mut seen = Bitmap::new(vectors.len() as usize);
         let mut rows = Vec::with_capacity(vectors.len() as usize);
         rows.extend(leaves.iter().flatten().filter(|&&row| seen.insert(row)));
         let places = places_of(&rows, vectors.len());
         leaves.par_iter_mut().flatten().for_each(|row| *row = places[*row as usize]);
-        Ok(Self { compact: compact.gathered(&rows), rows, leaves })
+        Ok(Self { sketch: sketch.reordered(&rows), rows, leaves })
     }
 
     /// The place of each of `count` rows.
@@ -48,7 +48,8 @@ impl Places {
     }
 }
 
-fn places_of(rows: &[u32], count: u32) -> Vec<u32> {
+/// The place of each of `count` rows, from the row at each place.
+pub(super) fn places_of(rows: &[u32], count: u32) -> Vec<u32> {
     let mut places = vec![NO_PLACE; count as usize];
     for (place, &row) in (0..).zip(rows) {
         places[row as usize] = place;

@@ -144,6 +144,12 @@ impl Pool {
         Some((rivals, is_beaten))
     }
 
+    /// How many candidates are kept. It grows once the query is judged to be hard.
+    #[inline]
+    pub(super) fn width(&self) -> usize {
+        self.width
+    }
+
     /// The key above which a vertex is no candidate.
     #[inline]
     pub(super) fn bound(&self) -> f32 {

@@ -8,7 +8,7 @@
 //! nearly all candidates, so that rule leaves a vertex little more than its link to the hub. It is
 //! used only for inner products of rows whose lengths differ, where keys give no angles.
 
-use super::compact::Compact;
+use super::sketch::Sketch;
 use crate::neighbors::Ranked;
 use vicinal_distance::Comparer;
 use vicinal_types::Metric;
@@ -51,12 +51,12 @@ impl PruneScratch {
     /// Chooses at most `degree` of `candidates`, which are sorted and different.
     pub(super) fn choose(
         &mut self,
-        compact: &Compact,
+        sketch: &Sketch,
         candidates: &[Ranked],
         degree: usize,
     ) -> &[Ranked] {
-        candidates.iter().for_each(|candidate| compact.prefetch(candidate.id()));
-        self.choose_by(compact.comparer(), |id| compact.row(id), candidates, degree).0
+        candidates.iter().for_each(|candidate| sketch.prefetch(candidate.id()));
+        self.choose_by(sketch.comparer(), |id| sketch.row(id), candidates, degree).0
     }
 
     /// Like `choose`, with any codes. Also returns how many of the leading links are well apart.

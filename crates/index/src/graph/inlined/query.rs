@@ -30,6 +30,16 @@ pub(super) struct Query {
 impl Query {
     /// Rotates a stored vector and makes its tables.
     pub(super) fn prepare(&mut self, kind: VectorType, stored: &[u8], origin: &Origin) {
+        self.rotate(kind, stored, origin);
+        let rotated = self.rotated.floats();
+        self.tables.resize(4 * rotated.len());
+        let largest = kernels().sign_tables(rotated, self.tables.bytes_mut());
+        self.scale = 2.0 * largest / 127.0;
+        self.shift = -2.0 * largest * (rotated.len() / 4) as f32;
+    }
+
+    /// Rotates a stored vector, and leaves the tables as they are.
+    pub(super) fn rotate(&mut self, kind: VectorType, stored: &[u8], origin: &Origin) {
         let (kernels, mean) = (kernels(), origin.mean.floats());
         let dim = origin.rotation.rotated_dim();
         self.rotated.resize(4 * dim);
@@ -50,10 +60,10 @@ impl Query {
         let stretch = self.stretch;
         values.iter_mut().zip(mean).for_each(|(value, mean)| *value -= stretch * mean);
         origin.rotation.rotate(rotated);
-        self.tables.resize(4 * dim);
-        let largest = kernels.sign_tables(rotated, self.tables.bytes_mut());
-        self.scale = 2.0 * largest / 127.0;
-        self.shift = -2.0 * largest * (dim / 4) as f32;
+    }
+
+    pub(super) fn rotated(&self) -> &[f32] {
+        self.rotated.floats()
     }
 
     /// About the squared distance of a row with this key.

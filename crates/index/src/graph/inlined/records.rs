@@ -183,6 +183,15 @@ impl Layout {
         self.put_terms(lane.at, &terms, lane.vertex, record);
     }
 
+    /// Calls `visit` with the neighbours in a record.
+    pub(super) fn links(&self, record: &[u8], mut visit: impl FnMut(u32)) {
+        for block in 0..self.degree / LANES {
+            let block = self.block(record, block);
+            let ways = block.ids.iter().zip(block.adds).filter(|(_, add)| **add < f32::INFINITY);
+            ways.for_each(|(&neighbor, _)| visit(neighbor));
+        }
+    }
+
     /// Marks a lane as unused.
     pub(super) fn put_nothing(&self, lane: usize, record: &mut [u8]) {
         self.put_terms(lane, &Terms { add: f32::INFINITY, factor: 0.0 }, 0, record);

@@ -5,8 +5,8 @@
 //! were first reached form a tree, and only links outside it are replaceable. A tree of `n`
 //! vertices has `n - 1` links, so there is always a slot.
 
-use super::compact::Compact;
 use super::links::Links;
+use super::sketch::Sketch;
 use crate::neighbors::Ranked;
 use vicinal_types::Bitmap;
 
@@ -22,8 +22,8 @@ struct Tree {
 
 /// Links every row that is unreachable from the first row. Returns all rows in breadth-first order,
 /// which keeps neighbours close together.
-pub(super) fn connect(links: &mut Links, compact: &Compact) -> Vec<u32> {
-    let rows = compact.rows();
+pub(super) fn connect(links: &mut Links, sketch: &Sketch) -> Vec<u32> {
+    let rows = sketch.rows();
     if rows == 0 {
         return Vec::new();
     }
@@ -39,7 +39,7 @@ pub(super) fn connect(links: &mut Links, compact: &Compact) -> Vec<u32> {
             .chain(tree.order.iter().copied())
             .find_map(|from| Some((from, tree.place(links, from)?)))
             .expect("a tree has fewer links than there are places");
-        let key = compact.comparer().key(compact.row(from), compact.row(lost));
+        let key = sketch.comparer().key(sketch.row(from), sketch.row(lost));
         links.places()[place] = Ranked::new(key, lost);
         tree.reach(links, lost, from);
     }

@@ -24,7 +24,10 @@ const RERANKED_PART: usize = 4;
 const ERROR_SAMPLES_MIN: usize = 10;
 
 /// A rounded key is taken to be off by at most this many times the largest error seen.
-const ERROR_MARGIN: f32 = 8.0;
+pub(super) const ERROR_MARGIN: f32 = 8.0;
+
+/// The same for packed codes. Their errors are larger, but normally distributed.
+pub(super) const PACKED_MARGIN: f32 = 1.5;
 
 /// The part of the true neighbours that must be among the rows compared again.
 const FOUND_MIN: f32 = 0.997;
@@ -44,26 +47,30 @@ pub(super) fn reranked(k: usize) -> usize {
 pub(super) fn compare_again(
     vectors: &Vectors,
     query: &[u8],
-    needed: usize,
+    (needed, margin): (usize, f32),
     found: &mut Vec<Ranked>,
     work: &mut Work,
 ) {
-    let needed = needed.max(ERROR_SAMPLES_MIN);
-    vectors.ask_disk(found.iter().map(|found| found.id()));
-    found.iter().take(needed).for_each(|found| vectors.ask_memory(found.id()));
-    let (mut error, mut farthest) = (0.0_f32, f32::NEG_INFINITY);
-    for at in 0..found.len() {
-        let (rounded, row) = (found[at].key(), found[at].id());
-        if at >= needed && rounded > farthest + ERROR_MARGIN * error {
-            found.truncate(at);
-            break;
+    let needed = needed.max(ERROR_SAMPLES_MIN).min(found.len());
+    let mut error = 0.0_f32;
+    let mut round = 0..needed;
+    // The rows of a round are asked for together.
+    while !round.is_empty() {
+        let (read, rest) = found.split_at_mut(round.end);
+        vectors.ask_disk(read[round.start..].iter().map(|found| found.id()));
+        read[round.start..].iter().for_each(|found| vectors.ask_memory(found.id()));
+        for found in &mut read[round.start..] {
+            let key = vectors.key(query, found.id());
+            error = error.max((key - found.key()).abs());
+            *found = Ranked::new(key, found.id());
         }
-        let key = vectors.key(query, row);
-        (error, farthest) = (error.max((key - rounded).abs()), farthest.max(key));
-        found[at] = Ranked::new(key, row);
+        read.sort_unstable();
+        let farthest = read[needed - 1].key();
+        let is_beyond = |of: &Ranked| of.key() > farthest + margin * error;
+        round = round.end..round.end + rest.partition_point(|of| !is_beyond(of));
     }
+    found.truncate(round.end);
     work.distances += found.len() as u64;
-    found.sort_unstable();
 }
 
 /// The type of the vectors in records.
@@ -132,7 +139,13 @@ mod tests {
         let kind = VectorType::new(1, ElementType::F32, Metric::InnerProduct).expect("a type");
         let vectors = Vectors::new(kind, values.as_bytes().to_vec().into()).expect("whole rows");
         let mut found = (0..13).map(|row| Ranked::new(row as f32 + 1.0 + error, row)).collect();
-        compare_again(&vectors, 1.0_f32.as_bytes(), 10, &mut found, &mut Work::default());
+        compare_again(
+            &vectors,
+            1.0_f32.as_bytes(),
+            (10, ERROR_MARGIN),
+            &mut found,
+            &mut Work::default(),
+        );
         found.into_iter().map(Ranked::id).collect()
     }
 

@@ -3,7 +3,7 @@
 use super::records::{LANES, Outlook};
 use super::*;
 use crate::{Accelerator as _, Faults, Known, NearRows, Scratch, SimulatedAccelerator, TopK};
-use vicinal_types::{Bitmap, ElementType, Metric};
+use vicinal_types::{Bitmap, ElementType, Metric, VectorType};
 
 const ROWS: usize = 3_000;
 const DIM: usize = 48;
@@ -29,7 +29,7 @@ fn build(vectors: &Vectors) -> Graph {
 /// A graph of `2 * m` links a vertex.
 fn build_with(vectors: &Vectors, m: u32) -> Graph {
     let pool = rayon::ThreadPoolBuilder::new().num_threads(2).build().expect("a pool");
-    let params = GraphParams { m, ef_construction: 32, seed: 5 };
+    let params = GraphParams::inlined(m, 32, 5);
     Graph::build(
         params,
         vectors,
@@ -41,8 +41,13 @@ fn build_with(vectors: &Vectors, m: u32) -> Graph {
     .expect("right parameters")
 }
 
+fn layout(graph: &Graph) -> &records::Layout {
+    let Body::Inlined(inlined) = &graph.body else { panic!("inlined codes were asked for") };
+    &inlined.layout
+}
+
 fn record(graph: &Graph, vertex: u32) -> &[u8] {
-    &graph.records[vertex as usize * graph.layout.bytes..][..graph.layout.bytes]
+    &graph.records[vertex as usize * layout(graph).bytes..][..layout(graph).bytes]
 }
 
 #[test]
@@ -53,7 +58,7 @@ fn every_vertex_can_be_reached_from_the_root() {
     let mut open = vec![0_u32];
     reached.insert(0);
     while let Some(vertex) = open.pop() {
-        let block = graph.layout.block(record(&graph, vertex), 0);
+        let block = layout(&graph).block(record(&graph, vertex), 0);
         for lane in 0..LANES {
             if block.adds[lane] < f32::INFINITY && reached.insert(block.ids[lane]) {
                 open.push(block.ids[lane]);
@@ -76,7 +81,7 @@ fn estimates_are_near_and_not_to_one_side() {
             for vertex in (0..vectors.len()).step_by(97) {
                 let order = graph.order.get();
                 let base = vectors.key(stored, order[vertex as usize]);
-                let block = graph.layout.block(record(&graph, vertex), 0);
+                let block = layout(&graph).block(record(&graph, vertex), 0);
                 let mut keys = [0.0; LANES];
                 block.estimate(kernels(), &scratch.query, Outlook::at(base), &mut keys);
                 let taken = |lane: &usize| block.adds[*lane] < f32::INFINITY;
@@ -119,7 +124,7 @@ fn recall(graph: &Graph, vectors: &Vectors) -> f64 {
 #[test]
 fn nearest_rows_of_a_device_make_as_good_a_graph() {
     let pool = rayon::ThreadPoolBuilder::new().num_threads(2).build().expect("a pool");
-    let params = GraphParams { m: 16, ef_construction: 32, seed: 5 };
+    let params = GraphParams::inlined(16, 32, 5);
     let never = Cancel::never();
     let build_from = |vectors: &Vectors, near: NearRows| {
         Graph::build(

@@ -5,9 +5,9 @@
 //! row. Once a search finds their vertex, it compares each of them with the query.
 
 use super::candidates::{Candidates, Quota};
-use super::compact::Compact;
 use super::partition;
 use super::probes::Probes;
+use super::sketch::Sketch;
 use crate::duplicates::Duplicates;
 use crate::neighbors::Ranked;
 use crate::{Neighbor, Vectors};
@@ -28,7 +28,7 @@ const WORTH_PART: f32 = 0.1;
 /// Finds equal rows and twins, on the pool it is called in.
 pub(super) fn find(
     vectors: &Vectors,
-    compact: &Compact,
+    sketch: &Sketch,
     probes: &Probes,
     seed: u64,
     cancel: &Cancel,
@@ -37,25 +37,25 @@ pub(super) fn find(
     let has_twins = |row: u32, near: &[Neighbor]| {
         let near = near.iter().filter(|near| !equal.is_duplicate(near.row));
         let mut near: Vec<_> =
-            near.map(|to| Ranked::new(compact.key(row, to.row), to.row)).collect();
+            near.map(|to| Ranked::new(sketch.key(row, to.row), to.row)).collect();
         near.sort_unstable();
         // The first is the row itself.
-        twins(compact, &near).len() > 1
+        twins(sketch, &near).len() > 1
     };
-    if !compact.is_l2() || probes.part(has_twins) < WORTH_PART {
+    if !sketch.is_l2() || probes.part(has_twins) < WORTH_PART {
         return Ok(equal);
     }
     let members = (0..rows).filter(|&row| !equal.is_duplicate(row)).collect();
-    let leaves = partition::leaves(compact, members, seed, cancel)?;
+    let leaves = partition::leaves(sketch, members, seed, cancel)?;
     let candidates = Candidates::find(
-        compact,
+        sketch,
         &leaves,
         Quota { from_leaf: TWINS_MAX + 1, width: TWINS_MAX + 1 },
         cancel,
     )?;
     let lowest = |near: &mut Vec<Ranked>, row: u32| {
-        candidates.of(compact, row, near);
-        twins(compact, near).iter().map(|twin| twin.id()).fold(row, u32::min)
+        candidates.of(sketch, row, near);
+        twins(sketch, near).iter().map(|twin| twin.id()).fold(row, u32::min)
     };
     let lowest: Vec<u32> = (0..rows).into_par_iter().map_init(Vec::new, lowest).collect();
     let mut counts: Vec<usize> = (0..rows).map(|row| equal.of(row).len()).collect();
@@ -73,7 +73,7 @@ pub(super) fn find(
 }
 
 /// The nearest neighbours of a row that come before a gap.
-fn twins<'a>(compact: &Compact, near: &'a [Ranked]) -> &'a [Ranked] {
-    let is_gap = |pair: &[Ranked]| pair[0].key().max(compact.rounding()) * GAP < pair[1].key();
+fn twins<'a>(sketch: &Sketch, near: &'a [Ranked]) -> &'a [Ranked] {
+    let is_gap = |pair: &[Ranked]| pair[0].key().max(sketch.rounding()) * GAP < pair[1].key();
     &near[..near.windows(2).take(TWINS_MAX).rposition(is_gap).map_or(0, |last| last + 1)]
 }

@@ -39,6 +39,24 @@ impl Visits {
         self.add(vertex, u64::from(self.state(vertex) < OFFERS_MAX));
     }
 
+    /// Counts an offer for those vertices that the walk meets for the first time, and adds them to
+    /// `new`. Damaged records may name vertices above `last`, which then stands in for them.
+    #[inline]
+    pub(super) fn meet(&mut self, vertices: &[u32], last: u32, new: &mut Vec<u32>) {
+        let before = new.len();
+        new.extend_from_slice(vertices);
+        let (words, out, mut count) = (&mut self.words[..], &mut new[before..], 0);
+        // Without a branch, which would be wrong every third time.
+        for vertex in vertices.iter().map(|vertex| last.min(*vertex)) {
+            let (word, bit) = (&mut words[(vertex / PER_WORD) as usize], vertex % PER_WORD * 2);
+            out[count] = vertex;
+            count += usize::from(*word >> bit & 1 == 0);
+            *word |= 1 << bit;
+        }
+        new.truncate(before + count);
+        self.met.extend_from_slice(&new[before..]);
+    }
+
     /// Marks a vertex as expanded, and says whether that is new.
     #[inline]
     pub(super) fn expand(&mut self, vertex: u32) -> bool {

@@ -7,34 +7,26 @@
 //! Tricks:
 //! 1. The next vertex is chosen before the present one is expanded. The walk is one step behind
 //!    what it knows and needs a twentieth more steps, but waits for memory half as long.
-//! 2. The next record is asked for bit by bit while the present one is read.
-//! 3. One pass over a block of codes estimates 32 keys, and a comparison with the worst candidate
-//!    leaves few of them.
-//! 4. Estimates are made greater by a part of their error. Otherwise the walk would follow the
-//!    luckiest of many thousand.
-//! 5. Nothing is allocated after the first search.
+//! 2. Nothing is allocated after the first search.
+//!
+//! How a vertex is expanded depends on the codes: see `inlined` and `shared`.
+
+mod inlined;
+mod shared;
+
+pub(super) use inlined::InlinedSteps;
 
 use super::code_scan::CodedScratch;
 use super::contrast::{Contrast, NEIGHBOR};
+use super::packed::Views;
 use super::pool::Pool;
 use super::query::Query;
-use super::records::{LANES, Layout, Outlook};
 use super::visits::Visits;
 use crate::Work;
 use crate::neighbors::Ranked;
 use crate::rivals::Rivals;
-use vicinal_distance::{Comparer, Kernels, prefetch, prefetch_far, prefetch_pages};
+use vicinal_distance::{Kernels, prefetch, prefetch_pages};
 use vicinal_types::{Cancel, Stopped};
-
-/// Sums of signs are lowered by a fraction of the distance from the query to the current vertex.
-/// The fraction is this value per block of neighbours, minus [`CAUTION_OF_NONE`]. The sum's
-/// standard deviation is 0.6 of that distance. More blocks mean more estimates of each vertex, and
-/// the luckiest one counts.
-const CAUTION_PER_BLOCK: f32 = 0.2;
-const CAUTION_OF_NONE: f32 = 0.1;
-
-/// Bytes prefetched in one burst: twelve lines, which a core can have in flight.
-const BURST_BYTES: usize = 768;
 
 /// Records that are read from the disk together.
 const RECORDS_READ_AHEAD: usize = 8;
@@ -51,6 +43,11 @@ pub(crate) struct GraphScratch {
     pub(super) query: Query,
     /// The query in the vector format of records.
     pub(super) stored: Vec<u8>,
+    /// The query for packed codes.
+    pub(super) views: Views,
+    /// The vertices whose shared codes were read, and their estimates.
+    met: Vec<u32>,
+    estimates: Vec<f32>,
     visits: Visits,
     /// Candidates by estimate.
     pool: Pool,
@@ -89,11 +86,7 @@ impl Records for Contiguous<'_> {
 /// The graph to walk, and how far.
 pub(super) struct Walk<'a, R> {
     pub(super) kernels: &'static Kernels,
-    pub(super) comparer: &'a Comparer,
-    pub(super) layout: &'a Layout,
     pub(super) records: &'a R,
-    /// Bytes to prefetch from the next record. Any excess goes to the candidate after it.
-    pub(super) bytes_ahead: usize,
     /// Whether some records are only on disk.
     pub(super) is_on_disk: bool,
     pub(super) vertices: usize,
@@ -207,7 +200,14 @@ impl GraphScratch {
 
 impl<R: Records> Walk<'_, R> {
     /// Walks from the candidates in the scratch and leaves the results there.
-    pub(super) fn run(&self, scratch: &mut GraphScratch, work: &mut Work) -> Result<(), Stopped> {
+    /// `expand` gets a candidate, and the vertex that comes next.
+    #[inline]
+    fn run(
+        &self,
+        scratch: &mut GraphScratch,
+        work: &mut Work,
+        mut expand: impl FnMut(Ranked, Option<u32>, &mut GraphScratch),
+    ) -> Result<(), Stopped> {
         if let Some(without) = self.reach.without {
             scratch.visits.expand(without);
         }
@@ -216,10 +216,10 @@ impl<R: Records> Walk<'_, R> {
             scratch.asked.resize(ASKED, u32::MAX);
         }
         let (mut next, mut stopped) = (self.take(scratch), Ok(()));
-        while let Some(vertex) = next {
+        while let Some(candidate) = next {
             next = self.take(scratch);
             work.expanded += 1;
-            self.expand(vertex, next, scratch);
+            expand(candidate, next.map(Ranked::id), scratch);
             if work.expanded.is_multiple_of(EXPANDED_PER_CHECK) {
                 stopped = self.reach.cancel.check();
                 scratch.has_given_up = scratch.found.len() as u64 >= self.reach.expanded_max;
@@ -231,22 +231,20 @@ impl<R: Records> Walk<'_, R> {
                 next = self.take(scratch);
             }
         }
-        let count = scratch.found.len() as u64;
-        work.distances += count;
-        work.estimates += count * self.layout.degree as u64;
+        work.distances += scratch.found.len() as u64;
         stopped
     }
 
     /// Takes the nearest candidate not yet expanded, if the walk goes on.
     #[inline]
-    fn take(&self, scratch: &mut GraphScratch) -> Option<u32> {
+    fn take(&self, scratch: &mut GraphScratch) -> Option<Ranked> {
         while let Some(candidate) = scratch.pool.take(&scratch.query) {
             let vertex = candidate.id();
             if scratch.visits.expand(vertex) {
                 if self.is_on_disk {
                     self.ask_disk(vertex, scratch);
                 }
-                return Some(vertex);
+                return Some(candidate);
             }
         }
         None
@@ -266,97 +264,51 @@ impl<R: Records> Walk<'_, R> {
         }
     }
 
-    /// The memory to prefetch before, during and after the pass over the codes: the next record,
-    /// and the one after it as far as `bytes_ahead` allows.
+    /// Prefetches what `sift` will read for some vertices.
     #[inline]
-    fn ahead(&self, next: Option<u32>, then: Option<Ranked>) -> [&[u8]; 3] {
-        let Some(record) = next.map(|next| self.records.record(next)) else { return [&[]; 3] };
-        let asked = &record[..self.bytes_ahead.min(record.len())];
-        let (before, rest) = asked.split_at(BURST_BYTES.min(asked.len()));
-        match then.filter(|_| self.bytes_ahead > record.len()) {
-            Some(then) => {
-                [before, rest, &self.records.record(then.id())[..self.bytes_ahead - record.len()]]
-            }
-            None => {
-                let (during, after) = rest.split_at(rest.len().saturating_sub(BURST_BYTES));
-                [before, during, after]
-            }
+    fn ask_sifted(&self, vertices: &[u32]) {
+        let entries = vertices.iter().filter_map(|vertex| self.reach.sifted.get(*vertex as usize));
+        entries.for_each(|entry| prefetch(std::slice::from_ref(entry)));
+    }
+
+    /// Keeps the key of an expanded vertex.
+    #[inline]
+    fn close(&self, found: Ranked, scratch: &mut GraphScratch) {
+        scratch.found.push(found);
+        if self.reach.passes.is_none_or(|passes| passes(found.id())) {
+            scratch.pool.close(self.kernels, found);
         }
     }
 
-    /// Prefetches what `sift` will read for the neighbours in a record.
+    /// Offers the `wanted` lanes of up to 32 vertices with their estimates. Returns the kept ones.
     #[inline]
-    fn ask_sifted(&self, record: &[u8]) {
-        let sifted = self.reach.sifted;
-        let blocks = if sifted.is_empty() { 0 } else { self.layout.degree / LANES };
-        for block in 0..blocks {
-            let neighbors = self.layout.block(record, block).ids.iter();
-            let entries = neighbors.filter_map(|vertex| sifted.get(*vertex as usize));
-            entries.for_each(|entry| prefetch(std::slice::from_ref(entry)));
-        }
-    }
-
-    #[inline]
-    fn may_be_result(&self, vertex: u32) -> bool {
-        self.reach.passes.is_none_or(|passes| passes(vertex))
-    }
-
-    /// The amount subtracted from sums of signs at a vertex with this key.
-    #[inline]
-    fn caution(&self, key: f32, query: &Query) -> f32 {
-        let blocks = (self.layout.degree / LANES) as f32;
-        (CAUTION_PER_BLOCK * blocks - CAUTION_OF_NONE) * query.squared_distance(key).sqrt()
-    }
-
-    #[inline]
-    fn expand(&self, vertex: u32, next: Option<u32>, scratch: &mut GraphScratch) {
-        let (kernels, record) = (self.kernels, self.records.record(vertex));
-        let [before, mut during, mut after] = self.ahead(next, scratch.pool.next());
-        self.ask_sifted(record);
-        prefetch_far(before);
-        let key = self.comparer.key(&scratch.stored, &record[self.layout.vector.clone()]);
-        scratch.found.push(Ranked::new(key, vertex));
-        if self.may_be_result(vertex) {
-            scratch.pool.close(kernels, Ranked::new(key, vertex));
-        }
-        let answer = scratch.pool.last_of_answer().map_or(f32::NEG_INFINITY, Ranked::key);
-        let caution = self.caution(key, &scratch.query);
-        for block in 0..self.layout.degree / LANES {
-            let (block, mut keys) = (self.layout.block(record, block), [0.0; LANES]);
-            let (bound, ahead) = (scratch.pool.bound(), std::mem::take(&mut during));
-            let outlook = Outlook { key, caution, bound, ahead };
-            let near = block.estimate(kernels, &scratch.query, outlook, &mut keys);
-            prefetch_far(std::mem::take(&mut after));
-            // In a pass of its own and without a branch, so that these reads overlap. Damaged
-            // records may name vertices that do not exist.
-            let is_wanted = |at: usize| {
-                (block.ids[at] as usize) < self.vertices
-                    && scratch.visits.is_wanted(block.ids[at], keys[at], answer)
+    fn offer(&self, (ids, keys): (&[u32], &[f32]), mut wanted: u32, pool: &mut Pool) -> u32 {
+        let mut passing = wanted;
+        if let Some(passes) = self.reach.passes {
+            passing = match self.reach.sift {
+                Some(sift) => sift(ids, wanted),
+                None => lanes_where(wanted, |at| passes(ids[at])),
             };
-            let mut wanted = lanes_where(near, is_wanted);
-            let mut passing = wanted;
-            if let Some(passes) = self.reach.passes {
-                passing = match self.reach.sift {
-                    Some(sift) => sift(block.ids, wanted),
-                    None => lanes_where(wanted, |at| passes(block.ids[at])),
-                };
-                // Under a strict filter most of these lanes are neither results nor near.
-                let near = scratch.pool.others_bound();
-                let others = (0..LANES).fold(0, |all, at| all | u32::from(keys[at] <= near) << at);
-                wanted &= passing | others;
-            }
-            for lane in lanes(wanted) {
-                let (key, neighbor) = (keys[lane], block.ids[lane]);
-                let is_kept = if passing >> lane & 1 == 1 {
-                    scratch.pool.offer(kernels, key, neighbor)
-                } else {
-                    scratch.pool.offer_other(kernels, key, neighbor)
-                };
-                if is_kept {
-                    scratch.visits.offer(neighbor);
-                }
-            }
+            // Under a strict filter most of these lanes are neither results nor near.
+            wanted &= passing | self.at_most(keys, pool.others_bound());
         }
+        lanes(wanted).fold(0, |kept, lane| {
+            let is_kept = if passing >> lane & 1 == 1 {
+                pool.offer(self.kernels, keys[lane], ids[lane])
+            } else {
+                pool.offer_other(self.kernels, keys[lane], ids[lane])
+            };
+            kept | u32::from(is_kept) << lane
+        })
+    }
+
+    /// The lanes of 1 to 32 keys that are not above a bound.
+    #[inline]
+    #[expect(clippy::cast_possible_truncation, reason = "there are at most 32")]
+    fn at_most(&self, keys: &[f32], bound: f32) -> u32 {
+        let mut bits = [0];
+        self.kernels.at_most(keys, bound, &mut bits);
+        bits[0] as u32
     }
 }
 

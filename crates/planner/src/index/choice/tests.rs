@@ -258,3 +258,23 @@ fn unusual_vectors_are_measured_and_the_choice_goes_by_that() {
     assert!(matches!(chosen([0.5, 1.0, 0.5, 0.5]), IndexParams::Hnsw(_)));
     assert!(matches!(chosen([0.5, 0.5, 0.5, 1.0]), IndexParams::Ivf(_)));
 }
+
+#[test]
+fn long_vectors_get_the_compact_graph_when_memory_counts() {
+    let vector = VectorType::new(768, ElementType::F32, vicinal_types::Metric::L2).expect("a type");
+    let is_compact = |kind, objective, memory| {
+        let facts = SegmentFacts { memory, ..SegmentFacts::new(1_000_000, vector) };
+        weigh_indexes(&facts, &IndexSpec { kind, objective, ..IndexSpec::default() })
+            .params
+            .is_compact()
+    };
+    assert!(is_compact(IndexKind::Auto, IndexObjective::Memory, None));
+    assert!(is_compact(IndexKind::Hnsw, IndexObjective::Memory, None));
+    for objective in [IndexObjective::Latency, IndexObjective::Throughput] {
+        let steps = [None, Some(1 << 30), Some(1 << 29)];
+        assert_eq!(
+            steps.map(|left| is_compact(IndexKind::Auto, objective, left)),
+            [false, true, false]
+        );
+    }
+}

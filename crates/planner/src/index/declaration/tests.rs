@@ -69,7 +69,7 @@ fn engines_and_objectives_decide_the_graph() {
     check(floats(8), 100, engine(IndexEngine::HnswRs), IndexParams::HnswRs(foreign));
     let faiss = IndexParams::Faiss(FaissParams::Hnsw(foreign));
     check(floats(8), 100, engine(IndexEngine::Faiss), faiss);
-    let inlined = IndexParams::Graph(GraphParams { m: 16, ef_construction: 128, seed: 0 });
+    let inlined = IndexParams::Graph(GraphParams::inlined(16, 128, 0));
     check(floats(8), 100, spec, inlined);
     let throughput = IndexSpec { objective: IndexObjective::Throughput, ..spec };
     check(floats(8), 100, throughput, inlined);

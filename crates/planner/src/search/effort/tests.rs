@@ -16,7 +16,7 @@ const CURVE: Calibration<'_> = Calibration {
     visits: &[],
 };
 
-const GRAPH: IndexParams = IndexParams::Graph(GraphParams { m: 16, ef_construction: 128, seed: 0 });
+const GRAPH: IndexParams = IndexParams::Graph(GraphParams::inlined(16, 128, 0));
 
 fn graph(rows: u64, calibration: Option<Calibration<'_>>) -> Indexed<'_> {
     Indexed {

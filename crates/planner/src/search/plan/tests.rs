@@ -11,7 +11,7 @@ const ROWS: u64 = 100_000;
 
 const HNSW: IndexParams =
     IndexParams::Hnsw(HnswParams { m: 16, ef_construction: 128, seed: 0, codes: HnswCodes::None });
-const GRAPH: IndexParams = IndexParams::Graph(GraphParams { m: 16, ef_construction: 128, seed: 0 });
+const GRAPH: IndexParams = IndexParams::Graph(GraphParams::inlined(16, 128, 0));
 const LISTS: IndexParams =
     IndexParams::Ivf(IvfParams { lists: 316, codes: IvfCodes::None, seed: 0 });
 const EXACT: IndexParams = IndexParams::FlatCodes(FlatCodes::Sq8);

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use vicinal_types::{ElementType, IndexParams, Metric, VectorType};
 
 const DIM: u32 = 24;
-const PARAMS: GraphParams = GraphParams { m: 16, ef_construction: 64, seed: 5 };
+const PARAMS: GraphParams = GraphParams::inlined(16, 64, 5);
 
 /// The vector of a number: one of a few clusters, or equal to many others.
 fn vector(number: u32, equal_in: u32) -> impl Iterator<Item = f32> {

@@ -49,7 +49,7 @@ proptest! {
         let value = |at: u32| (number(at) % values) as f32 + 1e4 * (number(!at) % 7) as f32;
         let numbers: Vec<f32> = (0..count * dim).map(value).collect();
         let vectors = rows(dim, &numbers);
-        let params = GraphParams { m, ef_construction: 8, seed };
+        let params = GraphParams::inlined(m, 8, seed);
         let graph = GrowingRecords::new(params, &vectors, count).expect("right parameters");
         for inserted in 1..=count {
             graph.insert_next(|row| vectors.row(row)).expect("there is memory");
@@ -71,7 +71,7 @@ fn a_vertex_with_too_many_links_loses_none_that_others_need() {
         };
         let numbers: Vec<f32> = (0..(DIM + 1) * DIM).map(value).collect();
         let vectors = rows(DIM, &numbers);
-        let params = GraphParams { m: 16, ef_construction: 8, seed: 1 };
+        let params = GraphParams::inlined(16, 8, 1);
         let graph = GrowingRecords::new(params, &vectors, DIM + 1).expect("right parameters");
         for inserted in 1..=DIM + 1 {
             graph.insert_next(|row| vectors.row(row)).expect("there is memory");

@@ -8,13 +8,15 @@
 
 use super::origin::mean;
 use super::probes::{Probes, WANTED};
+use super::regions::Regions;
 use super::stored::{with_element, with_metric};
-use crate::Vectors;
 use crate::codes::floats;
+use crate::hot::Hot;
 use crate::neighbors::Ranked;
+use crate::{IndexError, Vectors};
 use rayon::prelude::*;
-use vicinal_distance::{Comparer, kernels, prefetch};
-use vicinal_types::{ElementType, Metric};
+use vicinal_distance::{Comparer, kernels, prefetch, prefetch_each};
+use vicinal_types::{Bitmap, ElementType, Metric};
 
 /// Rows that the range of values is taken from.
 const SAMPLE_ROWS: u32 = 4_096;
@@ -30,10 +32,10 @@ const FOUND_MIN: f32 = 0.95;
 const ROWS_AHEAD: usize = 8;
 
 /// A code for every row.
-pub(super) struct Compact {
+pub(super) struct Sketch {
     comparer: Comparer,
     row_bytes: usize,
-    codes: Vec<u8>,
+    codes: Hot,
     /// Rows near the mean are hubs: they are near all other rows and would be candidates of every
     /// row. While candidates are collected, keys to a row are multiplied by its weight, which falls
     /// with its distance from the mean. This does not change the order among rows that are close
@@ -41,15 +43,20 @@ pub(super) struct Compact {
     weights: Vec<f32>,
 }
 
-impl Compact {
-    /// Codes all rows, on the pool it is called in. Vectors must not be binary.
-    pub(super) fn new(vectors: &Vectors, probes: &Probes) -> Self {
+impl Sketch {
+    /// Codes all rows, on the pool it is called in. Vectors must not be binary. If the rows lie
+    /// in `far` regions, each of these has its own hubs.
+    pub(super) fn new(
+        vectors: &Vectors,
+        probes: &Probes,
+        far: Option<&Regions>,
+    ) -> Result<Self, IndexError> {
         let is_l2 = floats::orders_by_distance(vectors);
         let metric = if is_l2 { Metric::L2 } else { Metric::InnerProduct };
         let kind = with_metric(vectors.vector_type(), metric);
         let (shifts, scale) = range(vectors, metric);
-        let mut codes = vec![0; vectors.len() as usize * kind.dim()];
-        codes.par_chunks_exact_mut(kind.dim()).zip(0..vectors.len()).for_each_init(
+        let mut codes = Hot::zeroed(vectors.len() as usize * kind.dim())?;
+        codes.bytes_mut().par_chunks_exact_mut(kind.dim()).zip(0..vectors.len()).for_each_init(
             || vec![0.0; kind.dim()],
             |values, (codes, row)| {
                 floats::decode(kind.element(), vectors.row(row), values);
@@ -59,11 +66,14 @@ impl Compact {
             },
         );
         let comparer = Comparer::new(with_element(kind, ElementType::I8), kernels());
-        let weights =
-            if is_l2 { weights(&comparer, &codes) } else { vec![1.0; vectors.len() as usize] };
+        let weights = match far {
+            _ if !is_l2 => vec![1.0; vectors.len() as usize],
+            Some(regions) => weights_within(vectors, regions),
+            None => weights(&comparer, codes.bytes()),
+        };
         let bytes = Self { comparer, row_bytes: kind.dim(), codes, weights };
         if probes.found_by(2 * WANTED, |a, b| bytes.key(a, b)) >= FOUND_MIN {
-            return bytes;
+            return Ok(bytes);
         }
         // Lengths that look equal may still decide the order, where directions hardly differ.
         let by_distance = Comparer::new(kind, kernels());
@@ -71,11 +81,14 @@ impl Compact {
             probes.found_by(2 * WANTED, |a, b| by_distance.key(vectors.row(a), vectors.row(b)));
         let keeps_order = found >= FOUND_MIN || vectors.vector_type().metric() == Metric::Cosine;
         let comparer = if keeps_order { by_distance } else { *vectors.comparer() };
-        let mut weights = bytes.weights;
+        let Self { mut weights, codes, .. } = bytes;
+        drop(codes);
         if !keeps_order {
             weights.fill(1.0);
         }
-        Self { comparer, row_bytes: kind.row_bytes(), codes: vectors.bytes().to_vec(), weights }
+        let mut codes = Hot::zeroed(vectors.bytes().len())?;
+        codes.bytes_mut().copy_from_slice(vectors.bytes());
+        Ok(Self { comparer, row_bytes: kind.row_bytes(), codes, weights })
     }
 
     /// The key of two rows.
@@ -108,18 +121,59 @@ impl Compact {
     }
 
     /// The codes of some rows, on the pool it is called in.
-    pub(super) fn gathered(&self, rows: &[u32]) -> Self {
+    pub(super) fn gathered(&self, rows: &[u32]) -> Result<Self, IndexError> {
         let (comparer, row_bytes) = (self.comparer, self.row_bytes);
-        let mut codes = vec![0; rows.len() * row_bytes];
-        codes.par_chunks_exact_mut(row_bytes).zip(rows).for_each(|(code, &row)| {
+        let mut codes = Hot::zeroed(rows.len() * row_bytes)?;
+        codes.bytes_mut().par_chunks_exact_mut(row_bytes).zip(rows).for_each(|(code, &row)| {
             code.copy_from_slice(self.row(row));
         });
-        Self { comparer, row_bytes, codes, weights: self.weights_of(rows) }
+        Ok(Self { comparer, row_bytes, codes, weights: self.weights_of(rows) })
+    }
+
+    /// Like `gathered` for rows that differ, without a second copy of the codes.
+    pub(super) fn reordered(mut self, rows: &[u32]) -> Self {
+        let (bytes, mut open) = (self.row_bytes, Bitmap::full(self.rows()));
+        rows.iter().for_each(|row| _ = open.remove(*row));
+        // With the other rows behind them, the moves form circles.
+        let mut sources: Vec<u32> = rows.iter().copied().chain(open.iter()).collect();
+        let (codes, mut held) = (self.codes.bytes_mut(), vec![0; bytes]);
+        let of = |row: u32| row as usize * bytes..(row as usize + 1) * bytes;
+        for first in (0..).take(sources.len()) {
+            held.copy_from_slice(&codes[of(first)]);
+            let mut to = first;
+            loop {
+                let from = std::mem::replace(&mut sources[to as usize], to);
+                if from == first {
+                    break;
+                }
+                codes.copy_within(of(from), of(to).start);
+                to = from;
+            }
+            codes[of(to)].copy_from_slice(&held);
+        }
+        Self { weights: self.weights_of(rows), ..self }
     }
 
     /// How many rows there are.
     pub(super) fn rows(&self) -> usize {
-        self.codes.len() / self.row_bytes
+        self.weights.len()
+    }
+
+    /// Gives some rows their plain keys from `row`, and sorts them.
+    pub(super) fn rank(&self, row: u32, others: &mut [Ranked]) {
+        others.iter().for_each(|other| self.prefetch(other.id()));
+        others.iter_mut().for_each(|of| *of = Ranked::new(self.key(row, of.id()), of.id()));
+        others.sort_unstable();
+    }
+
+    /// Prefetches some rows.
+    pub(super) fn ask(&self, rows: &[u32]) {
+        prefetch_each(self.codes.bytes(), self.row_bytes, rows);
+    }
+
+    /// The keys of a row and some others.
+    pub(super) fn keys_at(&self, row: u32, others: &[u32], out: &mut [f32]) {
+        self.comparer.keys_at(self.row(row), self.codes.bytes(), others, out);
     }
 
     /// Whether keys are squared distances.
@@ -132,7 +186,7 @@ impl Compact {
     }
 
     pub(super) fn row(&self, row: u32) -> &[u8] {
-        &self.codes[row as usize * self.row_bytes..][..self.row_bytes]
+        &self.codes.bytes()[row as usize * self.row_bytes..][..self.row_bytes]
     }
 
     pub(super) fn comparer(&self) -> &Comparer {
@@ -170,7 +224,29 @@ fn weights(comparer: &Comparer, codes: &[u8]) -> Vec<f32> {
     let mut squares = vec![0.0; codes.len() / mean.len()];
     comparer.keys(&mean, codes, &mut squares);
     let usual = (squares.iter().sum::<f32>() / squares.len() as f32).max(1.0);
-    squares.into_iter().map(|square| (square / usual + 0.05).sqrt().recip()).collect()
+    squares.into_iter().map(|square| weight(square, usual)).collect()
+}
+
+/// The same with the distance from the centre of each row's region.
+fn weights_within(vectors: &Vectors, regions: &Regions) -> Vec<f32> {
+    let kind = vectors.vector_type();
+    let of = |values: &mut Vec<f32>, row| {
+        floats::decode(kind.element(), vectors.row(row), values);
+        regions.of(values)
+    };
+    let rows = (0..vectors.len()).into_par_iter();
+    let rows: Vec<(u8, f32)> = rows.map_init(|| vec![0.0; kind.dim()], of).collect();
+    let mut usual = vec![(0.0, 0.0); regions.centres().len()];
+    for &(region, square) in &rows {
+        let (mean, count) = &mut usual[usize::from(region)];
+        *count += 1.0;
+        *mean += (square - *mean) / *count;
+    }
+    rows.iter().map(|&(region, square)| weight(square, usual[usize::from(region)].0)).collect()
+}
+
+fn weight(square: f32, usual: f32) -> f32 {
+    Some((square / usual + 0.05).sqrt().recip()).filter(|of| of.is_normal()).unwrap_or(1.0)
 }
 
 /// Rounds to the nearest signed byte; NaN becomes 0.
