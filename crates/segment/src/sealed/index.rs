@@ -23,6 +23,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use vicinal_index::{Index, OnDisk};
 use vicinal_planner::Learned;
+use vicinal_storage::page_out;
 use vicinal_types::{Clock, ColumnId, RecallCurve};
 
 /// An index over a vector column of a sealed segment.
@@ -146,8 +147,9 @@ impl BuiltIndex {
     /// Describes the copy in memory and its prefetch distance, once there is a copy.
     pub fn hot_report(&self, sealed: &SegmentFile) -> Option<String> {
         let hot = self.hot.load();
-        let ahead = hot.as_ref()?.index().ahead(&sealed.rows.vectors(self.column)?.vectors)?;
-        Some(format!("copied to memory; asks for {ahead} ahead"))
+        let ahead = hot.as_ref()?.index().ahead(&sealed.rows.vectors(self.column)?.vectors);
+        let ahead = ahead.map(|ahead| format!("; asks for {ahead} ahead"));
+        Some(format!("copied to memory{}", ahead.unwrap_or_default()))
     }
 
     /// Copies it to faster memory, if there is room.
@@ -157,6 +159,10 @@ impl BuiltIndex {
         if let Some((part, mut copy)) = part.zip(memory.copy(&self.mapped, 0)) {
             copy.measure_ahead(&part.vectors, clock);
             self.hot.store(Some(Arc::new(copy)));
+            // No search reads these pages of the file any more.
+            if let Some(Err(error)) = self.mapped().map(|(bytes, _)| page_out(bytes)) {
+                tracing::debug!("the file of a copied index stays in memory: {error}");
+            }
         }
     }
 

@@ -65,7 +65,7 @@ pub(crate) fn fetch(bytes: &[u8]) -> io::Result<()> {
     }
 }
 
-/// Evicts the pages of mapped bytes for benchmarks, so that the next reads go to the disk. Pages
+/// Evicts the pages of mapped bytes, so that the next reads go to the disk. Pages
 /// that another process has mapped stay in memory.
 ///
 /// # Errors
