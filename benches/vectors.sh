@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures Vicinal's indexes beside hnswlib, glass and SymphonyQG on many kinds of real vectors:
+# Measures Vicinal's indexes beside hnswlib, glass, SymphonyQG and Qdrant on many kinds of vectors:
 # in process, one thread, k = 10. Prints queries per second at recall 0.90, 0.95 and 0.99.
 #
 #   VICINAL_DATASETS=FOLDER benches/vectors.sh DIR [--sets NAME…] [--half A|B] [--only COLUMN…]

@@ -65,7 +65,7 @@ def measure_ours(board: Path, name: str, column: str, vicinal: str) -> None:
         "effort": ",".join(map(str, PROBES if index.startswith("IVF") else EFFORTS)),
         "until-recall": table.RECALLS[-1],
         # The others take several times as long a pass.
-        "passes": peers.PASSES if column in ("AUTO", "HNSW") or name == "places" else 1,
+        "passes": peers.PASSES if column in ("AUTO", "HNSW", "compact") or name == "places" else 1,
         "save": built(board, name),
         "load": built(board, name),
     }

@@ -71,6 +71,22 @@ def copies() -> tuple[Array, Array, Array]:
     return shuffled(base + noise), queries, tuning
 
 
+def clusters() -> tuple[Array, Array, Array]:
+    """The words of four models, far from each other and scaled. Each has as many queries."""
+    random, parts = np.random.default_rng(5), []
+    for model, count, radius in (
+        ("google-bert/bert-base-cased", 20_000, 1),
+        ("openai-community/gpt2", 8_000, 0.05),
+        ("FacebookAI/xlm-roberta-base", 3_000, 5),
+        ("distilbert/distilbert-base-uncased", 1_000, 0.3),
+    ):
+        rows = unit(words(model, count + (QUERIES + TUNING) // 4))
+        rows = radius * rows + 20 * unit(random.normal(size=(1, rows.shape[1])))
+        parts.append(np.split(rows, [QUERIES // 4, (QUERIES + TUNING) // 4]))
+    queries, tuning, base = (shuffled(np.concatenate(part)) for part in zip(*parts))
+    return base, queries, tuning
+
+
 def sentences(model: str, loader: str, prefix: str) -> Array:
     """Short definitions of nouns from Princeton's WordNet, each as the mean of its tokens."""
     import torch
@@ -141,6 +157,7 @@ SETS = {
     "distil": Set("ip", "B", lambda: split(unit(words("distilbert/distilbert-base-uncased")))),
     "copies": Set("ip", "A", copies),
     "lengths": Set("ip", "A", lambda: split(words("openai-community/gpt2", 31_500))),
+    "clusters": Set("l2", "A", clusters),
     "e5": Set(
         "cosine", "A", lambda: split(sentences("intfloat/e5-small-v2", "AutoModel", "query: "))
     ),

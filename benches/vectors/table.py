@@ -17,6 +17,7 @@ ASKED = 0.95
 OURS = {
     "AUTO": "AUTO",
     "HNSW": "HNSW",
+    "compact": "HNSW,objective=memory",
     "layered": "HNSW,codes=none",
     "layered-sq8": "HNSW,codes=sq8",
     "IVF_FLAT": "IVF_FLAT",
