@@ -74,8 +74,8 @@ vectors:
       memory_budget: 0
       # FLAT, HNSW: what is compared before the rows themselves, in bits a
       # dimension: none, sq8 (8), rabitq (1); HNSW also sq4 (4) and inlined (1,
-      # inside the graph). auto (default): none for FLAT; for HNSW inlined. When the objective
-      # is memory: sq8, or the compact graph for floats of 256 dimensions or more.
+      # inside the graph). auto (default): none for FLAT; for HNSW inlined, or the compact graph for
+      # floats of 384 dimensions or more. When the objective is memory: sq8, or that graph from 256 on.
       codes: auto
       # HNSW: memory (default), or paged: links and row of a vertex in one page,
       # for segments larger than memory.

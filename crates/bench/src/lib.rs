@@ -26,3 +26,4 @@ pub use ann::{Dataset, Figure, HeldBytes, Measurement, Searcher, Segment, stored
 pub use command::{Args, EXAMPLES, run};
 pub use curve::{Curve, Point, Workload};
 pub use latency::{Latencies, Percentiles};
+pub use profile::Sample;

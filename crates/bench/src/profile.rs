@@ -2,14 +2,14 @@
 
 use crate::ann::stored;
 use serde_json::{Value, json};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use vicinal_client::{ElementType, Metric};
 use vicinal_files::{Role, VectorFile};
 use vicinal_index::profile;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::flags::{parse_element, parse_metric};
 use vicinal_terminal::output::{self, Align, Grid};
-use vicinal_types::{Cancel, Spread, VectorProfile};
+use vicinal_types::{Cancel, Spread, VectorProfile, VectorType};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -50,6 +50,42 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
     let found = found.map_err(|stopped| Failure::new(stopped.to_string()))?;
     let dim = vectors.vector_type().dim();
     if args.json { output::json(&in_json(&found, dim)) } else { table(&found, dim) }
+}
+
+/// Rows of a file that are kept for its profile.
+const SAMPLE_ROWS: u64 = 8_192;
+
+/// What a part of a file's vectors tells about all.
+#[derive(Clone, Copy, Debug)]
+pub struct Sample {
+    /// The rows of the file.
+    pub rows: u64,
+    /// The type that they are stored in.
+    pub vector: VectorType,
+    /// Their statistics.
+    pub profile: VectorProfile,
+}
+
+impl Sample {
+    /// Reads evenly spaced rows. Without an element type, they get that of an import.
+    ///
+    /// # Errors
+    /// If the file has no such vectors.
+    pub fn read(
+        path: &Path,
+        role: Role<'_>,
+        element: Option<ElementType>,
+        metric: Metric,
+    ) -> Result<Self, Failure> {
+        let mut file = VectorFile::open(path, role, None)?;
+        let (rows, element) = (file.count()?, element.unwrap_or(file.element(metric)));
+        let some =
+            file.read_some(usize::MAX, &mut |row| row.is_multiple_of(rows.div_ceil(SAMPLE_ROWS)))?;
+        let vectors = stored(path, &some, element, metric)?;
+        let profile = profile(&vectors, &Cancel::never())
+            .map_err(|stopped| Failure::new(stopped.to_string()))?;
+        Ok(Self { rows, vector: vectors.vector_type(), profile })
+    }
 }
 
 fn in_json(found: &VectorProfile, dim: usize) -> Value {

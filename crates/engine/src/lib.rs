@@ -92,11 +92,11 @@ pub use request::{
     SearchReport, SegmentDescription, SegmentIndexDescription, SegmentState, ShardDescription,
     Stats, Summary, ValueSpread,
 };
-pub use resources::profile::{calibrate, machine_figures};
+pub use resources::profile::{calibrate, machine_figures, measure_machine};
 pub use search::{MergedHits, PartHits, Window, merge_hits, merge_pages};
 pub use start::joining::{identity_of, join};
 pub use vicinal_cluster::{Incarnation, Lane, Transport};
-pub use vicinal_exec::{AdmissionStats, NodeStats, Topology};
+pub use vicinal_exec::{AdmissionStats, NodeStats, Topology, memory_limit};
 pub use vicinal_filter::RowFilter;
 pub use vicinal_index::{DeviceState, Work};
 pub use vicinal_machine::Measured;

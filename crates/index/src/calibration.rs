@@ -16,6 +16,10 @@ use vicinal_types::{
 /// The efforts of a curve. Measuring stops at the first one that reaches [`RECALL_ENOUGH`].
 const EFFORTS: [u32; 14] = [10, 16, 24, 32, 48, 64, 96, 128, 192, 256, 384, 512, 768, 1024];
 
+/// Smaller efforts for a graph of records, if the first of the others reaches this recall.
+const EASY_EFFORTS: [u32; 2] = [4, 7];
+const RECALL_EASY: f32 = 0.98;
+
 /// The efforts for a subset of the rows, where a search costs several times as much.
 const EFFORTS_AMONG: [u32; 7] = [10, 16, 32, 64, 128, 256, 512];
 
@@ -106,8 +110,14 @@ pub fn calibrate(
             |((wish, wanted), truth): ((&Calibration, &Wanted<'_>), &Vec<Vec<Neighbor>>)| {
                 let queries = &queries[..wanted.queries];
                 let efforts = wanted.mask.map_or(efforts, |_| efforts_among);
-                let (points, visits) =
-                    curve(index, vectors, queries, truth, wanted, efforts, cancel)?;
+                let of = |efforts: &[u32]| {
+                    curve(index, vectors, queries, truth, wanted, efforts, cancel)
+                };
+                let (mut points, mut visits) = of(efforts)?;
+                let is_plain = is_coded && wanted.mask.is_none() && wish.k == EFFORTS[0] as usize;
+                if is_plain && points[0].1 >= RECALL_EASY {
+                    (points, visits) = of(&[&EASY_EFFORTS, efforts].concat())?;
+                }
                 let queries = u32::try_from(queries.len()).unwrap_or(u32::MAX);
                 let k = u32::try_from(wish.k).unwrap_or(u32::MAX);
                 Ok(RecallCurve { k, among: wish.among, queries, live: 0, points, visits })

@@ -86,7 +86,7 @@ pub(crate) enum Form {
 const FORMS: [(Form, u32, u16); 8] = [
     (Form::Flat, 1, 1),
     (Form::Hnsw, 2, 1),
-    (Form::Graph, 3, 3),
+    (Form::Graph, 3, 4),
     (Form::Ivf, 4, 1),
     (Form::FlatCoded, 5, 1),
     (Form::HnswRs, 6, 1),

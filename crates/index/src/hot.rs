@@ -7,6 +7,9 @@ use memmap2::{Advice, MmapMut};
 /// Bytes of a large page.
 const LARGE_PAGE: usize = 2 * 1024 * 1024;
 
+/// Bytes that are copied at once.
+const PIECE_BYTES: usize = 16 * LARGE_PAGE;
+
 /// A zeroed mapping, in large pages if the system has them. With ordinary pages, a graph walk's
 /// scattered reads spend a tenth of its time on address translation.
 #[derive(Debug)]
@@ -47,10 +50,13 @@ impl Hot {
         Bytes::from_owner(self.map).slice(range)
     }
 
-    /// A copy of `bytes`.
-    pub(crate) fn copy(bytes: &[u8]) -> Option<Bytes> {
+    /// A copy of `bytes`. `copied` gets each piece that is no longer read.
+    pub(crate) fn copy(bytes: &Bytes, copied: &dyn Fn(Bytes)) -> Option<Bytes> {
         let mut hot = Self::new(bytes.len())?;
-        hot.bytes_mut().copy_from_slice(bytes);
+        for (to, from) in hot.bytes_mut().chunks_mut(PIECE_BYTES).zip(bytes.chunks(PIECE_BYTES)) {
+            to.copy_from_slice(from);
+            copied(bytes.slice_ref(from));
+        }
         Some(hot.freeze())
     }
 }
@@ -62,8 +68,8 @@ mod tests {
     #[test]
     fn hot_memory_is_aligned_and_holds_what_was_written() {
         for len in [0, 1, 4_096, 5_000_000] {
-            let data: Vec<u8> = (0..len).map(|at| (at % 251) as u8).collect();
-            let hot = Hot::copy(&data).expect("a few megabytes");
+            let data: Bytes = (0..len).map(|at| (at % 251) as u8).collect();
+            let hot = Hot::copy(&data, &|_| ()).expect("a few megabytes");
             assert_eq!(hot.as_ref(), &data[..]);
             assert!(len == 0 || hot.as_ptr().align_offset(LARGE_PAGE) == 0);
         }

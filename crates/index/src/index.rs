@@ -375,11 +375,12 @@ impl Index {
     }
 
     /// A copy that lies in memory of its own, with large pages where the system has
-    /// them; `None` if it would be of no use or there is no memory.
-    pub fn hot_copy(&self) -> Option<Self> {
+    /// them; `None` if it would be of no use or there is no memory. `copied` gets the original
+    /// piece by piece, and may let go of each.
+    pub fn hot_copy(&self, copied: &dyn Fn(Bytes)) -> Option<Self> {
         match self {
-            Self::Graph(graph) => Some(Self::Graph(Box::new(graph.hot_copy()?))),
-            Self::Ivf(ivf) => Some(Self::Ivf(Box::new(ivf.hot_copy()?))),
+            Self::Graph(graph) => Some(Self::Graph(Box::new(graph.hot_copy(copied)?))),
+            Self::Ivf(ivf) => Some(Self::Ivf(Box::new(ivf.hot_copy(copied)?))),
             Self::Flat(_)
             | Self::Hnsw(_)
             | Self::FlatCoded(_)

@@ -107,8 +107,8 @@ impl Ivf {
     }
 
     /// The same index, its lists in large pages where the system has them.
-    pub(crate) fn hot_copy(&self) -> Option<Self> {
-        let coded = Coded { blocks: self.coded.blocks.hot_copy()?, ..self.coded.clone() };
+    pub(crate) fn hot_copy(&self, copied: &dyn Fn(Bytes)) -> Option<Self> {
+        let coded = Coded { blocks: self.coded.blocks.hot_copy(copied)?, ..self.coded.clone() };
         Some(Self { coded, on_disk: OnDisk::default(), ..self.clone() })
     }
 

@@ -55,8 +55,8 @@ impl Words {
     }
 
     /// A copy in memory of its own, with large pages where the system has them.
-    pub(crate) fn hot_copy(&self) -> Option<Self> {
-        Hot::copy(&self.0).map(Self)
+    pub(crate) fn hot_copy(&self, copied: &dyn Fn(Bytes)) -> Option<Self> {
+        Hot::copy(&self.0, copied).map(Self)
     }
 
     /// Stores `count` words, aligned to a cache line.

@@ -33,10 +33,13 @@
 
 mod figures;
 mod index;
+mod load;
 mod machine;
 mod merge;
 mod placement;
 mod search;
+mod sizing;
+mod target;
 mod tuner;
 
 pub use figures::{Figures, Wishes, front};
@@ -49,17 +52,18 @@ pub use index::forecast::IndexForecast;
 pub use index::hardness::SAMPLE_ROWS;
 pub use index::partial_index::partial_index_after;
 pub use index::queries::QueryMix;
-pub use index::size::estimate_file_bytes;
+pub use index::size::{estimate_build_bytes, estimate_file_bytes};
+pub use load::{LOAD_ROWS_MIN, Load, Traffic};
 pub use machine::{
     DiskReads, DiskTimes, Gpu, KERNELS, KernelTime, Line, MachineProfile, MemoryTimes, RowCost,
 };
 pub use merge::{
     DELETED_ONE_IN, DROPPED_ONE_IN, Merge, MergeReason, SegmentFigures, SegmentTarget, Writes,
-    choose_merge, choose_move,
+    choose_loaded, choose_merge, choose_move,
 };
 pub use placement::{Health, NodeFacts, Placement, ShardFacts, Wish, catalogue_voters};
 pub use search::calibration::Calibration;
-pub use search::cost::{Cost, estimate_build_bytes};
+pub use search::cost::Cost;
 pub use search::effort::Indexed;
 pub use search::far::{FarForecast, FarListFacts, FarSegment};
 pub use search::lessons::Learned;
@@ -68,4 +72,6 @@ pub use search::plan::{
 };
 pub use search::recall::{CONFIDENCE, Grounds, Recall};
 pub use search::unit::EffortUnit;
+pub use sizing::Sizing;
+pub use target::{BUILD_PART, FAR_TARGET, INDEX_MEMORY_PERCENT, near_target};
 pub use tuner::{Budget, OnlyWith, Parameter, Point, Strategy, Tuner};

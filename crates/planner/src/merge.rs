@@ -6,6 +6,9 @@
 //! size. A row is then copied and indexed only once for each of a few size tiers. Once writes stop,
 //! all segments that fit into one are merged, because searching one segment costs less than half as
 //! much as searching four.
+//!
+//! The segments of a [load](crate::Load) have no index yet. All that fit are merged at once, so that
+//! their rows are linked once.
 
 use vicinal_types::{SegmentId, limits};
 
@@ -31,8 +34,11 @@ const SEGMENTS_MIN: usize = 4;
 /// of the others together. This bounds the rows copied for each of theirs.
 const LARGEST_TO_OTHERS: u64 = 8;
 
-/// Maximum number of segments in a merge, since all are read at the same time.
+/// Maximum number of segments in a merge, since all their graphs are read at the same time.
 const SEGMENTS_MAX: usize = 8;
+
+/// The same for the segments of a load. Searches visit each of them meanwhile.
+const LOADED_SEGMENTS_MAX: usize = 64;
 
 /// Segments with fewer live rows than this all count as one size. They have no substantial index,
 /// and copying them costs almost nothing.
@@ -62,6 +68,8 @@ pub struct SegmentTarget {
     pub rows: u64,
     /// Bytes of the rows' file.
     pub bytes: u64,
+    /// Bytes of one column of ids or scalars. A merge holds it in memory.
+    pub column_bytes: u64,
 }
 
 /// Segments to be merged into one, or into nothing if none of their rows lives.
@@ -113,6 +121,20 @@ pub fn choose_merge(
 pub fn choose_move(segments: &[SegmentFigures], target: SegmentTarget) -> Option<Merge> {
     let fitting = fitting(&segments.iter().collect::<Vec<_>>(), target);
     (!fitting.is_empty()).then(|| merge(fitting, MergeReason::Tier))
+}
+
+/// The merge of the oldest segments of a load. While writes go on, there is one only if no further
+/// segment would fit into it.
+pub fn choose_loaded(
+    segments: &[SegmentFigures],
+    target: SegmentTarget,
+    writes: Writes,
+) -> Option<Merge> {
+    let all: Vec<_> = segments.iter().collect();
+    let from = |first| (first, fitting_among(&all[first..], target, LOADED_SEGMENTS_MAX));
+    let (first, fitting) = (0..all.len()).map(from).find(|(_, fitting)| fitting.len() > 1)?;
+    let is_full = first + fitting.len() < all.len();
+    (is_full || writes == Writes::Quiet).then(|| merge(fitting, MergeReason::Small))
 }
 
 fn deleted(segments: &[SegmentFigures], target: SegmentTarget) -> Option<Merge> {
@@ -180,15 +202,25 @@ fn all_that_pay<'a>(
 /// The longest prefix that fits into one and a half times the target, so that two slightly
 /// oversized halves still fit together. It always includes the first segment.
 fn fitting<'a>(segments: &[&'a SegmentFigures], target: SegmentTarget) -> Vec<&'a SegmentFigures> {
+    fitting_among(segments, target, SEGMENTS_MAX)
+}
+
+fn fitting_among<'a>(
+    segments: &[&'a SegmentFigures],
+    target: SegmentTarget,
+    count_max: usize,
+) -> Vec<&'a SegmentFigures> {
     let (mut rows, mut bytes, mut column_bytes) = (0, 0, 0_u64);
     let mut fitting: Vec<&SegmentFigures> = Vec::new();
-    for segment in segments.iter().take(SEGMENTS_MAX) {
+    for segment in segments.iter().take(count_max) {
         rows += segment.live_rows();
         bytes += segment.live_bytes();
         column_bytes = column_bytes.saturating_add(segment.column_bytes);
         let fits = rows <= target.rows + target.rows / 2
             && bytes <= target.bytes + target.bytes / 2
-            && column_bytes <= limits::COLUMN_BYTES_MAX as u64;
+            && column_bytes
+                <= (target.column_bytes + target.column_bytes / 2)
+                    .min(limits::COLUMN_BYTES_MAX as u64);
         if !fits && !fitting.is_empty() {
             break;
         }

@@ -6,6 +6,7 @@
 //! cold pages.
 
 use crate::budget::MemoryBudget;
+use bytes::Bytes;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use vicinal_index::{Index, Vectors};
@@ -54,12 +55,18 @@ impl HotMemory {
         bytes > 0 && self.has_room(bytes)
     }
 
-    /// Copies an index, if there is room for it and for `beside` extra bytes.
-    pub fn copy(self: &Arc<Self>, index: &Index, beside: usize) -> Option<HotIndex> {
+    /// Copies an index, if there is room for it and for `beside` extra bytes. `copied` gets the
+    /// original piece by piece.
+    pub fn copy(
+        self: &Arc<Self>,
+        index: &Index,
+        beside: usize,
+        copied: &dyn Fn(Bytes),
+    ) -> Option<HotIndex> {
         let bytes = (index.hot_bytes() + beside) as u64;
         let room = |used: u64| used.checked_add(bytes).filter(|used| *used <= self.limit);
         self.used.fetch_update(Ordering::Relaxed, Ordering::Relaxed, room).ok()?;
-        let copy = index.hot_copy();
+        let copy = index.hot_copy(copied);
         let Some(index) = copy else {
             self.used.fetch_sub(bytes, Ordering::Relaxed);
             return None;

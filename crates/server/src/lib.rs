@@ -35,7 +35,7 @@ pub use server::{Running, Server, check, run};
 pub use start_error::StartError;
 pub use vicinal_engine::{
     FileRole, GroupRecovery, Measured, Recovery, Survey, Verification, VerifiedFile, calibrate,
-    fork, give_up_damaged, machine_figures, verify,
+    fork, give_up_damaged, machine_figures, measure_machine, memory_limit, verify,
 };
 pub use vicinal_observe::held_bytes;
 pub use vicinal_transport::new_cluster_secret;

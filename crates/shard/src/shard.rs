@@ -351,6 +351,14 @@ impl Shard {
         }
     }
 
+    /// Holds back the indexes of a load, and merges its segments at its end.
+    pub fn tend_load(self: &Arc<Self>) {
+        if self.merges.tend_load() {
+            self.freeze();
+            self.request_flush();
+        }
+    }
+
     /// Queues the merges that move segments to their tier, once they are due.
     pub fn request_packs(&self) {
         self.merges.request_moves();

@@ -1,6 +1,6 @@
 //! The commands and their help.
 
-use crate::commands::{audit, calibrate, cluster, demo, machine, serve, verify};
+use crate::commands::{audit, calibrate, cluster, demo, machine, serve, size, verify};
 use clap::{CommandFactory as _, FromArgMatches as _};
 use vicinal_admin::access::{keys, roles, users, whoami};
 use vicinal_admin::{snapshot, store, warm};
@@ -42,7 +42,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Read", &["search", "explain", "get", "scroll", "count", "aggregate", "export"]),
     ("Operate", &["health", "stats", "snapshot", "store", "cluster", "verify"]),
     ("Access", &["whoami", "users", "keys", "roles", "audit"]),
-    ("Measure", &["tune", "bench", "machine", "calibrate"]),
+    ("Measure", &["size", "tune", "bench", "machine", "calibrate"]),
 ];
 
 #[derive(Debug, clap::Subcommand)]
@@ -179,6 +179,10 @@ enum Command {
     #[command(after_help = calibrate::EXAMPLES)]
     Calibrate(calibrate::Args),
 
+    /// Forecast the memory, disk and speed of a collection before loading it.
+    #[command(after_help = size::EXAMPLES)]
+    Size(size::Args),
+
     /// Find the best index parameters for a collection or a file of vectors.
     #[command(after_help = vicinal_tune::EXAMPLES)]
     Tune(vicinal_tune::Args),
@@ -264,6 +268,7 @@ impl Cli {
             Command::Cluster(args) => cluster::run(&args),
             Command::Machine(args) => machine::run(&args),
             Command::Calibrate(args) => calibrate::run(&args),
+            Command::Size(args) => size::run(&args),
             Command::Tune(args) => vicinal_tune::run(&args),
             Command::Bench(args) => vicinal_bench::run(&args, vicinal_server::held_bytes),
         }

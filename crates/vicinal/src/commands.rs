@@ -1,4 +1,4 @@
-//! The commands that run a server, or work on the directory of a stopped one.
+//! The commands that run a server, size one, or work on the directory of a stopped one.
 
 pub(crate) mod audit;
 pub(crate) mod calibrate;
@@ -6,4 +6,5 @@ pub(crate) mod cluster;
 pub(crate) mod demo;
 pub(crate) mod machine;
 pub(crate) mod serve;
+pub(crate) mod size;
 pub(crate) mod verify;

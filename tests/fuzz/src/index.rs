@@ -118,7 +118,7 @@ pub fn index(data: &[u8]) {
         sections.map(|((kind, version, _), bytes)| (*kind, *version, bytes.into())).collect();
     let Ok(opened) = open(&sections, &stored.vectors) else { return };
     check(&opened, stored);
-    if let Some(copy) = opened.hot_copy() {
+    if let Some(copy) = opened.hot_copy(&|_| ()) {
         check(&copy, stored);
     }
     open(&opened.sections(), &stored.vectors).expect("what it has stored itself");

@@ -79,7 +79,7 @@ pub(super) fn load(
         if let Some(pages) = index.scattered() {
             advise_scattered(pages).map_err(|error| Error::unavailable(error.to_string()))?;
         }
-        let index = index.hot_copy().unwrap_or(index);
+        let index = index.hot_copy(&|_| ()).unwrap_or(index);
         Ok((index, Duration::from_nanos(nanos)))
     };
     opened().map(Some).map_err(|error| Failure::file(&path, error))

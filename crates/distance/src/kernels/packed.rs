@@ -1,4 +1,4 @@
-//! Kernels over *packed codes* of two or four bits a dimension, and queries of bytes.
+//! Kernels over *packed codes* of two, four or eight bits a dimension, and queries of bytes.
 //!
 //! | bytes            | field                                                           |
 //! |-----------------:|-----------------------------------------------------------------|
@@ -24,6 +24,8 @@ pub enum PackedBits {
     Two = 2,
     /// Levels 0 to 15.
     Four = 4,
+    /// Levels 0 to 127, so that the sum of two products fits 16 bits.
+    Eight = 8,
 }
 
 /// Packed codes at equal distances.
@@ -74,7 +76,7 @@ impl PackedBits {
 }
 
 pub(crate) const fn level_max(bits: usize) -> u8 {
-    (1 << bits) - 1
+    u8::MAX >> (8 - bits) & 127
 }
 
 impl Kernels {
@@ -138,6 +140,7 @@ macro_rules! keys_by_bits {
         match $codes.bits {
             PackedBits::Two => keys_by($query, $codes, $at, $keys, |a, b| $product::<2>(a, b)),
             PackedBits::Four => keys_by($query, $codes, $at, $keys, |a, b| $product::<4>(a, b)),
+            PackedBits::Eight => keys_by($query, $codes, $at, $keys, |a, b| $product::<8>(a, b)),
         }
     }};
 }

@@ -173,7 +173,10 @@ fn describe_index(
     kind: VectorType,
 ) -> SegmentIndexDescription {
     let built = sealed.index(column.id);
-    let building = shard.indexes().build_of(sealed.file.id, column.id);
+    let awaits_merge = shard.indexes().awaits_merge(sealed) && shard.indexes().is_new(sealed);
+    let merging =
+        shard.indexes().merge_build_of(sealed.file.id, column.id).filter(|_| awaits_merge);
+    let building = merging.or_else(|| shard.indexes().build_of(sealed.file.id, column.id));
     let chosen = sealed.choice(column.id);
     let wanted = chosen.map(|chosen| chosen.choice.params);
     let missing = wanted.filter(|wanted| building.is_none() && params_of(built) != *wanted);
@@ -185,6 +188,7 @@ fn describe_index(
         }
         _ if far.is_some() => "its vectors are in the store".to_owned(),
         _ if shard.indexes().is_misplaced(sealed) => "it waits to move to its tier".to_owned(),
+        _ if awaits_merge => "one merge builds the index for all segments of its load".to_owned(),
         Some(chosen) if shard.indexes().has_choices(sealed) => chosen.choice.reason.clone(),
         None if sealed.file.rows.vectors(column.id).is_none() => {
             "its rows have no vectors in this column".to_owned()

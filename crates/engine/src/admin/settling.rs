@@ -95,6 +95,7 @@ impl CollectionHandle {
                 shard.files().check_manifest()?; // builds that it cannot name never end
                 shard.indexes().check_choices()?;
                 shard.merges().hurry_moves()?;
+                shard.merges().end_load();
                 shard.indexes().request_builds();
             }
             cancel.check()?;

@@ -137,13 +137,24 @@ pub fn calibrate(
 ) -> Result<Measured> {
     check_directory(&**disk, directory)?;
     let _lock = disk.lock(directory)?;
+    let measured = measure_machine(&**disk, directory, clock)?;
+    store(&**disk, directory, &measured).map_err(|error| unstored(directory, error))?;
+    Ok(measured)
+}
+
+/// Measures the machine, and the disk of any folder. It leaves nothing there.
+///
+/// # Errors
+/// `Unavailable` if the figures cannot be measured.
+pub fn measure_machine(
+    disk: &dyn Disk,
+    directory: &Path,
+    clock: Arc<dyn Clock>,
+) -> Result<Measured> {
     let pools = Pools::new(&Topology::detect(), &PoolOptions::default()).map_err(|error| {
         Error::exhausted("the worker threads could not be started").caused_by(error)
     })?;
-    let setup = Setup { disk: &**disk, directory, clock, pools: &pools };
-    let measured = measure(&setup, &Cancel::never()).map_err(unmeasured)?;
-    store(&**disk, directory, &measured).map_err(|error| unstored(directory, error))?;
-    Ok(measured)
+    measure(&Setup { disk, directory, clock, pools: &pools }, &Cancel::never()).map_err(unmeasured)
 }
 
 /// Reads this machine's figures from a data directory, even while a server uses it.

@@ -94,6 +94,9 @@ impl Rounds {
             if shard.freeze_if_due() {
                 shard.request_flush();
             }
+            if is_merging {
+                shard.tend_load();
+            }
             shard.indexes().request_builds();
             shard.indexes().request_copies();
             shard.request_growth();

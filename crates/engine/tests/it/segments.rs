@@ -3,5 +3,6 @@
 mod compaction;
 pub(crate) mod export;
 mod life;
+mod loads;
 pub(crate) mod power;
 pub(crate) mod snapshot;

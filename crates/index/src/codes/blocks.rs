@@ -111,8 +111,8 @@ impl Blocks {
 
     /// The same blocks in memory of their own, in large pages where the system has
     /// them.
-    pub(crate) fn hot_copy(&self) -> Option<Self> {
-        Self::new(Words::new(Hot::copy(self.words.bytes())?)?, self.layout)
+    pub(crate) fn hot_copy(&self, copied: &dyn Fn(bytes::Bytes)) -> Option<Self> {
+        Self::new(Words::new(Hot::copy(self.words.bytes(), copied)?)?, self.layout)
     }
 
     /// The blocks of a range.

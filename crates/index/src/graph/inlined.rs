@@ -37,6 +37,7 @@ mod records;
 mod regions;
 mod repair;
 mod shared;
+mod short;
 mod sketch;
 mod stored;
 mod twins;
@@ -59,7 +60,8 @@ use code_scan::{ScanCodes, Way};
 use contrast::Contrast;
 use mask::Passing;
 use origin::Origin;
-use vicinal_distance::kernels;
+use stored::Own;
+use vicinal_distance::{PackedBits, kernels};
 use vicinal_types::{Cancel, ElementType, GraphParams, Stopped};
 use walk::{Contiguous, InlinedSteps, Reach, Sift, Walk};
 
@@ -170,15 +172,16 @@ impl Graph {
     }
 
     /// The same graph with what walks read in memory of its own.
-    pub(crate) fn hot_copy(&self) -> Option<Self> {
-        let records = Hot::copy(&self.records)?;
-        let order = self.hot_order().map_or_else(|| Some(self.order.clone()), Words::hot_copy)?;
+    pub(crate) fn hot_copy(&self, copied: &dyn Fn(Bytes)) -> Option<Self> {
+        let records = Hot::copy(&self.records, copied)?;
+        let order =
+            self.hot_order().map_or_else(|| Some(self.order.clone()), |of| of.hot_copy(copied))?;
         let mut copy = Self { records, order, on_disk: OnDisk::default(), ..self.clone() };
         if let ScanCodes::Bits(codes) = &mut copy.codes {
-            *codes = codes.hot_copy()?;
+            *codes = codes.hot_copy(copied)?;
         }
         if let Body::Shared(shared) = &mut copy.body {
-            shared.codes = Hot::copy(&shared.codes)?;
+            shared.codes = Hot::copy(&shared.codes, copied)?;
         }
         Some(copy)
     }
@@ -232,7 +235,7 @@ impl Graph {
         let k = search.k.min(passing);
         let search = Search {
             k,
-            effort: search.effort.max(k),
+            effort: search.effort.max(effort_min(k)),
             allowed,
             allowed_count: Some(passing),
             ..*search
@@ -330,7 +333,7 @@ impl Graph {
             return self.search(vectors, target, search, scratch, cancel);
         }
         let Memory { own: scratch, pools, .. } = scratch;
-        let (effort, mut work) = (search.effort.max(search.k), Work::default());
+        let (effort, mut work) = (search.effort.max(effort_min(search.k)), Work::default());
         let reach = Reach { without, ..Reach::new(effort, search.k, cancel) };
         self.walk(vectors, query, reach, None, scratch, &mut work)?;
         let neighbors = self.nearest(vectors, query, search, scratch, pools, &mut work);
@@ -349,9 +352,12 @@ impl Graph {
     ) -> Result<(), Stopped> {
         let (kernels, kind) = (kernels(), vectors.vector_type());
         let vertices = self.order.get().len();
-        // Graphs of version 1 have rougher estimates, and the recalls stored with them must hold.
-        let is_rough = matches!(&self.body, Body::Inlined(of) if !of.layout.has_pulls);
-        let more = if is_rough { reach.effort / 3 } else { 0 };
+        // Requests name efforts, so an effort must find about as much in every form.
+        let more = match &self.body {
+            Body::Inlined(of) if of.layout.has_pulls => 0,
+            Body::Inlined(_) => reach.effort / 3,
+            Body::Shared(_) => reach.effort / 5,
+        };
         let reach = Reach { effort: reach.effort.saturating_add(more), ..reach };
         scratch.begin(vertices, &reach);
         if let Some(rivals) = &mut rivals {
@@ -360,11 +366,20 @@ impl Graph {
         let records = &Contiguous { bytes: &self.records, record_bytes: self.body.record_bytes() };
         let walk = Walk { kernels, records, is_on_disk: self.on_disk.is_any(), vertices, reach };
         let ended = match &self.body {
-            Body::Inlined(Inlined { comparer, layout, landmarks, .. }) => {
+            Body::Inlined(Inlined { own, layout, landmarks, .. }) => {
                 scratch.query.prepare(kind, query, &self.origin);
                 scratch.judge(self.contrast, &reach);
-                scratch.stored.resize(layout.vector.len(), 0);
-                stored::convert(kind, query, comparer.vector_type(), &mut scratch.stored);
+                let comparer = match own {
+                    Own::Plain(comparer) => {
+                        scratch.stored.resize(layout.vector.len(), 0);
+                        stored::convert(kind, query, comparer.vector_type(), &mut scratch.stored);
+                        Some(comparer)
+                    }
+                    Own::Packed(packer) => {
+                        packer.prepare(&scratch.query, [PackedBits::Eight; 2], &mut scratch.views);
+                        None
+                    }
+                };
                 walk.begin_at(landmarks, scratch);
                 walk.over_inlined(InlinedSteps { comparer, layout }, scratch, work)
             }
@@ -397,13 +412,7 @@ impl Graph {
         }
         // Twins of the next few vertices may be nearer than the last row of the answer.
         let needed = if self.duplicates.is_empty() { search.k } else { stored::reranked(search.k) };
-        let (keep, margin) = match &self.body {
-            Body::Inlined(of) if of.comparer.vector_type() == vectors.vector_type() => {
-                (needed, None)
-            }
-            Body::Inlined(_) => (stored::reranked(search.k), Some(stored::ERROR_MARGIN)),
-            Body::Shared(_) => (search.k + search.effort.max(needed), Some(stored::PACKED_MARGIN)),
-        };
+        let (keep, margin) = self.body.compared_again(search, needed);
         for found in found.iter_mut() {
             *found = Ranked::new(found.key(), order[found.id() as usize]);
         }
@@ -439,6 +448,12 @@ impl Graph {
         }
         pools.take_top()
     }
+}
+
+/// Efforts below `k` are measured only for ten neighbours, and 4 leaves no patience. Searches for a
+/// radius or for groups raise their `k`, and count on the effort to follow.
+fn effort_min(k: usize) -> usize {
+    if k == 10 { 4 } else { k }
 }
 
 fn check(params: GraphParams) -> Result<(), IndexError> {

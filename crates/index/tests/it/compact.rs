@@ -1,8 +1,10 @@
-//! The compact graph: its size, its recall, merges, and its stored form.
+//! The compact graph and short records: their size, their recall, merges, and their stored forms.
 
 use crate::data::{Random, build_as, clustered, exact, l2, open, pool, recall, search, store};
 use std::path::Path;
-use vicinal_index::{Former, Index, IndexError, IndexParams, Known, Progress, Vectors, section};
+use vicinal_index::{
+    Former, Index, IndexError, IndexParams, Known, Progress, Section, Vectors, section,
+};
 use vicinal_types::{Bitmap, Cancel, GraphCodes, GraphParams};
 
 pub(crate) const COMPACT: IndexParams = IndexParams::Graph(GraphParams {
@@ -75,21 +77,63 @@ fn graphs_of_both_kinds_merge_into_either() {
     }
 }
 
-/// `UPDATE=1` writes the files if they are not there. They never change.
 #[test]
-fn version_3_opens_and_a_wrong_landmark_is_refused() {
-    let data = split(16, &clustered(440, 16, 4, 5));
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/it/golden/compact-3");
+fn dense_clusters_get_finer_first_codes() {
+    let mut random = Random(3);
+    let centres: Vec<f32> = (0..60 * 64).map(|_| random.normal()).collect();
+    let value = |at: usize| centres[at % centres.len()] + 0.12 * random.normal();
+    let data = split(64, &(0..9_000 * 64).map(value).collect::<Vec<_>>());
+    let sections = build_as(COMPACT, &data.0, 2).sections();
+    let codes = sections.iter().find(|of| of.0 == section::GRAPH_CODES).expect("first codes");
+    assert!(codes.2.len() > 64 * data.0.len() as usize, "{} bytes", codes.2.len());
+    check(&open(&sections, &data.0).expect("its own sections"), &data, None);
+}
+
+/// `UPDATE=1` writes the files if they are not there. They never change.
+fn golden((name, version): (&str, u16), params: IndexParams, rows: &Vectors) -> Vec<Section> {
+    let folder =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/it/golden/{name}-{version}"));
     if std::env::var_os("UPDATE").is_some() && std::fs::create_dir(&folder).is_ok() {
-        for (number, _, bytes) in build_as(COMPACT, &data.0, 1).sections() {
+        for (number, _, bytes) in build_as(params, rows, 1).sections() {
             #[expect(clippy::disallowed_methods, reason = "the files are part of the source tree")]
             std::fs::write(folder.join(format!("{number}.bin")), bytes).expect("a writable tree");
         }
     }
     let read = |number| {
-        Some((number, 3, std::fs::read(folder.join(format!("{number}.bin"))).ok()?.into()))
+        Some((number, version, std::fs::read(folder.join(format!("{number}.bin"))).ok()?.into()))
     };
-    let mut sections: Vec<_> = (0..=section::GRAPH_REGIONS).filter_map(read).collect();
+    (0..=section::HNSW_CENTRE).filter_map(read).collect()
+}
+
+#[test]
+fn version_4_opens_and_its_copy_lets_go_of_all_that_it_copied() {
+    let data = split(128, &clustered(340, 128, 4, 5));
+    let params = IndexParams::Graph(GraphParams::inlined(16, 64, 42));
+    let index = open(&golden(("short", 4), params, &data.0), &data.0).expect("the golden sections");
+    let copied = std::cell::Cell::new(0);
+    let copy = index.hot_copy(&|piece| copied.set(copied.get() + piece.len())).expect("memory");
+    assert_eq!([copied.get(), build_as(params, &data.0, 2).hot_bytes()], [300 * (880 + 32); 2]);
+    check(&copy, &data, None);
+}
+
+#[test]
+fn an_effort_below_ten_saves_steps_among_easy_vectors() {
+    let data = split(8, &clustered(3_040, 8, 4, 5));
+    let index = build_as(COMPACT, &data.0, 2);
+    let steps = |effort| {
+        let of = |query| search(&index, &data.0, data.1.row(query), 10, effort, None);
+        let whole = (0..QUERIES).map(of).inspect(|found| assert_eq!(found.neighbors.len(), 10));
+        whole.map(|found| found.work.expanded).sum::<u64>()
+    };
+    assert!(steps(4) < steps(10), "{:?}", [4, 7, 10].map(steps));
+    let of_many = |effort| search(&index, &data.0, data.1.row(0), 16, effort, None).work.expanded;
+    assert_eq!(of_many(4), of_many(16), "other k raise the effort");
+}
+
+#[test]
+fn version_3_opens_and_a_wrong_landmark_is_refused() {
+    let data = split(16, &clustered(440, 16, 4, 5));
+    let mut sections = golden(("compact", 3), COMPACT, &data.0);
     let index = open(&sections, &data.0).expect("the golden sections");
     assert_eq!(index.params(), COMPACT);
     check(&index, &data, None);

@@ -37,7 +37,7 @@ fn an_opened_index_finds_the_same_with_the_same_work() {
     for (params, sections) in &*STORED {
         let built = build(*params, &VECTORS, 1);
         let opened = open(sections, &VECTORS).expect("its own bytes");
-        let hot = opened.hot_copy();
+        let hot = opened.hot_copy(&|_| ());
         assert_eq!(hot.is_some(), opened.hot_bytes() > 0);
         let shifted = sections.iter().map(|(kind, version, bytes)| {
             let longer = [&[0], &bytes[..]].concat();

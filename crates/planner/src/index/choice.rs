@@ -1,7 +1,7 @@
 //! Chooses a segment's index: the declared one, or else the one with the best forecast.
 
 use super::declaration::{
-    GRAPH_ROWS_MIN, LISTS_ROWS_MIN, are_equal, compact, declared, has_compact,
+    GRAPH_ROWS_MIN, LISTS_ROWS_MIN, are_equal, compact, declared, has_compact, prefers_compact,
 };
 use crate::{EffortUnit, IndexForecast, SegmentFacts, estimate_build_bytes};
 use serde::{Deserialize, Serialize};
@@ -24,11 +24,15 @@ pub struct IndexChoice {
 /// An index chosen to save memory may be at most this many times as slow as the fastest.
 const SLOWER_MAX: f64 = 4.0;
 
+/// The same for a graph with 8-bit codes. Where memory is slow, nothing but the largest index would
+/// be left for short vectors.
+const SQ8_SLOWER_MAX: f64 = 10.0;
+
 /// The factor by which another index must beat the existing one. A smaller gain is not worth a
 /// build and is within the forecasts' error.
 const BETTER_MIN: f64 = 1.25;
 
-/// The factor by which another index must beat the graph with inlined codes if there is no index
+/// The factor by which another index must beat a graph of records if there is no index
 /// yet. That graph was fastest, or nearly, on all sets examined. It also speeds up filtered
 /// searches and merges, which forecasts do not model.
 const BETTER_THAN_USUAL: f64 = 1.5;
@@ -37,6 +41,11 @@ const BETTER_THAN_USUAL: f64 = 1.5;
 /// are unlike the rows. Those need several times as many lists, while a graph's walk adapts by
 /// itself: see `other-domain` in docs/vectors.md.
 const LISTS_FASTER_MIN: f64 = 2.0;
+
+/// The time of a search that an index must save for each multiple of the rows' size that it takes
+/// beyond [`SIZE_FREE`]. That happens only for tiny vectors, where links outweigh the rows.
+const SIZE_NANOS: f64 = 600.0;
+const SIZE_FREE: f64 = 8.0;
 
 /// Chooses the index of a vector column without any statistics beyond its row count.
 pub fn choose_index(rows: u64, vector: VectorType, spec: &IndexSpec) -> IndexChoice {
@@ -80,7 +89,8 @@ pub fn shortfall(points: &[(u32, f32)], spec: &IndexSpec) -> Option<f32> {
 }
 
 /// Chooses a replacement for a segment's graph whose recall is too low. AUTO takes the best index
-/// that is not a graph. A declared graph gets other codes. Neither is replaced again.
+/// that is not a graph, or inlined codes in place of compact ones. A declared graph gets other
+/// codes. No index is tried twice.
 pub fn choose_instead(
     segment: &SegmentFacts<'_>,
     spec: &IndexSpec,
@@ -92,6 +102,11 @@ pub fn choose_instead(
         let (engine, layout, codes) = (IndexEngine::Native, IndexLayout::Memory, IndexCodes::Auto);
         let mut others = candidates(segment, &IndexSpec { engine, layout, codes, ..*spec });
         others.retain(|params| !is_graph(params));
+        // Inlined codes are of the ways between neighbours, so no cluster is too dense for them.
+        let inlined = IndexSpec { codes: IndexCodes::Inlined, ..*spec };
+        others.extend(
+            failed.is_compact().then(|| declared(segment.rows, segment.vector, &inlined).0),
+        );
         others
     } else {
         let named = declared(segment.rows, segment.vector, spec).0;
@@ -146,7 +161,9 @@ fn candidates(segment: &SegmentFacts<'_>, spec: &IndexSpec) -> Vec<IndexParams> 
         IndexCodes::Auto => {
             use IndexCodes::{Auto, Inlined, None, Rabitq, Sq4, Sq8};
             let flat = [None, Sq8].map(|codes| of(IndexKind::Flat, codes));
-            let graphs = [Inlined, None, Sq8, Sq4, Rabitq].map(|codes| of(IndexKind::Hnsw, codes));
+            let inlined = (!prefers_compact(vector, spec)).then_some(Inlined);
+            let graphs = inlined.into_iter().chain([None, Sq8, Sq4, Rabitq]);
+            let graphs = graphs.map(|codes| of(IndexKind::Hnsw, codes));
             let lists = [
                 IndexKind::IvfFlat,
                 IndexKind::IvfSq8,
@@ -181,13 +198,24 @@ enum Against {
     MissesRecall,
 }
 
-/// Puts the best first.
 fn best(
     segment: &SegmentFacts<'_>,
     objective: IndexObjective,
     target: f32,
     mut forecasts: Vec<IndexForecast>,
 ) -> IndexChoice {
+    let scale = sort(segment, objective, target, &mut forecasts);
+    let reason = scale.reason(&forecasts[0]) + &scale.sacrifice(&forecasts).unwrap_or_default();
+    IndexChoice { params: forecasts[0].params, reason, forecasts }
+}
+
+/// Puts the best first.
+fn sort<'a>(
+    segment: &'a SegmentFacts<'a>,
+    objective: IndexObjective,
+    target: f32,
+    forecasts: &mut [IndexForecast],
+) -> Scale<'a> {
     let mut scale = Scale { segment, objective, target, cheapest: f64::INFINITY };
     let usable = forecasts.iter().filter(|of| scale.weigh(of).0 == Against::Nothing);
     scale.cheapest = usable.map(|of| scale.price(of)).fold(f64::INFINITY, f64::min);
@@ -195,8 +223,7 @@ fn best(
         let ((a_against, a), (b_against, b)) = (scale.weigh(a), scale.weigh(b));
         a_against.cmp(&b_against).then(a.total_cmp(&b))
     });
-    let chosen = forecasts[0];
-    IndexChoice { params: chosen.params, reason: scale.reason(&chosen), forecasts }
+    scale
 }
 
 impl Scale<'_> {
@@ -217,8 +244,10 @@ impl Scale<'_> {
         let is_there = self.segment.built == Some(of.params);
         let worth = if is_there { BETTER_MIN } else { 1.0 };
         let is_usual = self.segment.built.is_none() && matches!(of.params, IndexParams::Graph(_));
+        let is_sq8 = matches!(of.params, IndexParams::Hnsw(of) if of.codes == HnswCodes::Sq8);
+        let slower_max = if is_sq8 { SQ8_SLOWER_MAX } else { SLOWER_MAX };
         match self.objective {
-            IndexObjective::Memory if price > self.cheapest * SLOWER_MAX => {
+            IndexObjective::Memory if price > self.cheapest * slower_max => {
                 (Against::TooSlow, price)
             }
             // Smaller indexes compare many rows again, so they are fast only with the rows in memory.
@@ -228,7 +257,7 @@ impl Scale<'_> {
                 // The fitted sets are less informative about unusual vectors.
                 let lead =
                     if self.segment.hardness.is_some() { BETTER_MIN } else { BETTER_THAN_USUAL };
-                let built = self.build_price(of);
+                let built = self.build_price(of) + self.size_price(of);
                 (
                     Against::Nothing,
                     if is_usual { price / lead + built } else { (price + built) / worth },
@@ -253,6 +282,29 @@ impl Scale<'_> {
         let reads = self.segment.queries.reads_per_replacement();
         let reads = reads.filter(|_| self.objective == IndexObjective::Throughput);
         reads.map_or(0.0, |reads| built / reads.max(0.01))
+    }
+
+    fn size_price(&self, of: &IndexForecast) -> f64 {
+        let SegmentFacts { rows, vector, cores, .. } = *self.segment;
+        let sharing = if self.objective == IndexObjective::Throughput { cores.max(1) } else { 1 };
+        let rows_bytes = rows.max(1) as f64 * vector.row_bytes() as f64;
+        SIZE_NANOS * (of.memory_bytes as f64 / rows_bytes - SIZE_FREE).max(0.0) / sharing as f64
+    }
+
+    /// What the lack of memory costs, if a faster index would be chosen without a limit.
+    fn sacrifice(&self, forecasts: &[IndexForecast]) -> Option<String> {
+        let SegmentFacts { rows, vector, .. } = *self.segment;
+        let free = SegmentFacts { memory: None, build_memory: None, ..*self.segment };
+        let (chosen, mut others) = (forecasts[0], forecasts.to_vec());
+        sort(&free, self.objective, self.target, &mut others);
+        let IndexForecast { params, latency_nanos, memory_bytes, .. } = others[0];
+        let times = chosen.latency_nanos as f64 / latency_nanos as f64;
+        let [own, other, build] =
+            [chosen.memory_bytes, memory_bytes, estimate_build_bytes(rows, vector, &params)]
+                .map(|bytes| bytes.div_ceil(1 << 20));
+        (times > 1.0).then(|| format!(
+            "; memory is short, so it takes {own} MiB, and {times:.1} times as long as {params}, which needs {other} MiB and {build} MiB for its build"
+        ))
     }
 
     fn reason(&self, chosen: &IndexForecast) -> String {

@@ -125,9 +125,7 @@ fn graph(vector: VectorType, spec: &IndexSpec) -> IndexParams {
         (IndexEngine::Native, IndexLayout::Paged) => {
             IndexParams::Paged(hnsw(steering(vector, spec)))
         }
-        (IndexEngine::Native, IndexLayout::Memory)
-            if spec.objective == IndexObjective::Memory && has_compact(vector, spec) =>
-        {
+        (IndexEngine::Native, IndexLayout::Memory) if prefers_compact(vector, spec) => {
             compact(spec)
         }
         (IndexEngine::Native, IndexLayout::Memory) => match codes(vector, spec) {
@@ -145,6 +143,15 @@ pub(crate) fn has_compact(vector: VectorType, spec: &IndexSpec) -> bool {
     let is_float =
         matches!(vector.element(), ElementType::F32 | ElementType::F16 | ElementType::Bf16);
     spec.codes == IndexCodes::Auto && is_float && vector.dim() >= COMPACT_DIM_MIN
+}
+
+/// From this many dimensions on, it is about as fast as one with inlined codes, and a fifth of its size.
+const COMPACT_USUAL_DIM_MIN: usize = 384;
+
+/// Whether a compact graph takes the place of one with inlined codes.
+pub(crate) fn prefers_compact(vector: VectorType, spec: &IndexSpec) -> bool {
+    let is_long = vector.dim() >= COMPACT_USUAL_DIM_MIN;
+    has_compact(vector, spec) && (is_long || spec.objective == IndexObjective::Memory)
 }
 
 pub(crate) fn compact(spec: &IndexSpec) -> IndexParams {

@@ -13,7 +13,7 @@ use vicinal_types::{Density, Effort, IndexParams};
 const FILTERED_ONE_IN: u64 = 10;
 
 /// About how many times as long a compact graph takes as one with inlined codes.
-const COMPACT_TIMES: f64 = 1.3;
+const COMPACT_TIMES: f64 = 1.2;
 
 /// The forecast for an index.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -86,6 +86,6 @@ impl SegmentFacts<'_> {
     clippy::cast_sign_loss,
     reason = "forecasts are positive, and what is too large becomes the largest"
 )]
-fn whole(number: f64) -> u64 {
+pub(crate) fn whole(number: f64) -> u64 {
     number.round() as u64
 }

@@ -64,7 +64,7 @@ fn families(segment: &SegmentFacts<'_>) -> [IndexParams; 4] {
         IndexCodes as Codes,
         IndexKind::{Hnsw, IvfFlat},
     };
-    [(Hnsw, Codes::Inlined), (Hnsw, Codes::None), (Hnsw, Codes::Sq8), (IvfFlat, Codes::Auto)].map(
+    [(Hnsw, Codes::Auto), (Hnsw, Codes::None), (Hnsw, Codes::Sq8), (IvfFlat, Codes::Auto)].map(
         |(kind, codes)| {
             let spec = IndexSpec { kind, codes, ..IndexSpec::default() };
             declared(SAMPLE_ROWS.into(), segment.vector, &spec).0

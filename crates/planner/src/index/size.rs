@@ -1,4 +1,4 @@
-//! The working set of an index's searches, and its build time.
+//! The working set of an index's searches, and the time and memory of its build.
 
 use vicinal_types::{
     ElementType, FaissParams, FlatCodes, HnswCodes, IndexParams, IvfCodes, IvfParams, VectorType,
@@ -10,8 +10,8 @@ const BLOCK_ROWS: u64 = 32;
 /// A row's number and factors beside its code.
 const FACTS_BYTES: u64 = 16;
 
-/// The 1-bit codes in a graph's records are padded to a multiple of this many dimensions.
-const RECORD_DIMS: u64 = 128;
+/// Training rows per list.
+const LEARNT_ROWS_PER_LIST: u64 = 256;
 
 /// How many times larger the links of `hnsw_rs` are than ours. They are reference-counted pointers.
 const FOREIGN_LINKS: u64 = 6;
@@ -29,10 +29,7 @@ pub(crate) fn memory_bytes(rows: u64, vector: VectorType, params: &IndexParams) 
         IndexParams::Graph(of) if params.is_compact() => {
             dim.next_multiple_of(64) * 6 / 8 + 4 * u64::from(2 * of.m).next_multiple_of(32) + 24
         }
-        IndexParams::Graph(params) => {
-            let links = u64::from(2 * params.m).next_multiple_of(32);
-            2 * dim.next_multiple_of(32) + links * (dim.next_multiple_of(RECORD_DIMS) / 8 + 12)
-        }
+        IndexParams::Graph(params) => inlined_row_bytes(vector, params.m),
         IndexParams::Hnsw(params) => links(params.m) + codes_bytes(params.codes, vector),
         // Links and rows are on disk.
         IndexParams::Paged(params) => codes_bytes(params.codes, vector),
@@ -46,10 +43,23 @@ pub(crate) fn memory_bytes(rows: u64, vector: VectorType, params: &IndexParams) 
     rows.saturating_mul(bytes)
 }
 
+/// A record with short terms, the row's number, and its 1-bit code for filters.
+fn inlined_row_bytes(vector: VectorType, m: u32) -> u64 {
+    let (dim, blocks) = (vector.dim() as u64, u64::from(2 * m).div_ceil(32));
+    let (rotated, bits) = (dim.next_multiple_of(64).max(128), dim.next_multiple_of(64) / 8 + 12);
+    let own = (rotated + 8).min(2 * dim).min(vector.row_bytes() as u64);
+    let bits = bits.next_power_of_two().min(bits.next_multiple_of(64));
+    (own + 228 * blocks).next_multiple_of(16) + 4 * rotated * blocks + 4 + bits
+}
+
 /// Bytes of an index's file, roughly.
 pub fn estimate_file_bytes(rows: u64, vector: VectorType, params: &IndexParams) -> u64 {
     let kept = match params {
         IndexParams::Flat => return 0,
+        // It compares the rows, and stores only its links.
+        IndexParams::Hnsw(of) if codes_bytes(of.codes, vector) == vector.row_bytes() as u64 => {
+            return rows.saturating_mul(8 * u64::from(of.m) + 16);
+        }
         IndexParams::Paged(params) => vector.row_bytes() as u64 + 8 * u64::from(params.m) + 8,
         IndexParams::FlatCodes(_)
         | IndexParams::Graph(_)
@@ -110,4 +120,61 @@ pub(crate) fn build_nanos(rows: u64, vector: VectorType, params: &IndexParams, s
         IndexParams::Faiss(FaissParams::IvfPq(_)) => (30e3, 340.0),
     };
     rows as f64 * (row + dimension * vector.dim() as f64) * speed
+}
+
+/// The approximate memory that a build needs besides the rows: per-row data and the training rows
+/// for codes.
+pub fn estimate_build_bytes(rows: u64, vector: VectorType, params: &IndexParams) -> u64 {
+    let dim = vector.dim() as u64;
+    let floats = dim * 4;
+    let graph = |m: u32| u64::from(m) * 2 * 4 + 16;
+    let (row_bytes, learnt_rows) = match params {
+        IndexParams::Flat => (0, 0),
+        IndexParams::Hnsw(params) => (graph(params.m) + hnsw_code_bytes(params.codes, dim), 0),
+        IndexParams::Graph(of) => {
+            let links = u64::from(2 * of.m).next_multiple_of(32);
+            // A byte a dimension beside links both ways, and later beside plain links and the records.
+            let coded = if params.is_compact() { 0 } else { inlined_row_bytes(vector, of.m) };
+            (dim + (19 * links).max(coded + 4 * links + 24), 0)
+        }
+        IndexParams::Paged(params) => {
+            let code = hnsw_code_bytes(params.codes, dim);
+            (2 * graph(params.m) + code + vector.row_bytes() as u64, 0)
+        }
+        IndexParams::FlatCodes(FlatCodes::Sq8) => (dim, 0),
+        IndexParams::FlatCodes(FlatCodes::Rabitq) => (dim / 8 + FACTS_BYTES, 0),
+        IndexParams::Ivf(params) => {
+            let row_bytes = ivf_row_bytes(params.codes, vector) + FACTS_BYTES;
+            (row_bytes, u64::from(params.lists) * LEARNT_ROWS_PER_LIST)
+        }
+        IndexParams::HnswRs(params) => (floats + graph(params.m) * FOREIGN_LINKS, 0),
+        IndexParams::Faiss(FaissParams::Flat) => (floats, 0),
+        IndexParams::Faiss(FaissParams::Hnsw(params)) => (floats + graph(params.m), 0),
+        IndexParams::Faiss(FaissParams::IvfPq(params)) => {
+            let code = u64::from(params.subvectors * params.bits) / 8;
+            (floats + code, u64::from(params.lists) * LEARNT_ROWS_PER_LIST)
+        }
+    };
+    let learnt = learnt_rows.min(rows).saturating_mul(floats);
+    rows.saturating_mul(row_bytes).saturating_add(learnt)
+}
+
+fn hnsw_code_bytes(codes: HnswCodes, dim: u64) -> u64 {
+    match codes {
+        HnswCodes::None => 0,
+        HnswCodes::Sq8 => dim,
+        HnswCodes::Sq4 => dim / 2,
+        HnswCodes::Rabitq1 => dim / 8 + FACTS_BYTES,
+    }
+}
+
+fn ivf_row_bytes(codes: IvfCodes, vector: VectorType) -> u64 {
+    let dim = vector.dim() as u64;
+    match codes {
+        IvfCodes::None => vector.row_bytes() as u64,
+        IvfCodes::Sq8 => dim,
+        IvfCodes::Pq { bits, subvectors } => u64::from(bits * subvectors) / 8,
+        IvfCodes::Rabitq { bits } => u64::from(bits) * dim / 8,
+        IvfCodes::Scann { subvectors } => u64::from(subvectors) / 2,
+    }
 }

@@ -3,7 +3,8 @@
 use super::*;
 use proptest::prelude::*;
 
-const TARGET: SegmentTarget = SegmentTarget { rows: 262_144, bytes: 512 << 20 };
+const TARGET: SegmentTarget =
+    SegmentTarget { rows: 262_144, bytes: 512 << 20, column_bytes: 1 << 40 };
 
 /// Segments of 512 bytes a row, from their rows and deleted rows.
 fn segments(rows: &[(u64, u64)]) -> Vec<SegmentFigures> {
@@ -181,4 +182,14 @@ proptest! {
         let small = all.iter().filter(|segment| segment.live_rows() < 65_536).count();
         prop_assert!(small <= 3 * 3, "{small} small segments: {all:?}");
     }
+}
+
+#[test]
+fn a_load_is_merged_at_its_end_or_when_no_more_fits() {
+    let merged = |count, writes| {
+        let merge = choose_loaded(&segments(&vec![(30_000, 0); count]), TARGET, writes);
+        merge.map(|merge| merge.segments.len())
+    };
+    assert_eq!([1, 13, 14].map(|count| merged(count, Writes::Going)), [None, None, Some(13)]);
+    assert_eq!([1, 2, 14].map(|count| merged(count, Writes::Quiet)), [None, Some(2), Some(13)]);
 }

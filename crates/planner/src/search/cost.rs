@@ -7,21 +7,10 @@ use super::reads::Reads;
 use super::steps::{Reach, Steps};
 use crate::{EffortUnit, Indexed, RowCost};
 use std::ops::AddAssign;
-use vicinal_types::{
-    Density, FaissParams, FlatCodes, HnswCodes, IndexParams, IvfCodes, VectorType,
-};
+use vicinal_types::{Density, FlatCodes, IndexParams};
 
 /// The fixed cost of a search: preparing the query, the first cache misses, and the answer.
 const SEARCH_NANOS: u64 = 2_000;
-
-/// Bytes of a row's number, list and factors beside its code.
-const CODE_FACTS_BYTES: u64 = 16;
-
-/// Training rows per list.
-const LEARNT_ROWS_PER_LIST: u64 = 256;
-
-/// How many times larger the links of `hnsw_rs` are than ours. They are reference-counted pointers.
-const FOREIGN_GRAPH_FACTOR: u64 = 6;
 
 /// The predicted cost per query of one way to search a segment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -178,79 +167,13 @@ const SPARSE: f64 = 4.0;
 const KEPT_BYTES: f64 = 3e6;
 const LOST_BYTES: f64 = 12e6;
 
-/// The approximate memory that a build needs besides the rows: per-row data and the training rows
-/// for codes.
-pub fn estimate_build_bytes(rows: u64, vector: VectorType, params: &IndexParams) -> u64 {
-    let dim = vector.dim() as u64;
-    let floats = dim * 4;
-    let graph = |m: u32| u64::from(m) * 2 * 4 + 16;
-    let (row_bytes, learnt_rows) = match params {
-        IndexParams::Flat => (0, 0),
-        IndexParams::Hnsw(params) => (graph(params.m) + hnsw_code_bytes(params.codes, dim), 0),
-        // Links both ways, and a copy of the row where a byte a dimension is too coarse.
-        IndexParams::Graph(of) if params.is_compact() => {
-            (vector.row_bytes() as u64 + 18 * u64::from(2 * of.m).next_multiple_of(32), 0)
-        }
-        IndexParams::Graph(params) => (graph_build_row_bytes(params.m, dim, vector), 0),
-        IndexParams::Paged(params) => {
-            let code = hnsw_code_bytes(params.codes, dim);
-            (2 * graph(params.m) + code + vector.row_bytes() as u64, 0)
-        }
-        IndexParams::FlatCodes(FlatCodes::Sq8) => (dim, 0),
-        IndexParams::FlatCodes(FlatCodes::Rabitq) => (dim / 8 + CODE_FACTS_BYTES, 0),
-        IndexParams::Ivf(params) => {
-            let row_bytes = ivf_row_bytes(params.codes, vector) + CODE_FACTS_BYTES;
-            (row_bytes, u64::from(params.lists) * LEARNT_ROWS_PER_LIST)
-        }
-        IndexParams::HnswRs(params) => (floats + graph(params.m) * FOREIGN_GRAPH_FACTOR, 0),
-        IndexParams::Faiss(FaissParams::Flat) => (floats, 0),
-        IndexParams::Faiss(FaissParams::Hnsw(params)) => (floats + graph(params.m), 0),
-        IndexParams::Faiss(FaissParams::IvfPq(params)) => {
-            let code = u64::from(params.subvectors * params.bits) / 8;
-            (floats + code, u64::from(params.lists) * LEARNT_ROWS_PER_LIST)
-        }
-    };
-    let learnt = learnt_rows.min(rows).saturating_mul(floats);
-    rows.saturating_mul(row_bytes).saturating_add(learnt)
-}
-
-/// A record, the rotated row, its 8-bit code, candidates and links both ways.
-fn graph_build_row_bytes(m: u32, dim: u64, vector: VectorType) -> u64 {
-    const CANDIDATE_BYTES: u64 = 64 * 8;
-    let links = u64::from(2 * m).next_multiple_of(32);
-    let record = vector.row_bytes() as u64 + links * (dim / 8 + 12);
-    record + floats_bytes(dim) + dim + CANDIDATE_BYTES + 3 * links * 8
-}
-
-fn floats_bytes(dim: u64) -> u64 {
-    4 * dim
-}
-
-fn hnsw_code_bytes(codes: HnswCodes, dim: u64) -> u64 {
-    match codes {
-        HnswCodes::None => 0,
-        HnswCodes::Sq8 => dim,
-        HnswCodes::Sq4 => dim / 2,
-        HnswCodes::Rabitq1 => dim / 8 + CODE_FACTS_BYTES,
-    }
-}
-
-fn ivf_row_bytes(codes: IvfCodes, vector: VectorType) -> u64 {
-    let dim = vector.dim() as u64;
-    match codes {
-        IvfCodes::None => vector.row_bytes() as u64,
-        IvfCodes::Sq8 => dim,
-        IvfCodes::Pq { bits, subvectors } => u64::from(bits * subvectors) / 8,
-        IvfCodes::Rabitq { bits } => u64::from(bits) * dim / 8,
-        IvfCodes::Scann { subvectors } => u64::from(subvectors) / 2,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{DiskReads, Line, MachineProfile};
-    use vicinal_types::{ElementType, GraphParams, HnswParams, IvfParams, Metric};
+    use crate::{DiskReads, Line, MachineProfile, estimate_build_bytes};
+    use vicinal_types::{
+        ElementType, GraphParams, HnswCodes, HnswParams, IvfCodes, IvfParams, Metric, VectorType,
+    };
 
     fn row_cost(dim: u32) -> RowCost {
         let vector = VectorType::new(dim, ElementType::F32, Metric::L2).expect("a right type");

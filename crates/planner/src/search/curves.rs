@@ -45,7 +45,12 @@ struct Told<'a> {
 impl<'a> Near<'a> {
     /// Predicts from a single curve.
     pub(crate) fn one(curve: Calibration<'a>, unit: EffortUnit, k: usize) -> Self {
-        let told = Told { curve, part: 1.0, share: 1.0 };
+        // Efforts below a curve's `k` hold only for that `k`: a walk for fewer rows would end sooner.
+        let is_other = unit == EffortUnit::Candidates && k != curve.k;
+        let below = curve.points.iter().position(|point| point.0 as usize >= curve.k);
+        let below = below.filter(|_| is_other).unwrap_or(0);
+        let (points, visits) = (&curve.points[below..], curve.visits.get(below..).unwrap_or(&[]));
+        let told = Told { curve: Calibration { points, visits, ..curve }, part: 1.0, share: 1.0 };
         Self { kinds: [[Some(told), None], [None; 2]], unit, k, coded: None }
     }
 
@@ -244,6 +249,15 @@ mod tests {
         assert_eq!([1, 10, 99].map(k), [Some(10); 3]);
         assert_eq!([100, 5_000].map(k), [Some(100); 2], "one without points says nothing");
         assert_eq!(among_all(&curves[2..], 10), None);
+    }
+
+    #[test]
+    fn efforts_below_k_serve_only_the_k_that_was_measured() {
+        let easy =
+            RecallCurve { points: vec![(4, 0.98), (10, 0.99)], ..curve(10, Among::All, 0.0) };
+        let effort =
+            |k| Near::one(Calibration::of(&easy), EffortUnit::Candidates, k).effort_for(0.95);
+        assert_eq!([1, 10, 20].map(effort), [10, 4, 20].map(Some));
     }
 
     #[test]

@@ -50,7 +50,8 @@ impl EffortUnit {
     /// The effort for `k` neighbours that is equivalent to `effort` for `measured_k`.
     pub(crate) fn scaled(self, effort: usize, k: usize, measured_k: usize) -> usize {
         if k <= measured_k {
-            return self.bounded(effort, k);
+            // A graph of records is also measured below `k`, where its vectors are easy.
+            return self.bounded(effort, 1);
         }
         match self {
             Self::Candidates | Self::Nothing => (effort * k).div_ceil(measured_k).max(k),

@@ -12,18 +12,19 @@ pub(crate) use lessons::LearnedCurves;
 pub use partial::PartialIndex;
 
 use super::SegmentFile;
+use super::residence::let_go;
 use crate::attachments::Attachments;
 use crate::index_copies::{HotIndex, HotMemory};
 use alike::Kinds;
 use arc_swap::{ArcSwapOption, Guard};
 use bytes::Bytes;
 use lessons::Lessons;
+use std::cell::RefCell;
 use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use vicinal_index::{Index, OnDisk};
 use vicinal_planner::Learned;
-use vicinal_storage::page_out;
 use vicinal_types::{Clock, ColumnId, RecallCurve};
 
 /// An index over a vector column of a sealed segment.
@@ -152,18 +153,32 @@ impl BuiltIndex {
         Some(format!("copied to memory{}", ahead.unwrap_or_default()))
     }
 
-    /// Copies it to faster memory, if there is room.
+    /// Copies it to faster memory, if there is room, and gives back the pages of the file.
     pub fn copy_to(&self, memory: &Arc<HotMemory>, sealed: &SegmentFile, clock: &dyn Clock) {
-        // If there are no vectors, the column was dropped and is no longer searched.
-        let part = sealed.rows.vectors(self.column);
-        if let Some((part, mut copy)) = part.zip(memory.copy(&self.mapped, 0)) {
-            copy.measure_ahead(&part.vectors, clock);
-            self.hot.store(Some(Arc::new(copy)));
-            // No search reads these pages of the file any more.
-            if let Some(Err(error)) = self.mapped().map(|(bytes, _)| page_out(bytes)) {
-                tracing::debug!("the file of a copied index stays in memory: {error}");
-            }
+        // Searches read the file until the copy is whole.
+        let pieces = RefCell::new(Vec::new());
+        if self.copy(memory, (sealed, clock), &|piece| pieces.borrow_mut().push(piece)) {
+            pieces.take().iter().for_each(|piece| let_go(piece));
         }
+    }
+
+    /// The same for an index that no search sees yet. No part of it is in memory twice.
+    pub fn move_to(&mut self, memory: &Arc<HotMemory>, sealed: &SegmentFile, clock: &dyn Clock) {
+        self.copy(memory, (sealed, clock), &|piece| let_go(&piece));
+    }
+
+    fn copy(
+        &self,
+        memory: &Arc<HotMemory>,
+        (sealed, clock): (&SegmentFile, &dyn Clock),
+        copied: &dyn Fn(Bytes),
+    ) -> bool {
+        // If there are no vectors, the column was dropped and is no longer searched.
+        let Some(part) = sealed.rows.vectors(self.column) else { return false };
+        let Some(mut copy) = memory.copy(&self.mapped, 0, copied) else { return false };
+        copy.measure_ahead(&part.vectors, clock);
+        self.hot.store(Some(Arc::new(copy)));
+        true
     }
 
     /// Bytes of the copy in faster memory, if any, and of the partial indexes.

@@ -4,11 +4,11 @@
 //! The result tells searches whether to prefetch, and tells the planner the cost of ways that read
 //! from the disk.
 
-use super::SealedView;
+use super::{SealedView, SegmentFile};
 use bytes::Bytes;
 use std::sync::Once;
 use vicinal_index::OnDisk;
-use vicinal_storage::part_on_disk;
+use vicinal_storage::{page_out, part_on_disk};
 
 impl SealedView {
     /// Samples the residency of the rows and indexes that searches read.
@@ -30,6 +30,26 @@ impl SealedView {
         // The file of an index that was copied to memory is not read.
         let indexes = self.indexes.iter().filter(|built| !built.is_interim && !built.is_copied());
         rows.chain(indexes.filter_map(|built| built.mapped()))
+    }
+}
+
+impl SegmentFile {
+    /// Samples the residency of the vectors.
+    pub fn look_for_pages(&self) {
+        self.rows.vectors.iter().for_each(|(_, of)| look(of.vectors.bytes(), of.vectors.on_disk()));
+    }
+
+    /// Gives back the memory of the vectors. Whoever still reads them waits for the disk.
+    pub fn let_go_of_vectors(&self) {
+        self.rows.vectors.iter().for_each(|(_, part)| let_go(part.vectors.bytes()));
+        self.look_for_pages();
+    }
+}
+
+/// Gives back the memory of a part of a mapped file.
+pub(super) fn let_go(bytes: &[u8]) {
+    if let Err(error) = page_out(bytes) {
+        tracing::debug!("pages that are no longer read stay in memory: {error}");
     }
 }
 

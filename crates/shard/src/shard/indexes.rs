@@ -26,11 +26,12 @@ use choice::{Choosing, Counted};
 use growing_graphs::Seen;
 use parking_lot::Mutex;
 use scalar::ScalarBuilds;
-use std::sync::Arc;
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 use turns::Turns;
-use vicinal_segment::SegmentView;
-use vicinal_types::SegmentId;
+use vicinal_segment::{SealedView, SegmentView};
+use vicinal_types::{ColumnId, SegmentId};
 
 /// The choices and builds of a shard's indexes.
 pub struct Indexes {
@@ -55,6 +56,10 @@ pub struct Indexes {
     seen_growing: Mutex<Seen>,
     /// The inputs of the merges that are queued or run.
     merging: ArcSwap<Vec<SegmentId>>,
+    /// The builds of those merges, under each of their inputs. Rank: a leaf.
+    merge_builds: Mutex<BTreeMap<(SegmentId, ColumnId), Weak<Build>>>,
+    /// Whether new segments wait for the end of a load.
+    is_holding: AtomicBool,
 }
 
 impl Indexes {
@@ -72,12 +77,33 @@ impl Indexes {
             is_growing: AtomicBool::new(false),
             seen_growing: Mutex::default(),
             merging: ArcSwap::default(),
+            merge_builds: Mutex::default(),
+            is_holding: AtomicBool::new(false),
         }
     }
 
     /// Takes the segments that merges are about to replace. They get no new indexes.
     pub(super) fn set_merging(&self, segments: Vec<SegmentId>) {
         self.merging.store(Arc::new(segments));
+    }
+
+    pub(super) fn set_holding(&self, is_holding: bool) {
+        self.is_holding.store(is_holding, Ordering::Release);
+    }
+
+    fn is_holding(&self) -> bool {
+        self.is_holding.load(Ordering::Acquire)
+    }
+
+    /// Whether a segment waits for its first vector index.
+    pub fn is_new(&self, view: &SealedView) -> bool {
+        view.indexes.iter().all(|built| built.is_interim) && !self.has_vector_indexes(view)
+    }
+
+    /// Whether a segment gets no index of its own, because a merge is about to replace it.
+    pub fn awaits_merge(&self, view: &SealedView) -> bool {
+        // In this order, since the merge is announced before the holding ends.
+        self.is_holding() && self.is_new(view) || self.is_merging(view.file.id)
     }
 
     /// Whether an index, a copy or an interim structure is lacking. A partial index counts too,
@@ -96,6 +122,7 @@ impl Indexes {
         };
         let view = self.base.view();
         self.is_growing.load(Ordering::Acquire)
+            || self.is_holding()
             || self.lacks_interims(&view)
             || view.segments.iter().any(is_pending)
     }

@@ -24,11 +24,13 @@
 
 mod cost;
 mod install;
+mod loads;
 mod moves;
 mod output;
 mod packs;
 mod proposals;
 mod steps;
+mod target;
 
 use super::base::Base;
 use super::files::Files;
@@ -46,20 +48,7 @@ use vicinal_planner::{
     DELETED_ONE_IN, Merge, MergeReason, SegmentFigures, SegmentTarget, Writes, choose_merge,
 };
 use vicinal_segment::{ColumnSizes, SegmentView};
-use vicinal_types::{Cancel, Error, Result, SegmentId, limits};
-
-/// The size that a segment should reach before merging leaves it alone, whatever the collection's
-/// sealing limits. Smaller segments cost more in searches than merging them does. The byte target
-/// is a fraction of the machine's memory, because an index build needs several times the bytes of
-/// its rows.
-const TARGET_ROWS: u64 = 1 << 20;
-const TARGET_BYTES_MIN: u64 = 512 << 20;
-const TARGET_BYTES_MAX: u64 = 4 << 30;
-const TARGET_MEMORY_PART: u64 = 16;
-
-/// The same for a far segment. Every search pays for each one, and its lists need little memory.
-const FAR_TARGET_ROWS: u64 = 8 << 20;
-const FAR_TARGET_BYTES: u64 = 64 << 30;
+use vicinal_types::{Cancel, Error, Result, SegmentId};
 
 /// After this long without writes, all segments that fit together are merged.
 const QUIET: Duration = Duration::from_secs(20);
@@ -71,6 +60,8 @@ pub struct Merges {
     indexes: Arc<Indexes>,
     /// Rank: a leaf.
     queue: Mutex<Queue>,
+    /// Rank: before all other locks of the shard.
+    loading: Mutex<loads::Loading>,
 }
 
 /// Merges that are queued or run.
@@ -141,7 +132,8 @@ impl Merges {
     /// Takes up the merges that the manifest has left open.
     pub(super) fn new(base: Arc<Base>, files: Arc<Files>, indexes: Arc<Indexes>) -> Self {
         let queue = files.manifest(|body| Queue::resume(body.layout.as_ref(), &base.cancel));
-        let merges = Self { base, files, indexes, queue: Mutex::new(queue) };
+        let merges =
+            Self { base, files, indexes, queue: Mutex::new(queue), loading: Mutex::default() };
         merges.announce(&merges.queue.lock());
         merges
     }
@@ -348,19 +340,6 @@ impl Merges {
         merges.min_by_key(|merge| merge.reason == MergeReason::Small)
     }
 
-    fn segment_target(&self) -> SegmentTarget {
-        if self.base.is_far() {
-            return SegmentTarget { rows: FAR_TARGET_ROWS, bytes: FAR_TARGET_BYTES };
-        }
-        let declared = self.base.settings().segments;
-        let memory = self.base.background.upgrade().map_or(0, |of| of.budget().limit());
-        let bytes = (memory / TARGET_MEMORY_PART).clamp(TARGET_BYTES_MIN, TARGET_BYTES_MAX);
-        SegmentTarget {
-            rows: TARGET_ROWS.max(declared.max_rows).min(limits::SEGMENT_ROWS_MAX as u64 / 2),
-            bytes: bytes.max(declared.max_bytes),
-        }
-    }
-
     /// Stops merges whose output would need another merge at once, because many of its rows are now
     /// durably deleted. Each restart has fewer rows to copy, so merging ends.
     fn stop_obsolete_merges(&self) {
@@ -452,13 +431,19 @@ impl Merges {
             logged: None,
         };
         let mut queue = self.queue.lock();
+        // Another thread may have planned with the same segments.
+        if queue.planned.iter().flat_map(|of| &of.merge.segments).any(|id| segments.contains(id)) {
+            return false;
+        }
         queue.planned.push(planned);
         self.announce(&queue);
         drop(queue);
         self.indexes.stop_builds(&segments);
         let (this, of_job) = (Arc::clone(self), segments.clone());
         let pools = Arc::clone(background.pools());
-        let job = move || this.run_merge(&of_job, &cancel, pools.merge(), share);
+        let job = move || {
+            this.with_pool(&pools, &of_job, |pool| this.run_merge(&of_job, &cancel, pool, share));
+        };
         let submitted = background.mergers().submit(job);
         if submitted.is_err() {
             self.forget_merge(&segments);

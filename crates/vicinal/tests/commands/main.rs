@@ -20,7 +20,7 @@ fn text(bytes: &[u8]) -> &str {
 }
 
 /// The commands to run, as typed after `vicinal`.
-const COMMANDS: [&str; 25] = [
+const COMMANDS: [&str; 26] = [
     "",
     "serve",
     "demo",
@@ -41,6 +41,7 @@ const COMMANDS: [&str; 25] = [
     "users create",
     "keys create",
     "roles grant",
+    "size",
     "tune",
     "bench ann",
     "bench gpu",
@@ -77,6 +78,20 @@ fn bash_completes_commands_and_flags_38() {
         text(&output.stdout).trim().to_owned()
     };
     assert_eq!([complete(&["imp"]), complete(&["import", "--no-h"])], ["import", "--no-header"]);
+}
+
+#[test]
+fn size_forecasts_each_objective_and_tier_and_names_the_memory_that_lacks() {
+    let words = ["size", "--rows", "10M", "--dimension", "768", "--memory"];
+    let output = vicinal(&[&words[..], &["64GiB", "--json"]].concat());
+    let all: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    let gigabytes =
+        |at: usize, field| all["sizes"][at][field].as_u64().map(|of| of / 1_000_000_000);
+    let near = ["index_bytes", "memory_bytes", "disk_bytes"].map(|field| gigabytes(2, field));
+    assert_eq!(near, [7, 38, 38].map(Some), "{all}");
+    assert_eq!([gigabytes(3, "disk_bytes"), gigabytes(3, "store_bytes")], [Some(0), Some(31)]);
+    let short = vicinal(&[&words[..], &["4GiB"]].concat());
+    assert!(text(&short.stdout).contains("Memory is short."), "{short:?}");
 }
 
 #[test]

@@ -31,16 +31,24 @@ fn check(bits: PackedBits, dim: usize, byte: impl Fn(usize) -> u8, value: impl F
         let mut keys = [0.0; 3];
         kernels.packed_keys(&query, codes, &[2, 1, 0], &mut keys);
         assert_eq!(keys[..], expected, "{kernels:?}, {bits:?}, {dim}");
-        let lost = PackedQuery { stretch: f32::NAN, views: &VIEWS[..1], ..query };
-        kernels.packed_keys(&lost, codes, &[2, 1, 0], &mut keys);
-        assert_eq!(keys, [f32::INFINITY; 3]);
+        let (query, at) = (PackedQuery { views: &VIEWS[..1], ..query }, [2, 1, 0, 0, 1, 0, 2]);
+        let (mut together, mut alone) = ([0.0; 7], [0.0; 7]);
+        kernels.packed_keys(&query, codes, &at, &mut together);
+        for (at, key) in at.chunks(1).zip(alone.chunks_mut(1)) {
+            kernels.packed_keys(&query, codes, at, key);
+        }
+        assert_eq!((together, alone[2]), (alone, expected[2]), "{kernels:?}, {bits:?}, {dim}");
+        let lost = PackedQuery { stretch: f32::NAN, ..query };
+        kernels.packed_keys(&lost, codes, &at, &mut together);
+        kernels.packed_keys(&lost, codes, &at[..3], &mut keys);
+        assert_eq!((keys, together), ([f32::INFINITY; 3], [f32::INFINITY; 7]));
     }
 }
 
 #[test]
 fn packed_keys_are_exact_on_every_table() {
     let mixed = |at: usize| (at * 2_654_435_761).to_le_bytes()[2];
-    for bits in [PackedBits::Two, PackedBits::Four] {
+    for bits in [PackedBits::Two, PackedBits::Four, PackedBits::Eight] {
         for dim in (64..=1_088).step_by(64).chain([32_768]) {
             check(bits, dim, mixed, |at| mixed(3 * at + 1));
             check(bits, dim, |_| 0xff, |_| 0x80);

@@ -1,7 +1,7 @@
 //! Packed codes with AVX2.
 //!
 //! Plainly: sum += level[i] · value[i]. Tricks: (1) One instruction multiplies 32 levels with their
-//! values and adds pairs. (2) All fields of a byte are summed in 16 bits, at most 4 · 15 · 128.
+//! values and adds pairs. (2) All fields of a byte are summed in 16 bits, at most 2 · 127 · 128.
 //! (3) The tail is loaded under a mask, and its zeros cancel whichever values they meet.
 
 use crate::kernels::packed::{

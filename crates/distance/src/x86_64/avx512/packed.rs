@@ -2,11 +2,13 @@
 //!
 //! Plainly: sum += level[i] · value[i]. Tricks: (1) VNNI multiplies 64 levels with their values.
 //! (2) The fields of a byte take turns at two sums. (3) The tail is loaded under a mask, and its
-//! zeros cancel whichever values they meet.
+//! zeros cancel whichever values they meet. (4) With one view, four codes share the loads of the
+//! values, the adding of lanes, and the arithmetic of their keys.
 
 use super::first;
 use crate::kernels::packed::{
-    PACKED_SPARE_BYTES, PackedCodes, PackedQuery, keys_by_bits, level_max,
+    PACKED_SPARE_BYTES, PACKED_TERMS_BYTES, PackedBits, PackedCodes, PackedQuery, keys_by_bits,
+    level_max,
 };
 use std::arch::x86_64::*;
 
@@ -17,36 +19,96 @@ pub(super) fn packed_keys(
     at: &[u32],
     keys: &mut [f32],
 ) {
-    keys_by_bits!(product, query, codes, at, keys);
+    match codes.bits {
+        _ if query.views.len() > 1 || at.len() < 4 => {
+            keys_by_bits!(product, query, codes, at, keys)
+        }
+        PackedBits::Two => keys_in_fours::<2>(query, codes, at, keys),
+        PackedBits::Four => keys_in_fours::<4>(query, codes, at, keys),
+        PackedBits::Eight => keys_in_fours::<8>(query, codes, at, keys),
+    }
+}
+
+/// Takes at least four codes. The last four may overlap with those before.
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+fn keys_in_fours<const BITS: usize>(
+    query: &PackedQuery<'_>,
+    codes: PackedCodes<'_>,
+    at: &[u32],
+    keys: &mut [f32],
+) {
+    let (bytes, view, all) = (query.dim * BITS / 8, query.views[0], |value| _mm_set1_ps(value));
+    for start in (0..at.len()).step_by(4) {
+        let start = start.min(at.len() - 4);
+        let (mut levels, mut terms) = ([&[][..]; 4], [0; 4]);
+        for (one, &at) in at[start..start + 4].iter().enumerate() {
+            let code = &codes.bytes[(at as usize).wrapping_mul(codes.stride)..]
+                [..bytes + PACKED_TERMS_BYTES];
+            let (own, last) = code.split_last_chunk().expect("two floats follow the levels");
+            (levels[one], terms[one]) = (own, i64::from_le_bytes(*last));
+        }
+        let [a, b, c, d] = sums::<BITS, 4>(levels, query.values);
+        let pairs =
+            |a, b| _mm512_add_epi32(_mm512_unpacklo_epi32(a, b), _mm512_unpackhi_epi32(a, b));
+        let (ab, cd) = (pairs(a, b), pairs(c, d));
+        let sum = _mm512_add_epi32(_mm512_unpacklo_epi64(ab, cd), _mm512_unpackhi_epi64(ab, cd));
+        let sum =
+            _mm256_add_epi32(_mm512_castsi512_si256(sum), _mm512_extracti64x4_epi64::<1>(sum));
+        let sum = _mm_add_epi32(_mm256_castsi256_si128(sum), _mm256_extracti128_si256::<1>(sum));
+        let product =
+            _mm_mul_ps(_mm_sub_ps(_mm_cvtepi32_ps(sum), all(view.middle)), all(view.step));
+        let low = _mm_castsi128_ps(_mm_set_epi64x(terms[1], terms[0]));
+        let high = _mm_castsi128_ps(_mm_set_epi64x(terms[3], terms[2]));
+        let (add, factor) = (_mm_shuffle_ps::<0x88>(low, high), _mm_shuffle_ps::<0xdd>(low, high));
+        let key = _mm_add_ps(all(view.base), _mm_mul_ps(all(query.stretch), add));
+        // The minimum of NaN and a number is the second.
+        let key = _mm_min_ps(_mm_add_ps(key, _mm_mul_ps(factor, product)), all(f32::INFINITY));
+        // SAFETY: the slice holds four floats; this store needs no alignment.
+        unsafe { _mm_storeu_ps(keys[start..start + 4].as_mut_ptr(), key) };
+    }
 }
 
 #[inline]
 #[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
 fn product<const BITS: usize>(levels: &[u8], values: &[u8]) -> i32 {
-    assert!(values.len() >= levels.len() * (8 / BITS) + PACKED_SPARE_BYTES, "values are missing");
+    _mm512_reduce_add_epi32(sums::<BITS, 1>([levels], values)[0])
+}
+
+/// The products of some codes of one length, each still spread over the lanes.
+#[inline]
+#[target_feature(enable = "avx512f,avx512bw,avx512dq,avx512vl,avx512vnni,avx512vpopcntdq")]
+fn sums<const BITS: usize, const CODES: usize>(
+    levels: [&[u8]; CODES],
+    values: &[u8],
+) -> [__m512i; CODES] {
+    let len = levels[0].len();
+    assert!(levels.iter().all(|of| of.len() == len), "codes have one length");
+    assert!(values.len() >= len * (8 / BITS) + PACKED_SPARE_BYTES, "values are missing");
     let mask = _mm512_set1_epi8(level_max(BITS).cast_signed());
     let shift = _mm_cvtsi64_si128(BITS as i64);
-    let mut sums = [_mm512_setzero_si512(); 2];
-    let mut add = |mut bytes: __m512i, at: usize| {
-        for field in 0..8 / BITS {
-            // SAFETY: `at` is within the levels, so 64 values follow by the assertion above.
-            let values = unsafe {
-                _mm512_loadu_si512(values.as_ptr().add(at).add(field * levels.len()).cast())
-            };
-            sums[field % 2] =
-                _mm512_dpbusd_epi32(sums[field % 2], _mm512_and_si512(bytes, mask), values);
-            bytes = _mm512_srl_epi16(bytes, shift);
+    let mut sums = [[_mm512_setzero_si512(); CODES]; 2];
+    for next in (0..len).step_by(64) {
+        // The tail ends with the levels, because a load also waits for the lines that it masks out.
+        let at = next.min(len.saturating_sub(64));
+        let there = if len < 64 { first(len) } else { u64::MAX << (next - at) };
+        for (code, levels) in levels.iter().enumerate() {
+            // SAFETY: `at` is within the levels, and the mask lets through only bytes that are too.
+            let mut bytes =
+                unsafe { _mm512_maskz_loadu_epi8(there, levels.as_ptr().add(at).cast()) };
+            for field in 0..8 / BITS {
+                // SAFETY: `at` is within the levels, so 64 values follow by the assertion above.
+                let values = unsafe {
+                    _mm512_loadu_si512(values.as_ptr().add(at).add(field.wrapping_mul(len)).cast())
+                };
+                let sum = &mut sums[field % 2][code];
+                *sum = _mm512_dpbusd_epi32(*sum, _mm512_and_si512(bytes, mask), values);
+                bytes = _mm512_srl_epi16(bytes, shift);
+            }
         }
-    };
-    let (blocks, tail) = levels.as_chunks::<64>();
-    for (at, block) in blocks.iter().enumerate() {
-        // SAFETY: the block holds 64 bytes; this load needs no alignment.
-        add(unsafe { _mm512_loadu_si512(block.as_ptr().cast()) }, at << 6);
     }
-    if !tail.is_empty() {
-        // SAFETY: the mask lets through only the bytes of the tail.
-        let bytes = unsafe { _mm512_maskz_loadu_epi8(first(tail.len()), tail.as_ptr().cast()) };
-        add(bytes, blocks.len() << 6);
+    let [mut even, odd] = sums;
+    for (even, odd) in even.iter_mut().zip(odd) {
+        *even = _mm512_add_epi32(*even, odd);
     }
-    _mm512_reduce_add_epi32(_mm512_add_epi32(sums[0], sums[1]))
+    even
 }

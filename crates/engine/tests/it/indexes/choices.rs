@@ -129,7 +129,8 @@ fn every_constraint_changes_what_live_segments_get() {
     assert!(limited.forecasts[0].memory_bytes <= memory_budget, "{limited:#?}");
 
     let (named, _) = apply(&engine, IndexSpec { kind: IndexKind::IvfFlat, lists: 50, ..spec });
-    assert_eq!((&*named.index, &*named.reason), ("IVF_FLAT lists=50", "IVF_FLAT is declared"));
+    assert_eq!(named.index, "IVF_FLAT lists=50");
+    assert_eq!(named.reason, "IVF_FLAT is declared; copied to memory");
     engine.close();
 }
 

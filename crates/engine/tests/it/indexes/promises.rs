@@ -55,10 +55,10 @@ fn radiuses_groups_and_pages_keep_the_recall_that_is_asked_for() {
 /// At a fixed effort, the reported recall falls as a search goes farther.
 #[test]
 fn what_is_told_falls_with_the_rows_that_a_search_takes() {
-    // A good graph finds all of these rows with any effort.
-    let poor = IndexSpec { m: 4, ef_construction: 8, ..IndexSpec::default() };
-    let (_, engine) = two_segments_with(IndexSpec { kind: IndexKind::Hnsw, ..poor });
-    let effort = Effort::Candidates(40);
+    // A graph finds all of these rows with any effort.
+    let lists = IndexSpec { kind: IndexKind::IvfFlat, lists: 150, ..IndexSpec::default() };
+    let (_, engine) = two_segments_with(lists);
+    let effort = Effort::Candidates(8);
     let query = Search::new(VectorInput::Floats(vector(3, 5).to_vec()), 1_000);
     let told = |asked: Search| {
         let recall = search(&engine, Search { effort, ..asked }).report.recall;

@@ -145,9 +145,13 @@ fn an_idle_shard_is_sealed_in_the_round_of_its_deadline() {
 #[test]
 fn a_declaration_wakes_a_shard_and_it_is_not_idle_before_its_jobs_are_done() {
     let node = Node::idle();
+    // The declaration runs the jobs that have room.
+    node.ballast.store(MEMORY_BYTES / 100 * 79, Ordering::Relaxed);
+    node.tick(1);
     node.declare(IndexKind::Hnsw);
+    node.ballast.store(0, Ordering::Relaxed);
     node.tick(60 * SECOND);
-    assert!(!node.is_idle(), "its index is not chosen yet");
+    assert!(!node.is_idle(), "its index is not copied yet");
     node.rest();
     assert!(node.engine.describe("", NAME).expect("it is there").fully_indexed);
 }

@@ -135,8 +135,8 @@ impl BitCodes {
     }
 
     /// A copy of the codes in large pages. The codes of scattered rows rarely share a small page.
-    pub(crate) fn hot_copy(&self) -> Option<Self> {
-        Some(Self { words: self.words.hot_copy()?, ..self.clone() })
+    pub(crate) fn hot_copy(&self, copied: &dyn Fn(bytes::Bytes)) -> Option<Self> {
+        Some(Self { words: self.words.hot_copy(copied)?, ..self.clone() })
     }
 
     pub(crate) fn words(&self) -> &Words {

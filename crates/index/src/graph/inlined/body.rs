@@ -9,13 +9,12 @@ use super::places::places_of;
 use super::probes::Probes;
 use super::records::{Layout, degree};
 use super::regions::Regions;
-use super::shared::{Shape, Shared};
-use super::stored;
+use super::shared::{Shape, Shared, first_bits};
+use super::stored::{self, Own};
 use crate::hot::Hot;
 use crate::words::Words;
-use crate::{IndexError, Vectors};
+use crate::{IndexError, Search, Vectors};
 use bytes::Bytes;
-use vicinal_distance::{Comparer, kernels};
 use vicinal_types::{Cancel, GraphCodes, GraphParams, VectorType};
 
 /// Random landmarks over shared codes, where each costs as much as a neighbour.
@@ -33,8 +32,7 @@ pub(super) enum Body {
 pub(super) struct Inlined {
     /// The type of the rows.
     pub(super) rows: VectorType,
-    /// Compares the vectors in records.
-    pub(super) comparer: Comparer,
+    pub(super) own: Own,
     pub(super) layout: Layout,
     pub(super) landmarks: Landmarks,
 }
@@ -66,8 +64,30 @@ impl Body {
     ) -> Result<(Self, Bytes), IndexError> {
         cancel.check()?;
         match linked.regions {
-            None => linked.inlined(params),
+            None => linked.inlined(params, cancel),
             Some(regions) => linked.shared(params, regions.clone(), cancel),
+        }
+    }
+
+    /// How many results of a walk are kept to find the `needed` nearest. Unless their keys are
+    /// exact, also the margin for comparing them again.
+    pub(super) fn compared_again(
+        &self,
+        search: &Search<'_>,
+        needed: usize,
+    ) -> (usize, Option<f32>) {
+        match self {
+            Self::Inlined(Inlined { own: Own::Plain(of), rows, .. })
+                if of.vector_type() == *rows =>
+            {
+                (needed, None)
+            }
+            Self::Inlined(Inlined { own: Own::Plain(_), .. }) => {
+                (stored::reranked(search.k), Some(stored::ERROR_MARGIN))
+            }
+            Self::Inlined(Inlined { own: Own::Packed(_), .. }) | Self::Shared(_) => {
+                (search.k + search.effort.max(needed), Some(stored::PACKED_MARGIN))
+            }
         }
     }
 
@@ -90,22 +110,19 @@ impl Body {
 }
 
 impl Linked<'_> {
-    fn inlined(self, params: GraphParams) -> Result<(Body, Bytes), IndexError> {
-        let Self { vectors, rows, origin, .. } = self;
-        let (encoder, kind) =
-            (Encoder::new(vectors, rows, origin), stored::choose(vectors, self.probes));
-        let layout = Layout::new(kind.row_bytes(), encoder.dim, degree(params));
+    fn inlined(self, params: GraphParams, cancel: &Cancel) -> Result<(Body, Bytes), IndexError> {
+        let Self { vectors, rows, origin, probes, .. } = self;
+        let packer = stored::fine_packer(vectors, probes, origin);
+        let own = Own::choose(vectors, probes, packer.as_ref());
+        let encoder = Encoder::new((vectors, rows), origin, packer.as_ref())?;
+        let layout = Layout::new(own.bytes(), encoder.dim, degree(params));
+        // Rows that need more than a byte a dimension also need all digits of their terms.
+        let layout = if packer.is_some() { layout.shortened() } else { layout };
         let mut records = Hot::zeroed(layout.bytes * rows.len())?;
-        let own = |vertex: u32, out: &mut [u8]| {
-            stored::convert(vectors.vector_type(), vectors.row(rows[vertex as usize]), kind, out);
-        };
-        encoder.records(&layout, &self.targets, own, records.bytes_mut());
+        encoder.records((&layout, &own), &self.targets, records.bytes_mut(), cancel)?;
         let landmarks = Landmarks::encode(&encoder, &self.landmarks);
-        let comparer = Comparer::new(kind, kernels());
-        Ok((
-            Body::Inlined(Inlined { rows: vectors.vector_type(), comparer, layout, landmarks }),
-            records.freeze(),
-        ))
+        let inlined = Inlined { rows: vectors.vector_type(), own, layout, landmarks };
+        Ok((Body::Inlined(inlined), records.freeze()))
     }
 
     fn shared(
@@ -114,14 +131,15 @@ impl Linked<'_> {
         regions: Regions,
         cancel: &Cancel,
     ) -> Result<(Body, Bytes), IndexError> {
-        let Self { vectors, rows, targets, mut landmarks, origin, .. } = self;
+        let Self { vectors, rows, targets, mut landmarks, origin, probes, .. } = self;
         // A walk that leaves out the only landmark needs another.
         if landmarks.len() == 1 && rows.len() > 1 {
             landmarks.push(1);
         }
         let packer = Packer::new(vectors.vector_type(), origin, regions);
+        let bits = first_bits(vectors, probes, (&packer, origin));
         let (shape, places) =
-            (Shape::new(packer.dim(), degree(params)), places_of(rows, vectors.len()));
+            (Shape::new(packer.dim(), degree(params), bits), places_of(rows, vectors.len()));
         let [codes, records] = shape.encode(&packer, (vectors, &places), &targets, cancel)?;
         let landmarks = Words::aligned(landmarks.len(), landmarks.into_iter());
         Ok((Body::Shared(Shared { shape, packer, codes, landmarks }), records))

@@ -8,7 +8,6 @@
 //! 3. The graph so far is searched for every row; what the search came by and the links are
 //!    candidates again (the refinement of NSG and SymphonyQG).
 //! 4. What cannot be reached is linked. Then all but the links is let go, and the rows are coded.
-//!    With inlined codes, the vertices are numbered as a breadth-first walk meets them.
 //!
 //! Every step reads the previous step's output and writes its own, so the graph does not depend on
 //! the number of threads.
@@ -31,7 +30,6 @@ use super::regions::Regions;
 use super::sketch::Sketch;
 use super::walk::{GraphScratch, Reach};
 use super::{Graph, landmarks, repair, twins};
-use crate::duplicates::Duplicates;
 use crate::graph::codes::BitCodes;
 use crate::neighbors::Ranked;
 use crate::words::Words;
@@ -70,75 +68,32 @@ pub(super) fn build(
     };
     let steps = Steps { params, vectors, place: &place, progress, cancel };
     steps.report(5);
-    let origin = Origin::new(vectors, params.seed);
-    let bits =
-        regions.is_none().then(|| BitCodes::build(vectors, params.seed, cancel)).transpose()?;
-    let coding =
-        Coding { params, vectors, origin, probes, regions: regions.as_ref(), duplicates, bits };
-    let places: Vec<u32> = (0..).take(place.rows.len()).collect();
     let mut links = match heritage {
         Some(heritage) => steps.inherited(&heritage)?,
-        None if params.codes.are_inlined() => {
-            let links = steps.first_links(near)?;
-            steps
-                .refined_by_records(coding.graph(&links, (&place.rows, &places), cancel)?, links)?
-        }
-        None => steps.refined_by_sketch(steps.first_links(near)?)?,
+        None => steps.refined(steps.first_links(near)?)?,
     };
     let Places { rows, sketch, leaves } = place;
-    let reached = repair::connect(&mut links, &sketch);
+    repair::connect(&mut links, &sketch);
     drop((sketch, leaves));
-    // In the order of the leaves, the shared codes of neighbours lie nearer to each other.
-    let order = if params.codes.are_inlined() { reached } else { places };
-    let graph = coding.graph(&links, (&rows, &order), cancel)?;
+    let landmarks = landmarks::choose(&links, Body::landmarks(params.codes), params.seed);
+    let (targets, origin) = (links.targets(), Origin::new(vectors, params.seed));
+    drop(links);
+    let (rows, probes, regions) = (&rows[..], &probes, regions.as_ref());
+    let linked = Linked { vectors, rows, targets, landmarks, origin: &origin, probes, regions };
+    let (body, records) = Body::encode(params, linked, cancel)?;
+    let codes = match body {
+        Body::Inlined(_) => ScanCodes::Bits(BitCodes::build(vectors, params.seed, cancel)?),
+        Body::Shared(_) => ScanCodes::shared(rows, &duplicates, vectors.len()),
+    };
+    let order = Words::filled(rows.len(), |out| out.copy_from_slice(rows));
+    let (contrast, on_disk) = (Contrast::around(origin.mean.floats(), vectors), OnDisk::default());
+    let rows = vectors.len();
+    let graph =
+        Graph { params, rows, body, origin, contrast, records, on_disk, order, duplicates, codes };
     // Among far regions, a query's contrast would only tell which of them it is in.
     let contrast =
         if far.is_some() { Contrast::default() } else { usual_contrast(&graph, vectors, cancel)? };
     Ok(Graph { contrast, ..graph })
-}
-
-/// All that turns links into a graph.
-struct Coding<'a> {
-    params: GraphParams,
-    vectors: &'a Vectors,
-    origin: Origin,
-    probes: Probes,
-    regions: Option<&'a Regions>,
-    duplicates: Duplicates,
-    bits: Option<BitCodes>,
-}
-
-impl Coding<'_> {
-    /// `rows` names the row at each place, and `order` the place of each vertex.
-    fn graph(
-        &self,
-        links: &Links,
-        (rows, order): (&[u32], &[u32]),
-        cancel: &Cancel,
-    ) -> Result<Graph, IndexError> {
-        let Self { params, vectors, ref origin, ref probes, regions, .. } = *self;
-        let landmarks = landmarks::choose(links, order, Body::landmarks(params.codes), params.seed);
-        let targets = links.targets().renumbered(order);
-        let order = Words::filled(order.len(), |out| {
-            out.iter_mut().zip(order).for_each(|(row, &place)| *row = rows[place as usize]);
-        });
-        let linked =
-            Linked { vectors, rows: order.get(), targets, landmarks, origin, probes, regions };
-        let (body, records) = Body::encode(params, linked, cancel)?;
-        let shared = || ScanCodes::shared(order.get(), &self.duplicates, vectors.len());
-        Ok(Graph {
-            params,
-            rows: vectors.len(),
-            contrast: Contrast::around(origin.mean.floats(), vectors),
-            origin: origin.clone(),
-            body,
-            records,
-            on_disk: OnDisk::default(),
-            codes: self.bits.clone().map_or_else(shared, ScanCodes::Bits),
-            order,
-            duplicates: self.duplicates.clone(),
-        })
-    }
 }
 
 struct Steps<'a> {
@@ -214,46 +169,14 @@ impl Steps<'_> {
         out.truncate(NEAR_ROWS);
     }
 
-    fn effort(&self) -> usize {
-        (self.params.ef_construction / EXPANDED_PER_NEAREST) as usize
-    }
-
-    /// Refines links by walks over their records.
-    fn refined_by_records(&self, draft: Graph, links: Links) -> Result<Links, Stopped> {
-        thread_local!(static SCRATCH: RefCell<GraphScratch> = RefCell::default());
-        let Self { vectors, place: Places { sketch, rows, .. }, cancel, .. } = *self;
-        self.refined(links, move |place, out| {
-            SCRATCH.with_borrow_mut(|scratch| {
-                let (row, reach) =
-                    (vectors.row(rows[place as usize]), Reach::new(self.effort(), 0, cancel));
-                draft.walk(vectors, row, reach, None, scratch, &mut Work::default())?;
-                let found = scratch.found.iter().map(|found| found.id()).filter(|of| *of != place);
-                found.clone().for_each(|other| sketch.prefetch(other));
-                out.extend(found.map(|other| Ranked::new(sketch.key(place, other), other)));
-                Ok(())
-            })
-        })
-    }
-
-    /// Refines links without records, which takes far less memory.
-    fn refined_by_sketch(&self, links: Links) -> Result<Links, Stopped> {
+    /// Chooses links again, with what a search for each place comes by.
+    fn refined(&self, mut links: Links) -> Result<Links, Stopped> {
         thread_local!(static SCRATCH: RefCell<DraftScratch> = RefCell::default());
-        let draft = Draft::new(&self.place.sketch, &links, self.params.seed);
-        self.refined(links, move |place, out| {
-            SCRATCH.with_borrow_mut(|scratch| draft.search(place, self.effort(), scratch, out));
-            Ok(())
-        })
-    }
-
-    /// Chooses links again, with the candidates that `search` adds for each place.
-    fn refined(
-        &self,
-        mut links: Links,
-        search: impl Fn(u32, &mut Vec<Ranked>) -> Result<(), Stopped> + Sync,
-    ) -> Result<Links, Stopped> {
         let (sketch, degree, cancel) = (&self.place.sketch, links.degree, self.cancel);
+        let draft = Draft::new(sketch, &links, self.params.seed);
+        let effort = (self.params.ef_construction / EXPANDED_PER_NEAREST) as usize;
         let near = move |place: u32, out: &mut Vec<Ranked>| {
-            search(place, out)?;
+            SCRATCH.with_borrow_mut(|scratch| draft.search(place, effort, scratch, out));
             sketch.shortlist(out, degree * CANDIDATES_PER_LINK);
             Ok(())
         };

@@ -37,9 +37,7 @@ pub(super) struct DraftScratch {
 
 impl<'a> Draft<'a> {
     pub(super) fn new(sketch: &'a Sketch, links: &Links, seed: u64) -> Self {
-        let places: Vec<u32> = (0..).take(links.len()).collect();
-        let (landmarks, mut codes) =
-            (landmarks::choose(links, &places, LANDMARKS, seed), Vec::new());
+        let (landmarks, mut codes) = (landmarks::choose(links, LANDMARKS, seed), Vec::new());
         sketch.gather(landmarks.iter().copied(), &mut codes);
         Self { sketch, targets: links.targets(), landmarks, codes }
     }

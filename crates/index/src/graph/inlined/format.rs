@@ -9,7 +9,7 @@
 //! |      8 |     4 | vertices                                                    |
 //! |     12 |     4 | `m`                                                         |
 //! |     16 |     4 | `ef_construction`                                           |
-//! |     20 |     4 | vectors in records: 0 as the rows, 1 binary16, 2 bfloat16   |
+//! |     20 |     4 | own vectors: 0 as rows, 1 binary16, 2 bfloat16, 3 packed    |
 //! |     24 |     8 | `seed`, which also decides the rotation                     |
 //!
 //! [`section::GRAPH_RECORDS`]: the record of every vertex, see
@@ -32,10 +32,14 @@
 //! Version 2 has the layout of version 1. Its factors carry pulls, and the copies of a vertex may
 //! be twins instead of equal rows.
 //!
-//! Version 3 is the compact graph. Its header names the rows' own type, and its records are those of
+//! Version 3 is the compact graph. In place of own vectors its header names the bits of first codes: 0
+//! two, 1 four, 2 eight. Its records are those of
 //! [shared codes](super::shared). Its landmarks are a word for each vertex. In place of 1-bit codes
 //! it has [`section::GRAPH_CODES`], and [`section::GRAPH_REGIONS`] with a float a dimension for each
-//! centre. Graphs with inlined codes stay at version 2.
+//! centre.
+//!
+//! Version 4 is version 2 with [short terms](super::short). Its own vectors may be packed codes of
+//! eight bits around the mean. Rows that these cannot tell apart still get version 2.
 
 use super::body::{Body, Inlined};
 use super::code_scan::ScanCodes;
@@ -46,6 +50,7 @@ use super::packed::Packer;
 use super::records::{Layout, degree};
 use super::regions::Regions;
 use super::shared::{Shape, Shared};
+use super::stored::Own;
 use super::{Graph, check, stored};
 use crate::duplicates::{Duplicates, read_duplicates};
 use crate::format::{Form, Read, damaged, section, words};
@@ -54,7 +59,7 @@ use crate::words::Words;
 use crate::{IndexError, OnDisk, Section, Vectors};
 use bytes::Bytes;
 use std::ops::Range;
-use vicinal_distance::{Comparer, kernels};
+use vicinal_distance::{Comparer, PackedBits, kernels};
 use vicinal_types::{Bitmap, ElementType, GraphCodes, GraphParams, VectorType};
 
 const KIND: Range<usize> = 0..4;
@@ -68,9 +73,14 @@ const HEADER_BYTES: usize = SEED.end;
 const _: () = assert!(HEADER_BYTES == 32, "the table above says so");
 
 const COMPACT_VERSION: u16 = 3;
+const SHORT_VERSION: u16 = 4;
+
+/// The number of packed own vectors.
+const PACKED: u32 = 3;
 
 pub(super) fn encode(graph: &Graph) -> Vec<Section> {
     let (version, landmarks) = match &graph.body {
+        Body::Inlined(of) if of.layout.is_short => (SHORT_VERSION, of.landmarks.bytes()),
         Body::Inlined(of) => (1 + u16::from(of.layout.has_pulls), of.landmarks.bytes()),
         Body::Shared(of) => (COMPACT_VERSION, of.landmarks.bytes()),
     };
@@ -107,10 +117,12 @@ fn header(graph: &Graph) -> Vec<u8> {
     put(EF_CONSTRUCTION, graph.params.ef_construction);
     put(
         ELEMENT,
-        if let Body::Inlined(of) = &graph.body {
-            element(of.comparer.vector_type(), of.rows)
-        } else {
-            0
+        match &graph.body {
+            Body::Inlined(Inlined { own: Own::Plain(of), rows, .. }) => {
+                element(of.vector_type(), *rows)
+            }
+            Body::Inlined(Inlined { own: Own::Packed(_), .. }) => PACKED,
+            Body::Shared(of) => (of.shape.bits[0] as u32).ilog2() - 1,
         },
     );
     header[SEED].copy_from_slice(&graph.params.seed.to_le_bytes());
@@ -134,11 +146,17 @@ fn element(stored: VectorType, kind: VectorType) -> u32 {
 fn stored_type(element: u32, kind: VectorType) -> Result<VectorType, String> {
     match (element, kind.element()) {
         (_, ElementType::Binary) => Err("binary vectors have no such graph".to_owned()),
-        (0, _) => Ok(kind),
+        (0 | PACKED, _) => Ok(kind),
         (1, ElementType::F32) => Ok(stored::with_element(kind, ElementType::F16)),
         (2, ElementType::F32) => Ok(stored::with_element(kind, ElementType::Bf16)),
         (element, kind) => Err(format!("element type {element} is not for {kind} vectors")),
     }
+}
+
+fn first_bits(number: u32) -> Result<PackedBits, IndexError> {
+    let bits = [PackedBits::Two, PackedBits::Four, PackedBits::Eight].get(number as usize);
+    bits.copied()
+        .ok_or_else(|| damaged(section::HEADER, format!("no first codes are of kind {number}")))
 }
 
 pub(super) fn decode(
@@ -163,21 +181,27 @@ pub(super) fn decode(
     let params = GraphParams { m, ef_construction, seed, codes };
     check(params).map_err(|error| damaged(section::HEADER, error.to_string()))?;
     let element = word(header, ELEMENT);
-    let stored = stored_type(element, kind).map_err(|reason| damaged(section::HEADER, reason))?;
+    let stored = stored_type(if codes.are_inlined() { element } else { 0 }, kind);
+    let stored = stored.map_err(|reason| damaged(section::HEADER, reason))?;
     let duplicates = read_duplicates(read, rows)?;
     let order = words(section::GRAPH_ORDER, read, Some(vertices as usize))?;
     check_order(order.get(), rows, &duplicates)?;
     let mean = words(section::GRAPH_MEAN, read, Some(kind.dim()))?;
     let origin = Origin::at(mean, vectors, seed);
     let (body, codes) = if codes.are_inlined() {
-        let layout = Layout::new(stored.row_bytes(), rotated_dim(kind), degree(params));
+        let own = match element {
+            PACKED => Own::Packed(Packer::around_mean(kind, &origin)),
+            _ => Own::Plain(Comparer::new(stored, kernels())),
+        };
+        let layout = Layout::new(own.bytes(), rotated_dim(kind), degree(params));
+        let layout = if version == SHORT_VERSION { layout.shortened() } else { layout };
         let layout = Layout { has_pulls: version >= 2, ..layout };
-        (inlined(read, [kind, stored], layout)?, ScanCodes::Bits(bit_codes(read, vectors, seed)?))
+        (inlined(read, (kind, own), layout)?, ScanCodes::Bits(bit_codes(read, vectors, seed)?))
     } else {
         if duplicates.vertices_of_all(rows).into_iter().any(|row| duplicates.is_duplicate(row)) {
             return Err(damaged(section::HNSW_DUPLICATES, "a copy has copies".into()));
         }
-        let shape = Shape::new(rotated_dim(kind), degree(params));
+        let shape = Shape::new(rotated_dim(kind), degree(params), first_bits(element)?);
         (
             shared(read, (kind, &origin), shape, vertices)?,
             ScanCodes::shared(order.get(), &duplicates, rows),
@@ -192,14 +216,13 @@ pub(super) fn decode(
 
 fn inlined(
     read: &mut Read<'_>,
-    [rows, stored]: [VectorType; 2],
+    (rows, own): (VectorType, Own),
     layout: Layout,
 ) -> Result<Body, IndexError> {
     let landmarks = Words::new(read(section::GRAPH_LANDMARKS)?)
         .and_then(|words| Landmarks::new(words.bytes().clone(), rotated_dim(rows)))
         .ok_or_else(|| damaged(section::GRAPH_LANDMARKS, "it has no whole blocks".into()))?;
-    let comparer = Comparer::new(stored, kernels());
-    Ok(Body::Inlined(Inlined { rows, comparer, layout, landmarks }))
+    Ok(Body::Inlined(Inlined { rows, own, layout, landmarks }))
 }
 
 fn bit_codes(read: &mut Read<'_>, vectors: &Vectors, seed: u64) -> Result<BitCodes, IndexError> {

@@ -283,7 +283,7 @@ impl GrowingRecords {
             vertices: vertices as usize,
             reach,
         };
-        let steps = InlinedSteps { comparer: &frame.comparer, layout: &frame.layout };
+        let steps = InlinedSteps { comparer: Some(&frame.comparer), layout: &frame.layout };
         let ended = walk.over_inlined(steps, scratch, work);
         if let Some(rivals) = rivals {
             scratch.end_competition(rivals);

@@ -11,11 +11,11 @@ const NEAREST: usize = 8;
 /// In smaller clusters most links lead out, and their reverse links lead in.
 const VERTICES_MIN: u32 = 16;
 
-/// A vertex of every island that has none of `landmarks`; `order` names the place of each vertex.
-pub(super) fn without(landmarks: &[u32], links: &Links, order: &[u32]) -> Vec<u32> {
-    let mut parents: Vec<u32> = (0..).take(order.len()).collect();
+/// A vertex of every island that has none of `landmarks`.
+pub(super) fn without(landmarks: &[u32], links: &Links) -> Vec<u32> {
+    let mut parents: Vec<u32> = (0..).take(links.len()).collect();
     let mut near = Vec::new();
-    for place in (0..).take(order.len()) {
+    for place in (0..).take(links.len()) {
         links.of(place).clone_into(&mut near);
         near.sort_unstable();
         for link in near.iter().take(NEAREST) {
@@ -23,8 +23,9 @@ pub(super) fn without(landmarks: &[u32], links: &Links, order: &[u32]) -> Vec<u3
             parents[own.max(other) as usize] = own.min(other);
         }
     }
-    let islands: Vec<u32> = order.iter().map(|&place| root(&mut parents, place)).collect();
-    let mut sizes = vec![0; order.len()];
+    let islands: Vec<u32> =
+        (0..).take(links.len()).map(|place| root(&mut parents, place)).collect();
+    let mut sizes = vec![0; links.len()];
     islands.iter().for_each(|&island| sizes[island as usize] += 1);
     landmarks.iter().for_each(|&vertex| sizes[islands[vertex as usize] as usize] = 0);
     let is_first =

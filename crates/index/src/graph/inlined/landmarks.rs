@@ -5,7 +5,7 @@ use super::encode::Encoder;
 use super::islands;
 use super::links::Links;
 use super::query::Query;
-use super::records::{Block, LANES, Layout, Outlook, Point};
+use super::records::{Block, LANES, Layout, Outlook};
 use crate::random::mix;
 use bytes::Bytes;
 use vicinal_distance::Kernels;
@@ -35,13 +35,11 @@ impl Landmarks {
     }
 
     /// Codes the ways to some vertices.
-    pub(super) fn encode(encoder: &Encoder, vertices: &[u32]) -> Self {
+    pub(super) fn encode(encoder: &Encoder<'_>, vertices: &[u32]) -> Self {
         let layout = Self::layout(encoder.dim);
         let mut bytes = vec![0; vertices.len().div_ceil(LANES) * layout.bytes];
-        let origin = vec![0.0; encoder.dim];
-        let from = Point { rotated: &origin, mean_dot: 0.0 };
         for (vertices, block) in vertices.chunks(LANES).zip(bytes.chunks_exact_mut(layout.bytes)) {
-            encoder.block(&layout, from, &origin, vertices, block);
+            encoder.block(&layout, vertices, block);
         }
         Self { layout, bytes: Bytes::from(bytes) }
     }
@@ -109,14 +107,14 @@ impl Seeds {
 }
 
 /// Chooses up to `count` vertices at random, and one of every island. The root, vertex 0, is always
-/// among them. `order` names the place of each vertex.
-pub(super) fn choose(links: &Links, order: &[u32], count: usize, seed: u64) -> Vec<u32> {
+/// among them.
+pub(super) fn choose(links: &Links, count: usize, seed: u64) -> Vec<u32> {
     let count = (links.len() / VERTICES_PER_LANDMARK).min(count - 1);
     #[expect(clippy::cast_possible_truncation, reason = "below the vertices")]
     let random = |at| (mix(mix(!seed).wrapping_add(at)) % links.len() as u64) as u32;
     let mut vertices: Vec<u32> =
         (0..count as u64).map(random).chain((0..1).take(links.len())).collect();
-    vertices.extend(islands::without(&vertices, links, order));
+    vertices.extend(islands::without(&vertices, links));
     vertices.sort_unstable();
     vertices.dedup();
     vertices

@@ -33,14 +33,6 @@ impl Targets {
         self.rows.get().len() / self.degree
     }
 
-    /// The same links between vertices. `order` names the place of each vertex.
-    pub(super) fn renumbered(self, order: &[u32]) -> Self {
-        let mut vertices = vec![0; order.len()];
-        (0..).zip(order).for_each(|(vertex, place)| vertices[*place as usize] = vertex);
-        let all = order.iter().flat_map(|place| self.of(*place)).map(|to| vertices[*to as usize]);
-        Self { degree: self.degree, rows: Words::aligned(self.rows.get().len(), all) }
-    }
-
     /// All places of a row.
     #[inline]
     pub(super) fn of(&self, row: u32) -> &[u32] {

@@ -13,10 +13,14 @@
 use super::origin::Origin;
 use super::query::Query;
 use super::regions::Regions;
+use crate::Vectors;
 use crate::codes::floats;
 use crate::codes::rotation::Rotation;
 use crate::lines::Lines;
-use vicinal_distance::{PACKED_SPARE_BYTES, PackedBits, PackedQuery, PackedView, kernels};
+use vicinal_distance::{
+    PACKED_SPARE_BYTES, PACKED_TERMS_BYTES, PackedBits, PackedCodes, PackedQuery, PackedView,
+    kernels,
+};
 use vicinal_types::{Metric, VectorType};
 
 /// Turns rows into codes, and queries into views.
@@ -67,6 +71,12 @@ impl Packer {
         Self { kind, rotation, regions, offsets, mean_dots }
     }
 
+    /// Codes all rows from their mean.
+    pub(super) fn around_mean(kind: VectorType, origin: &Origin) -> Self {
+        let regions = Regions::new(origin.mean.clone(), kind.dim()).expect("a mean is one centre");
+        Self::new(kind, origin, regions)
+    }
+
     /// The dimensions of codes.
     pub(super) fn dim(&self) -> usize {
         self.rotation.rotated_dim()
@@ -88,6 +98,39 @@ impl Packer {
         };
         out.region = region;
         self.rotation.rotate(&mut out.way);
+    }
+
+    /// A function for the key of one row as the query, and the code of another.
+    pub(super) fn keys(
+        &self,
+        vectors: &Vectors,
+        origin: &Origin,
+        bits: PackedBits,
+    ) -> impl FnMut(u32, u32) -> f32 {
+        let (mut query, mut views, mut remainder) = <(Query, Views, Remainder)>::default();
+        let (mut code, mut asked) = (vec![0; self.dim() + PACKED_TERMS_BYTES], None);
+        move |row, other| {
+            if asked.replace(row) != Some(row) {
+                query.rotate(self.kind, vectors.row(row), origin);
+                self.prepare(&query, [bits; 2], &mut views);
+            }
+            self.begin(vectors.row(other), &mut remainder);
+            remainder.pack(bits, &mut code);
+            key(&views.queries()[0], bits, &code)
+        }
+    }
+
+    /// Writes the way that a code of eight bits stands for. Unless the metric is L2, it returns the
+    /// inner product of that way and the centre.
+    pub(super) fn unpack(&self, code: &[u8], way: &mut [f32]) -> f32 {
+        let (levels, terms) = code.split_at(way.len());
+        let [add, factor] = *terms.as_chunks().0 else { panic!("two floats follow the levels") };
+        let times = if self.kind.metric() == Metric::L2 { -2.0 } else { -1.0 };
+        let (scale, middle) = (f32::from_le_bytes(factor) / times, middle(PackedBits::Eight));
+        for (value, level) in way.iter_mut().zip(levels) {
+            *value = scale * (f32::from(*level) - middle);
+        }
+        -f32::from_le_bytes(add)
     }
 
     /// Prepares a rotated query for first and second codes of these bits.
@@ -128,6 +171,7 @@ impl Remainder {
         let step = match bits {
             PackedBits::Two => 0.996 * deviation,
             PackedBits::Four => 0.335 * deviation,
+            PackedBits::Eight => f32::INFINITY,
         };
         let step = step.min(largest(way) / (middle + 0.5));
         levels.resize(way.len(), 0);
@@ -156,6 +200,14 @@ impl Views {
         let (dim, values, stretch) = (self.way.len(), self.values.bytes(), self.stretch);
         self.views.each_ref().map(|views| PackedQuery { dim, values, views, stretch })
     }
+}
+
+/// The key of one code.
+#[inline]
+pub(super) fn key(query: &PackedQuery<'_>, bits: PackedBits, code: &[u8]) -> f32 {
+    let mut key = [0.0];
+    kernels().packed_keys(query, PackedCodes { bytes: code, stride: 0, bits }, &[0], &mut key);
+    key[0]
 }
 
 /// The level that would stand for zero.

@@ -116,8 +116,11 @@ impl Pool {
         let effort = multiplied(self.effort, times);
         self.patience = PATIENCE * self.effort as f32 * times - self.wanted as f32;
         // Builds want no answer, so only the width ends their walks.
-        let width =
-            if self.wanted == 0 { effort } else { effort.saturating_mul(2) - self.wanted / 2 };
+        let width = if self.wanted == 0 {
+            effort
+        } else {
+            effort.saturating_mul(2).saturating_sub(self.wanted / 2).max(self.wanted + 1)
+        };
         while width < self.width && self.len() > width {
             let is_open = self.open[self.first..].last() > self.closed.last();
             if is_open { &mut self.open } else { &mut self.closed }.pop();
@@ -130,7 +133,7 @@ impl Pool {
 
     /// Lets results from elsewhere compete with this walk's results.
     pub(super) fn compete(&mut self, mut rivals: Rivals, rows: u32) {
-        rivals.begin(self.effort, Own::Records, rows);
+        rivals.begin(self.effort.max(self.wanted), Own::Records, rows);
         self.rivals = Some(rivals);
     }
 

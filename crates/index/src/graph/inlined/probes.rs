@@ -27,9 +27,23 @@ impl Probes {
     }
 
     /// The fraction of rows for which `holds` is true, given their neighbours.
-    pub(super) fn part(&self, holds: impl Fn(u32, &[Neighbor]) -> bool) -> f32 {
+    pub(super) fn part(&self, mut holds: impl FnMut(u32, &[Neighbor]) -> bool) -> f32 {
         self.0.iter().filter(|(row, near)| holds(*row, near)).count() as f32
             / self.0.len().max(1) as f32
+    }
+
+    /// The fraction of rows for which the errors of another key scatter more than the keys from the
+    /// last wanted neighbour to the last known one, by the factor `blur`.
+    pub(super) fn blurred_by(&self, blur: f32, mut key: impl FnMut(u32, u32) -> f32) -> f32 {
+        self.part(|row, near| {
+            let Some(others @ [first, .., last]) = near.get(WANTED..KNOWN) else { return false };
+            let errors: Vec<f32> = others.iter().map(|to| key(row, to.row) - to.key).collect();
+            let mean = errors.iter().sum::<f32>() / errors.len() as f32;
+            let squares: f32 = errors.iter().map(|error| (error - mean).powi(2)).sum();
+            // Among equal keys, any answer is right.
+            first.key < last.key
+                && (squares / errors.len() as f32).sqrt() > blur * (last.key - first.key)
+        })
     }
 
     /// The part of the [`WANTED`] nearest that is among the `kept` nearest by another key.

@@ -8,7 +8,9 @@
 //! | 4 · `degree`                    | what it multiplies the sum of signs with      |
 //! | 4 · `degree`                    | the neighbours                                |
 //!
-//! A free lane adds infinity, so no walk follows it.
+//! A free lane adds infinity, so no walk follows it. Most built graphs have [short terms](super::short)
+//! in place of the last three fields. These follow the vector at the next multiple of 4 bytes, and the
+//! signs follow them at the next multiple of 16.
 //!
 //! # The estimate
 //! All vectors are taken relative to the rows' mean, and rotated. The key of a neighbour `v`
@@ -26,16 +28,15 @@
 //! Everything that does not depend on `q` is in the number to add.
 
 use super::query::Query;
+pub(super) use super::short::LANES;
+use super::short::{Lanes, ShortLanes, rounded};
 use std::ops::Range;
 use vicinal_distance::{Estimate, Kernels, kernels};
 use vicinal_types::{GraphParams, Metric};
-use zerocopy::{FromBytes, Immutable, KnownLayout};
+use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
 
 /// The unit of a pull.
 const PULL_STEP: f32 = 1.0 / 64.0;
-
-/// Neighbours whose codes are summed at once.
-pub(super) const LANES: usize = 32;
 
 /// Fields begin at a multiple of a cache line.
 const LINE: usize = 64;
@@ -54,6 +55,8 @@ pub(super) struct Layout {
     pub(super) ahead: Option<usize>,
     /// Whether factors carry pulls, as they do from version 2 on.
     pub(super) has_pulls: bool,
+    /// Whether `ids` has the short terms of all blocks. `adds` and `factors` are empty then.
+    pub(super) is_short: bool,
 }
 
 impl Layout {
@@ -75,7 +78,17 @@ impl Layout {
             degree,
             ahead: None,
             has_pulls: true,
+            is_short: false,
         }
+    }
+
+    /// The same with short terms.
+    pub(super) fn shortened(self) -> Self {
+        let terms = self.vector.end.next_multiple_of(4);
+        let ids = terms..terms + self.degree / LANES * size_of::<ShortLanes>();
+        let codes = ids.end.next_multiple_of(16);
+        let bytes = codes + self.codes.len();
+        Self { codes: codes..bytes, adds: 0..0, factors: 0..0, ids, bytes, is_short: true, ..self }
     }
 }
 
@@ -160,7 +173,7 @@ impl Block<'_> {
 impl Layout {
     /// Lines of a record.
     pub(super) fn lines(&self) -> usize {
-        self.bytes / LINE
+        self.bytes.div_ceil(LINE)
     }
 
     /// Bytes that a walk prefetches, at most two records.
@@ -168,7 +181,7 @@ impl Layout {
         self.ahead.map_or(self.bytes, |lines| (lines * LINE).min(2 * self.bytes))
     }
 
-    /// Writes one lane.
+    /// Writes one lane. The terms must not be short.
     pub(super) fn put(
         &self,
         metric: Metric,
@@ -176,17 +189,52 @@ impl Layout {
         scratch: &mut LaneScratch,
         record: &mut [u8],
     ) {
+        let terms = self.put_code(metric, lane, scratch, record);
+        self.put_terms(lane.at, &terms, lane.vertex, record);
+    }
+
+    /// Writes the lanes from the first on, and marks the others as unused.
+    pub(super) fn put_all<'a>(
+        &self,
+        metric: Metric,
+        mut links: impl Iterator<Item = RecordLink<'a>>,
+        scratch: &mut LaneScratch,
+        record: &mut [u8],
+    ) {
+        if !self.is_short {
+            (0..self.degree).for_each(|lane| self.put_nothing(lane, record));
+            return links.for_each(|link| self.put(metric, &link, scratch, record));
+        }
+        for start in self.ids.clone().step_by(size_of::<ShortLanes>()) {
+            let mut lanes = Lanes { adds: [f32::INFINITY; LANES], ..Lanes::default() };
+            for (at, link) in links.by_ref().take(LANES).enumerate() {
+                let Terms { add, factor } = self.put_code(metric, &link, scratch, record);
+                (lanes.adds[at], lanes.factors[at], lanes.ids[at]) = (add, factor, link.vertex);
+            }
+            record[start..][..size_of::<ShortLanes>()]
+                .copy_from_slice(ShortLanes::new(&lanes).as_bytes());
+        }
+    }
+
+    fn put_code(
+        &self,
+        metric: Metric,
+        lane: &RecordLink<'_>,
+        scratch: &mut LaneScratch,
+        record: &mut [u8],
+    ) -> Terms {
         let code_bytes = self.codes.len() / (self.degree / LANES);
         let block = &mut record[self.codes.clone()][lane.at / LANES * code_bytes..][..code_bytes];
-        let terms = terms(metric, lane, scratch);
+        let terms = terms(metric, lane, |of| if self.is_short { rounded(of) } else { of }, scratch);
         put_signs(&scratch.signs, lane.at % LANES, block);
-        self.put_terms(lane.at, &terms, lane.vertex, record);
+        terms
     }
 
     /// Calls `visit` with the neighbours in a record.
     pub(super) fn links(&self, record: &[u8], mut visit: impl FnMut(u32)) {
+        let mut lanes = Lanes::default();
         for block in 0..self.degree / LANES {
-            let block = self.block(record, block);
+            let block = self.widened(record, block, &mut lanes);
             let ways = block.ids.iter().zip(block.adds).filter(|(_, add)| **add < f32::INFINITY);
             ways.for_each(|(&neighbor, _)| visit(neighbor));
         }
@@ -205,6 +253,25 @@ impl Layout {
     }
 
     /// A block of a record, which begins at an address divisible by four.
+    #[inline]
+    pub(super) fn widened<'a>(
+        &self,
+        record: &'a [u8],
+        block: usize,
+        lanes: &'a mut Lanes,
+    ) -> Block<'a> {
+        if !self.is_short {
+            return self.block(record, block);
+        }
+        let (code_bytes, bytes) =
+            (self.codes.len() / (self.degree / LANES), size_of::<ShortLanes>());
+        words_of::<ShortLanes>(&record[self.ids.start + block * bytes..][..bytes]).widen(lanes);
+        let Lanes { adds, factors, ids } = lanes;
+        let codes = &record[self.codes.start + block * code_bytes..][..code_bytes];
+        Block { codes, adds, factors, ids, has_pulls: true }
+    }
+
+    /// The same where the terms are not short.
     #[inline]
     pub(super) fn block<'a>(&self, record: &'a [u8], block: usize) -> Block<'a> {
         let code_bytes = self.codes.len() / (self.degree / LANES);
@@ -233,6 +300,7 @@ struct Terms {
 fn terms(
     metric: Metric,
     lane: &RecordLink<'_>,
+    round: impl Fn(f32) -> f32,
     LaneScratch { signs, end }: &mut LaneScratch,
 ) -> Terms {
     let (kernels, from, to) = (kernels(), lane.from.rotated, lane.to.rotated);
@@ -253,7 +321,7 @@ fn terms(
             (1.0, (1.0 - pull) * lane.from.mean_dot - lane.to.mean_dot)
         }
     };
-    let factor = (-times * ratio).to_bits() & !0xff | u32::from(steps.cast_unsigned());
+    let factor = round(-times * ratio).to_bits() & !0xff | u32::from(steps.cast_unsigned());
     let factor = f32::from_bits(factor);
     Terms { add: fixed - times * way.from_dot - factor * way.signed_from, factor }
 }

@@ -20,12 +20,11 @@ struct Tree {
     parents: Vec<u32>,
 }
 
-/// Links every row that is unreachable from the first row. Returns all rows in breadth-first order,
-/// which keeps neighbours close together.
-pub(super) fn connect(links: &mut Links, sketch: &Sketch) -> Vec<u32> {
+/// Links every row that is unreachable from the first row.
+pub(super) fn connect(links: &mut Links, sketch: &Sketch) {
     let rows = sketch.rows();
     if rows == 0 {
-        return Vec::new();
+        return;
     }
     let mut tree =
         Tree { order: Vec::new(), reached: Bitmap::new(rows), parents: vec![NOBODY; rows] };
@@ -43,7 +42,6 @@ pub(super) fn connect(links: &mut Links, sketch: &Sketch) -> Vec<u32> {
         links.places()[place] = Ranked::new(key, lost);
         tree.reach(links, lost, from);
     }
-    tree.order
 }
 
 impl Tree {

@@ -9,8 +9,10 @@
 //! | a packed code | the second code, which makes the estimate nearly exact      |
 
 use super::links::Targets;
-use super::packed::{Packer, Remainder, Views};
+use super::origin::Origin;
+use super::packed::{Packer, Remainder, Views, key};
 use super::places::NO_PLACE;
+use super::probes::Probes;
 use crate::hot::Hot;
 use crate::words::Words;
 use crate::{IndexError, Vectors};
@@ -22,6 +24,12 @@ use zerocopy::{FromBytes, IntoBytes};
 
 /// Rows that are coded between two deadline checks.
 const BATCH_ROWS: usize = 2_048;
+
+/// The part of the rows whose neighbours first codes may blur.
+const BLURRED_MAX: f32 = 0.05;
+
+/// The blur that is allowed: half as much again as on a million random vectors, where both still steer.
+const BLURS: [(PackedBits, f32); 2] = [(PackedBits::Two, 1.6), (PackedBits::Four, 0.5)];
 
 /// The sizes of codes and records.
 #[derive(Clone, Copy, Debug)]
@@ -44,9 +52,22 @@ pub(super) struct Shared {
     pub(super) landmarks: Words,
 }
 
+/// The fewest bits with which first codes steer a walk. In a dense cluster, hundreds of rows may be
+/// nearer to each other than coarse codes can tell.
+pub(super) fn first_bits(
+    vectors: &Vectors,
+    probes: &Probes,
+    (packer, origin): (&Packer, &Origin),
+) -> PackedBits {
+    let steers = |&(bits, blur): &_| {
+        probes.blurred_by(blur, packer.keys(vectors, origin, bits)) <= BLURRED_MAX
+    };
+    BLURS.into_iter().find(steers).map_or(PackedBits::Eight, |(bits, _)| bits)
+}
+
 impl Shape {
-    pub(super) fn new(dim: usize, degree: usize) -> Self {
-        let bits = [PackedBits::Two, PackedBits::Four];
+    pub(super) fn new(dim: usize, degree: usize, first: PackedBits) -> Self {
+        let bits = [first, PackedBits::Four];
         let [first, second] = bits.map(|bits| bits.bytes(dim) + PACKED_TERMS_BYTES);
         let (code_bytes, links_bytes) = (first, 4 * degree);
         Self { bits, code_bytes, record_bytes: links_bytes + second, links_bytes }
@@ -115,9 +136,6 @@ impl Shared {
     #[inline]
     pub(super) fn refined(&self, views: &Views, estimate: f32, record: &[u8]) -> f32 {
         let Shape { bits: [_, bits], links_bytes, .. } = self.shape;
-        let (code, mut more) =
-            (PackedCodes { bytes: &record[links_bytes..], stride: 0, bits }, [0.0]);
-        kernels().packed_keys(&views.queries()[1], code, &[0], &mut more);
-        (estimate + more[0]).min(f32::INFINITY)
+        (estimate + key(&views.queries()[1], bits, &record[links_bytes..])).min(f32::INFINITY)
     }
 }

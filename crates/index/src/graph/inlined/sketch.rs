@@ -35,12 +35,18 @@ const ROWS_AHEAD: usize = 8;
 pub(super) struct Sketch {
     comparer: Comparer,
     row_bytes: usize,
-    codes: Hot,
+    codes: Codes,
     /// Rows near the mean are hubs: they are near all other rows and would be candidates of every
     /// row. While candidates are collected, keys to a row are multiplied by its weight, which falls
     /// with its distance from the mean. This does not change the order among rows that are close
     /// together.
     weights: Vec<f32>,
+}
+
+enum Codes {
+    Own(Hot),
+    /// The rows where they lie, and the row at each place. A copy might not fit into memory.
+    Rows(Vectors, Vec<u32>),
 }
 
 impl Sketch {
@@ -71,7 +77,7 @@ impl Sketch {
             Some(regions) => weights_within(vectors, regions),
             None => weights(&comparer, codes.bytes()),
         };
-        let bytes = Self { comparer, row_bytes: kind.dim(), codes, weights };
+        let bytes = Self { comparer, row_bytes: kind.dim(), codes: Codes::Own(codes), weights };
         if probes.found_by(2 * WANTED, |a, b| bytes.key(a, b)) >= FOUND_MIN {
             return Ok(bytes);
         }
@@ -81,13 +87,11 @@ impl Sketch {
             probes.found_by(2 * WANTED, |a, b| by_distance.key(vectors.row(a), vectors.row(b)));
         let keeps_order = found >= FOUND_MIN || vectors.vector_type().metric() == Metric::Cosine;
         let comparer = if keeps_order { by_distance } else { *vectors.comparer() };
-        let Self { mut weights, codes, .. } = bytes;
-        drop(codes);
+        let mut weights = bytes.weights;
         if !keeps_order {
             weights.fill(1.0);
         }
-        let mut codes = Hot::zeroed(vectors.bytes().len())?;
-        codes.bytes_mut().copy_from_slice(vectors.bytes());
+        let codes = Codes::Rows(vectors.clone(), (0..vectors.len()).collect());
         Ok(Self { comparer, row_bytes: kind.row_bytes(), codes, weights })
     }
 
@@ -98,7 +102,7 @@ impl Sketch {
 
     /// The weights of some rows.
     pub(super) fn weights_of(&self, rows: &[u32]) -> Vec<f32> {
-        rows.iter().map(|&row| self.weights[row as usize]).collect()
+        picked(&self.weights, rows)
     }
 
     /// Sorts and deduplicates candidates. If there are too many, keeps the nearest by weighted key.
@@ -123,20 +127,33 @@ impl Sketch {
     /// The codes of some rows, on the pool it is called in.
     pub(super) fn gathered(&self, rows: &[u32]) -> Result<Self, IndexError> {
         let (comparer, row_bytes) = (self.comparer, self.row_bytes);
-        let mut codes = Hot::zeroed(rows.len() * row_bytes)?;
-        codes.bytes_mut().par_chunks_exact_mut(row_bytes).zip(rows).for_each(|(code, &row)| {
-            code.copy_from_slice(self.row(row));
-        });
+        let codes = match &self.codes {
+            Codes::Own(_) => {
+                let mut codes = Hot::zeroed(rows.len() * row_bytes)?;
+                let each = codes.bytes_mut().par_chunks_exact_mut(row_bytes).zip(rows);
+                each.for_each(|(code, &row)| code.copy_from_slice(self.row(row)));
+                Codes::Own(codes)
+            }
+            Codes::Rows(vectors, all) => Codes::Rows(vectors.clone(), picked(all, rows)),
+        };
         Ok(Self { comparer, row_bytes, codes, weights: self.weights_of(rows) })
     }
 
     /// Like `gathered` for rows that differ, without a second copy of the codes.
     pub(super) fn reordered(mut self, rows: &[u32]) -> Self {
         let (bytes, mut open) = (self.row_bytes, Bitmap::full(self.rows()));
+        self.weights = self.weights_of(rows);
+        let codes = match &mut self.codes {
+            Codes::Own(codes) => codes.bytes_mut(),
+            Codes::Rows(_, all) => {
+                *all = picked(all, rows);
+                return self;
+            }
+        };
         rows.iter().for_each(|row| _ = open.remove(*row));
         // With the other rows behind them, the moves form circles.
         let mut sources: Vec<u32> = rows.iter().copied().chain(open.iter()).collect();
-        let (codes, mut held) = (self.codes.bytes_mut(), vec![0; bytes]);
+        let mut held = vec![0; bytes];
         let of = |row: u32| row as usize * bytes..(row as usize + 1) * bytes;
         for first in (0..).take(sources.len()) {
             held.copy_from_slice(&codes[of(first)]);
@@ -151,7 +168,7 @@ impl Sketch {
             }
             codes[of(to)].copy_from_slice(&held);
         }
-        Self { weights: self.weights_of(rows), ..self }
+        self
     }
 
     /// How many rows there are.
@@ -168,12 +185,19 @@ impl Sketch {
 
     /// Prefetches some rows.
     pub(super) fn ask(&self, rows: &[u32]) {
-        prefetch_each(self.codes.bytes(), self.row_bytes, rows);
+        if let Codes::Own(codes) = &self.codes {
+            prefetch_each(codes.bytes(), self.row_bytes, rows);
+        }
     }
 
     /// The keys of a row and some others.
     pub(super) fn keys_at(&self, row: u32, others: &[u32], out: &mut [f32]) {
-        self.comparer.keys_at(self.row(row), self.codes.bytes(), others, out);
+        match &self.codes {
+            Codes::Own(codes) => self.comparer.keys_at(self.row(row), codes.bytes(), others, out),
+            Codes::Rows(vectors, all) => {
+                self.comparer.keys_at(self.row(row), vectors.bytes(), &picked(all, others), out);
+            }
+        }
     }
 
     /// Whether keys are squared distances.
@@ -185,8 +209,12 @@ impl Sketch {
         self.row_bytes
     }
 
+    #[inline]
     pub(super) fn row(&self, row: u32) -> &[u8] {
-        &self.codes.bytes()[row as usize * self.row_bytes..][..self.row_bytes]
+        match &self.codes {
+            Codes::Own(codes) => &codes.bytes()[row as usize * self.row_bytes..][..self.row_bytes],
+            Codes::Rows(vectors, all) => vectors.row(all[row as usize]),
+        }
     }
 
     pub(super) fn comparer(&self) -> &Comparer {
@@ -215,6 +243,10 @@ impl Sketch {
             out.extend_from_slice(self.row(row));
         }
     }
+}
+
+fn picked<T: Copy>(all: &[T], rows: &[u32]) -> Vec<T> {
+    rows.iter().map(|&row| all[row as usize]).collect()
 }
 
 /// The reciprocal of each code's distance from the mean. The distance counts as at least about a

@@ -1,14 +1,17 @@
-//! How vectors are stored in records. They keep the rows' format, except that binary32 is rounded
-//! to half its size. The nearest results are then reranked by their rows. Rows that 16 bits cannot
-//! tell apart keep all 32.
+//! How vectors are stored in records: as packed codes of a byte a dimension, if these are smaller and
+//! tell the rows apart. Otherwise they keep the rows' format, except that binary32 is rounded to half
+//! its size. Rows that 16 bits cannot tell apart keep all 32. The nearest results are reranked by
+//! their rows.
 
+use super::origin::Origin;
+use super::packed::Packer;
 use super::probes::{Probes, WANTED};
 use crate::codes::floats;
 use crate::neighbors::Ranked;
 use crate::{Vectors, Work};
 use half::f16;
 use rayon::prelude::*;
-use vicinal_distance::{Comparer, kernels};
+use vicinal_distance::{Comparer, PACKED_TERMS_BYTES, PackedBits, kernels};
 use vicinal_types::{ElementType, Metric, VectorType};
 
 /// binary16 has enough range if the largest value of all rows is within these limits. Above them it
@@ -34,6 +37,38 @@ const FOUND_MIN: f32 = 0.997;
 
 /// Values that are rounded at once.
 const VALUES: usize = 64;
+
+/// The form of a vertex's own vector.
+#[derive(Clone, Debug)]
+pub(super) enum Own {
+    Plain(Comparer),
+    /// A code of [`PackedBits::Eight`].
+    Packed(Packer),
+}
+
+impl Own {
+    /// The smallest form. `packer` is that of [`fine_packer`].
+    pub(super) fn choose(vectors: &Vectors, probes: &Probes, packer: Option<&Packer>) -> Self {
+        let kind = vectors.vector_type();
+        let packed = packer.cloned().map(Self::Packed);
+        let smaller = packed.filter(|packed| packed.bytes() < kind.row_bytes().min(2 * kind.dim()));
+        smaller.unwrap_or_else(|| Self::Plain(Comparer::new(choose(vectors, probes), kernels())))
+    }
+
+    pub(super) fn bytes(&self) -> usize {
+        match self {
+            Self::Plain(comparer) => comparer.vector_type().row_bytes(),
+            Self::Packed(packer) => packer.dim() + PACKED_TERMS_BYTES,
+        }
+    }
+}
+
+/// A packer, if its codes of eight bits tell the rows apart.
+pub(super) fn fine_packer(vectors: &Vectors, probes: &Probes, origin: &Origin) -> Option<Packer> {
+    let packer = Packer::around_mean(vectors.vector_type(), origin);
+    let found = probes.found_by(2 * WANTED, packer.keys(vectors, origin, PackedBits::Eight));
+    (found >= FOUND_MIN).then_some(packer)
+}
 
 /// How many rounded vectors are compared again to find the `k` nearest rows.
 pub(super) fn reranked(k: usize) -> usize {

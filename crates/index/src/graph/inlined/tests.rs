@@ -58,7 +58,8 @@ fn every_vertex_can_be_reached_from_the_root() {
     let mut open = vec![0_u32];
     reached.insert(0);
     while let Some(vertex) = open.pop() {
-        let block = layout(&graph).block(record(&graph, vertex), 0);
+        let mut lanes = short::Lanes::default();
+        let block = layout(&graph).widened(record(&graph, vertex), 0, &mut lanes);
         for lane in 0..LANES {
             if block.adds[lane] < f32::INFINITY && reached.insert(block.ids[lane]) {
                 open.push(block.ids[lane]);
@@ -81,7 +82,8 @@ fn estimates_are_near_and_not_to_one_side() {
             for vertex in (0..vectors.len()).step_by(97) {
                 let order = graph.order.get();
                 let base = vectors.key(stored, order[vertex as usize]);
-                let block = layout(&graph).block(record(&graph, vertex), 0);
+                let mut lanes = short::Lanes::default();
+                let block = layout(&graph).widened(record(&graph, vertex), 0, &mut lanes);
                 let mut keys = [0.0; LANES];
                 block.estimate(kernels(), &scratch.query, Outlook::at(base), &mut keys);
                 let taken = |lane: &usize| block.adds[*lane] < f32::INFINITY;

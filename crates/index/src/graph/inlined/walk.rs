@@ -98,7 +98,7 @@ pub(super) struct Walk<'a, R> {
 pub(super) struct Reach<'a> {
     /// How long to go on, see [`Pool`].
     pub(super) effort: usize,
-    /// Results wanted, at most `effort`. 0 in builds, which take all that was expanded.
+    /// Results wanted. 0 in builds, which take all that was expanded.
     pub(super) wanted: usize,
     /// The result whose key shows the query's contrast, from 1.
     pub(super) neighbor: usize,

@@ -118,7 +118,7 @@ fn memory_is_saved_as_much_as_is_asked_for() {
     };
     let fastest = first(IndexObjective::Latency, 0).forecasts[0];
     let least = first(IndexObjective::Memory, 0).forecasts[0];
-    assert!(least.memory_bytes * 4 < fastest.memory_bytes, "{least:?}");
+    assert!(least.memory_bytes * 3 < fastest.memory_bytes, "{least:?}");
     assert!(least.latency_nanos < fastest.latency_nanos * 4, "{least:?}");
     let mut before = fastest;
     for megabytes in [700, 300, 180, 60] {
@@ -260,21 +260,49 @@ fn unusual_vectors_are_measured_and_the_choice_goes_by_that() {
 }
 
 #[test]
-fn long_vectors_get_the_compact_graph_when_memory_counts() {
-    let vector = VectorType::new(768, ElementType::F32, vicinal_types::Metric::L2).expect("a type");
-    let is_compact = |kind, objective, memory| {
-        let facts = SegmentFacts { memory, ..SegmentFacts::new(1_000_000, vector) };
-        weigh_indexes(&facts, &IndexSpec { kind, objective, ..IndexSpec::default() })
-            .params
-            .is_compact()
+fn auto_steps_down_as_memory_gets_short_and_says_what_that_costs() {
+    let steps = |dim, objective| {
+        let vector = VectorType::new(dim, ElementType::F32, Metric::L2).expect("a type");
+        [None, Some(1 << 30), Some(1 << 28)].map(|memory| {
+            let facts = SegmentFacts { memory, ..SegmentFacts::new(1_000_000, vector) };
+            let choice = weigh_indexes(&facts, &IndexSpec { objective, ..IndexSpec::default() });
+            (choice.params.is_compact(), choice.reason.contains("times as long as HNSW"))
+        })
     };
-    assert!(is_compact(IndexKind::Auto, IndexObjective::Memory, None));
-    assert!(is_compact(IndexKind::Hnsw, IndexObjective::Memory, None));
     for objective in [IndexObjective::Latency, IndexObjective::Throughput] {
-        let steps = [None, Some(1 << 30), Some(1 << 29)];
-        assert_eq!(
-            steps.map(|left| is_compact(IndexKind::Auto, objective, left)),
-            [false, true, false]
-        );
+        assert_eq!(steps(300, objective), [(false, false), (true, true), (false, true)]);
+        assert_eq!(steps(768, objective), [(true, false), (true, false), (false, true)]);
     }
+    assert_eq!(steps(300, IndexObjective::Memory)[0], (true, false));
+}
+
+#[test]
+fn a_compact_graph_that_falls_short_gets_inlined_codes() {
+    let (facts, spec) = (SegmentFacts::new(100_000, sets()[1].vector), IndexSpec::default());
+    let next = |built: &_| {
+        Some(choose_instead(&SegmentFacts { built: Some(*built), ..facts }, &spec, 0.5)?.params)
+    };
+    let tried: Vec<_> = std::iter::successors(Some(compact(&spec)), next).take(9).collect();
+    assert!(matches!(tried[..], [_, IndexParams::Graph(_), IndexParams::Ivf(_)]), "{tried:?}");
+}
+
+#[test]
+fn few_tiny_rows_get_a_small_index() {
+    for (dim, element) in [(4, ElementType::F32), (16, ElementType::U8), (8, ElementType::F16)] {
+        let vector = VectorType::new(dim, element, Metric::L2).expect("a type");
+        let chosen = choose_index(5_000, vector, &IndexSpec::default()).forecasts[0];
+        assert!(chosen.memory_bytes < 800_000, "{chosen:?}");
+    }
+}
+
+#[test]
+fn memory_is_saved_also_where_it_is_slow() {
+    let mut machine = crate::MachineProfile::TYPICAL;
+    machine.memory.scattered = crate::Line { base_nanos: 40.0, unit_nanos: 0.08 };
+    let facts =
+        SegmentFacts { machine: &machine, ..SegmentFacts::new(1_000_000, sets()[0].vector) };
+    let spec = IndexSpec { objective: IndexObjective::Memory, ..IndexSpec::default() };
+    let all = weigh_indexes(&facts, &spec).forecasts;
+    assert!(all[0].memory_bytes < 300_000_000, "{all:?}");
+    assert!(all.iter().any(|of| 4 * of.latency_nanos < all[0].latency_nanos), "{all:?}");
 }

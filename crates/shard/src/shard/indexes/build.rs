@@ -54,7 +54,7 @@ pub(super) type Builds = BTreeMap<(SegmentId, ColumnId), Arc<Build>>;
 #[derive(Debug)]
 pub struct Build {
     params: IndexParams,
-    progress: Progress,
+    pub(crate) progress: Progress,
     is_running: AtomicBool,
     place: BuildPlace,
     /// When it failed, if it did; it is tried again after a while. Rank: a leaf.
@@ -66,6 +66,11 @@ pub struct Build {
 }
 
 impl Build {
+    fn new(params: IndexParams, place: BuildPlace, bytes: u64, cancel: Cancel) -> Arc<Self> {
+        let (progress, is_running, failed_at) = Default::default();
+        Arc::new(Self { params, progress, is_running, place, failed_at, bytes, cancel })
+    }
+
     /// The name of the index being built.
     pub fn name(&self) -> String {
         self.params.to_string()
@@ -120,6 +125,25 @@ impl Indexes {
         build.filter(|build| build.failed_at.lock().is_none())
     }
 
+    /// The running build of the merge that will replace a segment.
+    pub fn merge_build_of(&self, segment: SegmentId, column: ColumnId) -> Option<Arc<Build>> {
+        self.merge_builds.lock().get(&(segment, column))?.upgrade()
+    }
+
+    /// Shows the build of a merge under its inputs, until the result is dropped.
+    pub(crate) fn show_merge_build(
+        &self,
+        inputs: &[SegmentId],
+        column: ColumnId,
+        params: IndexParams,
+    ) -> Arc<Build> {
+        let build = Build::new(params, BuildPlace::Queue, 0, Cancel::never());
+        let mut shown = self.merge_builds.lock();
+        shown.retain(|_, build| build.strong_count() > 0);
+        shown.extend(inputs.iter().map(|input| ((*input, column), Arc::downgrade(&build))));
+        build
+    }
+
     /// Whether the last attempt to build an index of a segment failed.
     pub(super) fn has_failed_build(&self, segment: SegmentId) -> bool {
         let builds = self.builds.lock();
@@ -155,10 +179,7 @@ impl Indexes {
             let SegmentView::Sealed(view) = segment else {
                 continue;
             };
-            if self.is_merging(view.file.id) {
-                continue;
-            }
-            if !self.has_choices(view) {
+            if self.awaits_merge(view) || !self.has_choices(view) {
                 continue;
             }
             for (column, params) in self.missing_indexes(view) {
@@ -230,16 +251,7 @@ impl Indexes {
         let Some(place) = background.build_place(under_way.map(|build| build.place)) else {
             return;
         };
-        let progress = Progress::default();
-        let build = Arc::new(Build {
-            params,
-            progress,
-            is_running: AtomicBool::new(false),
-            place,
-            failed_at: Mutex::default(),
-            bytes: work.memory,
-            cancel: self.base.cancel.part(),
-        });
+        let build = Build::new(params, place, work.memory, self.base.cancel.part());
         let (this, view, job) = (Arc::clone(self), view.clone(), Arc::clone(&build));
         let run = move |pool: &rayon::ThreadPool| this.run_build(&view, column, &job, pool);
         if background.start_build(place, work, run) {
@@ -316,12 +328,22 @@ impl Indexes {
         let origin = Vec::from_iter(Origin::new(view, column, &rows, 0));
         let column_of = (column, &origin[..]);
         let built = self.write_index(&view.file, column_of, &params, progress, cancel, pool)?;
-        let Some((file, built)) = built else { return Ok(()) };
+        let Some((file, mut built)) = built else { return Ok(()) };
+        self.move_to_memory(&mut built, &view.file);
         let installed = self.install_index(view.file.id, column, Some((file, built)));
         if installed.is_err() {
             self.files.remove_unnamed(&[self.files.path(FileKind::Index, file)]);
         }
         installed
+    }
+
+    /// Copies a new index to faster memory before searches arrive, if there is room.
+    pub(crate) fn move_to_memory(&self, built: &mut BuiltIndex, sealed: &SegmentFile) {
+        let Some(background) = self.base.background.upgrade() else { return };
+        let (memory, pools) = (background.hot_memory(), background.pools());
+        if built.wants_copy(memory) {
+            pools.on_node(sealed.node(pools), || built.move_to(memory, sealed, &*self.base.clock));
+        }
     }
 
     /// Builds and measures an index, and makes its file durable. Does nothing if the column was
@@ -344,6 +366,8 @@ impl Indexes {
         let random_seed = self.base.group.0 << 32 | sealed.id.0;
         let params = params.with_seed(random_seed);
         let index = self.make_index(&params, &part.vectors, origins, pool, progress, cancel)?;
+        // The build may have pushed rows out of memory, and measuring reads them here and there.
+        sealed.look_for_pages();
         // Reuse earlier curves if possible, because measuring takes as long as removing rows from a
         // graph.
         let known = match origins {

@@ -11,11 +11,11 @@ use parking_lot::Mutex;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use vicinal_index::{Vectors, profile, sample_curves};
 use vicinal_planner::{
-    Hardness, IndexChoice, QueryMix, SAMPLE_ROWS, SegmentFacts, choose_instead, shortfall,
-    weigh_indexes,
+    BUILD_PART, Hardness, INDEX_MEMORY_PERCENT, IndexChoice, QueryMix, SAMPLE_ROWS, SegmentFacts,
+    Traffic, choose_instead, shortfall, weigh_indexes,
 };
 use vicinal_segment::{ColumnChoice, SealedView, SegmentFile, SegmentView};
 use vicinal_types::{
@@ -25,12 +25,10 @@ use vicinal_types::{
 /// One query in this many is counted, and stands for all of them.
 const COUNTED_ONE_IN: u64 = 16;
 
-/// Percent of the memory shared by all indexes that declare no budget.
-const MEMORY_PERCENT: u64 = 60;
+/// A replica counts as searched for this long after a search.
+const SEARCHED_FOR: Duration = Duration::from_secs(30);
 
-/// Divisors of the memory that bound the allowance of one index build: its maximum, and its minimum
-/// even if less is free at the moment.
-const BUILD_PART: u64 = 2;
+/// One index build may take all memory divided by this, even if less is free at the moment.
 const BUILD_PART_MIN: u64 = 4;
 
 /// Choices for new segments and changed declarations.
@@ -45,6 +43,10 @@ pub(super) struct Choosing {
 #[derive(Debug, Default)]
 pub(super) struct Counted {
     seen: AtomicU64,
+    /// Rows written since the shard was opened.
+    written: AtomicU64,
+    /// The count of searches, and when it was last seen to rise. Rank: a leaf.
+    searched: Mutex<(u64, Option<Instant>)>,
     /// Rank: a leaf.
     mix: Mutex<QueryMix>,
 }
@@ -52,7 +54,7 @@ pub(super) struct Counted {
 impl Counted {
     /// Continues from the counts in a manifest.
     pub(super) fn new(mix: QueryMix) -> Self {
-        Self { seen: AtomicU64::default(), mix: Mutex::new(mix) }
+        Self { mix: Mutex::new(mix), ..Self::default() }
     }
 }
 
@@ -88,13 +90,26 @@ impl Indexes {
         self.counted.mix.lock().add(&more);
     }
 
-    /// The searches of this replica so far.
-    pub(super) fn search_count(&self) -> u64 {
-        self.counted.seen.load(Ordering::Relaxed)
+    /// The writes and searches of this replica so far. It notes whether searches have come.
+    pub(crate) fn traffic(&self) -> Traffic {
+        let Counted { seen, written, searched, .. } = &self.counted;
+        let (at, searches) = (self.base.clock.now(), seen.load(Ordering::Relaxed));
+        let mut searched = searched.lock();
+        if searched.0 < searches {
+            *searched = (searches, Some(at));
+        }
+        Traffic { at, rows: written.load(Ordering::Relaxed), searches }
+    }
+
+    /// Whether this replica was searched lately.
+    pub(crate) fn is_searched(&self) -> bool {
+        let now = self.traffic().at;
+        self.counted.searched.lock().1.is_some_and(|at| now < at + SEARCHED_FOR)
     }
 
     /// Counts rows that were written, and rows that were deleted or replaced.
     pub(crate) fn count_writes(&self, written: u64, replaced: u64) {
+        self.counted.written.fetch_add(written, Ordering::Relaxed);
         self.counted.mix.lock().add(&QueryMix { written, replaced, ..QueryMix::default() });
     }
 
@@ -227,7 +242,7 @@ impl Indexes {
             0 => {
                 let background = self.base.background.upgrade()?;
                 let others = background.index_bytes().saturating_sub(taken(&|_| true));
-                let all = background.budget().limit() / 100 * MEMORY_PERCENT;
+                let all = background.budget().limit() / 100 * INDEX_MEMORY_PERCENT;
                 all.saturating_sub(others)
             }
             declared => self.base.settings().slots.share_of(declared),
@@ -278,14 +293,13 @@ impl Indexes {
     }
 
     fn is_to_choose(&self, view: &SealedView) -> bool {
-        !self.has_choices(view) && self.is_builder(view.file.id)
+        !self.has_choices(view) && self.is_builder(view.file.id) && !self.awaits_merge(view)
     }
 
     /// Queues index choices for all segments that are new or whose declaration changed.
     pub(crate) fn request_choices(self: &Arc<Self>) {
         let view = self.base.view();
-        let is_due = |of: &SealedView| self.is_to_choose(of) && !self.is_merging(of.file.id);
-        if !sealed(&view.segments).any(is_due) {
+        if !sealed(&view.segments).any(|of| self.is_to_choose(of)) {
             return;
         }
         let Some(background) = self.base.background.upgrade() else { return };

@@ -47,7 +47,9 @@ impl Indexes {
         let memory = || view.segments.iter().filter_map(in_memory);
         let is_behind = |of: &MemoryView| of.graphs.iter().any(|graph| graph.missing(of) > 0);
         let slow_looks = self.slow_looks(&view);
-        let wanted = || view.growing().filter(|growing| self.makes_interims(growing.id));
+        let wanted = || {
+            view.growing().filter(|growing| !self.is_holding() && self.makes_interims(growing.id))
+        };
         let is_burst = wanted().any(|growing| self.lacks_most(growing));
         if is_burst && slow_looks >= BURST_LOOKS {
             return true;
@@ -233,7 +235,9 @@ impl Indexes {
     fn is_lost(&self, segment: SegmentId, graph: &GrowingGraph) -> bool {
         let view = self.base.view();
         let now = view.segments.iter().filter_map(in_memory).find(|of| of.id == segment);
-        now.is_none_or(|of| of.is_frozen && graph.missing(of) > of.row_count / 8)
+        now.is_none_or(|of| {
+            (of.is_frozen || self.is_holding()) && graph.missing(of) > of.row_count / 8
+        })
     }
 }
 

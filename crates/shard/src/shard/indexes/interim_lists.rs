@@ -36,7 +36,9 @@ impl Indexes {
                 let spec = self.base.index_spec(column.id);
                 let params = choose_interim(sealed.live_count(), kind, &spec)?;
                 let is_wanted =
-                    self.waits_for_index(sealed, column.id) && self.makes_interims(sealed.file.id);
+                    self.waits_for_index(sealed, column.id) && self.makes_interims(sealed.file.id)
+                    // Most loads end before anyone searches.
+                    && (!self.awaits_merge(sealed) || self.is_searched());
                 is_wanted.then(|| WantedLists { view: sealed.clone(), column: column.id, params })
             })
         });

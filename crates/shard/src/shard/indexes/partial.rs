@@ -100,7 +100,7 @@ impl Indexes {
         let memory = background.partial_memory();
         // Memory is allocated on the node of the thread that touches it first.
         let copy = pools.on_node(view.file.node(pools), || {
-            let mut copy = memory.copy(&index, beside)?;
+            let mut copy = memory.copy(&index, beside, &|_| ())?;
             copy.measure_ahead(&vectors, &*self.base.clock);
             Some(copy)
         });

@@ -41,9 +41,6 @@ const FAILED_FETCHES_MAX: u32 = 3;
 /// The pause after a fetch has failed.
 const FETCH_PAUSE: Duration = Duration::from_secs(1);
 
-/// A replica counts as searched for this long after a search.
-const SEARCHED_FOR: Duration = Duration::from_secs(30);
-
 /// The segments whose indexes a replica lacks. Rank: before that of a turn, which is a leaf.
 #[derive(Debug, Default)]
 pub(super) struct Turns {
@@ -52,8 +49,6 @@ pub(super) struct Turns {
     taken: BTreeSet<SegmentId>,
     /// When this replica first looked for lacking indexes.
     began: Option<Instant>,
-    /// The count of searches, and when it was last seen to rise.
-    searches: (u64, Option<Instant>),
 }
 
 /// A segment that lacks indexes.
@@ -103,8 +98,7 @@ impl Indexes {
     /// the replicas that are searched make them, and the one that will build the index from them.
     pub(crate) fn makes_interims(&self, segment: SegmentId) -> bool {
         let Some(peers) = self.base.peers() else { return true };
-        let searched_at = self.turns.lock().searches.1;
-        if searched_at.is_some_and(|at| self.base.clock.now() < at + SEARCHED_FOR) {
+        if self.is_searched() {
             return true;
         }
         let own = self.place_in_line(segment, peers.own());
@@ -135,7 +129,7 @@ impl Indexes {
             let SegmentView::Sealed(sealed) = segment else { continue };
             let id = sealed.file.id;
             known.insert(id);
-            if self.has_vector_indexes(sealed) || self.is_merging(id) {
+            if self.has_vector_indexes(sealed) || self.awaits_merge(sealed) {
                 continue;
             }
             lacking.insert(id);
@@ -147,12 +141,10 @@ impl Indexes {
                 Verdict::Take(taking) => self.take_indexes(sealed, taking),
             }
         }
-        let (searches, mut turns) = (self.search_count(), self.turns.lock());
+        self.traffic();
+        let mut turns = self.turns.lock();
         turns.open.retain(|segment, _| lacking.contains(segment));
         turns.taken.retain(|segment| known.contains(segment));
-        if turns.searches.0 != searches {
-            turns.searches = (searches, Some(self.base.clock.now()));
-        }
         drop(turns);
         if is_building {
             self.request_builds();

@@ -5,7 +5,6 @@ use crate::shard::files::{FileKind, digest};
 use crate::shard::indexes::Origin;
 use std::path::PathBuf;
 use std::sync::Arc;
-use vicinal_index::Progress;
 use vicinal_segment::columns::{IdRef, id_ref};
 use vicinal_segment::{
     BuiltIndex, ColumnChoice, Downloaded, Dropped, Rows, ScalarIndexes, SealedView, SegmentFile,
@@ -196,6 +195,9 @@ impl Merges {
         let (file, (pack, head)) = (self.files.take_file(), far.unzip());
         self.files.write_rows(file, parts, Written { schema, dropped: Dropped::Left, head })?;
         files.push(self.files.path(FileKind::Rows, file));
+        if !self.indexes.is_searched() {
+            inputs.iter().for_each(|input| input.view.file.let_go_of_vectors());
+        }
         let sealed = self.files.open_rows(file, id, schema, pack.map(|pack| pack.name.as_str()))?;
         check_rows(inputs, &sealed.rows)?;
         if let (Some(far), Some(background)) = (&sealed.rows.far, self.base.background.upgrade()) {
@@ -239,11 +241,17 @@ impl Merges {
             if params == IndexParams::Flat {
                 continue;
             }
-            let progress = Progress::default();
+            let shown = self.indexes.show_merge_build(&replaced, *column, params);
             let origins = origins(inputs, *column);
             let column_of = (*column, &origins[..]);
-            let built =
-                self.indexes.write_index(&sealed, column_of, &params, &progress, cancel, pool)?;
+            let built = self.indexes.write_index(
+                &sealed,
+                column_of,
+                &params,
+                &shown.progress,
+                cancel,
+                pool,
+            )?;
             let Some(built) = built else { continue };
             files.push(self.files.path(FileKind::Index, built.0));
             self.add_index(output, built);
@@ -272,12 +280,8 @@ impl Merges {
         Ok(Some((file, Arc::new(self.files.open_scalar_indexes(file, rows, &schema)?))))
     }
 
-    pub(super) fn add_index(&self, output: &mut Output, (file, built): (u64, BuiltIndex)) {
-        let memory = self.base.background.upgrade().map(|of| Arc::clone(of.hot_memory()));
-        // Copy before searches arrive, or they would read the file's cold pages.
-        if let Some(memory) = memory.filter(|memory| built.wants_copy(memory)) {
-            built.copy_to(&memory, &output.sealed, &*self.base.clock);
-        }
+    pub(super) fn add_index(&self, output: &mut Output, (file, mut built): (u64, BuiltIndex)) {
+        self.indexes.move_to_memory(&mut built, &output.sealed);
         output.indexes.push((file, Arc::new(built)));
     }
 }

@@ -407,7 +407,7 @@ impl Merges {
             let run = || {
                 this.base.cancel.check()?;
                 this.files.check_manifest()?;
-                job(&this, &step, pools.merge(), &mut files)
+                this.with_pool(&pools, &step.inputs, |pool| job(&this, &step, pool, &mut files))
             };
             // A panic would leave the step "working" for ever.
             let outcome = catch_unwind(AssertUnwindSafe(run))

@@ -10,9 +10,11 @@
 use super::{GraphScratch, Records, Walk, lanes, lanes_where};
 use crate::Work;
 use crate::graph::inlined::landmarks::Landmarks;
+use crate::graph::inlined::packed;
 use crate::graph::inlined::records::{LANES, Layout, Outlook};
+use crate::graph::inlined::short::Lanes;
 use crate::neighbors::Ranked;
-use vicinal_distance::{Comparer, prefetch_far};
+use vicinal_distance::{Comparer, PackedBits, prefetch_far};
 use vicinal_types::Stopped;
 
 /// Sums of signs are lowered by a fraction of the distance from the query to the current vertex.
@@ -28,7 +30,8 @@ const BURST_BYTES: usize = 768;
 /// How records with inlined codes are read.
 #[derive(Clone, Copy)]
 pub(in crate::graph::inlined) struct InlinedSteps<'a> {
-    pub(in crate::graph::inlined) comparer: &'a Comparer,
+    /// `None` if the own vectors are packed.
+    pub(in crate::graph::inlined) comparer: Option<&'a Comparer>,
     pub(in crate::graph::inlined) layout: &'a Layout,
 }
 
@@ -59,8 +62,9 @@ impl<R: Records> Walk<'_, R> {
         scratch: &mut GraphScratch,
         work: &mut Work,
     ) -> Result<(), Stopped> {
+        let mut widened = Lanes::default();
         let ended = self.run(scratch, work, |candidate, next, scratch| {
-            self.expand_inlined(steps, candidate.id(), next, scratch);
+            self.expand_inlined(steps, (candidate.id(), next), &mut widened, scratch);
         });
         work.estimates += (scratch.found.len() * steps.layout.degree) as u64;
         ended
@@ -88,24 +92,29 @@ impl<R: Records> Walk<'_, R> {
     fn expand_inlined(
         &self,
         InlinedSteps { comparer, layout }: InlinedSteps<'_>,
-        vertex: u32,
-        next: Option<u32>,
+        (vertex, next): (u32, Option<u32>),
+        widened: &mut Lanes,
         scratch: &mut GraphScratch,
     ) {
         let (record, blocks) = (self.records.record(vertex), layout.degree / LANES);
         let [before, mut during, mut after] =
             self.ahead(layout.bytes_ahead(), next, scratch.pool.next());
         if !self.reach.sifted.is_empty() {
-            (0..blocks).for_each(|block| self.ask_sifted(layout.block(record, block).ids));
+            (0..blocks)
+                .for_each(|block| self.ask_sifted(layout.widened(record, block, widened).ids));
         }
         prefetch_far(before);
-        let key = comparer.key(&scratch.stored, &record[layout.vector.clone()]);
+        let own = &record[layout.vector.clone()];
+        let key = match comparer {
+            Some(comparer) => comparer.key(&scratch.stored, own),
+            None => packed::key(&scratch.views.queries()[0], PackedBits::Eight, own),
+        };
         self.close(Ranked::new(key, vertex), scratch);
         let answer = scratch.pool.last_of_answer().map_or(f32::NEG_INFINITY, Ranked::key);
         let distance = scratch.query.squared_distance(key).sqrt();
         let caution = (CAUTION_PER_BLOCK * blocks as f32 - CAUTION_OF_NONE) * distance;
         for block in 0..blocks {
-            let (block, mut keys) = (layout.block(record, block), [0.0; LANES]);
+            let (block, mut keys) = (layout.widened(record, block, widened), [0.0; LANES]);
             let (bound, ahead) = (scratch.pool.bound(), std::mem::take(&mut during));
             let outlook = Outlook { key, caution, bound, ahead };
             let near = block.estimate(self.kernels, &scratch.query, outlook, &mut keys);
