@@ -15,6 +15,7 @@ import table
 
 EFFORTS = [10, 14, 20, 28, 40, 56, 80, 112, 160, 224, 320, 500, 800]
 PROBES = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512]
+FAST = ("AUTO", "HNSW", "compact", "inlined")
 
 
 def keep(path: Path, text: str) -> None:
@@ -65,7 +66,7 @@ def measure_ours(board: Path, name: str, column: str, vicinal: str) -> None:
         "effort": ",".join(map(str, PROBES if index.startswith("IVF") else EFFORTS)),
         "until-recall": table.RECALLS[-1],
         # The others take several times as long a pass.
-        "passes": peers.PASSES if column in ("AUTO", "HNSW", "compact") or name == "places" else 1,
+        "passes": peers.PASSES if column in FAST or name == "places" else 1,
         "save": built(board, name),
         "load": built(board, name),
     }

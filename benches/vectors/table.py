@@ -18,6 +18,7 @@ OURS = {
     "AUTO": "AUTO",
     "HNSW": "HNSW",
     "compact": "HNSW,objective=memory",
+    "inlined": "HNSW,codes=inlined",
     "layered": "HNSW,codes=none",
     "layered-sq8": "HNSW,codes=sq8",
     "IVF_FLAT": "IVF_FLAT",

@@ -1,0 +1,28 @@
+#!/usr/bin/env bash
+# Measures what a load costs until the server is idle, and what it holds afterwards, beside the
+# forecast of `vicinal size`. Prints a table.
+#
+#   VICINAL_DATASETS=FOLDER benches/scale.sh DIR [--runs NAME…]
+#
+#   sift1m, sift1m-old     sift1m as f32, with this program and with the one that OLD names
+#   million, ten-million   rows of 128 dimensions; a tenth is then updated, and the server restarted
+#   long, long-limited     a million rows of 768 dimensions; in a control group of half their size + 300 MB
+#   long-far               the same in a far collection, with a folder as its store
+#
+# FOLDER has sift1m and wordnet384. benches/scale/derived.py says how the other rows are made from them.
+# DIR keeps the sets and results, and needs 35 GB. Remove DIR/NAME.json to measure that again.
+# All of it takes an hour on two cores with 24 GiB. Run nothing else meanwhile. The control group
+# needs root. VICINAL names the program.
+set -euo pipefail
+here=$(dirname "${BASH_SOURCE[0]}")
+# shellcheck source=benches/stage.sh
+source "$here/stage.sh"
+
+if [[ ${1:--} == -* ]]; then
+    sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}"
+    exit
+fi
+need_vicinal
+install_python "$1/venv" "$here/scale/requirements.txt"
+printf '%s, %s\n\n' "$(setting)" "$(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | head -n 1)"
+PYTHONPATH=$here/vectors "$1/venv/bin/python" -B "$here/scale/runs.py" "$vicinal" "$@"
