@@ -56,6 +56,7 @@ def measure_peer(board: Path, name: str, peer: str) -> None:
 
 def measure_ours(board: Path, name: str, column: str, vicinal: str) -> None:
     folder, index = board / name, table.OURS.get(column, "HNSW")
+    efforts = [4, 7, *EFFORTS] if column in FAST else EFFORTS
     options = {
         "base": folder / "base.npy",
         "query": folder / "query.npy",
@@ -63,7 +64,7 @@ def measure_ours(board: Path, name: str, column: str, vicinal: str) -> None:
         "metric": sets.SETS[name].metric,
         "name": name,
         "index": index,
-        "effort": ",".join(map(str, PROBES if index.startswith("IVF") else EFFORTS)),
+        "effort": ",".join(map(str, PROBES if index.startswith("IVF") else efforts)),
         "until-recall": table.RECALLS[-1],
         # The others take several times as long a pass.
         "passes": peers.PASSES if column in FAST or name == "places" else 1,
