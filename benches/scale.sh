@@ -14,15 +14,7 @@
 # All of it takes an hour on two cores with 24 GiB. Run nothing else meanwhile. The control group
 # needs root. VICINAL names the program.
 set -euo pipefail
-here=$(dirname "${BASH_SOURCE[0]}")
 # shellcheck source=benches/stage.sh
-source "$here/stage.sh"
+source "$(dirname "${BASH_SOURCE[0]}")/stage.sh"
 
-if [[ ${1:--} == -* ]]; then
-    sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}"
-    exit
-fi
-need_vicinal
-install_python "$1/venv" "$here/scale/requirements.txt"
-printf '%s, %s\n\n' "$(setting)" "$(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | head -n 1)"
-PYTHONPATH=$here/vectors "$1/venv/bin/python" -B "$here/scale/runs.py" "$vicinal" "$@"
+run_python scale/runs.py "$@"

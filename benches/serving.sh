@@ -13,16 +13,7 @@
 # program, and OLD another one that is measured in turn with it. PG_BIN names the folder with
 # initdb and pg_ctl of a PostgreSQL that has pgvector. Milvus gets a network of its own by `unshare`.
 set -euo pipefail
-here=$(dirname "${BASH_SOURCE[0]}")
 # shellcheck source=benches/stage.sh
-source "$here/stage.sh"
+source "$(dirname "${BASH_SOURCE[0]}")/stage.sh"
 
-if [[ ${1:--} == -* ]]; then
-    sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}"
-    exit
-fi
-need_vicinal
-venv=$1/venv
-install_python "$venv" "$here/serving/requirements.txt"
-printf '%s, %s\n' "$(setting)" "$(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | head -n 1)"
-PYTHONPATH=$here/vectors "$venv/bin/python" -B "$here/serving/measure.py" "$vicinal" "$@"
+run_python serving/measure.py "$@"

@@ -103,3 +103,20 @@ install_python() {
     "$1/bin/pip" install --quiet --disable-pip-version-check -r "$2"
     cp "$2" "$1/requirements.txt"
 }
+
+# run_python FILE DIR ARGUMENTS…: runs a measurement with the packages that are named beside it.
+# Without DIR, it prints the opening comment of the script.
+run_python() {
+    local here file
+    here=$(dirname "${BASH_SOURCE[0]}")
+    file=$here/$1
+    shift
+    if [[ ${1:--} == -* ]]; then
+        sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[1]}"
+        return
+    fi
+    need_vicinal
+    install_python "$1/venv" "${file%/*}/requirements.txt"
+    printf '%s, %s\n\n' "$(setting)" "$(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | head -n 1)"
+    PYTHONPATH=$here/vectors "$1/venv/bin/python" -B "$file" "$vicinal" "$@"
+}

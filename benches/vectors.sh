@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Measures Vicinal's indexes beside hnswlib, glass, SymphonyQG and Qdrant on many kinds of vectors:
-# in process, one thread, k = 10. Prints queries per second at recall 0.90, 0.95 and 0.99.
+# in process, one thread, k = 10. Prints queries per second at recall 0.90, 0.95 and 0.99,
+# and draws rate against memory into DIR/memory.svg.
 #
 #   VICINAL_DATASETS=FOLDER benches/vectors.sh DIR [--sets NAME…] [--half A|B] [--only COLUMN…]
 #
@@ -11,18 +12,9 @@
 #
 # Models come from huggingface.co. Texts and pictures come from the Debian packages wordnet-base
 # and dataset-fashion-mnist. FOLDER has wordnet384 and sift1m. VICINAL names the binary.
+# If OLD names that of another release, the column `old` has its AUTO.
 set -euo pipefail
-here=$(dirname "${BASH_SOURCE[0]}")
 # shellcheck source=benches/stage.sh
-source "$here/stage.sh"
+source "$(dirname "${BASH_SOURCE[0]}")/stage.sh"
 
-if [[ ${1:--} == -* ]]; then
-    sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}"
-    exit
-fi
-need_vicinal
-venv=$1/venv
-install_python "$venv" "$here/vectors/requirements.txt"
-printf 'One of %s cores, %s, %s\n\n' "$(nproc)" \
-    "$(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | head -n 1)" "$("$vicinal" --version)"
-"$venv/bin/python" -B "$here/vectors/board.py" "$vicinal" "$@"
+run_python vectors/board.py "$@"

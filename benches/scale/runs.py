@@ -5,6 +5,7 @@ import json
 import os
 import shutil
 import sys
+import time
 from pathlib import Path
 
 import numpy as np
@@ -14,6 +15,8 @@ from table import markdown
 
 RUNS = ["sift1m-old", "sift1m", "million", "ten-million", "long", "long-limited", "long-far"]
 SEARCH_SECONDS = 10
+# The allocator has returned the memory of the searches after this time.
+RETURN_SECONDS = 4
 
 
 def megabytes(folder: Path) -> float:
@@ -49,6 +52,7 @@ def measure(node: Node, files: Path, tier: str) -> Report:
     seconds, cpu = node.until_idle(*words, *far, files / "base.npy")
     found = {"load, s": seconds, "load, CPU s": cpu, "peak, MB": node.megabytes("VmHWM")}
     found |= search(node, files, "truth")
+    time.sleep(RETURN_SECONDS)
     segments = node.run("describe", "-c", "rows")["segments"]
     found |= {
         "segments": len(segments),

@@ -9,6 +9,7 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
+import memory
 import peers
 import sets
 import table
@@ -56,6 +57,10 @@ def measure_peer(board: Path, name: str, peer: str) -> None:
 
 def measure_ours(board: Path, name: str, column: str, vicinal: str) -> None:
     folder, index = board / name, table.OURS.get(column, "HNSW")
+    program, saved = vicinal, built(board, name)
+    if column == table.OLD:
+        program, index, saved = os.environ["OLD"], "AUTO", saved / column
+        saved.mkdir(exist_ok=True)
     efforts = [4, 7, *EFFORTS] if column in FAST else EFFORTS
     options = {
         "base": folder / "base.npy",
@@ -67,9 +72,9 @@ def measure_ours(board: Path, name: str, column: str, vicinal: str) -> None:
         "effort": ",".join(map(str, PROBES if index.startswith("IVF") else efforts)),
         "until-recall": table.RECALLS[-1],
         # The others take several times as long a pass.
-        "passes": peers.PASSES if column in FAST or name == "places" else 1,
-        "save": built(board, name),
-        "load": built(board, name),
+        "passes": peers.PASSES if column in (*FAST, table.OLD) or name == "places" else 1,
+        "save": saved,
+        "load": saved,
     }
     if column == "AUTO":
         options["min-recall"] = table.ASKED
@@ -79,7 +84,7 @@ def measure_ours(board: Path, name: str, column: str, vicinal: str) -> None:
     flags += table.FILTERS.get(column, [])
     keep(
         folder / f"{column}.jsonl",
-        subprocess.check_output([vicinal, "bench", "ann", "--json", *flags], text=True),
+        subprocess.check_output([program, "bench", "ann", "--json", *flags], text=True),
     )
 
 
@@ -95,7 +100,8 @@ def alone(what: str, work: Callable[..., None], *arguments: object) -> bool:
 
 
 def main() -> int:
-    columns = [*table.OURS, *peers.PEERS, *table.FILTERS]
+    old = [table.OLD] if "OLD" in os.environ else []
+    columns = [*table.OURS, *old, *peers.PEERS, *table.FILTERS]
     parser = argparse.ArgumentParser(prog="benches/vectors.sh")
     parser.add_argument("vicinal", help=argparse.SUPPRESS)
     parser.add_argument("board", type=Path, metavar="DIR")
@@ -125,6 +131,8 @@ def main() -> int:
     table.show(args.board, names)
     table.show_halves(args.board, {name: sets.SETS[name].half for name in names})
     table.show_filters(args.board, names)
+    memory.show(args.board, names)
+    memory.plot(args.board, names)
     return 0 if is_whole else 1
 
 

@@ -111,6 +111,15 @@ PEERS = {
 }
 
 
+def walked_bytes(name: str, path: Path, base: Array) -> int:
+    """What a walk reads, and so should be in memory. Rows that are only compared again are left out."""
+    if name == "Qdrant":
+        files = [*path.rglob("quantized.data"), *path.rglob("links*.bin")]
+        return sum(file.stat().st_size for file in files)
+    # glass makes its codes of a byte a dimension when it opens the graph.
+    return path.stat().st_size + (int(base.size) if name == "glass" else 0)
+
+
 def measure(
     name: str, folder: Path, built: Path, metric: str, efforts: list[int]
 ) -> Iterator[dict[str, Any]]:
@@ -128,7 +137,7 @@ def measure(
         vectors, asked = base[rows].astype("f8"), queries[:, None]
         return ((vectors - asked) ** 2 if metric == "l2" else -vectors * asked).sum(2)
 
-    bound = keys(truth[:, -1:])
+    bound, size = keys(truth[:, -1:]), walked_bytes(name, built / name, base)
     for effort in efforts:
         seconds: list[float] = []
         while len(seconds) < PASSES and sum(seconds) < 0.7:
@@ -138,4 +147,5 @@ def measure(
         rows = np.sort(np.asarray(found).astype("i8"), axis=1)
         counts = (rows >= 0) & (rows < len(base)) & (np.diff(rows, axis=1, prepend=-1) != 0)
         hits = counts & (keys(rows * counts) <= bound + 1e-7 * abs(bound))
-        yield {"ef": effort, "recall": float(hits.mean()), "qps": len(queries) / min(seconds)}
+        rate = len(queries) / min(seconds)
+        yield {"ef": effort, "recall": float(hits.mean()), "qps": rate, "index_bytes": size}

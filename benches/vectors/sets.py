@@ -87,6 +87,11 @@ def clusters() -> tuple[Array, Array, Array]:
     return base, queries, tuning
 
 
+def short_clusters() -> tuple[Array, Array, Array]:
+    base, queries, tuning = (part[:, :128] for part in clusters())
+    return base, queries, tuning
+
+
 def sentences(model: str, loader: str, prefix: str) -> Array:
     """Short definitions of nouns from Princeton's WordNet, each as the mean of its tokens."""
     import torch
@@ -158,6 +163,7 @@ SETS = {
     "copies": Set("ip", "A", copies),
     "lengths": Set("ip", "A", lambda: split(words("openai-community/gpt2", 31_500))),
     "clusters": Set("l2", "A", clusters),
+    "clusters128": Set("l2", "A", short_clusters),
     "e5": Set(
         "cosine", "A", lambda: split(sentences("intfloat/e5-small-v2", "AutoModel", "query: "))
     ),

@@ -24,6 +24,8 @@ OURS = {
     "IVF_FLAT": "IVF_FLAT",
     "IVF_RABITQ": "IVF_RABITQ",
 }
+# AUTO of another release.
+OLD = "old"
 # HNSW among a part of the rows, which are strewn over all or near each other.
 FILTERS = {
     "strewn-50": ["--passing=0.5"],
@@ -66,13 +68,14 @@ def markdown(rows: list[list[str]]) -> None:
 
 
 def show(board: Path, names: list[str]) -> None:
-    columns = [*OURS, *PEERS]
+    known = [*OURS, OLD, *PEERS]
+    columns = [column for column in known if any(read(board, name, column) for name in names)]
     rates = [["set", "recall", *columns, "AUTO / best peer", "AUTO / hnswlib"]]
     chosen = [["set", "rows", "dim", f"AUTO, asked for {ASKED}", "finds", "of the best rate"]]
     for name in names:
-        lines = {column: read(board, name, column) for column in columns}
+        lines = {column: read(board, name, column) for column in known}
         for recall in RECALLS:
-            rate = {column: at_recall(lines[column], recall) or 0 for column in columns}
+            rate = {column: at_recall(lines[column], recall) or 0 for column in known}
             cells = [cell(lines[column], recall) for column in columns]
             ours, best = max(rate[c] for c in OURS), max(rate[c] for c in PEERS)
             # AUTO is mostly the same index as HNSW. The faster of the two would win by noise.
