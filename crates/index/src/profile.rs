@@ -11,6 +11,7 @@ mod spread;
 mod tests;
 
 use crate::Vectors;
+use crate::graph::inlined::has_far_clusters;
 use sample::Sample;
 use vicinal_types::{Cancel, ElementType, Stopped, VectorProfile};
 
@@ -46,6 +47,7 @@ pub fn profile(vectors: &Vectors, cancel: &Cancel) -> Result<VectorProfile, Stop
         effective_dims: shape.effective_dims,
         neighborhood,
         codes,
+        has_far_clusters: is_coded && neighborhood.is_some() && has_far_clusters(vectors),
     })
 }
 

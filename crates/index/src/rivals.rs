@@ -71,12 +71,15 @@ pub(crate) struct Rivals {
     near: Vec<Ranked>,
     /// The nearest results of the current walk.
     own: Vec<Ranked>,
+    /// The exact keys of the best rows that graphs have answered with, ascending.
+    answer: Vec<f32>,
 }
 
 impl Rivals {
     /// Resets for a new query.
     pub(crate) fn forget(&mut self) {
         self.near.clear();
+        self.answer.clear();
         (self.rows, self.searched, self.times) = (0, 0, None);
     }
 
@@ -131,6 +134,17 @@ impl Rivals {
         self.rows += 1;
         insert(kernels, &mut self.near, found, multiplied(self.asked, TIMES_MAX));
         insert(kernels, &mut self.own, found, self.own_max);
+    }
+
+    /// Adds the answer of a graph that was asked for `k` rows.
+    pub(crate) fn add_answer(&mut self, found: &[Neighbor], k: usize) {
+        self.answer.extend(found.iter().map(|found| found.key));
+        self.answer.sort_unstable_by(f32::total_cmp);
+        self.answer.truncate(k);
+    }
+
+    pub(crate) fn answer(&self) -> &[f32] {
+        &self.answer
     }
 
     /// Adds results of a search that ignored rivals.

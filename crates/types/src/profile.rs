@@ -27,6 +27,9 @@ pub struct VectorProfile {
     pub neighborhood: Option<Neighborhood>,
     /// The quantization errors of codes; `None` for binary vectors, or if all rows are equal.
     pub codes: Option<CodeErrors>,
+    /// Whether the rows lie in a few clusters, of which one is tiny beside the distances between them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_far_clusters: bool,
 }
 
 /// The minimum, mean and maximum of some numbers.

@@ -69,6 +69,7 @@ pub(crate) use build::Hints;
 pub(crate) use candidates::NEAR_ROWS;
 pub use former::Former;
 pub use growing::GrowingRecords;
+pub(crate) use regions::has_far_clusters;
 pub(crate) use twins::TWINS_MAX;
 pub(crate) use walk::GraphScratch;
 
@@ -257,6 +258,9 @@ impl Graph {
             Some(neighbors) => Found { neighbors, work },
             None => exact(vectors, query, &search, scratch.pools, work, cancel)?,
         };
+        if search.competes && k < passing {
+            scratch.rivals.add_answer(&found.neighbors, k);
+        }
         // A walk has already reported its results to the rivals.
         if search.competes && way != Way::Walk {
             scratch.rivals.add_found(&found.neighbors);
@@ -290,8 +294,8 @@ impl Graph {
             ..Reach::new(search.effort, search.k, cancel)
         };
         let reach = reach.among(passing, self.rows as usize);
-        let rivals = search.competes.then_some(&mut **rivals);
-        let ended = self.walk(vectors, query, reach, rivals, scratch, work);
+        let others = search.competes.then_some(&mut **rivals);
+        let ended = self.walk(vectors, query, reach, others, scratch, work);
         search.cut(ended, work)?;
         if let Some(reach) = reach.farther(scratch).filter(|_| !work.is_cut) {
             // The rivals know what the first walk found, and must not count it twice.
@@ -301,7 +305,10 @@ impl Graph {
         if scratch.has_given_up && !work.is_cut {
             return Ok(None);
         }
-        let neighbors = self.nearest(vectors, query, search, scratch, pools, work);
+        // Rows that other segments have beaten are left on the disk.
+        let spares = search.competes && search.k < passing && vectors.on_disk().is_any();
+        let elsewhere = if spares { rivals.answer() } else { &[] };
+        let neighbors = self.nearest(vectors, (query, elsewhere), search, scratch, pools, work);
         if neighbors.len() == search.k || scratch.is_beaten || work.is_cut {
             return Ok(Some(neighbors));
         }
@@ -336,7 +343,7 @@ impl Graph {
         let (effort, mut work) = (search.effort.max(effort_min(search.k)), Work::default());
         let reach = Reach { without, ..Reach::new(effort, search.k, cancel) };
         self.walk(vectors, query, reach, None, scratch, &mut work)?;
-        let neighbors = self.nearest(vectors, query, search, scratch, pools, &mut work);
+        let neighbors = self.nearest(vectors, (query, &[]), search, scratch, pools, &mut work);
         Ok(Found { neighbors, work })
     }
 
@@ -396,11 +403,12 @@ impl Graph {
         ended
     }
 
-    /// The nearest `k` allowed rows of the vertices found.
+    /// The nearest `k` allowed rows of the vertices found. Those that lose against the keys from
+    /// `elsewhere` may be missing.
     fn nearest(
         &self,
         vectors: &Vectors,
-        query: &[u8],
+        (query, elsewhere): (&[u8], &[f32]),
         search: &Search<'_>,
         scratch: &mut GraphScratch,
         pools: &mut Pools,
@@ -422,7 +430,9 @@ impl Graph {
         }
         found.sort_unstable();
         if let Some(margin) = margin {
-            stored::compare_again(vectors, query, (needed, margin), found, work);
+            let had_enough = found.len() >= search.k;
+            stored::compare_again(vectors, (query, elsewhere), (needed, margin), found, work);
+            scratch.is_beaten |= had_enough && found.len() < search.k;
         }
         if self.duplicates.is_empty() {
             let mut neighbors = pools.results(search.k.min(found.len()));

@@ -201,3 +201,17 @@ fn few_rows_and_a_stop_are_no_trouble() {
     let stopped = profile(&embedded(3, 200), &cancel);
     assert_eq!(stopped, Err(Stopped::Cancelled));
 }
+
+#[test]
+fn clusters_are_far_if_one_is_tiny_beside_the_way_to_it() {
+    let has_far = |radii: [f32; 3]| {
+        let mut rng = SmallRng::seed_from_u64(3);
+        let centres = radii.map(|radius| (normals(&mut rng, DIM), radius));
+        let row = |(centre, radius): &(Vec<f32>, f32)| {
+            centre.iter().map(|value| value + radius * normal(&mut rng)).collect()
+        };
+        let rows: Vec<_> = centres.iter().cycle().take(900).map(row).collect();
+        profiled(&floats(DIM, &rows)).has_far_clusters
+    };
+    assert_eq!([[0.1, 0.2, 0.005], [0.1, 0.2, 0.1], [3.0; 3]].map(has_far), [true, false, false]);
+}

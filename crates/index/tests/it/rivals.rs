@@ -2,7 +2,7 @@
 
 use crate::data::{Random, build_as, clustered, exact, l2, recall, store};
 use vicinal_index::{GrowingRecords, Index, IndexParams, Neighbor, Scratch, Search, Vectors, Work};
-use vicinal_types::{Bitmap, Cancel, GraphParams};
+use vicinal_types::{Bitmap, Cancel, GraphCodes, GraphParams};
 
 const DIM: u32 = 24;
 const ROWS: [usize; 4] = [3_000, 200, 1_500, 1_000];
@@ -126,6 +126,28 @@ fn together_segments_find_what_each_for_itself_finds_for_less() {
         let (recall, expanded) = segments.measure(&queries, &together, None);
         assert!(recall >= 0.97, "recall {recall}");
         assert!(expanded * 5 < expanded_apart * 4, "{expanded} of {expanded_apart} expanded");
+    }
+}
+
+#[test]
+fn fewer_rows_are_read_from_disk_for_the_same_answers() {
+    for (mut segments, queries) in sets() {
+        let (_, vectors, part) = &mut segments.parts[2];
+        let params = GraphParams { codes: GraphCodes::Compact, ..GraphParams::inlined(16, 64, 42) };
+        *part = Part::Sealed(build_as(IndexParams::Graph(params), vectors, 1));
+        let answers = |on_disk, k| {
+            segments.parts.iter().for_each(|(_, vectors, _)| vectors.on_disk().set_part(on_disk));
+            let (search, mut scratch) =
+                (Search { competes: true, ..Search::new(k, 48) }, Scratch::default());
+            let answer = |query| segments.search(queries.row(query), &search, None, &mut scratch);
+            let (found, works): (Vec<_>, Vec<_>) = (0..queries.len()).map(answer).unzip();
+            (found, works.iter().map(|work| work.distances).sum::<u64>())
+        };
+        for k in [3, 10, 40] {
+            let ((expected, all), (found, fewer)) = (answers(0.0, k), answers(0.5, k));
+            assert_eq!(found, expected);
+            assert!(fewer < all, "{fewer} of {all} rows for k {k}");
+        }
     }
 }
 

@@ -1,7 +1,8 @@
 //! Chooses a segment's index: the declared one, or else the one with the best forecast.
 
 use super::declaration::{
-    GRAPH_ROWS_MIN, LISTS_ROWS_MIN, are_equal, compact, declared, has_compact, prefers_compact,
+    GRAPH_ROWS_MIN, LISTS_ROWS_MIN, are_equal, compact, declared, has_compact, needs_compact,
+    prefers_compact,
 };
 use crate::{EffortUnit, IndexForecast, SegmentFacts, estimate_build_bytes};
 use serde::{Deserialize, Serialize};
@@ -46,6 +47,9 @@ const LISTS_FASTER_MIN: f64 = 2.0;
 /// beyond [`SIZE_FREE`]. That happens only for tiny vectors, where links outweigh the rows.
 const SIZE_NANOS: f64 = 600.0;
 const SIZE_FREE: f64 = 8.0;
+
+/// Bytes a row that are free too, since every graph needs them for its links.
+const LINKS_FREE: u64 = 144;
 
 /// Chooses the index of a vector column without any statistics beyond its row count.
 pub fn choose_index(rows: u64, vector: VectorType, spec: &IndexSpec) -> IndexChoice {
@@ -161,7 +165,8 @@ fn candidates(segment: &SegmentFacts<'_>, spec: &IndexSpec) -> Vec<IndexParams> 
         IndexCodes::Auto => {
             use IndexCodes::{Auto, Inlined, None, Rabitq, Sq4, Sq8};
             let flat = [None, Sq8].map(|codes| of(IndexKind::Flat, codes));
-            let inlined = (!prefers_compact(vector, spec)).then_some(Inlined);
+            let are_far = needs_compact(segment);
+            let inlined = (!are_far && !prefers_compact(vector, spec)).then_some(Inlined);
             let graphs = inlined.into_iter().chain([None, Sq8, Sq4, Rabitq]);
             let graphs = graphs.map(|codes| of(IndexKind::Hnsw, codes));
             let lists = [
@@ -173,7 +178,7 @@ fn candidates(segment: &SegmentFacts<'_>, spec: &IndexSpec) -> Vec<IndexParams> 
             ];
             let lists = lists.into_iter().filter(|_| rows >= LISTS_ROWS_MIN);
             let lists = lists.map(|kind| of(kind, Auto));
-            let compact = has_compact(vector, spec).then(|| compact(spec));
+            let compact = (are_far || has_compact(vector, spec)).then(|| compact(spec));
             flat.into_iter().chain(graphs).chain(compact).chain(lists).collect()
         }
     }
@@ -288,7 +293,8 @@ impl Scale<'_> {
         let SegmentFacts { rows, vector, cores, .. } = *self.segment;
         let sharing = if self.objective == IndexObjective::Throughput { cores.max(1) } else { 1 };
         let rows_bytes = rows.max(1) as f64 * vector.row_bytes() as f64;
-        SIZE_NANOS * (of.memory_bytes as f64 / rows_bytes - SIZE_FREE).max(0.0) / sharing as f64
+        let bytes = of.memory_bytes.saturating_sub(rows.saturating_mul(LINKS_FREE));
+        SIZE_NANOS * (bytes as f64 / rows_bytes - SIZE_FREE).max(0.0) / sharing as f64
     }
 
     /// What the lack of memory costs, if a faster index would be chosen without a limit.

@@ -1,5 +1,6 @@
 //! Resolves index declarations to parameters for a given number of rows.
 
+use super::facts::SegmentFacts;
 use vicinal_types::{
     ElementType, FaissIvfPq, FaissParams, FlatCodes, ForeignGraph, GraphCodes, GraphParams,
     HnswCodes, HnswParams, IndexCodes, IndexEngine, IndexKind, IndexLayout, IndexObjective,
@@ -140,9 +141,21 @@ const COMPACT_DIM_MIN: usize = 256;
 
 /// Whether a declaration leaves the codes open, for vectors that suit a compact graph.
 pub(crate) fn has_compact(vector: VectorType, spec: &IndexSpec) -> bool {
-    let is_float =
-        matches!(vector.element(), ElementType::F32 | ElementType::F16 | ElementType::Bf16);
-    spec.codes == IndexCodes::Auto && is_float && vector.dim() >= COMPACT_DIM_MIN
+    spec.codes == IndexCodes::Auto && is_float(vector) && vector.dim() >= COMPACT_DIM_MIN
+}
+
+/// Below this many dimensions, a graph without codes serves far clusters.
+const CLUSTERED_DIM_MIN: usize = 32;
+
+/// Whether AUTO takes a compact graph even for short vectors. In far clusters, a walk over inlined
+/// codes takes ten times as long.
+pub(crate) fn needs_compact(segment: &SegmentFacts<'_>) -> bool {
+    let are_far = segment.profile.is_some_and(|profile| profile.has_far_clusters);
+    are_far && is_float(segment.vector) && segment.vector.dim() >= CLUSTERED_DIM_MIN
+}
+
+fn is_float(vector: VectorType) -> bool {
+    matches!(vector.element(), ElementType::F32 | ElementType::F16 | ElementType::Bf16)
 }
 
 /// From this many dimensions on, it is about as fast as one with inlined codes, and a fifth of its size.

@@ -3,7 +3,7 @@
 //! Forecasts were fitted on vectors with certain profiles. For others, four small indexes are built
 //! over a sample of the rows. Forecast efforts are then corrected by how far they are off there.
 
-use super::declaration::declared;
+use super::declaration::{compact, declared, needs_compact};
 use super::facts::Hardness;
 use super::prior::{INTRINSIC_DIMS, usual_effort};
 use crate::SegmentFacts;
@@ -67,6 +67,9 @@ fn families(segment: &SegmentFacts<'_>) -> [IndexParams; 4] {
     [(Hnsw, Codes::Auto), (Hnsw, Codes::None), (Hnsw, Codes::Sq8), (IvfFlat, Codes::Auto)].map(
         |(kind, codes)| {
             let spec = IndexSpec { kind, codes, ..IndexSpec::default() };
+            if (kind, codes) == (Hnsw, Codes::Auto) && needs_compact(segment) {
+                return compact(&spec);
+            }
             declared(SAMPLE_ROWS.into(), segment.vector, &spec).0
         },
     )

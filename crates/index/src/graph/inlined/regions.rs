@@ -7,7 +7,6 @@ use super::origin::mean;
 use crate::Vectors;
 use crate::codes::floats;
 use crate::words::Words;
-use rayon::prelude::*;
 use vicinal_distance::kernels;
 
 /// Regions at most. A query is prepared for each, which takes as long as half a step of a walk.
@@ -20,6 +19,9 @@ const MEMBERS_MIN: usize = 6;
 /// A centre must divide the squared distances of its rows by this. That is worth 1.5 bits.
 const GAIN_MIN: f32 = 8.0;
 
+/// From this gain on, the rounding of a query's tables blurs inlined codes as much as their own error.
+const BLURRING_GAIN: f32 = 2_000.0;
+
 /// The centres that rows are coded from, a float a dimension each. There is at least one.
 #[derive(Clone, Debug)]
 pub(super) struct Regions {
@@ -28,7 +30,7 @@ pub(super) struct Regions {
 }
 
 impl Regions {
-    /// Looks for regions in a sample, on the pool it is called in.
+    /// Looks for regions in a sample.
     pub(super) fn find(vectors: &Vectors) -> Self {
         let (sample, mut centres) = (sample(vectors), vec![mean(vectors)]);
         for cell in cells(&sample, &seeds(&sample)).iter().filter(|of| of.len() >= MEMBERS_MIN) {
@@ -81,6 +83,22 @@ impl Regions {
     }
 }
 
+/// Whether the rows lie in far regions, of which one is too small for inlined codes.
+pub(crate) fn has_far_clusters(vectors: &Vectors) -> bool {
+    let regions = Regions::find(vectors);
+    if !regions.are_far(vectors) {
+        return false;
+    }
+    let (mean, mut sums) = (mean(vectors), [(0.0, 0.0); REGIONS_MAX]);
+    for row in sample(vectors) {
+        let (region, squared) = regions.of(&row);
+        let (near, far) = &mut sums[usize::from(region)];
+        *near += squared;
+        *far += kernels().l2_f32(&row, &mean);
+    }
+    sums.into_iter().any(|(near, far)| near > 0.0 && near * BLURRING_GAIN < far)
+}
+
 fn sample(vectors: &Vectors) -> Vec<Vec<f32>> {
     let kind = vectors.vector_type();
     let decoded = |row| {
@@ -97,7 +115,7 @@ fn seeds(sample: &[Vec<f32>]) -> Vec<Vec<f32>> {
     let count = (sample.len() / (8 * MEMBERS_MIN)).clamp(1, REGIONS_MAX);
     let step = sample.len().div_ceil(count.div_ceil(2)).max(1);
     let mut seeds: Vec<_> = sample.iter().step_by(step).cloned().collect();
-    let mut gaps: Vec<f32> = sample.par_iter().map(|row| nearest(&seeds, row).1).collect();
+    let mut gaps: Vec<f32> = sample.iter().map(|row| nearest(&seeds, row).1).collect();
     for _ in 0..count {
         let farthest = sample.iter().zip(&gaps).max_by(|a, b| a.1.total_cmp(b.1));
         let Some((seed, _)) = farthest else { break };

@@ -26,6 +26,9 @@ const RERANKED_PART: usize = 4;
 /// Rows that must be compared again before their keys say how large rounding errors are.
 const ERROR_SAMPLES_MIN: usize = 10;
 
+/// The same if other segments have most of the answer. The margin is then wider.
+const BEATEN_SAMPLES_MIN: usize = 4;
+
 /// A rounded key is taken to be off by at most this many times the largest error seen.
 pub(super) const ERROR_MARGIN: f32 = 8.0;
 
@@ -78,17 +81,18 @@ pub(super) fn reranked(k: usize) -> usize {
 /// Replaces sorted keys of rounded vectors by exact keys, and sorts them again.
 ///
 /// Rows behind the first `needed` are dropped unread if rounding cannot explain their distance
-/// from these. Reading rows takes up to a fifth of a short search.
+/// from these. Reading rows takes up to a fifth of a short search. The ascending keys from
+/// `elsewhere` count among the needed ones.
 pub(super) fn compare_again(
     vectors: &Vectors,
-    query: &[u8],
+    (query, elsewhere): (&[u8], &[f32]),
     (needed, margin): (usize, f32),
     found: &mut Vec<Ranked>,
     work: &mut Work,
 ) {
-    let needed = needed.max(ERROR_SAMPLES_MIN).min(found.len());
-    let mut error = 0.0_f32;
-    let mut round = 0..needed;
+    let needed = needed.max(ERROR_SAMPLES_MIN);
+    let share = share(found, elsewhere, needed);
+    let (mut error, mut round) = (0.0_f32, 0..share.max(BEATEN_SAMPLES_MIN).min(found.len()));
     // The rows of a round are asked for together.
     while !round.is_empty() {
         let (read, rest) = found.split_at_mut(round.end);
@@ -100,12 +104,28 @@ pub(super) fn compare_again(
             *found = Ranked::new(key, found.id());
         }
         read.sort_unstable();
-        let farthest = read[needed - 1].key();
+        let farthest = last_needed(read, elsewhere, needed);
+        let margin = margin * (ERROR_SAMPLES_MIN as f32 / read.len() as f32).sqrt().max(1.0);
         let is_beyond = |of: &Ranked| of.key() > farthest + margin * error;
         round = round.end..round.end + rest.partition_point(|of| !is_beyond(of));
     }
     found.truncate(round.end);
     work.distances += found.len() as u64;
+}
+
+/// How many own keys are among the `needed` smallest of two ascending lists.
+fn share(own: &[Ranked], elsewhere: &[f32], needed: usize) -> usize {
+    let rivals = (0..needed).rev().map(|at| elsewhere.get(at));
+    let pairs = own.iter().zip(rivals);
+    pairs.take_while(|(own, rival)| rival.is_none_or(|rival| own.key() <= *rival)).count()
+}
+
+/// The largest of those keys, or infinity if there are too few.
+fn last_needed(own: &[Ranked], elsewhere: &[f32], needed: usize) -> f32 {
+    let (own, _) = own.split_at(share(own, elsewhere, needed));
+    let Some(others) = elsewhere.get(..needed - own.len()) else { return f32::INFINITY };
+    let lasts = own.last().map(|own| own.key()).into_iter().chain(others.last().copied());
+    lasts.fold(f32::NEG_INFINITY, f32::max)
 }
 
 /// The type of the vectors in records.
@@ -169,14 +189,14 @@ mod tests {
     use zerocopy::IntoBytes;
 
     /// Compares thirteen rows again. Row `r` has the key `r + 1`, but the last has the key `last`.
-    fn nearest(error: f32, last: f32) -> Vec<u32> {
+    fn nearest(error: f32, last: f32, elsewhere: &[f32]) -> Vec<u32> {
         let values: Vec<f32> = (1..=12).map(|key| -(key as f32)).chain([-last]).collect();
         let kind = VectorType::new(1, ElementType::F32, Metric::InnerProduct).expect("a type");
         let vectors = Vectors::new(kind, values.as_bytes().to_vec().into()).expect("whole rows");
         let mut found = (0..13).map(|row| Ranked::new(row as f32 + 1.0 + error, row)).collect();
         compare_again(
             &vectors,
-            1.0_f32.as_bytes(),
+            (1.0_f32.as_bytes(), elsewhere),
             (10, ERROR_MARGIN),
             &mut found,
             &mut Work::default(),
@@ -186,7 +206,14 @@ mod tests {
 
     #[test]
     fn spare_rows_are_read_only_if_rounding_may_have_misplaced_them() {
-        assert_eq!(nearest(0.01, 13.0), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
-        assert_eq!(nearest(0.5, 9.5), [0, 1, 2, 3, 4, 5, 6, 7, 8, 12, 9, 10, 11]);
+        assert_eq!(nearest(0.01, 13.0, &[]), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
+        assert_eq!(nearest(0.5, 9.5, &[]), [0, 1, 2, 3, 4, 5, 6, 7, 8, 12, 9, 10, 11]);
+    }
+
+    #[test]
+    fn rows_that_lose_against_other_segments_are_not_read() {
+        assert_eq!(nearest(0.01, 13.0, &[0.5, 1.5, 2.5, 3.5, 20.0]), [0, 1, 2, 3, 4, 5]);
+        assert_eq!(nearest(0.01, 13.0, &[0.0; 10]), [0, 1, 2, 3]);
+        assert_eq!(nearest(0.01, 13.0, &[20.0; 10]).len(), 10);
     }
 }

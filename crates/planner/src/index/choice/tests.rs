@@ -40,6 +40,7 @@ impl Set {
             effective_dims: 30.0,
             neighborhood: Some(Neighborhood { intrinsic_dim, contrast, clustering }),
             codes: None,
+            has_far_clusters: false,
         }
     }
 }
@@ -305,4 +306,29 @@ fn memory_is_saved_also_where_it_is_slow() {
     let all = weigh_indexes(&facts, &spec).forecasts;
     assert!(all[0].memory_bytes < 300_000_000, "{all:?}");
     assert!(all.iter().any(|of| 4 * of.latency_nanos < all[0].latency_nanos), "{all:?}");
+}
+
+#[test]
+fn short_vectors_in_far_clusters_get_the_compact_graph() {
+    let [set, ..] = sets();
+    let is_compact = |has_far_clusters, codes| {
+        let profile = VectorProfile { has_far_clusters, ..set.profile() };
+        let facts =
+            SegmentFacts { profile: Some(&profile), ..SegmentFacts::new(50_000, set.vector) };
+        weigh_indexes(&facts, &IndexSpec { codes, ..IndexSpec::default() }).params.is_compact()
+    };
+    assert!(is_compact(true, IndexCodes::Auto));
+    assert!(!is_compact(false, IndexCodes::Auto) && !is_compact(true, IndexCodes::Inlined));
+}
+
+#[test]
+fn the_links_of_a_graph_do_not_count_against_it_for_places() {
+    let vector = VectorType::new(2, ElementType::F32, Metric::L2).expect("a right type");
+    let (segment, objective) = (&SegmentFacts::new(68_000, vector), IndexObjective::Latency);
+    let price = |codes| {
+        let params = declared(68_000, vector, &IndexSpec { codes, ..IndexSpec::default() }).0;
+        let scale = Scale { segment, objective, target: 0.95, cheapest: 0.0 };
+        scale.size_price(&segment.forecast(params, 0.95))
+    };
+    assert_eq!([IndexCodes::None, IndexCodes::Inlined].map(|of| price(of) > 0.0), [false, true]);
 }
