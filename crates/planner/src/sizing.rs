@@ -20,12 +20,18 @@ const SERVER_BYTES: u64 = 60 << 20;
 /// The file of the log that is being written.
 const LOG_BYTES: u64 = 64 << 20;
 
+/// The file that is given up when the disk is full.
+const SPARE_BYTES: u64 = 32 << 20;
+
+/// What reads from the store and writes to L2 keep in memory.
+const FAR_BUFFER_BYTES: u64 = 96 << 20;
+
 /// The rows of a load that are not sealed yet: two segments, by their rows or their bytes.
 const UNSEALED_ROWS: u64 = 2 << 18;
 const UNSEALED_BYTES: u64 = 1 << 30;
 
 /// The CPU time of a request beside its search.
-const REQUEST_NANOS: f64 = 30_000.0;
+const REQUEST_NANOS: f64 = 75_000.0;
 
 /// The rows that a search reads for its exact scores.
 const READ_ROWS: f64 = 14.0;
@@ -81,7 +87,7 @@ impl Sizing {
         Self {
             memory_bytes: memory.min(SERVER_BYTES + files_bytes),
             peak_bytes: memory.min(SERVER_BYTES + peak),
-            disk_bytes: files_bytes + LOG_BYTES.min(rows_bytes),
+            disk_bytes: files_bytes + SPARE_BYTES + LOG_BYTES.min(rows_bytes),
             ..Self::of(&chosen, segments, chosen.latency_nanos as f64 + waited, all.cores)
         }
     }
@@ -96,11 +102,12 @@ impl Sizing {
         // Each row also has its place in the pack.
         let near_bytes =
             all.rows * (ID_BYTES + 8) + segments * u64::from(lists) * 4 * all.vector.dim() as u64;
-        let peak = near_bytes + unsealed_bytes(all).max(chosen.memory_bytes) + vector_bytes(&facts);
+        let loading = unsealed_bytes(all).max(chosen.memory_bytes) + vector_bytes(&facts);
+        let peak = near_bytes + loading.max(FAR_BUFFER_BYTES);
         Self {
-            memory_bytes: memory.min(SERVER_BYTES + near_bytes),
+            memory_bytes: memory.min(SERVER_BYTES + FAR_BUFFER_BYTES + near_bytes),
             peak_bytes: memory.min(SERVER_BYTES + peak),
-            disk_bytes: near_bytes + LOG_BYTES.min(vector_bytes(all)),
+            disk_bytes: near_bytes + SPARE_BYTES + LOG_BYTES.min(vector_bytes(all)),
             store_bytes: vector_bytes(all) + segments * chosen.memory_bytes,
             ..Self::of(&chosen, segments, chosen.latency_nanos as f64 / FAR_RATE, all.cores)
         }
