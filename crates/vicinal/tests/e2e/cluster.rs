@@ -5,6 +5,7 @@
 //! bounds. See `benches/cluster.sh`.
 
 mod disks;
+mod import;
 mod load;
 mod messages;
 mod recovery;

@@ -4,10 +4,11 @@ use crate::blocking::Blocking as _;
 use crate::crash::scheduler::JOBS;
 use crate::fixture::{NAME, delete, flush, insert, nearest, options, range, spec};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 use vicinal_engine::EngineThread::{Apply, Job, Log, Ticker};
 use vicinal_engine::{Compaction, Engine, EngineOptions};
-use vicinal_storage::SimDisk;
+use vicinal_storage::{DiskCall, SimDisk};
 use vicinal_types::{IndexKind, IndexSpec, Metric, TestClock};
 
 const BATCH_ROWS: i64 = 10_000;
@@ -18,6 +19,8 @@ struct Node {
     engine: Engine,
     disk: SimDisk,
     clock: Arc<TestClock>,
+    /// Index files that were written.
+    builds: Arc<AtomicU64>,
 }
 
 fn work(engine: &Engine) {
@@ -32,7 +35,13 @@ impl Node {
             EngineOptions { clock: clock.clone(), compaction, ..options(Arc::new(disk.clone())) };
         let engine = Engine::open_by_hand(options, work).expect("a whole disk");
         engine.step(Ticker);
-        Self { engine, disk, clock }
+        let builds = Arc::new(AtomicU64::new(0));
+        let counted = Arc::clone(&builds);
+        disk.watch(move |call, path| {
+            let is_built = call == DiskCall::Create && path.to_string_lossy().contains(".index");
+            counted.fetch_add(is_built.into(), Relaxed);
+        });
+        Self { engine, disk, clock, builds }
     }
 
     /// Has two sealed segments without an index, and a batch of growing rows.
@@ -48,6 +57,7 @@ impl Node {
         }
         node.pass(4);
         assert_eq!(node.standing(), (vec![80_000, 80_000, 10_000], false));
+        assert_eq!(node.builds.load(Relaxed), 0);
         node
     }
 
@@ -74,6 +84,7 @@ fn a_load_is_searched_meanwhile_and_ends_as_one_segment() {
     delete(&node.engine, &[5]).expect("a delete");
     node.pass(44);
     assert_eq!(node.standing(), (vec![169_999], true));
+    assert_eq!(node.builds.load(Relaxed), 1);
 }
 
 #[test]
@@ -81,6 +92,7 @@ fn waiting_for_the_indexes_ends_a_load() {
     let node = Node::loading();
     assert_eq!(flush(&node.engine), 1);
     assert_eq!(node.standing(), (vec![170_000], true));
+    assert_eq!(node.builds.load(Relaxed), 1);
 }
 
 #[test]
