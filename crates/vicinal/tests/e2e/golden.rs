@@ -6,15 +6,16 @@
 
 mod answers;
 mod far;
+mod graphs;
 mod life;
 mod member;
 mod paths;
 
 use crate::kinds::compare_slowly;
-use crate::process::{Setup, names, vicinal, write_file};
+use crate::process::{Server, Setup, names, vicinal, write_file};
 use answers::answers;
 use life::{check_snapshot, go_on, insert_once, live};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use vicinal_storage::{Disk as _, FileDisk};
 
 /// A folder for each version.
@@ -28,6 +29,25 @@ fn versions() -> Vec<String> {
         names(Path::new(GOLDEN)).into_iter().filter(|name| name != "README.md").collect();
     assert!(!versions.is_empty(), "there are no released versions in {GOLDEN}");
     versions
+}
+
+/// The folders of this name, in the releases that have one.
+fn folders(name: &str) -> Vec<PathBuf> {
+    let folders = versions().into_iter().map(|version| Path::new(GOLDEN).join(version).join(name));
+    let folders: Vec<_> = folders.filter(|folder| folder.exists()).collect();
+    assert!(!folders.is_empty(), "no release in {GOLDEN} has the folder {name}");
+    folders
+}
+
+/// Kills a server. If a release's directories are being made, its data becomes the folder `name`.
+async fn kill_and_keep(server: Server, setup: &Setup, name: &str, answers: &str) {
+    let version = server.client().await.stats().await.expect("figures").version;
+    server.kill();
+    if std::env::var_os("UPDATE").is_some() && std::env::var_os("BINARY").is_some() {
+        let golden = Path::new(GOLDEN).join(version).join(name);
+        copy(setup.data(), &golden.join("data"));
+        write_file(&golden.join("answers.txt"), answers);
+    }
 }
 
 /// A server with merging disabled, so that files stay as they were written.

@@ -1,8 +1,7 @@
 //! A data directory with an index of JSON paths. Its terms must keep their meaning.
 
-use super::{GOLDEN, copy, versions};
+use super::{copy, folders, kill_and_keep};
 use crate::process::{Server, Setup, write_file};
-use std::path::Path;
 
 const DECLARATION: &str = "\
 collection: paths
@@ -51,11 +50,7 @@ fn answers(server: &Server) -> String {
 
 #[test]
 fn indexes_of_paths_of_released_versions_give_their_answers() {
-    let folders =
-        versions().into_iter().map(|version| Path::new(GOLDEN).join(version).join("paths"));
-    let folders: Vec<_> = folders.filter(|folder| folder.exists()).collect();
-    assert!(!folders.is_empty(), "no release in {GOLDEN} has an index of paths");
-    for folder in folders {
+    for folder in folders("paths") {
         let directory = tempfile::tempdir().expect("a directory");
         let setup = Setup::new(directory.path());
         copy(&folder.join("data"), setup.data());
@@ -83,12 +78,6 @@ async fn one_of_everything_in_json_survives_a_kill() {
         Vec::from_iter(counts),
         ["150", "290", "198", "111", "75", "85", "214", "43", "300"]
     );
-    let version = server.client().await.stats().await.expect("figures").version;
-    server.kill();
-    if std::env::var_os("UPDATE").is_some() && std::env::var_os("BINARY").is_some() {
-        let golden = Path::new(GOLDEN).join(version).join("paths");
-        copy(setup.data(), &golden.join("data"));
-        write_file(&golden.join("answers.txt"), expected.clone());
-    }
+    kill_and_keep(server, &setup, "paths", &expected).await;
     assert_eq!(answers(&setup.start()), expected);
 }
