@@ -415,6 +415,41 @@ metrics:
   # counted under the label `other`. 0 to 4,096.
   max_collections: 256
 
+# The log of slow requests, which `vicinal slow` shows.
+slow:
+  # A request that takes longer is slow. So is a search that takes ten times its predicted
+  # cost, and a tenth of this. 0: none is. At most 86,400,000.
+  threshold_ms: 100
+
+# Traces, sent to an OpenTelemetry collector over OTLP/gRPC.
+traces:
+  # The collector, as http://127.0.0.1:4317 or https://collector:4317. Empty: no traces.
+  endpoint: ""
+  # The share of requests that get a trace, 0 to 1. Slow and failed ones always get one, and
+  # so do those whose `traceparent` says sampled.
+  share: 0.01
+  # The most traces in a second. Twice as many may come at once. 1 to 1,000,000.
+  per_second: 10
+  # gzip, zstd or none.
+  compression: gzip
+  # The attribute `service.name`.
+  service_name: vicinal
+  # A file with lines of `name: value`, which are sent as headers: a collector's key, for one.
+  headers_file: ""
+  # The authority of the collector's certificate, in PEM. Empty: those of the system.
+  ca_file: ""
+
+# Profiles of CPU, heap and tasks, which `vicinal profile` shows.
+profiles:
+  # Whether ten seconds of every ten minutes are profiled, and kept for a day.
+  continuous: false
+
+# The rules that `vicinal doctor` applies.
+doctor:
+  # Seconds between the server's own looks, which log new findings. 0: it looks only when
+  # asked. At most 86,400.
+  interval_s: 60
+
 # Logs go to standard error.
 log:
   # Least level shown: error, warn, info, debug or trace; by target as in

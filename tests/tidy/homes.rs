@@ -19,7 +19,17 @@ const HOMES: &[(&str, &[&str])] = &[
     ("filter", &["chrono", "regex"]),
     ("gpu", &["cudarc"]),
     ("index", &["faiss", "faiss-sys", "hnsw_rs"]),
-    ("observe", &["metrics-exporter-prometheus", "tikv-jemalloc-ctl", "tikv-jemallocator"]),
+    (
+        "observe",
+        &[
+            "jemalloc_pprof",
+            "metrics-exporter-prometheus",
+            "pprof",
+            "pprof_util",
+            "tikv-jemalloc-ctl",
+            "tikv-jemallocator",
+        ],
+    ),
     ("python", &["prost-reflect", "pyo3"]),
     ("segment", &["arrow-select"]),
     ("server", &["tonic-reflection"]),

@@ -8,6 +8,7 @@
 
 pub mod access;
 pub mod cluster;
+pub mod profile;
 pub mod snapshot;
 pub mod store;
 pub mod warm;

@@ -56,6 +56,7 @@ mod cluster;
 mod collection;
 mod export;
 mod filter;
+mod monitoring;
 mod names;
 mod rows;
 mod scroll;

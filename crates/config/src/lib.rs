@@ -21,9 +21,10 @@ mod yaml;
 
 pub use settings::{
     AuditConfig, AuditUse, AuthConfig, AuthRequired, Balance, CacheConfig, ClientCertificates,
-    ClusterConfig, Compression, Config, ConfigError, Eviction, FlushConfig, GRPC_PORT, GpuConfig,
-    GpuUse, HttpConfig, JwtConfig, LimitsConfig, Loaded, LogConfig, LogFormat, MemoryConfig,
-    MetricsConfig, RaftConfig, SearchConfig, ServerConfig, SnapshotsConfig, StorageConfig,
-    TieringConfig, TlsConfig, WarmUp, duration_ms, shown_url, with_port,
+    ClusterConfig, Compression, Config, ConfigError, DoctorConfig, Eviction, FlushConfig,
+    GRPC_PORT, GpuConfig, GpuUse, HttpConfig, JwtConfig, LimitsConfig, Loaded, LogConfig,
+    LogFormat, MemoryConfig, MetricsConfig, ProfilesConfig, RaftConfig, SearchConfig, ServerConfig,
+    SlowConfig, SnapshotsConfig, StorageConfig, TieringConfig, TlsConfig, TraceCompression,
+    TracesConfig, WarmUp, duration_ms, shown_url, with_port,
 };
 pub use yaml::{parse_yaml, yaml_text};

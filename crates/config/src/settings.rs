@@ -6,6 +6,7 @@ mod cluster;
 mod error;
 mod gpu;
 mod load;
+mod monitoring;
 mod origins;
 mod tiering;
 
@@ -20,6 +21,7 @@ pub use cluster::{Balance, ClusterConfig};
 pub use cluster::{GRPC_PORT, with_port};
 pub use error::ConfigError;
 pub use gpu::{GpuConfig, GpuUse};
+pub use monitoring::{DoctorConfig, ProfilesConfig, SlowConfig, TraceCompression, TracesConfig};
 pub use origins::Loaded;
 pub use tiering::{Compression, Eviction, TieringConfig, WarmUp};
 
@@ -71,6 +73,14 @@ pub struct Config {
     pub cache: CacheConfig,
     /// Metrics.
     pub metrics: MetricsConfig,
+    /// The log of slow requests.
+    pub slow: SlowConfig,
+    /// Traces over OTLP.
+    pub traces: TracesConfig,
+    /// Profiles of CPU, heap and tasks.
+    pub profiles: ProfilesConfig,
+    /// The doctor.
+    pub doctor: DoctorConfig,
     /// Logs.
     pub log: LogConfig,
 }

@@ -49,6 +49,9 @@ const TABLE: &[Row] = &[
     unary("/healthz", Nothing, Reads),
     unary("/readyz", Nothing, Reads),
     unary("/metrics", OnEverything(Read), Reads),
+    unary("/debug/cpu", OnEverything(Admin), Reads),
+    unary("/debug/heap", OnEverything(Admin), Reads),
+    unary("/debug/tasks", OnEverything(Admin), Reads),
     unary("Search.Search", OnObject(Read), Reads),
     unary("Search.SearchBatch", OnObject(Read), Reads),
     unary("Search.Explain", OnObject(Read), Reads),
@@ -73,6 +76,10 @@ const TABLE: &[Row] = &[
     unary("Collections.DropAlias", OnObject(Manage), Manages),
     unary("Collections.ListAliases", OnObject(Read), Reads),
     unary("Admin.Stats", OnObject(Manage), Reads),
+    unary("Admin.Windows", OnEverything(Admin), Reads),
+    unary("Admin.Slow", OnEverything(Admin), Reads),
+    unary("Admin.Findings", OnEverything(Admin), Reads),
+    unary("Admin.Profile", OnEverything(Admin), Reads),
     stream("Snapshots.CreateSnapshot", OnObject(Manage), Manages),
     unary("Snapshots.ListSnapshots", OnObject(Manage), Reads),
     stream("Snapshots.RestoreSnapshot", OnObject(Manage), Manages),
@@ -131,7 +138,13 @@ impl Rpc {
     pub const READYZ: Self = Self(4);
     /// The route of the metrics.
     pub const METRICS: Self = Self(5);
-    const FIRST_OF_OURS: usize = Self::METRICS.0 + 1;
+    /// The route of CPU profiles.
+    pub const DEBUG_CPU: Self = Self(6);
+    /// The route of heap profiles.
+    pub const DEBUG_HEAP: Self = Self(7);
+    /// The route of the tasks.
+    pub const DEBUG_TASKS: Self = Self(8);
+    const FIRST_OF_OURS: usize = Self::DEBUG_TASKS.0 + 1;
     pub(crate) const COUNT: usize = TABLE.len();
 
     /// The rows of the table, in its order.

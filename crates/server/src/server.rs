@@ -114,6 +114,7 @@ impl Server {
         let port =
             GrpcPort::new(door, &config, GrpcPortParts { connections, handshakes, entrance });
         let serving = tokio::spawn(Arc::new(port).serve(grpc, stopped));
+        background.spawn(Arc::clone(&service).keep_watch());
         life.send_replace(Life::Serving(service));
         let running = Running {
             grpc_addr,

@@ -6,6 +6,8 @@ mod cluster;
 mod collections;
 mod export;
 mod gauges;
+mod monitoring;
+mod profiles;
 mod reads;
 mod routes;
 mod snapshot_rights;
@@ -16,6 +18,7 @@ mod writes;
 use crate::convert::Defaults;
 use crate::local::{Local, shutting_down};
 use crate::route::Router;
+use profiles::Profiles;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
@@ -46,6 +49,7 @@ pub struct Service {
     /// Maximum bytes per second for each snapshot job; 0 for no limit.
     snapshot_rate: u64,
     store_reads: StoreReads,
+    profiles: Profiles,
 }
 
 /// The parts of a server that handlers work with.
@@ -86,6 +90,7 @@ impl Service {
             snapshots,
             snapshot_rate: config.snapshots.bytes_per_second,
             store_reads: StoreReads::default(),
+            profiles: Profiles::new(config),
         }
     }
 

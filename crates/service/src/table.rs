@@ -83,6 +83,10 @@ fn data(door: &mut impl Door) {
 fn upkeep(door: &mut impl Door) {
     rows! { door;
         unary "Admin.Stats" stats(StatsRequest) -> StatsResponse;
+        unary "Admin.Windows" windows(WindowsRequest) -> WindowsResponse;
+        unary "Admin.Slow" slow(SlowRequest) -> SlowResponse;
+        unary "Admin.Findings" findings(FindingsRequest) -> FindingsResponse;
+        unary "Admin.Profile" profile(ProfileRequest) -> ProfileResponse;
         stream "Snapshots.CreateSnapshot" create_snapshot(CreateSnapshotRequest) -> Answers<CreateSnapshotResponse>;
         unary "Snapshots.ListSnapshots" list_snapshots(ListSnapshotsRequest) -> ListSnapshotsResponse;
         stream "Snapshots.RestoreSnapshot" restore_snapshot(RestoreSnapshotRequest) -> Answers<RestoreSnapshotResponse>;

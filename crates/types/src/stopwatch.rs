@@ -12,6 +12,10 @@ pub enum Phase {
     Admission,
     /// Receiving and decoding the message.
     Receive,
+    /// Waiting until the catalogue and the replicas are as fresh as the request asks.
+    Fresh,
+    /// Waiting for other nodes.
+    Forward,
     /// Waiting for a thread of a pool.
     Wait,
     /// Finding the rows that pass a search's filter.
@@ -24,7 +28,9 @@ pub enum Phase {
     Merge,
     /// Reading the columns of the hits.
     Columns,
-    /// The rest of the handler. For a write or a count, that is nearly all of it.
+    /// A write's wait until the log has it and its shard has applied it.
+    Commit,
+    /// The rest of the handler. For a count, that is nearly all of it.
     Handler,
     /// Encoding the answer and handing it to the connection.
     Send,
@@ -32,15 +38,18 @@ pub enum Phase {
 
 impl Phase {
     /// All phases in the order of their numbers, each with its name in metrics and logs.
-    pub const ALL: [(Self, &'static str); 10] = [
+    pub const ALL: [(Self, &'static str); 13] = [
         (Self::Admission, "admission"),
         (Self::Receive, "receive"),
+        (Self::Fresh, "fresh"),
+        (Self::Forward, "forward"),
         (Self::Wait, "wait"),
         (Self::Filter, "filter"),
         (Self::Plan, "plan"),
         (Self::Search, "search"),
         (Self::Merge, "merge"),
         (Self::Columns, "columns"),
+        (Self::Commit, "commit"),
         (Self::Handler, "handler"),
         (Self::Send, "send"),
     ];
@@ -80,6 +89,12 @@ impl Stopwatch {
         Duration::from_nanos(self.phase_nanos[phase as usize].load(Ordering::Relaxed))
     }
 
+    /// Returns the phases that took time, each with its name.
+    pub fn times(&self) -> impl Iterator<Item = (&'static str, Duration)> {
+        let times = Phase::ALL.into_iter().map(|(phase, name)| (name, self.time(phase)));
+        times.filter(|(_, time)| !time.is_zero())
+    }
+
     /// Returns the time up to the last lap.
     pub fn total(&self) -> Duration {
         Duration::from_nanos(self.last_nanos.load(Ordering::Relaxed))
@@ -88,7 +103,6 @@ impl Stopwatch {
 
 impl std::fmt::Debug for Stopwatch {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let times = Phase::ALL.iter().map(|(phase, name)| (name, self.time(*phase)));
-        f.debug_map().entries(times.filter(|(_, time)| !time.is_zero())).finish()
+        f.debug_map().entries(self.times()).finish()
     }
 }

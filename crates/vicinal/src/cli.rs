@@ -3,7 +3,7 @@
 use crate::commands::{audit, calibrate, cluster, demo, machine, serve, size, verify};
 use clap::{CommandFactory as _, FromArgMatches as _};
 use vicinal_admin::access::{keys, roles, users, whoami};
-use vicinal_admin::{snapshot, store, warm};
+use vicinal_admin::{profile, snapshot, store, warm};
 use vicinal_commands::{
     aggregate, alias, apply, count, delete, describe, drop, explain, export, flush, get, health,
     list, scroll, search, stats, update,
@@ -40,7 +40,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Collections", &["apply", "list", "describe", "alias", "flush", "warm", "drop"]),
     ("Write", &["import", "inspect", "update", "delete"]),
     ("Read", &["search", "explain", "get", "scroll", "count", "aggregate", "export"]),
-    ("Operate", &["health", "stats", "snapshot", "store", "cluster", "verify"]),
+    ("Operate", &["health", "stats", "profile", "snapshot", "store", "cluster", "verify"]),
     ("Access", &["whoami", "users", "keys", "roles", "audit"]),
     ("Measure", &["size", "tune", "bench", "machine", "calibrate"]),
 ];
@@ -134,6 +134,10 @@ enum Command {
     /// Show the server's resource use: memory by component, log, collections.
     #[command(after_help = stats::EXAMPLES)]
     Stats(stats::Args),
+
+    /// Show where a node spends its CPU time or memory, with a flame graph, or what it works on.
+    #[command(after_help = profile::EXAMPLES)]
+    Profile(profile::Args),
 
     /// Check whether a server is ready to serve.
     #[command(after_help = health::EXAMPLES)]
@@ -257,6 +261,7 @@ impl Cli {
             Command::Warm(args) => warm::run(&args),
             Command::Store(command) => store::run(&command),
             Command::Stats(args) => stats::run(&args),
+            Command::Profile(args) => profile::run(&args),
             Command::Health(args) => health::run(&args),
             Command::Users(args) => users::run(&args),
             Command::Keys(args) => keys::run(&args),

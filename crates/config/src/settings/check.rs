@@ -32,6 +32,9 @@ impl Config {
         self.check_quotas()?;
         self.gpu.check()?;
         self.tiering.check()?;
+        self.traces.check()?;
+        within("slow.threshold_ms", self.slow.threshold_ms, &(0..=MS_MAX))?;
+        within("doctor.interval_s", self.doctor.interval_s, &(0..=MS_MAX / 1_000))?;
         self.check_disk_limit()?;
         self.check_collection_defaults()?;
         if let Err(error) = self.log.level.parse::<Targets>() {

@@ -16,3 +16,4 @@ mod shards;
 mod stopping;
 mod ttl;
 mod updates;
+mod wire;

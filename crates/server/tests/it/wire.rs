@@ -1,0 +1,1 @@
+//! Compression, keep-alive and pools of connections.

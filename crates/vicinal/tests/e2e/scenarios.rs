@@ -1,0 +1,1 @@
+//! Load scenarios and the benchmark of writes.
