@@ -166,6 +166,14 @@ impl Collection {
         &self.name
     }
 
+    /// Makes the calls of this handle part of a trace. See [`Client::with_traceparent`].
+    ///
+    /// # Errors
+    /// [`Error::Invalid`](crate::Error::Invalid) if the text is no `traceparent`.
+    pub fn with_traceparent(self, traceparent: &str) -> Result<Self> {
+        Ok(Self { client: self.client.with_traceparent(traceparent)?, ..self })
+    }
+
     pub(crate) fn client(&self) -> &Client {
         &self.client
     }

@@ -1,9 +1,12 @@
 //! The client, its settings, and the repetition of failed calls.
 
+mod connections;
+mod trace;
+
 use crate::credentials::Credentials;
 use crate::error::{Error, Result};
 use crate::key_source::KeySource;
-use crate::link::{Link, LinkOptions};
+use crate::link::{Link, LinkOptions, PING_PAUSE};
 use crate::proto;
 use crate::retry::{Failed, Listener, Retry};
 use crate::route::{Attempts, Nodes, Routing, Target};
@@ -14,6 +17,7 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
+use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::{Certificate, Identity};
 use tonic::{Code, Request, Response, Status};
 use vicinal_types::{RequestId, limits};
@@ -25,6 +29,7 @@ pub struct Client {
     shared: Arc<Shared>,
     database: String,
     timeout: Option<Duration>,
+    traceparent: Option<AsciiMetadataValue>,
     pub(crate) consistency: proto::Consistency,
     pub(crate) balance: proto::Balance,
 }
@@ -81,6 +86,9 @@ impl Client {
                 connect_timeout: Duration::from_secs(5),
                 message_bytes: limits::MESSAGE_BYTES_MAX,
                 credentials: Credentials::default(),
+                connections: 1,
+                ping_pause: Some(PING_PAUSE),
+                compresses: false,
             },
             routing: Routing::default(),
             consistency: proto::Consistency::Unspecified,
@@ -269,6 +277,9 @@ impl Client {
         let mut request = Request::new(message);
         if let Some(nodes) = self.nodes() {
             nodes.address_to_cluster(request.metadata_mut());
+        }
+        if let Some(traceparent) = &self.traceparent {
+            request.metadata_mut().insert("traceparent", traceparent.clone());
         }
         request
     }
@@ -500,7 +511,7 @@ impl ClientBuilder {
             session: Mutex::default(),
         });
         let Self { database, timeout, consistency, balance, .. } = self;
-        Ok(Client { shared, database, timeout, consistency, balance })
+        Ok(Client { shared, database, timeout, traceparent: None, consistency, balance })
     }
 }
 

@@ -8,6 +8,8 @@ use crate::key_source::KeySource;
 use crate::proto;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::task::JoinSet;
+use tonic::codec::CompressionEncoding;
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic::metadata::MetadataMap;
 use tonic::service::interceptor::InterceptedService;
@@ -23,19 +25,27 @@ const STREAM_WINDOW_BYTES: u32 = 4 << 20;
 /// Bytes in flight on all streams of a connection together.
 const CONNECTION_WINDOW_BYTES: u32 = 16 << 20;
 
-/// The pause between pings to a node of a cluster, and the time for its answer. A connection to a
-/// machine that has vanished then ends, and the node's name is resolved again.
-const PING_PAUSE: Duration = Duration::from_secs(20);
+/// The default silence before a ping, and the time for its answer. It is below the minute after
+/// which load balancers often drop an idle connection. A connection to a machine that has vanished
+/// ends, and the server's name is resolved again.
+pub(crate) const PING_PAUSE: Duration = Duration::from_secs(20);
+
+/// The connections of a pool that are opened at the same time. They fit a listener's backlog.
+const OPENING_MAX: usize = 32;
+
+/// The connections to one address: each takes a port of this machine.
+const CONNECTIONS_MAX: usize = 65_535;
 
 /// A connection whose requests all carry the credentials.
 type Channel = InterceptedService<Wire, Authorization>;
 
-/// A connection to one server. It is made again when it breaks.
+/// The connections to one server. Each is made again when it breaks.
 #[derive(Clone)]
 pub(crate) struct Link {
     channel: Channel,
     key_source: Option<Arc<KeySource>>,
     message_bytes: usize,
+    compresses: bool,
 }
 
 /// Everything but the address that is needed to make a [`Link`].
@@ -44,37 +54,54 @@ pub(crate) struct LinkOptions {
     pub(crate) connect_timeout: Duration,
     pub(crate) message_bytes: usize,
     pub(crate) credentials: Credentials,
+    pub(crate) connections: usize,
+    pub(crate) ping_pause: Option<Duration>,
+    pub(crate) compresses: bool,
 }
 
 impl LinkOptions {
     /// Connects at once.
     pub(crate) async fn connect(&self, address: &str) -> Result<Link> {
         let (endpoint, authorization) = self.prepare(address)?;
-        let channel = endpoint.connect().await.map_err(|error| Error::Unreachable {
-            address: address.to_owned(),
-            reason: with_tls_hint(root(&error)),
-        })?;
-        let channel = InterceptedService::new(Wire(channel), authorization);
-        Ok(self.link(channel))
+        let unreachable = |reason| Error::Unreachable { address: address.to_owned(), reason };
+        let failed = |error| unreachable(with_tls_hint(root(&error)));
+        let mut channels = vec![endpoint.connect().await.map_err(failed)?];
+        let mut opening = JoinSet::new();
+        loop {
+            while opening.len() < OPENING_MAX && channels.len() + opening.len() < self.connections {
+                let endpoint = endpoint.clone();
+                opening.spawn(async move { endpoint.connect().await });
+            }
+            let Some(opened) = opening.join_next().await else { break };
+            channels.push(opened.map_err(|error| unreachable(root(&error)))?.map_err(failed)?);
+        }
+        Ok(self.link(channels, authorization))
     }
 
     /// Makes a link to a node of a cluster. It connects with the first request.
     pub(crate) fn connect_later(&self, address: &str) -> Result<Link> {
         let (endpoint, authorization) = self.prepare(address)?;
-        let endpoint = endpoint
-            .http2_keep_alive_interval(PING_PAUSE)
-            .keep_alive_timeout(PING_PAUSE)
-            .keep_alive_while_idle(true);
-        let channel = InterceptedService::new(Wire(endpoint.connect_lazy()), authorization);
-        Ok(self.link(channel))
+        let channels = (0..self.connections).map(|_| endpoint.connect_lazy()).collect();
+        Ok(self.link(channels, authorization))
     }
 
-    fn link(&self, channel: Channel) -> Link {
-        let key_source = self.credentials.source.clone();
-        Link { channel, key_source, message_bytes: self.message_bytes }
+    fn link(&self, channels: Vec<tonic::transport::Channel>, authorization: Authorization) -> Link {
+        let Self { message_bytes, compresses, .. } = *self;
+        let wire = if compresses { Wire::new(channels).compressing() } else { Wire::new(channels) };
+        let channel = InterceptedService::new(wire, authorization);
+        Link { channel, key_source: self.credentials.source.clone(), message_bytes, compresses }
     }
 
     fn prepare(&self, address: &str) -> Result<(Endpoint, Authorization)> {
+        let count = self.connections;
+        if !(1..=CONNECTIONS_MAX).contains(&count) {
+            return Err(Error::Invalid(format!(
+                "a pool of {count} connections is not between 1 and {CONNECTIONS_MAX}"
+            )));
+        }
+        if self.ping_pause == Some(Duration::ZERO) {
+            return Err(Error::Invalid("the time between two pings must be above 0".to_owned()));
+        }
         let endpoint = self.credentials.secure(self.endpoint(address)?, self.connect_timeout)?;
         let authorization = self.credentials.authorization(endpoint.uri())?;
         Ok((endpoint, authorization))
@@ -95,7 +122,13 @@ impl LinkOptions {
         if endpoint.uri().port().is_none() {
             return Err(wrong("it names no port".to_owned()));
         }
+        let endpoint = match self.ping_pause {
+            Some(pause) => endpoint.http2_keep_alive_interval(pause),
+            None => endpoint,
+        };
         Ok(endpoint
+            .keep_alive_timeout(PING_PAUSE)
+            .keep_alive_while_idle(true)
             .connect_timeout(self.connect_timeout)
             .tcp_nodelay(true)
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
@@ -107,9 +140,10 @@ impl LinkOptions {
 macro_rules! stub {
     ($name:ident, $module:ident, $client:ident) => {
         pub(crate) fn $name(self) -> proto::$module::$client<Channel> {
-            proto::$module::$client::new(self.channel)
+            let stub = proto::$module::$client::new(self.channel)
                 .max_decoding_message_size(self.message_bytes)
-                .max_encoding_message_size(self.message_bytes)
+                .max_encoding_message_size(self.message_bytes);
+            if self.compresses { stub.accept_compressed(CompressionEncoding::Zstd) } else { stub }
         }
     };
 }
@@ -133,6 +167,9 @@ impl Link {
         let mut stub = tonic::client::Grpc::new(self.channel)
             .max_decoding_message_size(self.message_bytes)
             .max_encoding_message_size(self.message_bytes);
+        if self.compresses {
+            stub = stub.accept_compressed(CompressionEncoding::Zstd);
+        }
         stub.ready().await.map_err(|error| Status::from_error(error.into()))?;
         Ok(stub)
     }

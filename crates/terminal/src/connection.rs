@@ -7,7 +7,7 @@ use std::pin::{Pin, pin};
 use std::sync::Once;
 use std::time::Duration;
 use vicinal_client::proto;
-use vicinal_client::{Client, Code, Collection, Error, Ids};
+use vicinal_client::{Client, ClientBuilder, Code, Collection, Error, Ids};
 
 /// A refusal that took this long comes from a node that has waited for others. Retries of quicker
 /// ones are over within seconds, and need no note.
@@ -30,6 +30,10 @@ pub struct Connection {
     #[arg(long, env = "VICINAL_DATABASE", default_value = "default", value_name = "NAME")]
     pub database: String,
 
+    /// Compress long requests and answers by zstd. It pays for texts on a slow network.
+    #[arg(long)]
+    pub compress: bool,
+
     /// How to sign in.
     #[command(flatten)]
     pub credentials: Credentials,
@@ -48,10 +52,15 @@ pub struct Target {
 }
 
 impl Connection {
+    /// Returns a client's builder with these flags.
+    pub fn builder(&self) -> Result<ClientBuilder, Failure> {
+        let builder = self.credentials.builder()?.database(&self.database);
+        Ok(if self.compress { builder.compress() } else { builder })
+    }
+
     /// Connects to the server.
     pub async fn connect(&self) -> Result<Client, Failure> {
-        let builder = self.credentials.builder()?.database(&self.database);
-        let client = builder.on_retry(say_why()).connect(&self.address).await?;
+        let client = self.builder()?.on_retry(say_why()).connect(&self.address).await?;
         for address in client.left_out() {
             crate::output::note(format_args!(
                 "{address} is left out: it belongs to another cluster than the other addresses"

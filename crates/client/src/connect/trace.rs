@@ -1,0 +1,37 @@
+//! The caller's trace.
+
+use super::Client;
+use crate::error::{Error, Result};
+
+impl Client {
+    /// Makes the calls of this handle part of a trace, on the same connection. The text is a W3C
+    /// `traceparent` header. Every attempt sends it, and so do the collections and writers that
+    /// are made from this handle. For a single call, use it on a clone.
+    ///
+    /// # Errors
+    /// [`Error::Invalid`] if the text is no `traceparent`.
+    pub fn with_traceparent(mut self, traceparent: &str) -> Result<Self> {
+        let header = Some(traceparent.trim()).filter(|text| is_traceparent(text));
+        let header = header.and_then(|text| text.parse().ok()).ok_or_else(|| {
+            Error::Invalid(format!(
+                "{traceparent:?} is no traceparent; one looks like 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
+            ))
+        })?;
+        self.traceparent = Some(header);
+        Ok(self)
+    }
+}
+
+/// Checks the version, the trace id, the span id and the flags. Later versions may add fields.
+fn is_traceparent(text: &str) -> bool {
+    let fields: Vec<_> = text.split('-').collect();
+    let [version, trace, span, flags, ref more @ ..] = fields[..] else { return false };
+    let is_hex = |(field, digits): (&str, usize)| {
+        field.len() == digits
+            && field.bytes().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f'))
+    };
+    [(version, 2), (trace, 32), (span, 16), (flags, 2)].into_iter().all(is_hex)
+        && [trace, span].iter().all(|id| id.bytes().any(|digit| digit != b'0'))
+        && version != "ff"
+        && (version != "00" || more.is_empty())
+}
