@@ -106,7 +106,10 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("commands", &["types", "filter", "client", "files", "terminal"]),
     ("admin", &["types", "storage", "filter", "access", "client", "terminal"]),
     ("import", &["types", "access", "client", "files", "terminal"]),
-    ("bench", &["types", "storage", "index", "gpu", "planner", "client", "files", "terminal"]),
+    (
+        "bench",
+        &["types", "storage", "index", "gpu", "planner", "config", "client", "files", "terminal"],
+    ),
     ("tune", &["types", "index", "planner", "config", "client", "files", "terminal", "bench"]),
     (
         "vicinal",

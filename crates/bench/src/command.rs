@@ -1,6 +1,6 @@
 //! `vicinal bench`: measuring an index in process, or a server under load.
 
-use crate::{ann, filtered, gpu, load, plans, profile, recall, table};
+use crate::{ann, filtered, gpu, ingest, load, plans, profile, recall, table};
 use vicinal_terminal::failure::Failure;
 
 /// Examples for the help.
@@ -8,6 +8,7 @@ pub const EXAMPLES: &str = "\
 Examples:
   vicinal help bench ann
   vicinal help bench load
+  vicinal help bench ingest
   vicinal help bench filtered
   vicinal help bench gpu
   vicinal help bench plans
@@ -28,9 +29,13 @@ enum Benchmark {
     #[command(after_help = ann::EXAMPLES)]
     Ann(ann::Args),
 
-    /// Load-test a server; measure latency, recall, errors and CPU per query.
+    /// Load-test a server; measure latency, recall, errors and CPU, or run a scenario.
     #[command(after_help = load::EXAMPLES)]
     Load(load::Args),
+
+    /// Write rows to a server; measure rate, latency, CPU and memory by batch size and workers.
+    #[command(after_help = ingest::EXAMPLES)]
+    Ingest(ingest::Args),
 
     /// Load-test a server with each of several filters; measure recall and rate.
     #[command(after_help = filtered::EXAMPLES)]
@@ -62,6 +67,7 @@ pub fn run(args: &Args, held: ann::HeldBytes) -> Result<(), Failure> {
     match &args.which {
         Benchmark::Ann(args) => ann::run(args, held),
         Benchmark::Load(args) => load::run(args),
+        Benchmark::Ingest(args) => ingest::run(args),
         Benchmark::Filtered(args) => filtered::run(args),
         Benchmark::Gpu(args) => gpu::run(args),
         Benchmark::Profile(args) => profile::run(args),

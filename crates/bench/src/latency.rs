@@ -47,6 +47,10 @@ impl Latencies {
         added.map_err(|error| Failure::new(format!("latencies do not add up: {error}")))
     }
 
+    pub(crate) fn count(&self) -> u64 {
+        self.nanos.len()
+    }
+
     /// The percentiles of all latencies so far.
     pub fn percentiles(&self) -> Percentiles {
         let micros = |nanos: u64| nanos as f64 / 1e3;

@@ -10,6 +10,7 @@ mod command;
 mod ann;
 mod filtered;
 mod gpu;
+mod ingest;
 mod load;
 mod plans;
 mod profile;
@@ -18,7 +19,10 @@ mod table;
 
 mod curve;
 mod hits;
+mod interrupt;
 mod latency;
+mod made;
+mod nodes;
 mod position;
 mod truth;
 

@@ -6,9 +6,11 @@ mod observers;
 mod outcome;
 mod pacing;
 mod queries;
+mod scenario;
 
 use crate::latency::{Latencies, Percentiles};
 use idle::Idle;
+pub(super) use idle::allow_connections;
 use observers::Observers;
 use outcome::Outcome;
 pub(super) use outcome::Tally;
@@ -16,14 +18,14 @@ pub(super) use pacing::Pacing;
 pub(super) use queries::Queries;
 use serde::Serialize;
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 use vicinal_client::proto::ReadOptions;
-use vicinal_client::{Code, Collection, Effort, Filter, Retry};
+use vicinal_client::{ClientBuilder, Code, Collection, Effort, Filter, Retry};
 use vicinal_files::{Matrix, Role, VectorFile};
-use vicinal_terminal::connection::{Target, block_on};
+use vicinal_terminal::connection::{Connection, Target, block_on};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::flags::{EffortArgs, ReplicaArgs};
 use vicinal_terminal::output;
@@ -37,19 +39,40 @@ Examples:
   vicinal bench load -c docs --query query.npy --filter 'tenant = {t}' --values tenants.jsonl --columns title
   vicinal bench load -c sift --query query.npy --clients 64 --idle 10000
   vicinal bench load --address a:7878,b:7878,c:7878 -c sift --query query.npy --consistency bounded
+  vicinal bench load -c sift --scenario users-100.yaml
 
 Without --rate, each client sends its next query when it has the answer (closed loop). With
 --rate, queries are due at a fixed rate (open loop). Latency then counts from the moment a
-query is due, even if it is sent later.";
+query is due, even if it is sent later.
+
+A scenario is a YAML file like this one. The exit code is 1 if too few requests succeed.
+
+  users: 100
+  rate: 10              # requests a second, for each user
+  duration: 10min
+  success_percent: 99.9
+  mix:
+    - search: {weight: 9, k: 10}
+    - replace: {weight: 1, ids: 10000}";
+
+/// How long a load lasts by default.
+const SECONDS: f64 = 10.0;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     #[command(flatten)]
     target: Target,
 
-    /// The file of queries, in any format that `vicinal import` reads.
-    #[arg(long, value_name = "FILE")]
-    query: PathBuf,
+    /// The file of queries, in any format that `vicinal import` reads. A scenario makes its own
+    /// vectors without it.
+    #[arg(long, value_name = "FILE", required_unless_present = "scenario")]
+    query: Option<PathBuf>,
+
+    /// A YAML file with users, their rate, and a mix of searches and writes.
+    #[arg(long, value_name = "FILE", conflicts_with_all = [
+        "truth", "k", "filter", "values", "columns", "effort", "min_recall", "exact", "clients", "idle", "rate",
+    ])]
+    scenario: Option<PathBuf>,
 
     /// The true neighbours of each query, as ids, in a file. Without it there is no recall.
     #[arg(long, value_name = "FILE")]
@@ -94,9 +117,9 @@ pub(crate) struct Args {
     #[arg(long, value_name = "QPS", value_parser = clap::value_parser!(u32).range(1..))]
     rate: Option<u32>,
 
-    /// How long the load lasts.
-    #[arg(long, default_value_t = 10.0, value_name = "S")]
-    seconds: f64,
+    /// How long the load lasts. Default: 10, or the scenario's duration.
+    #[arg(long, value_name = "S")]
+    seconds: Option<f64>,
 
     /// Print JSON.
     #[arg(long)]
@@ -140,20 +163,24 @@ pub(super) struct Load {
 }
 
 pub(crate) fn run(args: &Args) -> Result<(), Failure> {
-    if !(args.seconds > 0.0 && args.seconds <= 86_400.0) {
+    if args.seconds.is_some_and(|seconds| !(seconds > 0.0 && seconds <= 86_400.0)) {
         return Err(Failure::new("--seconds is above 0 and at most a day"));
     }
+    if let Some(path) = &args.scenario {
+        return block_on(scenario::run(args, path));
+    }
+    let query = args.query.as_deref().expect("clap asks for it without a scenario");
     block_on(async {
-        let report = measure(args).await?;
+        let report = measure(args, query).await?;
         if args.json { output::json(&report) } else { print(&report) }
     })
 }
 
-async fn measure(args: &Args) -> Result<Report, Failure> {
+async fn measure(args: &Args, query: &Path) -> Result<Report, Failure> {
     let observers = Observers::connect(&args.target.connection).await?;
     let described = observers.first().collection(&args.target.collection).describe().await?;
     let spec = described.spec.unwrap_or_default();
-    let queries = Queries::read(&args.query, &spec, &args.vector_column)?;
+    let queries = Queries::read(query, &spec, &args.vector_column)?;
     let read = |path| VectorFile::open(path, Role::Neighbors, None)?.read_integers();
     let truth = args.truth.as_deref().map(read).transpose()?;
     if let (Some(truth), Some(path)) = (&truth, &args.truth) {
@@ -166,7 +193,8 @@ async fn measure(args: &Args) -> Result<Report, Failure> {
 
     let cpu_before = observers.cpu_times().await?;
     let started = SystemClock.now();
-    let pacing = Pacing::start(started, Duration::from_secs_f64(args.seconds), args.rate);
+    let lasts = Duration::from_secs_f64(args.seconds.unwrap_or(SECONDS));
+    let pacing = Pacing::start(started, lasts, args.rate);
     let pacer = pacing.pacer();
     let load = Load {
         queries: Arc::new(queries),
@@ -216,15 +244,18 @@ pub(super) async fn drive(
 pub(super) async fn connect(target: &Target, count: u32) -> Result<Vec<Collection>, Failure> {
     let connection = &target.connection;
     let mut clients = Vec::new();
-    // Retries would hide failures that should be counted. In a cluster, a request may still pass
-    // over a dead node.
-    let retry = Retry { retries: connection.address.contains(',').into(), ..Retry::NEVER };
     for _ in 0..count {
-        let builder = connection.credentials.builder()?.database(&connection.database).retry(retry);
-        let client = builder.connect(&connection.address).await?;
+        let client = without_retries(connection)?.connect(&connection.address).await?;
         clients.push(client.collection(&target.collection));
     }
     Ok(clients)
+}
+
+/// Retries would hide failures that should be counted. In a cluster, a request may still pass over a
+/// dead node.
+fn without_retries(connection: &Connection) -> Result<ClientBuilder, Failure> {
+    let retry = Retry { retries: connection.address.contains(',').into(), ..Retry::NEVER };
+    Ok(connection.builder()?.retry(retry))
 }
 
 /// Sends one query per client before timing starts, because a connection's first query also pays

@@ -3,7 +3,7 @@
 use super::connect;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use vicinal_client::{Client, Collection};
-use vicinal_terminal::connection::Target;
+use vicinal_terminal::connection::{Connection, Target};
 use vicinal_terminal::failure::Failure;
 
 /// Files that the process opens besides its connections.
@@ -17,8 +17,7 @@ pub(super) struct Idle {
 impl Idle {
     /// Opens `count` connections in addition to those of `clients`.
     pub(super) async fn open(target: &Target, count: u32, clients: u32) -> Result<Self, Failure> {
-        let servers = target.connection.address.split(',').count() as u64;
-        allow_files((u64::from(count) + u64::from(clients)) * servers + OTHER_FILES)?;
+        allow_connections(&target.connection, count + clients, "--idle")?;
         Ok(Self { connections: connect(target, count).await? })
     }
 
@@ -34,8 +33,10 @@ impl Idle {
     }
 }
 
-/// Raises the process's open file limit to cover `needed`, if permitted.
-fn allow_files(needed: u64) -> Result<(), Failure> {
+/// Raises the process's open file limit to cover `count` connections to each server, if permitted.
+/// `setting` lowers that count.
+pub(crate) fn allow_connections(to: &Connection, count: u32, setting: &str) -> Result<(), Failure> {
+    let needed = u64::from(count) * to.address.split(',').count() as u64 + OTHER_FILES;
     let limit = getrlimit(Resource::Nofile);
     if limit.current.is_none_or(|current| current >= needed) {
         return Ok(());
@@ -47,6 +48,6 @@ fn allow_files(needed: u64) -> Result<(), Failure> {
     }
     let most = limit.maximum.unwrap_or(u64::MAX);
     Err(Failure::new(format!(
-        "so many connections take {needed} open files, and this process may have {most}; raise the limit with ulimit -n, or lower --idle"
+        "so many connections take {needed} open files, and this process may have {most}; raise the limit with ulimit -n, or lower {setting}"
     )))
 }
