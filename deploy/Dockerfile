@@ -14,6 +14,8 @@ ENV RUSTUP_TOOLCHAIN=1.95.0
 COPY deploy/install-deps.sh deploy/
 RUN deploy/install-deps.sh
 COPY Cargo.toml Cargo.lock clippy.toml ./
+# It has the allocator's options.
+COPY .cargo .cargo
 COPY proto proto
 COPY kernels kernels
 COPY crates crates

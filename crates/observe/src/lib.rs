@@ -1,4 +1,4 @@
-//! What a process tells of itself: logs, metrics, and its use of memory and CPU.
+//! What a process tells of itself: logs, metrics, profiles, and its use of memory and CPU.
 //!
 //! It knows no engine and no request. Other crates record through the facades `tracing` and
 //! `metrics`.
@@ -6,6 +6,7 @@
 //! # Invariants
 //! * Every metric is a row of one table. Its help text and the reference page come from there.
 //! * A process has one allocator, one recorder and one subscriber.
+//! * One profiler runs at a time.
 //!
 //! # Example
 //! ```
@@ -22,6 +23,7 @@ mod allocator;
 mod error;
 mod logs;
 pub mod process;
+mod profile;
 mod recorder;
 mod scrape;
 mod table;
@@ -29,6 +31,7 @@ mod table;
 pub use allocator::held_bytes;
 pub use error::SetupError;
 pub use logs::start_logs;
+pub use profile::{Profile, Profiler, Stack};
 pub use recorder::Recorder;
 pub use scrape::Scrape;
 pub use table::{PHASE_SECONDS, REQUEST_SECONDS};

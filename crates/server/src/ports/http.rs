@@ -1,4 +1,6 @@
-//! The HTTP port: /metrics, /healthz, /readyz and nothing else.
+//! The HTTP port: /metrics, /healthz, /readyz and the profiles below /debug.
+
+mod debug;
 
 use super::ACCEPT_PAUSE;
 use crate::entrance::Entrance;
@@ -65,6 +67,7 @@ impl HttpPort {
         let port = Arc::new(self);
         let connections = Arc::new(Semaphore::new(config.max_connections));
         let mut tasks = JoinSet::new();
+        tasks.spawn(debug::end_profiles_at_stop(port.life.clone()));
         loop {
             let stream = tokio::select! {
                 accepted = listener.accept() => match accepted {
@@ -128,7 +131,13 @@ impl HttpPort {
             Rpc::HEALTHZ => text(StatusCode::OK, "ok\n"),
             Rpc::READYZ => self.readiness(),
             Rpc::METRICS => self.metrics().await,
-            _ => text(StatusCode::NOT_FOUND, "there are /metrics, /healthz and /readyz\n"),
+            Rpc::DEBUG_CPU | Rpc::DEBUG_HEAP | Rpc::DEBUG_TASKS => {
+                self.debug(route, request).await.unwrap_or_else(|error| refusal(&error))
+            }
+            _ => text(
+                StatusCode::NOT_FOUND,
+                "there are /metrics, /healthz, /readyz, /debug/cpu, /debug/heap and /debug/tasks\n",
+            ),
         }
     }
 
