@@ -20,6 +20,8 @@ if [[ ${1:-} == -h || ${1:-} == --help ]]; then
     exit
 fi
 set_empty_stage
+# A new server measures its machine in the background, which would count as the cost of writing.
+export VICINAL_SEARCH__PROFILE_MACHINE=${VICINAL_SEARCH__PROFILE_MACHINE:-false}
 
 printf '%s\n\n' "$(setting)"
 echo '| nodes | batch | workers | rows/s | p50, ms | p99, ms | retries | cores | CPU, µs a row | memory, MiB | making rows |'

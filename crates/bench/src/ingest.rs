@@ -240,7 +240,7 @@ impl Bench<'_> {
             rows_per_second: f64::from(*rows) / seconds,
             latency: times.batches.percentiles(),
             retries: 0,
-            server_cores: cpu_us.map(|cpu_us| cpu_us as f64 / 1e6 / seconds),
+            server_cores: after.zip(before).and_then(|(to, from)| to.cores_since(from)),
             server_cpu_us_per_row: cpu_us.map(|cpu_us| cpu_us as f64 / f64::from(*rows)),
             server_memory_bytes_max: memory_bytes_max.max(after.map(|after| after.memory_bytes)),
             making_share: times.making.as_secs_f64() / seconds / f64::from(workers),
@@ -289,9 +289,14 @@ fn stopped(error: tokio::task::JoinError) -> Failure {
 
 /// The sum over all servers, if all have answered.
 fn total(sample: &[Option<Usage>]) -> Option<Usage> {
-    sample.iter().try_fold(Usage { cpu_us: 0, memory_bytes: 0 }, |sum, node| {
-        let Usage { cpu_us, memory_bytes } = (*node)?;
-        Some(Usage { cpu_us: sum.cpu_us + cpu_us, memory_bytes: sum.memory_bytes + memory_bytes })
+    let (first, others) = sample.split_first()?;
+    others.iter().try_fold((*first)?, |sum, node| {
+        let Usage { cpu_us, memory_bytes, at } = (*node)?;
+        Some(Usage {
+            cpu_us: sum.cpu_us + cpu_us,
+            memory_bytes: sum.memory_bytes + memory_bytes,
+            at,
+        })
     })
 }
 
@@ -304,7 +309,7 @@ fn print(reports: &[Report]) -> Result<(), Failure> {
         "p99 ms",
         "retries",
         "cores",
-        "CPU µs/row",
+        "CPU us/row",
         "memory",
         "making",
     ];

@@ -1,11 +1,12 @@
 //! The CPU time and memory of each server, while a benchmark runs.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 use vicinal_client::{Client, ClientBuilder, Retry};
 use vicinal_terminal::connection::Connection;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output;
+use vicinal_types::{Clock as _, SystemClock};
 
 /// A server that takes longer is left out of a sample.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -29,6 +30,16 @@ pub(crate) struct Usage {
     pub(crate) cpu_us: u64,
     /// Anonymous memory, by the account of the operating system.
     pub(crate) memory_bytes: u64,
+    /// When the answer came. A busy server answers late.
+    pub(crate) at: Instant,
+}
+
+impl Usage {
+    /// The cores that were busy since an earlier sample. None after a restart.
+    pub(crate) fn cores_since(self, earlier: Self) -> Option<f64> {
+        let seconds = self.at.saturating_duration_since(earlier.at).as_secs_f64();
+        Some(self.cpu_us.checked_sub(earlier.cpu_us)? as f64 / 1e6 / seconds)
+    }
 }
 
 impl Nodes {
@@ -59,7 +70,7 @@ impl Nodes {
                         Some(client) => client,
                         None => builder.connect(&address).await?,
                     };
-                    client.stats().await.map(|stats| (client, stats))
+                    client.stats().await.map(|stats| (client, stats, SystemClock.now()))
                 };
                 (at, answer.await)
             });
@@ -69,9 +80,9 @@ impl Nodes {
             let node = &mut self.nodes[at];
             let was_silent = std::mem::replace(&mut node.is_silent, answer.is_err());
             match answer {
-                Ok((client, stats)) => {
+                Ok((client, stats, came)) => {
                     let memory_bytes = stats.memory.unwrap_or_default().process_anonymous_bytes;
-                    sample[at] = Some(Usage { cpu_us: stats.cpu_us, memory_bytes });
+                    sample[at] = Some(Usage { cpu_us: stats.cpu_us, memory_bytes, at: came });
                     node.client = Some(client);
                 }
                 Err(_) if was_silent => {}

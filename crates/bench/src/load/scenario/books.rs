@@ -88,8 +88,8 @@ impl Point {
         let (length, answered) = (seconds.end - seconds.start, outcomes.answered.count());
         let latency = (answered > 0).then(|| outcomes.answered.percentiles());
         let figures = |(before, now): (&Option<Usage>, &Option<Usage>)| {
-            let cpu_us = now.zip(*before).and_then(|(to, from)| to.cpu_us.checked_sub(from.cpu_us));
-            (cpu_us.map(|cpu_us| cpu_us as f64 / 1e6 / length), now.map(|now| now.memory_bytes))
+            let cores = now.zip(*before).and_then(|(to, from)| to.cores_since(from));
+            (cores, now.map(|now| now.memory_bytes))
         };
         let (cores, memory_bytes) = nodes.map(figures).unzip();
         Self {

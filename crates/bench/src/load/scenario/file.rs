@@ -85,7 +85,7 @@ pub(super) struct Replace {
 impl Scenario {
     pub(super) fn read(path: &Path) -> Result<Self, Failure> {
         let file = std::fs::read(path).map_err(|error| Failure::file(path, error))?;
-        let scenario = yaml_text(file).and_then(|text| parse_yaml(&text)).and_then(Self::checked);
+        let scenario = yaml_text(file).and_then(|text| parse(&text)).and_then(Self::checked);
         let mut scenario = scenario.map_err(|reason| Failure::file(path, reason))?;
         for operation in &mut scenario.mix {
             if let Operation::Search(Search { values: Some(values), .. }) = operation {
@@ -162,6 +162,19 @@ impl Operation {
             Self::Search(_) | Self::Insert(_) | Self::Replace(_) => return Ok(()),
         })
     }
+}
+
+/// Adds a hint where the parser only says which shape it has expected.
+fn parse(text: &str) -> Result<Scenario, String> {
+    parse_yaml(text).map_err(|reason| {
+        if reason.contains("end of file") {
+            "it holds no whole scenario; `vicinal help bench load` shows one".to_owned()
+        } else if reason.contains("mapping") || reason.contains("sequence") {
+            format!("{reason}; `mix` is a list of entries like `- search: {{weight: 9, k: 10}}`")
+        } else {
+            reason
+        }
+    })
 }
 
 fn duration<'de, D: Deserializer<'de>>(from: D) -> Result<Duration, D::Error> {
