@@ -5,8 +5,14 @@ use crate::error::{Error, Result};
 use crate::filter::Filter;
 use crate::rows::Rows;
 use crate::upsert::NewIds;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::task::{JoinError, JoinSet};
 use vicinal_types::limits;
+
+/// The default of [`Writer::send_after`]. A bulk load fills its batches much sooner.
+const SEND_AFTER: Duration = Duration::from_secs(1);
 
 /// How to handle a row whose id exists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,6 +54,8 @@ pub struct Written {
 
 /// Gathers rows into batches and keeps several of them in flight.
 ///
+/// A batch leaves when it is full, or [a while](Self::send_after) after its first row came.
+///
 /// Batches that are in flight together may be applied in any order: do not put
 /// two versions of one id into a writer.
 #[derive(Debug)]
@@ -56,10 +64,32 @@ pub struct Writer {
     options: WriterOptions,
     condition: Option<Filter>,
     new_ids: NewIds,
-    /// Buffered rows that do not yet fill a batch.
-    waiting: Option<Rows>,
+    send_after: Option<Duration>,
+    /// A task for each batch, from its first row on. They are aborted before `open` is dropped,
+    /// which would send its rows.
     flying: JoinSet<Result<Written>>,
+    /// One permit for each batch that may be in flight.
+    places: Arc<Semaphore>,
+    open: Option<Open>,
     written: Written,
+}
+
+/// The batch that takes further rows, unless its task has sent it.
+#[derive(Debug)]
+struct Open {
+    rows: Arc<Waiting>,
+    /// Ends the wait of the task, with its place or by being dropped.
+    go: oneshot::Sender<OwnedSemaphorePermit>,
+}
+
+/// The lock guards the rows, which the task takes when it sends them.
+#[derive(Debug)]
+struct Waiting(Mutex<Option<Rows>>);
+
+impl Waiting {
+    fn lock(&self) -> MutexGuard<'_, Option<Rows>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 impl Default for WriterOptions {
@@ -104,10 +134,20 @@ impl Writer {
             options,
             condition: None,
             new_ids: NewIds::Inserted,
-            waiting: None,
+            send_after: Some(SEND_AFTER),
             flying: JoinSet::new(),
+            places: Arc::new(Semaphore::new(options.in_flight.min(Semaphore::MAX_PERMITS))),
+            open: None,
             written: Written::default(),
         }
+    }
+
+    /// Sets how long rows wait for their batch to fill. Default: 1 s. After that time the batch is
+    /// sent in the background, and a later call reports its outcome. `None` sends only full batches.
+    #[must_use]
+    pub fn send_after(mut self, wait: Option<Duration>) -> Self {
+        self.send_after = wait;
+        self
     }
 
     /// Replaces existing rows only if they pass the condition when the batch is applied. Rows with
@@ -142,19 +182,13 @@ impl Writer {
                 "{count} rows at once are more than a batch of {limit}; hand them over in parts"
             )));
         }
-        if let Some(waiting) = &self.waiting
-            && (waiting.len() + count > limit
-                || waiting.bytes() + rows.bytes() > self.options.batch_bytes)
-        {
+        if let Some(rows) = self.add(rows)? {
             self.send_waiting().await?;
-        }
-        match &mut self.waiting {
-            Some(waiting) => waiting.append(rows)?,
-            None => self.waiting = Some(rows),
+            self.begin(rows);
         }
         let is_full =
             |waiting: &Rows| waiting.len() >= limit || waiting.bytes() >= self.options.batch_bytes;
-        if self.waiting.as_ref().is_some_and(is_full) {
+        if self.open.as_ref().is_some_and(|open| open.rows.lock().as_ref().is_some_and(is_full)) {
             self.send_waiting().await?;
         }
         Ok(())
@@ -177,27 +211,61 @@ impl Writer {
         Ok(self.written)
     }
 
-    async fn send_waiting(&mut self) -> Result<()> {
-        let Some(rows) = self.waiting.take() else {
-            return Ok(());
+    /// Adds rows to the open batch. Gives them back if there is none, or if they do not fit.
+    fn add(&self, rows: Rows) -> Result<Option<Rows>> {
+        let Some(open) = &self.open else { return Ok(Some(rows)) };
+        let WriterOptions { batch_rows, batch_bytes, .. } = self.options;
+        let has_room = |waiting: &&mut Rows| {
+            waiting.len() + rows.len() <= batch_rows
+                && waiting.bytes() + rows.bytes() <= batch_bytes
         };
-        while let Some(outcome) = self.flying.try_join_next() {
-            self.landed(outcome)?;
+        match open.rows.lock().as_mut().filter(has_room) {
+            Some(waiting) => waiting.append(rows).map(|()| None),
+            None => Ok(Some(rows)),
         }
-        while self.flying.len() >= self.options.in_flight {
-            if let Some(outcome) = self.flying.join_next().await {
-                self.landed(outcome)?;
-            }
-        }
-        let collection = self.collection.clone();
+    }
+
+    /// Opens a batch, with the task that will send it.
+    fn begin(&mut self, rows: Rows) {
+        let (waiting, (go, told)) = (Arc::new(Waiting(Mutex::new(Some(rows)))), oneshot::channel());
+        self.open = Some(Open { rows: Arc::clone(&waiting), go });
+        let (collection, places) = (self.collection.clone(), Arc::clone(&self.places));
         let (on_existing, new_ids) = (self.options.on_existing, self.new_ids);
         let condition = self.condition.clone();
+        let told = tokio::time::timeout(self.send_after.unwrap_or(Duration::MAX), told);
         self.flying.spawn(async move {
+            let given = told.await.ok().and_then(Result::ok);
+            let _place = match given {
+                Some(place) => place,
+                None => places.acquire_owned().await.expect("nothing closes it"),
+            };
+            let rows = waiting.lock().take().expect("only this task takes them");
             match on_existing {
                 OnExisting::Keep => insert(&collection, rows).await,
                 OnExisting::Replace => upsert(&collection, rows, condition, new_ids).await,
             }
         });
+    }
+
+    /// Closes the open batch, as soon as there is room for it among those in flight.
+    async fn send_waiting(&mut self) -> Result<()> {
+        if self.open.is_none() {
+            return Ok(());
+        }
+        while let Some(outcome) = self.flying.try_join_next() {
+            self.landed(outcome)?;
+        }
+        while self.flying.len() > self.options.in_flight {
+            if let Some(outcome) = self.flying.join_next().await {
+                self.landed(outcome)?;
+            }
+        }
+        // With its place in hand, no later batch can overtake it.
+        let place = Arc::clone(&self.places).try_acquire_owned();
+        if let (Some(open), Ok(place)) = (self.open.take(), place) {
+            // A task whose time was over has found its own place.
+            let _unneeded = open.go.send(place);
+        }
         Ok(())
     }
 

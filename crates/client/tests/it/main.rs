@@ -1,6 +1,7 @@
 //! The client against a small server that misbehaves on demand.
 
 mod cluster;
+mod connections;
 mod frozen;
 mod server;
 

@@ -22,6 +22,8 @@ pub(crate) struct Script {
     flying: AtomicUsize,
     pub(crate) flying_max: AtomicUsize,
     inserts: Mutex<Vec<proto::InsertRequest>>,
+    /// The headers of each insert, and the port that it came from.
+    pub(crate) arrivals: Mutex<Vec<(tonic::metadata::MetadataMap, u16)>>,
     searches: Mutex<Vec<proto::SearchRequest>>,
     /// Its answer to `Cluster.Route`. Without one it is a server of an earlier release.
     pub(crate) route: Mutex<Option<proto::RouteResponse>>,
@@ -205,6 +207,8 @@ impl proto::rows_server::Rows for Scripted {
         &self,
         request: Request<proto::InsertRequest>,
     ) -> Answer<proto::InsertResponse> {
+        let arrival = (request.metadata().clone(), request.remote_addr().expect("TCP").port());
+        self.0.arrivals.lock().expect("no panic while locked").push(arrival);
         let request = request.into_inner();
         let inserted = row_count(&request) as u64;
         self.0.inserts.lock().expect("no panic while locked").push(request);
