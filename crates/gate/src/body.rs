@@ -96,6 +96,21 @@ impl<B> Metered<B> {
         let arrival = within.map_or(Arrival::Unbounded, Arrival::Within);
         Self { body, charge, arrival }
     }
+
+    /// Charges bytes that did not arrive as such, like those of a decompressed message.
+    ///
+    /// # Errors
+    /// `RESOURCE_EXHAUSTED` if the budget does not have them.
+    pub fn charge(&self, bytes: usize) -> Result<(), Status> {
+        self.charge.take(bytes)
+    }
+
+    /// Gives back bytes that were charged, and that the request holds no more.
+    pub fn refund(&self, bytes: usize) {
+        let before = self.charge.bytes.fetch_sub(bytes, Ordering::Relaxed);
+        assert!(bytes <= before, "only what was charged comes back");
+        self.charge.budget.bytes.fetch_sub(bytes, Ordering::Relaxed);
+    }
 }
 
 impl Arrival {

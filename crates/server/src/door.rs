@@ -1,6 +1,9 @@
 //! The door for gRPC: our handlers, health and reflection behind the gate.
 
+mod compression;
+
 use crate::exchange::{Exchange, unimplemented};
+use compression::Unpacked;
 use hyper::body::Incoming;
 use prost::Message;
 use std::convert::Infallible;
@@ -10,7 +13,7 @@ use tonic::Status;
 use tonic::server::NamedService;
 use tonic_health::server::{HealthReporter, health_reporter};
 use tonic_reflection::server as reflection;
-use vicinal_gate::{Answer, Call, Gate, HEALTH_BYTES_MAX, HeldResponse, Metered, Response, Rpc};
+use vicinal_gate::{Answer, Call, Gate, HEALTH_BYTES_MAX, HeldResponse, Response, Rpc};
 use vicinal_service::{Answers, Door, Handler, Service, offer_handlers};
 use vicinal_transport::Remote;
 use vicinal_transport::status::{answer, status};
@@ -27,8 +30,8 @@ pub(crate) const SERVICES: [&str; 8] = [
     vicinal_api::v1::cluster_server::SERVICE_NAME,
 ];
 
-/// A request that the gate has let in.
-type Request = http::Request<Metered<Incoming>>;
+/// A request that the gate has let in, without its compression.
+type Request = http::Request<Unpacked>;
 
 /// Decodes a request, calls its handler and encodes the answer.
 type Method = Box<dyn Fn(Request) -> Answer + Send + Sync>;
@@ -71,7 +74,9 @@ impl GrpcDoor {
         remote: Arc<Remote>,
     ) -> impl Future<Output = HeldResponse> {
         let rpc = Rpc::of(request.uri().path());
-        self.gate.answer(rpc, request, remote, move |request| self.dispatch(rpc, request))
+        self.gate.answer(rpc, request, remote, move |request| {
+            compression::answer(request, self.message_bytes, |request| self.dispatch(rpc, request))
+        })
     }
 
     fn dispatch(&self, rpc: Rpc, request: Request) -> Answer {
@@ -90,7 +95,7 @@ impl GrpcDoor {
         &mut self,
         name: &str,
         handler: H,
-        serve: impl Fn(Exchange<(Arc<Service>, H), Metered<Incoming>>) -> Answer + Send + Sync + 'static,
+        serve: impl Fn(Exchange<(Arc<Service>, H), Unpacked>) -> Answer + Send + Sync + 'static,
     ) {
         let (service, bytes_max) = (Arc::clone(&self.service), self.message_bytes);
         let rpc = Rpc::all().find(|rpc| rpc.name() == name);
