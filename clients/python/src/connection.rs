@@ -56,6 +56,9 @@ pub(crate) struct Settings {
     balance: Option<String>,
     hedge_percent: Option<u32>,
     discover: Option<bool>,
+    compress: bool,
+    connections: usize,
+    keep_alive: Option<f64>,
 }
 
 /// A text without `Debug`, so that it cannot be printed by accident.
@@ -89,11 +92,18 @@ pub(crate) fn connect(
 ) -> PyResult<Call> {
     // Taken first, so that its thread also ends after a failure.
     let asking = keys.and_then(KeyLine::take_other_end);
-    let timeout = settings.timeout.map(Duration::try_from_secs_f64).transpose();
-    let timeout = timeout.map_err(|error| error::invalid(py, format!("`timeout`: {error}")))?;
+    let duration = |name, seconds: Option<f64>| {
+        let duration = seconds.map(Duration::try_from_secs_f64).transpose();
+        duration.map_err(|error| error::invalid(py, format!("`{name}`: {error}")))
+    };
+    let timeout = duration("timeout", settings.timeout)?;
     let retry = Retry { retries: settings.retries, ..Retry::default() };
     let builder = Client::builder().database(&settings.database).timeout(timeout).retry(retry);
-    let mut builder = for_cluster(builder, &settings);
+    let builder = builder.keep_alive(duration("keep_alive", settings.keep_alive)?);
+    let mut builder = for_cluster(builder.connections(settings.connections), &settings);
+    if settings.compress {
+        builder = builder.compress();
+    }
     if let Some(Secret(key)) = settings.key {
         builder = builder.key(key);
     }
@@ -148,8 +158,17 @@ impl Connection {
     }
 
     /// Returns a call whose result is the answer, or a stream of answers.
-    fn call(&self, method: &str, request: &Bound<'_, PyAny>) -> PyResult<Call> {
+    #[pyo3(signature = (method, request, traceparent = None))]
+    fn call(
+        &self,
+        method: &str,
+        request: &Bound<'_, PyAny>,
+        traceparent: Option<&str>,
+    ) -> PyResult<Call> {
         let client = self.0.get()?;
+        let traced = traceparent.map(|text| client.clone().with_traceparent(text)).transpose();
+        let traced = traced.map_err(|error| error::invalid(request.py(), error.to_string()))?;
+        let client = traced.as_ref().unwrap_or(client);
         let unknown = || error::invalid(request.py(), format!("there is no method `{method}`"));
         let route = ROUTES.get(method).ok_or_else(unknown)?;
         let mut request = message::request(route.request, request)?;

@@ -14,6 +14,7 @@ from ._data.declaration import Column, Vector
 from ._data.rows import Hits, Pages, Rows
 from ._local import LocalDatabase, local
 from ._native import VERSION as _VERSION
+from ._trace import trace
 from .errors import (
     AlreadyExists,
     Cancelled,
@@ -62,4 +63,5 @@ __all__ = [
     "connect",
     "connect_async",
     "local",
+    "trace",
 ]

@@ -4,7 +4,7 @@ import os
 from collections.abc import Generator, Sequence
 from typing import Any, NoReturn, Self, Unpack
 
-from ._api import backups, catalogue, creating, reading, searching, store, writing
+from ._api import backups, catalogue, creating, monitoring, reading, searching, store, writing
 from ._api.handles import CollectionHandle, DatabaseHandle
 from ._channel import AsyncChannel
 from ._data.declaration import Declaration
@@ -91,6 +91,10 @@ class AsyncDatabase(DatabaseHandle):
 
     verify_store = store.verify_store
     claim_store = store.claim_store
+
+    windows = monitoring.windows
+    slow = monitoring.slow
+    findings = monitoring.findings
 
     async def close(self) -> None:
         """Closes the connection."""

@@ -6,7 +6,7 @@ import sys
 from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Sequence
 from typing import Any, ParamSpec, Self, TypeVar, Unpack
 
-from ._api import backups, catalogue, creating, reading, searching, store, writing
+from ._api import backups, catalogue, creating, monitoring, reading, searching, store, writing
 from ._api.handles import CollectionHandle, DatabaseHandle
 from ._channel import Channel
 from ._data.declaration import Declaration
@@ -164,6 +164,10 @@ class Database(DatabaseHandle):
     verify_store = _blocking(store.verify_store)
     claim_store = _blocking(store.claim_store)
 
+    windows = _blocking(monitoring.windows)
+    slow = _blocking(monitoring.slow)
+    findings = _blocking(monitoring.findings)
+
     def close(self) -> None:
         """Closes the connection."""
         self._channel.close()
@@ -186,6 +190,9 @@ def connect(
     database: the database, by default "default".
     timeout: seconds for each attempt, by default 30. None is no limit.
     retries: how often to repeat a call while the server is unavailable, by default 5.
+    compress: compress long requests and answers by zstd. It pays for texts on a slow network.
+    connections: how many connections to each address take the calls in turn, by default 1.
+    keep_alive: seconds of silence after which a connection sends a ping, by default 20. None is never.
 
     For a cluster, give a list of addresses, or separate them by commas.
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
 
 from ._native import Bell, Call, Connection, KeyLine, connect
 from ._settings import Settings
+from ._trace import current_traceparent
 from ._warning import warn
 from .errors import InvalidArgument
 from .types import Message
@@ -56,7 +57,8 @@ class Channel:
 
     async def call(self, method: str, request: Message) -> Any:
         """Calls a method, such as `Rows/Count`."""
-        return await self.finish((await self.connection()).call(method, request))
+        connection = await self.connection()
+        return await self.finish(connection.call(method, request, current_traceparent()))
 
     def for_long_call(self, *, retries: int | None = None) -> Self:
         """Returns a separate channel without a time limit.
@@ -64,7 +66,7 @@ class Channel:
         A stream that is not read fills the connection's window, which would stall other calls.
         """
         retries = self.settings.retries if retries is None else retries
-        settings = self.settings._replace(timeout=None, retries=retries)
+        settings = self.settings._replace(timeout=None, retries=retries, connections=1)
         if settings.consistency == "session":
             # The new connection does not know this one's positions.
             settings = settings._replace(consistency="strong")

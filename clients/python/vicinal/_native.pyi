@@ -21,7 +21,9 @@ class Call(Generic[_T_co]):
 @final
 class Connection:
     def left_out(self) -> list[str]: ...
-    def call(self, method: str, request: dict[str, Any]) -> Call[Any]: ...
+    def call(
+        self, method: str, request: dict[str, Any], traceparent: str | None = None
+    ) -> Call[Any]: ...
 
 @final
 class KeyLine:

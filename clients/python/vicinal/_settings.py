@@ -12,6 +12,9 @@ from .types import Balance, ConnectOptions, Consistency, FilePath
 # A gRPC timeout has eight digits.
 _TIMEOUT_S_MAX = 99_999_999
 
+# Each takes a port of this machine.
+_CONNECTIONS_MAX = 65_535
+
 
 class Settings(NamedTuple):
     """Everything needed to connect again, also in another process. Certificates are PEM texts."""
@@ -31,6 +34,9 @@ class Settings(NamedTuple):
     balance: str | None
     hedge_percent: int | None
     discover: bool | None
+    compress: bool
+    connections: int
+    keep_alive: float | None
 
     def __repr__(self) -> str:
         """Leaves out the secrets."""
@@ -79,6 +85,13 @@ def resolve(
         raise InvalidArgument(f"`timeout` cannot be {timeout}; give seconds, or None for no limit")
     if retries < 0:
         raise InvalidArgument(f"`retries` cannot be {retries}; give 0 or more")
+    connections, keep_alive = options.get("connections", 1), options.get("keep_alive", 20.0)
+    if not 1 <= connections <= _CONNECTIONS_MAX:
+        raise InvalidArgument(
+            f"`connections` cannot be {connections}; give 1 to {_CONNECTIONS_MAX}"
+        )
+    if keep_alive is not None and not 0 < keep_alive <= _TIMEOUT_S_MAX:
+        raise InvalidArgument(f"`keep_alive` cannot be {keep_alive}; give seconds, or None")
     hedge_percent = options.get("hedge_percent")
     if hedge_percent is not None and not 0 <= hedge_percent <= 100:
         raise InvalidArgument(f"`hedge_percent` cannot be {hedge_percent}; give 0 to 100")
@@ -104,6 +117,9 @@ def resolve(
         balance=_one_of("balance", options.get("balance"), get_args(Balance)),
         hedge_percent=hedge_percent,
         discover=options.get("discover"),
+        compress=options.get("compress", False),
+        connections=connections,
+        keep_alive=keep_alive,
     )
 
 

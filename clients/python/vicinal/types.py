@@ -37,6 +37,9 @@ class ConnectOptions(TypedDict, total=False):
     balance: Balance | None
     hedge_percent: int | None
     discover: bool | None
+    compress: bool
+    connections: int
+    keep_alive: float | None
 
 
 class SearchOptions(TypedDict, total=False):

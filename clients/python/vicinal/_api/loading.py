@@ -13,6 +13,7 @@ from .._data.encoding import checked_ids, encode_column, ids_message
 from .._data.schema import Schema
 from .._data.tables import BATCH_BYTES, HELD_S, UNNAMED, Source, Table, without_repeats
 from .._progress import Meter
+from .._trace import current_traceparent
 from ..errors import Error, InvalidArgument
 from ..types import Message, Progress, Written
 from .handles import Remote
@@ -108,7 +109,7 @@ class Load:
             # These rows may have a new column that the first batch did not have.
             await self._land(leave=0)
             return await self._remote.with_schema(first)
-        call = (await channel.connection()).call(self._method, batch.request)
+        call = (await channel.connection()).call(self._method, batch.request, current_traceparent())
         await self._land(leave=_BATCHES_IN_FLIGHT - 1)
         self._flights.append(_Flight(batch.ids, channel.start(call)))
         if self._is_slow:
