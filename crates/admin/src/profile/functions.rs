@@ -141,7 +141,9 @@ pub(super) fn short(name: &str) -> String {
 }
 
 fn is_container(name: &str) -> bool {
-    let path = name.strip_prefix("<T as ").unwrap_or(name).trim_start_matches('<');
+    // A method of a slice or of any type, as in `<[V] as alloc::…`, belongs to its trait.
+    let of_trait = name.split_once(" as ").filter(|(of, _)| !of.contains("::"));
+    let path = of_trait.map_or(name, |(_, path)| path).trim_start_matches('<');
     ["alloc::", "core::", "std::", "hashbrown::"].iter().any(|start| path.starts_with(start))
 }
 
@@ -166,5 +168,7 @@ mod tests {
         };
         check(Measure::Micros, &[("b", 5, 5), ("alloc::grow", 2, 2), ("a", 1, 8)]);
         check(Measure::Bytes, &[("b", 5, 5), ("a", 3, 8)]);
+        assert!(is_container("<[V] as alloc::slice::Concat<T>>::concat"));
+        assert!(!is_container("<vicinal_types::Ids as core::clone::Clone>::clone"));
     }
 }
