@@ -19,7 +19,7 @@ BUILD  := $(LINTED) cargo build --workspace --profile test --locked --test tidy
 export PROPTEST_RNG_SEED ?= 1
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build program test t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash sim fuzz fuzz-check gpu-compile gpu-check demo cluster-demo tier-demo fmt lint lint-python test-python build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes-check check-moving clean
+.PHONY: help deps build program test t test-build test-repeat test-features test-s3 release-check upgrade-check released-check crash sim fuzz fuzz-check gpu-compile gpu-check demo cluster-demo tier-demo fmt lint lint-python test-python build-all wheel packages packages-check deny image image-gpu deploy-check kubernetes-check dashboards-check check-moving clean
 
 help: ## Lists these commands
 	@echo 'Vicinal: a vector similarity search database server.'
@@ -167,6 +167,9 @@ image-gpu: ## Builds the image for GPU nodes (IMAGE=vicinal, -gpu is added)
 
 kubernetes-check: ## Checks deploy/kubernetes.yaml against the schemas of Kubernetes (from PyPI)
 	deploy/check-kubernetes.sh
+
+dashboards-check: program ## Checks the alerts and the dashboard with a real Prometheus (Debian's, if missing)
+	deploy/check-dashboards.sh $(TESTED)
 
 deploy-check: build kubernetes-check ## Checks scripts, systemd unit and image without a container engine
 	deploy/check-unit.sh $(VICINAL)
