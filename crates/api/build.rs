@@ -34,5 +34,10 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .bytes(".vicinal.peer.v1.Payload")
         .build_server(false)
         .compile_fds(protox::compile(["vicinal/peer/v1/peer.proto"], [&root])?)?;
+    // Nor are the messages of OTLP ours to show.
+    tonic_prost_build::configure()
+        .build_client(false)
+        .build_server(false)
+        .compile_fds(protox::compile(["otlp/trace.proto"], [&root])?)?;
     Ok(())
 }

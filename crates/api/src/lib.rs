@@ -26,5 +26,11 @@ pub mod peer {
     tonic::include_proto!("vicinal.peer.v1");
 }
 
+/// The part of OTLP that traces need.
+pub mod otlp {
+    #![expect(missing_docs, reason = "generated; the comments of proto/ are carried over")]
+    tonic::include_proto!("opentelemetry.proto.collector.trace.v1");
+}
+
 /// The encoded file descriptors, for gRPC reflection.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/vicinal.bin"));

@@ -66,7 +66,7 @@ mod wire;
 pub use conformance::{check_state_machine, check_transport};
 pub use error::{CatchUpError, ProposeError, ReceiveError, StartError};
 pub use member_change::MemberChange;
-pub use node::{Freshness, GroupStatus, Node, NodeOptions, NodeThread};
+pub use node::{Freshness, GroupStatus, Node, NodeCounts, NodeOptions, NodeThread};
 pub use state_machine::{Committed, Done, GroupStart, Origin, Seed, Staging, StateMachine};
 pub use transport::{Incarnation, Lane, Peering, Transport};
 pub use wire::{Address, Ballot, Body, Frame, Message};

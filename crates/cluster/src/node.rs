@@ -15,7 +15,7 @@ mod shared;
 pub use options::NodeOptions;
 pub use reads::Freshness;
 pub use runner::NodeThread;
-pub use shared::GroupStatus;
+pub use shared::{GroupStatus, NodeCounts};
 
 use crate::{CatchUpError, Done, GroupStart, Incarnation, MemberChange, ProposeError};
 use crate::{ReceiveError, StartError, StateMachine};
@@ -233,6 +233,11 @@ impl<S: StateMachine> Node<S> {
     /// The log's statistics as of its last round.
     pub fn log_stats(&self) -> LogStats {
         self.inner.shared.log_stats()
+    }
+
+    /// Its syncs and elections since the start.
+    pub fn counts(&self) -> NodeCounts {
+        *self.inner.shared.counts.lock()
     }
 
     /// Counts the rounds of the log. There is one at least every tick, unless the disk holds it up.

@@ -2,6 +2,7 @@
 //! nodes. Each module adds methods to the engine or to a collection's handle.
 
 mod access;
+pub(crate) mod activity;
 mod changes;
 pub(crate) mod cluster_status;
 mod declarations;

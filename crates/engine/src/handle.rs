@@ -92,7 +92,7 @@ impl CollectionHandle {
             search.filter = Some(rule.and(search.filter.as_ref())?);
         }
         let mut request = Request::new(Arc::clone(self.resources()), live, search, cancel)?;
-        request.stopwatch.clone_from(&self.terms.stopwatch);
+        request.journal.clone_from(&self.terms.journal);
         Ok(request)
     }
 

@@ -45,6 +45,7 @@ mod catalogue;
 mod cluster;
 mod engine;
 mod handle;
+mod journal;
 mod offline;
 mod options;
 mod paging;
@@ -57,6 +58,7 @@ mod start;
 mod upkeep;
 mod writes;
 
+pub use admin::activity::Activity;
 pub use admin::cluster_status::{
     ClusterStatus, MoveStatus, NodeState, NodeStatus, ReplicaRole, ReplicaStatus, ShardStatus,
     Shortage,
@@ -70,8 +72,10 @@ pub use catalogue::AccessRecords;
 pub use engine::{Engine, EngineThread};
 pub use handle::CollectionHandle;
 pub use handle::terms::{KeyQuota, Terms};
+pub use journal::{CommandNote, Journal, NOTES_MAX, Notes, SegmentNote};
 pub use offline::forking::fork;
 pub use offline::recovery::{Fate, GroupRecovery, Recovery, ReplicaSurvey, Survey};
+pub use offline::signs::evidence_of;
 pub use offline::verify::{Verification, give_up_damaged, verify};
 pub use options::{Compaction, EngineOptions};
 pub use paging::marks::MergedPage;
@@ -95,11 +99,12 @@ pub use request::{
 pub use resources::profile::{calibrate, machine_figures, measure_machine};
 pub use search::{MergedHits, PartHits, Window, merge_hits, merge_pages};
 pub use start::joining::{identity_of, join};
-pub use vicinal_cluster::{Incarnation, Lane, Transport};
+pub use vicinal_cluster::{Incarnation, Lane, NodeCounts, Transport};
 pub use vicinal_exec::{AdmissionStats, NodeStats, Topology, memory_limit};
 pub use vicinal_filter::RowFilter;
 pub use vicinal_index::{DeviceState, Work};
 pub use vicinal_machine::Measured;
+pub use vicinal_planner::advice;
 pub use vicinal_planner::{
     Candidate, Cost, FarForecast, Grounds, IndexForecast, Prediction, QueryMix, Recall, SearchPlan,
     Way,
@@ -109,7 +114,7 @@ pub use vicinal_segment::{AnswerMemory, MemoryOptions, Pressure};
 pub use vicinal_shard::command::format::FEATURE_LEVEL;
 pub use vicinal_shard::document::{Feature, check_document, encode_document};
 pub use vicinal_shard::{
-    DeviceFigures, DeviceOptions, FileRole, JobKind, Missing, RecallDrift, Selection, Space,
+    DeviceFigures, DeviceOptions, FileRole, JobKind, Jobs, Missing, RecallDrift, Selection, Space,
     Update, UpsertCondition, VerifiedFile, Write, WriteOutcome,
 };
 pub use vicinal_tier::{

@@ -2,4 +2,5 @@
 
 pub(crate) mod forking;
 pub(crate) mod recovery;
+pub(crate) mod signs;
 pub(crate) mod verify;

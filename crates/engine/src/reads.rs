@@ -8,6 +8,7 @@ mod rows;
 use crate::catalogue::LiveCollection;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
+use crate::journal::Journal;
 use crate::request::Done;
 use crate::resources::far_pool::FarTicket;
 use crate::resources::queues::{EVALUATE_NANOS_MAX, Pool, Ticket};
@@ -17,7 +18,7 @@ use vicinal_filter::RowFilter;
 use vicinal_segment::{Brought, Source, Wanted, bring};
 use vicinal_segment::{CompiledFilter, Passing, SealedView, SegmentView, View};
 use vicinal_tier::{Caching, Fetcher};
-use vicinal_types::{Bitmap, Cancel, Result, Stopwatch};
+use vicinal_types::{Bitmap, Cancel, Result};
 
 /// A collection as a read finds it.
 pub(crate) struct Reading {
@@ -26,7 +27,7 @@ pub(crate) struct Reading {
     /// Which rows; none: all.
     filter: Option<CompiledFilter>,
     pub(crate) quotas: Arc<QuotaBook>,
-    stopwatch: Option<Arc<Stopwatch>>,
+    journal: Option<Arc<Journal>>,
     /// Reads far values, in a read that returns columns.
     pub(crate) fetcher: Option<Arc<Fetcher>>,
 }
@@ -39,7 +40,7 @@ impl Reading {
             view: Arc::clone(&self.view),
             filter: None,
             quotas: Arc::clone(&self.quotas),
-            stopwatch: None,
+            journal: None,
             fetcher: None,
         }
     }
@@ -115,7 +116,7 @@ impl CollectionHandle {
             filter,
             quotas,
             fetcher: None,
-            stopwatch: self.terms.stopwatch.clone(),
+            journal: self.terms.journal.clone(),
         })
     }
 }
@@ -158,15 +159,9 @@ impl Engine {
         let filter_nanos = reading.filter_nanos();
         let nanos = nanos.saturating_add(filter_nanos);
         let (quotas, collection) = (Arc::clone(&reading.quotas), Arc::clone(&reading.live.info));
-        let stopwatch = reading.stopwatch.clone();
-        let ticket = Ticket {
-            collection,
-            quotas,
-            stopwatch,
-            nanos,
-            pool: Pool::Read,
-            cancel: cancel.clone(),
-        };
+        let journal = reading.journal.clone();
+        let ticket =
+            Ticket { collection, quotas, journal, nanos, pool: Pool::Read, cancel: cancel.clone() };
         let run = move || {
             cancel.check()?;
             reading.quotas.charged(&reading.live.info, 1, || work(&reading, &cancel))

@@ -1,6 +1,7 @@
 //! The threads, caches and limits that all searches and reads of a node share.
 
 pub(crate) mod far_pool;
+pub(crate) mod plans;
 pub(crate) mod profile;
 pub(crate) mod queues;
 pub(crate) mod quotas;
@@ -11,6 +12,7 @@ use crate::resources::profile::Profiler;
 use crate::resources::queues::inline_nanos_max;
 use crate::resources::quotas::QuotaBook;
 use far_pool::{FarPool, FarTicket};
+use plans::PlanCounts;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use vicinal_exec::Pools;
@@ -34,6 +36,7 @@ pub(crate) struct Resources {
     pub(crate) quotas: Arc<QuotaBook>,
     pub(crate) profiler: Arc<Profiler>,
     pub(crate) filter_cache: Arc<FilterCache>,
+    pub(crate) plans: Arc<PlanCounts>,
     pub(crate) answers: Arc<Answers>,
     /// Bytes of group keys that running searches and aggregations hold.
     pub(crate) group_texts: Arc<AtomicU64>,
@@ -57,6 +60,7 @@ impl Resources {
             profiler: Profiler::new(options.machine),
             filter_cache: Arc::new(FilterCache::new(options.filter_cache_bytes)),
             answers: Arc::new(Answers::new(Arc::clone(background.budget()))),
+            plans: Arc::default(),
             group_texts: Arc::default(),
             clock,
             has_peer_port: options.cluster.is_some(),

@@ -12,6 +12,7 @@ mod far;
 mod feedback;
 mod gpu;
 mod groups;
+mod notes;
 mod pages;
 mod parts;
 mod plan;
@@ -29,6 +30,7 @@ pub use parts::{MergedHits, PartHits, Window, merge_hits};
 pub(crate) use shared_scans::WaitingScans;
 
 use crate::catalogue::LiveCollection;
+use crate::journal::Journal;
 use crate::request::Search;
 use crate::resources::Resources;
 use bytes::Bytes;
@@ -38,7 +40,7 @@ use std::ops::{Deref, Range};
 use std::sync::Arc;
 use vicinal_index::KeyRange;
 use vicinal_segment::{AnswerRoom, Question, SegmentPlan, View};
-use vicinal_types::{Phase, Stopwatch};
+use vicinal_types::Phase;
 
 /// The shape of the answer.
 enum Kind {
@@ -63,7 +65,11 @@ pub(crate) struct Request {
     room: AnswerRoom,
     /// Reads far values, once the search runs. None if all segments are near.
     fetcher: Option<Arc<vicinal_tier::Fetcher>>,
-    pub(crate) stopwatch: Option<Arc<Stopwatch>>,
+    pub(crate) journal: Option<Arc<Journal>>,
+    /// Whether it is made from another search.
+    is_derived: bool,
+    /// The predicted time of its filter, once it is dispatched.
+    filter_nanos: u64,
 }
 
 /// A request with a plan for every segment.
@@ -78,8 +84,8 @@ struct Plan {
 impl Request {
     /// Ends a phase of the request.
     fn lap(&self, phase: Phase) {
-        if let Some(stopwatch) = &self.stopwatch {
-            stopwatch.lap(phase);
+        if let Some(journal) = &self.journal {
+            journal.lap(phase);
         }
     }
 
@@ -110,7 +116,9 @@ impl Request {
             queries,
             room: self.room.another(),
             fetcher: self.fetcher.clone(),
-            stopwatch: self.stopwatch.clone(),
+            journal: self.journal.clone(),
+            is_derived: true,
+            filter_nanos: 0,
         }
     }
 }

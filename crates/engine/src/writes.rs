@@ -9,6 +9,7 @@ use crate::catalogue::{LiveCollection, Member, Outcome};
 use crate::cluster::Applied;
 use crate::engine::Engine;
 use crate::handle::CollectionHandle;
+use crate::journal::Journal;
 use crate::request::{Collection, Done};
 use crate::resources::quotas::{Coming, Holding, Replaced, Share};
 use crate::upkeep::{holding, purge_command};
@@ -28,6 +29,7 @@ pub(crate) struct Proposal {
     share: Option<Share>,
     /// The collection, if the commands go to their leaders on any node.
     forwarded: Option<CollectionId>,
+    journal: Option<Arc<Journal>>,
 }
 
 /// The commands of a write.
@@ -111,7 +113,7 @@ impl CollectionHandle {
         if is_local {
             self.engine.background().disk_room().admit(bytes);
         }
-        Ok(Proposal { commands, share, forwarded })
+        Ok(Proposal { commands, share, forwarded, journal: self.terms.journal.clone() })
     }
 
     /// Deletes the rows that expired at least an hour ago, if the wall clock has not jumped since.
@@ -136,7 +138,7 @@ impl CollectionHandle {
             (Some(_), Some(only)) => Commands::One(only.group, only.command.clone()),
             (None, Some(_)) => Commands::Cut(parts),
         };
-        let proposal = Proposal { commands, share: None, forwarded: None };
+        let proposal = Proposal { commands, share: None, forwarded: None, journal: None };
         Ok(self.engine.wait_for(|done| self.engine.propose(proposal, done))?.deleted)
     }
 }
@@ -209,14 +211,15 @@ fn replaced(live: &LiveCollection, ids: &Ids) -> Vec<Replaced> {
 
 impl Engine {
     /// Proposes the commands of a write to their shards.
-    fn propose(&self, Proposal { commands, share, forwarded }: Proposal, done: Done<WriteOutcome>) {
+    fn propose(&self, proposal: Proposal, done: Done<WriteOutcome>) {
+        let Proposal { commands, share, forwarded, journal } = proposal;
         let done = move |outcome| {
             // Release the share before the caller gets the outcome and sends its next write.
             drop(share);
             done(outcome);
         };
         match commands {
-            Commands::One(group, command) => self.send(forwarded, group, command, done),
+            Commands::One(group, command) => self.send((forwarded, journal), group, command, done),
             Commands::Cut(parts) => {
                 let outcomes = Outcomes::new(parts.len(), Box::new(done));
                 for (at, WritePart { group, command, places }) in parts.into_iter().enumerate() {
@@ -225,7 +228,7 @@ impl Engine {
                         let outcome = outcome.and_then(|of| in_request(of, &places));
                         outcomes.deliver(at, group, outcome);
                     };
-                    self.send(forwarded, group, command, deliver);
+                    self.send((forwarded, journal.clone()), group, command, deliver);
                 }
             }
         }
@@ -234,12 +237,18 @@ impl Engine {
     /// Proposes a command here, or has it taken to its leader.
     fn send(
         &self,
-        forwarded: Option<CollectionId>,
+        (forwarded, journal): (Option<CollectionId>, Option<Arc<Journal>>),
         group: GroupId,
         command: Bytes,
         done: impl FnOnce(Result<WriteOutcome>) + Send + 'static,
     ) {
+        let noted = journal.clone();
+        let done = move |outcome| {
+            noted.inspect(|journal| journal.note_outcome(group));
+            done(outcome);
+        };
         let Some(collection) = forwarded else {
+            journal.inspect(|journal| journal.note_attempt(group, self.node_id()));
             let (node, proposed) = (self.node().clone(), command.clone());
             return self.catalogue().before_proposing(group, &command, move |ready| match ready {
                 Ok(()) => {
@@ -254,7 +263,7 @@ impl Engine {
                 Applied::Catalogue(..) => Err(Error::internal("a shard answered as the catalogue")),
             }));
         };
-        self.cluster().submit((collection, group), command, Box::new(reply));
+        self.cluster().submit_noted((collection, group), command, journal, Box::new(reply));
     }
 
     /// The collection's rows and bytes. Shards on other nodes count as they were last reported.

@@ -2,15 +2,21 @@
 
 use crate::auth::Auth;
 use crate::body::Charge;
+use crate::ended::Attempt;
 use crate::forward_header::ForwardHeader;
 use crate::record::{Demand, Record};
+use bytes::Bytes;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
 use vicinal_access::{Object, Principal, Right, Scope};
+use vicinal_api::v1;
 use vicinal_engine::{AnswerMemory, CollectionHandle, Engine, KeyQuota, Terms};
 use vicinal_filter::RowFilter;
-use vicinal_types::{Cancel, Clock, Error, Phase, Result, check_object_name};
+use vicinal_types::{Cancel, Clock, Error, NodeId, Phase, Result, ShardId, check_object_name};
+
+/// The requests to other nodes that a record keeps. A read that waits for a leader makes many.
+pub const ATTEMPTS_MAX: usize = 32;
 
 /// The gate's state for one request.
 ///
@@ -47,7 +53,7 @@ impl Call {
             key.charge_bytes(bytes);
         }
         context.record.facts.lock().bytes = bytes;
-        context.record.stopwatch.lap(Phase::Receive);
+        context.record.journal.lap(Phase::Receive);
         Ok(Self { context })
     }
 
@@ -97,7 +103,7 @@ impl Call {
         Ok(found?.on_terms(Terms {
             rule: rule.map(Arc::new),
             key: self.context.key.clone(),
-            stopwatch: Some(Arc::clone(&record.stopwatch)),
+            journal: Some(Arc::clone(&record.journal)),
         }))
     }
 
@@ -185,6 +191,46 @@ impl Call {
         self.record().facts.lock().rows = Some(rows);
     }
 
+    /// Notes the request's filter, for the slow log.
+    pub fn note_filter(&self, filter: Option<&v1::Filter>) {
+        if let Some(filter) = filter {
+            self.record().facts.lock().filter.clone_from(&filter.form);
+        }
+    }
+
+    /// Ends a phase of the request.
+    pub fn lap(&self, phase: Phase) {
+        self.record().journal.lap(phase);
+    }
+
+    /// Notes that another node is asked. Returns the number of the attempt's span.
+    pub fn begin_attempt(&self, node: NodeId, shards: &[ShardId], is_hedge: bool) -> usize {
+        let (start, shards) = (self.record().journal.age(), shards.to_vec());
+        let attempts = &mut self.record().facts.lock().attempts;
+        if attempts.len() == ATTEMPTS_MAX {
+            return 0;
+        }
+        attempts.push(Attempt {
+            node,
+            shards,
+            is_hedge,
+            start,
+            end: None,
+            outcome: "dropped",
+            work: Bytes::new(),
+        });
+        attempts.len()
+    }
+
+    /// Notes how an attempt has ended, and what its node has told of its work.
+    pub fn end_attempt(&self, number: usize, outcome: &'static str, work: Bytes) {
+        self.lap(Phase::Forward);
+        let (end, mut facts) = (Some(self.record().journal.total()), self.record().facts.lock());
+        if let Some(attempt) = number.checked_sub(1).and_then(|at| facts.attempts.get_mut(at)) {
+            (attempt.end, attempt.outcome, attempt.work) = (end, outcome, work);
+        }
+    }
+
     fn note_object(&self, object: Object<'_>) {
         self.record().facts.lock().object = Some(object.to_string());
     }
@@ -199,7 +245,7 @@ impl Call {
     ) -> CancelOnDrop {
         let option = (timeout_ms > 0).then(|| Duration::from_millis(timeout_ms.into()));
         let given = [self.context.timeout, option].into_iter().flatten().min();
-        let deadline = given.or(default).map(|timeout| self.record().stopwatch.start() + timeout);
+        let deadline = given.or(default).map(|timeout| self.record().journal.start() + timeout);
         CancelOnDrop { cancel: Cancel::new(Arc::clone(clock), deadline), clock: Arc::clone(clock) }
     }
 

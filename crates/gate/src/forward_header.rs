@@ -37,9 +37,28 @@ pub struct ForwardHeader {
     pub wait: Duration,
     /// Whether to answer even if they do not.
     pub is_lenient: bool,
+    /// The id of the sender's request, so that the logs of both nodes match.
+    #[serde(default)]
+    pub request_id: Option<u64>,
 }
 
 impl ForwardHeader {
+    /// The header of a request that is about a node, and not about a collection.
+    pub fn about_node(caller: CallerName, request_id: u64) -> Self {
+        Self {
+            caller,
+            database: String::new(),
+            name: String::new(),
+            collection: CollectionId::default(),
+            schema_version: 0,
+            shards: Vec::new(),
+            is_part: false,
+            wait: Duration::ZERO,
+            is_lenient: false,
+            request_id: Some(request_id),
+        }
+    }
+
     /// Reads the header. A malformed one counts as none, so its request has no caller.
     pub fn of(headers: &HeaderMap) -> Option<Box<Self>> {
         serde_json::from_slice(&STANDARD_NO_PAD.decode(headers.get(NAME)?).ok()?).ok()

@@ -11,14 +11,18 @@ use crate::auth::Auth;
 use crate::belonging::Belonging;
 use crate::body::{Budget, Charge, Held, Metered, Response};
 use crate::call::Context;
+use crate::ended::{WORK, micros, phases_out, plan_out};
 use crate::forward_header::TOOK_US;
 use crate::record::Record;
 use crate::requests::Requests;
 use crate::rpc::{Requirement, Rpc};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD_NO_PAD;
 use bytes::Bytes;
 use http::HeaderValue;
 use http::header::{AUTHORIZATION, HeaderName};
 use http_body::Body;
+use prost::Message as _;
 use std::any::Any;
 use std::convert::Infallible;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -30,6 +34,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tonic::codegen::{BoxFuture, StdError};
 use tonic::{Code, Status};
 use tracing::{Instrument as _, field};
+use vicinal_api::v1;
 use vicinal_config::Config;
 use vicinal_engine::Engine;
 use vicinal_transport::Remote;
@@ -113,6 +118,9 @@ impl Gate {
         handle: impl FnOnce(http::Request<Metered<B>>) -> Answer,
     ) -> HeldResponse {
         let record = Arc::new(self.auth.records.start(rpc, remote, request.headers()));
+        if rpc.is_ours() {
+            self.auth.records.views.begin(&record);
+        }
         let digits = hex(record.id);
         let span = tracing::error_span!(
             "request",
@@ -122,7 +130,7 @@ impl Gate {
         );
         let (mut response, context) = async {
             let admitted = self.admit(&record, request).await;
-            record.stopwatch.lap(Phase::Admission);
+            record.journal.lap(Phase::Admission);
             let (response, context) = match admitted {
                 Ok((request, context)) => (self.guarded(handle(request)).await, Some(context)),
                 Err(status) => (status.into_http(), None),
@@ -140,12 +148,24 @@ impl Gate {
             self.belonging.tell(response.headers_mut());
         }
         if record.forwarded.is_some() {
-            let took_us = u64::try_from(record.stopwatch.total().as_micros()).unwrap_or(u64::MAX);
-            response.headers_mut().insert(TOOK_US, took_us.into());
+            self.tell_work(&record, response.headers_mut());
         }
         // A health watch holds no in-flight slot, however long it lasts.
         let kept = context.filter(|_| rpc.is_ours());
         response.map(|body| Held::new(body, kept, rpc.is_stream().then_some(record)))
+    }
+
+    /// Tells the node that forwarded a read where its time went.
+    fn tell_work(&self, record: &Record, headers: &mut http::HeaderMap) {
+        let (journal, took) = (&record.journal, record.journal.total());
+        let is_notable = self.auth.records.views.is_notable(took) || record.trace.is_sampled;
+        let plan = if is_notable { journal.read(plan_out) } else { Vec::new() };
+        let work = v1::SlowAttempt { phases: phases_out(journal), plan, ..Default::default() };
+        headers.insert(TOOK_US, micros(took).into());
+        if let Ok(mut work) = HeaderValue::try_from(STANDARD_NO_PAD.encode(work.encode_to_vec())) {
+            work.set_sensitive(true);
+            headers.insert(WORK, work);
+        }
     }
 
     /// Lets a request in, or says why not.
@@ -224,7 +244,7 @@ impl Gate {
         {
             written.await;
         }
-        record.stopwatch.lap(Phase::Handler);
+        record.journal.lap(Phase::Handler);
         self.count(record, response.extensions().get());
         if code == Code::DataLoss && record.facts.lock().has_row_rule {
             // The full message names the counts and ids of the damaged rows.
@@ -254,7 +274,7 @@ impl Gate {
     }
 
     fn count(&self, record: &Record, status: Option<&Status>) {
-        let (took, code) = (record.stopwatch.total(), status.map_or(Code::Ok, Status::code));
+        let (took, code) = (record.journal.total(), status.map_or(Code::Ok, Status::code));
         self.requests.record(record.rpc, record.collection.get().map(Arc::as_ref), code, took);
         let took_us = took.as_micros();
         match status {

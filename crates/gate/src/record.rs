@@ -1,11 +1,17 @@
 //! One record for each request: the caller, the object, the phase times and the outcome.
 //!
-//! Phase metrics, the debug log and the audit log are views of it. It ends when the last work
+//! Metrics, windows, traces, the slow log and the audit log are views of it. It ends when the last work
 //! for the request does, so a client that hangs up still leaves its line in the audit log.
 
+mod views;
+
+pub use views::{SLOW_ENTRIES_MAX, SlowRequest, Tally, TraceQueue, Views};
+
 use crate::audit::Audit;
+use crate::ended::Attempt;
 use crate::forward_header::ForwardHeader;
 use crate::rpc::{Effect, Rpc};
+use crate::trace::{Trace, mixed};
 use http::header::AUTHORIZATION;
 use http::{HeaderMap, HeaderValue};
 use metrics::Histogram;
@@ -15,17 +21,20 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use tonic::Code;
 use vicinal_access::{AuditEntry, Caller, Object, Principal, Right, Scope};
-use vicinal_config::AuditUse;
-use vicinal_engine::{Collection, SearchReport};
+use vicinal_api::v1;
+use vicinal_config::{AuditUse, Config};
+use vicinal_engine::{Collection, Journal, SearchReport};
 use vicinal_observe::PHASE_SECONDS;
 use vicinal_transport::Remote;
 use vicinal_transport::status::code_name;
-use vicinal_types::{Clock, Phase, Stopwatch};
+use vicinal_types::{Clock, Phase};
 
 /// Starts records and receives them at their end.
 pub struct Records {
     /// The audit log.
     pub audit: Audit,
+    /// The windows' tally, the slow requests and the traces.
+    pub views: Views,
     clock: Arc<dyn Clock>,
     /// By RPC and phase. A series appears with its first value.
     phases: Vec<[OnceLock<Histogram>; Phase::ALL.len()]>,
@@ -37,12 +46,15 @@ pub struct Records {
 
 /// The record of one request.
 pub struct Record {
+    /// A forwarded read has the id of the request that it is a part of.
     pub id: u64,
+    /// Unique within the process.
+    serial: u64,
     pub rpc: Rpc,
     pub remote: Arc<Remote>,
     /// Set if another node has forwarded the request.
     pub forwarded: Option<Box<ForwardHeader>>,
-    pub(crate) stopwatch: Arc<Stopwatch>,
+    pub(crate) journal: Arc<Journal>,
     /// The header `authorization`, only of a request whose credentials are checked again later.
     pub credentials: Option<HeaderValue>,
     /// Set once the credentials are accepted.
@@ -51,7 +63,7 @@ pub struct Record {
     pub collection: OnceLock<Arc<Collection>>,
     /// Guards the facts. Rank: a leaf.
     pub facts: Mutex<Facts>,
-    trace_id: Option<u128>,
+    pub trace: Trace,
     records: Arc<Records>,
 }
 
@@ -72,6 +84,16 @@ pub struct Facts {
     pub bytes: u64,
     /// The work and the expected recall of a search.
     pub search: Option<SearchReport>,
+    /// Bytes of a search's answer.
+    pub answer_bytes: u64,
+    /// The queries of a search.
+    pub queries: Option<u64>,
+    /// The recall that its answer expects, over all nodes.
+    pub recall: Option<f32>,
+    /// The request's filter, without parameters.
+    pub(crate) filter: Option<v1::filter::Form>,
+    /// Its requests to other nodes.
+    pub(crate) attempts: Vec<Attempt>,
     /// Whether credentials or a key's limits kept the request out.
     pub(crate) is_turned_away: bool,
     /// Whether a row rule applies.
@@ -80,7 +102,15 @@ pub struct Facts {
     pub is_changing: bool,
     /// The outcome of that change, even if the client no longer waits for it.
     pub change_outcome: Option<Code>,
-    is_concluded: bool,
+    /// The outcome, once there is one.
+    code: Option<Code>,
+}
+
+impl Facts {
+    /// Queries of a search, or rows written or returned.
+    fn items(&self) -> u64 {
+        self.queries.or(self.rows).unwrap_or(0)
+    }
 }
 
 /// A right that a caller had on an object.
@@ -94,9 +124,10 @@ pub(crate) struct Demand {
 
 impl Records {
     /// Records that end in this audit log.
-    pub fn new(audit: Audit, clock: Arc<dyn Clock>) -> Self {
+    pub fn new(config: &Config, audit: Audit, clock: Arc<dyn Clock>) -> Self {
         Self {
             audit,
+            views: Views::new(config, Arc::clone(&clock)),
             clock,
             phases: (0..Rpc::COUNT).map(|_| Default::default()).collect(),
             id_seed: RandomState::new().hash_one("request ids"),
@@ -106,11 +137,18 @@ impl Records {
 
     /// Starts the record of a request whose headers have arrived.
     pub fn start(self: &Arc<Self>, rpc: Rpc, remote: Arc<Remote>, headers: &HeaderMap) -> Record {
+        let journal = Arc::new(Journal::new(Arc::clone(&self.clock)));
+        let serial = self.ids.fetch_add(1, Ordering::Relaxed);
+        let forwarded = remote.node.and_then(|_| ForwardHeader::of(headers));
+        // It looks random, and does not repeat.
+        let own_id = mixed(self.id_seed.wrapping_add(serial.wrapping_mul(0x9e37_79b9_7f4a_7c15)));
+        let id = forwarded.as_ref().and_then(|header| header.request_id).unwrap_or(own_id);
         Record {
-            stopwatch: Arc::new(Stopwatch::new(Arc::clone(&self.clock))),
-            id: self.next_id(),
+            journal,
+            id,
+            serial,
             rpc,
-            forwarded: remote.node.and_then(|_| ForwardHeader::of(headers)),
+            forwarded,
             remote,
             credentials: rpc
                 .keeps_credentials()
@@ -120,18 +158,9 @@ impl Records {
             principal: OnceLock::new(),
             collection: OnceLock::new(),
             facts: Mutex::default(),
-            trace_id: trace_id(headers),
+            trace: Trace::of(headers, id),
             records: Arc::clone(self),
         }
-    }
-
-    /// A number that looks random and does not repeat (splitmix64's mixer is a bijection).
-    fn next_id(&self) -> u64 {
-        let count = self.ids.fetch_add(1, Ordering::Relaxed);
-        let mut id = self.id_seed.wrapping_add(count.wrapping_mul(0x9e37_79b9_7f4a_7c15));
-        id = (id ^ (id >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        id = (id ^ (id >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        id ^ (id >> 31)
     }
 }
 
@@ -140,11 +169,11 @@ impl Record {
     /// of collections or of access, it returns a future that the answer should wait for.
     pub fn conclude(&self, code: Code) -> Option<impl Future<Output = ()> + use<>> {
         let mut facts = self.facts.lock();
-        if facts.is_concluded {
+        if facts.code.is_some() {
             return None;
         }
-        facts.is_concluded = true;
         let code = facts.change_outcome.unwrap_or(code);
+        facts.code = Some(code);
         let audit = &self.records.audit;
         if code == Code::PermissionDenied {
             let right = self.rpc.right().name();
@@ -163,7 +192,7 @@ impl Record {
         }
         let is_open = matches!(self.principal.get()?.caller(), Caller::Anybody);
         let scopes = match self.rpc.effect() {
-            Effect::Reads => &audit.config.reads,
+            Effect::Reads | Effect::Watches => &audit.config.reads,
             Effect::Writes => &audit.config.writes,
             Effect::Manages if is_open && audit.config.enabled == AuditUse::Auto => return None,
             Effect::Manages | Effect::ChangesAccess => {
@@ -206,7 +235,7 @@ impl Record {
             detail: facts.detail.clone(),
             rows: facts.rows,
             request_id: Some(format!("{:016x}", self.id)),
-            trace_id: self.trace_id.map(|id| format!("{id:032x}")),
+            trace_id: self.trace.parent.map(|_| format!("{:032x}", self.trace.id)),
             ..AuditEntry::default()
         }
     }
@@ -218,10 +247,10 @@ impl Drop for Record {
         if !self.rpc.is_ours() {
             return;
         }
-        self.stopwatch.lap(Phase::Send);
+        self.journal.lap(Phase::Send);
         let (rpc, histograms) = (self.rpc.name(), &self.records.phases[self.rpc.number()]);
         for ((phase, name), histogram) in Phase::ALL.into_iter().zip(histograms) {
-            let time = self.stopwatch.time(phase);
+            let time = self.journal.time(phase);
             if !time.is_zero() {
                 let new = || metrics::histogram!(PHASE_SECONDS, "rpc" => rpc, "phase" => name);
                 histogram.get_or_init(new).record(time);
@@ -236,14 +265,10 @@ impl Drop for Record {
             rows,
             distances = search.map(|report| report.distances),
             recall = search.and_then(|report| report.recall).map(|recall| recall.expected),
-            phases = ?self.stopwatch,
+            phases = ?**self.journal,
             "ended"
         );
+        let facts = std::mem::take(self.facts.get_mut());
+        self.records.views.end(self, facts);
     }
-}
-
-/// Reads the second field of W3C's `traceparent`. A malformed header is ignored, as W3C asks.
-fn trace_id(headers: &HeaderMap) -> Option<u128> {
-    let field = headers.get("traceparent")?.to_str().ok()?.split('-').nth(1)?;
-    u128::from_str_radix(field, 16).ok().filter(|id| *id != 0 && field.len() == 32)
 }

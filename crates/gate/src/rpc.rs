@@ -2,7 +2,7 @@
 //!
 //! A path that is not in this table never reaches a handler.
 
-use Effect::{ChangesAccess, Manages, Reads, Writes};
+use Effect::{ChangesAccess, Manages, Reads, Watches, Writes};
 use Requirement::{Nothing, OnEverything, OnObject, SignIn};
 use vicinal_access::Right::{self, Admin, Manage, Read, Write};
 
@@ -28,6 +28,8 @@ pub enum Requirement {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Effect {
     Reads,
+    /// Reads what the nodes have seen. It waits for no other node to let it in.
+    Watches,
     Writes,
     Manages,
     ChangesAccess,
@@ -76,9 +78,9 @@ const TABLE: &[Row] = &[
     unary("Collections.DropAlias", OnObject(Manage), Manages),
     unary("Collections.ListAliases", OnObject(Read), Reads),
     unary("Admin.Stats", OnObject(Manage), Reads),
-    unary("Admin.Windows", OnEverything(Admin), Reads),
-    unary("Admin.Slow", OnEverything(Admin), Reads),
-    unary("Admin.Findings", OnEverything(Admin), Reads),
+    unary("Admin.Windows", OnEverything(Admin), Watches),
+    unary("Admin.Slow", OnEverything(Admin), Watches),
+    unary("Admin.Findings", OnEverything(Admin), Watches),
     unary("Admin.Profile", OnEverything(Admin), Reads),
     stream("Snapshots.CreateSnapshot", OnObject(Manage), Manages),
     unary("Snapshots.ListSnapshots", OnObject(Manage), Reads),
@@ -192,6 +194,18 @@ impl Rpc {
     /// Says whether its outcome comes only after a stream of answers.
     pub fn is_stream(self) -> bool {
         TABLE[self.0].is_stream
+    }
+
+    /// Says whether it reads or writes rows, and should not take long.
+    pub(crate) fn is_quick(self) -> bool {
+        let name = self.name();
+        name.starts_with("Search.")
+            || name.starts_with("Rows.") && !self.is_stream() && name != "Rows.Flush"
+    }
+
+    /// Says whether it changes rows.
+    pub(crate) fn writes_rows(self) -> bool {
+        self.effect() == Writes
     }
 
     /// Says whether its credentials are needed after it was let in.

@@ -34,4 +34,4 @@ pub use logs::start_logs;
 pub use profile::{Profile, Profiler, Stack};
 pub use recorder::Recorder;
 pub use scrape::Scrape;
-pub use table::{PHASE_SECONDS, REQUEST_SECONDS};
+pub use table::{CLIENT_SECONDS, PHASE_SECONDS, REQUEST_SECONDS};

@@ -1,7 +1,12 @@
 //! The operating system's statistics and limits for this process.
 
+mod counts;
+
+pub use counts::{PoolTimes, Thread, disk_bytes, open_files, threads, throttled};
+
 use rustix::process::{Resource, getrlimit, setrlimit};
 use rustix::time::{ClockId, clock_gettime};
+use std::sync::OnceLock;
 use std::time::Duration;
 use vicinal_types::{Error, Result};
 
@@ -57,6 +62,12 @@ pub fn cpu_time() -> Duration {
     let time = clock_gettime(ClockId::ProcessCPUTime);
     let seconds = u64::try_from(time.tv_sec).unwrap_or(0);
     Duration::new(seconds, u32::try_from(time.tv_nsec).unwrap_or(0))
+}
+
+/// The cores that the process may use, by its affinity and its control group's quota at the first call.
+pub fn cores() -> usize {
+    static CORES: OnceLock<usize> = OnceLock::new();
+    *CORES.get_or_init(|| std::thread::available_parallelism().map_or(1, usize::from))
 }
 
 /// The instruction set of the distance kernels.

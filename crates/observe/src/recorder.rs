@@ -59,9 +59,11 @@ impl Recorder {
 
 fn install() -> Option<PrometheusHandle> {
     let requests = Matcher::Full(table::REQUEST_SECONDS.to_owned());
+    let clients = Matcher::Full(table::CLIENT_SECONDS.to_owned());
     let phases = Matcher::Full(table::PHASE_SECONDS.to_owned());
     let recorder = PrometheusBuilder::new()
         .set_buckets_for_metric(requests, &REQUEST_BUCKETS)
+        .and_then(|builder| builder.set_buckets_for_metric(clients, &REQUEST_BUCKETS))
         .and_then(|builder| builder.set_buckets_for_metric(phases, &PHASE_BUCKETS))
         .and_then(|builder| builder.set_buckets(&OTHER_BUCKETS))
         .map(PrometheusBuilder::build_recorder)

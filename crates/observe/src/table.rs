@@ -6,6 +6,9 @@ mod tests;
 /// The histogram of latencies.
 pub const REQUEST_SECONDS: &str = "vicinal_request_seconds";
 
+/// The histogram of latencies without forwarded parts.
+pub const CLIENT_SECONDS: &str = "vicinal_client_request_seconds";
+
 /// The histogram of phase times.
 pub const PHASE_SECONDS: &str = "vicinal_request_phase_seconds";
 
@@ -34,6 +37,7 @@ pub(crate) const METRICS: &[(&str, &[Metric])] = &[
     ("Log and flushes", LOG_AND_FLUSHES),
     ("Indexes and merges", INDEXES_AND_MERGES),
     ("Memory and process", MEMORY_AND_PROCESS),
+    ("Traces and findings", TRACES_AND_FINDINGS),
     ("Access", ACCESS),
     ("Cluster", CLUSTER),
     ("Routing", ROUTING),
@@ -58,10 +62,33 @@ const REQUESTS: &[Metric] = &[
         "Seconds from a request's headers to its answer.",
     ),
     histogram(PHASE_SECONDS, "rpc phase", "Seconds of requests, by RPC and phase."),
+    counter(
+        "vicinal_client_requests_total",
+        "rpc code",
+        "Requests of clients, each counted once in a cluster.",
+    ),
+    histogram(CLIENT_SECONDS, "rpc", "Seconds of those, until the answer is sent."),
+    counter("vicinal_slow_requests_total", "rpc", "Those that were slow."),
+    gauge("vicinal_requests_in_flight", "", "Requests that have begun and not ended."),
+    counter("vicinal_queries_total", "", "Queries of searches and batches."),
+    counter("vicinal_rows_written_total", "", "Rows inserted, changed or deleted."),
+    counter("vicinal_received_bytes_total", "", "Bytes from the connections of clients."),
+    counter("vicinal_sent_bytes_total", "", "Bytes to them."),
     gauge("vicinal_connections", "", "Open gRPC connections."),
 ];
 
 const SEARCHES: &[Metric] = &[
+    counter(
+        "vicinal_plans_total",
+        "way index",
+        "Segments planned, by the way taken and their index.",
+    ),
+    gauge(
+        "vicinal_plan_error_ratio",
+        "",
+        "Real over predicted time of the last minute's searches.",
+    ),
+    gauge("vicinal_recall_expected", "", "Mean recall that the last minute's searches expected."),
     gauge("vicinal_searches_waiting", "", "Searches that wait for a thread."),
     gauge(
         "vicinal_search_predicted_seconds",
@@ -194,6 +221,7 @@ const LOG_AND_FLUSHES: &[Metric] = &[
     gauge("vicinal_log_bytes", "", "Bytes of the log's files."),
     gauge("vicinal_log_entries", "", "Entries of the log that are still needed."),
     counter("vicinal_log_syncs_total", "", "fsyncs of the log since start."),
+    histogram("vicinal_log_sync_seconds", "", "Seconds of syncs of the log."),
     gauge("vicinal_log_failed", "", "1 if the log failed and writes are refused."),
     gauge("vicinal_flush_backlog_bytes", "database collection", "Bytes of writes not flushed yet."),
     counter("vicinal_flushes_total", "", "Flushes that ended well."),
@@ -202,6 +230,8 @@ const LOG_AND_FLUSHES: &[Metric] = &[
 ];
 
 const INDEXES_AND_MERGES: &[Metric] = &[
+    gauge("vicinal_jobs", "kind state", "Background jobs that run or wait."),
+    gauge("vicinal_index_bytes", "kind", "Bytes of the files of vector indexes."),
     counter("vicinal_index_builds_total", "", "Vector indexes that were built."),
     counter(
         "vicinal_index_builds_of_graphs_total",
@@ -253,9 +283,25 @@ const MEMORY_AND_PROCESS: &[Metric] = &[
     gauge("vicinal_process_mapped_bytes", "", "File-backed memory."),
     gauge("vicinal_process_large_page_bytes", "", "Anonymous, in large pages."),
     counter("vicinal_process_cpu_seconds_total", "", "CPU time, user and system."),
+    counter("vicinal_thread_cpu_seconds_total", "pool", "CPU time by pool of threads."),
+    counter("vicinal_cpu_throttled_seconds_total", "", "Time that the control group withheld."),
+    counter("vicinal_disk_read_bytes_total", "", "Bytes read from disks."),
+    counter("vicinal_disk_written_bytes_total", "", "Bytes written to disks."),
+    gauge("vicinal_disk_free_bytes", "", "Free bytes for the data directory."),
+    gauge("vicinal_disk_reserve_bytes", "", "Free bytes below which writes are refused."),
     gauge("vicinal_uptime_seconds", "", "Seconds since the server started."),
     gauge("vicinal_feature_level", "", "The highest feature level that may be written."),
     gauge("vicinal_info", "version isa", "The server's version and instruction set."),
+];
+
+const TRACES_AND_FINDINGS: &[Metric] = &[
+    counter("vicinal_traces_exported_total", "", "Traces that the collector took."),
+    counter(
+        "vicinal_traces_dropped_total",
+        "reason",
+        "Traces lost to `rate`, `queue`, `memory` or the `collector`, and ordinary ones `thinned` out.",
+    ),
+    gauge("vicinal_findings", "rule priority", "Findings of the doctor's last own look."),
 ];
 
 const ACCESS: &[Metric] = &[
@@ -274,6 +320,11 @@ const CLUSTER: &[Metric] = &[
     gauge("vicinal_node", "", "The number of this node."),
     gauge("vicinal_cluster_nodes", "state", "Nodes by state."),
     gauge("vicinal_cluster_whole", "", "1 if all shards have a leader and all replicas."),
+    counter(
+        "vicinal_leader_changes_total",
+        "",
+        "Times that a group of this node got another leader.",
+    ),
     gauge("vicinal_cluster_moves", "", "Replicas that are being added, removed or moved."),
     gauge("vicinal_shards_without_leader", "", "Shards that no node leads."),
     gauge("vicinal_shards_without_majority", "", "Shards with too few live voters."),

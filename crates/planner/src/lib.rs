@@ -1,5 +1,6 @@
 //! Pure functions from statistics to plans: which index a segment gets, how a search
-//! goes through it, which segments are merged, where replicas lie, and which parameters are tried next.
+//! goes through it, which segments are merged, where replicas lie, which parameters are tried next, and
+//! what the doctor advises.
 //!
 //! The crate does no IO, keeps no state and starts no work. The engine calls it and acts on the
 //! answer.
@@ -31,6 +32,7 @@
 //! # Ok::<(), vicinal_types::Error>(())
 //! ```
 
+pub mod advice;
 mod figures;
 mod index;
 mod load;

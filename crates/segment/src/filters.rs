@@ -3,6 +3,7 @@
 mod cache;
 mod ids;
 mod indexed;
+mod missing;
 
 pub use cache::{FilterCache, FilterKey};
 

@@ -18,6 +18,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+mod doctor;
 mod door;
 mod entrance;
 mod exchange;
@@ -29,6 +30,7 @@ mod server;
 mod start_error;
 mod tiers;
 
+pub use doctor::examine_stopped;
 pub use entrance::{InitOptions, Initialised, init_cluster};
 pub use gpu::{FoundGpu, NoGpus, find_gpus};
 pub use server::{Running, Server, check, run};

@@ -24,7 +24,7 @@ use vicinal_gate::Gate;
 use vicinal_gate::Records;
 use vicinal_gate::{Auth, AuthParts};
 use vicinal_observe::{Recorder, held_bytes, process, start_logs};
-use vicinal_service::{Service, ServiceParts};
+use vicinal_service::{Collector, Service, ServiceParts};
 use vicinal_snapshots::check_store;
 use vicinal_transport::Connections;
 use vicinal_transport::Handshakes;
@@ -83,6 +83,7 @@ impl Server {
         vicinal_distance::from_environment()?;
         let recorder = Recorder::of_process()?;
         let files = KeyFiles::read(&config, Arc::clone(&clock))?;
+        let collector = Collector::of(&config.traces)?;
         let grpc = listen("server.address", config.server.address).await?;
         let http = listen("http.address", config.http.address).await?;
         let (grpc_addr, http_addr) = (local(&grpc)?, local(&http)?);
@@ -103,7 +104,7 @@ impl Server {
         };
         let (engine, auth) = (opened.engine.clone(), Arc::clone(&opened.auth));
         let connections = Arc::new(Connections::new(config.limits.max_connections));
-        let service = opened.service(&config, &connections, &clock, started);
+        let service = opened.service((&config, collector), &connections, &clock, started);
         let door = door(&config, &service).await?;
         let health = door.health.clone();
         if let Some(member) = &membership {
@@ -267,6 +268,7 @@ pub fn check(config: &Config) -> Result<(), StartError> {
     vicinal_distance::from_environment()?;
     engine_options(config, Arc::new(SystemClock))?;
     KeyFiles::read(config, Arc::new(SystemClock))?;
+    Collector::of(&config.traces)?;
     membership::read_secret(config)?;
     if config.snapshots.store.is_empty() {
         return Ok(());
@@ -327,7 +329,7 @@ async fn open_guarded(
         key: "audit.directory",
         reason: format!("cannot be used: {error}"),
     })?;
-    let records = Arc::new(Records::new(audit, Arc::clone(&clock)));
+    let records = Arc::new(Records::new(config, audit, Arc::clone(&clock)));
     let parts = AuthParts { engine: engine.clone(), records, tokens: files.tokens.clone(), clock };
     let settings = config.clone();
     let auth = tokio::task::spawn_blocking(move || Auth::open(&settings, parts)).await;
@@ -353,7 +355,7 @@ async fn open_guarded(
         }
     }
     let peers = membership.map(|member| Arc::clone(&member.peers));
-    Ok(Opened { engine, auth: Arc::new(auth), peers })
+    Ok(Opened { engine, auth: Arc::new(auth), peers, files: files.clone() })
 }
 
 /// A data directory that may be served.
@@ -361,19 +363,21 @@ struct Opened {
     engine: Engine,
     auth: Arc<Auth>,
     peers: Option<Arc<Peers>>,
+    files: KeyFiles,
 }
 
 impl Opened {
     fn service(
         self,
-        config: &Config,
+        (config, collector): (&Config, Option<Collector>),
         connections: &Arc<Connections>,
         clock: &Arc<dyn Clock>,
         started: Instant,
     ) -> Arc<Service> {
-        let Self { engine, auth, peers } = self;
+        let Self { engine, auth, peers, files } = self;
         let (connections, clock) = (Arc::clone(connections), Arc::clone(clock));
-        let parts = ServiceParts { engine, auth, peers, connections, clock, started };
+        let parts =
+            ServiceParts { engine, auth, peers, connections, files, collector, clock, started };
         Arc::new(Service::new(config, parts))
     }
 }

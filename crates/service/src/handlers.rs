@@ -4,6 +4,7 @@ mod access;
 mod admin;
 mod cluster;
 mod collections;
+mod doctor;
 mod export;
 mod gauges;
 mod monitoring;
@@ -17,7 +18,9 @@ mod writes;
 
 use crate::convert::Defaults;
 use crate::local::{Local, shutting_down};
+use crate::monitor::{Collector, Monitor, MonitorParts};
 use crate::route::Router;
+use doctor::Doctor;
 use profiles::Profiles;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -30,7 +33,7 @@ use vicinal_engine::Engine;
 use vicinal_gate::{Auth, Call, CancelOnDrop};
 use vicinal_snapshots::Snapshots;
 use vicinal_transport::status::code_of;
-use vicinal_transport::{Connections, Peers};
+use vicinal_transport::{Connections, KeyFiles, Peers};
 use vicinal_types::{Cancel, Clock, Error, Result};
 
 /// Collections of a list whose figures are fetched from other nodes at once.
@@ -50,6 +53,8 @@ pub struct Service {
     snapshot_rate: u64,
     store_reads: StoreReads,
     profiles: Profiles,
+    monitor: Arc<Monitor>,
+    doctor: Doctor,
 }
 
 /// The parts of a server that handlers work with.
@@ -62,6 +67,10 @@ pub struct ServiceParts {
     pub peers: Option<Arc<Peers>>,
     /// Connections of the gRPC port.
     pub connections: Arc<Connections>,
+    /// The certificates.
+    pub files: KeyFiles,
+    /// Where traces go.
+    pub collector: Option<Collector>,
     /// Time.
     pub clock: Arc<dyn Clock>,
     /// When the server started.
@@ -71,11 +80,21 @@ pub struct ServiceParts {
 impl Service {
     /// Handlers over an open engine.
     pub fn new(config: &Config, parts: ServiceParts) -> Self {
-        let ServiceParts { engine, auth, peers, connections, clock, started } = parts;
+        let ServiceParts { engine, auth, peers, connections, files, collector, clock, started } =
+            parts;
         let (stores, storage) = (config.snapshots.clone(), &config.storage);
         let snapshots = Snapshots::new(engine.clone(), Arc::clone(&clock), stores, storage);
         let local = Arc::new(Local::new(config, engine, clock));
+        let watched = MonitorParts {
+            local: Arc::clone(&local),
+            records: Arc::clone(&auth.records),
+            connections: Arc::clone(&connections),
+            files,
+            collector,
+        };
         Self {
+            monitor: Arc::new(Monitor::new(config, watched)),
+            doctor: Doctor::new(config.doctor.interval_s),
             router: Router::new(config, Arc::clone(&local), Arc::clone(&auth), peers.clone()),
             local,
             auth,

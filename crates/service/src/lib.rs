@@ -4,7 +4,7 @@
 //! protocol. A [`Door`] does, and gets the handlers from [`offer_handlers`].
 //!
 //! `handlers` call `route` for reads of a collection, and `route` calls `local` for this node's
-//! share. `convert` is below them all.
+//! share. `monitor` keeps what the node has seen. `convert` is below them all.
 //!
 //! # Invariants
 //! * Messages are checked and converted in `convert`. The engine gives them their meaning.
@@ -14,9 +14,11 @@
 mod convert;
 mod handlers;
 mod local;
+mod monitor;
 mod route;
 mod table;
 
 pub use handlers::{Service, ServiceParts};
 pub use local::{Answers, Boxed};
+pub use monitor::{Collector, settings_signs};
 pub use table::{Door, Handler, offer_handlers};

@@ -117,6 +117,7 @@ impl Router {
     ) -> Result<A> {
         let target = (method.target)(&request);
         convert::consistency_in(target.options)?;
+        call.note_filter(target.filter);
         let cancel = self.cancel(method.kind, call, target.options);
         if self.is_alone() {
             let collection = call.collection(&self.local.engine, target.database, target.name)?;

@@ -45,6 +45,17 @@ pub enum JobKind {
     Store,
 }
 
+/// The background jobs of one kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Jobs {
+    /// The kind's name in metrics.
+    pub kind: &'static str,
+    /// Those that run.
+    pub running: u64,
+    /// Those that wait for a worker.
+    pub waiting: u64,
+}
+
 /// Where an index is built.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BuildPlace {
@@ -149,6 +160,7 @@ pub struct Background {
     budget: Arc<MemoryBudget>,
     /// The working set of searches in the chosen indexes of all shards, in bytes.
     index_bytes: AtomicU64,
+    digest_mismatches: AtomicU64,
     machine: ArcSwap<MachineProfile>,
     devices: Option<Arc<Devices>>,
 }
@@ -194,6 +206,7 @@ impl Background {
             partial_memory: HotMemory::new(options.partial_index_bytes, Arc::clone(&budget)),
             budget,
             index_bytes: AtomicU64::new(0),
+            digest_mismatches: AtomicU64::new(0),
             machine: ArcSwap::from_pointee(options.machine),
             devices: options.devices,
         })
@@ -211,6 +224,36 @@ impl Background {
             JobKind::Transfer => self.transfers.step(),
             JobKind::Store => self.store_workers.step(),
         }
+    }
+
+    /// The jobs of each kind.
+    pub fn jobs(&self) -> Vec<Jobs> {
+        let of = |(kind, workers): (_, &Workers)| Jobs {
+            kind,
+            running: workers.running() as u64,
+            waiting: workers.queued() as u64,
+        };
+        let all = [
+            ("flush", &self.flushers),
+            ("build", &self.builders),
+            ("side_build", &self.side_builders),
+            ("merge", &self.mergers),
+            ("grow", &self.growers),
+            ("scalar_build", &self.scalar_builders),
+            ("transfer", self.transfers.workers()),
+            ("store", &self.store_workers),
+        ];
+        all.map(of).to_vec()
+    }
+
+    /// Segments whose rows differed from those of another replica, since the start.
+    pub fn digest_mismatches(&self) -> u64 {
+        self.digest_mismatches.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn count_digest_mismatch(&self) {
+        metrics::counter!("vicinal_digest_mismatches_total").increment(1);
+        self.digest_mismatches.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Lets other threads work for at most `time`. Every loop that polls for their results pauses

@@ -94,6 +94,11 @@ impl DiskRoom {
         self.disk.left_of_limit().map_or(seen, |left| left.min(seen))
     }
 
+    /// Free bytes, if the disk tells them.
+    pub fn free_bytes(&self) -> Option<u64> {
+        Some(self.available()).filter(|bytes| *bytes < u64::MAX)
+    }
+
     /// The words for a limit in a message, if there is one.
     fn within_limit(&self) -> &'static str {
         self.disk.left_of_limit().map_or("", |_| " within storage.limit_bytes")

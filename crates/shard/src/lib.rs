@@ -23,7 +23,9 @@ mod transfers;
 pub mod validate;
 mod write;
 
-pub use background::{Background, BackgroundOptions, JobKind, WorkBudget, WorkBytes, WorkShare};
+pub use background::{
+    Background, BackgroundOptions, JobKind, Jobs, WorkBudget, WorkBytes, WorkShare,
+};
 pub use devices::{Answer, Bid, DeviceFigures, DeviceOptions, Devices, Job, Probes};
 pub use disk_room::{DiskRoom, DiskShare};
 pub use findings::{FileRole, Findings, VerifiedFile, check_log_tail, unlisted};

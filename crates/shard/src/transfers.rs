@@ -116,6 +116,10 @@ impl Transfers {
         Ok(self.workers.submit(job)?)
     }
 
+    pub(crate) fn workers(&self) -> &Workers {
+        &self.workers
+    }
+
     pub(crate) fn step(&self) -> bool {
         self.workers.step()
     }

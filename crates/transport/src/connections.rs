@@ -1,28 +1,68 @@
-//! Counts the open connections of the gRPC port.
+//! Counts the connections of the gRPC port, and their bytes.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// Counts and limits the port's connections.
 pub struct Connections {
     free: Arc<Semaphore>,
     max: usize,
+    opened: AtomicU64,
+    received_bytes: AtomicU64,
+    sent_bytes: AtomicU64,
+}
+
+/// The port's traffic since the start, before TLS.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Traffic {
+    /// Connections that were opened.
+    pub opened: u64,
+    /// Bytes that came.
+    pub received_bytes: u64,
+    /// Bytes that left.
+    pub sent_bytes: u64,
 }
 
 impl Connections {
     /// None yet.
     pub fn new(max: usize) -> Self {
-        Self { free: Arc::new(Semaphore::new(max)), max }
+        Self {
+            free: Arc::new(Semaphore::new(max)),
+            max,
+            opened: AtomicU64::new(0),
+            received_bytes: AtomicU64::new(0),
+            sent_bytes: AtomicU64::new(0),
+        }
     }
 
     /// Takes a place for a new connection. If there is none, it logs a warning.
     pub fn enter(&self) -> Option<OwnedSemaphorePermit> {
+        self.opened.fetch_add(1, Ordering::Relaxed);
         let permit = Arc::clone(&self.free).try_acquire_owned().ok();
         if permit.is_none() {
             let max = self.max;
             tracing::warn!(max, "a connection was refused: limits.max_connections are open");
         }
         permit
+    }
+
+    /// Counts bytes that came.
+    pub fn count_received(&self, bytes: usize) {
+        self.received_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
+    }
+
+    /// Counts bytes that left.
+    pub fn count_sent(&self, bytes: usize) {
+        self.sent_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
+    }
+
+    /// What was counted.
+    pub fn traffic(&self) -> Traffic {
+        let [opened, received_bytes, sent_bytes] =
+            [&self.opened, &self.received_bytes, &self.sent_bytes]
+                .map(|of| of.load(Ordering::Relaxed));
+        Traffic { opened, received_bytes, sent_bytes }
     }
 
     /// How many are open.

@@ -35,6 +35,19 @@ impl KeyFiles {
         })
     }
 
+    /// The setting of each port's certificate, with the seconds until it ends.
+    pub fn seconds_left(&self) -> Vec<(&'static str, i64)> {
+        let left = |tls: &Watched<Tls>| {
+            (tls.get().expires_us / 1_000_000).cast_signed()
+                - (self.clock.unix_micros() / 1_000_000).cast_signed()
+        };
+        let ports = [("server.tls", &self.grpc), ("http.tls", &self.http)];
+        ports
+            .into_iter()
+            .filter_map(|(setting, tls)| Some((setting, left(tls.as_ref()?))))
+            .collect()
+    }
+
     /// Reloads at intervals until the task is aborted.
     pub async fn keep_fresh(self) {
         while self.grpc.is_some() || self.http.is_some() || self.tokens.is_some() {

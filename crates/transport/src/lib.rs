@@ -26,7 +26,7 @@ pub mod status;
 mod tls;
 pub mod watched;
 
-pub use connections::Connections;
+pub use connections::{Connections, Traffic};
 pub use key_files::KeyFiles;
 pub use peers::{
     Caller, Hello, MESSAGE_BYTES_MAX, PATIENCE, PEER_FILE, Pass, PeerFile, Peers, PeersParts,

@@ -1,9 +1,9 @@
 //! The commands and their help.
 
-use crate::commands::{audit, calibrate, cluster, demo, machine, serve, size, verify};
+use crate::commands::{audit, calibrate, cluster, demo, doctor, machine, serve, size, verify};
 use clap::{CommandFactory as _, FromArgMatches as _};
 use vicinal_admin::access::{keys, roles, users, whoami};
-use vicinal_admin::{profile, snapshot, store, warm};
+use vicinal_admin::{profile, slow, snapshot, store, top, warm};
 use vicinal_commands::{
     aggregate, alias, apply, count, delete, describe, drop, explain, export, flush, get, health,
     list, scroll, search, stats, update,
@@ -35,12 +35,13 @@ Examples:
   vicinal completions fish        save it as ~/.config/fish/completions/vicinal.fish";
 
 /// The headings of the help, each with its commands.
-const GROUPS: [(&str, &[&str]); 7] = [
+const GROUPS: [(&str, &[&str]); 8] = [
     ("Start", &["demo", "serve", "completions"]),
     ("Collections", &["apply", "list", "describe", "alias", "flush", "warm", "drop"]),
     ("Write", &["import", "inspect", "update", "delete"]),
     ("Read", &["search", "explain", "get", "scroll", "count", "aggregate", "export"]),
-    ("Operate", &["health", "stats", "profile", "snapshot", "store", "cluster", "verify"]),
+    ("Watch", &["health", "stats", "top", "slow", "doctor", "profile"]),
+    ("Operate", &["snapshot", "store", "cluster", "verify"]),
     ("Access", &["whoami", "users", "keys", "roles", "audit"]),
     ("Measure", &["size", "tune", "bench", "machine", "calibrate"]),
 ];
@@ -134,6 +135,18 @@ enum Command {
     /// Show the server's resource use: memory by component, log, collections.
     #[command(after_help = stats::EXAMPLES)]
     Stats(stats::Args),
+
+    /// Show rates, latencies and resources, live or of the last day.
+    #[command(after_help = top::EXAMPLES)]
+    Top(top::Args),
+
+    /// Show the last slow requests, with their plans.
+    #[command(after_help = slow::EXAMPLES)]
+    Slow(slow::Args),
+
+    /// Say what is wrong or slow, what to do, and what that would bring.
+    #[command(after_help = doctor::EXAMPLES)]
+    Doctor(doctor::Args),
 
     /// Show where a node spends its CPU time or memory, with a flame graph, or what it works on.
     #[command(after_help = profile::EXAMPLES)]
@@ -261,6 +274,9 @@ impl Cli {
             Command::Warm(args) => warm::run(&args),
             Command::Store(command) => store::run(&command),
             Command::Stats(args) => stats::run(&args),
+            Command::Top(args) => top::run(&args),
+            Command::Slow(args) => slow::run(&args),
+            Command::Doctor(args) => doctor::run(&args),
             Command::Profile(args) => profile::run(&args),
             Command::Health(args) => health::run(&args),
             Command::Users(args) => users::run(&args),

@@ -4,6 +4,7 @@ pub(crate) mod audit;
 pub(crate) mod calibrate;
 pub(crate) mod cluster;
 pub(crate) mod demo;
+pub(crate) mod doctor;
 pub(crate) mod machine;
 pub(crate) mod serve;
 pub(crate) mod size;

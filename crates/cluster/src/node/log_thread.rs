@@ -27,6 +27,9 @@ use vicinal_types::{GroupId, NodeId, Threads};
 /// The longest time a round waits for returning callers, see [`Returning`].
 const GRACE_MAX: Duration = Duration::from_millis(1);
 
+/// A sync that takes longer is counted as slow.
+const SLOW_SYNC: Duration = Duration::from_millis(20);
+
 /// Pause between two attempts to write to a full disk.
 const ROOM_PAUSE: Duration = Duration::from_millis(50);
 
@@ -240,10 +243,22 @@ impl<S: StateMachine> LogThread<S> {
         }
         self.must_sync = false;
         self.now = self.shared.clock().now();
-        let grace = (self.now.saturating_duration_since(begin) / 4).min(GRACE_MAX);
+        let took = self.now.saturating_duration_since(begin);
+        self.count_sync(took);
+        let grace = (took / 4).min(GRACE_MAX);
         self.returning = Returning { count: round.proposed, grace };
         self.shared.set_log_stats(self.log.lock().stats());
         true
+    }
+
+    fn count_sync(&self, took: Duration) {
+        metrics::histogram!("vicinal_log_sync_seconds").record(took);
+        let mut counts = self.shared.counts.lock();
+        counts.syncs += 1;
+        if took > SLOW_SYNC {
+            counts.slow_syncs += 1;
+            counts.slow_sync_time += took;
+        }
     }
 
     /// Keeps handling commands while it waits, because some of them free log space. Messages are
@@ -343,7 +358,9 @@ impl<S: StateMachine> LogThread<S> {
             self.active.insert(id);
         }
         let log = self.log.lock();
-        group.shared.set_log_side(&group.replica, log.first_index(id)..=log.last_index(id));
+        if group.shared.set_log_side(&group.replica, log.first_index(id)..=log.last_index(id)) {
+            self.shared.counts.lock().leader_changes += 1;
+        }
     }
 
     /// Handles a log failure: stops all writing and reports the reason to all callers.

@@ -40,11 +40,26 @@ pub struct GroupStatus {
     pub stopped: Option<String>,
 }
 
+/// What a node has counted since its start.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct NodeCounts {
+    /// Syncs of the log.
+    pub syncs: u64,
+    /// Those that took more than 20 ms, which no healthy SSD needs.
+    pub slow_syncs: u64,
+    /// The time of those.
+    pub slow_sync_time: Duration,
+    /// Times that one of its groups got another leader.
+    pub leader_changes: u64,
+}
+
 /// The node as its handle sees it.
 pub(super) struct Shared {
     pub(super) peers: Peers,
     /// Rounds of the log that have ended.
     pub(super) rounds: AtomicU64,
+    /// Guards the counts. Rank: a leaf.
+    pub(super) counts: Mutex<NodeCounts>,
     /// The first finding that the log lacks entries which this node had acknowledged.
     pub(super) lost_entries: OnceLock<String>,
     clock: Arc<dyn Clock>,
@@ -90,6 +105,7 @@ impl Shared {
         Self {
             peers: Peers::new(options.node, options.peering.clone(), Planted::of(log)),
             rounds: AtomicU64::new(0),
+            counts: Mutex::default(),
             lost_entries: OnceLock::new(),
             clock,
             proposals_waiting_max: options.proposals_waiting_max,
@@ -235,6 +251,7 @@ struct GroupState {
     /// The last index that was known to be final when the group was added. Unknown until the
     /// `raft-log` thread has read the log.
     target: Option<u64>,
+    last_leader: Option<NodeId>,
 }
 
 impl GroupState {
@@ -263,7 +280,7 @@ impl GroupShared {
             waiting: AtomicUsize::new(0),
             reads_waiting: AtomicUsize::new(0),
             is_paused: AtomicBool::new(false),
-            state: Mutex::new(GroupState { status, target: None }),
+            state: Mutex::new(GroupState { status, target: None, last_leader: None }),
             moved: Condvar::new(),
         }
     }
@@ -332,9 +349,10 @@ impl GroupShared {
         }
     }
 
-    /// Publishes the part of the status that the `raft-log` thread knows.
-    pub(super) fn set_log_side(&self, replica: &Replica, entries: RangeInclusive<u64>) {
-        let status = &mut self.state.lock().status;
+    /// Publishes the part of the status that the `raft-log` thread knows. Says whether the group
+    /// has another leader than the last one that was known.
+    pub(super) fn set_log_side(&self, replica: &Replica, entries: RangeInclusive<u64>) -> bool {
+        let GroupState { status, last_leader, .. } = &mut *self.state.lock();
         status.term = replica.term();
         status.is_leader = replica.is_leader();
         status.leader = replica.leader();
@@ -343,6 +361,7 @@ impl GroupShared {
         if status.members.index != replica.members().index || status.members.voters.is_empty() {
             status.members.clone_from(replica.members());
         }
+        status.leader.is_some_and(|now| last_leader.replace(now).is_some_and(|last| last != now))
     }
 
     pub(super) fn set_removed(&self) {

@@ -5,6 +5,7 @@
 
 use super::leading::{Applied, Verdict};
 use super::{Cluster, named, title};
+use crate::journal::Journal;
 use crate::peers::format::{Call, from_json};
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -47,6 +48,7 @@ struct Pending {
     /// Attempts that may be applied, though they have given no outcome.
     unknown: usize,
     last_failure: Option<Error>,
+    journal: Option<Arc<Journal>>,
 }
 
 impl Forwarded {
@@ -111,8 +113,19 @@ impl Cluster {
     /// the default collection.
     pub(crate) fn submit(
         self: &Arc<Self>,
+        place: (CollectionId, GroupId),
+        command: Bytes,
+        done: Reply<Applied>,
+    ) {
+        self.submit_noted(place, command, None, done);
+    }
+
+    /// Like [`submit`](Self::submit), and notes the attempts in a request's journal.
+    pub(crate) fn submit_noted(
+        self: &Arc<Self>,
         (collection, group): (CollectionId, GroupId),
         command: Bytes,
+        journal: Option<Arc<Journal>>,
         done: Reply<Applied>,
     ) {
         let pending = Pending {
@@ -125,6 +138,7 @@ impl Cluster {
             asked: None,
             unknown: 0,
             last_failure: None,
+            journal,
         };
         if let Some(id) = self.forwarded.add(pending) {
             self.push_on(id, None);
@@ -185,10 +199,13 @@ impl Cluster {
             // Another thread may have made this attempt meanwhile.
             (it.attempts == attempts).then(|| {
                 (it.attempts, it.asked, it.unknown) = (attempts + 1, Some(to), it.unknown + 1);
-                (it.group, it.command.clone())
+                (it.group, it.command.clone(), it.journal.clone())
             })
         };
-        let Some((group, command)) = self.forwarded.with(id, begin).flatten() else { return };
+        let Some((group, command, journal)) = self.forwarded.with(id, begin).flatten() else {
+            return;
+        };
+        journal.inspect(|journal| journal.note_attempt(group, to));
         let cluster = Arc::clone(self);
         let settle = move |verdict| cluster.settle(id, attempts + 1, verdict);
         if to == self.peers.own() {

@@ -1,9 +1,10 @@
 //! The terms on which one caller uses a collection.
 
+use crate::journal::Journal;
 use crate::resources::Resources;
 use std::sync::Arc;
 use vicinal_filter::RowFilter;
-use vicinal_types::{Quota, Result, Stopwatch};
+use vicinal_types::{Quota, Result};
 
 /// Applies to all reads and writes of rows through one [handle](crate::CollectionHandle).
 #[derive(Clone, Default)]
@@ -12,8 +13,8 @@ pub struct Terms {
     pub rule: Option<Arc<RowFilter>>,
     /// Is charged beside the quotas of the collection and its database.
     pub key: Option<KeyQuota>,
-    /// Gets the times of the phases.
-    pub stopwatch: Option<Arc<Stopwatch>>,
+    /// Gets the times of the phases, the plan and the commands.
+    pub journal: Option<Arc<Journal>>,
 }
 
 /// The rates of one key and their use so far. Clones share them.

@@ -74,6 +74,11 @@ impl Clocks {
         self.readings.write().retain(|node, _| stays(*node));
     }
 
+    /// The other nodes, each with the least distance of its clock from this one.
+    pub(crate) fn distances(&self) -> Vec<(NodeId, Duration)> {
+        self.compare().iter().map(|it| (it.node, it.apart)).collect()
+    }
+
     /// The nodes whose clocks do not agree with this one.
     pub(crate) fn differing(&self) -> Vec<NodeId> {
         self.compare().iter().filter(|it| it.side != Side::Level).map(|it| it.node).collect()

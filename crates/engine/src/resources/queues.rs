@@ -1,12 +1,13 @@
 //! The queues in front of the thread pools, and the limit for work that skips them.
 
+use crate::journal::Journal;
 use crate::request::{Collection, Done};
 use crate::resources::quotas::QuotaBook;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 use vicinal_exec::{Admission, AdmissionStats, Permit, Pools};
-use vicinal_types::{Cancel, Phase, Stopwatch};
+use vicinal_types::{Cancel, Phase};
 
 /// A search runs on the calling thread if it is predicted to take no longer than this many
 /// hand-offs to another thread.
@@ -46,7 +47,7 @@ pub(crate) struct Ticket {
     pub(crate) collection: Arc<Collection>,
     /// A key among them has turns of its own.
     pub(crate) quotas: Arc<QuotaBook>,
-    pub(crate) stopwatch: Option<Arc<Stopwatch>>,
+    pub(crate) journal: Option<Arc<Journal>>,
     /// The predicted thread time.
     pub(crate) nanos: u64,
     pub(crate) pool: Pool,
@@ -82,7 +83,7 @@ impl Queues {
         done: Done<T>,
         run: impl FnOnce(Permit, Done<T>) + Send + 'static,
     ) {
-        let Ticket { collection, quotas, stopwatch, nanos, pool, cancel } = ticket;
+        let Ticket { collection, quotas, journal, nanos, pool, cancel } = ticket;
         let (admission, queue) = match pool {
             Pool::Search(node) => {
                 (self.searches.clone(), node.unwrap_or_else(|| self.pools.next_node()))
@@ -94,8 +95,8 @@ impl Queues {
             Ok(permit) => {
                 admission.queue(queue, permit, cancel, move |turn| match turn {
                     Ok(permit) => {
-                        if let Some(stopwatch) = stopwatch {
-                            stopwatch.lap(Phase::Wait);
+                        if let Some(journal) = journal {
+                            journal.lap(Phase::Wait);
                         }
                         run(permit, done);
                     }

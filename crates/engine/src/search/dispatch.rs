@@ -25,9 +25,10 @@ pub(crate) struct Dispatcher<'a> {
 
 impl Dispatcher<'_> {
     /// Plans and runs a search. A cheap one is answered before this returns.
-    pub(crate) fn start(&self, request: Request, done: Done<SearchAnswer>) {
+    pub(crate) fn start(&self, mut request: Request, done: Done<SearchAnswer>) {
         request.keep_sample();
         let evaluation_nanos = request.evaluation_nanos();
+        request.filter_nanos = evaluation_nanos;
         if request.view.has_far() {
             return self.start_far(request, evaluation_nanos, done);
         }
@@ -126,8 +127,8 @@ impl Request {
 
     fn ticket(&self, nanos: u64, node: Option<usize>) -> Ticket {
         let (collection, cancel) = (Arc::clone(&self.live.info), self.cancel.clone());
-        let (quotas, stopwatch) = (Arc::clone(&self.resources.quotas), self.stopwatch.clone());
-        Ticket { collection, quotas, stopwatch, nanos, pool: Pool::Search(node), cancel }
+        let (quotas, journal) = (Arc::clone(&self.resources.quotas), self.journal.clone());
+        Ticket { collection, quotas, journal, nanos, pool: Pool::Search(node), cancel }
     }
 }
 

@@ -21,6 +21,7 @@ impl Request {
         let per_query: u64 = parts.iter().map(|part| part.nanos).sum();
         let searching = per_query.saturating_mul(self.query_count() as u64);
         let estimated_nanos = searching.saturating_add(self.columns_nanos());
+        self.note_plan(&parts, estimated_nanos);
         self.lap(Phase::Plan);
         Ok(Plan { request: self, parts, estimated_nanos })
     }
@@ -37,7 +38,9 @@ impl Request {
         lap(Phase::Filter);
         match passing {
             Ok(passing) => {
-                Ok(SegmentPlan::new(&self.candidates(segment, &passing).best(), passing))
+                let candidates = self.candidates(segment, &passing);
+                self.note_ways(at, &candidates);
+                Ok(SegmentPlan::new(&candidates.best(), passing))
             }
             Err(error) if error.kind() == ErrorKind::Deadline => {
                 self.forgo(Stopped::Deadline, at, self.query_count())?;

@@ -31,7 +31,6 @@ impl Request {
         let grouping =
             Grouping::new(schema, &search, || resources.group_texts(limits::MESSAGE_BYTES_MAX))?;
         let count = checked_query_count(&column.name, vector, &search)?;
-        check_only_groups(&search, count)?;
         let queries = vectors::encode(&column.name, vector, count, &search.queries)?.bytes;
         let view = live.shards.view(search.partial_ok)?;
         let filter = resources.compile(&live, search.filter.as_ref())?.map(Arc::new);
@@ -63,11 +62,12 @@ impl Request {
                 question.passed_over = Some(passed_over(&live, &view, paging));
             }
         }
-        let (room, fetcher, stopwatch) = (resources.room(), None, None);
         Ok(Self {
-            room,
-            fetcher,
-            stopwatch,
+            room: resources.room(),
+            fetcher: None,
+            journal: None,
+            is_derived: false,
+            filter_nanos: 0,
             resources,
             live,
             view,
@@ -122,7 +122,7 @@ fn checked_query_count(column: &str, kind: VectorType, search: &Search) -> Resul
             "{count} queries for {k} rows each are {hits} hits, more than the {hits_max} of one batch; send fewer queries at once"
         )));
     }
-    Ok(count)
+    check_only_groups(search, count).map(|()| count)
 }
 
 /// Checks the lists of groups to which a search of `query_count` queries is restricted.

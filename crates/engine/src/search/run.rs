@@ -144,7 +144,7 @@ impl Plan {
         if target.part.passing.count > 0 {
             self.count_search(target.portion.segment);
         }
-        self.question.search(target, queries, found, buffers)
+        self.timed(target, || self.question.search(target, queries, found, buffers))
     }
 
     /// Adds the nearest rows of one query in a whole segment to the worker's candidates.

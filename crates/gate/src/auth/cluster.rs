@@ -92,7 +92,7 @@ impl Auth {
 fn manages(record: &Record) -> bool {
     match record.rpc.effect() {
         Effect::Manages | Effect::ChangesAccess => true,
-        Effect::Writes => false,
+        Effect::Writes | Effect::Watches => false,
         Effect::Reads => {
             let is_plain = matches!(
                 record.rpc.requirement(),

@@ -2,7 +2,7 @@
 
 #![expect(clippy::disallowed_methods, reason = "these tests read the tree")]
 
-use super::{METRICS, PHASE_SECONDS, REQUEST_SECONDS};
+use super::{CLIENT_SECONDS, METRICS, PHASE_SECONDS, REQUEST_SECONDS};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use walkdir::WalkDir;
@@ -22,7 +22,8 @@ fn tree() -> PathBuf {
 
 /// The texts that look like the name of a metric, in what other crates ship.
 fn names_in_source() -> BTreeSet<String> {
-    let mut names = BTreeSet::from([REQUEST_SECONDS, PHASE_SECONDS].map(str::to_owned));
+    let mut names =
+        BTreeSet::from([CLIENT_SECONDS, REQUEST_SECONDS, PHASE_SECONDS].map(str::to_owned));
     for entry in WalkDir::new(tree().join("crates")) {
         let path = entry.expect("a readable tree").into_path();
         let name = path.to_string_lossy();

@@ -93,6 +93,34 @@ pub struct Candidates {
 /// Ways that one segment may have at once.
 const WAYS_MAX: usize = 3;
 
+impl Way {
+    /// All ways, in the order of their numbers.
+    pub const ALL: [Self; 8] = [
+        Self::Skip,
+        Self::Index,
+        Self::PartialIndex,
+        Self::Codes,
+        Self::Survivors,
+        Self::Scan,
+        Self::FarCodes,
+        Self::FarRows,
+    ];
+
+    /// Its name in metrics, traces and the slow log.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Skip => "skip",
+            Self::Index => "index",
+            Self::PartialIndex => "partial_index",
+            Self::Codes => "codes",
+            Self::Survivors => "survivors",
+            Self::Scan => "scan",
+            Self::FarCodes => "far_codes",
+            Self::FarRows => "far_rows",
+        }
+    }
+}
+
 impl Prediction {
     /// The prediction for skipping a segment in which no row passes.
     pub const SKIPPED: Self =

@@ -197,7 +197,10 @@ impl GrpcPort {
                 Ok(door.answer(request, remote).await)
             })
         });
-        let (io, cork) = Corked::new(Connection::new(stream, self.handshakes.timeout));
+        let (io, cork) = Corked::new(
+            Connection::new(stream, self.handshakes.timeout),
+            Arc::clone(&self.connections),
+        );
         let mut connection = pin!(self.http2.serve_connection(TokioIo::new(io), service));
         let ended = tokio::select! {
             ended = cork.drive(connection.as_mut()) => ended,

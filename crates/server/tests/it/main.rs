@@ -9,6 +9,7 @@ mod filters;
 mod health;
 mod later_settings;
 mod limits;
+mod monitoring;
 mod rows;
 mod search;
 mod serving;

@@ -43,6 +43,8 @@ impl Service {
             nodes::cluster(&mut scrape, &self.local.engine.cluster_status());
             nodes::connections(&mut scrape, peers);
         }
+        self.monitor.scrape(&mut scrape);
+        self.doctor.scrape(&mut scrape);
         process(&mut scrape, process::memory()?);
         for (name, bytes) in &stats.memory {
             scrape.count("vicinal_memory_bytes", &[("component", name)], *bytes);

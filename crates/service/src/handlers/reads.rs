@@ -3,6 +3,7 @@
 use super::Service;
 use crate::convert;
 use crate::route::{Method, methods};
+use prost::Message as _;
 use vicinal_api::v1;
 use vicinal_gate::Call;
 use vicinal_types::Result;
@@ -30,7 +31,7 @@ impl Service {
         request: v1::SearchRequest,
     ) -> Result<v1::SearchResponse> {
         let answer = self.read(&methods::SEARCH, call, request).await?;
-        call.note_rows(hit_count(answer.hits.as_slice()));
+        note_search(call, answer.hits.as_slice(), answer.report.as_ref(), answer.encoded_len());
         self.local.fits(answer)
     }
 
@@ -40,7 +41,7 @@ impl Service {
         request: v1::SearchBatchRequest,
     ) -> Result<v1::SearchBatchResponse> {
         let answer = self.read(&methods::SEARCH_BATCH, call, request).await?;
-        call.note_rows(hit_count(&answer.results));
+        note_search(call, &answer.results, answer.report.as_ref(), answer.encoded_len());
         self.local.fits(answer)
     }
 
@@ -132,8 +133,11 @@ impl Service {
     }
 }
 
-fn hit_count(results: &[v1::Hits]) -> u64 {
-    results.iter().map(|hits| hits.scores.len() as u64).sum()
+fn note_search(call: &Call, results: &[v1::Hits], report: Option<&v1::SearchReport>, bytes: usize) {
+    let mut facts = call.record().facts.lock();
+    facts.rows = Some(results.iter().map(|hits| hits.scores.len() as u64).sum());
+    (facts.queries, facts.answer_bytes) = (Some(results.len() as u64), bytes as u64);
+    facts.recall = report.and_then(|report| Some(report.recall.as_ref()?.mean));
 }
 
 fn row_count(rows: Option<&v1::RowBatch>) -> u64 {

@@ -6,7 +6,7 @@ use crate::route::Name;
 use vicinal_api::v1;
 use vicinal_engine::{Collection, CollectionHandle, Missing, Write, WriteOutcome};
 use vicinal_gate::{Call, CancelOnDrop};
-use vicinal_types::{Error, RequestId, Result};
+use vicinal_types::{Error, Phase, RequestId, Result};
 
 /// Where a write goes.
 struct Place {
@@ -61,12 +61,18 @@ impl Service {
         // If the disk cannot keep up, writes are delayed before they start to fail.
         let delay = collection.write_delay();
         if !delay.is_zero() {
+            call.lap(Phase::Handler);
             tokio::time::sleep(delay).await;
+            call.lap(Phase::Wait);
             cancel.cancel().check()?;
         }
-        let outcome =
-            self.local.called_back(call, cancel, |done| collection.write(write, request_id, done));
-        let outcome = outcome.await.map_err(write_error)?;
+        let outcome = self.local.called_back(call, cancel, |done| {
+            collection.write(write, request_id, done);
+            call.lap(Phase::Handler);
+        });
+        let outcome = outcome.await;
+        call.lap(Phase::Commit);
+        let outcome = outcome.map_err(write_error)?;
         call.note_rows(outcome.inserted + outcome.replaced + outcome.deleted);
         Ok(outcome)
     }
@@ -118,6 +124,7 @@ impl Service {
     ) -> Result<v1::UpdateResponse> {
         let v1::UpdateRequest { database, collection, ids, filter, columns, options } = request;
         let place = Place { database, collection };
+        call.note_filter(filter.as_ref());
         let outcome = self
             .write(call, &place, options.as_ref(), |collection| {
                 convert::update_in(collection, ids, filter, columns).map(Write::Update)
@@ -137,6 +144,7 @@ impl Service {
     ) -> Result<v1::DeleteResponse> {
         let place = Place { database: request.database, collection: request.collection };
         let (ids, filter) = (request.ids, request.filter);
+        call.note_filter(filter.as_ref());
         let outcome = self
             .write(call, &place, request.options.as_ref(), |collection| match (ids, filter) {
                 (Some(_), Some(_)) => {

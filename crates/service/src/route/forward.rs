@@ -1,17 +1,20 @@
 //! Calls the public API of another node over its peer port.
 
-use super::Job;
 use super::method::Line;
+use super::{Job, Router};
+use crate::local::Boxed;
+use bytes::Bytes;
 use http::uri::PathAndQuery;
 use prost::Message;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio_stream::{Stream, StreamExt as _};
 use tonic::client::Grpc;
+use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 use vicinal_api::{SizedCodec, v1};
-use vicinal_gate::{ForwardHeader, TOOK_US};
+use vicinal_gate::{Call, ForwardHeader, TOOK_US, WORK};
 use vicinal_transport::status::error_of;
 use vicinal_types::{Cancel, Error, NodeId, Stopped};
 
@@ -27,16 +30,41 @@ impl<Q, A> Job<'_, Q, A> {
     /// Asks another node for its share.
     pub(super) async fn forward(
         &self,
-        node: NodeId,
+        (node, is_hedge): (NodeId, bool),
         header: &ForwardHeader,
         cancel: &Cancel,
         request: Q,
+    ) -> Outcome<A> {
+        let span = self.call.begin_attempt(node, &header.shards, is_hedge);
+        let mut request = Request::new(request);
+        if let Ok(mut parent) = AsciiMetadataValue::try_from(self.call.record().trace.header(span))
+        {
+            parent.set_sensitive(true);
+            request.metadata_mut().insert("traceparent", parent);
+        }
+        let mut work = Bytes::new();
+        let outcome = self.send(node, header, cancel, (request, &mut work)).await;
+        let word = match outcome {
+            Outcome::Answered(..) => "answered",
+            Outcome::Refused(_) => "refused",
+            Outcome::Unreached => "unreached",
+        };
+        self.call.end_attempt(span, word, work);
+        outcome
+    }
+
+    /// Sends the request, and leaves in `work` what the node tells of its time.
+    async fn send(
+        &self,
+        node: NodeId,
+        header: &ForwardHeader,
+        cancel: &Cancel,
+        (mut request, work): (Request<Q>, &mut Bytes),
     ) -> Outcome<A> {
         let router = self.router;
         let Some(Ok(channel)) = router.peers.as_ref().map(|peers| peers.channel(node)) else {
             return Outcome::Unreached;
         };
-        let mut request = Request::new(request);
         header.put(request.metadata_mut());
         if cancel.deadline().is_some() {
             request.set_timeout(cancel.time_left());
@@ -53,6 +81,8 @@ impl<Q, A> Job<'_, Q, A> {
             }
             Err(status) => return error_of(&status).map_or(Outcome::Unreached, Outcome::Refused),
         };
+        *work =
+            response.metadata().get_bin(WORK).and_then(|of| of.to_bytes().ok()).unwrap_or_default();
         let there = response.metadata().get(TOOK_US).and_then(|us| us.to_str().ok()?.parse().ok());
         let network = router
             .local
@@ -60,6 +90,34 @@ impl<Q, A> Job<'_, Q, A> {
             .now()
             .saturating_duration_since(sent + Duration::from_micros(there.unwrap_or(0)));
         Outcome::Answered(response.into_inner(), router.loads.note_round_trip(node, network))
+    }
+}
+
+impl Router {
+    /// Asks another node about itself, in the caller's name.
+    pub(crate) fn ask<Q: Message + 'static, A: Message + Default + 'static>(
+        &self,
+        call: &Call,
+        node: NodeId,
+        path: &'static str,
+        request: Q,
+    ) -> Boxed<'static, Result<A, Error>> {
+        let channel = self.peers.as_ref().map(|peers| peers.channel(node));
+        let (mut request, message_bytes) = (Request::new(request), self.local.message_bytes);
+        ForwardHeader::about_node(call.principal().caller().name(), call.record().id)
+            .put(request.metadata_mut());
+        Box::pin(async move {
+            let unreached = || Error::unavailable(format!("node {node} cannot be reached"));
+            let line = Line { node, channel: channel.ok_or_else(unreached)??, message_bytes };
+            unary(line, path, request).await.map(Response::into_inner).map_err(|status| {
+                if status.code() == tonic::Code::Unimplemented {
+                    return Error::unavailable(format!(
+                        "node {node} runs a release without this call"
+                    ));
+                }
+                error_of(&status).unwrap_or_else(unreached)
+            })
+        })
     }
 }
 

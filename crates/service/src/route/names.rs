@@ -5,7 +5,7 @@ use std::time::Duration;
 use vicinal_engine::CollectionHandle;
 use vicinal_gate::{Call, CancelOnDrop};
 use vicinal_transport::freshness;
-use vicinal_types::{Error, ErrorKind, Result};
+use vicinal_types::{Error, ErrorKind, Phase, Result};
 
 /// A collection's name or alias, as a request gives it.
 #[derive(Clone, Copy)]
@@ -87,7 +87,9 @@ impl Router {
     }
 
     pub(super) async fn refresh(&self, call: &Call, within: Duration) -> Result<()> {
-        freshness::catalogue(&self.local.engine, within).await?;
+        let fresh = freshness::catalogue(&self.local.engine, within).await;
+        call.lap(Phase::Fresh);
+        fresh?;
         call.renew(&self.auth)
     }
 }

@@ -9,7 +9,7 @@ use vicinal_engine::{CollectionHandle, Consistency};
 use vicinal_gate::ForwardHeader;
 use vicinal_gate::{Call, CancelOnDrop};
 use vicinal_transport::freshness;
-use vicinal_types::{Error, ErrorKind, Result};
+use vicinal_types::{Error, ErrorKind, Phase, Result};
 
 impl<Q: Send + Sync, A: Send> Job<'_, Q, A> {
     /// Answers the share that this node or another has asked for.
@@ -67,7 +67,9 @@ impl Router {
             }
         };
         let fresh = freshness::replicas(&collection, &header.shards, level.clone(), header.wait);
-        match fresh.await {
+        let fresh = fresh.await;
+        call.lap(Phase::Fresh);
+        match fresh {
             Err(error) if header.is_lenient && error.kind() == ErrorKind::Unavailable => {
                 Ok(collection)
             }

@@ -64,7 +64,7 @@ pub(super) fn settings(file: Option<&Path>) -> Result<Config, Failure> {
     load(file, &[]).map(|loaded| loaded.config)
 }
 
-fn load(file: Option<&Path>, flags: &[(&str, &str, String)]) -> Result<Loaded, Failure> {
+pub(super) fn load(file: Option<&Path>, flags: &[(&str, &str, String)]) -> Result<Loaded, Failure> {
     // A variable that is not UTF-8 cannot be one of ours.
     let env = std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));

@@ -10,6 +10,7 @@ use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use vicinal_transport::Connections;
 
 /// Copying more would cost as much as another system call.
 const HELD_BYTES_MAX: usize = 32 * 1024;
@@ -26,12 +27,18 @@ struct State<S> {
     held: Vec<u8>,
     /// Whether anything was written since the last flush.
     is_unflushed: bool,
+    connections: Arc<Connections>,
 }
 
 impl<S: AsyncWrite + Unpin> Corked<S> {
     /// The stream twice: for the protocol, and to drive it.
-    pub(super) fn new(stream: S) -> (Self, Self) {
-        let state = Arc::new(Mutex::new(State { stream, held: Vec::new(), is_unflushed: false }));
+    pub(super) fn new(stream: S, connections: Arc<Connections>) -> (Self, Self) {
+        let state = Arc::new(Mutex::new(State {
+            stream,
+            held: Vec::new(),
+            is_unflushed: false,
+            connections,
+        }));
         (Self(Arc::clone(&state)), Self(state))
     }
 
@@ -52,7 +59,7 @@ impl<S: AsyncWrite + Unpin> State<S> {
         while !self.held.is_empty() {
             match ready!(Pin::new(&mut self.stream).poll_write(cx, &self.held))? {
                 0 => return Poll::Ready(Err(io::ErrorKind::WriteZero.into())),
-                sent => drop(self.held.drain(..sent)),
+                sent => self.connections.count_sent(self.held.drain(..sent).len()),
             }
         }
         self.held.shrink_to(KEPT_BYTES_MAX);
@@ -75,7 +82,10 @@ impl<S: AsyncRead + Unpin> AsyncRead for Corked<S> {
         cx: &mut Context<'_>,
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0.lock().stream).poll_read(cx, buf)
+        let (mut state, before) = (self.0.lock(), buf.filled().len());
+        ready!(Pin::new(&mut state.stream).poll_read(cx, buf))?;
+        state.connections.count_received(buf.filled().len() - before);
+        Poll::Ready(Ok(()))
     }
 }
 
@@ -99,7 +109,9 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Corked<S> {
             ready!(state.poll_send(cx))?;
         }
         if bytes > HELD_BYTES_MAX {
-            return Pin::new(&mut state.stream).poll_write_vectored(cx, bufs);
+            let sent = ready!(Pin::new(&mut state.stream).poll_write_vectored(cx, bufs))?;
+            state.connections.count_sent(sent);
+            return Poll::Ready(Ok(sent));
         }
         state.held.reserve(bytes);
         bufs.iter().for_each(|buf| state.held.extend_from_slice(buf));
@@ -129,7 +141,7 @@ mod tests {
     #[tokio::test]
     async fn the_writes_of_one_turn_leave_together() {
         let (near, mut far) = duplex(1_024);
-        let (mut stream, driver) = Corked::new(near);
+        let (mut stream, driver) = Corked::new(near, Arc::new(Connections::new(1)));
         let talk = async {
             stream.write_all(b"message").await?;
             stream.flush().await?;
@@ -145,7 +157,7 @@ mod tests {
     #[tokio::test]
     async fn a_slow_reader_gets_small_and_large_writes_in_order() {
         let (near, mut far) = duplex(100);
-        let (mut stream, driver) = Corked::new(near);
+        let (mut stream, driver) = Corked::new(near, Arc::new(Connections::new(1)));
         let parts =
             Vec::from_iter((0..).zip([5, 30_000, 9_000, 70_000, 1]).map(|(at, len)| vec![at; len]));
         let write = driver.drive(async {

@@ -21,7 +21,8 @@ fn needed(service: &str, method: &str) -> Right {
     match (service, method) {
         ("Access", "WhoAmI" | "ChangePassword" | "RenewExport") => Right::Unspecified,
         ("Cluster", "Route") => Right::Read,
-        ("Access" | "Cluster", _) | (_, "ClaimStore") => Right::Admin,
+        ("Access" | "Cluster", _)
+        | (_, "ClaimStore" | "Windows" | "Slow" | "Findings" | "Profile") => Right::Admin,
         (_, "Search" | "SearchBatch" | "Explain" | "Get" | "Count" | "Scroll" | "Aggregate")
         | (_, "Export" | "DescribeCollection" | "ListCollections" | "ListAliases") => Right::Read,
         (_, "Insert" | "Upsert" | "Update" | "Delete" | "Flush") => Right::Write,

@@ -76,7 +76,7 @@ impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Attempts<'a, 'j, Q, A> {
         // A cheap local search runs while it is polled, so the other nodes get theirs first.
         shares.sort_by_key(|(node, _)| *node == reading.choice.own);
         for (node, shards) in shares {
-            let attempt = self.attempt(node, shards, &routes);
+            let attempt = self.attempt((node, false), shards, &routes);
             self.under_way
                 .push(Attempt { hedge_at: reading.slow.map(|slow| now + slow), ..attempt });
         }
@@ -146,12 +146,17 @@ impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Attempts<'a, 'j, Q, A> {
             let offer = vec![(shards[0], others)];
             let (other, _) = router.loads.cover(offer, reading.choice, router.local.clock.now())[0];
             router.counts.hedged.fetch_add(1, Ordering::Relaxed);
-            let attempt = self.attempt(other, shards.clone(), routes);
+            let attempt = self.attempt((other, true), shards.clone(), routes);
             self.under_way.push(Attempt { start, ..attempt });
         }
     }
 
-    fn attempt(&self, node: NodeId, shards: Vec<ShardId>, routes: &[ShardRoute]) -> Attempt<'a, A> {
+    fn attempt(
+        &self,
+        (node, is_hedge): (NodeId, bool),
+        shards: Vec<ShardId>,
+        routes: &[ShardRoute],
+    ) -> Attempt<'a, A> {
         let (reading, start) = (self.reading, self.reading.elapsed());
         let (policy, collection) = (reading.policy, reading.collection);
         let mut wait = reading.open.lock().ask(&shards, start);
@@ -171,8 +176,9 @@ impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Attempts<'a, 'j, Q, A> {
             is_part: self.form == Form::Parts,
             wait,
             is_lenient: policy.is_lenient(),
+            request_id: Some(reading.job.call.record().id),
         };
-        let outcome = Box::pin(reading.ask(node, header, self.request.clone()));
+        let outcome = Box::pin(reading.ask((node, is_hedge), header, self.request.clone()));
         Attempt { node, shards, start, hedge_at: None, outcome }
     }
 
@@ -220,10 +226,18 @@ impl<'a, 'j, Q: Clone + Send + Sync, A: Default + Send> Attempts<'a, 'j, Q, A> {
 }
 
 impl<Q: Clone + Send + Sync, A: Default + Send> Reading<'_, '_, Q, A> {
-    async fn ask(&self, node: NodeId, header: ForwardHeader, request: Q) -> Outcome<A> {
+    async fn ask(
+        &self,
+        (node, is_hedge): (NodeId, bool),
+        header: ForwardHeader,
+        request: Q,
+    ) -> Outcome<A> {
         let _under_way = self.job.router.loads.begin(node);
         if node != self.choice.own {
-            return self.job.forward(node, &header, self.cancel.cancel(), request).await;
+            return self
+                .job
+                .forward((node, is_hedge), &header, self.cancel.cancel(), request)
+                .await;
         }
         match self.job.answer_share(&header, &self.policy.level, self.cancel.part(), request).await
         {

@@ -6,6 +6,7 @@ use super::manifest::{Body, FileKind, SegmentEntry, file_path};
 use crate::findings::{FileRole, Findings, check_command, check_log_tail};
 use crate::shard::write::RequestWindow;
 use std::path::Path;
+use vicinal_planner::advice::CollectionSigns;
 use vicinal_segment::columns::id_ref;
 use vicinal_segment::{ScalarIndexes, SegmentFile, read_tombstones};
 use vicinal_storage::{LogInspection, SectionFile};
@@ -78,6 +79,26 @@ impl ShardFiles<'_> {
             if !is_known {
                 findings.file(self.dir.join(name), FileRole::Leftover, None);
             }
+        }
+        Ok(())
+    }
+
+    /// Adds the rows and bytes that the manifest names. Deletes that only the log has are not seen.
+    ///
+    /// # Errors
+    /// If the directory cannot be listed, or the manifest is damaged.
+    pub fn add_signs(&self, findings: &mut Findings, signs: &mut CollectionSigns) -> Result<()> {
+        let Some((_, body)) = findings.manifests(self.dir)? else { return Ok(()) };
+        for entry in Body::decode(&body, self.dir)?.segments {
+            let path = file_path(self.dir, FileKind::Rows, entry.file);
+            findings.file(path, FileRole::Rows, None);
+            let bytes = findings.files.last().and_then(|file| file.bytes).unwrap_or(0);
+            let rows = u64::from(entry.rows);
+            let deleted = entry.tombstones.map_or(0, |of| of.count).min(rows);
+            let deleted_bytes = bytes / rows.max(1) * deleted;
+            signs.rows += rows - deleted;
+            signs.live_bytes += bytes - deleted_bytes;
+            signs.deleted_bytes += deleted_bytes;
         }
         Ok(())
     }

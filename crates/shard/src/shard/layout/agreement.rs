@@ -107,7 +107,7 @@ impl Shard {
                 if let Some(here) = own.get(segment).filter(|here| *here != there)
                     && agreement.counted.insert((*replica, *segment))
                 {
-                    metrics::counter!("vicinal_digest_mismatches_total").increment(1);
+                    self.base.background.upgrade().inspect(|of| of.count_digest_mismatch());
                     tracing::error!(group = %self.group, %segment, "replicas differ: the digest is {here:016x} here, and {there:016x} on replica {replica}");
                 }
             }

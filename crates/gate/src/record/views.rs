@@ -1,0 +1,205 @@
+//! Where records go at their end: into the second's tally, the slow log and the queue of traces.
+//!
+//! A request pays only for sums here. The service makes entries and spans of what is queued.
+
+mod tally;
+mod traces;
+
+pub use tally::Tally;
+pub use traces::TraceQueue;
+
+use crate::ended::{Ended, micros};
+use crate::record::{Facts, Record};
+use crate::rpc::Rpc;
+use metrics::{Counter, Histogram};
+use parking_lot::Mutex;
+use std::collections::{HashMap, VecDeque};
+use std::sync::{Arc, OnceLock, Weak};
+use std::time::Duration;
+use tonic::Code;
+use vicinal_api::v1;
+use vicinal_config::{Config, duration_ms};
+use vicinal_engine::Notes;
+use vicinal_observe::CLIENT_SECONDS;
+use vicinal_transport::status::code_name;
+use vicinal_types::Clock;
+
+/// Requests take the stripes in turn, so that threads seldom meet at a lock.
+const STRIPES: usize = 8;
+
+/// The entries that the slow log keeps.
+pub const SLOW_ENTRIES_MAX: usize = 1_000;
+
+/// A search is slow if it takes this many times its predicted cost.
+const SLOW_TIMES: u32 = 10;
+
+/// The views of all records of a node.
+pub struct Views {
+    /// The traces that wait for the collector.
+    pub traces: TraceQueue,
+    slow_after: Option<Duration>,
+    /// Rank: leaves.
+    stripes: [Mutex<Stripe>; STRIPES],
+    /// Guards the slow requests that have no entry yet. Rank: a leaf.
+    slow: Mutex<VecDeque<SlowRequest>>,
+    /// By RPC: those that ended well, and the latencies of all.
+    series: Vec<OnceLock<(Counter, Histogram)>>,
+    clock: Arc<dyn Clock>,
+}
+
+#[derive(Default)]
+struct Stripe {
+    tally: Tally,
+    /// By the serial number of the record.
+    in_flight: HashMap<u64, Weak<Record>>,
+}
+
+/// A slow request, with what only its entry shows.
+pub struct SlowRequest {
+    /// Its record.
+    pub ended: Arc<Ended>,
+    /// Who sent it.
+    pub caller: String,
+    /// Its filter, without parameters. The text still has its constants.
+    pub filter: Option<v1::filter::Form>,
+    /// Whether its trace id names a trace.
+    pub is_traced: bool,
+}
+
+impl Views {
+    pub(crate) fn new(config: &Config, clock: Arc<dyn Clock>) -> Self {
+        Self {
+            traces: TraceQueue::new(&config.traces, clock.now()),
+            slow_after: duration_ms(config.slow.threshold_ms),
+            stripes: Default::default(),
+            slow: Mutex::default(),
+            series: Rpc::all().map(|_| OnceLock::new()).collect(),
+            clock,
+        }
+    }
+
+    /// Returns the requests that have ended since the last call.
+    pub fn take_tally(&self) -> Tally {
+        let mut sum = Tally::default();
+        for stripe in &self.stripes {
+            let tally = std::mem::take(&mut stripe.lock().tally);
+            sum.add(&tally);
+        }
+        sum
+    }
+
+    /// Returns the last slow requests since the last call, oldest first.
+    pub fn take_slow(&self) -> VecDeque<SlowRequest> {
+        std::mem::take(&mut self.slow.lock())
+    }
+
+    /// Counts the requests in flight.
+    pub fn in_flight_count(&self) -> u64 {
+        self.stripes.iter().map(|stripe| stripe.lock().in_flight.len() as u64).sum()
+    }
+
+    /// Describes the requests in flight, oldest first.
+    pub fn in_flight(&self) -> Vec<v1::RequestInFlight> {
+        // A record that ends takes its stripe's lock, so none is held while one is looked at.
+        let of_stripe =
+            |stripe: &Mutex<Stripe>| Vec::from_iter(stripe.lock().in_flight.values().cloned());
+        let describe = |record: Arc<Record>| v1::RequestInFlight {
+            request_id: format!("{:016x}", record.id),
+            rpc: record.rpc.name().to_owned(),
+            database: record.collection.get().map(|of| of.database.clone()).unwrap_or_default(),
+            collection: record.collection.get().map(|of| of.spec.name.clone()).unwrap_or_default(),
+            after_phase: record.journal.times().last().map_or("", |(name, _)| name).to_owned(),
+            age_us: micros(record.journal.age()),
+        };
+        let records = self.stripes.iter().flat_map(of_stripe).filter_map(|weak| weak.upgrade());
+        let mut all: Vec<_> = records.map(describe).collect();
+        all.sort_by_key(|request| std::cmp::Reverse(request.age_us));
+        all
+    }
+
+    /// Whether a forwarded read took long enough to make the whole request slow, or nearly so.
+    pub(crate) fn is_notable(&self, took: Duration) -> bool {
+        self.slow_after.is_some_and(|after| took >= after / SLOW_TIMES)
+    }
+
+    pub(crate) fn begin(&self, record: &Arc<Record>) {
+        self.stripe(record).lock().in_flight.insert(record.serial, Arc::downgrade(record));
+    }
+
+    pub(crate) fn end(&self, record: &Record, facts: Facts) {
+        let (notes, code) = (record.journal.take(), facts.code.unwrap_or(Code::Cancelled));
+        let is_slow = self.is_slow(record, &facts, &notes);
+        {
+            let mut stripe = self.stripe(record).lock();
+            stripe.in_flight.remove(&record.serial);
+            stripe.tally.note(record, &facts, &notes, is_slow);
+        }
+        if record.forwarded.is_some() {
+            return;
+        }
+        self.count(record, code, is_slow);
+        let is_due = is_slow || code != Code::Ok || record.trace.is_sampled;
+        let is_traced = self.traces.admits(&record.trace, is_due, &*self.clock);
+        if is_slow || is_traced {
+            let (items, Facts { filter, attempts, search, bytes, .. }) = (facts.items(), facts);
+            let ended = Arc::new(Ended {
+                id: record.id,
+                rpc: record.rpc,
+                trace: record.trace,
+                start_unix_us: self
+                    .clock
+                    .unix_micros()
+                    .saturating_sub(micros(record.journal.age())),
+                code,
+                is_slow,
+                collection: record.collection.get().cloned(),
+                journal: Arc::clone(&record.journal),
+                notes,
+                items,
+                bytes,
+                search,
+                attempts,
+            });
+            if is_slow {
+                let (ended, caller) = (Arc::clone(&ended), record.caller().unwrap_or_default());
+                let mut slow = self.slow.lock();
+                let _oldest = (slow.len() == SLOW_ENTRIES_MAX).then(|| slow.pop_front());
+                slow.push_back(SlowRequest { ended, caller, filter, is_traced });
+            }
+            if is_traced {
+                self.traces.push(ended);
+            }
+        }
+    }
+
+    fn stripe(&self, record: &Record) -> &Mutex<Stripe> {
+        &self.stripes[usize::try_from(record.serial % STRIPES as u64).unwrap_or(0)]
+    }
+
+    fn is_slow(&self, record: &Record, facts: &Facts, notes: &Notes) -> bool {
+        let took = record.journal.total();
+        if !self.is_notable(took) || record.forwarded.is_some() || !record.rpc.is_quick() {
+            return false;
+        }
+        // This node does not know what the parts of others should cost.
+        let is_predicted = notes.predicted_nanos > 0 && facts.attempts.is_empty();
+        self.slow_after.is_some_and(|after| took > after)
+            || is_predicted && took > Duration::from_nanos(notes.predicted_nanos) * SLOW_TIMES
+    }
+
+    fn count(&self, record: &Record, code: Code, is_slow: bool) {
+        let rpc = record.rpc.name();
+        let of_code = |code| metrics::counter!("vicinal_client_requests_total", "rpc" => rpc, "code" => code_name(code));
+        let new = || (of_code(Code::Ok), metrics::histogram!(CLIENT_SECONDS, "rpc" => rpc));
+        let (well, seconds) = self.series[record.rpc.number()].get_or_init(new);
+        seconds.record(record.journal.total());
+        if code == Code::Ok {
+            well.increment(1)
+        } else {
+            of_code(code).increment(1)
+        }
+        if is_slow {
+            metrics::counter!("vicinal_slow_requests_total", "rpc" => rpc).increment(1);
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! Gathers what the doctor's rules read.
+
+use super::Monitor;
+use vicinal_config::Config;
+use vicinal_engine::advice::{
+    ClusterSigns, Evidence, MemberSigns, NodeSigns, ShardSigns, TierSigns,
+};
+use vicinal_engine::{Engine, NodeState, Standing, memory_limit};
+use vicinal_gate::micros;
+use vicinal_observe::process;
+use vicinal_transport::KeyFiles;
+
+impl Monitor {
+    /// What this node has seen, with the requests of the last seconds. This blocks.
+    pub(crate) fn evidence(&self, span_s: usize) -> Evidence {
+        let engine = &self.local.engine;
+        let (moments, workload, lagging) = {
+            let history = self.history.lock();
+            (history.moments(), history.workload(span_s), history.lagging())
+        };
+        let (activity, memory, level) =
+            (engine.activity(), engine.memory_components(), engine.level());
+        let tiers = engine.tier_figures().map(|of| TierSigns {
+            l1_bytes: of.l1_bytes,
+            l1_capacity_bytes: of.l1_capacity_bytes,
+            l2_capacity_bytes: of.l2.capacity_bytes,
+            failure: of.failure,
+        });
+        let node = NodeSigns {
+            search_threads: activity.search_threads,
+            disk_free_bytes: activity.disk_free_bytes,
+            uncounted_bytes: memory
+                .iter()
+                .filter(|(name, _)| *name == "everything else")
+                .map(|of| of.1)
+                .sum(),
+            memory,
+            memory_limit_bytes: activity.memory_limit_bytes,
+            open_files: process::open_files(),
+            trace_failure: self.exports.failure(),
+            log_failure: engine.failure(),
+            levels: Some((level.in_force, level.program)),
+            digest_mismatches: activity.digest_mismatches,
+            lagging,
+            ..settings_signs(&self.config, &self.files)
+        };
+        let collections = engine.collection_signs();
+        Evidence { moments, span_s, workload, node, collections, tiers: tiers.unwrap_or_default() }
+    }
+}
+
+/// What the settings of a node and their files show, whether or not it runs.
+pub fn settings_signs(config: &Config, files: &KeyFiles) -> NodeSigns {
+    let (cores, threads) = (process::cores(), config.flush.build_threads);
+    let mut certificates = files.seconds_left();
+    // The HTTP port shares the certificate of gRPC unless it has its own.
+    certificates.retain(|(setting, _)| *setting != "http.tls" || config.http.tls.is_some());
+    NodeSigns {
+        cores,
+        build_threads: if threads == 0 { cores } else { threads },
+        directory: config.storage.directory.display().to_string(),
+        disk_reserve_bytes: config.storage.disk_reserve_bytes,
+        is_compaction_off: !config.flush.compaction,
+        memory_limit_bytes: config.memory.limit_bytes,
+        system_limit_bytes: memory_limit(),
+        certificates,
+        ..NodeSigns::default()
+    }
+}
+
+/// The cluster as this node sees it. Empty for a node that is alone.
+pub(crate) fn cluster_signs(engine: &Engine) -> ClusterSigns {
+    if matches!(engine.standing(), Standing::Alone) {
+        return ClusterSigns::default();
+    }
+    let (status, clocks) = (engine.cluster_status(), engine.clock_distances());
+    let member = |of: &vicinal_engine::NodeStatus| MemberSigns {
+        node: of.node,
+        zone: of.contact.zone.clone(),
+        silence: (of.state == NodeState::Away)
+            .then(|| format!("It has not reported for {} s.", of.silent.as_secs())),
+        clock_nanos: clocks
+            .iter()
+            .find(|(node, _)| *node == of.node)
+            .map_or(0, |(_, apart)| micros(*apart).saturating_mul(1_000)),
+        load: None,
+    };
+    let shard = |of: &vicinal_engine::ShardStatus| ShardSigns {
+        shard: of.shard,
+        has_majority: of.has_majority,
+        voters: of.replicas.iter().filter(|it| it.votes).map(|it| it.node).collect(),
+    };
+    ClusterSigns {
+        nodes: status.nodes.iter().map(member).collect(),
+        shards: status.shards.iter().map(shard).collect(),
+    }
+}
