@@ -35,9 +35,11 @@ async def slow(
     return dict(await channel_of(self).call("Admin/Slow", {"limit": limit, "node_id": node}))
 
 
-async def findings(self: DatabaseHandle, *, node: int | None = None) -> Message:
+async def findings(self: DatabaseHandle, span_s: int = 60, *, node: int | None = None) -> Message:
     """Returns the `findings` of `vicinal doctor`, the most urgent first, and the `silent` nodes.
 
-    It needs an admin. By default it asks all nodes.
+    It judges the requests of the last `span_s` seconds, at most 600. It needs an admin. By default
+    it asks all nodes.
     """
-    return dict(await channel_of(self).call("Admin/Findings", {"node_id": node}))
+    request = {"span_s": span_s, "node_id": node}
+    return dict(await channel_of(self).call("Admin/Findings", request))

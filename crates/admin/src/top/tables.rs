@@ -62,7 +62,9 @@ fn requests(window: &Window) -> Result<(), Failure> {
         "slow",
     ];
     let mut grid = grid("call", &names);
-    for of in &window.rpcs {
+    let mut rpcs = Vec::from_iter(&window.rpcs);
+    rpcs.sort_by_key(|of| std::cmp::Reverse(of.requests));
+    for of in rpcs {
         let name = of.rpc.rsplit('.').next().unwrap_or_default().to_owned();
         let times =
             [of.p50_us, of.p95_us, of.p99_us, of.p999_us, of.max_us].map(|us| time(us as f64));

@@ -20,8 +20,8 @@ impl Request {
 
     /// Counts the way through a segment, and notes it with the others.
     pub(super) fn note_ways(&self, at: usize, candidates: &Candidates) {
-        let Some(journal) = self.noted() else { return };
         let (segment, queries) = (&self.view.segments[at], self.query_count() as f32);
+        let Some(journal) = self.noted().filter(|_| segment.live_count() > 0) else { return };
         let index = IndexLabel::of(segment, self.column);
         self.resources.plans.count(candidates.all()[candidates.best_at()].way, index);
         let mut ways = [None; 3];

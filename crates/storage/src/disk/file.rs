@@ -37,7 +37,9 @@ impl Disk for FileDisk {
     fn create_allocated(&self, path: &Path, bytes: u64) -> io::Result<()> {
         let mut file =
             OpenOptions::new().write(true).create_new(true).mode(FILE_MODE).open(path)?;
-        match rustix::fs::fallocate(&file, FallocateFlags::empty(), 0, bytes) {
+        // A CPU profile sends signals, and this call is not restarted after one.
+        let allocate = || rustix::fs::fallocate(&file, FallocateFlags::empty(), 0, bytes);
+        match rustix::io::retry_on_intr(allocate) {
             // This file system cannot preallocate, so write zeros.
             Err(Errno::OPNOTSUPP) => {
                 io::copy(&mut io::repeat(0).take(bytes), &mut file)?;

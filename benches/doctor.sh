@@ -1,0 +1,13 @@
+#!/usr/bin/env bash
+# Holds the doctor's predictions against measurements. Each scenario makes a fault, reads the finding,
+# follows its advice and measures again. It takes about five minutes. Run `make wheel` first.
+#
+#   benches/doctor.sh [RULE…]
+#
+# WHEEL names another wheel than that in dist/, and VICINAL another program than the wheel's.
+set -euo pipefail
+tree=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
+tools=$("$tree/deploy/python-env.sh" python-bench "$tree/benches/python/requirements.txt")
+wheels=("$tree"/dist/*.whl)
+"$tools/bin/pip" install --quiet --force-reinstall --no-deps "${WHEEL:-${wheels[0]}}"
+VICINAL_PROGRAM=${VICINAL:-$tools/bin/vicinal} "$tools/bin/python" "$tree/benches/python/doctor.py" "$@"

@@ -1,0 +1,13 @@
+#!/usr/bin/env bash
+# Compares searches with all views on against another program, in 15 pairs: with 1 % traced, with
+# all traced, and with a collector that hangs. It takes about six minutes. Run `make wheel` first.
+#
+#   benches/watching.sh OLD_PROGRAM
+#
+# WHEEL names another wheel than that in dist/, and VICINAL another program than the wheel's.
+set -euo pipefail
+tree=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
+tools=$("$tree/deploy/python-env.sh" python-bench "$tree/benches/python/requirements.txt")
+wheels=("$tree"/dist/*.whl)
+"$tools/bin/pip" install --quiet --force-reinstall --no-deps "${WHEEL:-${wheels[0]}}"
+VICINAL_PROGRAM=${VICINAL:-$tools/bin/vicinal} "$tools/bin/python" "$tree/benches/python/watching.py" "$@"
