@@ -55,12 +55,12 @@ def filled(db: vicinal.Database, declared: Any = None, **values: object) -> vici
 
 
 def filter_without_index(folder: str, finding: Finding) -> Iterator[Stage]:
-    codes = [f"{number:016x}" for number in RANDOM.integers(1 << 62, size=len(VECTORS))]
+    codes = [RANDOM.bytes(50).hex() for _ in VECTORS]
     with vicinal.local(folder) as db:
         rows = filled(db, {"code": str}, code=codes)
 
         def work() -> None:
-            part = codes[next(NUMBERS) % len(codes)][5:10]
+            part = codes[next(NUMBERS) % len(codes)][5:15]
             rows.search(query(), filter=f"code like '%{part}%'")
 
         yield Stage(db, work)
