@@ -74,6 +74,10 @@ pub struct NodeSigns {
     pub search_threads: usize,
     /// The threads that build indexes.
     pub build_threads: usize,
+    /// The setting `flush.workers`; 0 leaves it to the server.
+    pub flush_workers: usize,
+    /// The setting `tiering.requests`; 0 leaves it to the server.
+    pub store_requests: usize,
     /// Its data directory.
     pub directory: String,
     /// Free on that disk.

@@ -110,3 +110,9 @@ pub(super) fn named(database: &str, name: &str) -> (String, String) {
 pub(super) fn serve_with(setting: &str, value: impl std::fmt::Display) -> String {
     format!("VICINAL_{}={value} vicinal serve", setting.replace('.', "__").to_uppercase())
 }
+
+/// A path as one word of a shell's command.
+pub(super) fn shell_word(path: &str) -> String {
+    let is_plain = path.chars().all(|letter| letter.is_alphanumeric() || "/._-".contains(letter));
+    if is_plain { path.to_owned() } else { format!("'{}'", path.replace('\'', r"'\''")) }
+}

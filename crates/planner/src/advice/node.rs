@@ -1,7 +1,7 @@
 //! Rules about a node's memory, disk, CPU and upkeep.
 
 use super::evidence::{Evidence, Moment};
-use super::finding::{Finding, Gain, Priority, percent, serve_with, share, size, time};
+use super::finding::{Finding, Gain, Priority, percent, serve_with, share, shell_word, size, time};
 
 const DAY_S: u64 = 24 * 60 * 60;
 
@@ -51,7 +51,7 @@ fn plain(
 }
 
 fn log_failed(evidence: &Evidence) -> Option<Finding> {
-    let command = format!("vicinal verify --data-dir {}", evidence.node.directory);
+    let command = format!("vicinal verify --data-dir {}", shell_word(&evidence.node.directory));
     let sign = "The log has failed, and the node takes no writes.";
     let advice = "Stop the server, check the disk and the data, and start it again.";
     Some(plain(
@@ -213,7 +213,8 @@ fn backlog(evidence: &Evidence) -> Option<Finding> {
     let sign = format!("Flushes have waited for ten minutes: {then} then, and {now} now.");
     let cause = "Segments fill faster than they are written.";
     let advice = "Raise `flush.workers`. If that does not help, the disk is too slow.";
-    let command = serve_with("flush.workers", evidence.node.cores.max(2));
+    // By itself the server takes at most six.
+    let command = serve_with("flush.workers", (2 * evidence.node.flush_workers).max(8));
     (now > then && moments.iter().all(|it| it.flushes_waiting > 0)).then(|| Finding {
         figures: vec![("waiting_flushes", now as f64)],
         ..plain("flush_backlog", Priority::Felt, [&sign, cause, advice, &command])
@@ -232,9 +233,10 @@ fn syncs(evidence: &Evidence) -> Option<Finding> {
     let cause =
         format!("The device of {directory} is slow or busy, and every write waits for a sync.");
     let advice = "Put the data directory on a local SSD that nothing else writes to. The command names the device.";
+    let command = format!("df {}", shell_word(directory));
     (slow >= 20 && part > 0.01).then(|| Finding {
         figures: vec![("slow_share", part), ("slow_sync_us", mean / 1e3)],
-        ..plain("slow_syncs", Priority::Felt, [&sign, &cause, advice, &format!("df {directory}")])
+        ..plain("slow_syncs", Priority::Felt, [&sign, &cause, advice, &command])
     })
 }
 
@@ -248,8 +250,9 @@ fn certificates(evidence: &Evidence) -> impl Iterator<Item = Finding> {
         let advice = format!(
             "Replace the files of `{setting}`. The server reads them again by itself, or on SIGHUP."
         );
-        let texts =
-            [&sign, "Clients refuse a certificate that has ended.", &advice, "pkill -HUP vicinal"];
+        // The signal would end the program's other commands, such as an import.
+        let command = "pkill -HUP -f '^[^ ]*vicinal serve'";
+        let texts = [&sign, "Clients refuse a certificate that has ended.", &advice, command];
         (days < 14.0).then(|| Finding {
             subject: (*setting).to_owned(),
             figures: vec![("left_s", *left_s as f64)],
@@ -278,7 +281,8 @@ fn snapshots(evidence: &Evidence) -> Option<Finding> {
 
 fn traces(evidence: &Evidence) -> Option<Finding> {
     let dropped = evidence.sum(|it| it.traces_dropped);
-    let part = share(dropped, dropped + evidence.sum(|it| it.traces));
+    let due = dropped + evidence.sum(|it| it.traces);
+    let part = share(dropped, due);
     let sign = format!("{} of the traces are dropped.", percent(part));
     let (cause, advice, command) = match &evidence.node.trace_failure {
         Some(failure) => (
@@ -289,7 +293,7 @@ fn traces(evidence: &Evidence) -> Option<Finding> {
         None => (
             "More requests are slow, failed or sampled than `traces.per_second` allows, or memory is short.".to_owned(),
             "Raise that setting.",
-            serve_with("traces.per_second", (2.0 * evidence.per_second(dropped)).ceil() + 20.0),
+            serve_with("traces.per_second", (2.0 * evidence.per_second(due)).ceil() + 20.0),
         ),
     };
     (part > 0.01).then(|| Finding {
@@ -336,7 +340,7 @@ fn digests(evidence: &Evidence) -> Option<Finding> {
         "A disk or a memory has changed data, or there is a bug. The log names the segments.";
     let advice =
         "Stop the node that differs from the others, verify it, and move its replicas away.";
-    let command = format!("vicinal verify --data-dir {}", evidence.node.directory);
+    let command = format!("vicinal verify --data-dir {}", shell_word(&evidence.node.directory));
     (count > 0).then(|| Finding {
         figures: vec![("segments", count as f64)],
         ..plain("replicas_differ", Priority::Now, [&sign, cause, advice, &command])

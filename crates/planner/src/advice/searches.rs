@@ -1,7 +1,9 @@
 //! Rules about where searches spend their time.
 
 use super::evidence::{Evidence, Moment};
-use super::finding::{Finding, Gain, Priority, named, percent, serve_with, share, size, time};
+use super::finding::{
+    Finding, Gain, Priority, named, percent, serve_with, share, shell_word, size, time,
+};
 use super::workload::Searches;
 
 /// Fewer searches say too little.
@@ -191,7 +193,7 @@ fn plan_error(evidence: &Evidence) -> Option<Finding> {
         figures: vec![("error_ratio", ratio)],
         cause: "The machine is slower than it was measured, or another program takes its cores.".to_owned(),
         advice: "Look for a noisy neighbour. If there is none, stop the server and measure the machine again.".to_owned(),
-        command: format!("vicinal calibrate --data-dir {}", evidence.node.directory),
+        command: format!("vicinal calibrate --data-dir {}", shell_word(&evidence.node.directory)),
         gain: None,
     })
 }

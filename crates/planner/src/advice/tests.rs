@@ -191,6 +191,43 @@ fn each_rule_of_a_cluster_speaks_in_its_case() {
     check("one_zone", |it| it.nodes[2].zone = "a".to_owned());
 }
 
+/// The command of a rule in its speaking case, on a node that differs by `change`.
+fn command(rule: &str, change: fn(&mut Evidence)) -> String {
+    let (.., speaking, set) = CASES.iter().find(|case| case.0 == rule).unwrap();
+    let mut evidence = healthy();
+    set(&mut evidence, *speaking);
+    change(&mut evidence);
+    examine(&evidence).remove(0).command
+}
+
+#[test]
+fn advice_to_raise_a_setting_names_more_than_the_node_has() {
+    let raised = |rule, change| command(rule, change).replace(" vicinal serve", "");
+    assert_eq!(raised("flush_backlog", |it| it.node.cores = 2), "VICINAL_FLUSH__WORKERS=8");
+    assert_eq!(
+        raised("flush_backlog", |it| it.node.flush_workers = 9),
+        "VICINAL_FLUSH__WORKERS=18"
+    );
+    assert_eq!(
+        raised("slow_store", |it| it.node.store_requests = 500),
+        "VICINAL_TIERING__REQUESTS=1000"
+    );
+    assert_eq!(
+        raised("traces_dropped", |it| last(it, 60, |it| (it.traces, it.traces_dropped) =
+            (1_000, 50))),
+        "VICINAL_TRACES__PER_SECOND=2120"
+    );
+}
+
+#[test]
+fn a_directory_is_one_word_of_its_command() {
+    for rule in ["log_failed", "slow_syncs", "replicas_differ", "plans_are_off"] {
+        let found = command(rule, |it| it.node.directory = "/Ann's $HOME".to_owned());
+        assert!(found.ends_with(r" '/Ann'\''s $HOME'"), "{found}");
+    }
+    assert_eq!(command("slow_syncs", |it| it.node.directory = "./data".to_owned()), "df ./data");
+}
+
 #[test]
 fn the_gain_of_an_index_is_the_time_that_it_saves() {
     let mut evidence = healthy();

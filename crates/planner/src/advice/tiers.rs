@@ -70,6 +70,8 @@ fn caches(evidence: &Evidence, searched: &Searched<'_>) -> Option<Finding> {
 fn slow_store(evidence: &Evidence) -> Option<Finding> {
     let trips = evidence.sum(|it| it.store_trips);
     let trip = share(evidence.sum(|it| it.store_nanos), trips);
+    // From twice a bucket's default to the most that the setting takes.
+    let requests = (2 * evidence.node.store_requests).clamp(256, 4_096);
     (trips >= TRIPS_MIN && trip > SLOW_TRIP_NANOS).then(|| Finding {
         rule: "slow_store",
         priority: Priority::Felt,
@@ -79,7 +81,7 @@ fn slow_store(evidence: &Evidence) -> Option<Finding> {
         cause: "The store is far away or throttles, or requests wait for `tiering.requests`."
             .to_owned(),
         advice: "Use a store in the node's region, or allow more requests at once.".to_owned(),
-        command: serve_with("tiering.requests", 256),
+        command: serve_with("tiering.requests", requests),
         gain: super::Gain::of_nanos("time of a trip to the store", trip, USUAL_TRIP_NANOS),
     })
 }

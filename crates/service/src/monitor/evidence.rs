@@ -58,6 +58,8 @@ pub fn settings_signs(config: &Config, files: &KeyFiles) -> NodeSigns {
     NodeSigns {
         cores,
         build_threads: if threads == 0 { cores } else { threads },
+        flush_workers: config.flush.workers,
+        store_requests: config.tiering.requests,
         directory: config.storage.directory.display().to_string(),
         disk_reserve_bytes: config.storage.disk_reserve_bytes,
         is_compaction_off: !config.flush.compaction,
