@@ -1,6 +1,6 @@
 //! `vicinal slow`.
 
-use crate::watching::{Flags, moment, print_silent, silent_json, time};
+use crate::watching::{Flags, method, moment, print_silent, silent_json, time};
 use serde_json::{Value, json};
 use vicinal_client::proto::{PhaseTime, SlowAttempt, SlowEntry, SlowRequest, SlowSegment};
 use vicinal_terminal::connection::block_on;
@@ -76,7 +76,7 @@ fn print_table(entries: &[SlowEntry]) -> Result<(), Failure> {
         grid.row([
             moment(of.start_unix_us / 1_000_000).chars().skip(11).collect(),
             of.node_id.to_string(),
-            of.rpc.rsplit('.').next().unwrap_or_default().to_owned(),
+            method(&of.rpc).to_owned(),
             collection(of),
             time(of.took_us as f64),
             longest.map(|phase| phase.phase.clone()).unwrap_or_default(),

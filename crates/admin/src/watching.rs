@@ -47,6 +47,11 @@ pub(crate) fn time(us: f64) -> String {
     }
 }
 
+/// A call without its service.
+pub(crate) fn method(rpc: &str) -> &str {
+    rpc.rsplit('.').next().unwrap_or_default()
+}
+
 /// A moment to the second, in UTC.
 pub(crate) fn moment(unix_s: u64) -> String {
     let micros = i64::try_from(unix_s).ok().and_then(|seconds| seconds.checked_mul(1_000_000));

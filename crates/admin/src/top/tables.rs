@@ -1,6 +1,7 @@
 //! Windows as tables.
 
-use crate::watching::{moment, print_silent, time};
+use crate::watching::{method, moment, print_silent, time};
+use std::collections::BTreeMap;
 use vicinal_client::proto::{RpcWindow, Window, WindowsResponse};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
@@ -65,7 +66,7 @@ fn requests(window: &Window) -> Result<(), Failure> {
     let mut rpcs = Vec::from_iter(&window.rpcs);
     rpcs.sort_by_key(|of| std::cmp::Reverse(of.requests));
     for of in rpcs {
-        let name = of.rpc.rsplit('.').next().unwrap_or_default().to_owned();
+        let name = method(&of.rpc).to_owned();
         let times =
             [of.p50_us, of.p95_us, of.p99_us, of.p999_us, of.max_us].map(|us| time(us as f64));
         let recall =
@@ -119,12 +120,26 @@ fn caches(window: &Window) -> Result<(), Failure> {
     }
 }
 
-fn history(all: &[Window]) -> Result<(), Failure> {
-    let search = |window: &Window| {
-        window.rpcs.iter().find(|of| of.rpc == "Search.Search").map(|of| (of.p50_us, of.p99_us))
+/// The call whose latencies a history shows: the most frequent kind of search, or else of any call.
+fn main_call(all: &[Window]) -> &str {
+    let mut counts = BTreeMap::<&str, u64>::new();
+    for of in all.iter().flat_map(|window| &window.rpcs) {
+        *counts.entry(&of.rpc).or_default() += of.requests;
+    }
+    let rank = |(rpc, count): &(&str, u64)| {
+        (rpc.starts_with("Search.Search"), !rpc.starts_with("Admin."), *count)
     };
-    let slowest = all.iter().filter_map(search).map(|(_, p99)| p99).max().unwrap_or(0).max(1);
-    let numbers = ["per s", "errors", "slow", "cpu", "memory", "search p50", "p99"]
+    counts.into_iter().max_by_key(rank).map_or("Search.Search", |(rpc, _)| rpc)
+}
+
+fn history(all: &[Window]) -> Result<(), Failure> {
+    let call = main_call(all);
+    let latencies = |window: &Window| {
+        window.rpcs.iter().find(|of| of.rpc == call).map(|of| (of.p50_us, of.p99_us))
+    };
+    let median = format!("{} p50", method(call));
+    let slowest = all.iter().filter_map(latencies).map(|(_, p99)| p99).max().unwrap_or(0).max(1);
+    let numbers = ["per s", "errors", "slow", "cpu", "memory", &median, "p99"]
         .map(|name| (name, Align::Right));
     let mut grid =
         Grid::new(&[&[("from", Align::Left)], &numbers[..], &[("", Align::Left)]].concat());
@@ -137,7 +152,7 @@ fn history(all: &[Window]) -> Result<(), Failure> {
             cpu(window),
             output::bytes(window.resources.as_ref().map_or(0, |of| of.memory_bytes)),
         ];
-        if let Some((p50, p99)) = search(window) {
+        if let Some((p50, p99)) = latencies(window) {
             let length = BAR_WIDTH * p99 as f64 / slowest as f64;
             let bar = (0_u8..).take_while(|at| f64::from(*at) < length).map(|_| '█').collect();
             cells.extend([time(p50 as f64), time(p99 as f64), bar]);

@@ -15,6 +15,7 @@ mod import;
 mod kill;
 mod kinds;
 mod machine;
+mod monitoring;
 mod nodes;
 mod profiles;
 mod reads;
