@@ -27,6 +27,8 @@ pub struct Moment {
     pub cpu_nanos: u64,
     /// Time in which the control group held it back.
     pub throttled_nanos: u64,
+    /// How long its sampling waited for a thread that serves requests.
+    pub late_nanos: u64,
     /// Accounted memory.
     pub memory_bytes: u64,
     /// Free on the disk.

@@ -8,6 +8,9 @@ const DAY_S: u64 = 24 * 60 * 60;
 /// Stacks, buffers and code take this much in any process.
 const UNCOUNTED_BYTES_MIN: u64 = 256 << 20;
 
+/// A server that keeps up gives each of its tasks a turn within a few milliseconds.
+const LATE_NANOS: u64 = 100_000_000;
+
 pub(super) fn findings(evidence: &Evidence) -> Vec<Finding> {
     let rules = [
         log_failed,
@@ -17,6 +20,7 @@ pub(super) fn findings(evidence: &Evidence) -> Vec<Finding> {
         memory_limit,
         open_files,
         throttled,
+        overloaded,
         backlog,
         syncs,
         snapshots,
@@ -204,6 +208,24 @@ fn throttled(evidence: &Evidence) -> Option<Finding> {
     (part > 0.1 && evidence.sum(|it| it.requests) > 0).then(|| Finding {
         figures: vec![("throttled_share", part), ("used_cores", used)],
         ..plain("cpu_throttled", Priority::Felt, [&sign, &cause, advice, &command])
+    })
+}
+
+fn overloaded(evidence: &Evidence) -> Option<Finding> {
+    // A process that was paused is late once, and one without requests keeps nobody waiting.
+    let is_late = |it: &Moment| u64::from(it.late_nanos >= LATE_NANOS && it.requests >= 20);
+    let count = evidence.sum(is_late);
+    let mean = share(evidence.sum(|it| is_late(it) * it.late_nanos), count);
+    let sign = format!(
+        "The threads that read requests were behind {count} times, by {} on average.",
+        time(mean)
+    );
+    let cause = "Requests come faster than the node has CPU time for. They wait unread, which `top` and `slow` do not show.";
+    let advice = "Give the node more cores, add nodes, or send batches. If `top` shows little CPU, another program takes the cores, or `server.worker_threads` is too low.";
+    let command = "vicinal top --span 10min --step 30s";
+    (count >= 3).then(|| Finding {
+        figures: vec![("late_us", mean / 1e3), ("late_count", count as f64)],
+        ..plain("overloaded", Priority::Felt, [&sign, cause, advice, command])
     })
 }
 

@@ -102,6 +102,9 @@ const CASES: &[Case] = &[
     ("memory_limit", 10, 11, |it, n| it.node.memory_limit_bytes = n * GIB),
     ("open_files", 800, 810, |it, n| it.node.open_files = Some((n, 1_000))),
     ("cpu_throttled", 90, 110, |it, n| last(it, 60, |it| it.throttled_nanos = n * MS)),
+    ("overloaded", 2, 3, |it, n| last(it, n, |it| it.late_nanos = 100 * MS)),
+    ("overloaded", 99, 100, |it, n| last(it, 60, |it| it.late_nanos = n * MS)),
+    ("overloaded", 19, 20, |it, n| last(it, 60, |it| (it.late_nanos, it.requests) = (900 * MS, n))),
     ("flush_backlog", 599, 600, |it, n| {
         last(it, n, |it| it.flushes_waiting = 1);
         last(it, 1, |it| it.flushes_waiting = 9);

@@ -137,6 +137,20 @@ async fn the_doctor_names_the_index_that_a_filter_lacks() {
 }
 
 #[tokio::test]
+#[expect(clippy::disallowed_methods, reason = "it takes the one thread away from the server")]
+async fn the_doctor_sees_a_wait_that_comes_before_any_record() {
+    let server = TestServer::with_docs().await;
+    let hold_up = async || {
+        for _ in 0..25 {
+            server.search().search(nearest(1.0, 1)).await.expect("no hits");
+        }
+        std::thread::sleep(Duration::from_millis(1_150));
+    };
+    let finding = server.finding("overloaded", hold_up).await;
+    assert!(finding.figures["late_us"] >= 1e5, "{finding:?}");
+}
+
+#[tokio::test]
 async fn the_doctor_finds_deleted_rows_and_a_wrong_limit_by_itself_and_in_the_directory() {
     let change = |config: &mut vicinal_config::Config| {
         (config.flush.compaction, config.memory.limit_bytes, config.doctor.interval_s) =

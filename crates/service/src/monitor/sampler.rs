@@ -32,9 +32,13 @@ impl Monitor {
         for second in 1_u64.. {
             // A little after each whole second, so that the windows of all nodes line up.
             let into_us = self.local.clock.unix_micros() % 1_000_000;
-            tokio::time::sleep(Duration::from_micros(1_001_000 - into_us)).await;
+            let pause = Duration::from_micros(1_001_000 - into_us);
+            let due = self.local.clock.now() + pause;
+            tokio::time::sleep(pause).await;
+            // This task queues with those of the connections, whose wait no record sees.
+            let late = self.local.clock.now().saturating_duration_since(due);
             let monitor = Arc::clone(&self);
-            let sample = move || monitor.sample(&before, second);
+            let sample = move || monitor.sample(&before, second, late);
             before = match tokio::task::spawn_blocking(sample).await {
                 Ok(now) => now,
                 Err(error) => {
@@ -61,7 +65,7 @@ impl Monitor {
         }
     }
 
-    fn sample(&self, before: &Counters, second: u64) -> Counters {
+    fn sample(&self, before: &Counters, second: u64, late: Duration) -> Counters {
         let (views, now) = (&self.records.views, self.counters());
         let tally = views.take_tally();
         // A process that was paused has one window for all that time.
@@ -75,7 +79,9 @@ impl Monitor {
         };
         self.windows.lock().push(&window);
         fill_percentiles(&mut window);
-        self.history.lock().push(moment(before, &now, &window, &tally), tally);
+        let late_nanos = micros(late).saturating_mul(1_000);
+        let moment = Moment { late_nanos, ..moment(before, &now, &window, &tally) };
+        self.history.lock().push(moment, tally);
         let Activity { memory_bytes, memory_limit_bytes, .. } = now.activity;
         views.traces.set_memory_share(memory_bytes as f64 / memory_limit_bytes.max(1) as f64);
         self.write_slow_entries();
@@ -163,5 +169,6 @@ fn moment(before: &Counters, now: &Counters, window: &v1::Window, tally: &Tally)
         store_nanos: nanos(now.far.store.time, before.far.store.time),
         traces: now.traces - before.traces,
         traces_dropped: now.traces_dropped - before.traces_dropped,
+        ..Moment::default()
     }
 }
