@@ -11,6 +11,8 @@
 #   NODES     the number of nodes, instead of that in the file's name
 #   ROWS      the rows to load (100000), which are made up with DIM (128) dimensions
 #   BASE      a file of rows to load instead, with METRIC (l2); QUERY is a file of queries
+#   SEAL_S    seal growing rows after so many seconds, so that a leak shows sooner; not with BASE
+#   PROFILE_S take a CPU profile of the first node for so many seconds, from the start
 #   LOGS      a folder that keeps the servers' logs
 #   VICINAL   another binary than target/release/vicinal
 #
@@ -36,6 +38,7 @@ flags=("${@:2}")
 need_files "${files[@]}" ${BASE:+"$BASE"} ${QUERY:+"$QUERY"}
 [[ -z ${QUERY:-} ]] || flags+=(--query "$QUERY")
 [[ -z ${DURATION:-} ]] || flags+=(--seconds "$DURATION")
+[[ -z ${SEAL_S:-} || -z ${BASE:-} ]] || fail "SEAL_S is for made-up rows: leave it or BASE out"
 set_empty_stage
 
 load_rows() {
@@ -44,6 +47,11 @@ load_rows() {
     else
         "$vicinal" bench ingest --keep rows --rows "${ROWS:-100000}" --dim "${DIM:-128}" \
             --metric "${METRIC:-l2}" --batch-rows 1000 --workers 2
+        if [[ -n ${SEAL_S:-} ]]; then
+            printf '%s\n' 'collection: rows' "segments: { max_interval_s: $SEAL_S }" \
+                "vectors: [{ name: vector, dimension: ${DIM:-128}, metric: ${METRIC:-l2} }]" >"$scratch/rows.yaml"
+            "$vicinal" apply -f "$scratch/rows.yaml"
+        fi
     fi
     "$vicinal" flush -c rows --wait-indexed
 }
@@ -57,7 +65,11 @@ for file in "${files[@]}"; do
     load_rows >&2
     # The benchmark ends in good order after Ctrl-C, which alone would not stop this loop.
     trap 'exit 130' INT
+    if [[ -n ${PROFILE_S:-} ]]; then
+        "$vicinal" profile cpu --seconds "$PROFILE_S" --address "${VICINAL_ADDRESS%%,*}" >&2 &
+    fi
     "$vicinal" bench load -c rows --scenario "$file" "${flags[@]}" || status=1
+    [[ -z ${PROFILE_S:-} ]] || wait $! || status=1
     stop_nodes || status=1
 done
 exit "$status"

@@ -5,7 +5,7 @@
 #
 #   benches/ingest.sh [FLAGS OF bench ingest]
 #
-# NODES ("1 3"), BATCHES ("100 5000") and WORKERS ("1 4 16") are the lists to try. ROWS (1000000)
+# NODES ("1 3"), BATCHES ("100 5000") and WORKERS ("1 4") are the lists to try. ROWS (1000000)
 # changes the load. LOGS is a folder that keeps the servers' logs. VICINAL names another binary than
 # target/release/vicinal. The servers take their settings from the environment.
 set -euo pipefail
@@ -28,7 +28,7 @@ echo '| nodes | batch | workers | rows/s | p50, ms | p99, ms | retries | cores |
 echo '|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|'
 for nodes in ${NODES:-1 3}; do
     for batch in ${BATCHES:-100 5000}; do
-        for workers in ${WORKERS:-1 4 16}; do
+        for workers in ${WORKERS:-1 4}; do
             start_nodes "$nodes" "ingest-$nodes-$batch-$workers"
             "$vicinal" bench ingest --rows "${ROWS:-1000000}" --batch-rows "$batch" --workers "$workers" \
                 --json "$@" >"$scratch/report"

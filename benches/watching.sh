@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Compares searches with all views on against another program, in 15 pairs: with 1 % traced, with
-# all traced, and with a collector that hangs. It takes about six minutes. Run `make wheel` first.
+# Compares searches with all views on against another server, in 15 pairs: with 1 % traced, with
+# all traced, and with a collector that hangs. It takes about four minutes. Run `make wheel` first.
 #
-#   benches/watching.sh OLD_PROGRAM
+#   benches/watching.sh [OLD_PROGRAM]
 #
+# Without a program, the other server has no traces, slow log and doctor. It still keeps windows.
 # WHEEL names another wheel than that in dist/, and VICINAL another program than the wheel's.
 set -euo pipefail
 tree=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")

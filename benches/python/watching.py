@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import socket
 import subprocess
 import sys
@@ -17,15 +18,17 @@ import vicinal
 
 PAIRS = 15
 PROGRAM = os.environ["VICINAL_PROGRAM"]
+VIEWS_OFF: dict[str, object] = {"slow.threshold_ms": 0, "doctor.interval_s": 0}
+# The functions of windows, the slow log and traces.
+VIEWS = r"record::(views|Facts)|::(journal|monitor|notes|trace::)|note_search|otlp|miniz"
 RANDOM = np.random.default_rng(1)
 # Vectors of few intrinsic dimensions are quick to search, so the cost of a request shows.
 BASIS = RANDOM.standard_normal((12, 128), np.float32)
 VECTORS, QUERIES = (RANDOM.standard_normal((n, 12), np.float32) @ BASIS for n in [100_000, 1_000])
 
 
-def start(program: str, folder: Path, **traces: object) -> vicinal.LocalDatabase:
+def start(program: str, folder: Path, settings: dict[str, object]) -> vicinal.LocalDatabase:
     os.environ["VICINAL_PROGRAM"] = program
-    settings: dict[str, object] = {f"traces.{name}": value for name, value in traces.items()}
     db = vicinal.local(folder, settings=settings | {"search.profile_machine": False})
     if not db.list():
         rows = db.create("rows", vector=vicinal.Vector(128, "l2"))
@@ -34,10 +37,20 @@ def start(program: str, folder: Path, **traces: object) -> vicinal.LocalDatabase
     return db
 
 
-def rate(db: vicinal.LocalDatabase, queries: Path) -> float:
+def rate(db: vicinal.LocalDatabase, queries: Path, seconds: int = 2) -> float:
     flags = ["--address", db.address, "-c", "rows", "--query", str(queries), "--effort", "20"]
-    line = [PROGRAM, "bench", "load", *flags, "--seconds", "3", "--json"]
+    line = [PROGRAM, "bench", "load", *flags, "--seconds", str(seconds), "--json"]
     return float(json.loads(subprocess.run(line, capture_output=True, check=True).stdout)["qps"])
+
+
+def views_share(db: vicinal.LocalDatabase, queries: Path) -> float:
+    """Their share of a CPU profile under full load. Rates vary too much to show a small one."""
+    line = [PROGRAM, "profile", "cpu", "--address", db.address, "--seconds", "25", "--json"]
+    with subprocess.Popen(line, stdout=subprocess.PIPE) as profiling:
+        rate(db, queries, 25)
+        profile = json.loads(profiling.communicate()[0])
+    stacks = [it for it in profile["stacks"] if re.search(VIEWS, " ".join(it["functions"]))]
+    return float(sum(stack["value"] for stack in stacks) / profile["total"])
 
 
 def collector() -> tuple[Any, int]:
@@ -63,8 +76,8 @@ def compare(old: vicinal.LocalDatabase, new: vicinal.LocalDatabase, queries: Pat
 
 
 def main() -> None:
-    if len(sys.argv) != 2:
-        sys.exit("watching: name the program to compare with")
+    # Another program may not know these settings.
+    other, off = (os.path.abspath(sys.argv[1]), {}) if sys.argv[1:] else (PROGRAM, VIEWS_OFF)
     server, port = collector()
     with tempfile.TemporaryDirectory() as scratch, socket.create_server(("127.0.0.1", 0)) as deaf:
         folder, taking = Path(scratch), f"http://127.0.0.1:{port}"
@@ -76,10 +89,14 @@ def main() -> None:
         }
         print("| all views on | searches/s of the other | ÷ the other (quartiles) |")
         print("|---|--:|--:|")
-        with start(os.path.abspath(sys.argv[1]), folder / "old") as old:
+        with start(other, folder / "old", off) as old:
             for name, traces in cases.items():
-                with start(PROGRAM, folder / "new", **traces) as new:
+                settings = {f"traces.{key}": value for key, value in traces.items()}
+                with start(PROGRAM, folder / "new", settings) as new:
                     print(f"| {name} | {compare(old, new, folder / 'queries.npy')} |", flush=True)
+        with start(PROGRAM, folder / "new", {"traces.endpoint": taking}) as new:
+            share = views_share(new, folder / "queries.npy")
+        print(f"\nWith 1 % traced, the views have {share:.1%} of the server's CPU profile.")
     server.stop(None)
 
 
