@@ -30,10 +30,12 @@ const HOMES: &[(&str, &[&str])] = &[
             "tikv-jemallocator",
         ],
     ),
+    ("postings", &["bitpacking"]),
     ("python", &["prost-reflect", "pyo3"]),
     ("segment", &["arrow-select"]),
     ("server", &["tonic-reflection"]),
     ("store", &["foyer", "object_store", "reqwest"]),
+    ("text", &["frostem", "icu_casemap", "icu_normalizer", "icu_properties"]),
     ("transport", &["rcgen", "x509-cert"]),
 ];
 

@@ -17,6 +17,8 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("storage", &["types"]),
     ("exec", &["types"]),
     ("filter", &["types"]),
+    ("text", &["types"]),
+    ("postings", &["types", "text"]),
     ("index", &["types", "distance"]),
     ("scalar", &["types", "filter"]),
     ("access", &["types", "storage", "filter"]),
@@ -120,7 +122,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ),
     // Tests of several crates, in folders of tests/.
     ("cluster-tests", &["types"]),
-    ("fuzz", &["types", "storage", "filter", "index", "scalar", "engine"]),
+    ("fuzz", &["types", "storage", "filter", "index", "scalar", "text", "postings", "engine"]),
     ("kernels", &["types", "distance", "index", "gpu"]),
     ("recall", &["types", "index"]),
     ("released", &["client"]),

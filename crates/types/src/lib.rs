@@ -74,6 +74,13 @@
 //! * **patience**: how long a node waits for others before it fails or acts alone. For an index
 //!   build, it is the time that the replica ahead gets to begin.
 //!
+//! ## Words
+//! * **analyser**: the rules that cut a text into *words*, and give each its normal form.
+//! * **postings**: for each *key*, the list of the rows that have it. A key is a word, or an index
+//!   of sparse vectors.
+//! * **summand**: what one key adds to the score of a row.
+//! * **statistics**: the counts of rows and words that BM25 rests on.
+//!
 //! ## Nodes and replicas
 //! * **node**: one server with its data directory. The other nodes of its cluster are its *peers*.
 //! * **incarnation**: random bytes that are made with a data directory. They tell a node that lost

@@ -67,6 +67,24 @@ pub const UPDATED_BYTES_MAX: usize = 4 * COMMAND_BYTES_MAX;
 /// Bytes of a gRPC message in either direction.
 pub const MESSAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
 
+/// Bytes of a word before it is stemmed. Longer runs of letters are cut, and found by their start.
+pub const WORD_BYTES_MAX: usize = 64;
+
+/// Bytes of a query's text: some twenty pages.
+pub const QUERY_TEXT_BYTES_MAX: usize = 64 * 1024;
+
+/// Different words of a query. Each has a list that is read in every segment.
+pub const QUERY_WORDS_MAX: usize = 1_024;
+
+/// Other words that may stand within a phrase: a paragraph.
+pub const PHRASE_SLOP_MAX: u32 = 100;
+
+/// How often a column's words may count in a text index.
+pub const TEXT_WEIGHT_MAX: u8 = 16;
+
+/// Values of a sparse vector. Learned models give some hundred.
+pub const SPARSE_VALUES_MAX: usize = 16_384;
+
 /// Nearest rows asked for by one query.
 pub const K_MAX: usize = 16_384;
 

@@ -5,11 +5,13 @@ use std::path::Path;
 /// A target and how many random inputs it takes in about a second.
 type Target = (&'static str, fn(&[u8]), u64);
 
-const TARGETS: [Target; 4] = [
+const TARGETS: [Target; 6] = [
     ("index", vicinal_fuzz::index, 4_000),
     ("files", vicinal_fuzz::files, 4_000),
     ("scalar", vicinal_fuzz::scalar, 4_000),
     ("engine", vicinal_fuzz::engine, 100),
+    ("text", vicinal_fuzz::text, 2_000),
+    ("postings", vicinal_fuzz::postings, 8_000),
 ];
 
 fn target(name: &str) -> Target {
@@ -50,6 +52,16 @@ fn hostile_scalar_indexes_are_an_error_or_can_be_asked() {
 #[test]
 fn hostile_directories_are_an_error_or_can_be_served() {
     check_random("engine");
+}
+
+#[test]
+fn any_text_has_words_and_is_a_query() {
+    check_random("text");
+}
+
+#[test]
+fn hostile_postings_are_an_error_or_can_be_searched_and_merged() {
+    check_random("postings");
 }
 
 /// `found/<target>/` holds inputs that a target once failed on.

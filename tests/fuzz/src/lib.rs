@@ -11,9 +11,13 @@ mod edits;
 mod engine;
 mod files;
 mod index;
+mod postings;
 mod scalar;
+mod text;
 
 pub use engine::engine;
 pub use files::files;
 pub use index::index;
+pub use postings::postings;
 pub use scalar::scalar;
+pub use text::text;

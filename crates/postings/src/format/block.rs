@@ -1,0 +1,172 @@
+//! A block of up to 128 rows of a list, and their positions.
+//!
+//! | bytes  | field of a block                                           |
+//! |-------:|------------------------------------------------------------|
+//! |      1 | width of the gaps                                          |
+//! |      1 | width of the values                                        |
+//! |      1 | shift: the zeros that all values end in                    |
+//! | varint | base: the least value, shifted                             |
+//! |        | for each row, the rows that are left out before it         |
+//! |        | for each row, its shifted value less the base              |
+//!
+//! A full block is packed by `BitPacker4x`, and a shorter one as `bits::pack` does.
+//!
+//! | bytes | field of its positions                                      |
+//! |------:|-------------------------------------------------------------|
+//! |     1 | width of the counts, or 255 if the values are the counts    |
+//! |     1 | width of the steps, at least 1                              |
+//! |       | for each row, the count of its positions                    |
+//! |       | for each position, the step from the row's last one or 0    |
+
+use super::bits::{pack, packed_bytes, put_varint, take_varint, unpack, width_of};
+use crate::unpacked::Unpacked;
+use bitpacking::{BitPacker, BitPacker4x};
+use std::ops::Range;
+use vicinal_types::limits::SEGMENT_ROWS_MAX;
+
+pub(crate) const BLOCK_ROWS: usize = BitPacker4x::BLOCK_LEN;
+
+/// The row behind all rows.
+pub(crate) const END: u32 = u32::MAX;
+
+/// The greatest number that is a row.
+pub(crate) const LAST: u32 = END - 1;
+
+/// The rows of a block then ascend without overflow.
+const GAP_WIDTH_MAX: u8 = 24;
+const _: () = assert!(SEGMENT_ROWS_MAX <= 1 << GAP_WIDTH_MAX);
+
+const COUNTS_ARE_VALUES: u8 = 255;
+
+/// A block whose fields fit its bytes.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Block<'a> {
+    pub(crate) row_count: usize,
+    /// The last row of the block before.
+    after: Option<u32>,
+    gaps: &'a [u8],
+    gap_width: u8,
+    values: &'a [u8],
+    value_width: u8,
+    shift: u8,
+    base: u32,
+}
+
+impl<'a> Block<'a> {
+    #[inline]
+    pub(super) fn decode(bytes: &'a [u8], row_count: usize, after: Option<u32>) -> Option<Self> {
+        let (&[gap_width, value_width, shift], mut gaps) = bytes.split_first_chunk()?;
+        let base = take_varint(&mut gaps)?;
+        let values = gaps.get(packed_bytes(row_count, gap_width)..)?;
+        let fits = values.len() >= packed_bytes(row_count, value_width);
+        (fits && gap_width <= GAP_WIDTH_MAX && value_width <= 32 && shift < 32).then_some(Self {
+            row_count,
+            after,
+            gaps,
+            gap_width,
+            values,
+            value_width,
+            shift,
+            base,
+        })
+    }
+
+    /// Unpacks the rows, and fills the rest with [`END`].
+    #[inline]
+    pub(crate) fn rows(&self, rows: &mut [u32; BLOCK_ROWS]) {
+        if self.row_count == BLOCK_ROWS {
+            BitPacker4x::new().decompress_strictly_sorted(
+                self.after,
+                self.gaps,
+                rows,
+                self.gap_width,
+            );
+            return;
+        }
+        let mut last = self.after.unwrap_or(END);
+        for (at, row) in rows[..self.row_count].iter_mut().enumerate() {
+            last = last.wrapping_add(unpack(self.gaps, at, self.gap_width).wrapping_add(1));
+            *row = last;
+        }
+        rows[self.row_count..].fill(END);
+    }
+
+    #[inline]
+    pub(crate) fn values(&self, values: &mut [u32; BLOCK_ROWS]) {
+        let values = &mut values[..self.row_count];
+        if self.row_count == BLOCK_ROWS {
+            BitPacker4x::new().decompress(self.values, values, self.value_width);
+        } else {
+            for (at, value) in values.iter_mut().enumerate() {
+                *value = unpack(self.values, at, self.value_width);
+            }
+        }
+        for value in values {
+            *value = value.wrapping_add(self.base).wrapping_shl(self.shift.into());
+        }
+    }
+}
+
+/// Appends some rows of a list as a block.
+pub(super) fn put_block(bytes: &mut Vec<u8>, list: &Unpacked, range: Range<usize>) {
+    let (values, count) = (&list.values[range.clone()], range.len());
+    let shift = values.iter().fold(0, |all, value| all | value).trailing_zeros() % 32;
+    let base = values.iter().min().map_or(0, |least| least >> shift);
+    let mut next = range.start.checked_sub(1).map_or(0, |before| list.rows[before] + 1);
+    let (mut gaps, mut rests) = ([0; BLOCK_ROWS], [0; BLOCK_ROWS]);
+    for (at, row) in list.rows[range].iter().enumerate() {
+        (gaps[at], rests[at], next) = (row - next, (values[at] >> shift) - base, row + 1);
+    }
+    let fields = [&gaps[..count], &rests[..count]].map(|field| (field, width_of(field)));
+    bytes.extend([fields[0].1, fields[1].1, shift.to_le_bytes()[0]]);
+    put_varint(bytes, base.into());
+    for (field, width) in fields {
+        if count == BLOCK_ROWS {
+            let start = bytes.len();
+            bytes.resize(start + packed_bytes(count, width), 0);
+            BitPacker4x::new().compress(field, &mut bytes[start..], width);
+        } else {
+            pack(bytes, field, width);
+        }
+    }
+}
+
+/// Appends the positions of a block.
+pub(super) fn put_positions(bytes: &mut Vec<u8>, list: &Unpacked, range: Range<usize>) {
+    let (mut counts, mut steps) = (Vec::with_capacity(range.len()), Vec::new());
+    for positions in range.clone().map(|at| list.positions_at(at)) {
+        counts.push(u32::try_from(positions.len()).expect("a row has fewer words than 2^32"));
+        steps.extend(positions.first());
+        steps.extend(positions.windows(2).map(|two| two[1] - two[0]));
+    }
+    let step_width = width_of(&steps).max(1);
+    if counts == list.values[range] {
+        bytes.extend([COUNTS_ARE_VALUES, step_width]);
+    } else {
+        bytes.extend([width_of(&counts), step_width]);
+        pack(bytes, &counts, width_of(&counts));
+    }
+    pack(bytes, &steps, step_width);
+}
+
+/// Appends the positions of one row of a block, given all its values. Wrong bytes give none.
+pub(crate) fn read_positions(bytes: &[u8], values: &[u32], at: usize, positions: &mut Vec<u32>) {
+    let [count_width, step_width @ 1..=32, ref rest @ ..] = *bytes else { return };
+    let add = |sum: usize, count: u32| sum.wrapping_add(count as usize);
+    let (first, count, steps) = match count_width {
+        COUNTS_ARE_VALUES => (values[..at].iter().copied().fold(0, add), values[at], rest),
+        ..=32 => (
+            (0..at).map(|at| unpack(rest, at, count_width)).fold(0, add),
+            unpack(rest, at, count_width),
+            rest.get(packed_bytes(values.len(), count_width)..).unwrap_or_default(),
+        ),
+        _ => return,
+    };
+    if packed_bytes(add(first, count), step_width) <= steps.len() {
+        let mut last = 0_u32;
+        positions.extend((first..add(first, count)).map(|at| {
+            last = last.saturating_add(unpack(steps, at, step_width));
+            last
+        }));
+    }
+}

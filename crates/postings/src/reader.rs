@@ -1,0 +1,173 @@
+//! Reads a list forwards, and unpacks only the blocks that are asked for.
+
+use crate::format::{BLOCK_ROWS, Block, END, List, read_positions};
+use vicinal_types::Bitmap;
+
+/// A place in a list. The rows that it is asked for never fall.
+pub(crate) struct Reader<'a> {
+    pub(crate) list: List<'a>,
+    /// The number of the block that it has come to.
+    number: usize,
+    /// The unpacked block answers for the rows below this one.
+    end: u32,
+    block: Block<'a>,
+    /// The place in the block that `seek` has found.
+    at: usize,
+    rows: [u32; BLOCK_ROWS],
+    values: [u32; BLOCK_ROWS],
+    has_values: bool,
+    pub(crate) blocks_read: u64,
+}
+
+/// The rows that a probe has found.
+pub(crate) struct Probed {
+    /// Where each stands among those that were asked for, and in its block.
+    pub(crate) places: [[u8; 2]; BLOCK_ROWS],
+    pub(crate) rows: [u32; BLOCK_ROWS],
+    pub(crate) values: [u32; BLOCK_ROWS],
+}
+
+impl Default for Probed {
+    fn default() -> Self {
+        Self { places: [[0; 2]; _], rows: [0; _], values: [0; _] }
+    }
+}
+
+impl<'a> Reader<'a> {
+    #[inline]
+    pub(crate) fn new(list: List<'a>) -> Self {
+        let (block, rows, values) = (Block::default(), [END; BLOCK_ROWS], [0; BLOCK_ROWS]);
+        Self {
+            list,
+            number: 0,
+            end: 0,
+            block,
+            at: 0,
+            rows,
+            values,
+            has_values: false,
+            blocks_read: 0,
+        }
+    }
+
+    /// Goes to the block that has this row or the next one, without unpacking it. Returns its number.
+    #[inline]
+    pub(crate) fn skip_to(&mut self, row: u32) -> usize {
+        if row >= self.end {
+            self.number = self.list.block_of(row, self.number);
+        }
+        self.number
+    }
+
+    /// Goes to the first row from `row` on, and returns it. That is [`END`] behind the last.
+    #[inline]
+    pub(crate) fn seek(&mut self, row: u32) -> u32 {
+        if row >= self.end {
+            self.unpack(row);
+        }
+        if self.rows[self.at % BLOCK_ROWS] < row {
+            self.at = self.place_of(row);
+        }
+        self.rows[self.at % BLOCK_ROWS]
+    }
+
+    /// Like `seek`, if that needs no further block.
+    #[inline]
+    pub(crate) fn peek(&mut self, row: u32) -> Option<u32> {
+        (row < self.end).then(|| self.seek(row))
+    }
+
+    /// The rows of this block, from the one that `seek` has found.
+    #[inline]
+    pub(crate) fn rows(&self) -> &[u32] {
+        &self.rows[self.at..self.block.row_count]
+    }
+
+    /// Those of them that are below `end`, with their values.
+    #[inline]
+    pub(crate) fn rows_below(&mut self, end: u32) -> (&[u32], &[u32]) {
+        self.unpack_values();
+        let until = if end >= self.end { self.block.row_count } else { self.place_of(end) };
+        (&self.rows[self.at..until], &self.values[self.at..until])
+    }
+
+    /// The value of the row that `seek` has found.
+    pub(crate) fn value(&mut self) -> u32 {
+        self.unpack_values();
+        self.values[self.at]
+    }
+
+    /// Appends its positions.
+    pub(crate) fn positions(&mut self, positions: &mut Vec<u32>) {
+        self.unpack_values();
+        let values = &self.values[..self.block.row_count];
+        read_positions(self.list.positions(self.number), values, self.at, positions);
+    }
+
+    /// Looks for up to 128 ascending rows, and returns how many it has. It takes no branch on that,
+    /// so the searches overlap.
+    pub(crate) fn probe(&mut self, rows: &[u32], found: &mut Probed) -> usize {
+        let (mut place, mut count) = (0, 0);
+        while let Some(&first) = rows.get(place) {
+            if first >= self.end {
+                self.unpack(first);
+            }
+            let before = count;
+            while let Some(&row) = rows.get(place).filter(|row| **row < self.end) {
+                let at = self.place_of(row);
+                found.places[count % BLOCK_ROWS] = [place, at].map(|it| it.to_le_bytes()[0]);
+                count += usize::from(self.rows[at] == row);
+                place += 1;
+            }
+            for nth in before..count {
+                self.unpack_values();
+                let at = usize::from(found.places[nth][1]);
+                (found.rows[nth], found.values[nth]) = (self.rows[at], self.values[at]);
+            }
+        }
+        count
+    }
+
+    /// The place of the first row from `row` on, which the block must have. It takes no branch.
+    #[inline]
+    fn place_of(&self, row: u32) -> usize {
+        let mut at = 0;
+        for step in [32, 8, 2] {
+            let is_before =
+                |part: usize| usize::from(self.rows[(at + part * step - 1) % BLOCK_ROWS] < row);
+            at += step * (is_before(1) + is_before(2) + is_before(3));
+        }
+        (at + usize::from(self.rows[at % BLOCK_ROWS] < row)) % BLOCK_ROWS
+    }
+
+    fn unpack(&mut self, row: u32) {
+        let number = self.skip_to(row);
+        // Blocks were checked, so there is none only behind the last.
+        self.block = self.list.block(number).unwrap_or_default();
+        self.block.rows(&mut self.rows);
+        self.blocks_read += u64::from(self.block.row_count > 0);
+        (self.end, self.at, self.has_values) = (self.list.last_row(number) + 1, 0, false);
+    }
+
+    #[inline]
+    fn unpack_values(&mut self) {
+        if !self.has_values {
+            self.block.values(&mut self.values);
+            self.has_values = true;
+        }
+    }
+}
+
+/// The first row of a set from `row` on, or [`END`]. Without a set, all rows count.
+#[inline]
+pub(crate) fn next_of(set: Option<&Bitmap>, row: u32) -> u32 {
+    let Some(set) = set else { return row };
+    let (mut at, mut wanted) = (row / 64, u64::MAX << (row % 64));
+    while let Some(word) = set.words().get(at as usize) {
+        if word & wanted != 0 {
+            return 64 * at + (word & wanted).trailing_zeros();
+        }
+        (at, wanted) = (at + 1, u64::MAX);
+    }
+    END
+}

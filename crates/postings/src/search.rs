@@ -1,0 +1,167 @@
+//! The best rows for a text or a sparse vector.
+
+mod best;
+mod candidates;
+mod run;
+mod term;
+mod windows;
+
+use crate::conditions::PhraseTest;
+use crate::format::{Kind, sparse_key};
+use crate::postings::Postings;
+use crate::score::{Bm25, Scorer};
+use crate::sparse::SparseVector;
+use crate::statistics::Statistics;
+use run::Run;
+use std::cmp::Ordering;
+use vicinal_text::{Phrase, Query};
+use vicinal_types::{Bitmap, Cancel, Stopped};
+
+/// How lists are read. All ways give the same answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Way {
+    /// Lists that cannot reach the k-th score together are only probed.
+    MaxScore,
+    /// Whole lists are added up.
+    AllLists,
+    /// The lists are probed for each passing row.
+    Survivors,
+}
+
+/// Which rows are wanted.
+#[derive(Clone, Copy)]
+pub struct Search<'a> {
+    /// How many.
+    pub k: usize,
+    /// The rows that may be found, over all rows of the postings. None for all.
+    pub passing: Option<&'a Bitmap>,
+    /// Lower scores are not wanted. It is a radius, or the k-th score of other segments.
+    pub score_min: f32,
+    /// Orders two rows of equal score.
+    pub tie: &'a dyn Fn(u32, u32) -> Ordering,
+    /// Says whether a hit comes after the pages so far.
+    pub is_later: Option<&'a dyn Fn(Scored) -> bool>,
+    /// How lists are read.
+    pub way: Way,
+    /// Stops the search.
+    pub cancel: &'a Cancel,
+}
+
+/// A text, with all that its scores depend on.
+#[derive(Clone, Copy)]
+pub struct TextQuery<'a> {
+    /// Its words and phrases.
+    pub query: &'a Query,
+    /// Those of the whole collection.
+    pub statistics: &'a Statistics,
+    /// The parameters.
+    pub bm25: Bm25,
+    /// With 1, a row needs any word. More are counted as by [`Postings::rows_with_words`].
+    pub words_min: usize,
+}
+
+/// A row with its score.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Scored {
+    /// The row.
+    pub row: u32,
+    /// Higher is better.
+    pub score: f32,
+}
+
+/// The outcome of a search.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Found {
+    /// The best first.
+    pub hits: Vec<Scored>,
+    /// The blocks that were unpacked for scores.
+    pub blocks_read: u64,
+    /// The other blocks of the query's lists.
+    pub blocks_skipped: u64,
+}
+
+impl<'a> Search<'a> {
+    /// The best `k` of all rows. Ties go to the lower row.
+    pub fn top(k: usize, cancel: &'a Cancel) -> Self {
+        let (score_min, way) = (f32::NEG_INFINITY, Way::MaxScore);
+        Self { k, passing: None, score_min, tie: &|a, b| a.cmp(&b), is_later: None, way, cancel }
+    }
+}
+
+impl Postings {
+    /// Ranks rows by BM25.
+    ///
+    /// # Errors
+    /// If it is cancelled.
+    ///
+    /// # Panics
+    /// If these are no postings of texts, or the statistics are of another query.
+    pub fn search_text(&self, text: &TextQuery<'_>, search: &Search<'_>) -> Result<Found, Stopped> {
+        let TextQuery { query, statistics, bm25, words_min } = *text;
+        let main_count = query.words().filter(|(_, word)| !word.is_extra).count();
+        let needs_all = words_min >= main_count.max(2);
+        let narrowed = self.narrowed(query, if needs_all { 1 } else { words_min }, search)?;
+        let search = Search { passing: narrowed.as_ref().or(search.passing), ..*search };
+        let weights = bm25.weights(query, statistics);
+        let lengths = self.lengths().expect("postings of texts");
+        let scorer = Scorer::Words(bm25.formula(statistics, &weights), lengths);
+
+        let mut run = Run::new(self, scorer, search);
+        run.terms.reserve(weights.len());
+        for ((text, word), weight) in query.words().zip(weights) {
+            run.add(self.list(text), weight).is_required = needs_all && !word.is_extra;
+        }
+        let texts: Vec<_> = query.words().map(|(text, _)| text).collect();
+        let place = |text: &str| texts.partition_point(|other| *other < text);
+        for (text, _) in query.required().flat_map(Phrase::words) {
+            run.terms[place(text)].is_required = true;
+        }
+        let test =
+            |phrase| PhraseTest::new(self, phrase, |text| run.terms[place(text)].reader.list);
+        run.phrases =
+            query.required().filter(|phrase| phrase.words().len() > 1).map(test).collect();
+        run.finish()
+    }
+
+    /// Ranks the rows that share an index with a vector, by their inner product with it.
+    ///
+    /// # Errors
+    /// If it is cancelled.
+    ///
+    /// # Panics
+    /// If these are no postings of sparse vectors.
+    pub fn search_sparse(
+        &self,
+        vector: &SparseVector,
+        search: &Search<'_>,
+    ) -> Result<Found, Stopped> {
+        assert_eq!(*self.kind(), Kind::Sparse);
+        let mut run = Run::new(self, Scorer::Product, *search);
+        run.terms.reserve(vector.pairs().len());
+        for (index, weight) in vector.pairs() {
+            run.add(self.list(sparse_key(*index)), *weight);
+        }
+        run.finish()
+    }
+
+    /// The passing rows that have enough words and no excluded phrase. None if nothing is asked.
+    fn narrowed(
+        &self,
+        query: &Query,
+        words_min: usize,
+        search: &Search<'_>,
+    ) -> Result<Option<Bitmap>, Stopped> {
+        let mut rows = (words_min > 1)
+            .then(|| self.rows_with_words(query, words_min, search.cancel))
+            .transpose()?;
+        for phrase in query.excluded() {
+            search.cancel.check()?;
+            let rows = rows.get_or_insert_with(|| Bitmap::full(self.row_count() as usize));
+            rows.subtract(&self.rows_with_phrase(phrase, search.cancel)?);
+        }
+        if let Some((rows, passing)) = rows.as_mut().zip(search.passing) {
+            rows.intersect(passing);
+        }
+        Ok(rows)
+    }
+}

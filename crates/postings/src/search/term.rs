@@ -1,0 +1,112 @@
+//! One key of a query, with its list.
+
+use super::candidates::Candidates;
+use crate::format::{BLOCK_ROWS, END, List};
+use crate::reader::{Probed, Reader};
+use crate::score::{Scorer, Summands, greater};
+use std::ops::Range;
+
+/// The bound of more blocks than this is hardly below that of their list.
+const BOUNDED_BLOCKS_MAX: usize = 16;
+
+pub(super) struct Term<'a> {
+    pub(super) reader: Reader<'a>,
+    pub(super) scorer: Scorer<'a>,
+    pub(super) weight: f32,
+    /// The most that it adds to any row.
+    pub(super) most: f64,
+    pub(super) is_required: bool,
+    /// Whether it takes something off any row.
+    pub(super) can_lower: bool,
+}
+
+impl<'a> Term<'a> {
+    pub(super) fn new(list: List<'a>, scorer: Scorer<'a>, weight: f32) -> Self {
+        let mut reader = Reader::new(list);
+        let bound = list.bound(None).unwrap_or_else(|| {
+            reader.seek(0);
+            scorer.rough_bound(reader.rows_below(END).1)
+        });
+        let (most, can_lower) = (scorer.most(weight, bound), scorer.most(-weight, bound) > 0.0);
+        Self { reader, scorer, weight, most, is_required: false, can_lower }
+    }
+
+    pub(super) fn row_count(&self) -> usize {
+        self.reader.list.row_count
+    }
+
+    /// The most that it adds to these rows. None if it is known to have none of them.
+    pub(super) fn most_in(&mut self, rows: &Range<u32>) -> Option<f64> {
+        if self.reader.peek(rows.start).is_some_and(|next| next >= rows.end) {
+            return None;
+        }
+        let first = self.reader.skip_to(rows.start);
+        let (list, mut most) = (&self.reader.list, None);
+        if list.last_row(first + BOUNDED_BLOCKS_MAX) < rows.end {
+            return Some(self.most);
+        }
+        for block in first..list.block_count() {
+            most = Some(greater(most.unwrap_or(0.0), self.most_of(block)));
+            if list.last_row(block) + 1 >= rows.end {
+                break;
+            }
+        }
+        most
+    }
+
+    /// Calls `visit` with its rows in a range and their summands, block by block. It skips the
+    /// blocks that add less than `needed`.
+    #[inline]
+    pub(super) fn read(
+        &mut self,
+        (rows, needed): (&Range<u32>, f64),
+        room: &mut Summands,
+        mut visit: impl FnMut(&[u32], &[f64]),
+    ) {
+        let mut next = rows.start;
+        while next < rows.end {
+            let block = self.reader.skip_to(next);
+            if (needed <= 0.0 || self.most_of(block) >= needed) && self.reader.seek(next) < rows.end
+            {
+                let (found, values) = self.reader.rows_below(rows.end);
+                self.scorer.summands(self.weight, (found, values), room);
+                visit(found, &room.all[..found.len()]);
+            }
+            next = self.reader.list.last_row(block) + 1;
+        }
+    }
+
+    /// Adds its summands to the candidates. If it is required, those without it go.
+    pub(super) fn add_to(
+        &mut self,
+        candidates: &mut Candidates,
+        found: &mut Probed,
+        room: &mut Summands,
+    ) {
+        let (Candidates { rows, sums }, mut kept) = (candidates, 0);
+        for first in (0..rows.len()).step_by(BLOCK_ROWS) {
+            let count = self.reader.probe(&rows[first..rows.len().min(first + BLOCK_ROWS)], found);
+            self.scorer.summands(self.weight, (&found.rows[..count], &found.values[..count]), room);
+            for ([place, _], summand) in found.places[..count].iter().zip(&room.all) {
+                let at = first + usize::from(*place);
+                sums[at] += summand;
+                if self.is_required {
+                    (rows[kept], sums[kept]) = (rows[at], sums[at]);
+                    kept += 1;
+                }
+            }
+        }
+        if self.is_required {
+            rows.truncate(kept);
+            sums.truncate(kept);
+        }
+    }
+
+    #[inline]
+    fn most_of(&self, block: usize) -> f64 {
+        self.reader
+            .list
+            .bound(Some(block))
+            .map_or(self.most, |bound| self.scorer.most(self.weight, bound))
+    }
+}

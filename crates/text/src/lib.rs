@@ -1,0 +1,27 @@
+//! From a text to its words: analysers, the syntax of queries, and highlights.
+//!
+//! It knows no rows, indexes or scores. Those are in `vicinal-postings`.
+//!
+//! # Invariants
+//! * Any text can be analysed, in time that is linear in its length.
+//! * The words of a text depend only on the [`Analyser`] and on [`ANALYSIS_VERSION`].
+//! * A word's range covers whole characters of the text as it was given.
+//!
+//! # Example
+//! ```
+//! use vicinal_text::{Analyser, Query};
+//!
+//! let english = Analyser { language: "english".parse()?, ..Analyser::default() };
+//! let query = Query::plain(english, "running cafe")?;
+//! assert_eq!(query.highlights("She runs two Cafés."), [4..8, 13..19]);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+
+mod analyser;
+mod language;
+mod letters;
+mod query;
+
+pub use analyser::{ANALYSIS_VERSION, Accents, Analyser, Split, Word};
+pub use language::{Language, UnknownLanguage};
+pub use query::{Phrase, Query, QueryError, QueryWord};

@@ -1,0 +1,36 @@
+//! Pins the words that stored postings rest on.
+
+use crate::words;
+use vicinal_text::{ANALYSIS_VERSION, Analyser, Language, Split};
+use xxhash_rust::xxh3::Xxh3;
+
+/// Inflected words, of which every stemmer shortens some.
+const INFLECTED: &str = "والمكتبات المعلمون գրքերով տներում etxeetako liburuarekin cançons \
+    treballadores městech nejkrásnější bøgernes kærligheden mogelijkheden huisjes loveth generously \
+    universities skies hundojn raamatutega taloissamme continuellement étudiées Häusern \
+    Freundlichkeiten ανθρώπων αγαπούσαμε लड़कियों házakban mempermainkan bhfocail abbandonarono \
+    namuose किताबहरू hemmelighetene کتابها książkami informações copiilor собаками kućama dibuka \
+    canciones flickornas புத்தகங்கள் kitaplarımızdan книжками קינדער";
+
+#[test]
+fn other_words_need_a_new_version_of_the_analysis() {
+    let (mut hash, code) = (Xxh3::new(), Analyser { split: Split::Code, ..Analyser::default() });
+    let all: String = ('\0'..=char::MAX).flat_map(|letter| [' ', 'a', letter]).collect();
+    code.each_word(&all, &mut |word| {
+        if word.text != "a" {
+            hash.update(word.text.as_bytes());
+            hash.update(&word.position.to_le_bytes());
+        }
+    });
+    for language in Language::all().skip(1) {
+        let analyser = Analyser { language, ..Analyser::default() };
+        let stems = words(analyser, INFLECTED);
+        assert_ne!(stems, words(Analyser::default(), INFLECTED), "no word of {}", language.name());
+        hash.update((analyser.label() + &stems).as_bytes());
+    }
+    assert_eq!(
+        (ANALYSIS_VERSION, hash.digest()),
+        (1, 9_183_998_239_125_130_305),
+        "raise the version with the hash"
+    );
+}
