@@ -42,7 +42,8 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         return output::json(&json!({ "entries": entries, "silent": silent_json(&answer.silent) }));
     }
     if answer.entries.is_empty() {
-        output::line("No request was slow.")?;
+        let scope = if answer.silent.is_empty() { "" } else { " on a node that answered" };
+        output::line(format_args!("No request was slow{scope}."))?;
     } else if args.plans {
         answer.entries.iter().try_for_each(print_entry)?;
     } else {
