@@ -32,12 +32,17 @@ class Ours:
 
     def __init__(self, folder: Path, language: str, rows: Iterable[str]) -> None:
         line = [os.environ["ANSWERS"], language, str(write_lines(folder / "rows", rows))]
-        self.child: Any = subprocess.Popen(line, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-        self.folder, self.built = folder, json.loads(self.child.stdout.readline())
+        self.child: Any = subprocess.Popen(
+            line, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+        )
+        self.folder, self.built = folder, self.answer()
 
     def ask(self, queries: list[str], form: str, k: int, percent: int = 100) -> Any:
         file = write_lines(self.folder / "queries", queries)
         print(form, k, percent, file, file=self.child.stdin, flush=True)
+        return self.answer()
+
+    def answer(self) -> Any:
         return json.loads(self.child.stdout.readline())
 
 
@@ -68,7 +73,9 @@ class Tantivy:
     def search(self, text: str, form: str, k: int) -> Search:
         words, kinds = self.analyser.analyze(text), tantivy.Query
         need = tantivy.Occur.Should if form == "any" else tantivy.Occur.Must
-        query = kinds.boolean_query([(need, kinds.term_query(self.schema, "text", word, "freq")) for word in words])
+        query = kinds.boolean_query(
+            [(need, kinds.term_query(self.schema, "text", word, "freq")) for word in words]
+        )
         if form == "phrase" and len(words) > 1:
             query = kinds.phrase_query(self.schema, "text", words)
         return partial(self.searcher.search, query, k, count=False)
@@ -90,7 +97,10 @@ def seconds(searches: list[Search]) -> float:
 def race(ours: Callable[[int], Any], theirs: list[Search], idle: Search) -> str:
     """Takes both in turn. The peer's time is less that of a search for nothing, through Python."""
     rounds = [
-        [seconds(theirs) - seconds([idle] * len(theirs)), *(ours(percent)["seconds"] for percent in [100, 90, 10])]
+        [
+            seconds(theirs) - seconds([idle] * len(theirs)),
+            *(ours(percent)["seconds"] for percent in [100, 90, 10]),
+        ]
         for _ in range(ROUNDS)
     ]
     peer, own, most, few = np.median(rounds, axis=0) * 1e6 / len(theirs)
@@ -188,7 +198,9 @@ def sparse(folder: Path) -> None:
             theirs = [peer(vector, k) for vector in each_vector(queries)]
             found, best = ask(), -np.sort(-exact)[:, :k]
             np.testing.assert_allclose(found["scores"], best, 1e-6)
-            np.testing.assert_allclose(np.take_along_axis(exact, np.array(found["rows"]), 1), best, 1e-6)
+            np.testing.assert_allclose(
+                np.take_along_axis(exact, np.array(found["rows"]), 1), best, 1e-6
+            )
             np.testing.assert_allclose([[hit.score for hit in it()] for it in theirs], best, 1e-4)
             print(f"| {name} | {k} | {race(ask, theirs, peer(([], []), k))} |", flush=True)
 
