@@ -88,10 +88,10 @@ def read(prefix: str) -> tuple[list[Any], list[str], list[dict[str, Any]]]:
 
 
 def seconds(searches: list[Search]) -> float:
-    start = time.perf_counter()
+    start = time.process_time()
     for search in searches:
         search()
-    return time.perf_counter() - start
+    return time.process_time() - start
 
 
 def race(ours: Callable[[int], Any], theirs: list[Search], idle: Search) -> str:
@@ -108,7 +108,7 @@ def race(ours: Callable[[int], Any], theirs: list[Search], idle: Search) -> str:
 
 
 def print_head(first: str, peer: str) -> None:
-    print(f"| {first} | k | µs | {peer}, µs | times as fast | time if 90 % pass | if 10 % |")
+    print(f"| {first} | k | CPU µs | {peer} | times as fast | time if 90 % pass | if 10 % |")
     print("|---" + "|--:" * 6 + "|")
 
 

@@ -7,18 +7,24 @@
 
 #![expect(clippy::print_stdout, reason = "the figures of a run")]
 
+use rustix::time::{ClockId, clock_gettime};
 use std::error::Error;
 use vicinal_postings::{
     Bm25, Found, Postings, Search, SparseBuilder, SparseVector, TextBuilder, TextQuery,
 };
 use vicinal_text::{Analyser, Query};
-use vicinal_types::{Bitmap, Cancel, Clock as _, SystemClock};
+use vicinal_types::{Bitmap, Cancel};
 
 type Outcome<T> = Result<T, Box<dyn Error>>;
 
+fn cpu_seconds() -> f64 {
+    let time = clock_gettime(ClockId::ThreadCPUTime);
+    time.tv_sec as f64 + time.tv_nsec as f64 / 1e9
+}
+
 fn timed<T>(work: impl FnOnce() -> Outcome<T>) -> Outcome<(T, f64)> {
-    let start = SystemClock.now();
-    Ok((work()?, (SystemClock.now() - start).as_secs_f64()))
+    let start = cpu_seconds();
+    Ok((work()?, cpu_seconds() - start))
 }
 
 fn vector(line: &str) -> Outcome<SparseVector> {
