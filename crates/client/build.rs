@@ -4,8 +4,14 @@
 mod released;
 
 use prost_build::{Config, Service, ServiceGenerator};
+use prost_types::FileDescriptorSet;
 use released::Released;
 use std::path::Path;
+
+/// The messages of the private module `unfrozen`: those that can hold sparse vectors or trees.
+const UNFROZEN: &str = "Vectors ColumnValues RowBatch InsertRequest UpsertRequest UpdateRequest \
+    GetResponse ScrollResponse ExportResponse Query Nearest SearchRequest SearchBatchRequest \
+    ExplainRequest Hits SearchResponse SearchBatchResponse";
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     // Read at run time: another checkout that shares the target directory may have compiled this.
@@ -16,6 +22,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     files.retain(|file| file.extension().is_some_and(|extension| extension == "proto"));
     files.sort();
     let mut descriptors = protox::compile(files, [&root])?;
+    generate_unfrozen(descriptors.clone())?;
 
     let released = Released::parse(include_str!("build/released.txt"));
     let mut config = Config::new();
@@ -30,6 +37,21 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     config.service_generator(Box::new(Services { clients, servers, released }));
     config.bytes([".vicinal.v1.Vectors.packed"]).compile_fds(descriptors)?;
     Ok(())
+}
+
+fn generate_unfrozen(descriptors: FileDescriptorSet) -> Result<(), Box<dyn std::error::Error>> {
+    let mut config = Config::new();
+    for file in &descriptors.file {
+        let messages = file.message_type.iter().map(|of| of.name());
+        for name in messages.chain(file.enum_type.iter().map(|of| of.name())) {
+            if !UNFROZEN.split_whitespace().any(|own| own == name) {
+                config.extern_path(format!(".vicinal.v1.{name}"), format!("crate::proto::{name}"));
+            }
+        }
+    }
+    let out = Path::new(&std::env::var("OUT_DIR")?).join("unfrozen");
+    std::fs::create_dir_all(&out)?;
+    Ok(config.out_dir(out).bytes([".vicinal.v1.Vectors.packed"]).compile_fds(descriptors)?)
 }
 
 /// Clients get every method. The trait of a server gets no new one, because users implement it.

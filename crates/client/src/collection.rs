@@ -5,9 +5,9 @@ use crate::convert;
 use crate::error::Result;
 use crate::filter::Filter;
 use crate::link::Link;
-use crate::proto;
 use crate::rows::Rows;
 use crate::spec::{CollectionSpec, ColumnSpec, VectorSpec};
+use crate::{proto, unfrozen};
 use vicinal_api::v1;
 use vicinal_types::Ids;
 
@@ -60,14 +60,14 @@ impl Client {
     /// `ALREADY_EXISTS` if the name is taken; `INVALID_ARGUMENT` naming what is
     /// wrong with the declaration.
     pub async fn create(&self, spec: CollectionSpec) -> Result<u32> {
+        let probe = spec.has_words().then(|| self.words_probe(spec.name()));
         let message = v1::CreateCollectionRequest {
             database: self.database(),
             spec: Some(spec.into_message()),
             options: self.write_options().as_ref().map(convert::current),
         };
-        let send =
-            |link: Link, request| link.unary("/vicinal.v1.Collections/CreateCollection", request);
-        let answer: proto::CreateCollectionResponse = self.call(message, send).await?;
+        let path = "/vicinal.v1.Collections/CreateCollection";
+        let answer: proto::CreateCollectionResponse = self.declare(path, message, probe).await?;
         Ok(answer.collection_id)
     }
 
@@ -80,6 +80,7 @@ impl Client {
         spec: CollectionSpec,
         apply: Apply,
     ) -> Result<proto::ApplyCollectionResponse> {
+        let probe = spec.has_words().then(|| self.words_probe(spec.name()));
         let message = v1::ApplyCollectionRequest {
             database: self.database(),
             spec: Some(spec.into_message()),
@@ -87,9 +88,8 @@ impl Client {
             options: self.write_options().as_ref().map(convert::current),
             drop_columns: apply == Apply::DroppingColumns,
         };
-        let send =
-            |link: Link, request| link.unary("/vicinal.v1.Collections/ApplyCollection", request);
-        self.call(message, send).await
+        let path = "/vicinal.v1.Collections/ApplyCollection";
+        self.declare(path, message, probe).await
     }
 
     /// Lists the collections of the database, by name.
@@ -184,7 +184,7 @@ impl Collection {
     /// `INVALID_ARGUMENT` naming the row and the column that is wrong.
     pub async fn insert(&self, rows: Rows) -> Result<proto::InsertResponse> {
         rows.check()?;
-        let message = proto::InsertRequest {
+        let message = unfrozen::InsertRequest {
             database: self.client.database(),
             collection: self.name.clone(),
             rows: Some(rows.into_message()),
@@ -194,7 +194,9 @@ impl Collection {
             &message.collection,
             message.rows.as_ref().and_then(|rows| rows.ids.as_ref()),
         );
-        let send = |link: Link, request| async move { link.rows().insert(request).await };
+        let send = |link: Link, request| {
+            link.unary::<_, proto::InsertResponse>("/vicinal.v1.Rows/Insert", request)
+        };
         self.client.call_aimed((aim, message), send, |answer| &answer.positions).await
     }
 
@@ -274,7 +276,9 @@ impl Collection {
         };
         let options = message.options.get_or_insert_default();
         let aim = self.client.aim_read(&message.collection, options, None);
-        let send = |link: Link, request| async move { link.rows().get(request).await };
+        let send = |link: Link, request| {
+            link.unary::<_, unfrozen::GetResponse>("/vicinal.v1.Rows/Get", request)
+        };
         let answer = self.client.call_aimed((aim, message), send, |answer| &answer.read_at).await?;
         let rows = answer.rows.unwrap_or_default();
         let value = Rows::from_parts(rows.ids, rows.columns)
@@ -353,7 +357,8 @@ impl Collection {
     /// `ALREADY_EXISTS` for the column's name; `INVALID_ARGUMENT` for a column that
     /// is neither nullable nor has a default.
     pub async fn add_column(&self, column: ColumnSpec) -> Result<()> {
-        self.add(Some(column.into_message()), None).await
+        self.add(v1::AddColumnRequest { column: Some(column.into_message()), ..Default::default() })
+            .await
     }
 
     /// Adds a nullable vector column while the collection is read and written. The rows that
@@ -362,30 +367,29 @@ impl Collection {
     /// # Errors
     /// `ALREADY_EXISTS` for the column's name; `INVALID_ARGUMENT` for its index.
     pub async fn add_vector_column(&self, column: VectorSpec) -> Result<()> {
-        self.add(None, Some(column.into_message())).await
+        self.add(v1::AddColumnRequest { vector: Some(column.into_message()), ..Default::default() })
+            .await
     }
 
-    async fn add(
-        &self,
-        column: Option<v1::ScalarColumn>,
-        vector: Option<v1::VectorColumn>,
-    ) -> Result<()> {
+    pub(crate) async fn add(&self, addition: v1::AddColumnRequest) -> Result<()> {
+        let has_words = addition.text.is_some() || addition.sparse.is_some();
+        let probe = has_words.then(|| self.client.words_probe(&self.name));
         let message = v1::AddColumnRequest {
             database: self.client.database(),
             collection: self.name.clone(),
-            column,
-            vector,
             options: self.client.write_options().as_ref().map(convert::current),
+            ..addition
         };
-        let send = |link: Link, request| link.unary("/vicinal.v1.Collections/AddColumn", request);
-        let _: proto::AddColumnResponse = self.client.call(message, send).await?;
+        let path = "/vicinal.v1.Collections/AddColumn";
+        let _: proto::AddColumnResponse = self.client.declare(path, message, probe).await?;
         Ok(())
     }
 
     /// Drops a column and its values.
     ///
     /// # Errors
-    /// `NOT_FOUND` if it is not there; `INVALID_ARGUMENT` for the last vector column.
+    /// `NOT_FOUND` if it is not there; `INVALID_ARGUMENT` for a column of a text index, and if
+    /// nothing would be left to search by.
     pub async fn drop_column(&self, column: &str) -> Result<()> {
         let message = proto::DropColumnRequest {
             database: self.client.database(),

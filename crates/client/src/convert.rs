@@ -5,7 +5,8 @@ mod indexes;
 use crate::proto;
 pub(crate) use indexes::{index, index_back};
 use vicinal_types::{
-    ColumnIndex, ElementType, IdType, Ids, Metric, Nearer, ScalarType, ScalarValue, SegmentLimits,
+    ColumnIndex, Effort, ElementType, IdType, Ids, Metric, Nearer, ScalarType, ScalarValue,
+    SegmentLimits,
 };
 
 /// Turns a message of `proto` into the same one of today's API, which may have more fields.
@@ -151,6 +152,15 @@ pub(crate) fn value_back(value: &proto::Value) -> Option<ScalarValue> {
             let items = list.values.iter().map(value_back).collect::<Option<_>>()?;
             Some(ScalarValue::Array(items))
         }
+    }
+}
+
+pub(crate) fn effort(effort: Effort) -> proto::search_params::EffortKind {
+    use proto::search_params::EffortKind;
+    match effort {
+        Effort::Exact => EffortKind::Exact(true),
+        Effort::Candidates(count) => EffortKind::Effort(u32::try_from(count).unwrap_or(u32::MAX)),
+        Effort::MinRecall(recall) => EffortKind::MinRecall(recall),
     }
 }
 

@@ -6,10 +6,12 @@ use crate::connect::Client;
 use crate::error::{Error, Result};
 use crate::filter::Filter;
 use crate::link::Link;
-use crate::proto;
 use crate::renewal::Renewed;
 use crate::rows::Rows;
 use crate::spec::CollectionSpec;
+use crate::{proto, unfrozen};
+use tonic::codegen::http::uri::PathAndQuery;
+use vicinal_api::SizedCodec;
 
 /// The declaration and the rows of a collection as they were when the export began.
 /// Dropping it ends the export. So does the end of the caller's key or rights, unless
@@ -28,9 +30,11 @@ use crate::spec::CollectionSpec;
 #[derive(Debug)]
 pub struct Export {
     client: Client,
-    answers: Renewed<proto::ExportResponse>,
+    answers: Renewed<unfrozen::ExportResponse>,
     spec: proto::CollectionSpec,
     tiering: proto::Tiering,
+    texts: proto::TextIndexes,
+    sparse: Vec<proto::SparseColumn>,
     row_count: u64,
     received_count: u64,
     missing_rows: Vec<String>,
@@ -64,16 +68,20 @@ impl Collection {
             options: Some(options),
         };
         let send = |link: Link, request| async move {
-            let answer = link.clone().rows().export(request).await?;
+            let path = PathAndQuery::from_static("/vicinal.v1.Rows/Export");
+            let mut stub = link.clone().dynamic().await?;
+            let answer = stub.server_streaming(request, path, SizedCodec::default()).await?;
             Ok(Renewed::export(link, answer))
         };
         client.refresh_key().await;
         let mut answers = client.call_at(target.as_ref(), message, send).await?;
         let head = answers.message().await;
         let head = head.map_err(|status| Error::from_status(&status, client.address()))?;
-        let Some(proto::ExportResponse {
+        let Some(unfrozen::ExportResponse {
             spec: Some(spec),
             tiering,
+            texts,
+            sparse,
             row_count,
             missing_rows,
             read_at,
@@ -84,12 +92,24 @@ impl Collection {
         };
         client.advance_session(&read_at);
         let tiering = tiering.unwrap_or_default();
-        Ok(Export { client, answers, spec, tiering, row_count, received_count: 0, missing_rows })
+        let (texts, sparse) = (texts.unwrap_or_default(), sparse.unwrap_or_default().columns);
+        Ok(Export {
+            client,
+            answers,
+            spec,
+            tiering,
+            texts,
+            sparse,
+            row_count,
+            received_count: 0,
+            missing_rows,
+        })
     }
 }
 
 impl Export {
-    /// The collection's declaration, without its [tier](Self::tiering).
+    /// The collection's declaration, without its [tier](Self::tiering), its
+    /// [text indexes](Self::texts) and its [sparse columns](Self::sparse).
     pub fn spec(&self) -> &proto::CollectionSpec {
         &self.spec
     }
@@ -99,9 +119,21 @@ impl Export {
         &self.tiering
     }
 
+    /// The collection's text indexes.
+    pub fn texts(&self) -> &proto::TextIndexes {
+        &self.texts
+    }
+
+    /// The collection's sparse columns.
+    pub fn sparse(&self) -> &[proto::SparseColumn] {
+        &self.sparse
+    }
+
     /// The whole declaration, to make the same collection elsewhere.
     pub fn declaration(&self) -> CollectionSpec {
-        CollectionSpec::from(self.spec.clone()).with_tiering(&self.tiering)
+        CollectionSpec::from(self.spec.clone())
+            .with_tiering(&self.tiering)
+            .with_words(&self.texts, &self.sparse)
     }
 
     /// How many rows all pages have together.

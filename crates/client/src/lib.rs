@@ -58,6 +58,7 @@ mod export;
 mod filter;
 mod monitoring;
 mod names;
+mod query;
 mod rows;
 mod scroll;
 mod search;
@@ -67,10 +68,12 @@ mod store;
 mod trials;
 mod update;
 mod upsert;
+mod words;
 mod writer;
 
 mod convert;
 pub mod proto;
+mod unfrozen;
 
 pub use aggregate::{Aggregate, Group, Groups};
 pub use aim::Aim;
@@ -82,13 +85,17 @@ pub use error::{Error, Result};
 pub use export::Export;
 pub use filter::{Filter, FilterValue};
 pub use names::column_name;
+pub use query::{Fuse, Nearest, Query, Text};
 pub use retry::Retry;
-pub use rows::{Columns, Rows, Scalars, Value, Vectors};
+pub use rows::{Columns, Rows, Scalars, SparseVector, Value, Vectors};
 pub use scroll::Scroll;
-pub use search::{Explain, Found, HitGroup, Hits, Many, One, Search, SearchPages};
+pub use search::{
+    Explain, Found, Highlight, HitGroup, Hits, Many, ManyTrees, One, OneTree, Ranked, Search,
+    SearchPages, Stage, StageHit, TreePages,
+};
 pub use spec::{
-    CollectionSpec, ColumnSpec, VectorSpec, column_index, default_value, default_vector,
-    index_spec, scalar_type, vector_type,
+    CollectionSpec, ColumnSpec, SparseSpec, TextSpec, VectorSpec, column_index, default_value,
+    default_vector, index_spec, scalar_type, vector_type,
 };
 pub use tonic::Code;
 pub use update::UpdateWhere;

@@ -1,14 +1,17 @@
 //! Rows stored by column, for writes and reads.
 
 mod scalars;
+mod sparse;
 mod value;
 
 pub use scalars::Scalars;
+pub use sparse::SparseVector;
 pub use value::Value;
 
 use crate::convert;
 use crate::error::{Error, Result};
-use crate::proto;
+use crate::unfrozen::vectors::Data;
+use crate::{proto, unfrozen};
 use bytes::{Bytes, BytesMut};
 use half::{bf16, f16};
 use std::ops::Range;
@@ -41,6 +44,8 @@ pub struct Vectors {
     /// `None` means the column's type.
     element: Option<ElementType>,
     bytes: Bytes,
+    /// Sparse vectors, in place of `element` and `bytes`.
+    sparse: Option<Vec<SparseVector>>,
     /// One flag a row, or nothing if every row has a vector.
     nulls: Vec<bool>,
 }
@@ -48,7 +53,15 @@ pub struct Vectors {
 impl Vectors {
     /// Vectors in the wire format: little-endian elements of one type, without gaps.
     pub fn packed(element: ElementType, bytes: impl Into<Bytes>) -> Self {
-        Self { element: Some(element), bytes: bytes.into(), nulls: Vec::new() }
+        Self { element: Some(element), bytes: bytes.into(), sparse: None, nulls: Vec::new() }
+    }
+
+    /// Sparse vectors, one for each row or query. `None` is a row without one.
+    pub fn sparse<V: Into<Option<SparseVector>>>(vectors: impl IntoIterator<Item = V>) -> Self {
+        let vectors = vectors.into_iter().map(Into::into);
+        let (nulls, sparse) = vectors.map(|of| (of.is_none(), of.unwrap_or_default())).unzip();
+        Self { element: None, bytes: Bytes::new(), sparse: Some(sparse), nulls: Vec::new() }
+            .with_nulls(nulls)
     }
 
     /// Marks the rows without a vector, one flag a row. The column must be nullable. Such a row
@@ -78,29 +91,42 @@ impl Vectors {
         self.element.map(|element| decode(element, &self.bytes))
     }
 
-    pub(crate) fn into_message(self) -> proto::Vectors {
-        let element = self.element.map_or(proto::ElementType::Unspecified, convert::element);
-        proto::Vectors {
-            data: Some(proto::vectors::Data::Packed(self.bytes)),
-            element: element.into(),
-        }
+    /// The vectors, if they are sparse. They then have no [elements](Self::bytes).
+    pub fn as_sparse(&self) -> Option<&[SparseVector]> {
+        self.sparse.as_deref()
     }
 
-    fn from_message(message: proto::Vectors) -> Self {
+    fn wire_bytes(&self) -> usize {
+        self.bytes.len() + self.sparse.iter().flatten().map(SparseVector::bytes).sum::<usize>()
+    }
+
+    pub(crate) fn into_message(self) -> unfrozen::Vectors {
+        let element = self.element.map_or(proto::ElementType::Unspecified, convert::element);
+        let data = match self.sparse {
+            Some(vectors) => Data::Sparse(sparse::into_message(vectors, &self.nulls)),
+            None => Data::Packed(self.bytes),
+        };
+        unfrozen::Vectors { data: Some(data), element: element.into() }
+    }
+
+    fn from_message(message: unfrozen::Vectors) -> Result<Self, String> {
         let element = convert::element_back(message.element());
-        match message.data {
-            Some(proto::vectors::Data::Packed(bytes)) => Self { element, bytes, nulls: Vec::new() },
-            Some(proto::vectors::Data::Floats(floats)) => Self::from(floats.values),
-            None => Self { element, bytes: Bytes::new(), nulls: Vec::new() },
-        }
+        Ok(match message.data.unwrap_or(Data::Packed(Bytes::new())) {
+            Data::Packed(bytes) => Self { element, bytes, sparse: None, nulls: Vec::new() },
+            Data::Floats(floats) => Self::from(floats.values),
+            Data::Sparse(vectors) => Self::sparse(sparse::from_message(vectors)?),
+        })
     }
 
     /// Adds vectors behind these. `rows` is where they end up.
-    fn append(&mut self, other: &Self, rows: &Range<usize>) {
+    fn append(&mut self, other: Self, rows: &Range<usize>) {
         if !self.nulls.is_empty() || !other.nulls.is_empty() {
             self.nulls.resize(rows.start, false);
             self.nulls.extend(&other.nulls);
             self.nulls.resize(rows.end, false);
+        }
+        if let Some((vectors, more)) = self.sparse.as_mut().zip(other.sparse) {
+            vectors.extend(more);
         }
         let mut bytes = std::mem::take(&mut self.bytes)
             .try_into_mut()
@@ -136,6 +162,12 @@ impl From<&Vec<f32>> for Vectors {
 impl From<Vec<f32>> for Vectors {
     fn from(values: Vec<f32>) -> Self {
         Self::from(&values[..])
+    }
+}
+
+impl From<SparseVector> for Vectors {
+    fn from(vector: SparseVector) -> Self {
+        Self::sparse([vector])
     }
 }
 
@@ -198,12 +230,21 @@ impl Rows {
         vectors.element.map(|element| decode(element, bytes))
     }
 
-    /// The value of a row in any column; none if there is no such column or row.
+    /// The sparse vector of a row; none if it is null, or there is no such sparse column.
+    pub fn sparse(&self, name: &str, row: usize) -> Option<&SparseVector> {
+        self.vector_column(name).filter(|vectors| !vectors.is_null(row))?.as_sparse()?.get(row)
+    }
+
+    /// The value of a row in any column; none if there is no such column or row. A sparse vector
+    /// is an array of `[index, value]`.
     pub fn value(&self, name: &str, row: usize) -> Option<Value<'_>> {
         match self.scalar_column(name) {
             Some(scalars) => scalars.value(row),
             None if self.vector_column(name)?.is_null(row) => Some(Value::Null),
-            None => self.vector(name, row).map(Value::Vector),
+            None => self
+                .vector(name, row)
+                .map(Value::Vector)
+                .or_else(|| self.sparse(name, row).map(SparseVector::to_value)),
         }
     }
 
@@ -233,7 +274,7 @@ impl Rows {
             Ids::Int(ids) => ids.len() * 8,
             Ids::Str(ids) => ids.iter().map(|id| id.len() + 2).sum(),
         };
-        let vectors: usize = self.vectors.iter().map(|(_, vectors)| vectors.bytes.len()).sum();
+        let vectors: usize = self.vectors.iter().map(|(_, vectors)| vectors.wire_bytes()).sum();
         let scalars: usize = self.scalars.iter().map(|(_, scalars)| scalars.bytes()).sum();
         ids + vectors + scalars
     }
@@ -262,8 +303,13 @@ impl Rows {
                     "vectors of `{name}` have {flags} null flags for {rows} ids; give one for each"
                 )));
             }
+            if let Some(len) = vectors.sparse.as_ref().map(Vec::len).filter(|len| *len != rows) {
+                return Err(Error::Invalid(format!(
+                    "column `{name}` has {len} sparse vectors for {rows} ids; give one for each"
+                )));
+            }
             let bytes = vectors.bytes.len();
-            if bytes == 0 || bytes % rows != 0 {
+            if vectors.sparse.is_none() && (bytes == 0 || bytes % rows != 0) {
                 return Err(Error::Invalid(format!(
                     "vectors of `{name}` are {bytes} bytes, which {rows} rows do not share evenly; give one vector for each id"
                 )));
@@ -284,7 +330,7 @@ impl Rows {
             (Ids::Str(ids), Ids::Str(more)) => ids.extend(more),
             (Ids::Int(_) | Ids::Str(_), _) => {}
         }
-        for ((_, vectors), (_, more)) in self.vectors.iter_mut().zip(&other.vectors) {
+        for ((_, vectors), (_, more)) in self.vectors.iter_mut().zip(other.vectors) {
             vectors.append(more, &rows);
         }
         for ((_, scalars), (_, more)) in self.scalars.iter_mut().zip(other.scalars) {
@@ -300,7 +346,9 @@ impl Rows {
         );
         let vectors = self.vectors.len() == other.vectors.len()
             && self.vectors.iter().zip(&other.vectors).all(|((name, vectors), (other, more))| {
-                name == other && vectors.element == more.element
+                name == other
+                    && vectors.element == more.element
+                    && vectors.sparse.is_some() == more.sparse.is_some()
             });
         let scalars = self.scalars.len() == other.scalars.len()
             && self
@@ -318,15 +366,15 @@ impl Rows {
         )))
     }
 
-    pub(crate) fn into_message(self) -> proto::RowBatch {
-        use proto::column_values::Values;
-        let vectors = self.vectors.into_iter().map(|(name, vectors)| proto::ColumnValues {
+    pub(crate) fn into_message(self) -> unfrozen::RowBatch {
+        use unfrozen::column_values::Values;
+        let vectors = self.vectors.into_iter().map(|(name, vectors)| unfrozen::ColumnValues {
             name,
             nulls: scalars::pack(&vectors.nulls),
             values: Some(Values::Vectors(vectors.into_message())),
         });
         let scalars = self.scalars.into_iter().map(|(name, scalars)| scalars.into_message(name));
-        proto::RowBatch {
+        unfrozen::RowBatch {
             columns: vectors.chain(scalars).collect(),
             ids: Some(convert::ids(self.ids)),
         }
@@ -335,16 +383,16 @@ impl Rows {
     /// Rows of an answer.
     pub(crate) fn from_parts(
         ids: Option<proto::Ids>,
-        columns: Vec<proto::ColumnValues>,
+        columns: Vec<unfrozen::ColumnValues>,
     ) -> Result<Self, String> {
-        use proto::column_values::Values;
+        use unfrozen::column_values::Values;
         let mut rows = Self::new(convert::ids_back(ids));
         for column in columns {
             let name = column.name.clone();
             match column.values {
                 Some(Values::Vectors(vectors)) => {
                     let nulls = scalars::unpack(&column.nulls, rows.len());
-                    rows.vectors.push((name, Vectors::from_message(vectors).with_nulls(nulls)));
+                    rows.vectors.push((name, Vectors::from_message(vectors)?.with_nulls(nulls)));
                 }
                 _ => rows.scalars.push((name, Scalars::from_message(column)?)),
             }

@@ -4,8 +4,8 @@ use crate::collection::Collection;
 use crate::error::Result;
 use crate::filter::Filter;
 use crate::link::Link;
-use crate::proto;
 use crate::rows::Rows;
+use crate::{proto, unfrozen};
 
 /// Pages through all rows of a collection. A row that exists from the first page to the last is
 /// returned exactly once.
@@ -120,7 +120,9 @@ impl Scroll {
         };
         let options = message.options.get_or_insert_default();
         let aim = client.aim_read(&message.collection, options, message.filter.as_ref());
-        let send = |link: Link, request| async move { link.rows().scroll(request).await };
+        let send = |link: Link, request| {
+            link.unary::<_, unfrozen::ScrollResponse>("/vicinal.v1.Rows/Scroll", request)
+        };
         let answer = client.call_aimed((aim, message), send, |answer| &answer.read_at).await?;
         self.missing_rows = answer.missing_rows;
         let rows = answer.rows.unwrap_or_default();

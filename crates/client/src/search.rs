@@ -1,8 +1,11 @@
 //! Asking for the nearest rows.
 
 mod pages;
+mod ranked;
+mod trees;
 
-pub use pages::SearchPages;
+pub use pages::{SearchPages, TreePages};
+pub use ranked::{Highlight, Ranked, Stage, StageHit};
 
 use crate::aim::Aim;
 use crate::collection::Collection;
@@ -10,11 +13,12 @@ use crate::convert;
 use crate::error::Result;
 use crate::filter::Filter;
 use crate::link::Link;
-use crate::proto;
+use crate::query::{Fuse, Nearest, Query};
 use crate::rows::{Rows, Value, Vectors};
+use crate::{proto, unfrozen};
 use std::marker::PhantomData;
 use std::ops::Range;
-use vicinal_types::{Effort, Nearer};
+use vicinal_types::{Effort, Ids, Nearer};
 
 /// Marks a [`Search`] for one vector.
 #[derive(Clone, Copy, Debug)]
@@ -24,12 +28,23 @@ pub enum One {}
 #[derive(Clone, Copy, Debug)]
 pub enum Many {}
 
-/// A search; made by [`Collection::search`] and [`Collection::search_batch`].
+/// Marks a [`Search`] for one [`Query`].
+#[derive(Clone, Copy, Debug)]
+pub enum OneTree {}
+
+/// Marks a [`Search`] for many of them.
+#[derive(Clone, Copy, Debug)]
+pub enum ManyTrees {}
+
+/// A search; made by [`Collection::search`], [`Collection::query`] and their like.
 #[derive(Clone, Debug)]
 pub struct Search<Queries> {
     collection: Collection,
     vector_column: String,
-    vectors: Vectors,
+    /// A single search that has both a vector and a tree fuses them.
+    vectors: Option<Vectors>,
+    trees: Vec<Query>,
+    highlights: bool,
     k: u32,
     columns: Vec<String>,
     params: proto::SearchParams,
@@ -106,23 +121,25 @@ pub struct Found<H> {
 const K_DEFAULT: u32 = 10;
 
 impl Collection {
-    /// Finds the rows nearest to one vector.
+    /// Finds the rows nearest to one vector, dense or sparse.
     pub fn search(&self, vector: impl Into<Vectors>) -> Search<One> {
-        Search::new(self.clone(), vector.into())
+        Search::new(self.clone(), Some(vector.into()), Vec::new())
     }
 
     /// Finds the rows nearest to each of many vectors, in one call.
     pub fn search_batch(&self, vectors: impl Into<Vectors>) -> Search<Many> {
-        Search::new(self.clone(), vectors.into())
+        Search::new(self.clone(), Some(vectors.into()), Vec::new())
     }
 }
 
 impl<Queries> Search<Queries> {
-    fn new(collection: Collection, vectors: Vectors) -> Self {
+    fn new(collection: Collection, vectors: Option<Vectors>, trees: Vec<Query>) -> Self {
         Self {
             collection,
             vector_column: String::new(),
             vectors,
+            trees,
+            highlights: false,
             k: K_DEFAULT,
             columns: Vec::new(),
             params: proto::SearchParams::default(),
@@ -209,14 +226,7 @@ impl<Queries> Search<Queries> {
     /// Sets how hard to search. `None` uses the vector column's declared recall.
     #[must_use]
     pub fn effort(mut self, effort: impl Into<Option<Effort>>) -> Self {
-        use proto::search_params::EffortKind;
-        self.params.effort_kind = effort.into().map(|effort| match effort {
-            Effort::Exact => EffortKind::Exact(true),
-            Effort::Candidates(count) => {
-                EffortKind::Effort(u32::try_from(count).unwrap_or(u32::MAX))
-            }
-            Effort::MinRecall(recall) => EffortKind::MinRecall(recall),
-        });
+        self.params.effort_kind = effort.into().map(convert::effort);
         self
     }
 
@@ -241,7 +251,7 @@ impl Search<One> {
     /// # Errors
     /// `INVALID_ARGUMENT` naming what is wrong: dimension, k, a column.
     pub async fn send(self) -> Result<Found<Hits>> {
-        self.ask(None).await.map(|(found, _)| found)
+        self.ask(None, hits).await.map(|(found, _)| found)
     }
 
     /// Pages through the nearest rows, [`k`](Self::k) at a time. The limits of a single search do
@@ -256,6 +266,26 @@ impl Search<One> {
     /// # Errors
     /// The same errors as the search itself.
     pub async fn explain(self, explain: Explain) -> Result<proto::ExplainResponse> {
+        self.plan(explain, None).await
+    }
+}
+
+impl Search<Many> {
+    /// Sends the search.
+    ///
+    /// # Errors
+    /// `INVALID_ARGUMENT` naming what is wrong: dimension, k, a column, or too
+    /// many queries at once.
+    pub async fn send(self) -> Result<Found<Vec<Hits>>> {
+        self.ask_batch(hits).await
+    }
+}
+
+/// Turns the hits of an answer into those of the caller.
+type ReadHits<H> = fn(unfrozen::Hits) -> Result<H, String>;
+
+impl<Queries> Search<Queries> {
+    async fn plan(self, explain: Explain, why: Option<Ids>) -> Result<proto::ExplainResponse> {
         let collection = self.collection.clone();
         let client = collection.client();
         let (analyze, compare_rounds, batch_queries) = match explain {
@@ -267,20 +297,27 @@ impl Search<One> {
         let mut search = self.into_message(None);
         let options = search.options.get_or_insert_default();
         let Aim(target) = client.aim_read(&search.collection, options, search.filter.as_ref());
-        let search = Some(search);
-        let message = proto::ExplainRequest { search, analyze, compare_rounds, batch_queries };
-        let send = |link: Link, request| async move { link.search().explain(request).await };
+        let (search, why) = (Some(search), why.map(convert::ids));
+        let message =
+            unfrozen::ExplainRequest { search, analyze, compare_rounds, batch_queries, why };
+        let send = |link: Link, request| link.unary("/vicinal.v1.Search/Explain", request);
         Ok(client.call_at(target.as_ref(), message, send).await?)
     }
 
     /// Sends the search. For a paged search, also returns the cursor of the next page.
-    async fn ask(self, cursor: Option<Vec<u8>>) -> Result<(Found<Hits>, Vec<u8>)> {
+    async fn ask<H>(
+        self,
+        cursor: Option<Vec<u8>>,
+        hits: ReadHits<H>,
+    ) -> Result<(Found<H>, Vec<u8>)> {
         let collection = self.collection.clone();
         let client = collection.client();
         let mut message = self.into_message(cursor);
         let options = message.options.get_or_insert_default();
         let aim = client.aim_read(&message.collection, options, message.filter.as_ref()).hedged();
-        let send = |link: Link, request| async move { link.search().search(request).await };
+        let send = |link: Link, request| {
+            link.unary::<_, unfrozen::SearchResponse>("/vicinal.v1.Search/Search", request)
+        };
         let answer = client.call_aimed((aim, message), send, |answer| &answer.read_at).await?;
         answer.report.iter().for_each(|report| client.note_report(report));
         let nearer = convert::nearer_back(answer.nearer());
@@ -292,13 +329,23 @@ impl Search<One> {
         Ok((found.map_err(|reason| client.answer_error(reason))?, answer.next))
     }
 
-    fn into_message(self, cursor: Option<Vec<u8>>) -> proto::SearchRequest {
+    /// Takes the vector and its column out, as a stage.
+    fn take_nearest(&mut self) -> Option<Query> {
+        let nearest = Nearest::new(self.vectors.take()?);
+        Some(Query::nearest(nearest.column(std::mem::take(&mut self.vector_column))))
+    }
+
+    fn into_message(mut self, cursor: Option<Vec<u8>>) -> unfrozen::SearchRequest {
+        let query = self.trees.pop().map(|tree| match self.take_nearest() {
+            Some(nearest) => Query::fuse(Fuse::default(), [nearest, tree]),
+            None => tree,
+        });
         let client = self.collection.client();
-        proto::SearchRequest {
+        unfrozen::SearchRequest {
             database: client.database(),
             collection: self.collection.name().to_owned(),
             vector_column: self.vector_column,
-            vector: Some(self.vectors.into_message()),
+            vector: self.vectors.map(Vectors::into_message),
             k: self.k,
             columns: self.columns,
             params: Some(self.params),
@@ -311,23 +358,19 @@ impl Search<One> {
             group_size: self.bounds.group_size,
             cursor,
             only_groups: None,
+            query: query.map(|tree| tree.message),
+            highlight: self.highlights,
+            round: Vec::new(),
         }
     }
-}
 
-impl Search<Many> {
-    /// Sends the search.
-    ///
-    /// # Errors
-    /// `INVALID_ARGUMENT` naming what is wrong: dimension, k, a column, or too
-    /// many queries at once.
-    pub async fn send(self) -> Result<Found<Vec<Hits>>> {
+    async fn ask_batch<H>(self, hits: ReadHits<H>) -> Result<Found<Vec<H>>> {
         let client = self.collection.client();
-        let mut message = proto::SearchBatchRequest {
+        let mut message = unfrozen::SearchBatchRequest {
             database: client.database(),
             collection: self.collection.name().to_owned(),
             vector_column: self.vector_column,
-            vectors: Some(self.vectors.into_message()),
+            vectors: self.vectors.map(Vectors::into_message),
             k: self.k,
             columns: self.columns,
             params: Some(self.params),
@@ -339,10 +382,18 @@ impl Search<Many> {
             group_by: self.bounds.group_by,
             group_size: self.bounds.group_size,
             only_groups: Vec::new(),
+            queries: self.trees.into_iter().map(|tree| tree.message).collect(),
+            highlight: self.highlights,
+            round: Vec::new(),
         };
         let options = message.options.get_or_insert_default();
         let aim = client.aim_read(&message.collection, options, message.filter.as_ref());
-        let send = |link: Link, request| async move { link.search().search_batch(request).await };
+        let send = |link: Link, request| {
+            link.unary::<_, unfrozen::SearchBatchResponse>(
+                "/vicinal.v1.Search/SearchBatch",
+                request,
+            )
+        };
         let answer = client.call_aimed((aim, message), send, |answer| &answer.read_at).await?;
         answer.report.iter().for_each(|report| client.note_report(report));
         let nearer = convert::nearer_back(answer.nearer());
@@ -362,7 +413,7 @@ fn no_direction() -> String {
     "it does not say which way scores point".to_owned()
 }
 
-fn hits(message: proto::Hits) -> Result<Hits, String> {
+fn hits(message: unfrozen::Hits) -> Result<Hits, String> {
     let rows = Rows::from_parts(message.ids, message.columns)?;
     let scores = message.scores;
     if scores.len() != rows.len() {

@@ -1,5 +1,9 @@
 //! Declaring a collection.
 
+mod words;
+
+pub use words::{SparseSpec, TextSpec};
+
 use crate::convert;
 use crate::error::{Error, Result};
 use crate::proto;
@@ -33,6 +37,14 @@ impl CollectionSpec {
             ..Default::default()
         };
         Self { message }
+    }
+
+    /// The whole declaration of a described collection, to change it or to apply it elsewhere.
+    pub fn of_description(described: &proto::DescribeCollectionResponse) -> Self {
+        let sparse = described.sparse.clone().unwrap_or_default();
+        Self::from(described.spec.clone().unwrap_or_default())
+            .with_tiering(&described.tiering.clone().unwrap_or_default())
+            .with_words(&described.texts.clone().unwrap_or_default(), &sparse.columns)
     }
 
     /// Sets the type of the primary ids.
@@ -70,6 +82,47 @@ impl CollectionSpec {
     #[must_use]
     pub fn default_vector(mut self, column: impl Into<String>) -> Self {
         self.message.default_vector = column.into();
+        self
+    }
+
+    /// Adds a column of sparse vectors.
+    #[must_use]
+    pub fn sparse_column(mut self, column: SparseSpec) -> Self {
+        self.message.sparse.get_or_insert_default().columns.push(column.message);
+        self
+    }
+
+    /// Sets all sparse columns, which may be none. A declaration that says nothing of sparse
+    /// columns leaves those of an existing collection as they are.
+    #[must_use]
+    pub fn sparse_columns(mut self, columns: impl IntoIterator<Item = SparseSpec>) -> Self {
+        self.message.sparse = Some(v1::SparseColumns::default());
+        columns.into_iter().fold(self, Self::sparse_column)
+    }
+
+    /// Adds a text index.
+    #[must_use]
+    pub fn text_index(mut self, index: TextSpec) -> Self {
+        self.message.texts.get_or_insert_default().indexes.push(index.message);
+        self
+    }
+
+    /// Sets all text indexes, which may be none. A declaration that says nothing of text indexes
+    /// leaves those of an existing collection as they are.
+    #[must_use]
+    pub fn text_indexes(mut self, indexes: impl IntoIterator<Item = TextSpec>) -> Self {
+        self.message.texts.get_or_insert_default().indexes.clear();
+        indexes.into_iter().fold(self, Self::text_index)
+    }
+
+    /// Sets the text index of searches that name none. It is one of this declaration, and the first
+    /// by default. An empty name stands for the first.
+    #[must_use]
+    pub fn default_text(mut self, index: impl Into<String>) -> Self {
+        let index = index.into();
+        if !index.is_empty() || self.message.texts.is_some() {
+            self.message.texts.get_or_insert_default().default_text = index;
+        }
         self
     }
 
@@ -174,6 +227,21 @@ impl CollectionSpec {
         self.far_above_bytes(tiering.far_above_bytes)
     }
 
+    pub(crate) fn with_words(
+        mut self,
+        texts: &proto::TextIndexes,
+        sparse: &[proto::SparseColumn],
+    ) -> Self {
+        self.message.texts = Some(convert::current(texts));
+        self.sparse_columns(sparse.iter().map(SparseSpec::from))
+    }
+
+    /// Whether it has a text index or a sparse column.
+    pub(crate) fn has_words(&self) -> bool {
+        self.message.texts.as_ref().is_some_and(|texts| !texts.indexes.is_empty())
+            || self.message.sparse.as_ref().is_some_and(|sparse| !sparse.columns.is_empty())
+    }
+
     /// The collection's name.
     pub fn name(&self) -> &str {
         &self.message.name
@@ -185,7 +253,8 @@ impl CollectionSpec {
 }
 
 /// Takes the declaration of a description or an export, to change it or to apply it elsewhere.
-/// [`CollectionSpec::with_tiering`] adds its tier.
+/// It lacks the tier, the text indexes and the sparse columns, which
+/// [`CollectionSpec::of_description`] has.
 impl From<proto::CollectionSpec> for CollectionSpec {
     fn from(message: proto::CollectionSpec) -> Self {
         Self { message: convert::current(&message) }

@@ -4,8 +4,8 @@ use crate::collection::Collection;
 use crate::error::Result;
 use crate::filter::Filter;
 use crate::link::Link;
-use crate::proto;
 use crate::rows::{Rows, Scalars, Vectors};
+use crate::{proto, unfrozen};
 use vicinal_types::Ids;
 
 /// An update of all rows that pass a filter, created by [`Collection::update_where`].
@@ -25,7 +25,7 @@ impl Collection {
     /// `INVALID_ARGUMENT` naming the row and the column that is wrong.
     pub async fn update(&self, rows: Rows) -> Result<proto::UpdateResponse> {
         rows.check()?;
-        let proto::RowBatch { ids, columns } = rows.into_message();
+        let unfrozen::RowBatch { ids, columns } = rows.into_message();
         self.update_rows(ids, None, columns).await
     }
 
@@ -41,7 +41,7 @@ impl Collection {
         filter: impl Into<Filter>,
     ) -> Result<proto::UpdateResponse> {
         rows.check()?;
-        let proto::RowBatch { ids, columns } = rows.into_message();
+        let unfrozen::RowBatch { ids, columns } = rows.into_message();
         self.update_rows(ids, Some(filter.into().into_message()), columns).await
     }
 
@@ -56,9 +56,9 @@ impl Collection {
         &self,
         ids: Option<proto::Ids>,
         filter: Option<proto::Filter>,
-        columns: Vec<proto::ColumnValues>,
+        columns: Vec<unfrozen::ColumnValues>,
     ) -> Result<proto::UpdateResponse> {
-        let message = proto::UpdateRequest {
+        let message = unfrozen::UpdateRequest {
             database: self.client().database(),
             collection: self.name().to_owned(),
             ids,
@@ -67,7 +67,9 @@ impl Collection {
             options: self.client().write_options(),
         };
         let aim = self.client().aim_write(&message.collection, message.ids.as_ref());
-        let send = |link: Link, request| async move { link.rows().update(request).await };
+        let send = |link: Link, request| {
+            link.unary::<_, proto::UpdateResponse>("/vicinal.v1.Rows/Update", request)
+        };
         self.client().call_aimed((aim, message), send, |answer| &answer.positions).await
     }
 }

@@ -4,8 +4,8 @@ use crate::collection::Collection;
 use crate::error::Result;
 use crate::filter::Filter;
 use crate::link::Link;
-use crate::proto;
 use crate::rows::Rows;
+use crate::{proto, unfrozen};
 
 /// An upsert that replaces existing rows only if they pass a condition, created by
 /// [`Collection::upsert_if`].
@@ -49,7 +49,7 @@ impl Collection {
         new_ids: NewIds,
     ) -> Result<proto::UpsertResponse> {
         rows.check()?;
-        let message = proto::UpsertRequest {
+        let message = unfrozen::UpsertRequest {
             database: self.client().database(),
             collection: self.name().to_owned(),
             rows: Some(rows.into_message()),
@@ -61,7 +61,9 @@ impl Collection {
             &message.collection,
             message.rows.as_ref().and_then(|rows| rows.ids.as_ref()),
         );
-        let send = |link: Link, request| async move { link.rows().upsert(request).await };
+        let send = |link: Link, request| {
+            link.unary::<_, proto::UpsertResponse>("/vicinal.v1.Rows/Upsert", request)
+        };
         self.client().call_aimed((aim, message), send, |answer| &answer.positions).await
     }
 }

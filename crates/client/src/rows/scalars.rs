@@ -3,7 +3,7 @@
 mod flat;
 
 use super::Value;
-use crate::proto;
+use crate::{proto, unfrozen};
 use flat::Flat;
 
 /// Values of one scalar column, in row order, with nulls if they came as options.
@@ -133,8 +133,8 @@ impl Scalars {
         }
     }
 
-    pub(super) fn into_message(self, name: String) -> proto::ColumnValues {
-        use proto::column_values::Values;
+    pub(super) fn into_message(self, name: String) -> unfrozen::ColumnValues {
+        use unfrozen::column_values::Values;
         let values = match self.kind {
             Kind::Single(values) => values.into_values(),
             Kind::Array { ends, items } => {
@@ -150,11 +150,11 @@ impl Scalars {
                 Values::Arrays(proto::ArrayValues { lengths, items })
             }
         };
-        proto::ColumnValues { name, values: Some(values), nulls: pack(&self.nulls) }
+        unfrozen::ColumnValues { name, values: Some(values), nulls: pack(&self.nulls) }
     }
 
-    pub(super) fn from_message(message: proto::ColumnValues) -> Result<Self, String> {
-        use proto::column_values::Values;
+    pub(super) fn from_message(message: unfrozen::ColumnValues) -> Result<Self, String> {
+        use unfrozen::column_values::Values;
         let name = message.name;
         let kind = match message.values {
             Some(Values::Arrays(arrays)) => {

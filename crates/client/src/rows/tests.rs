@@ -110,3 +110,21 @@ fn every_element_type_reads_as_floats() {
     check(ElementType::U8, &[255], &[255.0]);
     check(ElementType::Binary, &[0b101], &[1.0, 0.0, 1.0, 0.0, 0.0, 0.0, 0.0, 0.0]);
 }
+
+#[test]
+fn sparse_vectors_survive_joining_and_the_message() {
+    let some = SparseVector::from([(7, 0.5), (u32::MAX, -2.0)]);
+    let mut rows = Rows::new([1]).vectors("s", some.clone());
+    let more = Vectors::sparse([None, Some(SparseVector::default())]);
+    rows.append(Rows::new([2, 3]).vectors("s", more.clone())).unwrap();
+    assert_eq!(through_message(rows.clone()), rows);
+    assert_eq!(
+        [0, 1, 2].map(|row| rows.sparse("s", row)),
+        [Some(&some), None, Some(&SparseVector::default())]
+    );
+    assert_eq!(rows.value("s", 0).unwrap().to_string(), "[[7,0.5],[4294967295,-2]]");
+    assert!(rows.append(Rows::new([4]).vectors("s", &[1.0])).is_err());
+    assert!(Rows::new([1, 2]).vectors("s", some).check().is_err());
+    let cut = proto::SparseVectors { lengths: vec![2], indexes: vec![1, 2], values: vec![1.0] };
+    assert!(sparse::from_message(cut).is_err());
+}

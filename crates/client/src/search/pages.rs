@@ -1,6 +1,6 @@
 //! Walking over the nearest rows.
 
-use super::{Found, Hits, One, Search};
+use super::{Found, Hits, One, OneTree, Ranked, Search, ranked};
 use crate::error::Result;
 
 /// A walk over the nearest rows in pages; made by [`Search::pages`].
@@ -19,15 +19,19 @@ use crate::error::Result;
 /// # }
 /// ```
 #[derive(Clone, Debug)]
-pub struct SearchPages {
-    search: Search<One>,
+pub struct SearchPages(TreePages);
+
+/// Like [`SearchPages`], for a text or another single stage.
+#[derive(Clone, Debug)]
+pub struct TreePages {
+    search: Search<OneTree>,
     /// Where the next page begins; `None` after the last page.
     cursor: Option<Vec<u8>>,
 }
 
 impl SearchPages {
     pub(super) fn new(search: Search<One>) -> Self {
-        Self { search, cursor: Some(Vec::new()) }
+        Self(TreePages::new(search.into()))
     }
 
     /// The next page; none after the last.
@@ -35,10 +39,30 @@ impl SearchPages {
     /// # Errors
     /// The errors of any search. Call again to continue from the same page.
     pub async fn next_page(&mut self) -> Result<Option<Found<Hits>>> {
+        let page = self.0.next_page().await?;
+        Ok(page.map(|Found { hits, nearer, report, missing_rows }| Found {
+            hits: hits.into(),
+            nearer,
+            report,
+            missing_rows,
+        }))
+    }
+}
+
+impl TreePages {
+    pub(super) fn new(search: Search<OneTree>) -> Self {
+        Self { search, cursor: Some(Vec::new()) }
+    }
+
+    /// The next page; none after the last.
+    ///
+    /// # Errors
+    /// The errors of any search. Call again to continue from the same page.
+    pub async fn next_page(&mut self) -> Result<Option<Found<Ranked>>> {
         let Some(cursor) = self.cursor.clone() else {
             return Ok(None);
         };
-        let (found, next) = self.search.clone().ask(Some(cursor)).await?;
+        let (found, next) = self.search.clone().ask(Some(cursor), ranked::read).await?;
         self.cursor = Some(next).filter(|next| !next.is_empty());
         let is_page = !found.hits.rows.is_empty() || self.cursor.is_some();
         Ok(is_page.then_some(found))

@@ -223,3 +223,18 @@ async fn an_export_that_ends_early_is_an_error() {
     let error = export.next_page().await.expect_err("a row is missing");
     assert!(error.to_string().contains("an export of 1 rows ends after 0"), "{error}");
 }
+
+#[tokio::test]
+async fn a_server_of_an_earlier_release_gets_no_declaration_that_it_would_cut() {
+    use vicinal_client::{Apply, CollectionSpec, SparseSpec, TextSpec};
+    let server = server::start(Script::default()).await;
+    let client = connect(&server.address).await;
+    let (spec, text) = (|| CollectionSpec::new("c"), || TextSpec::new("t").column("body"));
+    for error in [
+        client.create(spec().text_index(text())).await.err(),
+        client.apply(spec().sparse_column(SparseSpec::new("s")), Apply::Now).await.err(),
+        client.collection("c").add_text_index(text()).await.err(),
+    ] {
+        assert!(error.expect("refused").to_string().contains("knows no text indexes"));
+    }
+}

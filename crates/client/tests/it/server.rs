@@ -287,7 +287,13 @@ impl proto::search_server::Search for Scripted {
         let word = proto::value::Kind::StringValue("w".into());
         let groups = [Some(proto::Value { kind: Some(word) }), None];
         let groups = groups.map(|key| proto::HitGroup { key, rows: 1 }).to_vec();
-        let hits = proto::Hits { ids: rows.ids, scores, columns: rows.columns, groups };
+        let hits = proto::Hits {
+            ids: rows.ids,
+            scores,
+            columns: rows.columns,
+            groups,
+            ..Default::default()
+        };
         Ok(Response::new(proto::SearchResponse {
             hits: Some(hits),
             nearer: proto::Nearer::Lower.into(),

@@ -2,8 +2,8 @@
 
 use crate::proto;
 use crate::proto::array_values::Items;
-use crate::proto::column_values::Values;
 use crate::rows::Value;
+use crate::unfrozen::column_values::Values;
 
 /// Values of one type, as messages hold them.
 #[derive(Clone, Debug, PartialEq)]
