@@ -33,7 +33,7 @@ readers: 0
 # server's tiering.far_above_bytes for a new collection, and no change for an existing one.
 # far_above_bytes: 0
 
-# Vector columns, at least one.
+# Vector columns. There may be none if there is a text index.
 vectors:
   - name: vector
     # Elements of a vector, 1 to 32768; fixed once the collection exists.
@@ -94,6 +94,9 @@ vectors:
       pq_subvectors: 0
       # AUTO: segments with fewer rows stay FLAT.
       flat_below_rows: 4096
+  # A column of sparse vectors has no dimension, metric or index. Its score is the inner product,
+  # and its element f32 (default) or f16.
+  # - { name: splade, sparse: true, nullable: true }
 
 # The vector column of searches that name none; may change at any time. Default: the
 # first. If several vector columns are not nullable, searches must name theirs.
@@ -136,6 +139,29 @@ columns:
   - name: expires_at
     type: timestamp
     nullable: true
+
+# Text indexes, for searches by words; see docs/words.md. They come and go at any time, and only k1
+# and b of one can change. Default: none for a new collection, and no change for an existing one.
+# `texts: []` drops them all.
+texts:
+  - name: text
+    # Columns of type string or array<string>: a list, or each with how often its words
+    # count, 1 to 16.
+    columns: { word: 2, gloss: 1 }
+    # The language whose stems are taken. Default: none, which does not stem.
+    language: english
+    # words (default), or code: also cuts camelCase, and keeps snake_case whole beside its parts.
+    split: words
+    # fold (default): Latin and Greek letters lose their accents. Or keep.
+    accents: fold
+    # Whether phrases can be searched. Default: true.
+    positions: true
+    # BM25: how much the repeats of a word count, and how much a row's length does (0 to 1).
+    k1: 1.2
+    b: 0.75
+
+# The text index of searches that name none; may change at any time. Default: the first.
+# default_text: text
 
 # Lets rows expire at the time that they have in a column of timestamps: from then on, by
 # the second, nothing finds them, and an hour later they are deleted. Those whose time is

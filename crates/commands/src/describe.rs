@@ -3,6 +3,7 @@
 mod choices;
 mod shards;
 mod values;
+mod words;
 
 pub(crate) use shards::shards_json;
 
@@ -12,7 +13,8 @@ use serde_json::{Value, json};
 use values::spread_json;
 use vicinal_client::proto::{
     CalibrationPoint, CollectionSpec, Consistency, DescribeCollectionResponse, IdType, ReadOptions,
-    ScalarColumn, SegmentDescription, SegmentIndex, SegmentState, Tier, Tiering, VectorColumn,
+    ScalarColumn, SegmentDescription, SegmentIndex, SegmentState, SparseColumn, Tier, Tiering,
+    VectorColumn,
 };
 use vicinal_client::{
     ColumnIndex, ScalarType, column_index, default_value, default_vector, index_spec, scalar_type,
@@ -164,6 +166,8 @@ fn print_json(
         "queries": described.queries.as_ref().map(queries_json),
         "aliases": described.aliases,
         "vectors": vectors.collect::<Vec<_>>(),
+        "sparse": words::sparse_json(described),
+        "texts": words::texts_json(described),
         "columns": columns.collect::<Vec<_>>(),
         "ttl": spec.ttl.as_ref().map(|ttl| json!({ "column": ttl.column })),
         "replicas": (spec.replicas > 0).then_some(spec.replicas),
@@ -226,7 +230,8 @@ fn print_tables(described: &DescribeCollectionResponse) -> Result<(), Failure> {
     let tiering = described.tiering.clone().unwrap_or_default();
     tier_line(&tiering, far_bytes(&described.segments)).map_or(Ok(()), output::line)?;
     output::line("")?;
-    print_columns(&spec, &tiering.far_columns)?;
+    print_columns(&spec, words::sparse(described), &tiering.far_columns)?;
+    words::print_texts(described)?;
     shards::print(&described.shards)?;
     if described.segments.is_empty() {
         return Ok(());
@@ -238,7 +243,11 @@ fn print_tables(described: &DescribeCollectionResponse) -> Result<(), Failure> {
     print_calibration(&described.segments)
 }
 
-fn print_columns(spec: &CollectionSpec, far_columns: &[String]) -> Result<(), Failure> {
+fn print_columns(
+    spec: &CollectionSpec,
+    sparse: &[SparseColumn],
+    far_columns: &[String],
+) -> Result<(), Failure> {
     let columns = [("column", Align::Left), ("type", Align::Left), ("index", Align::Left)];
     let mut grid = Grid::new(&columns);
     let id = if spec.id_type() == IdType::String { "string" } else { "int64" };
@@ -251,6 +260,11 @@ fn print_columns(spec: &CollectionSpec, far_columns: &[String]) -> Result<(), Fa
         let kind =
             format!("{element} × {}, {}{nullable}{default}", column.dimension, metric(column));
         grid.row([column.name.clone(), kind, declared(column)]);
+    }
+    for column in sparse {
+        let nullable = if column.nullable { ", nullable" } else { "" };
+        let kind = format!("sparse {}, ip{nullable}", words::element(column));
+        grid.row([column.name.clone(), kind, "inverted".to_owned()]);
     }
     for column in &spec.columns {
         let kind = scalar_name(column);

@@ -1,5 +1,7 @@
 //! `vicinal explain`.
 
+mod stages;
+
 use super::search::SearchArgs;
 use crate::reading::print_missing;
 use crate::{far_work, recall};
@@ -9,7 +11,7 @@ use vicinal_client::proto::{
     ExpectedRecall, ExplainResponse, NodePlan, Placement, PlanCandidate, PlanCost, PlanWay,
     SearchAnalysis, SegmentAnalysis, SegmentPlan, SegmentState,
 };
-use vicinal_terminal::connection::block_on;
+use vicinal_terminal::connection::{block_on, parse_ids};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
 
@@ -21,6 +23,8 @@ Examples:
   vicinal explain -c words --id 42 --filter 'relations >= 5' --analyze --json
   vicinal explain -c words --id 42 --filter 'relations >= 5' --compare 9
   vicinal explain -c words --id 42 --exact --batch 64
+  vicinal explain -c words --text 'heavy rain' --id 42 --analyze
+  vicinal explain -c words --text 'heavy rain' --why 6476
 
 For each segment, the table lists every way to search it, with its predicted cost. `>` marks
 the cheapest, which is taken. The filter is evaluated even without --analyze, because the
@@ -44,6 +48,10 @@ pub struct Args {
     #[arg(long, value_name = "QUERIES", conflicts_with_all = ["analyze", "compare"])]
     batch: Option<u32>,
 
+    /// Run the search, and show how each stage scores the row with this id, or why it loses it.
+    #[arg(long, value_name = "ID", allow_hyphen_values = true, conflicts_with_all = ["compare", "batch"])]
+    why: Option<String>,
+
     /// Print JSON: one object.
     #[arg(long)]
     json: bool,
@@ -60,12 +68,21 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             (None, None) if args.analyze => Explain::Analyze,
             (None, None) => Explain::Plan,
         };
-        let said = search.explain(explain).await?;
+        let said = match &args.why {
+            Some(id) => {
+                let spec = collection.describe().await?.spec.unwrap_or_default();
+                search.why(parse_ids(std::slice::from_ref(id), &spec)?.get(0)).await?
+            }
+            None => search.explain(explain).await?,
+        };
         if args.json { output::json(&json_of(&said)) } else { print(&said) }
     })
 }
 
 fn print(said: &ExplainResponse) -> Result<(), Failure> {
+    if !said.stages.is_empty() {
+        return stages::print(said);
+    }
     output::line(headline(said))?;
     if let Some(far) = &said.far {
         let (trips, bytes) = (far_work::trips(far.trips, far.requests), output::bytes(far.bytes));
@@ -288,6 +305,7 @@ fn json_of(said: &ExplainResponse) -> Value {
         "in_result_cache": said.in_result_cache,
         "recall": recall_json(said.recall.as_ref()),
         "missing_rows": said.missing_rows,
+        "stages": said.stages.iter().map(stages::json_of).collect::<Vec<_>>(),
         "segments": said.segments.iter().map(segment_json).collect::<Vec<_>>(),
         "analysis": said.analysis.as_ref().map(|analysis| json!({
             "filter_us": analysis.filter_us,

@@ -129,7 +129,7 @@ async fn export(
     let options = ReadOptions { partial_ok: args.partial_ok, ..args.replicas.options() };
     let collection = args.target.connect().await?;
     let mut export = collection.export_with(args.filter.filter()?, options).await?;
-    let yaml = printing::yaml(export.spec(), export.tiering())?;
+    let yaml = printing::yaml(&export)?;
     let failed = |error| write_failure(&args.file, &error);
     let syntax = match format {
         Format::Parquet => None,
@@ -138,7 +138,7 @@ async fn export(
         Format::Jsonl => Some(Syntax::JsonLines),
     };
     if let Some(syntax) = syntax {
-        let mut file = TextFile::new(rows.file(), export.spec(), syntax).map_err(failed)?;
+        let mut file = TextFile::new(rows.file(), &export, syntax).map_err(failed)?;
         copy(&mut export, |page| file.write(page).map_err(failed)).await?;
         let formula_count = file.finish().map_err(failed)?;
         if formula_count > 0 && syntax == Syntax::Csv {
@@ -148,7 +148,8 @@ async fn export(
             ));
         }
     } else {
-        let mut file = ParquetWriter::new(rows.file(), export.spec(), &yaml).map_err(failed)?;
+        let mut file = ParquetWriter::new(rows.file(), export.spec(), export.sparse(), &yaml)
+            .map_err(failed)?;
         copy(&mut export, |page| file.write(page).map_err(failed)).await?;
         file.finish().map_err(failed)?;
     }

@@ -1,7 +1,7 @@
 //! `vicinal get`.
 
 use crate::reading::{ReadArgs, print_missing};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use vicinal_client::{RowId, Rows};
 use vicinal_terminal::connection::{Target, block_on, parse_ids};
 use vicinal_terminal::failure::Failure;
@@ -90,7 +90,10 @@ pub(super) fn row_json(rows: &Rows, row: usize) -> Map<String, Value> {
     let mut object = Map::new();
     object.insert("id".into(), id);
     for name in rows.column_names() {
-        if let Some(value) = rows.value(name, row) {
+        if let Some(vector) = rows.sparse(name, row) {
+            let vector = json!({ "indices": vector.indexes(), "values": vector.values() });
+            object.insert(name.to_owned(), vector);
+        } else if let Some(value) = rows.value(name, row) {
             object.insert(name.to_owned(), output::value_json(&value));
         }
     }
@@ -103,8 +106,9 @@ pub(super) fn row_cells(rows: &Rows, row: usize, names: &[String]) -> Vec<String
         RowId::Int(id) => id.to_string(),
         RowId::Str(id) => id,
     };
-    let value = |name: &String| {
-        rows.value(name, row).map_or_else(String::new, |value| output::text(&value))
+    let value = |name: &String| match rows.sparse(name, row) {
+        Some(vector) => vector.to_string(),
+        None => rows.value(name, row).map_or_else(String::new, |value| output::text(&value)),
     };
     std::iter::once(id).chain(names.iter().map(value)).collect()
 }

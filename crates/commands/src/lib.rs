@@ -7,6 +7,7 @@
 
 pub mod aggregate;
 pub mod alias;
+pub mod analyze;
 pub mod apply;
 pub mod count;
 pub mod delete;

@@ -1,8 +1,8 @@
 //! `vicinal update`.
 
 use serde_json::json;
-use vicinal_client::{Rows, ScalarType, Scalars, proto, scalar_type};
-use vicinal_files::{parse_value, scalars};
+use vicinal_client::{Rows, ScalarType, Scalars, SparseVector, Vectors, proto, scalar_type};
+use vicinal_files::{parse_sparse, parse_value, scalars};
 use vicinal_terminal::connection::{Target, block_on, parse_ids};
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::filter::FilterArgs;
@@ -15,6 +15,7 @@ pub const EXAMPLES: &str = "\
 Examples:
   vicinal update -c words 42 43 --set gloss='a lake'
   vicinal update -c words 42 --filter 'version={v}' --param v=3 --set version=4
+  vicinal update -c docs 42 --set splade='{7:0.5,90:1.2}'
   vicinal update -c words --filter 'relations<{least}' --param least=2 --set gloss=null";
 
 /// The arguments of `vicinal update`.
@@ -31,8 +32,8 @@ pub struct Args {
     #[command(flatten)]
     filter: FilterArgs,
 
-    /// A scalar column and its new value for all selected rows. Give a value of the column's type,
-    /// a JSON list for an array, or `null`. Quoted text is always a string.
+    /// A scalar or sparse column and its new value for all selected rows. Give a value of the
+    /// column's type, a JSON list for an array, or `null`. Quoted text is always a string.
     #[arg(long = "set", value_name = "NAME=VALUE", required = true)]
     sets: Vec<String>,
 
@@ -45,7 +46,9 @@ pub struct Args {
 pub fn run(args: &Args) -> Result<(), Failure> {
     block_on(async {
         let collection = args.target.connect().await?;
-        let spec = collection.describe().await?.spec.unwrap_or_default();
+        let described = collection.describe().await?;
+        let spec = described.spec.unwrap_or_default();
+        let sparse = described.sparse.unwrap_or_default().columns;
         let ids = split_ids(&args.ids, &spec);
         let filter = args.filter.filter()?;
         let passing = if filter.is_some() { " that passes" } else { "" };
@@ -53,16 +56,20 @@ pub fn run(args: &Args) -> Result<(), Failure> {
             Some(filter) if ids.is_empty() => {
                 let mut update = collection.update_where(filter);
                 for set in &args.sets {
-                    let (name, values) = parse_set(set, 1, &spec)?;
-                    update = update.column(name, values);
+                    update = match parse_set(set, 1, (&spec, &sparse))? {
+                        (name, NewValues::Scalars(values)) => update.column(name, values),
+                        (name, NewValues::Sparse(vectors)) => update.vector(name, vectors),
+                    };
                 }
                 update.send().await?
             }
             filter => {
                 let mut rows = Rows::new(parse_ids(&ids, &spec)?);
                 for set in &args.sets {
-                    let (name, values) = parse_set(set, ids.len(), &spec)?;
-                    rows = rows.column(name, values);
+                    rows = match parse_set(set, ids.len(), (&spec, &sparse))? {
+                        (name, NewValues::Scalars(values)) => rows.column(name, values),
+                        (name, NewValues::Sparse(vectors)) => rows.vectors(name, vectors),
+                    };
                 }
                 match filter {
                     None => collection.update(rows).await?,
@@ -85,16 +92,26 @@ pub fn run(args: &Args) -> Result<(), Failure> {
     })
 }
 
+enum NewValues {
+    Scalars(Scalars),
+    Sparse(Vectors),
+}
+
 /// The column of a `--set` and its value, `rows` times.
 fn parse_set<'a>(
     set: &'a str,
     rows: usize,
-    spec: &proto::CollectionSpec,
-) -> Result<(&'a str, Scalars), Failure> {
+    (spec, sparse): (&proto::CollectionSpec, &[proto::SparseColumn]),
+) -> Result<(&'a str, NewValues), Failure> {
     let Some((name, text)) = set.split_once('=') else {
         return Err(Failure::new(format!("--set `{set}` is not of the form NAME=VALUE")));
     };
     let name = name.trim();
+    if sparse.iter().any(|column| column.name == name) {
+        let vector =
+            sparse_of(text).map_err(|reason| Failure::new(format!("--set `{set}`: {reason}")))?;
+        return Ok((name, NewValues::Sparse(Vectors::sparse(vec![vector; rows]))));
+    }
     let column = spec.columns.iter().find(|column| column.name == name);
     let Some(column) = column else {
         let collection = &spec.name;
@@ -108,7 +125,11 @@ fn parse_set<'a>(
     let values = values_of(scalar, text, rows).map_err(|reason| {
         Failure::new(format!("--set `{set}`: column `{name}` holds {scalar} values: {reason}"))
     })?;
-    Ok((name, values))
+    Ok((name, NewValues::Scalars(values)))
+}
+
+fn sparse_of(text: &str) -> Result<Option<SparseVector>, String> {
+    if text.trim().eq_ignore_ascii_case("null") { Ok(None) } else { parse_sparse(text).map(Some) }
 }
 
 /// A typed value, once for each row.

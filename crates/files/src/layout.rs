@@ -4,6 +4,8 @@ mod draft;
 mod ids;
 mod packing;
 mod scalars;
+mod sparse;
+mod texts;
 mod vectors;
 
 pub use ids::IdSource;
@@ -12,10 +14,13 @@ use crate::error::Result;
 use crate::source::Source;
 use crate::values::packed::NumberType;
 use draft::Draft;
-use vicinal_client::{CollectionSpec, proto};
+use vicinal_client::{CollectionSpec, SparseSpec, TextSpec, proto};
 use vicinal_filter::DateOrder;
 use vicinal_types::limits::COLUMNS_MAX;
 use vicinal_types::{ElementType, IdType, Metric, ScalarType, ScalarValue, VectorType};
+
+/// The advice for an import that finds no vectors.
+const WITHOUT_VECTORS: &str = "; --text COLUMN or --sparse COLUMN imports a file without them";
 
 /// The user's wishes about columns. A renamed column goes by either of its names.
 #[derive(Clone, Debug, Default)]
@@ -24,6 +29,10 @@ pub struct Choices {
     pub id: Option<String>,
     /// The vectors. If there are none, they are guessed.
     pub vectors: Vec<VectorChoice>,
+    /// The sparse vectors. They are never guessed.
+    pub sparse: Vec<VectorChoice>,
+    /// The text index.
+    pub text: TextChoice,
     /// Columns that are not imported.
     pub leave_out: Vec<String>,
     /// Types that overrule those of the survey.
@@ -45,15 +54,24 @@ pub struct VectorChoice {
     pub name: Option<String>,
 }
 
+/// The text index that an import declares.
+#[derive(Clone, Debug, Default)]
+pub struct TextChoice {
+    /// Columns with their weights. Without any there is no index.
+    pub columns: Vec<(String, u32)>,
+    /// The language whose stems are taken.
+    pub language: Option<String>,
+}
+
 /// Where the rows go.
 #[derive(Clone, Copy, Debug)]
 pub enum Purpose<'a> {
     /// Into a collection that is made for them.
     Create,
-    /// As whole rows into this collection.
-    Insert(&'a proto::CollectionSpec),
+    /// As whole rows into this collection, which has these sparse columns.
+    Insert(&'a proto::CollectionSpec, &'a [proto::SparseColumn]),
     /// Into some columns of rows that this collection has.
-    Update(&'a proto::CollectionSpec),
+    Update(&'a proto::CollectionSpec, &'a [proto::SparseColumn]),
 }
 
 /// The columns that are imported.
@@ -63,6 +81,10 @@ pub struct Layout {
     pub ids: IdSource,
     /// The vector columns.
     pub vectors: Vec<VectorColumn>,
+    /// The sparse columns.
+    pub sparse: Vec<SparseColumn>,
+    /// The text index, with the names that its columns have in the collection.
+    pub text: TextChoice,
     /// The scalar columns.
     pub scalars: Vec<ScalarColumn>,
     /// Guesses, changes and omissions that the user should hear of.
@@ -89,6 +111,17 @@ pub struct VectorColumn {
     pub(crate) is_base64: bool,
 }
 
+/// A sparse column of the collection.
+#[derive(Clone, Debug)]
+pub struct SparseColumn {
+    /// Its name there.
+    pub name: String,
+    /// The type of its values there.
+    pub element: ElementType,
+    pub(crate) is_nullable: bool,
+    pub(crate) from: usize,
+}
+
 /// A scalar column of the collection.
 #[derive(Clone, Debug)]
 pub struct ScalarColumn {
@@ -104,12 +137,41 @@ pub struct ScalarColumn {
     pub(crate) from: usize,
 }
 
+impl Choices {
+    /// Whether a new collection needs dense vectors to be searched by.
+    fn needs_vectors(&self) -> bool {
+        self.sparse.is_empty() && self.text.columns.is_empty()
+    }
+}
+
+impl TextChoice {
+    /// The name of the index.
+    pub const NAME: &str = "text";
+
+    /// Its declaration, if it has columns.
+    pub fn spec(&self) -> Option<TextSpec> {
+        let mut spec =
+            TextSpec::new(Self::NAME).language(self.language.as_deref().unwrap_or_default());
+        for (name, weight) in &self.columns {
+            spec = spec.weighted_column(name, *weight);
+        }
+        (!self.columns.is_empty()).then_some(spec)
+    }
+}
+
 impl<'a> Purpose<'a> {
     /// The collection, if it exists.
     pub fn spec(self) -> Option<&'a proto::CollectionSpec> {
         match self {
             Self::Create => None,
-            Self::Insert(spec) | Self::Update(spec) => Some(spec),
+            Self::Insert(spec, _) | Self::Update(spec, _) => Some(spec),
+        }
+    }
+
+    fn sparse(self) -> &'a [proto::SparseColumn] {
+        match self {
+            Self::Create => &[],
+            Self::Insert(_, sparse) | Self::Update(_, sparse) => sparse,
         }
     }
 
@@ -138,9 +200,12 @@ impl Layout {
             return Err(source.error(format_args!("{state} no rows to make a collection from; export it again, or declare the collection with `vicinal apply`")));
         }
         let mut draft = Draft::new(source, ids.column(), choices, purpose)?;
-        let vectors = vectors::choose(&mut draft)?;
+        texts::reserve(&mut draft)?;
+        let sparse = sparse::choose(&mut draft)?;
+        let vectors = vectors::choose(&mut draft, WITHOUT_VECTORS)?;
         let scalars = scalars::choose(&mut draft)?;
-        let (notes, count) = (draft.notes, vectors.len() + scalars.len());
+        let text = texts::choose(&draft, &scalars)?;
+        let (notes, count) = (draft.notes, vectors.len() + sparse.len() + scalars.len());
         if count > COLUMNS_MAX {
             return Err(source.error(format_args!(
                 "it has {count} columns, a collection takes {COLUMNS_MAX}; use --leave-out, --vector FIRST..LAST for the numbers of a vector, or --type NAME=json to keep an object in one column"
@@ -150,7 +215,8 @@ impl Layout {
             let advice = "the collection has none of its columns; name theirs with --rename OLD=NEW or --vector COLUMN=NAME, or add them with `vicinal apply`";
             return Err(source.error([&[advice.to_owned()], &notes[..]].concat().join("; ")));
         }
-        Ok(Self { ids, vectors, scalars, notes, is_update: matches!(purpose, Purpose::Update(_)) })
+        let is_update = matches!(purpose, Purpose::Update(..));
+        Ok(Self { ids, vectors, sparse, text, scalars, notes, is_update })
     }
 
     /// The declaration of a collection with these columns.
@@ -158,6 +224,13 @@ impl Layout {
         let mut spec = CollectionSpec::new(name).id(self.ids.id_type());
         for vector in &self.vectors {
             spec = spec.vector(&vector.name, vector.kind);
+        }
+        for SparseColumn { name, element, is_nullable, .. } in &self.sparse {
+            let column = SparseSpec::new(name).element(*element);
+            spec = spec.sparse_column(if *is_nullable { column.nullable() } else { column });
+        }
+        if let Some(index) = self.text.spec() {
+            spec = spec.text_index(index);
         }
         for ScalarColumn { name, scalar, is_nullable, .. } in &self.scalars {
             spec = if *is_nullable {
@@ -169,7 +242,14 @@ impl Layout {
         spec
     }
 
-    /// Bytes of a row's vectors on the wire.
+    /// The names of all columns but the id.
+    pub fn column_names(&self) -> impl Iterator<Item = &str> {
+        let vectors = self.vectors.iter().map(|column| &*column.name);
+        let sparse = self.sparse.iter().map(|column| &*column.name);
+        vectors.chain(sparse).chain(self.scalars.iter().map(|column| &*column.name))
+    }
+
+    /// Bytes of a row's dense vectors on the wire.
     pub fn vector_bytes(&self) -> usize {
         self.vectors.iter().map(|vector| vector.sent.row_bytes(vector.kind.dim())).sum()
     }
@@ -177,5 +257,5 @@ impl Layout {
 
 /// Only the vector columns that a new collection would get.
 pub(crate) fn vectors_only(source: &mut Source, choices: &Choices) -> Result<Vec<VectorColumn>> {
-    vectors::choose(&mut Draft::new(source, None, choices, Purpose::Create)?)
+    vectors::choose(&mut Draft::new(source, None, choices, Purpose::Create)?, "")
 }

@@ -33,7 +33,10 @@ mod reader;
 mod repeats;
 
 pub use error::{BadRow, FileError, Place};
-pub use layout::{Choices, IdSource, Layout, Purpose, ScalarColumn, VectorChoice, VectorColumn};
+pub use layout::{
+    Choices, IdSource, Layout, Purpose, ScalarColumn, SparseColumn, TextChoice, VectorChoice,
+    VectorColumn,
+};
 pub use matrix::{Matrix, Role, VectorFile};
 pub use options::{Arrangement, Decimal, Format, Quote, ReadOptions};
 pub use parquet_writer::ParquetWriter;
@@ -41,5 +44,5 @@ pub use reader::{Batch, Chunk, ChunkSize, Reader};
 pub use repeats::Repeats;
 pub use source::Source;
 pub use values::packed::NumberType;
-pub use values::{moment, parse_value, parse_vector, scalars};
+pub use values::{moment, parse_sparse, parse_value, parse_vector, scalars};
 pub use vicinal_filter::DateOrder;

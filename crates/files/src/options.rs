@@ -37,6 +37,8 @@ pub struct ReadOptions {
     pub whole: Vec<String>,
     /// In a file of several arrays, the first of these that exists gives the rows.
     pub arrays: Vec<String>,
+    /// Sparse vectors. Each is one column, also inside an object.
+    pub sparse: Vec<String>,
     /// Only the first rows are wanted.
     pub rows_max: Option<u64>,
 }

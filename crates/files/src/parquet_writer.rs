@@ -28,9 +28,10 @@ impl<'a> ParquetWriter<'a> {
     pub fn new(
         out: &'a mut File,
         spec: &proto::CollectionSpec,
+        sparse: &[proto::SparseColumn],
         declaration: &str,
     ) -> io::Result<Self> {
-        let schema = Arc::new(arrays::schema(spec)?);
+        let schema = Arc::new(arrays::schema(spec, sparse)?);
         let declaration = KeyValue::new(DECLARATION.to_owned(), declaration.to_owned());
         // Dictionaries only cost time for ids and vectors.
         let mut properties = WriterProperties::builder()

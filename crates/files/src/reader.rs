@@ -1,14 +1,14 @@
 //! The last pass: rows in the types of the collection, chunk by chunk.
 
 use crate::error::{BadRow, Place, Result};
-use crate::layout::{Layout, ScalarColumn, VectorColumn};
+use crate::layout::{Layout, ScalarColumn, SparseColumn, VectorColumn};
 use crate::options::Side;
 use crate::repeats::Repeats;
 use crate::source::Source;
 use crate::values::cell::{Cell, ROW_BYTES_MAX};
-use crate::values::{scalar, scalars, vector};
+use crate::values::{scalar, scalars, sparse, vector};
 use std::collections::{BTreeMap, HashSet};
-use vicinal_client::{Rows, Vectors};
+use vicinal_client::{Rows, SparseVector, Vectors};
 use vicinal_types::{IdType, Ids, RowId, ScalarValue};
 
 /// Converts the rows of a source.
@@ -59,6 +59,7 @@ struct Row {
     unset: Vec<usize>,
     /// Empty where the row has no vector.
     vectors: Vec<Vec<f32>>,
+    sparse: Vec<Option<SparseVector>>,
     scalars: Vec<Option<ScalarValue>>,
     scalar_bytes: usize,
 }
@@ -70,6 +71,7 @@ struct Builder {
     vectors: Vec<Vec<u8>>,
     /// For each nullable vector column, a flag for each row.
     null_vectors: Vec<Vec<bool>>,
+    sparse: Vec<Vec<Option<SparseVector>>>,
     scalars: Vec<Vec<Option<ScalarValue>>>,
 }
 
@@ -83,6 +85,7 @@ impl Reader {
     /// Begins at the first row. Of rows with the same id, all but the first good one are bad.
     pub fn new(mut source: Source, layout: Layout, repeats: Repeats) -> Self {
         let vectors = layout.vectors.iter().flat_map(|vector| vector.from.iter().copied());
+        let vectors = vectors.chain(layout.sparse.iter().map(|sparse| sparse.from));
         let scalars = layout.scalars.iter().map(|scalar| scalar.from);
         source.begin_last_pass(
             &vectors.chain(scalars).chain(layout.ids.column()).collect::<Vec<_>>(),
@@ -112,6 +115,8 @@ impl Reader {
                 Ok(id) => {
                     let id_bytes = if let RowId::Str(id) = &id { id.len() } else { 8 };
                     bytes += id_bytes + vector_bytes + self.row.scalar_bytes;
+                    bytes +=
+                        self.row.sparse.iter().flatten().map(SparseVector::bytes).sum::<usize>();
                     let builder = builders
                         .entry(self.row.unset.clone())
                         .or_insert_with(|| Builder::new(&self.layout));
@@ -147,14 +152,13 @@ impl Reader {
         } else {
             self.seen_in_chunk.as_mut()
         };
-        let reason =
-            if self.row.unset.len() == self.layout.vectors.len() + self.layout.scalars.len() {
-                "it has no column to set"
-            } else if seen.is_some_and(|seen| !seen.insert(id.clone())) {
-                "an earlier row has the same id"
-            } else {
-                return Ok(id);
-            };
+        let reason = if self.row.unset.len() == self.layout.column_names().count() {
+            "it has no column to set"
+        } else if seen.is_some_and(|seen| !seen.insert(id.clone())) {
+            "an earlier row has the same id"
+        } else {
+            return Ok(id);
+        };
         Err(self.source.bad_row(side, Some(id), reason.to_owned()))
     }
 
@@ -174,6 +178,11 @@ impl Reader {
             if is_set(column.from[0]) && !is_null {
                 read_vector(source, column, floats)?;
             }
+        }
+        row.sparse.clear();
+        for column in &layout.sparse {
+            let vector = if is_set(column.from) { read_sparse(source, column) } else { Ok(None) };
+            row.sparse.push(vector.map_err(|reason| Fault { column: column.from, reason })?);
         }
         row.scalar_bytes = 0;
         for column in &layout.scalars {
@@ -216,6 +225,14 @@ pub(crate) fn read_vector(
     vector::check(floats, column.kind).map_err(fault(column.from[0]))
 }
 
+fn read_sparse(source: &Source, column: &SparseColumn) -> Result<Option<SparseVector>, String> {
+    let cell = source.cell(column.from);
+    if cell.is_missing() && !column.is_nullable {
+        return Err("the vector is missing, and the column takes no nulls".to_owned());
+    }
+    (!cell.is_missing()).then(|| sparse::of_cell(&cell, column.element)).transpose()
+}
+
 fn read_scalar(source: &Source, column: &ScalarColumn) -> Result<Option<ScalarValue>, String> {
     let cell = source.cell(column.from);
     let value = if cell == Cell::Absent {
@@ -254,6 +271,7 @@ impl Builder {
             places: Vec::new(),
             vectors: vec![Vec::new(); layout.vectors.len()],
             null_vectors: vec![Vec::new(); layout.vectors.len()],
+            sparse: vec![Vec::new(); layout.sparse.len()],
             scalars: vec![Vec::new(); layout.scalars.len()],
         }
     }
@@ -273,6 +291,9 @@ impl Builder {
             }
             self.null_vectors[at].extend(column.is_nullable.then_some(floats.is_empty()));
         }
+        for (vectors, vector) in self.sparse.iter_mut().zip(row.sparse.drain(..)) {
+            vectors.push(vector);
+        }
         for (values, value) in self.scalars.iter_mut().zip(row.scalars.drain(..)) {
             values.push(value);
         }
@@ -286,6 +307,11 @@ impl Builder {
             if !unset.contains(&column.from[0]) {
                 rows = rows
                     .vectors(&column.name, Vectors::packed(column.sent, bytes).with_nulls(nulls));
+            }
+        }
+        for (column, vectors) in layout.sparse.iter().zip(self.sparse) {
+            if !unset.contains(&column.from) {
+                rows = rows.vectors(&column.name, Vectors::sparse(vectors));
             }
         }
         for (column, values) in layout.scalars.iter().zip(self.scalars) {

@@ -102,6 +102,11 @@ impl Source {
         self.options.whole.extend(names);
     }
 
+    /// Adds to [`ReadOptions::sparse`], before the survey.
+    pub fn expect_sparse(&mut self, names: Vec<String>) {
+        self.options.sparse.extend(names);
+    }
+
     /// Whether the options give it other columns than the files have.
     pub fn is_reshaped(&self) -> bool {
         self.beside.is_some() || !self.options.renames.is_empty()

@@ -7,7 +7,9 @@ pub mod moment;
 pub(crate) mod number;
 pub(crate) mod packed;
 pub(crate) mod scalar;
+pub(crate) mod sparse;
 pub(crate) mod vector;
 
 pub use scalar::{parse_value, scalars};
+pub use sparse::parse_sparse;
 pub use vector::parse_vector;

@@ -4,10 +4,12 @@ use std::path::PathBuf;
 use vicinal_client::{ElementType, Metric, ScalarType};
 use vicinal_files::{
     Arrangement, Choices, DateOrder, Decimal, Format, NumberType, Quote, ReadOptions, Source,
-    VectorChoice,
+    TextChoice, VectorChoice,
 };
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::flags::{parse_element, parse_metric, parse_name};
+use vicinal_text::Language;
+use vicinal_types::limits::TEXT_WEIGHT_MAX;
 
 /// Files and their columns.
 #[derive(Debug, clap::Args)]
@@ -39,6 +41,20 @@ pub(crate) struct FileArgs {
     /// FIRST..LAST with one number each. NAME is the column in the collection. May be repeated.
     #[arg(long, value_name = "COLUMN[=NAME]", value_parser = vector, help_heading = "Columns")]
     vector: Vec<VectorChoice>,
+
+    /// Search by the words of this column: it goes into a text index named `text`. Its words count
+    /// WEIGHT times. The file then needs no vectors. May be repeated.
+    #[arg(long, value_name = "COLUMN[=WEIGHT]", value_delimiter = ',', value_parser = weighted, help_heading = "Columns")]
+    text: Vec<(String, u32)>,
+
+    /// The language of --text, such as english, so that `dogs` finds `dog` [default: none].
+    #[arg(long, value_name = "NAME", requires = "text", help_heading = "Columns")]
+    language: Option<Language>,
+
+    /// Take sparse vectors from this column, or from OUTER.INNER inside an object. NAME is the
+    /// column in the collection. May be repeated.
+    #[arg(long, value_name = "COLUMN[=NAME]", value_parser = vector, help_heading = "Columns")]
+    sparse: Vec<VectorChoice>,
 
     /// Give a column another name. May be repeated.
     #[arg(long, value_name = "OLD=NEW", value_parser = pair, help_heading = "Columns")]
@@ -133,6 +149,7 @@ impl FileArgs {
             renames: self.rename.clone(),
             whole: typed.chain(&self.leave_out).cloned().collect(),
             arrays: self.vector.iter().map(|vector| vector.from.clone()).collect(),
+            sparse: self.sparse.iter().map(|vector| vector.from.clone()).collect(),
             rows_max: self.limit,
         };
         Ok(Source::open(&self.files, options)?)
@@ -142,6 +159,11 @@ impl FileArgs {
         Choices {
             id: self.id.clone(),
             vectors: self.vector.clone(),
+            sparse: self.sparse.clone(),
+            text: TextChoice {
+                columns: self.text.clone(),
+                language: self.language.map(|language| language.name().to_owned()),
+            },
             leave_out: self.leave_out.iter().filter(|name| !name.is_empty()).cloned().collect(),
             types: self.types.clone(),
             metric: self.metric,
@@ -163,6 +185,15 @@ fn vector(text: &str) -> Result<VectorChoice, String> {
         return Ok(VectorChoice { from: text.to_owned(), name: None });
     }
     pair(text).map(|(from, name)| VectorChoice { from, name: Some(name) })
+}
+
+fn weighted(text: &str) -> Result<(String, u32), String> {
+    let (name, weight) = text.rsplit_once('=').unwrap_or((text, "1"));
+    let weight =
+        weight.trim().parse::<u8>().ok().filter(|weight| (1..=TEXT_WEIGHT_MAX).contains(weight));
+    let weight =
+        weight.ok_or_else(|| format!("a weight is a whole number from 1 to {TEXT_WEIGHT_MAX}"))?;
+    Ok((name.trim().to_owned(), weight.into()))
 }
 
 fn typed(text: &str) -> Result<(String, ScalarType), String> {

@@ -8,6 +8,7 @@ mod load;
 mod options;
 mod preparation;
 mod row_rule;
+mod text_index;
 mod tiering;
 mod writing;
 
@@ -33,6 +34,8 @@ use vicinal_types::limits::SHARDS_MAX;
 pub const EXAMPLES: &str = "\
 Examples:
   vicinal import -c words --metric cosine words.parquet
+  vicinal import -c docs --text title=2 --text body --language english docs.jsonl
+  vicinal import -c docs --sparse splade docs.parquet
   vicinal import -c words parts/ 'more/*.jsonl.gz'
   vicinal import -c words --metric cosine --shards 4 words.parquet
   vicinal import -c words --metric cosine --tier far --far-columns gloss words.parquet

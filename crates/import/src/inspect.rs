@@ -5,6 +5,7 @@ use crate::file_flags::FileArgs;
 use serde_json::json;
 use std::path::PathBuf;
 use vicinal_files::{Layout, Reader};
+use vicinal_terminal::collection_file::CollectionFile;
 use vicinal_terminal::connection::block_on;
 use vicinal_terminal::failure::Failure;
 use vicinal_terminal::output::{self, Align, Grid};
@@ -39,7 +40,11 @@ pub fn run(args: &Args) -> Result<(), Failure> {
     let mut source = args.files.open()?;
     let on_bad_row = OnBadRow::Skip { report: args.bad_rows.clone() };
     let mut bad = BadRows::new(&on_bad_row, &source)?;
-    let options = Options { choices: args.files.choices(), on_bad_row, ..Options::default() };
+    let mut choices = args.files.choices();
+    if let Some(Ok(file)) = source.declaration().map(CollectionFile::parse) {
+        file.complete(&mut choices);
+    }
+    let options = Options { choices, on_bad_row, ..Options::default() };
     let bar = show_progress(&mut source);
     source.survey()?;
     let (mut layout, repeats) = block_on(lay_out(&mut source, None, &options))?;
@@ -89,5 +94,9 @@ fn columns(layout: &Layout) -> impl Iterator<Item = [String; 2]> {
     });
     let scalars =
         layout.scalars.iter().map(|column| [column.name.clone(), column.scalar.to_string()]);
-    std::iter::once(id).chain(vectors).chain(scalars)
+    let sparse = layout
+        .sparse
+        .iter()
+        .map(|column| [column.name.clone(), format!("sparse vector of {}", column.element)]);
+    std::iter::once(id).chain(vectors).chain(sparse).chain(scalars)
 }

@@ -104,6 +104,7 @@ impl EffortArgs {
 /// The vector column of that name, or the default if the name is empty.
 pub fn vector_column<'a>(spec: &'a CollectionSpec, name: &str) -> Result<&'a str, Failure> {
     let found = match (name, &spec.vectors[..]) {
+        (_, []) => return Err(no_dense_vectors(&spec.name)),
         ("", _) => vicinal_client::default_vector(spec),
         (name, columns) => columns.iter().find(|column| column.name == name),
     };
@@ -112,6 +113,13 @@ pub fn vector_column<'a>(spec: &'a CollectionSpec, name: &str) -> Result<&'a str
         let (name, names) = (&spec.name, names.join("`, `"));
         Failure::new(format!("say --vector-column: collection `{name}` has `{names}`"))
     })
+}
+
+/// The failure of a command that works on dense vectors only.
+pub fn no_dense_vectors(collection: &str) -> Failure {
+    Failure::new(format!(
+        "this needs dense vectors, and collection `{collection}` has none; `vicinal search` with --text or --sparse searches it"
+    ))
 }
 
 /// A metric by its name here or in other databases, in any letter case.

@@ -227,6 +227,9 @@ fn column_of(
 ) -> Result<(String, VectorType, IndexSpec), Failure> {
     let spec = described.spec.as_ref();
     let vectors = spec.map_or(&[][..], |spec| &spec.vectors);
+    if let Some(spec) = spec.filter(|_| vectors.is_empty()) {
+        return Err(vicinal_terminal::flags::no_dense_vectors(&spec.name));
+    }
     let found = match name {
         Some(name) => vectors.iter().find(|vector| vector.name == name),
         None => vectors.first().filter(|_| vectors.len() == 1),

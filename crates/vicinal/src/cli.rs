@@ -5,8 +5,8 @@ use clap::{CommandFactory as _, FromArgMatches as _};
 use vicinal_admin::access::{keys, roles, users, whoami};
 use vicinal_admin::{profile, slow, snapshot, store, top, warm};
 use vicinal_commands::{
-    aggregate, alias, apply, count, delete, describe, drop, explain, export, flush, get, health,
-    list, scroll, search, stats, update,
+    aggregate, alias, analyze, apply, count, delete, describe, drop, explain, export, flush, get,
+    health, list, scroll, search, stats, update,
 };
 use vicinal_import::{import, inspect};
 use vicinal_terminal::failure::Failure;
@@ -39,7 +39,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
     ("Start", &["demo", "serve", "completions"]),
     ("Collections", &["apply", "list", "describe", "alias", "flush", "warm", "drop"]),
     ("Write", &["import", "inspect", "update", "delete"]),
-    ("Read", &["search", "explain", "get", "scroll", "count", "aggregate", "export"]),
+    ("Read", &["search", "explain", "analyze", "get", "scroll", "count", "aggregate", "export"]),
     ("Watch", &["health", "stats", "top", "slow", "doctor", "profile"]),
     ("Operate", &["snapshot", "store", "cluster", "verify"]),
     ("Access", &["whoami", "users", "keys", "roles", "audit"]),
@@ -72,13 +72,17 @@ enum Command {
     #[command(after_help = export::EXAMPLES)]
     Export(export::Args),
 
-    /// Find the rows nearest to a vector.
+    /// Find rows by words, by a vector, or by both.
     #[command(after_help = search::EXAMPLES)]
     Search(search::Args),
 
     /// Show a search's plan, the cost of the alternatives, and optionally timings.
     #[command(after_help = explain::EXAMPLES)]
     Explain(explain::Args),
+
+    /// Show the words that a text index makes of a text.
+    #[command(after_help = analyze::EXAMPLES)]
+    Analyze(analyze::Args),
 
     /// Read rows by id.
     #[command(after_help = get::EXAMPLES)]
@@ -259,6 +263,7 @@ impl Cli {
             Command::Export(args) => export::run(&args),
             Command::Search(args) => search::run(&args),
             Command::Explain(args) => explain::run(&args),
+            Command::Analyze(args) => analyze::run(&args),
             Command::Get(args) => get::run(&args),
             Command::Scroll(args) => scroll::run(&args),
             Command::Count(args) => count::run(&args),

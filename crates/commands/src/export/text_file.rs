@@ -5,7 +5,7 @@
 
 use serde::Serialize;
 use std::io::{self, BufWriter, Write};
-use vicinal_client::{ElementType, Ids, Rows, Value, proto};
+use vicinal_client::{ElementType, Export, Ids, Rows, Value};
 use vicinal_filter::print_timestamp;
 
 /// A spreadsheet may run a field as a formula if it begins with one of these.
@@ -29,10 +29,12 @@ pub(super) struct TextFile<W: Write> {
 }
 
 impl<W: Write> TextFile<W> {
-    pub(super) fn new(out: W, spec: &proto::CollectionSpec, syntax: Syntax) -> io::Result<Self> {
+    pub(super) fn new(out: W, export: &Export, syntax: Syntax) -> io::Result<Self> {
+        let spec = export.spec();
         let scalars = spec.columns.iter().map(|column| column.name.clone());
-        let names: Vec<_> =
-            scalars.chain(spec.vectors.iter().map(|column| column.name.clone())).collect();
+        let dense = spec.vectors.iter().map(|column| column.name.clone());
+        let sparse = export.sparse().iter().map(|column| column.name.clone());
+        let names: Vec<_> = scalars.chain(dense).chain(sparse).collect();
         let mut out = BufWriter::with_capacity(1 << 20, out);
         match syntax {
             Syntax::Csv => writeln!(out, "id,{}", names.join(","))?,
@@ -43,6 +45,7 @@ impl<W: Write> TextFile<W> {
     }
 
     pub(super) fn write(&mut self, rows: &Rows) -> io::Result<()> {
+        let mut document = String::new();
         for row in 0..rows.len() {
             let id = match rows.ids() {
                 Ids::Int(ids) => Value::Int(ids[row]),
@@ -53,14 +56,14 @@ impl<W: Write> TextFile<W> {
                 write_json(&mut self.out, &id)?;
                 for name in &self.names {
                     write!(self.out, ",\"{name}\":")?;
-                    write_json(&mut self.out, &value_of(rows, name, row)?)?;
+                    write_json(&mut self.out, &value_of((rows, row), name, &mut document)?)?;
                 }
                 self.out.write_all(b"}")?;
             } else {
                 self.write_field(&id)?;
                 for at in 0..self.names.len() {
                     self.out.write_all(b",")?;
-                    self.write_field(&value_of(rows, &self.names[at], row)?)?;
+                    self.write_field(&value_of((rows, row), &self.names[at], &mut document)?)?;
                 }
             }
             self.out.write_all(b"\n")?;
@@ -100,7 +103,18 @@ impl<W: Write> TextFile<W> {
 }
 
 /// The value of a row. Vectors of bytes become whole numbers, and binary vectors their bytes.
-fn value_of<'a>(rows: &'a Rows, name: &str, row: usize) -> io::Result<Value<'a>> {
+/// A sparse vector becomes JSON, which `document` holds.
+fn value_of<'a>(
+    (rows, row): (&'a Rows, usize),
+    name: &str,
+    document: &'a mut String,
+) -> io::Result<Value<'a>> {
+    if let Some(vector) = rows.sparse(name, row) {
+        let indexes = serde_json::to_string(vector.indexes())?;
+        let values = serde_json::to_string(vector.values())?;
+        *document = format!("{{\"indices\":{indexes},\"values\":{values}}}");
+        return Ok(Value::Json(document));
+    }
     if let Some(vectors) = rows.vector_column(name).filter(|vectors| !vectors.is_null(row))
         && let Some(element @ (ElementType::I8 | ElementType::U8 | ElementType::Binary)) =
             vectors.element()

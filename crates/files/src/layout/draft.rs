@@ -104,6 +104,7 @@ impl<'a> Draft<'a> {
     pub(super) fn is_declared(&self, name: &str) -> bool {
         self.purpose.spec().is_some_and(|spec| {
             spec.vectors.iter().any(|column| column.name == name)
+                || self.purpose.sparse().iter().any(|column| column.name == name)
                 || spec.columns.iter().any(|column| column.name == name)
         })
     }

@@ -125,7 +125,7 @@ fn obstacle(draft: &Draft<'_>, at: usize) -> Option<String> {
 
 fn for_existing(draft: &mut Draft<'_>, spec: &proto::CollectionSpec) -> Result<Vec<ScalarColumn>> {
     let (mut columns, collection) = (Vec::new(), &spec.name);
-    let is_update = matches!(draft.purpose, Purpose::Update(_));
+    let is_update = matches!(draft.purpose, Purpose::Update(..));
     for declared in &spec.columns {
         let (name, is_nullable, default) =
             (declared.name.clone(), declared.nullable, default_value(declared));

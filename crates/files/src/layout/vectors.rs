@@ -21,8 +21,9 @@ struct Candidate {
     name: Option<String>,
 }
 
-/// Chooses the vector columns and takes them out of the free ones.
-pub(super) fn choose(draft: &mut Draft<'_>) -> Result<Vec<VectorColumn>> {
+/// Chooses the vector columns and takes them out of the free ones. `advice` ends the error for a
+/// file without any.
+pub(super) fn choose(draft: &mut Draft<'_>, advice: &str) -> Result<Vec<VectorColumn>> {
     let stated = draft.choices.vectors.iter().map(|choice| stated(draft, choice));
     let mut candidates = stated.collect::<Result<Vec<_>>>()?;
     if let Some(spec) = draft.purpose.spec() {
@@ -30,10 +31,13 @@ pub(super) fn choose(draft: &mut Draft<'_>) -> Result<Vec<VectorColumn>> {
     }
     if candidates.is_empty() {
         candidates = guess(draft);
+        if candidates.is_empty() && !draft.choices.needs_vectors() {
+            return do_without(draft);
+        }
         tell_guess(draft, &candidates);
     }
     if candidates.is_empty() {
-        return Err(none_found(draft));
+        return Err(none_found(draft, advice));
     }
     if let (None, Some(metric)) = (draft.choices.metric, draft.source.metric()) {
         draft
@@ -47,6 +51,19 @@ pub(super) fn choose(draft: &mut Draft<'_>) -> Result<Vec<VectorColumn>> {
         columns.push(candidate.place(draft, name, kind, packed));
     }
     Ok(columns)
+}
+
+/// Lets a collection have no dense vectors, unless the file or the flags show that some are meant.
+fn do_without(draft: &mut Draft<'_>) -> Result<Vec<VectorColumn>> {
+    if let Some(column) = faulty(draft).filter(|column| column.profile.values.total() > 0) {
+        let (error, name) = (no_vectors_in(draft, column), &column.field.name);
+        return Err(FileError(format!("{error}, or give --leave-out {name}")));
+    }
+    if draft.choices.metric.is_some() || draft.choices.element.is_some() {
+        let note = "no dense vectors were found, so --metric and --element have no effect; --vector names them";
+        draft.notes.push(note.to_owned());
+    }
+    Ok(Vec::new())
 }
 
 fn stated(draft: &Draft<'_>, choice: &VectorChoice) -> Result<Candidate> {
@@ -113,7 +130,14 @@ fn guess(draft: &Draft<'_>) -> Vec<Candidate> {
         let series = draft.source.columns.series(open()).map(|series| (series.len(), series));
         // A column that is named like vectors but holds none is a fault to report.
         if faulty(draft).is_none() || series.is_some() {
-            found.extend(open().filter_map(length).chain(series).max().map(|(_, from)| from));
+            // Where a collection can do without, short lists are more likely tags or years.
+            let is_needed = draft.choices.needs_vectors() || draft.purpose.spec().is_some();
+            let longest = open().filter_map(length).chain(series).max();
+            found.extend(
+                longest
+                    .filter(|(len, _)| is_needed || *len >= names::LONG_DIM_MIN)
+                    .map(|(_, from)| from),
+            );
         }
     }
     found.into_iter().map(|from| Candidate { from, name: None }).collect()
@@ -142,7 +166,8 @@ fn tell_guess(draft: &mut Draft<'_>, candidates: &[Candidate]) {
 
 /// A column that is meant to hold vectors, though its values are none.
 fn faulty<'a>(draft: &'a Draft<'_>) -> Option<&'a Column> {
-    draft.free.iter().map(|at| draft.column(*at)).find(|column| {
+    let is_open = |at: &&usize| draft.choices.needs_vectors() || !draft.types.contains_key(at);
+    draft.free.iter().filter(is_open).map(|at| draft.column(*at)).find(|column| {
         let is_list =
             column.profile.examples.text.as_ref().is_none_or(|text| text.starts_with("`["));
         suggests_vectors(&column.field.name)
@@ -151,7 +176,7 @@ fn faulty<'a>(draft: &'a Draft<'_>) -> Option<&'a Column> {
     })
 }
 
-fn none_found(draft: &Draft<'_>) -> FileError {
+fn none_found(draft: &Draft<'_>, advice: &str) -> FileError {
     if let Some(row) = draft.source.first_malformed() {
         return FileError::new(row);
     }
@@ -168,13 +193,18 @@ fn none_found(draft: &Draft<'_>) -> FileError {
     };
     let named = || free().filter(has_text).min_by_key(|column| column.field.name.len());
     if let Some(column) = faulty(draft).or_else(uneven).or_else(named) {
-        return no_vectors_in(draft, column);
+        let error = no_vectors_in(draft, column);
+        return if suggests_vectors(&column.field.name) {
+            error
+        } else {
+            FileError(format!("{error}{advice}"))
+        };
     }
     let names = listed(draft.free.iter().map(|at| draft.name(*at)));
     let has_objects = free().any(|column| column.profile.values.of(&[Kind::Document]) > 0);
     let inner = if has_objects { ", with --vector OUTER.INNER inside an object" } else { "" };
     draft.source.error(format_args!(
-        "no vectors were found among its columns: {names}; name them with --vector COLUMN{inner}, or with --vector FIRST..LAST if each number has a column"
+        "no vectors were found among its columns: {names}; name them with --vector COLUMN{inner}, or with --vector FIRST..LAST if each number has a column{advice}"
     ))
 }
 
@@ -187,6 +217,8 @@ fn no_vectors_in(draft: &Draft<'_>, column: &Column) -> FileError {
         format!("column `{name}` is empty; export the rows with their vectors")
     } else if let (true, Err(reason)) = (example.contains("..."), parse_vector("...")) {
         format!("column `{name}`: {reason}")
+    } else if example.starts_with("`{") && example.contains(':') {
+        format!("column `{name}` has {example} instead of a vector like [0.1, 0.2]; name another with --vector, or import sparse vectors with --sparse {name}")
     } else {
         format!("column `{name}` has {example} instead of a vector like [0.1, 0.2]; name another with --vector")
     })
@@ -218,7 +250,7 @@ fn for_existing(
     spec: &proto::CollectionSpec,
     mut stated: Vec<Candidate>,
 ) -> Result<Vec<VectorColumn>> {
-    let is_update = matches!(draft.purpose, Purpose::Update(_));
+    let is_update = matches!(draft.purpose, Purpose::Update(..));
     for at in stated.iter().flat_map(|candidate| &candidate.from) {
         draft.free.remove(at);
     }
@@ -256,17 +288,24 @@ fn for_existing(
     }
     let collection = &spec.name;
     if let Some(unused) = stated.first() {
-        let (name, known) =
-            (unused.name(draft), listed(spec.vectors.iter().map(|column| &column.name)));
-        return Err(FileError(format!(
-            "collection `{collection}` has no vector column for `{name}`, only {known}; write --vector COLUMN=NAME"
-        )));
+        return Err(no_column_for(&unused.name(draft), spec));
     }
     let Some(name) = missing else { return Ok(columns) };
     let names = listed(draft.source.column_names());
     Err(draft.source.error(format_args!(
         "it has no vector column `{name}`, which collection `{collection}` needs, but {names}; name one with --vector COLUMN={name}, or set only the file's columns with --update"
     )))
+}
+
+fn no_column_for(name: &str, spec: &proto::CollectionSpec) -> FileError {
+    let advice = match &spec.vectors[..] {
+        [] => "; add one with `vicinal apply`".to_owned(),
+        known => format!(
+            ", only {}; write --vector COLUMN=NAME",
+            listed(known.iter().map(|of| &of.name))
+        ),
+    };
+    FileError(format!("collection `{}` has no vector column for `{name}`{advice}", spec.name))
 }
 
 /// The column of this name, or the member of this name among a row's named vectors.

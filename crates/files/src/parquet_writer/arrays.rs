@@ -3,10 +3,10 @@
 use arrow_array::{
     ArrayRef, BooleanArray, FixedSizeListArray, Float16Array, Float32Array, Float64Array,
     Int8Array, Int16Array, Int32Array, Int64Array, ListArray, RecordBatch, StringArray,
-    TimestampMicrosecondArray, UInt8Array,
+    StructArray, TimestampMicrosecondArray, UInt8Array, UInt32Array,
 };
 use arrow_buffer::{NullBuffer, OffsetBuffer};
-use arrow_schema::{DataType, Field, Schema, SchemaRef, TimeUnit};
+use arrow_schema::{DataType, Field, Fields, Schema, SchemaRef, TimeUnit};
 use half::f16;
 use std::io;
 use std::sync::Arc;
@@ -14,8 +14,11 @@ use vicinal_client::{
     ElementType, Ids, Metric, Rows, ScalarType, Value, Vectors, proto, scalar_type, vector_type,
 };
 
-/// The columns of the file: the id, the scalars, the vectors.
-pub(super) fn schema(spec: &proto::CollectionSpec) -> io::Result<Schema> {
+/// The columns of the file: the id, the scalars, the dense and the sparse vectors.
+pub(super) fn schema(
+    spec: &proto::CollectionSpec,
+    sparse: &[proto::SparseColumn],
+) -> io::Result<Schema> {
     let id = if spec.id_type() == proto::IdType::String { DataType::Utf8 } else { DataType::Int64 };
     let mut fields = vec![Field::new("id", id, false)];
     for column in &spec.columns {
@@ -42,6 +45,11 @@ pub(super) fn schema(spec: &proto::CollectionSpec) -> io::Result<Schema> {
             DataType::new_fixed_size_list(item, len.cast_signed(), false)
         };
         fields.push(Field::new(&column.name, list, column.nullable));
+    }
+    for column in sparse {
+        let list = |name, item| Field::new(name, DataType::new_list(item, false), false);
+        let members = vec![list("indices", DataType::UInt32), list("values", DataType::Float32)];
+        fields.push(Field::new_struct(&column.name, members, column.nullable));
     }
     Ok(Schema::new(fields))
 }
@@ -84,6 +92,9 @@ fn unexpected(column: &str) -> io::Error {
 }
 
 fn vector_array(list: &DataType, vectors: &Vectors, row_count: usize) -> Option<ArrayRef> {
+    if let DataType::Struct(members) = list {
+        return sparse_array(members, vectors);
+    }
     let (DataType::List(item) | DataType::FixedSizeList(item, _)) = list else { return None };
     let bytes = vectors.bytes();
     let items: ArrayRef = match vectors.element()? {
@@ -105,6 +116,22 @@ fn vector_array(list: &DataType, vectors: &Vectors, row_count: usize) -> Option<
     let offsets = OffsetBuffer::from_lengths(vec![items.len().checked_div(row_count)?; row_count]);
     let valid: NullBuffer = (0..row_count).map(|row| !vectors.is_null(row)).collect();
     Some(Arc::new(ListArray::try_new(Arc::clone(item), offsets, items, Some(valid)).ok()?))
+}
+
+fn sparse_array(members: &Fields, vectors: &Vectors) -> Option<ArrayRef> {
+    let rows = vectors.as_sparse()?;
+    let offsets = OffsetBuffer::from_lengths(rows.iter().map(|row| row.indexes().len()));
+    let list = |items: ArrayRef| -> Option<ArrayRef> {
+        let item = Arc::new(Field::new_list_field(items.data_type().clone(), false));
+        Some(Arc::new(ListArray::try_new(item, offsets.clone(), items, None).ok()?))
+    };
+    let (indexes, values): (Vec<_>, Vec<_>) = rows.iter().flat_map(|row| row.pairs()).unzip();
+    let lists = vec![
+        list(Arc::new(UInt32Array::from(indexes)))?,
+        list(Arc::new(Float32Array::from(values)))?,
+    ];
+    let valid: NullBuffer = (0..rows.len()).map(|row| !vectors.is_null(row)).collect();
+    Some(Arc::new(StructArray::try_new(members.clone(), lists, Some(valid)).ok()?))
 }
 
 /// The values as an array of that type; none if one of them has another type.

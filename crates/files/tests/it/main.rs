@@ -12,3 +12,4 @@ mod numbers;
 mod outcome;
 mod streams;
 mod typing;
+mod words;

@@ -1,16 +1,26 @@
 //! Compares a file's rows with the collection's rows that have the same ids.
 
+use super::options::CHUNK;
 use half::{bf16, f16};
-use vicinal_client::{Collection, ElementType, Ids, Metric, Rows, VectorType};
+use vicinal_client::{
+    ArrayItem, Collection, ElementType, Ids, Metric, Rows, ScalarType, SparseVector, VectorType,
+};
+use vicinal_files::{Layout, SparseColumn};
 use vicinal_terminal::failure::Failure;
 
-/// The vector columns of a collection.
-pub(super) struct StoredVectors {
+/// Rows of one lookup whose size the declaration does not tell. The longest sparse vectors of a
+/// column then fill half a message.
+const UNSIZED_ROWS_MAX: usize = 256;
+
+/// The columns by which the rows of a collection are recognised.
+pub(super) struct StoredRows {
     pub(super) collection: Collection,
-    /// Their names and types.
-    pub(super) columns: Vec<(String, VectorType)>,
+    vectors: Vec<(String, VectorType)>,
+    sparse: Vec<SparseColumn>,
+    /// The columns of strings, if there are no dense vectors.
+    texts: Vec<String>,
     /// Maximum rows per response.
-    pub(super) rows_max: usize,
+    rows_max: usize,
     /// Rows of the collection before the import.
     pub(super) rows_before: u64,
 }
@@ -26,10 +36,41 @@ pub(super) struct Found {
     pub(super) absent: Vec<usize>,
 }
 
-impl StoredVectors {
+impl StoredRows {
+    pub(super) fn new(collection: Collection, layout: &Layout, rows_before: u64) -> Self {
+        let vectors: Vec<_> = layout.vectors.iter().map(|of| (of.name.clone(), of.kind)).collect();
+        let kinds = [ScalarType::String, ScalarType::Array(ArrayItem::String)];
+        let texts =
+            layout.scalars.iter().filter(|of| vectors.is_empty() && kinds.contains(&of.scalar));
+        let texts: Vec<_> = texts.map(|column| column.name.clone()).collect();
+        let sparse = layout.sparse.clone();
+        let most =
+            if sparse.is_empty() && texts.is_empty() { CHUNK.rows } else { UNSIZED_ROWS_MAX };
+        let rows_max = CHUNK.bytes.div_ceil(layout.vector_bytes() + 8).min(most);
+        Self { collection, vectors, sparse, texts, rows_max, rows_before }
+    }
+
+    /// What is compared, for messages.
+    pub(super) fn noun(&self) -> &'static str {
+        if self.texts.is_empty() { "vectors" } else { "values" }
+    }
+
+    /// A copy of the columns that are compared.
+    pub(super) fn compared(&self, rows: &Rows) -> Rows {
+        let mut copy = Rows::new(rows.ids().clone());
+        for name in self.names() {
+            if let Some(vectors) = rows.vector_column(name) {
+                copy = copy.vectors(name, vectors.clone());
+            } else if let Some(texts) = rows.scalar_column(name) {
+                copy = copy.column(name, texts.clone());
+            }
+        }
+        copy
+    }
+
     /// Looks up the rows at `places`, which must be ascending.
     pub(super) async fn find(&self, rows: &Rows, places: &[usize]) -> Result<Found, Failure> {
-        let columns: Vec<_> = self.columns.iter().map(|(name, _)| name.as_str()).collect();
+        let columns: Vec<_> = self.names().collect();
         let mut found = Found::default();
         for places in places.chunks(self.rows_max) {
             let stored = self.collection.get(ids_at(rows.ids(), places), &columns).await?;
@@ -37,14 +78,7 @@ impl StoredVectors {
             let mut at = 0;
             for &place in places {
                 if at < stored.len() && stored.ids().get(at) == rows.ids().get(place) {
-                    let is_same = |(name, kind): &(String, VectorType)| match (
-                        rows.vector(name, place),
-                        stored.vector(name, at),
-                    ) {
-                        (Some(given), Some(stored)) => is_stored_as(*kind, &given, &stored),
-                        (given, stored) => given == stored,
-                    };
-                    if !self.columns.iter().all(is_same) {
+                    if !self.is_same((rows, place), (&stored, at)) {
                         found.others.push(place);
                     }
                     at += 1;
@@ -56,6 +90,28 @@ impl StoredVectors {
         }
         Ok(found)
     }
+
+    fn names(&self) -> impl Iterator<Item = &str> {
+        let vectors = self.vectors.iter().map(|(name, _)| name);
+        vectors.chain(self.sparse.iter().map(|of| &of.name)).chain(&self.texts).map(String::as_str)
+    }
+
+    fn is_same(&self, (given, row): (&Rows, usize), (stored, at): (&Rows, usize)) -> bool {
+        let has_vector = |(name, kind): &(String, VectorType)| match (
+            given.vector(name, row),
+            stored.vector(name, at),
+        ) {
+            (Some(given), Some(stored)) => is_stored_as(*kind, &given, &stored),
+            (given, stored) => given == stored,
+        };
+        let has_sparse = |SparseColumn { name, element, .. }: &SparseColumn| {
+            let given = given.sparse(name, row).map(|vector| sparse_as_stored(*element, vector));
+            given.as_ref() == stored.sparse(name, at)
+        };
+        self.vectors.iter().all(has_vector)
+            && self.sparse.iter().all(has_sparse)
+            && self.texts.iter().all(|name| given.value(name, row) == stored.value(name, at))
+    }
 }
 
 fn ids_at(ids: &Ids, places: &[usize]) -> Ids {
@@ -65,20 +121,28 @@ fn ids_at(ids: &Ids, places: &[usize]) -> Ids {
     }
 }
 
-/// Whether writing `given` to a column of this type would read back as `stored`.
-fn is_stored_as(kind: VectorType, given: &[f32], stored: &[f32]) -> bool {
-    let rounded = |value: f32| match kind.element() {
+fn rounded(element: ElementType, value: f32) -> f32 {
+    match element {
         ElementType::F16 => f16::from_f32(value).to_f32(),
         ElementType::Bf16 => bf16::from_f32(value).to_f32(),
         ElementType::F32 | ElementType::I8 | ElementType::U8 | ElementType::Binary => value,
-    };
+    }
+}
+
+fn sparse_as_stored(element: ElementType, given: &SparseVector) -> SparseVector {
+    let pairs = given.pairs().map(|(index, value)| (index, rounded(element, value)));
+    pairs.filter(|(_, value)| *value != 0.0).collect()
+}
+
+/// Whether writing `given` to a column of this type would read back as `stored`.
+fn is_stored_as(kind: VectorType, given: &[f32], stored: &[f32]) -> bool {
     if given.len() != stored.len() {
         return false;
     }
     if kind.metric() == Metric::Cosine {
         return have_one_direction(kind.element(), given, stored);
     }
-    given.iter().zip(stored).all(|(given, stored)| rounded(*given) == *stored)
+    given.iter().zip(stored).all(|(given, stored)| rounded(kind.element(), *given) == *stored)
 }
 
 /// Whether two vectors differ by no more than a cosine column's rounding. Such a column stores a

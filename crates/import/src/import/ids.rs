@@ -10,6 +10,8 @@ use vicinal_terminal::failure::Failure;
 pub(crate) struct Existing {
     pub(super) collection: Collection,
     pub(super) spec: proto::CollectionSpec,
+    pub(super) sparse: Vec<proto::SparseColumn>,
+    pub(super) texts: Vec<proto::TextIndex>,
     pub(super) rows: u64,
 }
 
@@ -23,8 +25,10 @@ pub(super) struct ChosenIds {
 pub(super) fn purpose<'a>(existing: Option<&'a Existing>, options: &Options) -> Purpose<'a> {
     match existing {
         None => Purpose::Create,
-        Some(existing) if options.mode == Mode::Update => Purpose::Update(&existing.spec),
-        Some(existing) => Purpose::Insert(&existing.spec),
+        Some(existing) if options.mode == Mode::Update => {
+            Purpose::Update(&existing.spec, &existing.sparse)
+        }
+        Some(existing) => Purpose::Insert(&existing.spec, &existing.sparse),
     }
 }
 

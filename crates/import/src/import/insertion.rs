@@ -1,6 +1,6 @@
 //! Adding the rows whose ids are new, several batches at a time, and comparing the others.
 
-use super::comparison::{Found, StoredVectors};
+use super::comparison::{Found, StoredRows};
 use std::sync::Arc;
 use tokio::task::JoinSet;
 use vicinal_client::{RowId, Rows};
@@ -13,7 +13,7 @@ const NAMED_MAX: usize = 3;
 
 /// An import in progress that never replaces rows.
 pub(super) struct Insertion {
-    stored: Arc<StoredVectors>,
+    stored: Arc<StoredRows>,
     /// If they are positions in a file, none of them may be another row's id.
     ids: IdSource,
     /// Whether all rows so far already existed. While this holds, rows are looked up before they
@@ -40,7 +40,7 @@ pub(super) struct Added {
 }
 
 impl Insertion {
-    pub(super) fn new(stored: StoredVectors, ids: &IdSource, in_flight: usize) -> Self {
+    pub(super) fn new(stored: StoredRows, ids: &IdSource, in_flight: usize) -> Self {
         let is_resuming = stored.rows_before > 0;
         let (stored, flying, added) = (Arc::new(stored), JoinSet::new(), Added::default());
         Self { stored, ids: ids.clone(), is_resuming, in_flight, flying, added }
@@ -76,6 +76,9 @@ impl Insertion {
     /// Waits for every answer.
     pub(super) async fn finish(mut self) -> Result<Added, Failure> {
         self.land(0).await?;
+        if let Some(others) = self.added.others_kept(self.stored.noun()) {
+            output::note(others);
+        }
         Ok(self.added)
     }
 
@@ -130,14 +133,9 @@ impl Insertion {
 }
 
 /// Sends rows, and compares those that already exist.
-async fn insert(stored: &StoredVectors, places: &[Place], rows: Rows) -> Result<Added, Failure> {
+async fn insert(stored: &StoredRows, places: &[Place], rows: Rows) -> Result<Added, Failure> {
     // Keep only what the comparison needs. The request consumes the rest.
-    let mut sent = Rows::new(rows.ids().clone());
-    for (name, _) in &stored.columns {
-        if let Some(vectors) = rows.vector_column(name) {
-            sent = sent.vectors(name, vectors.clone());
-        }
-    }
+    let sent = stored.compared(&rows);
     let answer = stored.collection.insert(rows).await?;
     let there: Vec<_> = answer.already_exists.iter().map(|at| *at as usize).collect();
     let found = stored.find(&sent, &there).await?;
@@ -173,14 +171,14 @@ impl Added {
 
     /// The message about rows that were kept although the file has different vectors, if there are
     /// any.
-    pub(super) fn others_kept(&self) -> Option<String> {
+    fn others_kept(&self, compared: &str) -> Option<String> {
         let count = self.others;
         let first = self.first_others.iter().map(|(place, id)| format!("{id} (row {})", place.row));
         let first = first.collect::<Vec<_>>().join(", ");
         let more = if count > self.first_others.len() as u64 { ", …" } else { "" };
         (count > 0).then(|| {
             format!(
-                "{count} of the rows that are there have other vectors than the file: {first}{more}; they stay as they are, --upsert replaces them"
+                "{count} of the rows that are there have other {compared} than the file: {first}{more}; they stay as they are, --upsert replaces them"
             )
         })
     }

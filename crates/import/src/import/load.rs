@@ -4,6 +4,7 @@ use super::bad_rows::BadRows;
 use super::ids::Existing;
 use super::options::{CHUNK, Mode, Options};
 use super::preparation::{create, existing, lay_out, survey};
+use super::text_index;
 use super::writing::{Destination, Loaded, Writing};
 use indicatif::ProgressBar;
 use std::time::{Duration, Instant};
@@ -53,8 +54,9 @@ async fn send(
     let existing = existing(client, name, &source, options).await?;
     let bar = show_progress(&mut source);
     survey(&mut source, existing.as_ref()).inspect_err(|_| bar.finish_and_clear())?;
-    if existing.is_some() && source.is_empty() {
+    if let Some(existing) = existing.as_ref().filter(|_| source.is_empty()) {
         bar.finish_and_clear();
+        text_index::add(existing, &options.choices.text).await?;
         output::note("there are no rows to import");
         return Ok(Loaded { seconds: seconds_since(started), ..Loaded::default() });
     }
@@ -65,17 +67,11 @@ async fn send(
         (source.notes(), source.rows(), chunk_size(existing.as_ref(), options)?);
     let mut feed = Feed::start(Reader::new(source, layout.clone(), repeats), size, bad)?;
     // Files that fail in their first rows leave no collection behind.
-    if !feed.has_more().await?
-        && let Some(row) = feed.bad.first()
-    {
-        return Err(Failure::new(format!(
-            "all {} rows are bad; the first is {row}",
-            feed.bad.count()
-        )));
-    }
+    feed.check_any_good().await?;
     notes.iter().chain(&layout.notes).for_each(output::note);
-    if existing.is_none() {
-        create(client, layout.spec(name), options).await?;
+    match &existing {
+        Some(existing) => text_index::add(existing, &layout.text).await?,
+        None => create(client, layout.spec(name), options).await?,
     }
     let (collection, rows) =
         (client.collection(name), existing.as_ref().map_or(0, |existing| existing.rows));
@@ -193,6 +189,19 @@ impl Feed {
         let thread =
             thread.map_err(|error| Failure::new(format!("cannot start threads: {error}")))?;
         Ok(Self { chunks, thread, waiting: Vec::new(), bad })
+    }
+
+    /// Fails if there are bad rows and no others.
+    async fn check_any_good(&mut self) -> Result<(), Failure> {
+        if !self.has_more().await?
+            && let Some(row) = self.bad.first()
+        {
+            return Err(Failure::new(format!(
+                "all {} rows are bad; the first is {row}",
+                self.bad.count()
+            )));
+        }
+        Ok(())
     }
 
     /// Waits until a batch is waiting; false at the end.

@@ -39,7 +39,9 @@ pub(super) async fn existing(
             "collection `{name}` exists with shards: {has}, which cannot be changed to {wanted}; leave out --shards, or import into a new collection"
         )));
     }
-    Ok(Some(Existing { collection, spec, rows: described.rows }))
+    let sparse = described.sparse.unwrap_or_default().columns;
+    let texts = described.texts.unwrap_or_default().indexes;
+    Ok(Some(Existing { collection, spec, sparse, texts, rows: described.rows }))
 }
 
 /// Creates the collection, with the shards and the tier that the options ask for.
@@ -74,15 +76,21 @@ fn declared(
             && choices.element.is_none_or(|element| element == kind.element())
     });
     drop(kinds);
-    let Choices { id, vectors, leave_out, types, .. } = choices;
+    let Choices { id, vectors, sparse, leave_out, types, .. } = choices;
     let has_same_columns = id.as_ref().is_none_or(|id| id == "id")
         && vectors.is_empty()
+        && sparse
+            .iter()
+            .all(|of| of.name.is_none() && file.sparse_names().any(|name| name == of.from))
         && leave_out.is_empty()
         && types.is_empty();
     if !has_same_vectors || !has_same_columns || source.is_reshaped() {
         output::note(
             "the flags change the columns, so the file's declaration is not used, nor its metrics, indexes, shards, tier and ttl",
         );
+        for name in file.sparse_names().filter(|name| sparse.iter().all(|of| of.from != *name)) {
+            output::note(format_args!("`{name}` stays a sparse column only with --sparse {name}"));
+        }
         return Ok(None);
     }
     file.collection = name.to_owned();
@@ -92,7 +100,10 @@ fn declared(
 /// Reads the files once, to learn their columns.
 pub(super) fn survey(source: &mut Source, existing: Option<&Existing>) -> Result<(), Failure> {
     if let Some(existing) = existing {
-        source.keep_whole(existing.spec.columns.iter().map(|column| column.name.clone()).collect());
+        let scalars = existing.spec.columns.iter().map(|column| &column.name);
+        let sparse = existing.sparse.iter().map(|column| &column.name);
+        source.keep_whole(scalars.chain(sparse.clone()).cloned().collect());
+        source.expect_sparse(sparse.cloned().collect());
     }
     Ok(source.survey()?)
 }
@@ -110,9 +121,7 @@ pub(crate) async fn lay_out(
     let mut layout = Layout::new(source, ids, &options.choices, ids::purpose(existing, options))?;
     layout.notes.splice(..0, notes);
     if options.mode == Mode::Update {
-        let vectors = layout.vectors.iter().map(|column| &*column.name);
-        let names: Vec<_> =
-            vectors.chain(layout.scalars.iter().map(|column| &*column.name)).collect();
+        let names: Vec<_> = layout.column_names().collect();
         layout.notes.push(format!("columns that are set: `{}`", names.join("`, `")));
     }
     Ok((layout, repeats))

@@ -1,8 +1,8 @@
 //! Batches on their way into a collection: as inserts, upserts or updates.
 
-use super::comparison::StoredVectors;
+use super::comparison::StoredRows;
 use super::insertion::{Added, Insertion};
-use super::options::{CHUNK, Mode, Options};
+use super::options::{Mode, Options};
 use super::row_rule::update_failure;
 use tokio::task::JoinSet;
 use vicinal_client::proto::UpdateResponse;
@@ -18,7 +18,7 @@ pub struct Loaded {
     pub rows: u64,
     /// Rows whose ids existed.
     pub already_there: u64,
-    /// Of these, rows that have other vectors there.
+    /// Of these, rows that have other vectors there, or other texts where there are no vectors.
     pub other_vectors: u64,
     /// Rows that replaced others.
     pub replaced: u64,
@@ -75,13 +75,7 @@ impl Writing {
         let (condition, in_flight) = (options.condition.clone(), options.in_flight);
         match options.mode {
             Mode::Insert => {
-                let columns = layout
-                    .vectors
-                    .iter()
-                    .map(|column| (column.name.clone(), column.kind))
-                    .collect();
-                let rows_max = CHUNK.bytes.div_ceil(layout.vector_bytes() + 8).min(CHUNK.rows);
-                let stored = StoredVectors { collection, columns, rows_max, rows_before: rows };
+                let stored = StoredRows::new(collection, layout, rows);
                 Self::Insert(Insertion::new(stored, &layout.ids, in_flight))
             }
             Mode::Upsert { existing_only } => {
@@ -123,9 +117,6 @@ impl Writing {
         match self {
             Self::Insert(insertion) => {
                 let added = insertion.finish().await?;
-                if let Some(others) = added.others_kept() {
-                    output::note(others);
-                }
                 let Added { inserted: rows, already_there, others: other_vectors, .. } = added;
                 Ok(Loaded { rows, already_there, other_vectors, ..Loaded::default() })
             }

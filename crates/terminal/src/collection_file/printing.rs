@@ -2,13 +2,14 @@
 
 use crate::failure::Failure;
 use vicinal_client::{
-    ScalarValue, column_index, default_value, index_spec, proto, scalar_type, vector_type,
+    Export, ScalarValue, column_index, default_value, index_spec, proto, scalar_type, vector_type,
 };
 use vicinal_filter::print_timestamp;
 
 /// Prints every setting, so that the defaults of another server change nothing. The tier `near`
 /// is left out.
-pub fn yaml(spec: &proto::CollectionSpec, tiering: &proto::Tiering) -> Result<String, Failure> {
+pub fn yaml(export: &Export) -> Result<String, Failure> {
+    let (spec, tiering) = (export.spec(), export.tiering());
     let id = if spec.id_type() == proto::IdType::String { "string" } else { "int64" };
     let mut text = format!("collection: {}\nid: {id}\n", quoted(&spec.name));
     // Earlier releases do not know these keys, and can read the declaration without them.
@@ -26,10 +27,13 @@ pub fn yaml(spec: &proto::CollectionSpec, tiering: &proto::Tiering) -> Result<St
     if tiering.tier() == proto::Tier::Far || tiering.far_above_bytes > 0 {
         text += &format!("far_above_bytes: {}\n", tiering.far_above_bytes);
     }
-    text += "vectors:\n";
+    if spec.vectors.len() + export.sparse().len() > 0 {
+        text += "vectors:\n";
+    }
     for column in &spec.vectors {
         text += &vector_entry(column)?;
     }
+    text.extend(export.sparse().iter().map(sparse_entry));
     if !spec.default_vector.is_empty() {
         text += &format!("default_vector: {}\n", quoted(&spec.default_vector));
     }
@@ -42,6 +46,7 @@ pub fn yaml(spec: &proto::CollectionSpec, tiering: &proto::Tiering) -> Result<St
             text += "    far: true\n";
         }
     }
+    text += &texts_section(export.texts());
     if let Some(ttl) = &spec.ttl {
         text += &format!("ttl:\n  column: {}\n", quoted(&ttl.column));
     }
@@ -65,6 +70,34 @@ fn vector_entry(column: &proto::VectorColumn) -> Result<String, Failure> {
         text += &format!("      {key}: {value}\n");
     }
     Ok(text)
+}
+
+fn sparse_entry(column: &proto::SparseColumn) -> String {
+    let element = if column.element() == proto::ElementType::F16 { "f16" } else { "f32" };
+    let nullable = if column.nullable { "    nullable: true\n" } else { "" };
+    format!(
+        "  - name: {}\n    sparse: true\n    element: {element}\n{nullable}",
+        quoted(&column.name)
+    )
+}
+
+fn texts_section(texts: &proto::TextIndexes) -> String {
+    let mut text = if texts.indexes.is_empty() { "" } else { "texts:\n" }.to_owned();
+    for index in &texts.indexes {
+        text += &format!("  - name: {}\n    columns:\n", quoted(&index.name));
+        for column in &index.columns {
+            text += &format!("      {}: {}\n", quoted(&column.name), column.weight);
+        }
+        let proto::TextIndex { language, split, accents, .. } = index;
+        text += &format!("    language: {language}\n    split: {split}\n    accents: {accents}\n");
+        text.extend(index.positions.map(|positions| format!("    positions: {positions}\n")));
+        text.extend(index.k1.map(|k1| format!("    k1: {k1}\n")));
+        text.extend(index.b.map(|b| format!("    b: {b}\n")));
+    }
+    if !texts.default_text.is_empty() {
+        text += &format!("default_text: {}\n", quoted(&texts.default_text));
+    }
+    text
 }
 
 fn column_entry(column: &proto::ScalarColumn) -> Result<String, Failure> {

@@ -10,6 +10,7 @@ mod export;
 mod filters;
 mod flow;
 mod golden;
+mod hybrid;
 mod identity;
 mod import;
 mod kill;

@@ -89,7 +89,7 @@ impl Mix {
             vector_column: name.to_owned(),
             options: args.replicas.options(),
             queries,
-            writes: Writes::new(&spec, name, &maker)?,
+            writes: Writes::new(described, name, &maker)?,
             maker,
             seed: random.random(),
         })

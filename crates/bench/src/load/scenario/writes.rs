@@ -4,8 +4,10 @@ use crate::made::Maker;
 use rand::Rng as _;
 use rand::rngs::SmallRng;
 use std::sync::Arc;
-use vicinal_client::proto::{CollectionSpec, IdType};
-use vicinal_client::{ArrayItem, Ids, Rows, ScalarType, Scalars, scalar_type, vector_type};
+use vicinal_client::proto::{DescribeCollectionResponse, IdType};
+use vicinal_client::{
+    ArrayItem, Ids, Rows, ScalarType, Scalars, SparseVector, Vectors, scalar_type, vector_type,
+};
 use vicinal_terminal::failure::Failure;
 
 /// The size of a batch while a run is prepared or cleaned up.
@@ -28,6 +30,7 @@ pub(super) struct IdRange {
 pub(super) struct Writes {
     has_string_ids: bool,
     vectors: Vec<(String, Arc<Maker>)>,
+    sparse: Vec<String>,
     scalars: Vec<(String, ScalarType)>,
     batch_rows: usize,
 }
@@ -56,10 +59,13 @@ impl std::fmt::Display for IdRange {
 impl Writes {
     /// `maker` is for the column `searched`.
     pub(super) fn new(
-        spec: &CollectionSpec,
+        described: &DescribeCollectionResponse,
         searched: &str,
         maker: &Arc<Maker>,
     ) -> Result<Self, Failure> {
+        let spec = described.spec.clone().unwrap_or_default();
+        let sparse = described.sparse.iter().flat_map(|sparse| &sparse.columns);
+        let sparse = sparse.filter(|of| !of.nullable).map(|of| of.name.clone()).collect();
         let (mut vectors, mut row_bytes) = (Vec::new(), 1);
         for column in spec.vectors.iter().filter(|of| of.name == searched || !of.nullable) {
             let (kind, is_searched) = (vector_type(column)?, column.name == searched);
@@ -74,7 +80,13 @@ impl Writes {
             scalars.push((name.clone(), scalar_type(column).ok_or_else(unknown)?));
         }
         let batch_rows = (BATCH_BYTES / row_bytes).clamp(1, BATCH_ROWS_MAX);
-        Ok(Self { has_string_ids: spec.id_type() == IdType::String, vectors, scalars, batch_rows })
+        Ok(Self {
+            has_string_ids: spec.id_type() == IdType::String,
+            vectors,
+            sparse,
+            scalars,
+            batch_rows,
+        })
     }
 
     pub(super) fn batches(&self, ids: IdRange) -> impl Iterator<Item = IdRange> + use<> {
@@ -96,6 +108,10 @@ impl Writes {
         let mut rows = Rows::new(self.ids(ids));
         for (name, maker) in &self.vectors {
             rows = rows.vectors(name, maker.vectors(count, random));
+        }
+        for name in &self.sparse {
+            let vector = |_| SparseVector::from([(random.random_range(0..100), 1.0)]);
+            rows = rows.vectors(name, Vectors::sparse((0..count).map(vector)));
         }
         for (name, kind) in &self.scalars {
             let numbers: Vec<_> = (0..count).map(|_| random.random_range(0..100)).collect();

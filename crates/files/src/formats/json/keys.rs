@@ -38,7 +38,13 @@ impl Keys {
             values: Vec::new(),
             fields: HashMap::new(),
             next: 0,
-            inner: options.arrays.iter().filter(|name| name.contains('.')).cloned().collect(),
+            inner: options
+                .arrays
+                .iter()
+                .chain(&options.sparse)
+                .filter(|name| name.contains('.'))
+                .cloned()
+                .collect(),
             options: options.clone(),
             rows_to_search: if side == Side::Main { SEARCHED_ROWS_MAX } else { 0 },
         }
@@ -65,11 +71,13 @@ impl Keys {
             let inner = if may_unfold { members(text, value.clone()).whole()? } else { Vec::new() };
             let has_vectors = inner.iter().any(|member| is_numbers(&text[member.value.clone()]))
                 && inner.iter().all(|member| member.key != "indices");
+            let has_sparse =
+                inner.iter().any(|member| self.options.sparse.iter().any(|of| *of == member.key));
             if let [only] = &inner[..]
                 && only.key == "$oid"
             {
                 self.set(key, only.value.clone())?;
-            } else if may_unfold && (is_envelope || has_vectors) {
+            } else if may_unfold && (is_envelope || has_vectors || has_sparse) {
                 for Member { key: name, value } in inner {
                     let is_taken = has(&name) || name == ID && has("_id") || self.is_set(&name);
                     match &*name {
@@ -86,7 +94,7 @@ impl Keys {
     }
 
     fn is_whole(&self, key: &str) -> bool {
-        self.options.whole.iter().any(|name| name == key)
+        self.options.whole.iter().chain(&self.options.sparse).any(|name| name == key)
     }
 
     /// Looks for vectors inside objects, unless the row has one of its own.

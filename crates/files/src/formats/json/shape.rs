@@ -121,6 +121,10 @@ impl Shape {
         if has("columns") && has("data") && !has(ID) && next.is_none() {
             return Err(no_objects());
         }
+        // A list of pairs would pass for a column of vectors.
+        if next.is_some() && options.sparse.iter().any(|name| has(name)) {
+            return Ok(of_objects(head, first).into());
+        }
         let mut found = holder::find(&top, next);
         // A long value may hide the keys behind it.
         if found.is_none() && rest.is_empty() && !is_whole(first) {

@@ -1,0 +1,185 @@
+//! The plan of a tree: an outline, then the words and the ways of each stage.
+
+use super::{micros, node_line};
+use crate::reading::print_missing;
+use crate::recall;
+use serde_json::{Value, json};
+use vicinal_client::proto::{ExplainResponse, StagePlan, StageSegment, StageVerdict, StageWay};
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::output::{self, Align, Grid};
+
+pub(super) fn print(said: &ExplainResponse) -> Result<(), Failure> {
+    if said.in_result_cache {
+        output::line("the result cache has the answer")?;
+    }
+    let stages = outline(&said.stages, 0);
+    print_outline(said, &stages)?;
+    output::line("")?;
+    if let Some(analysis) = &said.analysis {
+        output::line(format_args!(
+            "took {}; {} rows found",
+            micros(analysis.total_us),
+            output::count(analysis.hits)
+        ))?;
+    }
+    said.recall.iter().map(recall::told).try_for_each(output::line)?;
+    said.nodes.iter().map(node_line).try_for_each(output::line)?;
+    print_missing(&said.missing_rows, output::Form::Text)?;
+    for stage in &said.stages {
+        if stage.kind != "text" && stage.segments.is_empty() && stage.why.is_none() {
+            continue;
+        }
+        output::line("")?;
+        output::line(heading(stage))?;
+        stage.why.iter().map(verdict).try_for_each(output::line)?;
+        print_words(stage)?;
+        print_segments(&stage.segments)?;
+    }
+    Ok(())
+}
+
+/// The last stage and those below it, each with its level. Inputs stand before their stage.
+fn outline(stages: &[StagePlan], level: usize) -> Vec<(usize, &StagePlan)> {
+    let Some((top, before)) = stages.split_last() else { return Vec::new() };
+    let places = top.inputs.iter().filter_map(|name| before.iter().position(|of| of.name == *name));
+    let below = places.flat_map(|at| outline(&before[..=at], level + 1));
+    std::iter::once((level, top)).chain(below).collect()
+}
+
+fn print_outline(said: &ExplainResponse, stages: &[(usize, &StagePlan)]) -> Result<(), Failure> {
+    let mut heads = vec![("stage", Align::Left), ("kind", Align::Left), ("by", Align::Left)];
+    heads.extend(["weight", "depth", "predicted"].map(|head| (head, Align::Right)));
+    if said.analysis.is_some() {
+        heads.extend([("took", Align::Right), ("found", Align::Right)]);
+    }
+    let mut grid = Grid::new(&heads);
+    let time = |us: f64| if us > 0.0 { micros(us) } else { String::new() };
+    for (level, stage) in stages {
+        grid.row([
+            format!("{}{}", "  ".repeat(*level), stage.name),
+            stage.kind.clone(),
+            if stage.kind == "fuse" { stage.target.to_lowercase() } else { stage.target.clone() },
+            stage.weight.to_string(),
+            output::count(stage.depth.into()),
+            time(stage.predicted_us),
+            time(stage.us),
+            output::count(stage.found),
+        ]);
+    }
+    grid.print()
+}
+
+fn heading(stage: &StagePlan) -> String {
+    let StagePlan { name, mean_length, .. } = stage;
+    if stage.kind != "text" {
+        return format!("stage `{name}`");
+    }
+    if stage.words.is_empty() {
+        return format!("stage `{name}`: its text has no word to search for");
+    }
+    let rows = output::count(stage.scope_rows);
+    format!("stage `{name}`: {rows} rows in scope, of {mean_length:.1} words on average")
+}
+
+fn verdict(why: &StageVerdict) -> String {
+    let score = why.score.map_or_else(String::new, |score| format!("scores {score:.4} and "));
+    match why.rank {
+        0 => format!("the row {score}is not handed up: {}", why.reason),
+        rank => format!("the row {score}has rank {rank}"),
+    }
+}
+
+fn print_words(stage: &StagePlan) -> Result<(), Failure> {
+    if stage.words.is_empty() {
+        return Ok(());
+    }
+    let mut heads = vec![("word", Align::Left), ("df", Align::Right), ("idf", Align::Right)];
+    if stage.why.is_some() {
+        heads.extend([("in the row", Align::Right), ("adds", Align::Right)]);
+    }
+    let mut grid = Grid::new(&heads);
+    for word in &stage.words {
+        grid.row([
+            word.word.clone(),
+            output::count(word.rows),
+            format!("{:.4}", word.idf),
+            word.count.to_string(),
+            format!("{:.4}", word.share),
+        ]);
+    }
+    grid.print()
+}
+
+fn print_segments(segments: &[StageSegment]) -> Result<(), Failure> {
+    if segments.is_empty() {
+        return Ok(());
+    }
+    let mut heads = ["segment", "rows", "pass"].map(|head| (head, Align::Right)).to_vec();
+    heads.extend([("  way", Align::Left), ("predicted", Align::Right)]);
+    if segments.iter().any(|of| of.blocks_read + of.blocks_skipped > 0) {
+        heads.extend([("blocks read", Align::Right), ("skipped", Align::Right)]);
+    }
+    let mut grid = Grid::new(&heads);
+    for of in segments {
+        for (at, way) in of.ways.iter().enumerate() {
+            let chosen = |text: String| if at == 0 { text } else { String::new() };
+            grid.row([
+                chosen(format!("{}.{}", of.shard, of.segment)),
+                chosen(output::count(of.rows)),
+                chosen(output::count(of.passing_rows)),
+                format!("{} {}", if at == 0 { '>' } else { ' ' }, way_name(way)),
+                micros(way.predicted_us),
+                chosen(output::count(of.blocks_read)),
+                chosen(output::count(of.blocks_skipped)),
+            ]);
+        }
+    }
+    grid.print()
+}
+
+fn way_name(way: &StageWay) -> String {
+    way.way.to_lowercase().replace('_', " ")
+}
+
+pub(super) fn json_of(stage: &StagePlan) -> Value {
+    let words = stage.words.iter().map(|of| {
+        let (count, share) = stage.why.as_ref().map(|_| (of.count, of.share)).unzip();
+        json!({ "word": of.word, "df": of.rows, "idf": of.idf, "count": count, "share": share })
+    });
+    json!({
+        "name": stage.name,
+        "kind": stage.kind,
+        "target": stage.target,
+        "inputs": stage.inputs,
+        "depth": stage.depth,
+        "weight": stage.weight,
+        "scope_rows": stage.scope_rows,
+        "mean_length": stage.mean_length,
+        "words": words.collect::<Vec<_>>(),
+        "segments": stage.segments.iter().map(segment_json).collect::<Vec<_>>(),
+        "predicted_us": stage.predicted_us,
+        "us": stage.us,
+        "found": stage.found,
+        "why": stage.why.as_ref().map(|why| json!({
+            "score": why.score,
+            "rank": (why.rank > 0).then_some(why.rank),
+            "reason": why.reason,
+        })),
+    })
+}
+
+fn segment_json(segment: &StageSegment) -> Value {
+    let ways = segment.ways.iter().enumerate().map(|(at, way)| {
+        let name = way_name(way);
+        json!({ "way": name, "chosen": at == 0, "predicted_us": way.predicted_us })
+    });
+    json!({
+        "shard": segment.shard,
+        "segment": segment.segment,
+        "rows": segment.rows,
+        "passing_rows": segment.passing_rows,
+        "ways": ways.collect::<Vec<_>>(),
+        "blocks_read": segment.blocks_read,
+        "blocks_skipped": segment.blocks_skipped,
+    })
+}

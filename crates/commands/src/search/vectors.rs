@@ -1,0 +1,82 @@
+//! Query vectors that come from a file, or from a row of the collection.
+
+use crate::reading::ReadArgs;
+use std::path::Path;
+use vicinal_client::{Collection, Vectors};
+use vicinal_files::{Format, Role, VectorFile};
+use vicinal_terminal::connection::parse_ids;
+use vicinal_terminal::failure::Failure;
+use vicinal_terminal::flags::vector_column;
+
+/// A row of a file.
+pub(super) struct FileRow<'a> {
+    pub(super) file: &'a Path,
+    pub(super) row: usize,
+    pub(super) column: Option<&'a str>,
+    pub(super) format: Option<Format>,
+}
+
+/// A row of the collection. An empty column is the default one.
+pub(super) struct StoredRow<'a> {
+    pub(super) id: &'a str,
+    pub(super) column: &'a str,
+}
+
+impl FileRow<'_> {
+    pub(super) fn read(self) -> Result<Vectors, Failure> {
+        let Self { file, row, column, format } = self;
+        let role = column.map_or(Role::Queries, Role::Column);
+        let (row, mut rows) = (row as u64, 0);
+        let query = VectorFile::open(file, role, format)?.read_some(1, &mut |at| {
+            rows += 1_u64;
+            at == row
+        })?;
+        if query.rows == 0 {
+            let reason = format!("row {row} is not there; it has {rows} rows, counted from 0");
+            return Err(Failure::file(file, reason));
+        }
+        Ok(Vectors::from(query.values))
+    }
+}
+
+impl StoredRow<'_> {
+    pub(super) async fn read(
+        self,
+        collection: &Collection,
+        read: &ReadArgs,
+    ) -> Result<Vectors, Failure> {
+        let Self { id, column } = self;
+        let described = collection.describe().await?;
+        let spec = described.spec.unwrap_or_default();
+        let sparse = described.sparse.unwrap_or_default().columns;
+        let names: Vec<_> = sparse.iter().map(|of| of.name.as_str()).collect();
+        let column = match names[..] {
+            _ if names.contains(&column) => column,
+            [only] if column.is_empty() && spec.vectors.is_empty() => only,
+            [_, ..] if spec.vectors.is_empty() => {
+                let (name, names) = (&spec.name, names.join("`, `"));
+                return Err(Failure::new(format!(
+                    "say --vector-column: collection `{name}` has `{names}`"
+                )));
+            }
+            _ => vector_column(&spec, column)?,
+        };
+        let ids = parse_ids(&[id.to_owned()], &spec)?;
+        let got = collection.get_with(ids, &[column], read.options()).await?;
+        let vector = got.value.vector_column(column).filter(|_| !got.value.is_empty());
+        if vector.is_some_and(|vector| vector.is_null(0)) {
+            return Err(Failure::new(format!(
+                "row {id} has no vector in column `{column}`; choose another row or --vector-column"
+            )));
+        }
+        vector.cloned().ok_or_else(|| {
+            let name = collection.name();
+            Failure::new(match got.missing_rows.first() {
+                None => format!("collection `{name}` has no row with the id {id}"),
+                Some(missing) => {
+                    format!("id {id} is not in what can be read of `{name}`: {missing}")
+                }
+            })
+        })
+    }
+}

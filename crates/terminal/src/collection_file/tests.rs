@@ -1,0 +1,221 @@
+//! A file gives its declaration, or names the key that is wrong.
+
+use super::*;
+use vicinal_client::{ElementType, Metric, SparseSpec, TextSpec};
+
+const WORDS: &str = "\
+collection: words
+vectors:
+  - name: vector
+    dimension: 384
+    metric: cosine
+";
+
+#[test]
+fn the_shipped_example_is_right_and_shows_every_default() {
+    let text = include_str!("../../../../configs/collection.yaml");
+    let file = CollectionFile::parse(text).expect("the example parses");
+    file.spec().expect("the example is a collection");
+    assert_eq!(file.segments, Some(SegmentLimits::default()));
+    assert_eq!(file.vectors[0].index, Some(IndexSpec::default()));
+    let parameters = IndexSpec::default().fields().map(|(name, _)| format!("{name}:"));
+    let keys = ["database:", "id:", "element:", "nullable:", "default:", "max_interval_s:"];
+    let keys = keys.into_iter().chain(["ttl:", "shards:", "replicas:", "readers:"]);
+    let keys = keys.chain(["tier:", "far_above_bytes:", "far:"]);
+    let keys = keys.chain(["sparse:", "texts:", "default_text:", "language:", "split:"]);
+    let keys = keys.chain(["accents:", "positions:", "k1:", " b:"]);
+    for key in keys.map(str::to_owned).chain(parameters) {
+        assert!(text.contains(&key), "{key} is not shown");
+    }
+}
+
+#[test]
+fn what_is_left_out_has_its_default() {
+    let file = CollectionFile::parse(WORDS).expect("right");
+    assert_eq!(file.database, None);
+    assert_eq!(file.id, IdType::Int64);
+    assert_eq!(file.vectors[0].element, ElementType::F32);
+    assert_eq!(file.segments, None);
+}
+
+#[test]
+fn mistakes_are_named_with_line_and_key() {
+    let check = |text: String, line: &str, key: &str| {
+        let reason = CollectionFile::parse(&text).expect_err("wrong");
+        assert!(reason.contains(line) && reason.contains(key), "{reason}");
+        assert!(!reason.contains('\n'), "{reason}");
+    };
+    check(format!("{WORDS}segmants: {{}}\n"), "line 6", "segmants");
+    check(format!("{WORDS}    dimensions: 3\n"), "line 6", "dimensions");
+    check(format!("{WORDS}    index: {{ kind: HNSV }}\n"), "line 6", "HNSV");
+    check(format!("{WORDS}    index: {{ m: many }}\n"), "line 6", "whole number");
+    check(format!("{WORDS}segments: {{ max_rose: 1 }}\n"), "line 6", "max_rose");
+    check("id: int64\n".into(), "line 1", "collection");
+}
+
+#[test]
+fn a_column_names_an_index_that_it_can_have() {
+    let columns = |entry: &str| {
+        let text = format!("{WORDS}columns:\n  - {{ name: c, {entry} }}\n");
+        CollectionFile::parse(&text).map(|file| file.spec())
+    };
+    let words = columns("type: string, index: trigram").expect("it parses").expect("right");
+    let kind = VectorType::new(384, ElementType::F32, Metric::Cosine).expect("right");
+    let column = ColumnSpec::new("c", ScalarType::String).with_index(ColumnIndex::Trigram);
+    let expected = CollectionSpec::new("words")
+        .sparse_columns([])
+        .vector("vector", kind)
+        .scalar_column(column);
+    assert_eq!(words, expected);
+    let wrong = columns("type: int8, index: trigram").expect("it parses").expect_err("wrong");
+    let expected = "columns.c: index: a column of type int8 cannot have index trigram; use";
+    assert!(wrong.to_string().contains(expected), "{wrong}");
+    let wrong = columns("type: int8, index: btree").expect_err("there is none");
+    assert!(wrong.contains("there is no column index \"btree\""), "{wrong}");
+}
+
+#[test]
+fn replicas_and_readers_reach_the_declaration() {
+    let of = |keys: &str| CollectionFile::parse(&format!("{WORDS}{keys}")).expect(keys).spec();
+    let expected = of("").expect("right").replicas(5).readers(2);
+    assert_eq!(of("replicas: 5\nreaders: 2\n").expect("right"), expected);
+    assert!(of("replicas: 0\n").expect_err("none").to_string().contains("1, 3, 5 or 7"));
+}
+
+#[test]
+fn the_tier_and_far_columns_reach_the_declaration_only_if_they_are_named() {
+    let of = |keys: &str, far: &str| {
+        let text = format!("{WORDS}{keys}columns:\n  - {{ name: c, type: string{far} }}\n");
+        CollectionFile::parse(&text).map(|file| file.spec().expect("right"))
+    };
+    let plain = of("", "").expect("it parses");
+    let far = plain.clone().tier(Tier::Far).far_above_bytes(7).make_far("c").expect("a column");
+    assert_eq!(of("tier: far\nfar_above_bytes: 7\n", ", far: true"), Ok(far));
+    for (keys, far) in [("tier: near\n", ""), ("far_above_bytes: 0\n", ""), ("", ", far: false")] {
+        assert_ne!(of(keys, far).expect("it parses"), plain, "{keys}{far}");
+    }
+    assert!(of("tier: cold\n", "").expect_err("no tier").contains("neither `near` nor `far`"));
+}
+
+#[test]
+fn shards_are_between_one_and_their_limit() {
+    let of = |shards: u32| {
+        CollectionFile::parse(&format!("{WORDS}shards: {shards}\n")).expect("it parses").spec()
+    };
+    let without = CollectionFile::parse(WORDS).expect("it parses").spec().expect("right");
+    assert_eq!(of(3).expect("right"), without.shards(3));
+    for wrong in [0, SHARDS_MAX + 1] {
+        let error = of(wrong).expect_err("out of range").to_string();
+        assert!(error.contains(&format!("shards: {wrong} is not between 1 and 1024")), "{error}");
+    }
+}
+
+#[test]
+fn a_ttl_is_of_a_column_of_timestamps() {
+    let of = |kind: &str, ttl: &str| {
+        let text = format!("{WORDS}columns:\n  - {{ name: c, type: {kind} }}\nttl: {ttl}\n");
+        CollectionFile::parse(&text).map(|file| file.spec())
+    };
+    let kind = VectorType::new(384, ElementType::F32, Metric::Cosine).expect("right");
+    let expected = CollectionSpec::new("words")
+        .sparse_columns([])
+        .vector("vector", kind)
+        .column("c", ScalarType::Timestamp)
+        .ttl("c");
+    let right = of("timestamp", "{ column: c }").expect("it parses").expect("right");
+    assert_eq!(right, expected);
+    for (kind, column) in [("int64", "c"), ("timestamp", "d")] {
+        let wrong = of(kind, &format!("{{ column: {column} }}")).expect("it parses");
+        let wrong = wrong.expect_err("no timestamp").to_string();
+        assert!(wrong.contains(&format!("ttl.column: `{column}` is not among")), "{wrong}");
+    }
+    assert!(of("timestamp", "{ seconds: 3 }").expect_err("no key").contains("seconds"));
+}
+
+#[test]
+fn defaults_are_values_of_their_columns() {
+    let columns = |entries: &str| {
+        let text = format!("{WORDS}columns:\n{entries}");
+        CollectionFile::parse(&text).expect("it parses").spec()
+    };
+    let check = |entry: &str, scalar, default| {
+        let spec = columns(&format!("  - {{ name: c, {entry} }}\n")).expect("right");
+        let kind = VectorType::new(384, ElementType::F32, Metric::Cosine).expect("right");
+        let words = CollectionSpec::new("words").sparse_columns([]).vector("vector", kind);
+        assert_eq!(
+            spec,
+            words.scalar_column(ColumnSpec::new("c", scalar).with_default(default)),
+            "{entry}"
+        );
+    };
+    let ints = ScalarType::Array(ArrayItem::Int8);
+    let pair = vec![ScalarValue::Int(1), ScalarValue::Int(-2)];
+    let text = |text: &str| ScalarValue::Text(text.to_owned());
+    check("type: int8, default: -3", ScalarType::Int8, ScalarValue::Int(-3));
+    check("type: float64, default: 3", ScalarType::Float64, ScalarValue::Float(3.0));
+    check("type: float32, default: 0.5", ScalarType::Float32, ScalarValue::Float(0.5));
+    check("type: bool, default: false", ScalarType::Bool, ScalarValue::Bool(false));
+    check("type: string, default: '7'", ScalarType::String, text("7"));
+    check("type: json, default: '{}'", ScalarType::Json, text("{}"));
+    check("type: array<int8>, default: [1, -2]", ints, ScalarValue::Array(pair));
+    check("type: array<int8>, default: []", ints, ScalarValue::Array(vec![]));
+    let moment = ScalarValue::Int(1_893_456_000_000_000);
+    let times = ScalarType::Array(ArrayItem::Timestamp);
+    check("type: timestamp, default: 2030-01-01", ScalarType::Timestamp, moment.clone());
+    check("type: timestamp, default: 1893456000000000", ScalarType::Timestamp, moment.clone());
+    check("type: timestamp, default: 0", ScalarType::Timestamp, ScalarValue::Int(0));
+    let moments = ScalarValue::Array(vec![moment]);
+    check("type: array<timestamp>, default: [2030-01-01T00:00:00Z]", times, moments);
+    let wrong = columns("  - { name: c, type: timestamp, default: 1893456000 }\n");
+    let wrong = wrong.expect_err("epoch seconds").to_string();
+    assert!(wrong.contains("columns.c: default: 1893456000 is no timestamp, written"), "{wrong}");
+    let wrong = columns("  - { name: c, type: int8, default: 300 }\n").expect_err("no int8");
+    let expected = "columns.c: default: 300 is not between -128 and 127, which int8 takes";
+    assert!(wrong.to_string().contains(expected), "{wrong}");
+}
+
+#[test]
+fn texts_and_sparse_columns_reach_the_declaration() {
+    let of = |keys: &str| {
+        CollectionFile::parse(&format!("collection: c\n{keys}"))?
+            .spec()
+            .map_err(|error| error.to_string())
+    };
+    let plain = || CollectionSpec::new("c").sparse_columns([]);
+    assert_eq!(of(""), Ok(plain()));
+    assert_eq!(of("texts: []"), Ok(plain().text_indexes([])));
+    let check = |keys: &str, index| {
+        assert_eq!(of(&format!("texts: [{{ name: t, {keys} }}]")), Ok(plain().text_index(index)))
+    };
+    let index = || TextSpec::new("t").column("y");
+    check("columns: [y, a]", index().column("a"));
+    check(
+        "columns: { y: 1, a: 3 }, language: German",
+        index().weighted_column("a", 3).language("german"),
+    );
+    check(
+        "columns: [y], split: code, accents: keep, positions: false, k1: 2, b: 0",
+        index().split_code().keep_accents().without_positions().k1(2.0).b(0.0),
+    );
+    let sparse = SparseSpec::new("s").element(ElementType::F16).nullable();
+    assert_eq!(
+        of("vectors: [{ name: s, sparse: true, element: f16, nullable: true }]"),
+        Ok(plain().sparse_column(sparse))
+    );
+    for (keys, reason) in [
+        ("default_text: t", "is not among"),
+        ("texts: [{ name: t, columns: { a: 0 } }]", "between 1 and 16"),
+        ("vectors: [{ name: s, sparse: true, dimension: 9 }]", "no dimension"),
+        ("vectors: [{ name: s, sparse: true, metric: l2 }]", "is ip"),
+        ("vectors: [{ name: s, metric: l2 }]", "`dimension` is missing"),
+    ] {
+        assert!(of(keys).expect_err(keys).contains(reason), "{:?}", of(keys));
+    }
+}
+
+#[test]
+fn a_vector_that_cannot_be_is_named() {
+    let text = WORDS.replace("384", "0");
+    let error = CollectionFile::parse(&text).expect("parses").spec().expect_err("wrong");
+    assert!(error.to_string().contains("vectors.vector: dimension 0"), "{error}");
+}
