@@ -9,9 +9,9 @@ mod words;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tempfile::TempDir;
-use vicinal_client::{Client, Collection, Metric, Tier};
+use vicinal_client::{Client, Collection, Metric, OneTree, RowId, Search, Tier};
 use vicinal_config::Config;
-use vicinal_files::{Choices, ReadOptions, Source};
+use vicinal_files::{Choices, ReadOptions, Source, TextChoice};
 use vicinal_import::plain::{Loaded, load_indexed};
 use vicinal_server::Server;
 use vicinal_terminal::connection::block_on;
@@ -35,8 +35,14 @@ const WORDNET: &[u8] = include_bytes!("../../../../tests/data/wordnet10k.parquet
 /// The collection's name.
 const COLLECTION: &str = "words";
 
+/// A question that is answered by its words.
+const QUESTION: &str = "which wind brings heavy rain?";
+
 /// Words to search for, if they are in the data.
 const SEARCHED: [&str; 4] = ["hospital", "bicycle", "Paris", "love"];
+
+/// Words that are fused with the vector of the first of these.
+const FUSED: &str = "surgery";
 
 /// Neighbours shown for each word.
 const SHOWN: u32 = 6;
@@ -110,9 +116,10 @@ async fn tell(directory: &Path, data: Option<&Path>, words: &Words) -> Result<()
 const NEXT: &str = "\
 Try next:
   vicinal serve                                     a server of your own
-  vicinal import -c words --metric cosine FILE      Parquet, CSV, JSON, NumPy and others
-  vicinal search -c words --id 1 -k 5
-  vicinal describe -c words
+  vicinal import -c docs --text COLUMN FILE         Parquet, CSV, JSON and others
+  vicinal search -c docs --text 'your question'
+  vicinal search -c docs --id 1                     if the file has vectors
+  vicinal describe -c docs
   vicinal help";
 
 fn config(directory: &Path) -> Result<Config, Failure> {
@@ -143,15 +150,27 @@ fn open(data: Option<&Path>) -> Result<Source, Failure> {
 async fn show(address: &str, data: Option<&Path>, words: &Words) -> Result<(), Failure> {
     let client = Client::connect(address).await?;
     let collection = load(&client, data, Tier::Near).await?;
-    for word in words.pick(&SEARCHED) {
-        print_neighbors(&collection, words, word).await?;
+    output::line(format_args!("\nBy the words of \"{QUESTION}\":\n"))?;
+    print_hits(collection.search_text(QUESTION).k(SHOWN), None).await?;
+    let rows = words.pick(&SEARCHED);
+    for row in &rows {
+        print_neighbors(&collection, words, *row).await?;
+    }
+    if let Some(&row) = rows.first() {
+        output::line(format_args!(
+            "\nBoth at once, near \"{}\" and by \"{FUSED}\":\n",
+            words.word(row)
+        ))?;
+        print_hits(collection.search(words.vector(row)).text(FUSED).k(SHOWN), None).await?;
     }
     print_measured(&collection, words).await
 }
 
 /// Loads the words, and waits until they are indexed.
 async fn load(client: &Client, data: Option<&Path>, tier: Tier) -> Result<Collection, Failure> {
-    let choices = Choices { metric: Some(Metric::Cosine), ..Choices::default() };
+    let columns = vec![("word".to_owned(), 2), ("gloss".to_owned(), 1)];
+    let text = TextChoice { columns, language: Some("english".to_owned()) };
+    let choices = Choices { metric: Some(Metric::Cosine), text, ..Choices::default() };
     print_loaded(&load_indexed(client, COLLECTION, open(data)?, (choices, tier)).await?)?;
     Ok(client.collection(COLLECTION))
 }
@@ -178,13 +197,17 @@ async fn print_neighbors(
 ) -> Result<(), Failure> {
     let gloss = output::cut(words.gloss(row), WORD_WIDTH);
     output::line(format_args!("\nNear \"{}\" ({gloss}):\n", words.word(row)))?;
-    let search = collection.search(words.vector(row)).k(SHOWN + 1).columns(["word", "gloss"]);
-    let hits = search.send().await?.hits;
+    let search = collection.search(words.vector(row)).k(SHOWN + 1);
+    // The nearest row of all is the word itself.
+    print_hits(search.into(), Some(words.id(row))).await
+}
+
+async fn print_hits(search: Search<OneTree>, left_out: Option<RowId>) -> Result<(), Failure> {
+    let hits = search.columns(["word", "gloss"]).send().await?.hits;
     let columns = [("score", Align::Right), ("word", Align::Left), ("gloss", Align::Left)];
     let mut grid = Grid::new(&columns);
     for (at, score) in hits.scores.iter().enumerate() {
-        // The nearest row of all is the word itself.
-        if hits.rows.ids().get(at) == words.id(row) {
+        if Some(hits.rows.ids().get(at)) == left_out {
             continue;
         }
         let text = |column: &str| hits.rows.text(column, at).unwrap_or_default();
