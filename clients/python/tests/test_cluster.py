@@ -32,6 +32,20 @@ def nodes(tmp_path: Path) -> Iterator[list[vicinal.LocalDatabase]]:
         yield started
 
 
+def test_every_node_gives_the_scores_of_one_server(
+    db: vicinal.Database, nodes: list[vicinal.LocalDatabase]
+) -> None:
+    def answers(docs: vicinal.Collection) -> list[object]:
+        found = [docs.search({1: 1}, text="é w3", highlight=True), *docs.search_batch(texts=["w1"])]
+        return [(hits.to_list(), hits.highlights) for hits in found]
+
+    rows = [{"body": "é " * (n % 5) + f"w{n % 7}", "terms": {n % 3: n + 1}} for n in range(200)]
+    expected = answers(db.create("docs", rows, texts="body"))
+    nodes[1].create("docs", rows, texts="body", shards=3, replicas=1)
+    for node in nodes:
+        assert answers(node["docs"]) == expected
+
+
 def test_a_cluster_spreads_reads_and_outlives_its_leader(
     nodes: list[vicinal.LocalDatabase],
 ) -> None:

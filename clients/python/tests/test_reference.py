@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import vicinal
-from vicinal import langchain, llama_index, types
+from vicinal import langchain, llama_index, query, types
 from vicinal._data.declaration import Declaration
 
 PAGE = Path(__file__).parents[3] / "docs/reference/python.md"
@@ -25,7 +25,9 @@ The public names of the package `vicinal`. [Python](../python.md) shows them at 
 FIRST = ["connect", "connect_async", "local", "Database", "Collection", "LocalDatabase"]
 # Their methods are those of the blocking classes.
 AWAITED = [vicinal.AsyncDatabase, vicinal.AsyncCollection]
-MADE_BY_USERS = ["Vector", "Column", "VicinalVectorStore"]
+MADE_BY_USERS = ["Vector", "SparseVector", "TextIndex", "Column", "VicinalVectorStore"]
+MADE_BY_USERS += ["Text", "Nearest", "Fuse"]
+PUBLIC = vicinal.__all__ + query.__all__
 OPERATORS = ["__len__", "__getitem__", "__contains__"]
 
 
@@ -58,7 +60,7 @@ def function(name: str, thing: Any) -> str:
 def members(kind: type) -> Iterator[str]:
     """Its own attributes and methods, and those of its bases that have no section."""
     ours = (base for base in kind.__mro__[1:] if is_ours(base))
-    for owner in [kind, *(base for base in ours if base.__name__ not in vicinal.__all__)]:
+    for owner in [kind, *(base for base in ours if base.__name__ not in PUBLIC)]:
         body = definition(owner).body
         for node, after in zip(body, [*body[1:], None], strict=True):
             if isinstance(node, ast.AnnAssign) and not ast.unparse(node).startswith("_"):
@@ -78,7 +80,7 @@ def members(kind: type) -> Iterator[str]:
 def section(title: str, thing: Any) -> str:
     if inspect.isclass(thing):
         node = definition(thing)
-        bases = [base.__name__ for base in thing.__bases__ if base.__name__ in vicinal.__all__]
+        bases = [base.__name__ for base in thing.__bases__ if base.__name__ in PUBLIC]
         head = f"class {node.name}({bases[0]})" if bases else f"class {node.name}"
         parts = [
             with_doc(head, ast.get_docstring(node)),
@@ -94,7 +96,8 @@ def block(title: str, parts: list[str]) -> str:
 
 
 def page() -> str:
-    public = {name: getattr(vicinal, name) for name in FIRST + vicinal.__all__}
+    public = {name: getattr(vicinal, name) for name in FIRST + vicinal.__all__ if name != "query"}
+    public |= {f"vicinal.query.{name}": getattr(query, name) for name in query.__all__}
     errors = [of for of in public.values() if inspect.isclass(of) and issubclass(of, Exception)]
     errors.sort(key=lambda error: error is not vicinal.Error)
     for module in langchain, llama_index:

@@ -8,10 +8,12 @@ words.insert({"id": [1, 2], "vector": [[1, 0], [0, 1]], "word": ["east", "north"
 print(words.search([0.9, 0.1], k=1, columns=["word"]))
 """
 
+from . import query
 from ._asynchronous import AsyncCollection, AsyncDatabase, connect_async
 from ._blocking import Collection, Database, connect
-from ._data.declaration import Column, Vector
+from ._data.declaration import Column, SparseVector, TextIndex, Vector
 from ._data.rows import Hits, Pages, Rows
+from ._data.words import Highlight, Word
 from ._local import LocalDatabase, local
 from ._native import VERSION as _VERSION
 from ._trace import trace
@@ -46,6 +48,7 @@ __all__ = [
     "Database",
     "DeadlineExceeded",
     "Error",
+    "Highlight",
     "Hits",
     "Internal",
     "InvalidArgument",
@@ -55,13 +58,17 @@ __all__ = [
     "PermissionDenied",
     "ResourceExhausted",
     "Rows",
+    "SparseVector",
+    "TextIndex",
     "Unauthenticated",
     "Unavailable",
     "Unimplemented",
     "Vector",
+    "Word",
     "Written",
     "connect",
     "connect_async",
     "local",
+    "query",
     "trace",
 ]

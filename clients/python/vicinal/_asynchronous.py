@@ -4,7 +4,17 @@ import os
 from collections.abc import Generator, Sequence
 from typing import Any, NoReturn, Self, Unpack
 
-from ._api import backups, catalogue, creating, monitoring, reading, searching, store, writing
+from ._api import (
+    backups,
+    catalogue,
+    creating,
+    monitoring,
+    reading,
+    searching,
+    store,
+    texts,
+    writing,
+)
 from ._api.handles import CollectionHandle, DatabaseHandle
 from ._channel import AsyncChannel
 from ._data.declaration import Declaration
@@ -18,6 +28,8 @@ class AsyncCollection(CollectionHandle):
     describe = catalogue.describe
     add_column = catalogue.add_column
     drop_column = catalogue.drop_column
+    add_text_index = texts.add_text_index
+    drop_text_index = texts.drop_text_index
     flush = catalogue.flush
     warm = store.warm
 
@@ -40,6 +52,7 @@ class AsyncCollection(CollectionHandle):
     search_batch = searching.search_batch
     search_pages = searching.search_pages
     explain = searching.explain
+    analyze = texts.analyze
 
     def __len__(self) -> NoReturn:
         raise TypeError("`len` cannot wait for the server; use `await collection.count()`")

@@ -6,7 +6,17 @@ import sys
 from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Sequence
 from typing import Any, ParamSpec, Self, TypeVar, Unpack
 
-from ._api import backups, catalogue, creating, monitoring, reading, searching, store, writing
+from ._api import (
+    backups,
+    catalogue,
+    creating,
+    monitoring,
+    reading,
+    searching,
+    store,
+    texts,
+    writing,
+)
 from ._api.handles import CollectionHandle, DatabaseHandle
 from ._channel import Channel
 from ._data.declaration import Declaration
@@ -66,6 +76,8 @@ class Collection(CollectionHandle):
     describe = _blocking(catalogue.describe)
     add_column = _blocking(catalogue.add_column)
     drop_column = _blocking(catalogue.drop_column)
+    add_text_index = _blocking(texts.add_text_index)
+    drop_text_index = _blocking(texts.drop_text_index)
     flush = _blocking(catalogue.flush)
     warm = _blocking(store.warm)
 
@@ -88,6 +100,7 @@ class Collection(CollectionHandle):
     search_batch = _blocking(searching.search_batch)
     search_pages = _iterating(searching.search_pages)
     explain = _blocking(searching.explain)
+    analyze = _blocking(texts.analyze)
 
     def __len__(self) -> int:
         return self.count()
@@ -112,9 +125,11 @@ class Database(DatabaseHandle):
         data, ids, progress: rows to insert, as in `Collection.insert`. They show the columns that
             are not declared. Without ids, they are numbered from 0.
         metric: the metric of the vectors in `data`, by default "l2".
-        exist_ok: open the collection if it exists with the declared columns.
+        exist_ok: open the collection if it exists with the declared columns and text indexes.
         vector: a `Vector` for the column named "vector".
-        columns: a type, a `Column` or a `Vector` for each further column.
+        columns: a type, a `Column`, a `Vector` or a `SparseVector` for each further column.
+        texts: a `TextIndex` for each name. One index alone, or its columns, is named "text".
+        default_text: the text index of searches that name none, by default the first.
         id: `int` (the default) or `str`.
         default_vector: the vector column of searches that name none.
         ttl: a timestamp column that says when each row expires.

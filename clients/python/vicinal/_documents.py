@@ -9,10 +9,11 @@ from ._asynchronous import AsyncDatabase
 from ._blocking import Database, connect, run
 from ._channel import Channel
 from ._conditions import ALWAYS, Bindings, Condition, Place
-from ._data.declaration import Vector
-from ._data.frames import SLICE_ROWS
+from ._data.declaration import Declaration, SparseVector, Vector
+from ._data.frames import SLICE_ROWS, column_values
 from ._data.schema import Schema
 from ._data.values import JsonString, is_mapping, shown
+from ._hybrid import Question, Wording
 from ._names import suggestion
 from ._warning import warn
 from .errors import AlreadyExists, InvalidArgument, NotFound, ResourceExhausted
@@ -47,6 +48,7 @@ class Entry(NamedTuple):
     added_keys: Collection[str] = ()
     """The keys of the metadata that are the framework's, and need no column."""
     similarity: float = 0.0
+    sparse: object = None
 
 
 class Keys:
@@ -81,15 +83,17 @@ class Documents:
         name: str,
         metric: Metric,
         names: Names,
+        wording: Wording,
         more: Mapping[str, object] | None = None,
     ) -> None:
         self.database = _blocking(database)
         self.collection = self.database[name]
         self._metric: Metric = metric
-        self._names, self._more = names, more or {}
+        self._names, self._wording, self._more = names, wording, more or {}
 
     def upsert(self, entries: Sequence[Entry]) -> None:
         def attempt(schema: Schema) -> None:
+            schema = self._wording.complete(self.collection, schema)
             self.collection.upsert([self._row(entry, schema) for entry in entries])
 
         if not entries:
@@ -97,18 +101,19 @@ class Documents:
         try:
             self._with_schema(attempt)
         except NotFound:
-            text, metadata, vector = self._names
-            embedding = Vector(len(entries[0].vector), self._metric)
-            columns = {vector or "vector": embedding, text: str, metadata: dict, **self._more}
             with contextlib.suppress(AlreadyExists):
-                self.database.create(self.collection.name, id=str, columns=columns)
+                self.database.create(self.collection.name, **self._declaration(entries[0]))
             run(remote_of(self.collection).fresh_schema())
             self._with_schema(attempt)
 
-    def search(self, vector: object, k: int, selection: Selection, given: Message) -> list[Entry]:
-        """The similarity is higher for nearer rows under every metric."""
+    def search(self, query: object, k: int, selection: Selection, given: Message) -> list[Entry]:
+        """Takes a vector or a `Question`. The similarity is always higher for nearer rows."""
 
         def attempt(schema: Schema) -> list[Entry]:
+            vector = query
+            if isinstance(query, Question):
+                schema = self._wording.complete(self.collection, schema)
+                vector = self._wording.stage(query, schema)
             options: Message = {"columns": "*", "vector_column": self._names.vector}
             options |= given | self._filter(selection, schema)
             hits = self.collection.search(vector, k, **options)
@@ -155,6 +160,18 @@ class Documents:
         with contextlib.suppress(NotFound):
             self._with_schema(attempt)
 
+    def _declaration(self, first: Entry) -> Declaration:
+        text, metadata, vector = self._names
+        columns: dict[str, object] = {text: str, metadata: dict, **self._more}
+        if first.vector is not None:
+            columns[vector or "vector"] = Vector(len(first.vector), self._metric)
+        if self._wording.sparse_column:
+            columns[self._wording.sparse_column] = SparseVector(nullable=True)
+        declared: Declaration = {"id": str, "columns": columns}
+        if self._wording.adds_index:
+            declared["texts"] = dict([self._wording.new_index()])
+        return declared
+
     def _with_schema(self, attempt: Callable[[Schema], T]) -> T:
         async def checked(schema: Schema) -> T:
             if self._names.text not in schema.scalars:
@@ -182,10 +199,13 @@ class Documents:
     def _row(self, entry: Entry, schema: Schema) -> Message:
         text, metadata, vector = self._names
         row = {name: value for name, value in entry.more.items() if name in schema.scalars}
-        own = {"id": _key(entry.id, schema), schema.vector(vector)["name"]: entry.vector}
+        own: Message = {"id": _key(entry.id, schema), text: entry.text}
         if own["id"] is None:
             raise InvalidArgument(f"the ids of `{self.collection.name}` are integers: {entry.id!r}")
-        own[text] = entry.text
+        if schema.vectors or entry.vector is not None:
+            own[schema.vector(vector)["name"]] = entry.vector
+        if self._wording.sparse_column:
+            own[self._wording.sparse_column] = entry.sparse
         if metadata in schema.scalars:
             return row | own | {metadata: entry.metadata}
         for key, value in entry.metadata.items():
@@ -208,8 +228,16 @@ class Documents:
         else:
             names = (name for name in schema.scalars if name != text and name not in more)
             metadata = {name: row[name] for name in names if name in row}
-        embedding = row.get(schema.vector(vector)["name"])
+        embedding = row.get(schema.vector(vector)["name"]) if schema.vectors else None
         return Entry(str(row["id"]), str(row.get(text) or ""), dict(metadata), embedding, more)
+
+
+def with_sparse(entries: Sequence[Entry], vectors: object) -> list[Entry]:
+    """Gives entries the answer of a sparse model."""
+    given = column_values("sparse vectors", vectors)
+    if len(given) != len(entries):
+        raise InvalidArgument(f"there are {len(given)} sparse vectors for {len(entries)} texts")
+    return [entry._replace(sparse=vector) for entry, vector in zip(entries, given, strict=True)]
 
 
 def check_text(key: str, text: object) -> None:

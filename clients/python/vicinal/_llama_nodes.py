@@ -18,7 +18,7 @@ _WHOLE_BYTES_MAX = 64 * 1024
 """A longer node refers to the row's text and metadata, which it would hold several times."""
 
 
-def entry_of(node: BaseNode) -> Entry:
+def entry_of(node: BaseNode, vector: list[float] | None) -> Entry:
     relationships = {
         kind: [*map(_cleaned, related)] if isinstance(related, list) else _cleaned(related)
         for kind, related in node.relationships.items()
@@ -32,7 +32,7 @@ def entry_of(node: BaseNode) -> Entry:
     if len(json.dumps(stored)) > _WHOLE_BYTES_MAX:
         stored["_lean_content"] = _lean(stored.pop("_node_content"), text, metadata)
     more = {"document": node.ref_doc_id, "node": stored}
-    return Entry(node.node_id, text, metadata, node.get_embedding(), more, added.keys() - own)
+    return Entry(node.node_id, text, metadata, vector, more, added.keys() - own)
 
 
 def node_of(entry: Entry) -> BaseNode:

@@ -3,7 +3,7 @@
 import asyncio
 import uuid
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any, Self
+from typing import Any, Protocol, Self
 
 import numpy as np
 from langchain_core.documents import Document
@@ -13,12 +13,24 @@ from langchain_core.vectorstores.utils import maximal_marginal_relevance
 
 from ._blocking import Collection
 from ._data.values import is_mapping, is_null, json_value, shown
+from ._data.words import query_text
 from ._dictionary_filter import condition
-from ._documents import Connection, Documents, Entry, Names, Selection, check_text
+from ._documents import Connection, Documents, Entry, Names, Selection, check_text, with_sparse
+from ._hybrid import Question, Wording, ranker
 from .errors import InvalidArgument
 from .types import Message, Metric
 
 _Metadatas = Iterable[dict[str, Any]] | None
+_MODES = ("dense", "text", "sparse", "hybrid")
+_RANKING = ("ranker_type", "ranker_params", "fetch_k")
+
+
+class SparseEmbeddings(Protocol):
+    """A model that makes sparse vectors, like those for the stores of Qdrant and Milvus."""
+
+    def embed_documents(self, texts: list[str], /) -> object: ...
+
+    def embed_query(self, text: str, /) -> object: ...
 
 
 class VicinalVectorStore(VectorStore):
@@ -28,11 +40,19 @@ class VicinalVectorStore(VectorStore):
 
     Searches take the options of `Collection.search`. `filter` can also be a dictionary over
     the metadata, like {"source": "a.pdf", "page": {"$lt": 5}}.
+
+    retrieval_mode: "dense" searches by vectors, "text" by BM25, "sparse" by `sparse_embedding`
+        or else by BM25, and "hybrid" fuses "dense" and "sparse". A search may name its own.
+        The collection gets the text index or the sparse column that it lacks.
+    language, text_index: the language and the name of the text index.
+
+    Hybrid searches also take `ranker_type`, which is a method of `Fuse` or "weighted",
+    `ranker_params` like {"k": 60, "weights": [0.7, 0.3]}, and `fetch_k` rows of each ranking.
     """
 
     def __init__(
         self,
-        embedding: Embeddings,
+        embedding: Embeddings | None = None,
         *,
         database: Connection = None,
         collection: str = "langchain",
@@ -40,13 +60,29 @@ class VicinalVectorStore(VectorStore):
         text_column: str = "text",
         metadata_column: str = "metadata",
         vector_column: str | None = None,
+        retrieval_mode: str = "dense",
+        language: str | None = None,
+        text_index: str | None = None,
+        sparse_embedding: SparseEmbeddings | None = None,
+        sparse_column: str = "sparse",
     ) -> None:
-        self._embedding = embedding
+        self._embedding, self._sparse_embedding = embedding, sparse_embedding
+        self._retrieval_mode = retrieval_mode
+        mode = self._mode({})
+        wording = Wording(
+            text_column,
+            text_index,
+            language,
+            sparse_column=None if sparse_embedding is None else sparse_column,
+            adds_index=mode != "dense" and self._sparse_model(mode) is None,
+            switch='retrieval_mode="hybrid"',
+        )
         names = Names(text_column, metadata_column, vector_column)
-        self._documents = Documents(database, collection, metric, names)
+        self._documents = Documents(database, collection, metric, names, wording)
 
     @property
-    def embeddings(self) -> Embeddings:
+    def embeddings(self) -> Embeddings | Any:
+        """The dense model. It is None in a store that was made without one."""
         return self._embedding
 
     @property
@@ -58,7 +94,7 @@ class VicinalVectorStore(VectorStore):
     def from_texts(
         cls,
         texts: list[str],
-        embedding: Embeddings,
+        embedding: Embeddings | None = None,
         metadatas: _Metadatas = None,
         *,
         ids: Iterable[Any] | None = None,
@@ -77,8 +113,9 @@ class VicinalVectorStore(VectorStore):
         **kwargs: Any,
     ) -> list[str]:
         entries = _entries(texts, metadatas, ids)
-        texts = [entry.text for entry in entries]
-        return self._add(entries, self._embedding.embed_documents(texts) if texts else [])
+        if not entries or not self._embeds():
+            return self._add(entries, [None] * len(entries))
+        return self._add(entries, self._model().embed_documents([it.text for it in entries]))
 
     def add_embeddings(
         self,
@@ -107,7 +144,9 @@ class VicinalVectorStore(VectorStore):
         return [_document(entry) for entry in self._documents.get(ids)]
 
     def similarity_search(self, query: str, k: int = 4, **kwargs: Any) -> list[Document]:
-        return self.similarity_search_by_vector(self._embedding.embed_query(query), k, **kwargs)
+        if self._mode(kwargs) != "dense":
+            return [found for found, _ in self.similarity_search_with_score(query, k, **kwargs)]
+        return self.similarity_search_by_vector(self._model().embed_query(query), k, **kwargs)
 
     def similarity_search_by_vector(
         self, embedding: list[float], k: int = 4, **kwargs: Any
@@ -117,8 +156,14 @@ class VicinalVectorStore(VectorStore):
     def similarity_search_with_score(
         self, query: str, k: int = 4, **kwargs: Any
     ) -> list[tuple[Document, float]]:
-        """Scores are higher for nearer documents. A distance d becomes 1 / (1 + d)."""
-        vector = self._embedding.embed_query(query)
+        """Scores are higher for nearer documents. A distance d becomes 1 / (1 + d).
+
+        Hybrid scores are scaled to 0..1. Those of BM25 and of sparse vectors have no bound.
+        """
+        if (mode := self._mode(kwargs)) != "dense":
+            dense = self._model().embed_query(query) if mode == "hybrid" else None
+            return self._search_words(query, dense, k, kwargs)
+        vector = self._model().embed_query(query)
         return self.similarity_search_with_score_by_vector(vector, k, **kwargs)
 
     def similarity_search_with_score_by_vector(
@@ -129,10 +174,15 @@ class VicinalVectorStore(VectorStore):
     def _select_relevance_score_fn(self) -> Callable[[float], float]:
         return lambda similarity: min(1.0, max(0.0, similarity))
 
+    def _similarity_search_with_relevance_scores(
+        self, query: str, k: int = 4, **kwargs: Any
+    ) -> list[tuple[Document, float]]:
+        return self._relevances(self.similarity_search_with_score(query, k, **kwargs), kwargs)
+
     def max_marginal_relevance_search(
         self, query: str, k: int = 4, fetch_k: int = 20, lambda_mult: float = 0.5, **kwargs: Any
     ) -> list[Document]:
-        vector = self._embedding.embed_query(query)
+        vector = self._model().embed_query(query)
         return self.max_marginal_relevance_search_by_vector(
             vector, k, fetch_k, lambda_mult, **kwargs
         )
@@ -156,7 +206,7 @@ class VicinalVectorStore(VectorStore):
     async def afrom_texts(
         cls,
         texts: list[str],
-        embedding: Embeddings,
+        embedding: Embeddings | None = None,
         metadatas: _Metadatas = None,
         *,
         ids: Iterable[Any] | None = None,
@@ -175,40 +225,96 @@ class VicinalVectorStore(VectorStore):
         **kwargs: Any,
     ) -> list[str]:
         entries = _entries(texts, metadatas, ids)
-        texts = [entry.text for entry in entries]
-        vectors = await self._embedding.aembed_documents(texts) if texts else []
+        vectors: Sequence[object] = [None] * len(entries)
+        if entries and self._embeds():
+            vectors = await self._model().aembed_documents([entry.text for entry in entries])
         return await asyncio.to_thread(self._add, entries, vectors)
 
     async def asimilarity_search(self, query: str, k: int = 4, **kwargs: Any) -> list[Document]:
-        vector = await self._embedding.aembed_query(query)
+        if self._mode(kwargs) != "dense":
+            scored = await self.asimilarity_search_with_score(query, k, **kwargs)
+            return [found for found, _ in scored]
+        vector = await self._model().aembed_query(query)
         return await self.asimilarity_search_by_vector(vector, k, **kwargs)
 
     async def asimilarity_search_with_score(
         self, query: str, k: int = 4, **kwargs: Any
     ) -> list[tuple[Document, float]]:
-        vector = await self._embedding.aembed_query(query)
+        if (mode := self._mode(kwargs)) != "dense":
+            dense = await self._model().aembed_query(query) if mode == "hybrid" else None
+            return await asyncio.to_thread(self._search_words, query, dense, k, kwargs)
+        vector = await self._model().aembed_query(query)
         search = self.similarity_search_with_score_by_vector
         return await asyncio.to_thread(search, vector, k, **kwargs)
+
+    async def _asimilarity_search_with_relevance_scores(
+        self, query: str, k: int = 4, **kwargs: Any
+    ) -> list[tuple[Document, float]]:
+        scored = await self.asimilarity_search_with_score(query, k, **kwargs)
+        return self._relevances(scored, kwargs)
 
     async def amax_marginal_relevance_search(
         self, query: str, k: int = 4, fetch_k: int = 20, lambda_mult: float = 0.5, **kwargs: Any
     ) -> list[Document]:
-        vector = await self._embedding.aembed_query(query)
+        vector = await self._model().aembed_query(query)
         return await self.amax_marginal_relevance_search_by_vector(
             vector, k, fetch_k, lambda_mult, **kwargs
         )
 
+    def _mode(self, given: Message) -> str:
+        mode: str = given.get("retrieval_mode") or self._retrieval_mode
+        if mode not in _MODES:
+            choices = ", ".join(_MODES)
+            raise InvalidArgument(
+                f"`retrieval_mode` cannot be {shown(mode)}; choose from {choices}"
+            )
+        return mode
+
+    def _embeds(self) -> bool:
+        return self._embedding is not None or self._retrieval_mode in ("dense", "hybrid")
+
+    def _model(self) -> Embeddings:
+        if self._embedding is None:
+            raise InvalidArgument('give the store an `embedding`, or use retrieval_mode="text"')
+        return self._embedding
+
+    def _sparse_model(self, mode: str) -> SparseEmbeddings | None:
+        return None if mode == "text" else self._sparse_embedding
+
     def _add(self, entries: list[Entry], vectors: Sequence[object]) -> list[str]:
         if len(vectors) != len(entries):
             raise InvalidArgument(f"there are {len(vectors)} embeddings for {len(entries)} texts")
+        if self._sparse_embedding is not None and entries:
+            texts = [entry.text for entry in entries]
+            entries = with_sparse(entries, self._sparse_embedding.embed_documents(texts))
         pairs = zip(entries, vectors, strict=True)
         self._documents.upsert([entry._replace(vector=vector) for entry, vector in pairs])
         return [entry.id for entry in entries]
 
-    def _search(self, vector: list[float], k: int, given: Message) -> list[Entry]:
+    def _search_words(
+        self, query: str, vector: object, k: int, given: Message
+    ) -> list[tuple[Document, float]]:
+        model, options = self._sparse_model(self._mode(given)), dict(given)
+        question = Question(query_text(query) if model is None else model.embed_query(query))
+        if vector is not None:
+            name, params, depth = (options.pop(key, None) for key in _RANKING)
+            fusion = ranker(name, params)._replace(depths=(depth, depth))
+            question = question._replace(vector=vector, ranker=fusion)
+        return [(_document(it), it.similarity) for it in self._search(question, k, options)]
+
+    def _relevances(
+        self, scored: list[tuple[Document, float]], given: Message
+    ) -> list[tuple[Document, float]]:
+        if self._mode(given) in ("text", "sparse"):
+            scored = [(found, score / (1 + abs(score))) for found, score in scored]
+        relevance = self._select_relevance_score_fn()
+        return [(found, relevance(score)) for found, score in scored]
+
+    def _search(self, query: object, k: int, given: Message) -> list[Entry]:
         selection, options = _selection(given)
+        options.pop("retrieval_mode", None)
         least = options.pop("score_threshold", None)
-        entries = self._documents.search(vector, k, selection, options)
+        entries = self._documents.search(query, k, selection, options)
         return [entry for entry in entries if least is None or entry.similarity >= least]
 
 

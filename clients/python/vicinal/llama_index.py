@@ -1,8 +1,8 @@
 """A vector store for LlamaIndex. It needs the extra `llama-index`."""
 
 import asyncio
-from collections.abc import Sequence
-from typing import Any, cast
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Protocol, TypeAlias, cast
 
 from llama_index.core.indices.query import embedding_utils
 from llama_index.core.schema import BaseNode
@@ -17,22 +17,50 @@ from pydantic import PrivateAttr
 
 from ._blocking import Collection, Database
 from ._conditions import ALWAYS, Condition, all_of
-from ._documents import Connection, Documents, Entry, Keys, Names, Selection
+from ._data.frames import column_values
+from ._documents import Connection, Documents, Entry, Keys, Names, Selection, with_sparse
+from ._hybrid import Question, Ranker, Wording, ranker
 from ._llama_filter import condition
 from ._llama_nodes import COLUMNS, entry_of, node_of
 from .errors import InvalidArgument
 from .types import Message, Metric
 
 _MMR_PREFETCH_FACTOR = 4
+_BY_WORDS = (VectorStoreQueryMode.TEXT_SEARCH, VectorStoreQueryMode.SPARSE)
+
+SparseEncoder: TypeAlias = Callable[[list[str]], tuple[list[list[int]], list[list[float]]]]
+"""Gives the indexes and the values for each text, as for the store of Qdrant."""
+
+_Encode: TypeAlias = Callable[[list[str]], Any]
+
+
+class SparseEmbeddingFunction(Protocol):
+    """A model that makes sparse vectors, like those for the store of Milvus."""
+
+    def encode_documents(self, documents: list[str], /) -> object: ...
+
+    def encode_queries(self, queries: list[str], /) -> object: ...
 
 
 class VicinalVectorStore(BasePydanticVectorStore):
     """Nodes in a collection. Queries take the effort options of `Collection.search`.
 
     In a collection without a column for metadata, the other scalar columns are the metadata.
+
+    enable_hybrid, or enable_sparse: give the collection a text index if it lacks one, for the
+        query modes "hybrid", "text_search" and "sparse".
+    enable_dense: False stores no dense vectors.
+    language, text_index: the language and the name of the text index.
+    hybrid_ranker: a method of `Fuse`, "RRFRanker" or "WeightedRanker". By default "rrf", and
+        "min_max" for a query with `alpha`.
+    hybrid_ranker_params: like {"k": 60, "weights": [0.7, 0.3]}. `alpha` overrules the weights.
+    sparse_embedding_function, or sparse_doc_fn and sparse_query_fn: a model in place of BM25.
     """
 
     _documents: Documents = PrivateAttr()
+    _ranker: Ranker = PrivateAttr()
+    _is_ranker_stated: bool = PrivateAttr()
+    _encoders: tuple[_Encode, _Encode] | None = PrivateAttr()
 
     def __init__(
         self,
@@ -43,10 +71,32 @@ class VicinalVectorStore(BasePydanticVectorStore):
         text_column: str = "text",
         metadata_column: str = "metadata",
         vector_column: str | None = None,
+        enable_hybrid: bool = False,
+        enable_sparse: bool = False,
+        enable_dense: bool = True,
+        language: str | None = None,
+        text_index: str | None = None,
+        hybrid_ranker: str | None = None,
+        hybrid_ranker_params: Mapping[str, Any] | None = None,
+        sparse_embedding_function: SparseEmbeddingFunction | None = None,
+        sparse_doc_fn: SparseEncoder | None = None,
+        sparse_query_fn: SparseEncoder | None = None,
+        sparse_column: str = "sparse",
     ) -> None:
-        super().__init__(stores_text=True)
+        super().__init__(stores_text=True, is_embedding_query=enable_dense)
+        self._ranker = ranker(hybrid_ranker, hybrid_ranker_params)
+        self._is_ranker_stated = hybrid_ranker is not None
+        self._encoders = _encoders(sparse_embedding_function, sparse_doc_fn, sparse_query_fn)
+        wording = Wording(
+            text_column,
+            text_index,
+            language,
+            sparse_column=sparse_column if self._encoders else None,
+            adds_index=(enable_hybrid or enable_sparse or not enable_dense) and not self._encoders,
+            switch="enable_hybrid=True",
+        )
         names = Names(text_column, metadata_column, vector_column)
-        self._documents = Documents(database, collection, metric, names, COLUMNS)
+        self._documents = Documents(database, collection, metric, names, wording, COLUMNS)
 
     @classmethod
     def class_name(cls) -> str:
@@ -62,7 +112,11 @@ class VicinalVectorStore(BasePydanticVectorStore):
         return self._documents.collection
 
     def add(self, nodes: Sequence[BaseNode], **kwargs: Any) -> list[str]:
-        self._documents.upsert([entry_of(node) for node in nodes])
+        is_dense = self.is_embedding_query
+        entries = [entry_of(node, node.get_embedding() if is_dense else None) for node in nodes]
+        if self._encoders and entries:
+            entries = with_sparse(entries, self._encoders[0]([entry.text for entry in entries]))
+        self._documents.upsert(entries)
         return [node.node_id for node in nodes]
 
     def get_nodes(
@@ -92,18 +146,49 @@ class VicinalVectorStore(BasePydanticVectorStore):
     def query(self, query: VectorStoreQuery, **kwargs: Any) -> VectorStoreQueryResult:
         # A retriever passes empty lists when it means no restriction.
         selection = _selection(query.filters, query.node_ids or None, query.doc_ids or None)
-        if query.mode == VectorStoreQueryMode.DEFAULT:
+        is_default = query.mode == VectorStoreQueryMode.DEFAULT
+        if is_default and self.is_embedding_query:
             k = query.similarity_top_k
             entries = self._documents.search(query.query_embedding, k, selection, kwargs)
         elif query.mode == VectorStoreQueryMode.MMR:
             entries = self._diverse(query, selection, kwargs)
+        elif query.mode == VectorStoreQueryMode.HYBRID:
+            k = query.hybrid_top_k or query.similarity_top_k
+            entries = self._documents.search(self._hybrid(query), k, selection, kwargs)
+        elif is_default or query.mode in _BY_WORDS:
+            k = query.sparse_top_k or query.similarity_top_k
+            entries = self._documents.search(Question(self._words(query)), k, selection, kwargs)
         else:
-            raise InvalidArgument(f"the store has the modes default and mmr, not {query.mode}")
+            raise InvalidArgument(
+                "the store has the modes default, mmr, hybrid, text_search and sparse, "
+                f"not {query.mode}"
+            )
         return VectorStoreQueryResult(
             nodes=[node_of(entry) for entry in entries],
             similarities=[entry.similarity for entry in entries],
             ids=[entry.id for entry in entries],
         )
+
+    def _words(self, query: VectorStoreQuery) -> object:
+        if query.query_str is None:
+            raise InvalidArgument("a search by words needs `query_str`")
+        if self._encoders is None:
+            return query.query_str
+        return column_values("sparse vectors", self._encoders[1]([query.query_str]))[0]
+
+    def _hybrid(self, query: VectorStoreQuery) -> Question:
+        if query.query_embedding is None:
+            raise InvalidArgument("a hybrid search needs `query_embedding`, and dense vectors")
+        dense_depth = query.similarity_top_k if query.hybrid_top_k else None
+        fusion = self._ranker._replace(depths=(dense_depth, query.sparse_top_k))
+        if query.alpha is not None:
+            if not 0 <= query.alpha <= 1:
+                raise InvalidArgument(
+                    f"`alpha` is from 0 (words) to 1 (vectors), not {query.alpha}"
+                )
+            fusion = fusion._replace(weights=(query.alpha, 1 - query.alpha))
+            fusion = fusion if self._is_ranker_stated else fusion._replace(method="min_max")
+        return Question(self._words(query), query.query_embedding, fusion)
 
     def _diverse(
         self, query: VectorStoreQuery, selection: Selection, given: Message
@@ -145,6 +230,28 @@ class VicinalVectorStore(BasePydanticVectorStore):
 
     async def aquery(self, query: VectorStoreQuery, **kwargs: Any) -> VectorStoreQueryResult:
         return await asyncio.to_thread(self.query, query, **kwargs)
+
+
+def _encoders(
+    model: SparseEmbeddingFunction | None,
+    of_documents: SparseEncoder | None,
+    of_queries: SparseEncoder | None,
+) -> tuple[_Encode, _Encode] | None:
+    """The functions that make the sparse vectors of documents and of queries."""
+
+    def paired(encode: SparseEncoder) -> _Encode:
+        return lambda texts: [
+            {"indices": indexes, "values": values}
+            for indexes, values in zip(*encode(texts), strict=True)
+        ]
+
+    if of_documents is None and of_queries is None:
+        return None if model is None else (model.encode_documents, model.encode_queries)
+    if model is not None or of_documents is None or of_queries is None:
+        raise InvalidArgument(
+            "give either `sparse_embedding_function`, or `sparse_doc_fn` and `sparse_query_fn`"
+        )
+    return paired(of_documents), paired(of_queries)
 
 
 def _selection(

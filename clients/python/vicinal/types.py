@@ -10,8 +10,10 @@ Element: TypeAlias = Literal["f32", "f16", "bf16", "i8", "u8", "binary"]
 Consistency: TypeAlias = Literal["strong", "session", "bounded", "eventual"]
 Balance: TypeAlias = Literal["least", "round_robin", "hash"]
 Tier: TypeAlias = Literal["near", "far"]
+Fusion: TypeAlias = Literal["rrf", "min_max", "dbsf", "arctan"]
 FilePath: TypeAlias = str | os.PathLike[str]
 Names: TypeAlias = str | Sequence[str]
+TextColumns: TypeAlias = Names | Mapping[str, int]
 Parameters: TypeAlias = Mapping[str, object]
 Progress: TypeAlias = bool | Callable[[int, int | None], object] | None
 """Whether to show a line on stderr, or a function that gets the amount done and the total.
@@ -49,6 +51,8 @@ class SearchOptions(TypedDict, total=False):
     filter: str | None
     parameters: Parameters | None
     vector_column: str | None
+    text_index: str | None
+    highlight: bool
     min_recall: float | None
     effort: int | None
     exact: bool
@@ -61,6 +65,17 @@ class SearchOptions(TypedDict, total=False):
     partial_ok: bool
     consistency: Consistency | None
     balance: Balance | None
+
+
+class StageOptions(TypedDict, total=False):
+    """The keyword arguments of all stages in `vicinal.query`."""
+
+    name: str | None
+    weight: float | None
+    depth: int | None
+    filter: str | None
+    parameters: Parameters | None
+    radius: float | None
 
 
 class FrameOptions(TypedDict, total=False):
@@ -107,6 +122,8 @@ class Description(TypedDict):
     queries: Message | None
     shards: list[Message]
     tiering: Message | None
+    texts: Message | None
+    sparse: Message | None
 
 
 class Snapshot(TypedDict):

@@ -4,20 +4,26 @@ from typing import Any, Unpack
 
 from .._data.declaration import (
     Declaration,
+    SparseVector,
     Vector,
     allowed_name,
     collection_message,
     scalar_message,
+    sparse_column_message,
     vector_message,
 )
-from ..errors import AlreadyExists, NotFound
+from .._data.schema import Schema
+from ..errors import AlreadyExists, InvalidArgument, NotFound
 from ..types import Applied, Description, Message
-from .handles import CollectionHandle, DatabaseHandle, channel_of, remote_of
+from .handles import CollectionHandle, DatabaseHandle, Remote, channel_of, remote_of
+from .texts import check_kept, check_server
 
 
 async def create(self: DatabaseHandle, name: str, declared: Declaration) -> None:
+    if declared.get("default_text") and declared.get("texts") is None:
+        raise InvalidArgument("`default_text` names one of `texts`, which are not given")
     try:
-        await _call(self, "CreateCollection", {"spec": collection_message(name, declared)})
+        await _declare(self, "CreateCollection", {"spec": collection_message(name, declared)})
     except AlreadyExists as error:
         if str(error).startswith("collection "):
             advice = "give `exist_ok=True` to open it, or change it with `apply`"
@@ -33,10 +39,18 @@ async def apply(
     drop_columns: bool = False,
     **declared: Unpack[Declaration],
 ) -> Applied:
-    """Creates a collection, or changes it to match. It takes the arguments of `create`."""
-    spec = collection_message(name, declared)
+    """Creates a collection, or changes it to match. It takes the arguments of `create`.
+
+    Without `texts`, the text indexes stay as they are. `texts={}` drops them.
+    """
+    spec = collection_message(name, declared, needs_vectors=False)
+    if spec["texts"] is None and (default := declared.get("default_text")):
+        found = await Remote(channel_of(self), name).fresh_schema()
+        spec["texts"] = {"indexes": list(found.texts.values()), "default_text": default}
+    if drop_columns and spec["sparse"] is None:
+        spec["sparse"] = {"columns": []}
     request: Message = {"spec": spec, "dry_run": dry_run, "drop_columns": drop_columns}
-    applied: Applied = await _call(self, "ApplyCollection", request)
+    applied: Applied = await _declare(self, "ApplyCollection", request)
     return applied
 
 
@@ -78,10 +92,13 @@ async def describe(self: CollectionHandle) -> Description:
 
 
 async def add_column(self: CollectionHandle, name: str, column: object) -> None:
-    """Adds a `Vector`, a `Column` or a type. Existing rows get its default, or null."""
+    """Adds a `Vector`, a `SparseVector`, a `Column` or a type. Rows get its default, or null."""
     name = allowed_name(name)
     if isinstance(column, Vector):
         request = {"vector": vector_message(name, column) | {"nullable": True}}
+    elif isinstance(column, SparseVector):
+        await check_server(remote_of(self))
+        request = {"sparse": sparse_column_message(name, column) | {"nullable": True}}
     else:
         request = {"column": scalar_message(name, column)}
     await remote_of(self).call("Collections/AddColumn", request)
@@ -101,6 +118,19 @@ async def flush(self: CollectionHandle, *, wait_indexed: bool = False) -> None:
     await remote.channel.for_long_call().call(
         "Rows/Flush", remote.fields | {"wait_indexed": wait_indexed}
     )
+
+
+async def _declare(database: DatabaseHandle, method: str, request: Message) -> Any:
+    """Sends a declaration, and makes sure that the server leaves nothing of it out."""
+    wanted = Schema(request["spec"])
+    if not (wanted.texts or wanted.sparse):
+        return await _call(database, method, request)
+    remote = Remote(channel_of(database), wanted.spec["name"])
+    await check_server(remote)
+    answer = await _call(database, method, request)
+    if not request.get("dry_run"):
+        await check_kept(remote, wanted)
+    return answer
 
 
 async def _call(database: DatabaseHandle, method: str, request: Message) -> Any:

@@ -11,7 +11,7 @@ from .._names import check_keywords
 from .._warning import warn
 from ..errors import AlreadyExists, InvalidArgument, NotFound
 from ..types import Message, Metric, Progress
-from . import catalogue
+from . import catalogue, texts
 from .handles import DatabaseHandle, Remote, channel_of
 from .loading import Load
 
@@ -37,7 +37,7 @@ async def create(
     source = Source(data, ids, has_positions=True)
     load = Load(remote, "Rows/Insert", {}, source)
     sample = await source.look_ahead()
-    plan = Plan(sample, index_of(data), metric or "l2", declared)
+    plan = Plan(sample, index_of(data), metric, declared)
     found = await _create(self, remote, plan.declaration, declared if exist_ok else None)
     if found and metric:
         wanted = collection_message(name, plan.declaration)["vectors"]
@@ -75,6 +75,13 @@ async def _create(
     wanted = collection_message(name, stated, needs_vectors=False)
     _check_columns(name, wanted["vectors"], found.vectors, ("dimension", "metric", "element"))
     _check_columns(name, wanted["columns"], found.scalars, ("type", "is_array"))
+    searched = Schema(wanted)
+    _check_columns(name, list(searched.sparse.values()), found.sparse, ("element",))
+    for index in searched.texts.values():
+        if difference := texts.difference(index, found):
+            raise AlreadyExists(f"collection `{name}` exists {difference}; {_WAYS_OUT}")
+    if stated.get("default_text") not in (None, found.default_text):
+        raise AlreadyExists(f"collection `{name}` exists with another `default_text`; {_WAYS_OUT}")
     if "id" in stated and wanted["id_type"] != found.id_type:
         raise AlreadyExists(f"collection `{name}` exists with {found.id_type} ids; {_WAYS_OUT}")
     return found

@@ -11,7 +11,9 @@ from typing import Any, NamedTuple
 from .._channel import AsyncChannel, Started
 from .._data.encoding import checked_ids, encode_column, ids_message
 from .._data.schema import Schema
+from .._data.sparse import is_sparse
 from .._data.tables import BATCH_BYTES, HELD_S, UNNAMED, Source, Table, without_repeats
+from .._data.values import Values, is_null
 from .._progress import Meter
 from .._trace import current_traceparent
 from ..errors import Error, InvalidArgument
@@ -21,6 +23,8 @@ from .handles import Remote
 # As in the Rust client's writer: while one batch is synced, the next ones are on the wire.
 _BATCHES_IN_FLIGHT = 4
 _ELEMENT_BYTES_MAX = 4
+# A guess until rows have been measured: 128 indexes and values.
+_SPARSE_BYTES = 1024
 
 
 class _Batch(NamedTuple):
@@ -120,12 +124,13 @@ class Load:
         """Encodes as many rows as make a batch, going by the size of the last rows."""
         # An update rewrites all vectors of its rows, so they count even if they are not sent.
         vector_bytes = _ELEMENT_BYTES_MAX * sum(of["dimension"] for of in schema.vectors.values())
+        vector_bytes += _SPARSE_BYTES * len(schema.sparse)
         while True:
             rows = slice(start, start + max(1, BATCH_BYTES // max(self._row_bytes, vector_bytes)))
             ids = checked_ids(table["id"][rows], schema)
             columns = [
                 encode_column(
-                    schema.vector(None)["name"] if name == UNNAMED else schema.name_of(name),
+                    _bare_column(values, schema) if name == UNNAMED else schema.name_of(name),
                     values[rows],
                     schema,
                     ids,
@@ -134,7 +139,7 @@ class Load:
                 if name != "id"
             ]
             size = sum(column.size for column in columns)
-            self._row_bytes = size // len(ids)
+            self._row_bytes = max(1, size // len(ids))
             if size <= 2 * BATCH_BYTES or len(ids) == 1:
                 break
         batch: Message = {
@@ -160,6 +165,13 @@ class Load:
         self._updated += answer.get("replaced", 0) + answer.get("updated", 0)
         for field in ("already_exists", "left_out", "missing"):
             self._skipped += [ids[place] for place in answer.get(field, ())]
+
+
+def _bare_column(vectors: Values, schema: Schema) -> str:
+    """The column for vectors that came without a name."""
+    first = next((vector for vector in vectors if not is_null(vector)), None)
+    are_sparse = is_sparse(first) or (schema.sparse and not schema.vectors)
+    return str((schema.sparse_column(None) if are_sparse else schema.vector(None))["name"])
 
 
 def _with_id(refusal: str, ids: list[Any]) -> str:

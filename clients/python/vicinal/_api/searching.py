@@ -1,17 +1,21 @@
-"""Searches for the nearest rows."""
+"""Searches by vectors, by words, and by trees of stages."""
 
-from collections.abc import AsyncGenerator, Mapping
+from collections.abc import AsyncGenerator, Iterable, Iterator, Mapping
 from typing import Any, Unpack
 
-from .._data.encoding import numbers, vectors_message
+from .._data.encoding import checked_ids, ids_message, numbers, vectors_message
 from .._data.frames import column_values
 from .._data.rows import Hits
 from .._data.schema import Schema
-from .._data.values import filter_message, is_array
+from .._data.trees import Tree, dense_message, is_tree, top_stage
+from .._data.values import Values, filter_message, is_array
+from .._data.words import query_text
+from .._lazy import np
 from .._names import check_keywords, listed
 from ..errors import InvalidArgument
+from ..query import Stage
 from ..types import Message, SearchOptions
-from .handles import CollectionHandle, remote_of
+from .handles import CollectionHandle, Remote, remote_of
 
 _OPTIONS = SearchOptions.__annotations__
 
@@ -19,27 +23,39 @@ _OPTIONS = SearchOptions.__annotations__
 _BATCH_QUERIES = 1024
 _BATCH_HITS = 16_384
 _BATCH_ELEMENTS = 1 << 20
+_BATCH_TREE_BYTES = 4 * _BATCH_ELEMENTS
+_BATCH_STAGE_ROWS = 1 << 16
 
 
 async def search(
-    self: CollectionHandle, vector: object, k: int = 10, **options: Unpack[SearchOptions]
+    self: CollectionHandle,
+    vector: object = None,
+    k: int = 10,
+    *,
+    text: str | None = None,
+    **options: Unpack[SearchOptions],
 ) -> Hits:
-    """Finds the `k` rows nearest to a vector.
+    """Finds the `k` rows nearest to a vector, or the best ones for a text.
 
+    vector: a dense vector, a sparse one like {7: 0.5} or of scipy, or a stage of `vicinal.query`.
+    text: words to rank by, with BM25. With a vector too, both rankings are fused.
+    highlight: also return the searched texts, and where the words stand in them.
     columns: the columns to return. "*" is all scalar columns, and "**" adds vectors.
     filter, parameters: a condition like "price < {most}", and the values of its parameters.
     min_recall, effort, exact: how hard to try. Give at most one.
     radius, inner_radius: the scores at which hits end and begin.
     group_by, group_size: find `k` groups by a column, with so many rows each.
     offset: how many of the nearest rows to skip.
-    vector_column: the column to search, if not the default one.
+    vector_column, text_index: the column and the index to search, if not the default one.
     allow_cached, partial_ok: accept an answer from the result cache, or an incomplete one.
     consistency, balance: as in `connect`, for this search.
     """
     remote, request = remote_of(self), _request(k, options)
+    if text is not None or (vector.__class__ not in (np.ndarray, list) and is_tree(vector)):
+        return await _search_tree(remote, top_stage(vector, text), request, options)
 
     async def attempt(schema: Schema) -> Hits:
-        request["vector"] = _query(vector, request, schema)
+        request["vector"] = dense_message(vector, request.get("vector_column"), schema)
         answer = await remote.call("Search/Search", request)
         return Hits(answer["hits"], answer, schema, _key_type(request, schema))
 
@@ -47,20 +63,31 @@ async def search(
 
 
 async def search_batch(
-    self: CollectionHandle, vectors: object, k: int = 10, **options: Unpack[SearchOptions]
+    self: CollectionHandle,
+    vectors: object = None,
+    k: int = 10,
+    *,
+    texts: Iterable[str] | None = None,
+    **options: Unpack[SearchOptions],
 ) -> list[Hits]:
-    """Searches for each of any number of vectors. It takes the options of `search`."""
-    remote, request, given = (
-        remote_of(self),
-        _request(k, options),
-        column_values("vectors", vectors),
-    )
+    """Searches for each of any number of vectors, trees or texts, with the options of `search`.
+
+    With both `vectors` and `texts`, each vector is fused with its text.
+    """
+    remote, request = remote_of(self), _request(k, options)
+    if texts is not None:
+        return await _search_trees(remote, _paired(vectors, texts), request, options)
+    given = column_values("vectors", vectors)
     if not len(given):
         return []
+    if isinstance(given[0], str):
+        raise InvalidArgument("expected vectors of numbers; `texts=` searches by words")
+    if _has_trees(given):
+        return await _search_trees(remote, [top_stage(it, None) for it in given], request, options)
     queries = numbers(given if is_array(given) else [numbers(vector) for vector in given])
     if queries.ndim != 2:
         raise InvalidArgument(f"expected a vector in each row, not the shape {queries.shape}")
-    hits_each = (k + request.get("offset", 0)) * (request.get("group_size") or 1)
+    hits_each = _hit_count(request)
     fitting = min(_BATCH_HITS // max(hits_each, 1), _BATCH_ELEMENTS // max(queries.shape[1], 1))
     step = max(1, min(_BATCH_QUERIES, int(fitting)))
 
@@ -79,35 +106,140 @@ async def search_batch(
 
 
 async def search_pages(
-    self: CollectionHandle, vector: object, k: int = 100, **options: Unpack[SearchOptions]
+    self: CollectionHandle,
+    vector: object = None,
+    k: int = 100,
+    *,
+    text: str | None = None,
+    **options: Unpack[SearchOptions],
 ) -> AsyncGenerator[Hits, None]:
-    """Yields pages of `k` rows, nearest first, until there are no more."""
+    """Yields pages of `k` rows, nearest first, until there are no more.
+
+    A tree of several stages ends with the rows that its inputs hand up. Its pages are taken by
+    `offset`, so writes between them can shift rows.
+    """
     remote, request = remote_of(self), _request(k, options)
     schema = await remote.fresh_schema()
-    request |= {"vector": _query(numbers(vector).copy(), request, schema), "cursor": b""}
+    if text is not None or is_tree(vector):
+        request = _with_tree(top_stage(vector, text), request, options, schema)
+    else:
+        query = dense_message(vector, request.get("vector_column"), schema)
+        request["vector"] = query | {"packed": bytes(query["packed"])}
+    if "query" not in request or not request["query"]["inputs"]:
+        request["cursor"] = b""
+    key_type = _key_type(request, schema)
     while True:
         answer = await remote.call("Search/Search", request)
-        if (hits := Hits(answer["hits"], answer, schema, None)) or hits.missing_rows:
+        if (hits := _hits(answer["hits"], answer, schema, key_type)) or hits.missing_rows:
             yield hits
-        if not answer["next"]:
+        if answer["next"]:
+            request["cursor"] = answer["next"]
+        elif "cursor" not in request and len(answer["hits"]["groups"] or hits) == k:
+            request["offset"] = request.get("offset", 0) + k
+        else:
             return
-        request["cursor"] = answer["next"]
 
 
 async def explain(
     self: CollectionHandle,
-    vector: object,
+    vector: object = None,
     k: int = 10,
     *,
+    text: str | None = None,
     analyze: bool = False,
+    why: int | str | None = None,
     **options: Unpack[SearchOptions],
 ) -> Message:
-    """Returns a search's plan for each segment. `analyze` also runs and measures it."""
+    """Returns a search's plan for each segment. `analyze` also runs and measures it.
+
+    With a text, a sparse vector, a tree or `why`, the plan is in "stages", inputs first.
+    `why` is an id. It runs the search, and each stage says how it scores that row or loses it.
+    """
     remote, request = remote_of(self), _request(k, options)
-    request |= remote.fields | {"vector": _query(vector, request, await remote.fresh_schema())}
-    return dict(
-        await remote.channel.call("Search/Explain", {"search": request, "analyze": analyze})
-    )
+    schema = await remote.fresh_schema()
+    if text is not None or why is not None or is_tree(vector):
+        request = _with_tree(top_stage(vector, text), request, options, schema)
+    else:
+        request["vector"] = dense_message(vector, request.get("vector_column"), schema)
+    row = None if why is None else ids_message(checked_ids([why], schema), schema)
+    explained: Message = {"search": remote.fields | request, "analyze": analyze, "why": row}
+    plan: Message = await remote.channel.call("Search/Explain", explained)
+    # These bytes are only for nodes, and JSON could not hold them.
+    plan.pop("round", None)
+    return plan
+
+
+async def _search_tree(
+    remote: Remote, top: Stage, request: Message, options: SearchOptions
+) -> Hits:
+    async def attempt(schema: Schema) -> Hits:
+        answer = await remote.call("Search/Search", _with_tree(top, request, options, schema))
+        return _hits(answer["hits"], answer, schema, _key_type(request, schema))
+
+    return await remote.with_schema(attempt)
+
+
+async def _search_trees(
+    remote: Remote, tops: list[Stage], request: Message, options: SearchOptions
+) -> list[Hits]:
+    async def attempt(schema: Schema) -> list[Hits]:
+        hits_each, key_type = _hit_count(request), _key_type(request, schema)
+        found: list[Hits] = []
+        for trees in _batches((Tree(top, hits_each, options, schema) for top in tops), hits_each):
+            batch = _for_trees(request, trees) | {"queries": [tree.message for tree in trees]}
+            answer = await remote.call("Search/SearchBatch", batch)
+            found += [_hits(hits, answer, schema, key_type) for hits in answer.pop("results")]
+        return found
+
+    return await remote.with_schema(attempt)
+
+
+def _has_trees(given: Values) -> bool:
+    if is_array(given) and given.dtype.kind != "O":
+        return False
+    return any(it.__class__ not in (np.ndarray, list) and is_tree(it) for it in given)
+
+
+def _paired(vectors: object, texts: object) -> list[Stage]:
+    words = [query_text(text) for text in column_values("texts", texts)]
+    given = [None] * len(words) if vectors is None else column_values("vectors", vectors)
+    if len(given) != len(words):
+        raise InvalidArgument(f"there are {len(given):,} vectors for {len(words):,} texts")
+    return list(map(top_stage, given, words))
+
+
+def _batches(trees: Iterable[Tree], hits_each: int) -> Iterator[list[Tree]]:
+    batch: list[Tree] = []
+    size = row_count = 0
+    for tree in trees:
+        size, row_count = size + tree.size, row_count + tree.row_count
+        is_full = size > _BATCH_TREE_BYTES or row_count > _BATCH_STAGE_ROWS
+        if batch and (is_full or (len(batch) + 1) * hits_each > _BATCH_HITS):
+            yield batch
+            batch, size, row_count = [], tree.size, tree.row_count
+        batch.append(tree)
+    if batch:
+        yield batch
+
+
+def _with_tree(top: Stage, request: Message, options: SearchOptions, schema: Schema) -> Message:
+    tree = Tree(top, _hit_count(request), options, schema)
+    return _for_trees(request, [tree]) | {"query": tree.message}
+
+
+def _for_trees(request: Message, trees: list[Tree]) -> Message:
+    """Highlights need their texts, to turn ranges of bytes into ranges of characters."""
+    columns: list[str] = request.get("columns", [])
+    if request.get("highlight") and not {"*", "**"} & set(columns):
+        searched = [name for tree in trees for name in tree.text_columns]
+        columns = list(dict.fromkeys(columns + searched))
+    return request | {"vector_column": None, "columns": columns}
+
+
+def _hits(batch: Message, answer: Message, schema: Schema, key_type: str | None) -> Hits:
+    if {of["column"] for of in batch["highlights"]} - {of["name"] for of in batch["columns"]}:
+        raise InvalidArgument("the text index has changed; search again")
+    return Hits(batch, answer, schema, key_type)
 
 
 def _request(k: int, options: Mapping[str, Any]) -> Message:
@@ -117,7 +249,7 @@ def _request(k: int, options: Mapping[str, Any]) -> Message:
     check_keywords(options, _OPTIONS)
     params: Message = {}
     for name, value in options.items():
-        if value is None or value is False or name in ("filter", "parameters"):
+        if value is None or value is False or name in ("filter", "parameters", "text_index"):
             continue
         if name in ("min_recall", "effort", "exact", "allow_cached"):
             params[name] = value
@@ -132,13 +264,8 @@ def _request(k: int, options: Mapping[str, Any]) -> Message:
     return request
 
 
-def _query(vector: object, request: Message, schema: Schema) -> Message:
-    array = numbers(vector)
-    if array.size != array.shape[-1]:
-        raise InvalidArgument(
-            f"expected one vector, not the shape {array.shape}; `search_batch` takes many"
-        )
-    return vectors_message(array, schema.vector(request.get("vector_column")))
+def _hit_count(request: Message) -> int:
+    return int((request["k"] + request.get("offset", 0)) * (request.get("group_size") or 1))
 
 
 def _key_type(request: Message, schema: Schema) -> str | None:

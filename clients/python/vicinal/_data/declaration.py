@@ -5,14 +5,15 @@ import typing
 from collections.abc import Mapping
 from datetime import datetime
 from types import NoneType, UnionType
-from typing import Any, TypedDict
+from typing import Any, Literal, TypedDict
 
 from .._names import check_keywords
 from .._native import column_name
 from .._warning import warn
 from ..errors import InvalidArgument
-from ..types import Element, Message, Metric, Tier
-from .values import CONVERTERS, MISFITS, is_many, shown
+from ..types import Element, Message, Metric, Names, TextColumns, Tier
+from .languages import language_name
+from .values import CONVERTERS, MISFITS, is_many, is_mapping, shown
 
 _TYPES: dict[object, str] = {
     bool: "bool",
@@ -68,6 +69,45 @@ class Vector(_Record):
         self.index = index
 
 
+class SparseVector(_Record):
+    """A column of sparse vectors, which are scored by the inner product."""
+
+    def __init__(self, *, element: Literal["f32", "f16"] = "f32", nullable: bool = False) -> None:
+        self.element = element
+        self.nullable = nullable
+
+
+class TextIndex(_Record):
+    """An index of the words in columns of `str` or `list[str]`. Only `k1` and `b` can change.
+
+    columns: one name, several, or weights from 1 to 16 like {"title": 2, "body": 1}.
+    language: the language whose stems are taken, like "english" or "en". None does not stem.
+    split: "code" also cuts `camelCase`, and keeps `snake_case` whole beside its parts.
+    accents: whether Latin and Greek letters lose theirs.
+    positions: whether phrases can be searched.
+    k1, b: how much the repeats of a word and the length of a row count in BM25.
+    """
+
+    def __init__(
+        self,
+        columns: TextColumns,
+        *,
+        language: str | None = None,
+        split: Literal["words", "code"] = "words",
+        accents: Literal["fold", "keep"] = "fold",
+        positions: bool = True,
+        k1: float = 1.2,
+        b: float = 0.75,
+    ) -> None:
+        self.columns = columns
+        self.language = language
+        self.split = split
+        self.accents = accents
+        self.positions = positions
+        self.k1 = k1
+        self.b = b
+
+
 class Column(_Record):
     """A scalar column.
 
@@ -95,10 +135,12 @@ class Column(_Record):
 class Declaration(TypedDict, total=False):
     """The keyword arguments of `create` and `apply`."""
 
-    vector: Vector
+    vector: Vector | SparseVector
     columns: Mapping[str, object]
     id: type[int] | type[str]
     default_vector: str
+    texts: Mapping[str, TextIndex | TextColumns] | TextIndex | Names
+    default_text: str
     ttl: str
     segments: Mapping[str, int]
     shards: int
@@ -120,8 +162,14 @@ def collection_message(name: str, declared: Declaration, *, needs_vectors: bool 
     if "vector" in declared:
         columns.insert(0, ("vector", declared["vector"]))
     vectors = [vector_message(key, of) for key, of in columns if isinstance(of, Vector)]
-    if needs_vectors and not vectors:
-        raise InvalidArgument('a collection needs vectors: vector=vicinal.Vector(384, "cosine")')
+    sparse = [sparse_column_message(key, of) for key, of in columns if isinstance(of, SparseVector)]
+    scalars = [(key, of) for key, of in columns if not isinstance(of, (Vector, SparseVector))]
+    texts = _texts_message(declared.get("texts"), declared.get("default_text"))
+    if needs_vectors and not (vectors or sparse or (texts and texts["indexes"])):
+        raise InvalidArgument(
+            'a collection needs vectors: vector=vicinal.Vector(384, "cosine"), '
+            'or a text index: texts="body"'
+        )
     if declared.get("shards") == 0:
         raise InvalidArgument("`shards` cannot be 0; a collection has at least one")
     if declared.get("replicas") == 0:
@@ -131,7 +179,9 @@ def collection_message(name: str, declared: Declaration, *, needs_vectors: bool 
         "name": name,
         "id_type": _TYPES.get(id_type, id_type),
         "vectors": vectors,
-        "columns": [scalar_message(key, of) for key, of in columns if not isinstance(of, Vector)],
+        "columns": [scalar_message(key, of) for key, of in scalars],
+        "sparse": {"columns": sparse} if sparse else None,
+        "texts": texts,
         "default_vector": declared.get("default_vector"),
         "ttl": {"column": declared["ttl"]} if "ttl" in declared else None,
         "segments": dict(declared.get("segments", {})) or None,
@@ -173,7 +223,40 @@ def vector_message(name: str, vector: Vector) -> Message:
     }
 
 
+def sparse_column_message(name: str, column: SparseVector) -> Message:
+    return {"name": name, "element": column.element, "nullable": column.nullable}
+
+
+def _texts_message(given: object, default: str | None) -> Message | None:
+    if given is None:
+        return None
+    named = given if is_mapping(given) else {"text": given}
+    return {"indexes": [text_message(*pair) for pair in named.items()], "default_text": default}
+
+
+def text_message(name: str, declared: Any) -> Message:
+    index = declared if isinstance(declared, TextIndex) else TextIndex(declared)
+    given: Any = [index.columns] if isinstance(index.columns, str) else index.columns
+    weights = dict.fromkeys(given, 1) if is_many(given) else given
+    if not is_mapping(weights):
+        raise InvalidArgument(
+            f"text index `{name}` cannot be {shown(given)}; "
+            'give its columns, as in vicinal.TextIndex({"title": 2, "body": 1})'
+        )
+    if 0 in weights.values():
+        raise InvalidArgument(f"a weight in text index `{name}` cannot be 0; give 1 to 16")
+    columns = [{"name": column_name(str(key)), "weight": it} for key, it in weights.items()]
+    language = language_name(index.language)
+    return vars(index) | {"name": name, "columns": columns, "language": language}
+
+
 def scalar_message(name: str, declared: object) -> Message:
+    if isinstance(declared, TextIndex):
+        raise InvalidArgument(
+            f"`{name}` is a text index, not a column; give it to `texts` or `add_text_index`"
+        )
+    if declared is SparseVector:
+        raise InvalidArgument(f"column `{name}` needs `SparseVector()`, with the parentheses")
     column = declared if isinstance(declared, Column) else Column(declared)
     of: Any = column.type
     nullable, is_array = column.nullable, False

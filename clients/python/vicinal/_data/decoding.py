@@ -7,6 +7,7 @@ import json
 from typing import Any, NamedTuple
 
 from .._lazy import np, optional
+from ..errors import InvalidArgument
 from ..types import Message
 from .schema import Schema
 from .values import Array, JsonString, from_microseconds
@@ -14,16 +15,22 @@ from .values import Array, JsonString, from_microseconds
 _PACKED = {"ints": "<i8", "floats": "<f4", "doubles": "<f8", "timestamps": "<M8[us]"}
 _FIELDS = (*_PACKED, "strings", "bools", "json")
 _ELEMENTS = {"f32": "<f4", "f16": "<f2", "bf16": "<u2", "i8": "i1", "u8": "u1", "binary": "u1"}
+# An index of a sparse vector and its value, named as in Arrow's maps.
+_ENTRY = [("key", "<u4"), ("value", "<f4")]
 
 
 class Decoded(NamedTuple):
     """A column in Arrow's layout."""
 
     items: Array
-    """A value or a vector for each row. For arrays, the items of all rows."""
+    """A value or a vector for each row. For arrays and sparse vectors, the items of all rows."""
     nulls: Array | None = None
     offsets: list[int] | None = None
     is_json: bool = False
+
+    @property
+    def is_sparse(self) -> bool:
+        return self.items.dtype.names is not None
 
     def to_list(self) -> list[Any]:
         values: list[Any]
@@ -33,6 +40,7 @@ class Decoded(NamedTuple):
             values = self.items.tolist()
         if self.offsets is not None:
             values = [values[start:end] for start, end in itertools.pairwise(self.offsets)]
+            values = list(map(dict[int, float], values)) if self.is_sparse else values
         if self.nulls is not None:
             values = [
                 None if null else value for value, null in zip(values, self.nulls, strict=True)
@@ -55,6 +63,11 @@ class Decoded(NamedTuple):
 
     def to_arrow(self) -> Any:
         pa = optional("pyarrow")
+        if self.is_sparse:
+            # A null offset makes a null row.
+            gaps = None if self.nulls is None else np.append(self.nulls, False)
+            offsets = pa.array(np.array(self.offsets), pa.int32(), mask=gaps)
+            return pa.MapArray.from_arrays(offsets, self.items["key"], self.items["value"])
         of = {"O": pa.string(), "M": pa.timestamp("us", "UTC")}.get(self.items.dtype.kind)
         if self.items.ndim == 1 and self.offsets is None:
             return pa.array(self.items, of, mask=self.nulls)
@@ -78,6 +91,14 @@ class Decoded(NamedTuple):
 
     def to_polars(self) -> Any:
         pl = optional("polars")
+        if self.is_sparse:
+            rows = [
+                None if row is None else [{"key": key, "value": it} for key, it in row.items()]
+                for row in self.to_list()
+            ]
+            return pl.Series(
+                rows, dtype=pl.List(pl.Struct({"key": pl.UInt32, "value": pl.Float32}))
+            )
         is_text = self.items.dtype.kind == "O"
         series = (
             pl.Series(self.items.tolist(), dtype=pl.String)
@@ -91,6 +112,19 @@ class Decoded(NamedTuple):
         if self.nulls is None:
             return series
         return pl.select(pl.when(pl.Series(~self.nulls)).then(series)).to_series()
+
+    def to_scipy(self, dimension: int | None) -> Any:
+        optional("scipy")
+        indexes, offsets = self.items["key"].astype(np.int64), np.array(self.offsets)
+        needed = int(indexes.max(initial=-1)) + 1
+        if dimension is not None and dimension < needed:
+            raise InvalidArgument(f"the index {needed - 1} does not fit in {dimension} dimensions")
+        shape = (len(offsets) - 1, needed if dimension is None else dimension)
+        if max(*shape, len(indexes)) < 2**31:
+            # Much of scikit-learn takes only these.
+            indexes, offsets = indexes.astype(np.int32), offsets.astype(np.int32)
+        parts = (self.items["value"].copy(), indexes, offsets)
+        return optional("scipy.sparse").csr_array(parts, shape=shape)
 
     def _portable_items(self) -> Array:
         """Widens half floats, which DuckDB cannot read."""
@@ -130,6 +164,10 @@ def decode_column(message: Message, row_count: int, schema: Schema) -> Decoded:
     if any(message["nulls"]):
         bits = np.frombuffer(message["nulls"], np.uint8)
         nulls = np.unpackbits(bits, count=row_count, bitorder="little").view(bool)
+    if "vectors" in message and (sparse := message["vectors"].get("sparse")):
+        entries: Array = np.empty(len(sparse["indexes"]), _ENTRY)
+        entries["key"], entries["value"] = sparse["indexes"], np.frombuffer(sparse["values"], "<f4")
+        return Decoded(entries, nulls, [0, *itertools.accumulate(sparse["lengths"])])
     if "vectors" in message:
         return Decoded(_vectors(message, row_count, schema), nulls)
     if "arrays" in message:

@@ -9,6 +9,7 @@ from .._lazy import np
 from ..errors import InvalidArgument
 from ..types import Message
 from .schema import Schema
+from .sparse import entries, is_sparse, sparse_message
 from .values import CONVERTERS, MISFITS, Array, Values, is_array, is_many, is_null, shown
 
 # For each type: its field in messages, the filler of null rows, and the kinds of numpy arrays
@@ -59,6 +60,8 @@ def encode_column(name: str, values: Values, schema: Schema, ids: Sequence[objec
 
     if name in schema.vectors:
         return _vector_column(values, schema.vectors[name], place)
+    if name in schema.sparse:
+        return _sparse_column(values, schema.sparse[name], place)
     column = schema.scalar(name)
     field, filler, trusted = _WIRE[column["type"]]
     convert, nulls = CONVERTERS[column["type"]], _nulls(values)
@@ -116,7 +119,8 @@ def numbers(given: Any) -> Array:
         elif array.dtype.type.__module__ == "ml_dtypes":
             array = array.astype(np.float32)
     except MISFITS as error:
-        raise InvalidArgument(f"expected vectors of numbers, all of one length: {error}") from None
+        reason = "this one is sparse, and the column is not" if is_sparse(given) else error
+        raise InvalidArgument(f"expected vectors of numbers, all of one length: {reason}") from None
     if array.dtype.kind not in "fiub" or array.ndim == 0:
         raise InvalidArgument(f"expected a vector of numbers, not {shown(given)}")
     return array
@@ -167,6 +171,13 @@ def _vector_column(values: Values, column: Message, place: Callable[[int], str])
     return Encoded(
         {"name": column["name"], "vectors": vectors, "nulls": nulls}, len(vectors["packed"])
     )
+
+
+def _sparse_column(values: Values, column: Message, place: Callable[[int], str]) -> Encoded:
+    nulls = _bitmap(_nulls(values), column, place)
+    vectors = sparse_message(_each(values, lambda it: entries(() if is_null(it) else it), place))
+    size = 8 * (len(values) + len(vectors["sparse"]["values"]))
+    return Encoded({"name": column["name"], "vectors": vectors, "nulls": nulls}, size)
 
 
 def _stacked(values: Values) -> Values:

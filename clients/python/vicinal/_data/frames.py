@@ -9,6 +9,7 @@ from typing import Any
 
 from .._lazy import np, optional
 from ..errors import InvalidArgument
+from .sparse import is_scipy, matrix_rows
 from .values import Values, is_array, is_many, shown
 
 SLICE_ROWS = 16_384
@@ -37,6 +38,8 @@ def index_of(frame: Any) -> Values | None:
 
 
 def frame_length(frame: Any) -> int | None:
+    if is_scipy(frame):
+        return int(frame.shape[0]) if frame.ndim > 1 else 1
     # DuckDB would run its query once more to count the rows.
     is_known = hasattr(frame, "__len__") and not _is(frame, "duckdb", "DuckDBPyRelation")
     return len(frame) if is_known else None
@@ -88,6 +91,8 @@ def column_values(name: str, given: Any) -> Values:
     if _is(given, "numpy.ma", "MaskedArray"):
         masks = np.broadcast_to(np.asarray(given.mask), np.shape(given))
         return [None if mask.any() else row for row, mask in zip(given.data, masks, strict=True)]
+    if is_scipy(given):
+        return matrix_rows(given)
     if not is_many(given) or (is_array(given) and given.ndim == 0):
         raise InvalidArgument(f"`{name}` needs a value for each row, not {shown(given)}")
     return np.asarray(given) if hasattr(given, "__array__") else list(given)

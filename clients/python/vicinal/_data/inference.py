@@ -14,7 +14,8 @@ from .._native import column_name
 from .._warning import warn
 from ..errors import InvalidArgument
 from ..types import Element, Metric
-from .declaration import Column, Declaration, Vector, frame_type
+from .declaration import Column, Declaration, SparseVector, Vector, frame_type
+from .sparse import MatrixRow, is_by_index, is_scipy
 from .tables import POSITION, UNNAMED, Table
 from .values import (
     JsonString,
@@ -40,7 +41,11 @@ class Plan:
     """The collection for some data, and the way from its tables to the collection's columns."""
 
     def __init__(
-        self, sample: list[Table], index: Values | None, metric: Metric, declared: Declaration
+        self,
+        sample: list[Table],
+        index: Values | None,
+        metric: Metric | None,
+        declared: Declaration,
     ) -> None:
         self._parts: dict[str, list[Values]] = {}
         for table in sample:
@@ -48,6 +53,7 @@ class Plan:
                 self._parts.setdefault(name, []).append(values)
         self._row_count = sum(map(len, self._parts.pop(POSITION, [])))
         self._index = index
+        self._has_texts = declared.get("texts") is not None
         self._stated = {column_name(key): of for key, of in declared.get("columns", {}).items()}
         if "vector" in declared:
             self._stated["vector"] = declared["vector"]
@@ -99,9 +105,9 @@ class Plan:
         self._id_type: type[int | str] = stated or (int if is_int else str)
         return found
 
-    def _choose_columns(self, metric: Metric) -> dict[str, object]:
+    def _choose_columns(self, metric: Metric | None) -> dict[str, object]:
         free = [name for name in self._parts if name != "id"]
-        found: dict[str, object] = dict(self._choose_vectors(free, metric))
+        found = self._choose_searched(free, metric)
         columns: dict[str, object] = {"vector": found.pop("")} if self._series else {}
         for name in (name for name in free if name not in self._series):
             stem = "vector" if name == UNNAMED else column_name(str(name))
@@ -113,8 +119,47 @@ class Plan:
             columns[own] = self._stated.get(own) or found.get(name) or self._scalar(name)
         return columns
 
-    def _choose_vectors(self, free: list[str], metric: Metric) -> dict[str, Vector]:
-        """Lists with a telling name or of many floats; else the longest lists, or a series."""
+    def _choose_searched(self, free: list[str], metric: Metric | None) -> dict[str, object]:
+        """The dense and the sparse columns. Beside dense ones, dictionaries are JSON."""
+        kinds = (Vector, SparseVector)
+        stated = {key: of for key, of in self._stated.items() if isinstance(of, kinds)}
+        stated_sparse = [key for key, of in stated.items() if isinstance(of, SparseVector)]
+        sparse = [name for name in free if self._is_of_scipy(name)]
+        wants_dense = metric is not None or len(stated) > len(stated_sparse)
+        guesses = wants_dense or not (self._has_texts or sparse or stated_sparse)
+        dense = self._choose_vectors(free, metric or "l2", guesses=guesses)
+        if not dense and len(stated) == len(stated_sparse):
+            sparse += [name for name in free if name not in sparse and self._is_by_index(name)]
+        if not (dense or sparse or stated or (self._has_texts and metric is None)):
+            raise InvalidArgument(
+                f"no vectors were found among the columns {', '.join(map(repr, free)) or 'of no rows'}"
+                '; declare them, as in vector=vicinal.Vector(384, "cosine"), '
+                'or a text index, as in texts="body"'
+            )
+        if (sparse or stated_sparse) and not dense and metric not in (None, "ip"):
+            raise InvalidArgument(f"sparse vectors are scored by the inner product, not {metric}")
+        if UNNAMED in sparse and len(stated_sparse) == 1:
+            self._names[UNNAMED] = stated_sparse[0]
+        return {**dense, **{name: SparseVector(nullable=self._has_nulls(name)) for name in sparse}}
+
+    def _is_of_scipy(self, name: str) -> bool:
+        first = next(iter(self._values(name)), None)
+        return isinstance(first, MatrixRow) or is_scipy(first)
+
+    def _is_by_index(self, name: str) -> bool:
+        values = itertools.islice(self._values(name), _MEASURED_ROWS)
+        return {is_by_index(it) for it in values if not is_mapping(it) or len(it)} == {True}
+
+    def _has_nulls(self, name: str) -> bool:
+        return sum(1 for _ in self._values(name)) < self._row_count
+
+    def _choose_vectors(
+        self, free: list[str], metric: Metric, *, guesses: bool
+    ) -> dict[str, Vector]:
+        """Lists with a telling name or of many floats; else the longest lists, or a series.
+
+        Short lists and series are only guesses, for a collection that has nothing else to search.
+        """
         lengths = {name: length for name in free if (length := self._usual_length(name))}
         stated = [key for key, of in self._stated.items() if isinstance(of, Vector)]
         own = [name for name in lengths if (column_name(name) if name else "vector") in stated]
@@ -122,17 +167,14 @@ class Plan:
         sure = own or [name for name in lengths if self._is_surely_vectors(name, lengths[name])]
         longest = max(lengths, key=lengths.__getitem__, default=None)
         series = _series([name for name in free if _scalar_type(self._parts[name]) in _NUMBERS])
+        if not (sure or guesses or len(series) >= _LONG_DIMENSION):
+            return {}
         if not sure and len(series) > lengths.get(longest or "\0", 1):
             self._series = series
             return {"": Vector(len(series), metric)}
         sure = sure or ([] if longest is None else [longest])
         if stated and not own and len(stated) == len(sure) == 1:
             self._names[sure[0]] = stated[0]
-        if not sure and not stated:
-            raise InvalidArgument(
-                f"no vectors were found among the columns {', '.join(map(repr, free)) or 'of no rows'}"
-                '; declare them, as in vector=vicinal.Vector(384, "cosine")'
-            )
         return {name: self._vector(name, metric) for name in sure}
 
     def _usual_length(self, name: str) -> int | None:
@@ -156,8 +198,7 @@ class Plan:
         if metric in ("hamming", "jaccard"):
             return Vector(length if dtype == "bool" else 8 * length, metric, element="binary")
         element = "f32" if (element, metric) == ("i8", "cosine") else element
-        is_nullable = sum(1 for _ in self._values(name)) < self._row_count
-        return Vector(length, metric, element=element, nullable=is_nullable)
+        return Vector(length, metric, element=element, nullable=self._has_nulls(name))
 
     def _scalar(self, name: str) -> Column:
         kind = _scalar_type(self._parts[name])

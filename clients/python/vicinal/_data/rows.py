@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Generator, Iterator
+from collections.abc import Callable, Generator, Iterator
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, overload
 
 from .._lazy import np, optional
@@ -12,6 +12,7 @@ from ..types import Message
 from .decoding import Decoded, decode_column, decode_ids, joined
 from .schema import Schema
 from .values import Array, from_message
+from .words import Highlight, character_spans
 
 if TYPE_CHECKING:
     import pandas
@@ -73,9 +74,7 @@ class Rows:
     def __getitem__(self, key: str | int | slice) -> object:
         if not isinstance(key, str):
             return self._rows()[key]
-        if key not in self._columns():
-            raise KeyError(f"the answer has no `{key}`; ask for it with `columns`")
-        return self._columns()[key].to_numpy()
+        return self._column(key).to_numpy()
 
     def __iter__(self) -> Iterator[dict[str, Any]]:
         return iter(self._rows())
@@ -107,6 +106,19 @@ class Rows:
         table: pyarrow.Table = optional("pyarrow").table(columns)
         return table
 
+    def to_scipy(self, column: str | None = None, *, dimension: int | None = None) -> Any:
+        """Returns a sparse column, by default the only one, as a `csr_array`. Null rows are empty.
+
+        dimension: its width. By default it ends with the highest index in these rows.
+        """
+        sparse = [name for name, of in self._columns().items() if of.is_sparse]
+        if column is None and len(sparse) == 1:
+            column = sparse[0]
+        decoded = self._column(column or self._schema.sparse_column(None)["name"])
+        if not decoded.is_sparse:
+            raise InvalidArgument(f"`{column}` is not a sparse column")
+        return decoded.to_scipy(dimension)
+
     def __arrow_c_stream__(self, requested_schema: object = None) -> object:
         """Hands the rows to any library that reads Arrow. It needs pyarrow or polars."""
         from importlib.util import find_spec
@@ -116,7 +128,8 @@ class Rows:
         return convert().__arrow_c_stream__(requested_schema)
 
     def __repr__(self) -> str:
-        padded = [[cell.ljust(max(map(len, cells))) for cell in cells] for cells in self._cells()]
+        columns = self._cells(str, ("**", "**"))
+        padded = [[cell.ljust(max(map(len, cells))) for cell in cells] for cells in columns]
         lines = ["  ".join(cells).rstrip() for cells in zip(*padded, strict=True)]
         if not 0 < len(self) <= _SHOWN_ROWS:
             lines.append(f"({len(self):,} rows)")
@@ -126,19 +139,29 @@ class Rows:
         """The table that notebooks show."""
         import html
 
-        def line(tag: str, cells: tuple[str, ...]) -> str:
+        def escape(text: str) -> str:
             # Notebooks would take the text between two dollar signs for a formula.
-            texts = (html.escape(cell).replace("$", "<span>$</span>") for cell in cells)
-            return f"<tr>{''.join(f'<{tag}>{text}</{tag}>' for text in texts)}</tr>"
+            return html.escape(text).replace("$", "<span>$</span>")
 
-        head, *body = zip(*self._cells(), strict=True)
+        def line(tag: str, cells: tuple[str, ...]) -> str:
+            return f"<tr>{''.join(f'<{tag}>{cell}</{tag}>' for cell in cells)}</tr>"
+
+        head, *body = zip(*self._cells(escape, ("<mark>", "</mark>")), strict=True)
         rows = "".join(line("td", cells) for cells in body)
         table = f"<table><thead>{line('th', head)}</thead><tbody>{rows}</tbody></table>"
         return table if 0 < len(self) <= _SHOWN_ROWS else f"{table}<p>{len(self):,} rows</p>"
 
-    def _cells(self) -> list[list[str]]:
+    def _cells(self, escape: Callable[[str], str], marks: tuple[str, str]) -> list[list[str]]:
         """The name and the first values of each column."""
-        return [[name, *map(_cell, self[name][:_SHOWN_ROWS])] for name in self.columns]
+        return [
+            [escape(_printable(name)), *(escape(_cell(it)) for it in self[name][:_SHOWN_ROWS])]
+            for name in self.columns
+        ]
+
+    def _column(self, name: str) -> Decoded:
+        if name not in self._columns():
+            raise KeyError(f"the answer has no `{name}`; ask for it with `columns`")
+        return self._columns()[name]
 
     def _rows(self) -> list[dict[str, Any]]:
         if self._records is None:
@@ -160,7 +183,10 @@ class Hits(Rows):
     """The rows that a search found, nearest first.
 
     Scores are in the column `score`, or in `_score` if you asked for a column of that name.
+    Those of a stage like `bm25` are in `bm25_score`.
     """
+
+    _highlights: list[list[Highlight]] | None = None
 
     def __init__(
         self, batch: Message, answer: Message, schema: Schema, key_type: str | None
@@ -170,8 +196,37 @@ class Hits(Rows):
 
     @property
     def scores(self) -> NDArray[np.float32]:
-        """The metric's own scores. Higher is nearer for cosine and inner product."""
+        """The metric's own scores. Higher is nearer for cosine, inner product, words and fusions."""
         return np.frombuffer(self._batch["scores"], np.float32)
+
+    @property
+    def stages(self) -> dict[str, Array]:
+        """The scores of each stage below the top, and of the top if it has a name.
+
+        They are masked where a stage did not hand the row up.
+        """
+        return {name: of.to_numpy() for name, of in self._stages().items()}
+
+    @property
+    def ranks(self) -> dict[str, Array]:
+        """The ranks that these stages gave the hits, from 1. They are masked like the scores."""
+        ranks = {of["name"]: np.array(of["ranks"], np.int64) for of in self._batch["stages"]}
+        return {name: Decoded(of, of == 0).to_numpy() for name, of in ranks.items()}
+
+    @property
+    def highlights(self) -> list[list[Highlight]]:
+        """With `highlight=True`, for each hit its texts that have words of the search."""
+        if self._highlights is None:
+            found: list[list[Highlight]] = [[] for _ in self.ids]
+            names = {of["column"] for of in self._batch["highlights"]}
+            texts: Message = {name: self[str(name)] for name in names}
+            for of in self._batch["highlights"]:
+                hit, value = int(of["hit"]), texts[of["column"]][of["hit"]]
+                text = value if isinstance(value, str) else value[of["item"]]
+                spans = character_spans(text, zip(of["starts"], of["ends"], strict=True))
+                found[hit].append(Highlight(of["column"], of["item"], text, spans))
+            self._highlights = found
+        return self._highlights
 
     @property
     def higher_is_nearer(self) -> bool:
@@ -199,10 +254,31 @@ class Hits(Rows):
         }
 
     def _leading_columns(self) -> dict[str, Decoded]:
-        name = "score"
-        while any(column["name"] == name for column in self._batch["columns"]):
-            name = "_" + name
-        return {"id": Decoded(self.ids), name: Decoded(self.scores)}
+        scores = {"score": Decoded(self.scores)}
+        if self._batch["stages"]:
+            scores |= {f"{name}_score": of for name, of in self._stages().items()}
+        leading = {"id": Decoded(self.ids)}
+        for name, column in scores.items():
+            while name in leading or any(of["name"] == name for of in self._batch["columns"]):
+                name = "_" + name
+            leading[name] = column
+        return leading
+
+    def _stages(self) -> dict[str, Decoded]:
+        return {
+            of["name"]: Decoded(np.frombuffer(of["scores"], np.float32), np.equal(of["ranks"], 0))
+            for of in self._batch["stages"]
+        }
+
+    def _cells(self, escape: Callable[[str], str], marks: tuple[str, str]) -> list[list[str]]:
+        """A text with matches shows those, in place of its beginning."""
+        cells = dict(zip(self.columns, super()._cells(escape, marks), strict=True))
+        for line, highlights in enumerate(self.highlights[:_SHOWN_ROWS], 1):
+            for found in reversed(highlights):
+                part = found.excerpt(_SHOWN_CHARACTERS)
+                marked = part.marked(*marks, escape=lambda text: escape(_printable(text)))
+                cells[found.column][line] = marked
+        return list(cells.values())
 
 
 class Pages(Generator[T, None, None]):
@@ -230,9 +306,14 @@ def of_pages(pages: list[Rows]) -> Rows:
 
 
 def _cell(value: Any) -> str:
-    """Cuts a value short, and escapes the characters that a terminal would act on."""
+    """Cuts a value short."""
     is_null = value is None or (hasattr(value, "mask") and value.mask.all())
     text = "null" if is_null else str(value)
     if len(text) > _SHOWN_CHARACTERS:
         text = text[: _SHOWN_CHARACTERS - 1] + "…"
+    return _printable(text)
+
+
+def _printable(text: str) -> str:
+    """Escapes the characters that a terminal would act on."""
     return "".join(letter if letter.isprintable() else repr(letter)[1:-1] for letter in text)

@@ -7,40 +7,77 @@ from ..types import Message
 
 
 class Schema:
-    """Columns by name."""
+    """Columns and text indexes by name."""
 
     def __init__(self, spec: Message) -> None:
         self.spec = spec
         self.id_type: str = spec["id_type"]
         self.vectors: dict[str, Message] = {column["name"]: column for column in spec["vectors"]}
         self.scalars: dict[str, Message] = {column["name"]: column for column in spec["columns"]}
+        sparse: Message = spec["sparse"] or {"columns": []}
+        texts: Message = spec["texts"] or {"indexes": []}
+        self.sparse: dict[str, Message] = {column["name"]: column for column in sparse["columns"]}
+        self.texts: dict[str, Message] = {index["name"]: index for index in texts["indexes"]}
+        self.default_text: str | None = texts.get("default_text") or next(iter(self.texts), None)
+        self._names = [*self.vectors, *self.sparse, *self.scalars]
         required = [column for column in spec["vectors"] if not column.get("nullable")]
-        first = spec["vectors"][0]["name"] if len(required) <= 1 else None
+        first = next(iter(self.vectors), None) if len(required) <= 1 else None
         self._default: str | None = spec.get("default_vector") or first
 
     def vector(self, name: str | None) -> Message:
         """Returns a vector column, or the default one."""
         name = name or self._default
+        if name is not None and name in self.vectors:
+            return self.vectors[name]
+        if name in self.sparse:
+            raise InvalidArgument(f"`{name}` is sparse; give {{index: value}}, or a row of scipy")
+        if not self.vectors:
+            raise InvalidArgument(f"collection `{self.spec['name']}` has no dense vectors")
         if name is None:
             raise InvalidArgument(f"name one of the vector columns: {', '.join(self.vectors)}")
-        if name not in self.vectors:
+        hint = suggestion(name, [*self.vectors, *self.sparse])
+        raise InvalidArgument(f"there is no vector column `{name}`; {hint}")
+
+    def sparse_column(self, name: str | None) -> Message:
+        """Returns a sparse column, or the only one."""
+        if not self.sparse:
             raise InvalidArgument(
-                f"there is no vector column `{name}`; {suggestion(name, self.vectors)}"
+                f"collection `{self.spec['name']}` has no sparse column; "
+                "declare one as `vicinal.SparseVector()`, or give a dense vector of numbers"
             )
-        return self.vectors[name]
+        if not name and len(self.sparse) > 1:
+            raise InvalidArgument(f"name one of the sparse columns: {', '.join(self.sparse)}")
+        if name and name not in self.sparse:
+            hint = suggestion(name, self.sparse)
+            raise InvalidArgument(f"there is no sparse column `{name}`; {hint}")
+        return self.sparse[name or next(iter(self.sparse))]
+
+    def text(self, name: str | None) -> Message:
+        """Returns a text index by its name or by its only column, or the default one."""
+        if self.default_text is None:
+            raise InvalidArgument(
+                f"collection `{self.spec['name']}` has no text index; add one by `add_text_index`"
+            )
+        if name and name not in self.texts:
+            for index in self.texts.values():
+                if [column["name"] for column in index["columns"]] == [name]:
+                    return index
+            hint = suggestion(name, self.texts)
+            raise InvalidArgument(f"there is no text index `{name}`; {hint}")
+        return self.texts[name or self.default_text]
 
     def name_of(self, given: str) -> str:
         """Returns the name that a frame's column has in the collection, like `Grosse` for `Größe`."""
-        if given in self.vectors or given in self.scalars:
+        if given in self._names:
             return given
         name = column_name(str(given))
-        return name if name in self.vectors or name in self.scalars else given
+        return name if name in self._names else given
 
     def scalar(self, name: str) -> Message:
-        if name in self.vectors:
+        if name in self.vectors or name in self.sparse:
             raise InvalidArgument(f"`{name}` holds vectors; name a scalar column")
         if name not in self.scalars:
-            hint = suggestion(name, [*self.vectors, *self.scalars])
+            hint = suggestion(name, self._names)
             raise InvalidArgument(
                 f"collection `{self.spec['name']}` has no column `{name}`; {hint}"
             )

@@ -11,12 +11,13 @@ from .._lazy import np
 from ..errors import InvalidArgument
 from .frames import SLICE_ROWS, column_values, frame_length, is_frame, is_series, slices
 from .rows import Pages, Rows
+from .sparse import is_by_index, is_scipy, is_sparse, matrix_rows
 from .values import Values, fields_of, is_array, is_many, is_mapping, is_number, shown
 
 Table: TypeAlias = "dict[str, Values]"
 
 UNNAMED = ""
-"""The column name of bare vectors. It stands for the default vector column."""
+"""The column name of bare vectors. It stands for the default vector column, or the sparse one."""
 
 POSITION = "\0position"
 """The column with the numbers of the rows, where they were asked for."""
@@ -38,6 +39,9 @@ class Source:
         if is_series(data):
             data = column_values("the data", data)
             data = list(data) if is_array(data) and data.dtype.kind == "O" else data
+        elif is_scipy(data):
+            data = {UNNAMED: matrix_rows(data)}
+            ids = ids if ids is None or is_many(ids) else [ids]
         is_one = ids is not None and not is_many(ids)
         if _is_one_row(data) or (is_one and is_mapping(data)):
             data = [_record(data)]
@@ -87,6 +91,8 @@ class Source:
         elif is_frame(data):
             for part in slices(data):
                 yield from self._columns(part)
+        elif is_scipy(data):
+            yield from self._columns({UNNAMED: data})
         elif is_mapping(data):
             yield from self._columns(data)
         elif is_array(data) and data.dtype.names:
@@ -155,6 +161,8 @@ class Source:
 
     def _records(self, records: list[Mapping[str, Any]]) -> Iterator[Table]:
         """Groups rows by their keys, since a missing key means something other than None."""
+        if not all(records) and any(is_sparse(record.get(UNNAMED)) for record in records):
+            records = [record or {UNNAMED: record} for record in records]
         added = self._numbering(len(records), has_ids=any("id" in record for record in records))
         for name, values in added.items():
             records = [{**row, name: value} for row, value in zip(records, values, strict=True)]
@@ -190,7 +198,7 @@ _NOTHING: Iterator[Table] = iter(())
 
 def _is_one_row(data: Any) -> bool:
     if is_mapping(data):
-        return "id" in data and not is_many(data["id"])
+        return not is_many(data["id"]) if "id" in data else is_by_index(data)
     if is_array(data):
         return data.ndim == 1 and len(data) > 0 and data.dtype.kind in "fiub"
     is_vector = data.__class__ in (list, tuple) and len(data) > 0 and is_number(data[0])
@@ -198,6 +206,8 @@ def _is_one_row(data: Any) -> bool:
 
 
 def _is_table(item: object) -> bool:
+    if item.__class__ is not dict and is_scipy(item):
+        return frame_length(item) != 1
     if is_mapping(item):
         return is_many(item.get("id"))
     return is_frame(item) or getattr(item, "ndim", None) == 2
@@ -205,7 +215,8 @@ def _is_table(item: object) -> bool:
 
 def _record(item: Any) -> Mapping[str, Any]:
     if item.__class__ is dict or is_mapping(item):
-        return cast("Mapping[str, Any]", item)
+        is_vector = "id" not in item and (is_scipy(item) or is_by_index(item))
+        return {UNNAMED: item} if is_vector else cast("Mapping[str, Any]", item)
     return (None if is_array(item) else fields_of(item)) or {UNNAMED: item}
 
 
