@@ -18,7 +18,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("exec", &["types"]),
     ("filter", &["types"]),
     ("text", &["types"]),
-    ("postings", &["types", "text"]),
+    ("postings", &["types", "distance", "text"]),
     ("index", &["types", "distance"]),
     ("scalar", &["types", "filter"]),
     ("access", &["types", "storage", "filter"]),
@@ -30,7 +30,10 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("fastant", &[]),
     (
         "segment",
-        &["types", "distance", "storage", "exec", "filter", "index", "scalar", "planner", "tier"],
+        &[
+            "types", "distance", "storage", "exec", "filter", "index", "scalar", "planner", "tier",
+            "text", "postings",
+        ],
     ),
     (
         "shard",
@@ -43,7 +46,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         "engine",
         &[
             "types", "distance", "storage", "exec", "filter", "index", "scalar", "planner",
-            "machine", "cluster", "tier", "segment", "shard",
+            "machine", "cluster", "tier", "segment", "shard", "text", "postings",
         ],
     ),
     ("config", &["access", "storage", "types"]),
@@ -107,7 +110,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("terminal", &["types", "filter", "config", "client", "files"]),
     ("commands", &["types", "filter", "client", "files", "terminal"]),
     ("admin", &["types", "storage", "filter", "access", "client", "terminal"]),
-    ("import", &["types", "access", "client", "files", "terminal"]),
+    ("import", &["types", "text", "access", "client", "files", "terminal"]),
     (
         "bench",
         &["types", "storage", "index", "gpu", "planner", "config", "client", "files", "terminal"],

@@ -26,6 +26,7 @@ pub(crate) use groups::{Group, Outcome};
 pub(crate) use hosting::{Hosted, folder_of};
 pub(crate) use names::{LiveCollection, Names};
 pub(crate) use reopen::Reopening;
+pub use schemas::texts::TextChange;
 pub(crate) use schemas::{ColumnDrops, changes};
 pub(crate) use shards::{Member, Shards};
 pub(crate) use state::{

@@ -55,6 +55,7 @@ mod request;
 mod resources;
 mod search;
 mod start;
+mod trees;
 mod upkeep;
 mod writes;
 
@@ -69,6 +70,7 @@ pub use admin::snapshot::{Pinned, PinnedFile, RestoreAs, SnapshotCollection, Sta
 pub use admin::store::{DamagedObject, NodeWarmed, StoreVerification};
 pub use admin::trial::{Trial, TrialFigures, TrialReport, TrialRequest, TrialState};
 pub use catalogue::AccessRecords;
+pub use catalogue::TextChange;
 pub use engine::{Engine, EngineThread};
 pub use handle::CollectionHandle;
 pub use handle::terms::{KeyQuota, Terms};
@@ -90,6 +92,10 @@ pub use reads::routes::{Consistency, ShardRoute};
 pub use request::explanation::{
     Analysis, Explain, ExplainedSegment, Explanation, Placement, SegmentAnalysis, WayRun,
 };
+pub use request::trees::{
+    FuseMethod, Highlight, Stage, StageKind, StagePlan, StageScores, StageSegment, TreeAnswer,
+    TreeExplain, TreeSearch, Verdict, WordPlan,
+};
 pub use request::{
     Applied, ApplyMode, Change, Collection, CollectionStats, Count, Description, Direction, Done,
     Get, GroupHits, HitGroup, LogFigures, OrderBy, Page, QueryHits, Scroll, Search, SearchAnswer,
@@ -99,6 +105,7 @@ pub use request::{
 pub use resources::profile::{calibrate, machine_figures, measure_machine};
 pub use search::{MergedHits, PartHits, Window, merge_hits, merge_pages};
 pub use start::joining::{identity_of, join};
+pub use trees::Rounds;
 pub use vicinal_cluster::{Incarnation, Lane, NodeCounts, Transport};
 pub use vicinal_exec::{AdmissionStats, NodeStats, Topology, memory_limit};
 pub use vicinal_filter::RowFilter;
@@ -109,7 +116,10 @@ pub use vicinal_planner::{
     Candidate, Cost, FarForecast, Grounds, IndexForecast, Prediction, QueryMix, Recall, SearchPlan,
     Way,
 };
+pub use vicinal_postings::SparseVector;
+pub use vicinal_segment::Recipe;
 pub use vicinal_segment::columns::IdRef;
+pub use vicinal_segment::columns::sparse;
 pub use vicinal_segment::{AnswerMemory, MemoryOptions, Pressure};
 pub use vicinal_shard::command::format::FEATURE_LEVEL;
 pub use vicinal_shard::document::{Feature, check_document, encode_document};
@@ -117,6 +127,7 @@ pub use vicinal_shard::{
     DeviceFigures, DeviceOptions, FileRole, JobKind, Jobs, Missing, RecallDrift, Selection, Space,
     Update, UpsertCondition, VerifiedFile, Write, WriteOutcome,
 };
+pub use vicinal_text::Language;
 pub use vicinal_tier::{
     CodecFigures, Compression, Eviction, FarWork, LevelCounters, LevelFigures, StoredPack,
     TierFigures, TierOptions, WarmUp, Warmed,

@@ -1,6 +1,7 @@
 //! The engine's request and answer types.
 
 pub(crate) mod explanation;
+pub(crate) mod trees;
 
 use vicinal_exec::{AdmissionStats, NodeStats};
 use vicinal_filter::RowFilter;
@@ -322,7 +323,7 @@ pub struct SegmentDescription {
 }
 
 /// The index of one column in one segment.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct SegmentIndexDescription {
     /// The column's name.
     pub column: String,

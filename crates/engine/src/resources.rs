@@ -46,6 +46,8 @@ pub(crate) struct Resources {
     /// Whether the next request of a caller may go to another node.
     pub(crate) has_peer_port: bool,
     pub(crate) answer_bytes_max: usize,
+    /// The bug that a test has planted.
+    pub(crate) bug: Option<vicinal_storage::Bug>,
 }
 
 impl Resources {
@@ -66,6 +68,7 @@ impl Resources {
             has_peer_port: options.cluster.is_some(),
             together_max: options.queries_together_max.max(1),
             answer_bytes_max: options.answer_bytes_max,
+            bug: options.disk.bug(),
         }
     }
 

@@ -21,20 +21,25 @@ mod request;
 mod run;
 mod shared_run;
 mod shared_scans;
+mod stage;
 mod threads;
 mod units;
 
 pub(crate) use dispatch::Dispatcher;
+pub(crate) use groups::Grouping;
 pub use pages::merge_pages;
 pub use parts::{MergedHits, PartHits, Window, merge_hits};
+pub(crate) use ranking::{GroupKey, Groups};
+pub(crate) use request::check_window;
 pub(crate) use shared_scans::WaitingScans;
+pub(crate) use stage::DenseStage;
+pub(crate) use threads::Threads;
 
 use crate::catalogue::LiveCollection;
 use crate::journal::Journal;
 use crate::request::Search;
 use crate::resources::Resources;
 use bytes::Bytes;
-use groups::Grouping;
 use pages::Paging;
 use std::ops::{Deref, Range};
 use std::sync::Arc;

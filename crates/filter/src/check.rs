@@ -3,6 +3,9 @@
 mod compare;
 mod lists;
 mod operands;
+mod words;
+
+pub use words::{WordTest, WordsWanted};
 
 use crate::error::{FilterError, Span, suggestion};
 use crate::expression::Expression;
@@ -25,10 +28,17 @@ pub(crate) fn check(
     schema: &Schema,
     parameters: &Parameters,
     now: i64,
-) -> Result<Plan, FilterError> {
+) -> Result<(Plan, Vec<WordTest>), FilterError> {
     let text = expression.text();
-    let mut checker =
-        Checker { text, schema, parameters, now, used: HashSet::new(), pattern_count: 0 };
+    let mut checker = Checker {
+        text,
+        schema,
+        parameters,
+        now,
+        used: HashSet::new(),
+        pattern_count: 0,
+        words: Vec::new(),
+    };
     let plan = checker.condition(expression.root(), false)?;
     let mut unused: Vec<&String> =
         parameters.keys().filter(|name| !checker.used.contains(name.as_str())).collect();
@@ -38,7 +48,7 @@ pub(crate) fn check(
         let what = format!("parameter `{name}` is given, but the filter has no {{{name}}}{near}");
         return checker.fail(0..text.len(), what);
     }
-    Ok(plan)
+    Ok((plan, checker.words))
 }
 
 struct Checker<'a> {
@@ -48,6 +58,7 @@ struct Checker<'a> {
     now: i64,
     used: HashSet<&'a str>,
     pattern_count: usize,
+    words: Vec<WordTest>,
 }
 
 /// The plan of a test of a column.
@@ -118,6 +129,10 @@ impl<'a> Checker<'a> {
             }
             (Operator::Matches, [value, pattern]) => self.matches(value, pattern, is_negated),
             (Operator::IsNull, [operand]) => self.is_null(operand, is_negated),
+            (
+                Operator::HasWords | Operator::HasAnyWord | Operator::HasPhrase,
+                [index, text, slop @ ..],
+            ) => self.has_words(*operator, [index, text], slop.first(), is_negated),
             _ => self.bare(node, is_negated),
         }
     }
@@ -149,6 +164,12 @@ impl<'a> Checker<'a> {
                 Test::IsNull,
                 is_negated,
             ));
+        }
+        if let NodeKind::Column(name) = node.kind()
+            && let Some((column, stored, _)) =
+                self.schema.scalars().find(|(of, ..)| of.sparse.is_some() && of.name == *name)
+        {
+            return Ok(leaf(ColumnRef::Column(column.id), stored, Test::IsNull, is_negated));
         }
         Ok(match self.operand(node)? {
             Operand::Constant(_) => Plan::Constant(is_negated),

@@ -83,6 +83,9 @@ pub enum EvaluateError {
         /// The rows of the columns.
         expected: usize,
     },
+    /// The words of the rows are not known yet.
+    #[error("{0}")]
+    Unready(String),
     /// The caller stopped waiting for the answer.
     #[error(transparent)]
     Stopped(#[from] Stopped),
@@ -92,6 +95,7 @@ impl std::fmt::Display for ColumnRef {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Id => f.write_str("the primary id"),
+            Self::Words(at) => write!(f, "test {at} for words"),
             Self::Column(id) => write!(f, "column number {id}"),
         }
     }

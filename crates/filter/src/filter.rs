@@ -1,6 +1,7 @@
 //! A filter that fits a schema, ready to be evaluated.
 
 use crate::check;
+use crate::check::WordTest;
 use crate::cost::Help;
 use crate::error::FilterError;
 use crate::eval::{self, Begun, Columns, EvaluateError, Indexes};
@@ -19,6 +20,7 @@ pub struct Filter {
     plan: Plan,
     columns: Vec<ColumnRef>,
     lookups: Vec<Lookup>,
+    words: Vec<WordTest>,
 }
 
 impl Filter {
@@ -34,16 +36,21 @@ impl Filter {
         parameters: &Parameters,
         now: i64,
     ) -> Result<Self, FilterError> {
-        let plan = check::check(expression, schema, parameters, now)?.ordered();
+        let (plan, words) = check::check(expression, schema, parameters, now)?;
         let (mut columns, mut lookups) = (Vec::new(), Vec::new());
-        let plan = plan.with_lookups(&mut |condition, is_negated| {
+        let plan = plan.ordered().with_lookups(&mut |condition, is_negated| {
             lookups.push(Lookup::of(condition, is_negated)?);
             Some(lookups.len() - 1)
         });
         plan.columns(&mut |column| columns.push(column));
         columns.sort_unstable();
         columns.dedup();
-        Ok(Self { plan, columns, lookups })
+        Ok(Self { plan, columns, lookups, words })
+    }
+
+    /// Its tests for words, by the numbers of [`ColumnRef::Words`].
+    pub fn words(&self) -> &[WordTest] {
+        &self.words
     }
 
     /// The columns that are read, ascending, each once.

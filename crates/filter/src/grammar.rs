@@ -50,7 +50,10 @@ pub(crate) fn precedence(operator: Operator) -> Precedence {
         | Operator::Now
         | Operator::Length
         | Operator::DateTrunc
-        | Operator::JsonGet => Precedence::Atom,
+        | Operator::JsonGet
+        | Operator::HasWords
+        | Operator::HasAnyWord
+        | Operator::HasPhrase => Precedence::Atom,
     }
 }
 

@@ -118,6 +118,7 @@ mod token;
 mod tree;
 mod value;
 
+pub use check::{WordTest, WordsWanted};
 pub use error::FilterError;
 pub use eval::{Begun, Columns, EvaluateError, Indexes};
 pub use expression::Expression;

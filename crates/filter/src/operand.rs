@@ -13,6 +13,8 @@ pub enum ColumnRef {
     Id,
     /// A scalar column.
     Column(ColumnId),
+    /// The outcome of the filter's test for words of this number, which the caller supplies as bools.
+    Words(usize),
 }
 
 /// An operand, which has one value per row.

@@ -115,7 +115,10 @@ fn call(operator: Operator, operands: &[Node], out: &mut String) {
         | Operator::Now
         | Operator::Length
         | Operator::DateTrunc
-        | Operator::JsonGet => {
+        | Operator::JsonGet
+        | Operator::HasWords
+        | Operator::HasAnyWord
+        | Operator::HasPhrase => {
             let name = FUNCTIONS.iter().find(|(_, function)| *function == operator);
             out.push_str(name.map_or("", |(name, _)| name));
             out.push('(');

@@ -1,6 +1,8 @@
 //! A filter as a request gives it, before it is checked against a schema.
 
+use crate::error::FilterError;
 use crate::expression::Expression;
+use crate::tree::{Node, NodeKind, Operator};
 use crate::value::Parameters;
 
 /// A row filter: a condition as it was written, and the values of its parameters.
@@ -18,11 +20,38 @@ impl RowFilter {
         Self { expression, parameters: Parameters::new() }
     }
 
+    /// A filter for the rows that pass both. Their parameters stay apart, whatever their names.
+    ///
+    /// # Errors
+    /// If it is past a limit.
+    pub fn and(&self, other: &Self) -> Result<Self, FilterError> {
+        let sides = [("r_", self), ("f_", other)];
+        let roots = sides.map(|(prefix, side)| prefixed(side.expression.root(), prefix));
+        let parameters = sides.into_iter().flat_map(|(prefix, side)| {
+            side.parameters
+                .iter()
+                .map(move |(name, value)| (format!("{prefix}{name}"), value.clone()))
+        });
+        let expression = Expression::new(Node::call(Operator::And, roots.into()))?;
+        Ok(Self { expression, parameters: parameters.collect() })
+    }
+
     /// A key that is equal for filters with the same expression and parameters.
     pub fn key(&self) -> String {
         let values = self.parameters.iter().map(|(name, value)| format!("\n{name} = {value}"));
         let mut values: Vec<_> = values.collect();
         values.sort_unstable();
         format!("{}{}", self.expression, values.concat())
+    }
+}
+
+fn prefixed(node: &Node, prefix: &str) -> Node {
+    match node.kind() {
+        NodeKind::Parameter(name) => Node::parameter(format!("{prefix}{name}")),
+        NodeKind::Call(operator, operands) => Node::call(
+            *operator,
+            operands.iter().map(|operand| prefixed(operand, prefix)).collect(),
+        ),
+        NodeKind::Column(_) | NodeKind::Value(_) => node.clone(),
     }
 }

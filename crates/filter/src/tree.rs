@@ -63,10 +63,16 @@ pub enum Operator {
     DateTrunc,
     /// `json_get(column, 'path')`
     JsonGet,
+    /// `has_words(index, 'words')`
+    HasWords,
+    /// `has_any_word(index, 'words')`
+    HasAnyWord,
+    /// `has_phrase(index, 'words')`, `has_phrase(index, 'words', slop)`
+    HasPhrase,
 }
 
 /// The operators that are written as functions.
-pub(crate) const FUNCTIONS: [(&str, Operator); 7] = [
+pub(crate) const FUNCTIONS: [(&str, Operator); 10] = [
     ("contains", Operator::Contains),
     ("contains_any", Operator::ContainsAny),
     ("contains_all", Operator::ContainsAll),
@@ -74,6 +80,9 @@ pub(crate) const FUNCTIONS: [(&str, Operator); 7] = [
     ("length", Operator::Length),
     ("date_trunc", Operator::DateTrunc),
     ("json_get", Operator::JsonGet),
+    ("has_words", Operator::HasWords),
+    ("has_any_word", Operator::HasAnyWord),
+    ("has_phrase", Operator::HasPhrase),
 ];
 
 impl Operator {
@@ -101,9 +110,11 @@ impl Operator {
             | Self::Divide
             | Self::Remainder
             | Self::DateTrunc
-            | Self::JsonGet => (2, 2),
+            | Self::JsonGet
+            | Self::HasWords
+            | Self::HasAnyWord => (2, 2),
             Self::Between => (3, 3),
-            Self::Like => (2, 3),
+            Self::Like | Self::HasPhrase => (2, 3),
         }
     }
 

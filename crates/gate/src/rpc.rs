@@ -57,6 +57,7 @@ const TABLE: &[Row] = &[
     unary("Search.Search", OnObject(Read), Reads),
     unary("Search.SearchBatch", OnObject(Read), Reads),
     unary("Search.Explain", OnObject(Read), Reads),
+    unary("Search.Analyze", OnObject(Read), Reads),
     unary("Rows.Insert", OnObject(Write), Writes),
     unary("Rows.Upsert", OnObject(Write), Writes),
     unary("Rows.Update", OnObject(Write), Writes),

@@ -39,6 +39,7 @@ mod load;
 mod machine;
 mod merge;
 mod placement;
+mod postings;
 mod search;
 mod sizing;
 mod target;
@@ -64,6 +65,7 @@ pub use merge::{
     choose_loaded, choose_merge, choose_move,
 };
 pub use placement::{Health, NodeFacts, Placement, ShardFacts, Wish, catalogue_voters};
+pub use postings::PostingsWay;
 pub use search::calibration::Calibration;
 pub use search::cost::Cost;
 pub use search::effort::Indexed;

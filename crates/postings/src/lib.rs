@@ -32,6 +32,7 @@
 mod bound;
 mod build;
 mod conditions;
+mod counts;
 mod error;
 mod format;
 mod merge;
@@ -44,6 +45,7 @@ mod statistics;
 mod unpacked;
 
 pub use build::{SparseBuilder, TextBuilder};
+pub use counts::Counts;
 pub use error::{BuildError, OpenError};
 pub use format::{Kind, Sections};
 pub use merge::Part;

@@ -3,13 +3,15 @@
 mod best;
 mod candidates;
 mod run;
+mod sweep;
 mod term;
 mod windows;
 
 use crate::conditions::PhraseTest;
 use crate::format::{Kind, sparse_key};
 use crate::postings::Postings;
-use crate::score::{Bm25, Scorer};
+use crate::reader::Reader;
+use crate::score::{Bm25, Scorer, Summands};
 use crate::sparse::SparseVector;
 use crate::statistics::Statistics;
 use run::Run;
@@ -121,6 +123,26 @@ impl Postings {
         run.phrases =
             query.required().filter(|phrase| phrase.words().len() > 1).map(test).collect();
         run.finish()
+    }
+
+    /// For each word of a query, its count in one row and its summand.
+    ///
+    /// # Panics
+    /// As [`search_text`](Self::search_text).
+    pub fn summands(&self, text: &TextQuery<'_>, row: u32) -> Vec<(u32, f64)> {
+        let weights = text.bm25.weights(text.query, text.statistics);
+        let lengths = self.lengths().expect("postings of texts");
+        let scorer = Scorer::Words(text.bm25.formula(text.statistics, &weights), lengths);
+        let mut room = Summands::default();
+        let of_word = |((word, _), weight)| {
+            let mut reader = Reader::new(self.list(word));
+            if reader.seek(row) != row {
+                return (0, 0.0);
+            }
+            scorer.summands(weight, (&[row], &[reader.value()]), &mut room);
+            (reader.value(), room.all[0])
+        };
+        text.query.words().zip(weights).map(of_word).collect()
     }
 
     /// Ranks the rows that share an index with a vector, by their inner product with it.

@@ -1,6 +1,6 @@
 //! The counts that BM25 rests on.
 
-use crate::format::{END, List};
+use crate::format::{END, List, sparse_key};
 use crate::postings::Postings;
 use crate::reader::{Reader, next_of};
 use vicinal_text::Query;
@@ -35,6 +35,16 @@ impl Statistics {
 }
 
 impl Postings {
+    /// How many rows have a word.
+    pub fn word_rows(&self, word: &str) -> usize {
+        self.list(word).row_count
+    }
+
+    /// How many rows have an index of sparse vectors.
+    pub fn index_rows(&self, index: u32) -> usize {
+        self.list(sparse_key(index)).row_count
+    }
+
     /// Counts over the rows in `scope`. Without one it takes all rows, and reads no list.
     ///
     /// # Panics
@@ -49,7 +59,7 @@ impl Postings {
 }
 
 /// It reads only the blocks that may have a row of the set.
-fn count_in(list: List<'_>, set: &Bitmap) -> usize {
+pub(crate) fn count_in(list: List<'_>, set: &Bitmap) -> usize {
     let (mut reader, mut next, mut count) = (Reader::new(list), 0, 0);
     while reader.seek(next_of(Some(set), next)) != END {
         let rows = reader.rows();

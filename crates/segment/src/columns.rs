@@ -2,6 +2,7 @@
 
 mod constant;
 pub mod format;
+pub mod sparse;
 mod text;
 
 pub use constant::constant;

@@ -5,5 +5,5 @@ mod download;
 mod upload;
 
 pub use bring::{Brought, bring};
-pub use download::download;
+pub use download::{analyse_far, download};
 pub use upload::{Packed, pack_bytes, upload};

@@ -40,7 +40,9 @@ impl<'a> Wanted<'a> {
         let mut columns: Vec<&Column> = Vec::new();
         for name in names {
             match name.as_str() {
-                "*" => columns.extend(schema.scalars().map(|(column, ..)| column)),
+                "*" => columns.extend(
+                    schema.scalars().map(|(column, ..)| column).filter(|of| of.sparse.is_none()),
+                ),
                 "**" => columns.extend(schema.columns()),
                 Schema::ID_NAME => {}
                 name => match schema.column(name) {

@@ -4,6 +4,7 @@ mod cache;
 mod ids;
 mod indexed;
 mod missing;
+mod words;
 
 pub use cache::{FilterCache, FilterKey};
 
@@ -44,6 +45,8 @@ pub struct CompiledFilter {
     filter: Filter,
     /// The columns that it reads.
     columns: Vec<Column>,
+    /// Its tests for words.
+    words: Vec<words::Words>,
     /// Another filter that rows must also pass.
     also: Option<Box<Self>>,
     /// The cache and key for the results, if they are cached.
@@ -109,7 +112,12 @@ impl CompiledFilter {
         let filter = Filter::new(&filter.expression, schema, &filter.parameters, now)?;
         let is_read = |column: &&Column| filter.columns().contains(&ColumnRef::Column(column.id));
         let columns = schema.columns().iter().filter(is_read).cloned().collect();
-        Ok(Self { filter, columns, also: None, cached: None, is_repeated: false })
+        let words = filter
+            .words()
+            .iter()
+            .map(|test| words::Words::new(schema, test))
+            .collect::<Result<_>>()?;
+        Ok(Self { filter, columns, words, also: None, cached: None, is_repeated: false })
     }
 
     /// Makes the filter cache its results for later requests with the same filter.
@@ -200,6 +208,7 @@ impl CompiledFilter {
             is_answered
         };
         let nanos = self.filter.nanos(of.rows().len().into(), &is_answered, &values_read);
+        let nanos = nanos + self.words.iter().map(|test| test.nanos(of)).sum::<u64>();
         nanos + if reads_values.get() { self.long_text_nanos(of.rows()) } else { 0 }
     }
 
@@ -262,12 +271,33 @@ impl CompiledFilter {
         self.known_of_sealed(sealed, cancel).map_err(unanswered)
     }
 
-    /// Which of the given live rows pass, by position in `sources`.
-    pub fn passing_sources(&self, sources: &[Source<'_>]) -> Result<Bitmap> {
-        if sources.is_empty() {
-            return Ok(Bitmap::new(0));
+    /// Whether it tests words, which depend on an analyser.
+    pub fn tests_words(&self) -> bool {
+        !self.words.is_empty()
+    }
+
+    /// Which of some live rows of a view pass, by position in `places`. A place is a segment and a row.
+    pub fn passing_places(
+        &self,
+        view: &View,
+        places: &[(usize, u32)],
+        cancel: &Cancel,
+    ) -> Result<Bitmap> {
+        if !self.tests_words() && !places.is_empty() {
+            let sources = places.iter().map(|(segment, row)| view.segments[*segment].locate(*row));
+            return self.of_sources(&Vec::from_iter(sources)).map_err(unanswered);
         }
-        self.of_sources(sources).map_err(unanswered)
+        let (mut found, mut known) = (Bitmap::new(places.len()), vec![None; view.segments.len()]);
+        for (at, &(segment, row)) in (0..).zip(places) {
+            let rows = match &mut known[segment] {
+                Some(rows) => rows,
+                unknown => unknown.insert(self.passing(&view.segments[segment], cancel)?.rows),
+            };
+            if rows.as_ref().is_none_or(|rows| rows.contains(row)) {
+                found.insert(at);
+            }
+        }
+        Ok(found)
     }
 
     /// How many live rows of a view pass.
@@ -358,6 +388,7 @@ impl CompiledFilter {
         let mut columns = Columns::new(sources.len());
         for &column in self.filter.columns() {
             let array = match column {
+                ColumnRef::Words(_) => return Err(EvaluateError::Missing(column)),
                 ColumnRef::Id => {
                     let ids: Vec<_> = blocks.iter().map(|rows| &rows.ids).collect();
                     columns::interleave(&ids, &places)
@@ -389,9 +420,12 @@ impl CompiledFilter {
     ) -> Result<Bitmap, EvaluateError> {
         let rows = of.rows();
         let mut columns = Columns::new(rows.ids.len());
+        let tested =
+            self.words.iter().map(|test| test.rows(of, cancel)).collect::<Result<Vec<_>, _>>()?;
         for &column in self.filter.columns() {
             let array = match column {
                 ColumnRef::Id => Some(&rows.ids),
+                ColumnRef::Words(at) => Some(&words::as_column(&tested[at])),
                 ColumnRef::Column(id) if self.is_vector(id) => {
                     columns.insert_repeated(column, presence(id, std::iter::once(rows)))?;
                     continue;
@@ -405,7 +439,10 @@ impl CompiledFilter {
             }
         }
         let indexes = Indexes {
-            of_leaf: &mut |leaf| of.answer(leaf),
+            of_leaf: &mut |leaf| match leaf.column {
+                ColumnRef::Words(at) => Some(tested[at].clone()),
+                ColumnRef::Id | ColumnRef::Column(_) => of.answer(leaf),
+            },
             of_lookup: &|lookup| of.look_up(lookup, cancel),
         };
         self.filter.evaluate_until((cancel, begun), &columns, within, indexes)
@@ -414,7 +451,7 @@ impl CompiledFilter {
     /// The value of a column for rows that lack it.
     fn default(&self, column: ColumnRef) -> Result<ArrayRef, EvaluateError> {
         let own = match column {
-            ColumnRef::Id => None,
+            ColumnRef::Id | ColumnRef::Words(_) => None,
             ColumnRef::Column(id) => self.column(id),
         };
         let (own, scalar) = own.ok_or(EvaluateError::Missing(column))?;
@@ -444,6 +481,7 @@ fn presence<'a>(column: ColumnId, blocks: impl Iterator<Item = &'a Rows>) -> Arr
 fn unanswered(error: EvaluateError) -> Error {
     match error {
         EvaluateError::Stopped(stopped) => stopped.into(),
+        EvaluateError::Unready(reason) => Error::unavailable(reason),
         EvaluateError::Missing(_) | EvaluateError::Type { .. } | EvaluateError::Rows { .. } => {
             Error::internal("the filter fits the schema and not the rows").caused_by(error)
         }

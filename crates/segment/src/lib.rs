@@ -20,6 +20,7 @@ mod filters;
 mod index_copies;
 mod memory;
 mod pack;
+mod postings;
 mod recalls;
 mod rows;
 mod scratches;
@@ -28,12 +29,13 @@ mod search;
 mod tombstones;
 pub mod vectors;
 mod view;
+mod words;
 
 pub use attachments::Attachments;
 pub use budget::{
     AnswerMemory, Answers, GroupTexts, MemoryBudget, MemoryOptions, MemorySource, Pressure, delay,
 };
-pub use far::{Brought, Packed, bring, download, pack_bytes, upload};
+pub use far::{Brought, Packed, analyse_far, bring, download, pack_bytes, upload};
 pub use fetch::{
     AnswerRoom, Size, Source, Stage, Wanted, ask_disk, by_block, by_distance, fetch, fetch_scalars,
     id_of, source,
@@ -43,6 +45,7 @@ pub use index_copies::{HotIndex, HotMemory};
 pub use memory::{Chunk, GrowingGraph, MemorySegment, MemoryView, PlacedChunk, Retained};
 pub use pack::format::head_digest;
 pub use pack::{FarColumns, goes_far};
+pub use postings::{KeptRows, Recipe, Shelf, StoredPostings};
 pub use recalls::{AskedCurve, Recalls};
 pub use rows::{Codes, ColumnSizes, Rows, Run, Stretch, VectorPart, Versions};
 pub use scratches::{Buffers, Candidate, Portion, Scratches, Worker};
@@ -54,3 +57,4 @@ pub use sealed::{
 pub use search::{FarSearch, Question, SegmentPlan, Shortfall, Target};
 pub use tombstones::{Tombstone, read_tombstones, write_tombstones};
 pub use view::{SegmentView, View, WAY_OUT};
+pub use words::{Keys, KeysFound, KeysQuestion, Slices};

@@ -120,7 +120,11 @@ impl MemoryView {
     /// Bytes of the rows, their indexes and the deletion bitmap.
     pub fn bytes(&self) -> usize {
         let graphs: usize = self.graphs.iter().map(|graph| graph.bytes()).sum();
-        let scalars: usize = self.chunks.iter().map(|placed| placed.chunk.indexes.bytes()).sum();
+        let scalars: usize = self
+            .chunks
+            .iter()
+            .map(|placed| placed.chunk.indexes.bytes() + placed.chunk.postings.memory_bytes())
+            .sum();
         self.row_bytes() + graphs + scalars + self.live.as_ref().map_or(0, |live| live.len() / 8)
     }
 

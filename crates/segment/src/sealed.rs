@@ -20,6 +20,7 @@ pub use stored_index::StoredIndex;
 use crate::columns::{self, IdRef, id_is};
 use crate::memory::Retained;
 use crate::pack::goes_far;
+use crate::postings::Shelf;
 use crate::rows::{ColumnSizes, Rows};
 use arrow_array::cast::AsArray;
 use arrow_array::types::Int64Type;
@@ -52,6 +53,8 @@ pub struct SegmentFile {
     pub id: SegmentId,
     /// The rows.
     pub rows: Rows,
+    /// Their postings.
+    pub postings: Shelf,
     ids: IdIndex,
     /// The smallest and largest integer id: most lookups of new ids end here.
     id_range: Option<RangeInclusive<i64>>,
@@ -135,6 +138,7 @@ impl SegmentFile {
             id,
             rows,
             ids,
+            postings: Shelf::default(),
             id_range,
             ids_ascend,
             file_bytes,
@@ -253,7 +257,10 @@ impl SealedView {
     /// Bytes of the row file and the index files.
     pub fn file_bytes(&self) -> u64 {
         let vectors = self.indexes.iter().map(|index| index.file_bytes).sum::<u64>();
-        self.file.file_bytes + vectors + self.scalar_indexes.file_bytes
+        self.file.file_bytes
+            + vectors
+            + self.scalar_indexes.file_bytes
+            + self.file.postings.file_bytes()
     }
 
     /// Bytes of its pack in the store. 0 if it is near.
@@ -328,12 +335,12 @@ impl SealedView {
         self.indexes.iter().map(|index| index.copied_bytes()).sum()
     }
 
-    /// Bytes of the interim structures: rows that stayed in memory, codes and lists.
+    /// Bytes of the interim structures: rows that stayed in memory, codes, lists and postings.
     pub fn interim_bytes(&self) -> u64 {
         let rows = self.retained.as_ref().map_or(0, |retained| retained.bytes() as u64);
         let codes = self.file.rows.vectors.iter().map(|(_, part)| part.codes.bytes() as u64);
         let lists = self.indexes.iter().map(|index| index.interim_bytes());
-        rows + codes.chain(lists).sum::<u64>()
+        rows + codes.chain(lists).sum::<u64>() + self.file.postings.memory_bytes() as u64
     }
 
     /// The index of a scalar column, if it has one.

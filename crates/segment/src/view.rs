@@ -3,6 +3,7 @@
 use crate::columns::id_ref;
 use crate::memory::MemoryView;
 use crate::pack::FarColumns;
+use crate::postings::Shelf;
 use crate::rows::Rows;
 use crate::sealed::SealedView;
 use std::cmp::Ordering;
@@ -135,6 +136,16 @@ impl SegmentView {
                 (&chunk.rows, row)
             }
         }
+    }
+
+    /// Its blocks of rows, each with its first row and its postings.
+    pub fn shelves(&self) -> impl Iterator<Item = (u32, &Shelf, &Rows)> {
+        let (file, chunks) = match self {
+            Self::Sealed(sealed) => (Some(&sealed.file), &[][..]),
+            Self::Memory(memory) => (None, &memory.chunks[..]),
+        };
+        let chunks = chunks.iter().map(|of| (of.first_row, &of.chunk.postings, &of.chunk.rows));
+        file.map(|file| (0, &file.postings, &file.rows)).into_iter().chain(chunks)
     }
 
     /// The order of two rows by their ids, which decides between equally near rows.

@@ -17,7 +17,11 @@ mod scalar_columns;
 mod scalars;
 mod search;
 mod snapshots;
+mod sparse;
+mod stages;
+mod texts;
 mod tiers;
+mod trees;
 mod trials;
 mod vectors;
 
@@ -30,7 +34,7 @@ pub(crate) use access::{
 };
 pub(crate) use aggregate::{aggregate_in, aggregated_in, aggregated_out};
 pub(crate) use collections::{
-    Defaults, aliases_out, applied_out, collection_stats_out, description_out, gpu_out,
+    Defaults, aliases_out, applied_out, collection_stats_out, description_out, given_spec, gpu_out,
     keep_left_out, new_column_in, node_out, spec_in, spec_out, stats_out, summaries_out,
 };
 pub(crate) use explain::{explain_in, explanation_out, searched_in};
@@ -50,5 +54,10 @@ pub(crate) use snapshots::{
     create_snapshot_in, created_out, deleted_out, listed_out, progress_out, restore_snapshot_in,
     restored_out, verified_out,
 };
+pub(crate) use stages::{tree_explanation_out, trees_out};
+pub(crate) use texts::{analysis_out, text_index_in};
 pub(crate) use tiers::{level_out, tier_stats_out, tiering_of, verification_out, warmed_out};
+pub(crate) use trees::{
+    TreesIn, explained_tree_in, has_trees, is_tree, plain_pages, tree_in, trees_in,
+};
 pub(crate) use trials::{trial_in, trial_out};

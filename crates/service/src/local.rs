@@ -1,7 +1,7 @@
 //! Answers reads from this node's replicas, and runs the engine's work for all handlers.
 
 mod cache;
-mod concealment;
+pub(crate) mod concealment;
 mod export;
 mod rows;
 mod search;

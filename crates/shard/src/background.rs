@@ -145,6 +145,7 @@ pub struct Background {
     mergers: Workers,
     growers: Workers,
     scalar_builders: Workers,
+    analysers: Workers,
     transfers: Arc<Transfers>,
     store_workers: Workers,
     tiers: Arc<Tiers>,
@@ -190,6 +191,7 @@ impl Background {
             mergers: start("merge", 0, options.build_workers)?,
             growers: start("grow", GROW_NICE, 1)?,
             scalar_builders: start("scalar", 0, 1)?,
+            analysers: start("words", 0, 1)?,
             transfers: Transfers::new(carriers, Arc::clone(&options.disk_room)),
             store_workers: start(
                 "store",
@@ -220,7 +222,7 @@ impl Background {
             JobKind::SideBuild => self.side_builders.step(),
             JobKind::Merge => self.mergers.step(),
             JobKind::Grow => self.growers.step(),
-            JobKind::ScalarBuild => self.scalar_builders.step(),
+            JobKind::ScalarBuild => self.scalar_builders.step() || self.analysers.step(),
             JobKind::Transfer => self.transfers.step(),
             JobKind::Store => self.store_workers.step(),
         }
@@ -242,6 +244,7 @@ impl Background {
             ("scalar_build", &self.scalar_builders),
             ("transfer", self.transfers.workers()),
             ("store", &self.store_workers),
+            ("words", &self.analysers),
         ];
         all.map(of).to_vec()
     }
@@ -351,6 +354,11 @@ impl Background {
         &self.scalar_builders
     }
 
+    /// The worker that makes the postings of new rows.
+    pub(crate) fn analysers(&self) -> &Workers {
+        &self.analysers
+    }
+
     /// The workers whose jobs wait for the store.
     pub fn store_workers(&self) -> &Workers {
         &self.store_workers
@@ -455,6 +463,7 @@ impl Background {
         self.mergers.stop();
         self.growers.stop();
         self.scalar_builders.stop();
+        self.analysers.stop();
         self.store_workers.stop();
     }
 }

@@ -297,11 +297,12 @@ impl Shard {
     }
 
     /// How long to delay a write. Zero while few segments wait for their files. Each further
-    /// segment doubles the delay, until writes are refused.
+    /// segment doubles the delay, until writes are refused. Texts that wait for their postings delay it too.
     pub fn write_delay(&self) -> Duration {
         let frozen = self.base.view.load().frozen_count();
         let beyond = frozen.min(FROZEN_SEGMENTS_MAX).saturating_sub(FROZEN_SEGMENTS_EASY);
-        if beyond == 0 { Duration::ZERO } else { WRITE_DELAY * (1 << beyond) }
+        let for_flushes = if beyond == 0 { Duration::ZERO } else { WRITE_DELAY * (1 << beyond) };
+        for_flushes.max(self.indexes.analysis_delay())
     }
 
     /// Freezes the growing segment if it is older than its limit; says whether

@@ -38,7 +38,7 @@ pub fn rows(schema: &Schema, batch: &RowBatch) -> Result<CheckedRows> {
         let given = batch.scalars.iter().find(|(id, _)| *id == column.id);
         match given {
             Some((_, array)) => {
-                check_scalars(&column.name, scalar, nullable, len, array)?;
+                check_scalars(column, scalar, nullable, len, array)?;
                 scalars.push((column.id, array.clone()));
             }
             None if nullable || column.default.is_some() => {
@@ -100,7 +100,7 @@ fn defaults(column: &Column, scalar: ScalarType, rows: usize) -> Result<ArrayRef
 /// # Errors
 /// `Invalid` naming column, row and limit.
 pub fn update(schema: &Schema, update: &Update) -> Result<CheckedUpdate> {
-    let row_bytes = updated_row_bytes(schema, update);
+    let row_bytes = updated_row_bytes(schema, update).max(1);
     let rows_max = (limits::UPDATED_BYTES_MAX / row_bytes).clamp(1, limits::WRITE_ROWS_MAX);
     let len = match &update.rows {
         Selection::Ids(given) | Selection::IdsIf(given, _) => {
@@ -123,7 +123,7 @@ pub fn update(schema: &Schema, update: &Update) -> Result<CheckedUpdate> {
     }
     for (column, scalar, nullable) in schema.scalars() {
         if let Some((_, array)) = update.scalars.iter().find(|(id, _)| *id == column.id) {
-            check_scalars(&column.name, scalar, nullable, len, array)?;
+            check_scalars(column, scalar, nullable, len, array)?;
             scalars.push((column.id, array.clone()));
         }
     }
@@ -228,7 +228,7 @@ fn check_columns(
 }
 
 fn check_scalars(
-    name: &str,
+    Column { name, sparse, .. }: &Column,
     scalar: ScalarType,
     nullable: bool,
     rows: usize,
@@ -248,6 +248,12 @@ fn check_scalars(
     }
     match scalar.item() {
         None => check_values(scalar, array).or_else(|(row, what)| refuse(what.of("row", row))),
+        Some(_) if sparse.is_some() => {
+            match (0..len).find(|row| !columns::sparse::is_vector(array, *row)) {
+                Some(row) => refuse(format!("has no sparse vector in row {row}")),
+                None => Ok(()),
+            }
+        }
         Some(item) => {
             let lists = array.as_list::<i32>();
             for row in (0..len).filter(|row| lists.is_valid(*row)) {
@@ -338,7 +344,9 @@ mod tests {
     #[test]
     fn wrong_values_are_named_with_column_row_and_item() {
         let check = |scalar: ScalarType, array: ArrayRef, expected: &str| {
-            let error = check_scalars("c", scalar, true, array.len(), &array).expect_err("wrong");
+            let column = Column::scalar(ColumnId(1), "c", scalar, true);
+            let error =
+                check_scalars(&column, scalar, true, array.len(), &array).expect_err("wrong");
             assert!(error.to_string().contains(expected), "{error} does not say {expected:?}");
         };
         let floats: ArrayRef = Arc::new(Float32Array::from(vec![0.5, f32::NAN]));

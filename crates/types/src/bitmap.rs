@@ -257,6 +257,16 @@ impl Bitmap {
         self.words
     }
 
+    /// The part for `len` rows from `first` on, which becomes row 0.
+    #[must_use]
+    pub fn cut(&self, first: u32, len: u32) -> Self {
+        let (start, shift) = (first as usize / 64, first % 64);
+        let word = |at: usize| self.words.get(at).copied().unwrap_or(0);
+        let shifted = |at| word(at) >> shift | word(at + 1).unbounded_shl(64 - shift);
+        let words = (start..start + len.div_ceil(64) as usize).map(shifted);
+        Self::from_words(words.collect(), len as usize)
+    }
+
     /// The bits, 64 rows a word, lowest row first; bits past the end are zero.
     pub fn words(&self) -> &[u64] {
         &self.words

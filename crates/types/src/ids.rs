@@ -91,7 +91,8 @@ pub struct Version {
 }
 
 /// A primary id.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(untagged)]
 pub enum RowId {
     /// An id in a collection with [`IdType::Int64`](crate::IdType::Int64).
     Int(i64),

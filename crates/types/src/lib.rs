@@ -79,7 +79,10 @@
 //! * **postings**: for each *key*, the list of the rows that have it. A key is a word, or an index
 //!   of sparse vectors.
 //! * **summand**: what one key adds to the score of a row.
-//! * **statistics**: the counts of rows and words that BM25 rests on.
+//! * **statistics**: the counts of rows and words that BM25 rests on. They count the rows in *scope*.
+//! * **slice**: the postings of consecutive rows. A sealed segment has one in the end.
+//! * **stage**: one step of a search: it finds rows, scores those of its *inputs*, or *fuses* them.
+//!   The stages of a search form a *tree*.
 //!
 //! ## Nodes and replicas
 //! * **node**: one server with its data directory. The other nodes of its cluster are its *peers*.
@@ -154,6 +157,7 @@ mod scalar;
 mod schema;
 mod slots;
 mod stopwatch;
+mod text_index;
 mod threads;
 mod tiering;
 mod vector;
@@ -183,6 +187,7 @@ pub use scalar::{ArrayItem, ScalarType, ScalarValue, ValueError};
 pub use schema::{Column, ColumnType, IdType, Schema, VectorOptions};
 pub use slots::SlotRange;
 pub use stopwatch::{Phase, Stopwatch};
+pub use text_index::{TextColumn, TextIndex};
 pub use threads::Threads;
 pub use tiering::{Tier, Tiering};
 pub use vector::{ElementType, Metric, VectorType};

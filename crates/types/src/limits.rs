@@ -79,6 +79,18 @@ pub const QUERY_WORDS_MAX: usize = 1_024;
 /// Other words that may stand within a phrase: a paragraph.
 pub const PHRASE_SLOP_MAX: u32 = 100;
 
+/// Text indexes of a collection, and columns of one. Each index has a file in every segment.
+pub const TEXTS_MAX: usize = 16;
+
+/// Tests for words in one filter. Each holds a bit for every row of a segment.
+pub const FILTER_WORD_TESTS_MAX: usize = 256;
+
+/// Stages of a tree.
+pub const STAGES_MAX: usize = 16;
+
+/// Stages on the longest way down a tree. In a cluster each may cost a round.
+pub const STAGE_LEVELS_MAX: usize = 4;
+
 /// How often a column's words may count in a text index.
 pub const TEXT_WEIGHT_MAX: u8 = 16;
 

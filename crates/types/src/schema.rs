@@ -1,5 +1,9 @@
 //! The columns of a collection.
 
+mod words;
+
+use crate::text_index::TextIndex;
+use crate::vector::ElementType;
 use crate::{ColumnId, ColumnIndex, Error, Result, ScalarType, ScalarValue, VectorType, limits};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -55,6 +59,9 @@ pub struct Column {
     /// written and returned. This is fixed when the column is made.
     #[serde(rename = "far", default, skip_serializing_if = "std::ops::Not::not")]
     pub is_far: bool,
+    /// The element type, if it holds sparse vectors. See [`Column::sparse`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sparse: Option<ElementType>,
 }
 
 /// The properties of a vector column that may change while it lives.
@@ -74,18 +81,21 @@ impl VectorOptions {
     }
 }
 
-/// The columns of a collection; at least one holds vectors.
+/// The columns and text indexes of a collection. At least one of them can be searched.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "SchemaFields", into = "SchemaFields")]
 pub struct Schema {
     id_type: IdType,
     columns: Vec<Column>,
+    texts: Vec<TextIndex>,
 }
 
 #[derive(Serialize, Deserialize)]
 struct SchemaFields {
     id_type: IdType,
     columns: Vec<Column>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    texts: Vec<TextIndex>,
 }
 
 impl Column {
@@ -99,6 +109,7 @@ impl Column {
             index: ColumnIndex::Auto,
             vector: VectorOptions::default(),
             is_far: false,
+            sparse: None,
         }
     }
 
@@ -117,7 +128,16 @@ impl Column {
     ) -> Self {
         let kind = ColumnType::Scalar { scalar, nullable };
         let (vector, index) = (VectorOptions::default(), ColumnIndex::Auto);
-        Self { id, name: name.into(), kind, default: None, index, vector, is_far: false }
+        Self {
+            id,
+            name: name.into(),
+            kind,
+            default: None,
+            index,
+            vector,
+            is_far: false,
+            sparse: None,
+        }
     }
 
     /// Refuses a far column where its values would have to be at hand. `user` is what names it,
@@ -209,6 +229,18 @@ impl Schema {
     /// [`Invalid`](crate::ErrorKind::Invalid) if there is no vector column, too many columns, an
     /// invalid or duplicate name or number, or a default that does not fit its column.
     pub fn new(id_type: IdType, columns: Vec<Column>) -> Result<Self> {
+        Self::with_texts(id_type, columns, Vec::new())
+    }
+
+    /// Like [`new`](Self::new), with text indexes. Then it needs no vector column.
+    ///
+    /// # Errors
+    /// Also for an index that does not fit the columns.
+    pub fn with_texts(
+        id_type: IdType,
+        columns: Vec<Column>,
+        texts: Vec<TextIndex>,
+    ) -> Result<Self> {
         let max = limits::COLUMNS_MAX;
         if columns.len() > max {
             let count = columns.len();
@@ -235,9 +267,12 @@ impl Schema {
             column.check_index()?;
             column.check_far()?;
         }
-        let schema = Self { id_type, columns };
-        if schema.vectors().next().is_none() {
-            return Err(Error::invalid("a collection needs at least one vector column"));
+        let schema = Self { id_type, columns, texts };
+        schema.check_texts()?;
+        if schema.vectors().next().is_none() && !schema.has_postings() {
+            return Err(Error::invalid(
+                "a collection needs at least one vector column or text index",
+            ));
         }
         schema.check_vector_options()?;
         Ok(schema)
@@ -304,7 +339,8 @@ impl Schema {
         self.vectors().find(|(column, _)| column.vector.is_default)
     }
 
-    /// The scalar columns with their types and whether they are nullable.
+    /// The scalar columns with their types and whether they are nullable. Sparse columns are stored
+    /// like them, and are among them.
     pub fn scalars(&self) -> impl Iterator<Item = (&Column, ScalarType, bool)> {
         self.columns.iter().filter_map(|column| match column.kind {
             ColumnType::Scalar { scalar, nullable } => Some((column, scalar, nullable)),
@@ -335,7 +371,11 @@ impl Schema {
         found.ok_or_else(|| {
             let names: Vec<_> = self.vectors().map(|(column, _)| column.name.as_str()).collect();
             let names = names.join("`, `");
-            Error::invalid(if name.is_empty() {
+            Error::invalid(if self.column(name).is_some_and(|column| column.sparse.is_some()) {
+format!("column `{name}` holds sparse vectors; give indexes with their values")
+} else if names.is_empty() {
+"the collection has no column of dense vectors; search it by a text or a sparse vector".to_owned()
+} else if name.is_empty() {
                 format!("the collection has several vector columns; name one of `{names}`, or declare default_vector")
             } else {
                 format!("there is no vector column `{name}`; there are `{names}`")
@@ -364,13 +404,13 @@ impl TryFrom<SchemaFields> for Schema {
     type Error = Error;
 
     fn try_from(fields: SchemaFields) -> Result<Self> {
-        Self::new(fields.id_type, fields.columns)
+        Self::with_texts(fields.id_type, fields.columns, fields.texts)
     }
 }
 
 impl From<Schema> for SchemaFields {
     fn from(schema: Schema) -> Self {
-        Self { id_type: schema.id_type, columns: schema.columns }
+        Self { id_type: schema.id_type, columns: schema.columns, texts: schema.texts }
     }
 }
 

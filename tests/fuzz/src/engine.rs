@@ -71,6 +71,7 @@ fn fill(engine: &Engine) {
     ];
     let columns = (1..).zip(columns).map(|(id, (name, kind))| Column {
         is_far: false,
+        sparse: None,
         id: ColumnId(id),
         name: name.into(),
         kind,

@@ -1,8 +1,8 @@
 //! Changes of the catalogue: collections and aliases.
 
 use crate::catalogue::{
-    AddedIndex, CatalogueCommand, CatalogueOutcome, ColumnDrops, LiveCollection, available,
-    changes, check_engines, check_some_engines, database_name,
+    AddedIndex, CatalogueCommand, CatalogueOutcome, ColumnDrops, LiveCollection, TextChange,
+    available, changes, check_engines, check_some_engines, database_name,
 };
 use crate::engine::Engine;
 use crate::request::{Applied, ApplyMode};
@@ -223,6 +223,24 @@ impl Engine {
         }
     }
 
+    /// Adds or drops a text index. A new one can be searched at once.
+    ///
+    /// # Errors
+    /// `NotFound` or `AlreadyExists` for a name, `Invalid` for an index that does not fit.
+    pub fn change_text(
+        &self,
+        database: &str,
+        collection: &str,
+        change: TextChange,
+        request: Option<RequestId>,
+    ) -> Result<()> {
+        let info = self.collection(database, collection)?;
+        let (database, collection) = (info.database.clone(), info.spec.name.clone());
+        let outcome =
+            self.change(CatalogueCommand::ChangeText { database, collection, change }, request)?;
+        if outcome == CatalogueOutcome::Altered { Ok(()) } else { Err(other_request(&outcome)) }
+    }
+
     /// Drops a collection with its rows, files and aliases.
     ///
     /// # Errors
@@ -284,6 +302,9 @@ impl Engine {
 
 /// Counts in this node's replicas.
 fn segments_to_reindex(live: &LiveCollection, spec: &CollectionSpec) -> u64 {
+    let known = live.info.spec.schema.texts();
+    let adds_text =
+        spec.schema.texts().iter().any(|new| known.iter().all(|of| of.name != new.name));
     let differs = |shard: &Shard, segment: &SegmentView| {
         let SegmentView::Sealed(sealed) = segment else {
             return false;
@@ -295,9 +316,11 @@ fn segments_to_reindex(live: &LiveCollection, spec: &CollectionSpec) -> u64 {
         };
         let mut scalars = live.info.spec.schema.scalars();
         let rows = &sealed.file.rows;
-        if scalars.any(|(column, scalar, _)| {
-            !sealed.scalar_indexes.is_as_declared(&indexed(column), scalar, rows)
-        }) {
+        if adds_text
+            || scalars.any(|(column, scalar, _)| {
+                !sealed.scalar_indexes.is_as_declared(&indexed(column), scalar, rows)
+            })
+        {
             return true;
         }
         let stays = |name: &str| spec.schema.column(name).is_some();

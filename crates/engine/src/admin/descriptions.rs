@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use vicinal_planner::{QueryMix, shortfall};
 use vicinal_scalar::{PathSummary, ScalarIndex, Spread};
-use vicinal_segment::{SealedView, SegmentView, View, columns};
+use vicinal_segment::{Recipe, SealedView, SegmentView, View, columns};
 use vicinal_shard::{Shard, Space, params_of};
 use vicinal_types::{Column, ColumnIndex, Result, ScalarType, VectorType};
 
@@ -160,7 +160,7 @@ fn describe_segment(
                 bytes: sealed.file_bytes(),
                 far_bytes: sealed.far_bytes(),
                 digest: shard.digest(sealed.file.id),
-                indexes: indexes.chain(scalars).collect(),
+                indexes: indexes.chain(scalars).chain(describe_postings(live, sealed)).collect(),
             })
         }
     }
@@ -224,6 +224,24 @@ fn describe_index(
         live_queries: learned.map_or(0, |learned| learned.live),
         live_calibration: learned.map_or_else(Vec::new, |learned| learned.points.clone()),
     }
+}
+
+/// The postings of each text index and sparse column.
+fn describe_postings(live: &LiveCollection, sealed: &SealedView) -> Vec<SegmentIndexDescription> {
+    let describe = |recipe: Recipe| {
+        let bytes = sealed.file.postings.stored_bytes(&recipe);
+        let (index, reason) =
+            if recipe.is_sparse() { ("sparse", "exact") } else { ("words", "named") };
+        SegmentIndexDescription {
+            column: recipe.name,
+            index: bytes.map_or("none", |_| index).to_owned(),
+            building: bytes.is_none().then(|| (index.to_owned(), 0.0)),
+            bytes: bytes.unwrap_or(0),
+            reason: reason.to_owned(),
+            ..SegmentIndexDescription::default()
+        }
+    };
+    Recipe::all(&live.info.spec.schema).into_iter().map(describe).collect()
 }
 
 /// Names the commonest paths of an index.

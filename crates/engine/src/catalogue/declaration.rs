@@ -10,9 +10,10 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 use vicinal_segment::StoredIndex;
-use vicinal_shard::document::{FAR, Feature, Later, SHARDS, VECTOR_OPTIONS};
+use vicinal_shard::document::{FAR, Feature, Later, POSTINGS, SHARDS, VECTOR_OPTIONS};
 use vicinal_types::{
-    CollectionSpec, Column, ColumnId, IdType, IndexSpec, Schema, SegmentLimits, Tier, Tiering, Ttl,
+    CollectionSpec, Column, ColumnId, IdType, IndexSpec, Schema, SegmentLimits, TextIndex, Tier,
+    Tiering, Ttl,
 };
 
 /// A declaration, and what a later version added to it.
@@ -80,6 +81,16 @@ struct Fields<'a> {
 struct SchemaFields<'a> {
     id_type: IdType,
     columns: Vec<ColumnFields<'a>>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    texts: Vec<TextFields<'a>>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct TextFields<'a> {
+    #[serde(flatten)]
+    index: Cow<'a, TextIndex>,
+    #[serde(flatten)]
+    later: Cow<'a, Later>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -117,6 +128,9 @@ struct TtlFields<'a> {
 /// The latest feature that a document with this declaration needs, if any. A release that has it
 /// also has the earlier ones.
 pub(crate) fn needs(spec: &CollectionSpec) -> Option<Feature> {
+    if spec.schema.has_postings() {
+        return Some(POSTINGS);
+    }
     if !spec.tiering.is_plain() || spec.schema.columns().iter().any(|column| column.is_far) {
         return Some(FAR);
     }
@@ -156,10 +170,18 @@ fn fields<'a>(spec: &'a CollectionSpec, later: &'a LaterParts) -> Fields<'a> {
             IndexFields { index: *index, later: of(&later.indexes, name) },
         )
     });
+    let texts = spec.schema.texts().iter().map(|index| TextFields {
+        index: Cow::Borrowed(index),
+        later: Cow::Borrowed(later.columns.get(&index.id).unwrap_or(&NOTHING)),
+    });
     let ttl = spec.ttl.as_ref();
     Fields {
         name: Cow::Borrowed(&spec.name),
-        schema: SchemaFields { id_type: spec.schema.id_type(), columns: columns.collect() },
+        schema: SchemaFields {
+            id_type: spec.schema.id_type(),
+            columns: columns.collect(),
+            texts: texts.collect(),
+        },
         segments: SegmentsFields { limits: spec.segments, later: Cow::Borrowed(&later.segments) },
         indexes: indexes.collect(),
         ttl: ttl
@@ -199,7 +221,13 @@ impl<'de> Deserialize<'de> for StoredSpec {
             keep(&mut parts.columns, Some(&column), later);
             columns.push(column.into_owned());
         }
-        let schema = Schema::new(schema.id_type, columns).map_err(D::Error::custom)?;
+        let mut texts = Vec::new();
+        for TextFields { index, later } in schema.texts {
+            parts.columns.insert(index.id, later.into_owned());
+            texts.push(index.into_owned());
+        }
+        let schema =
+            Schema::with_texts(schema.id_type, columns, texts).map_err(D::Error::custom)?;
         let mut specs = BTreeMap::new();
         for (name, IndexFields { index, later }) in indexes {
             keep(&mut parts.indexes, schema.column(&name), later);

@@ -1,5 +1,7 @@
 //! Compares a collection with a declaration to find the columns to add and drop.
 
+pub(crate) mod texts;
+
 use crate::request::Change;
 use serde::{Deserialize, Serialize};
 use vicinal_types::{
@@ -37,10 +39,10 @@ pub(crate) fn declared_schema(
     if from.schema.id_type() != to.schema.id_type() {
         return refuse(format!("the id type {}", from.schema.id_type()));
     }
-    let mut schema = from.schema.clone();
+    let mut columns = from.schema.columns().to_vec();
     for column in from.schema.columns() {
         match to.schema.column(&column.name) {
-            Some(declared) if declared.kind != column.kind => {
+            Some(declared) if (declared.kind, declared.sparse) != (column.kind, column.sparse) => {
                 return refuse(format!("the type of column `{}`", column.name));
             }
             Some(declared) if declared.default != column.default => {
@@ -60,7 +62,7 @@ pub(crate) fn declared_schema(
             }
             Some(_) => {}
             None => match drops {
-                ColumnDrops::Allowed => schema = without_column(&schema, &column.name)?,
+                ColumnDrops::Allowed => remove(&mut columns, column, to.schema.has_postings())?,
                 ColumnDrops::Refused => {
                     return Err(Error::invalid(format!(
                         "column `{}` of collection `{name}` is missing in the declaration; declare it, or drop it and its values with drop_columns (`vicinal apply --drop-columns`)",
@@ -70,16 +72,26 @@ pub(crate) fn declared_schema(
             },
         }
     }
-    let indexed = schema.columns().iter().map(|column| {
-        let declared = to.schema.column(&column.name).unwrap_or(column);
-        Column { index: declared.index, vector: declared.vector, ..column.clone() }
-    });
-    schema = Schema::new(schema.id_type(), indexed.collect())?;
-    let is_new = |column: &&Column| from.schema.column(&column.name).is_none();
-    for (id, column) in (next.0..).zip(to.schema.columns().iter().filter(is_new)) {
-        schema = with_column(&schema, Column { id: ColumnId(id), ..column.clone() })?;
+    with_declared(columns, [&from.schema, &to.schema], next)
+}
+
+/// The columns that stay with their declared options, then the new ones and the text indexes.
+fn with_declared(
+    mut columns: Vec<Column>,
+    [from, to]: [&Schema; 2],
+    next: ColumnId,
+) -> Result<Schema> {
+    for column in &mut columns {
+        let declared = to.column(&column.name).unwrap_or(column);
+        (column.index, column.vector) = (declared.index, declared.vector);
     }
-    Ok(schema)
+    let mut ids = (next.0..).map(ColumnId);
+    let is_new = |column: &&Column| from.column(&column.name).is_none();
+    for (column, id) in to.columns().iter().filter(is_new).zip(&mut ids) {
+        check_addable(column)?;
+        columns.push(Column { id, ..column.clone() });
+    }
+    Schema::with_texts(from.id_type(), columns, texts::declared(from, to, ids)?)
 }
 
 /// A schema with a column behind the others; rows that are there already
@@ -92,6 +104,17 @@ pub(crate) fn with_column(schema: &Schema, column: Column) -> Result<Schema> {
     if schema.column(name).is_some() {
         return Err(Error::already_exists(format!("there is a column `{name}` already")));
     }
+    check_addable(&column)?;
+    Schema::with_texts(
+        schema.id_type(),
+        [schema.columns(), &[column]].concat(),
+        schema.texts().to_vec(),
+    )
+}
+
+/// Refuses a column in which the rows that are there would have no value.
+fn check_addable(column: &Column) -> Result<()> {
+    let name = &column.name;
     match column.kind {
         ColumnType::Vector(_) if !column.vector.nullable => {
             return Err(Error::invalid(format!(
@@ -105,7 +128,7 @@ pub(crate) fn with_column(schema: &Schema, column: Column) -> Result<Schema> {
         }
         ColumnType::Scalar { .. } | ColumnType::Vector(_) => {}
     }
-    Schema::new(schema.id_type(), schema.columns().iter().cloned().chain([column]).collect())
+    Ok(())
 }
 
 /// A schema without a column.
@@ -118,19 +141,32 @@ pub(crate) fn without_column(schema: &Schema, name: &str) -> Result<Schema> {
         let known = known.join("`, `");
         return Err(Error::not_found(format!("there is no column `{name}`; there are `{known}`")));
     };
-    let is_vector = matches!(column.kind, ColumnType::Vector(_));
-    if is_vector && schema.vectors().count() == 1 {
+    if let Some(index) = schema.texts().iter().find(|index| index.reads(name)) {
+        return Err(Error::invalid(format!(
+            "text index `{}` reads column `{name}`; drop the index first",
+            index.name
+        )));
+    }
+    let mut columns = schema.columns().to_vec();
+    remove(&mut columns, column, schema.has_postings())?;
+    Schema::with_texts(schema.id_type(), columns, schema.texts().to_vec())
+}
+
+/// Removes a column. The last dense one stays, unless there are postings to search.
+fn remove(columns: &mut Vec<Column>, column: &Column, has_postings: bool) -> Result<()> {
+    let (name, is_vector) = (&column.name, |of: &Column| matches!(of.kind, ColumnType::Vector(_)));
+    columns.retain(|of| of.id != column.id);
+    if is_vector(column) && !columns.iter().any(is_vector) && !has_postings {
         return Err(Error::invalid(format!(
             "`{name}` is the last vector column and cannot be dropped; drop the collection"
         )));
     }
-    let rest = schema.columns().iter().filter(|column| column.name != name);
-    Schema::new(schema.id_type(), rest.cloned().collect())
+    Ok(())
 }
 
 /// The changes that a declaration would make to a collection.
 pub(crate) fn changes(from: &CollectionSpec, to: &CollectionSpec) -> Vec<Change> {
-    let mut changes = Vec::new();
+    let mut changes = texts::changes(&from.schema, &to.schema);
     let mut compare = |field: String, from: String, to: String| {
         if from != to {
             changes.push(Change { field, from, to });
@@ -192,8 +228,8 @@ pub(crate) fn changes(from: &CollectionSpec, to: &CollectionSpec) -> Vec<Change>
 /// The column as a declaration names it.
 fn field_of(column: &Column) -> String {
     match column.kind {
-        ColumnType::Vector(_) => format!("vectors.{}", column.name),
-        ColumnType::Scalar { .. } => format!("columns.{}", column.name),
+        ColumnType::Scalar { .. } if column.sparse.is_none() => format!("columns.{}", column.name),
+        ColumnType::Vector(_) | ColumnType::Scalar { .. } => format!("vectors.{}", column.name),
     }
 }
 
@@ -206,6 +242,9 @@ fn kind_of(column: &Column) -> String {
         }
         ColumnType::Scalar { scalar, nullable } => {
             let nullable = if nullable { ", nullable" } else { "" };
+            if let Some(element) = column.sparse {
+                return format!("sparse {element}{nullable}");
+            }
             let default = column.default.as_ref();
             let default = default.map_or_else(String::new, |value| format!(", default {value}"));
             let is_named = column.index != ColumnIndex::Auto;

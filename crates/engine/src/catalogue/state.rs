@@ -2,6 +2,7 @@
 //!
 //! Kept as one JSON document in the manifest of group 0.
 
+mod aliases;
 mod copies;
 mod level;
 mod needs;
@@ -20,6 +21,7 @@ pub(crate) use restore::Restored;
 use super::access::{AccessEdits, AccessRecords};
 use super::database_name;
 use super::declaration::{self, AddedIndex, StoredSpec};
+use super::schemas::texts::TextChange;
 use super::schemas::{ColumnDrops, declared_schema, with_column, without_column};
 use crate::peers::Roster;
 use places::Places;
@@ -82,6 +84,8 @@ pub(crate) enum CatalogueCommand {
     },
     /// Drops a column.
     DropColumn { database: String, collection: String, column: String },
+    /// Adds or drops a text index.
+    ChangeText { database: String, collection: String, change: TextChange },
     /// Drops a collection and its aliases.
     Drop { database: String, name: String },
     /// Points an alias at a collection.
@@ -108,6 +112,7 @@ impl CatalogueCommand {
     pub(crate) fn makes_room(&self) -> bool {
         match self {
             Self::Drop { .. } | Self::DropColumn { .. } | Self::DropAlias { .. } => true,
+            Self::ChangeText { change, .. } => matches!(change, TextChange::Drop(_)),
             // A leaked key must be revoked on a full disk, too.
             Self::Access { .. } => true,
             // A store is a way out of a full disk.
@@ -238,7 +243,9 @@ pub(crate) struct Entry {
 impl Entry {
     /// The number of the next column.
     fn next_column(&self) -> ColumnId {
-        let highest = self.spec.schema.columns().iter().map(|column| column.id.0).max();
+        let texts = self.spec.schema.texts().iter().map(|index| index.id.0);
+        let highest =
+            self.spec.schema.columns().iter().map(|column| column.id.0).chain(texts).max();
         ColumnId(self.next_column.max(highest.unwrap_or_default() + 1))
     }
 
@@ -367,6 +374,11 @@ impl State {
             }
             CatalogueCommand::DropColumn { database, collection, column } => {
                 self.drop_column(&database, &collection, &column)
+            }
+            CatalogueCommand::ChangeText { database, collection, change } => {
+                let entry = self.existing_entry(&database, &collection)?;
+                entry.set_schema(change.apply(&entry.spec.schema, entry.next_column())?);
+                Ok(CatalogueOutcome::Altered)
             }
             CatalogueCommand::Drop { database, name } => self.drop(&database, &name),
             CatalogueCommand::SetAlias { database, alias, collection } => {
@@ -533,39 +545,6 @@ impl State {
             aliases.retain(|_, collection| collection != name);
         }
         Ok(CatalogueOutcome::Dropped)
-    }
-
-    fn set_alias(
-        &mut self,
-        database: &str,
-        alias: String,
-        collection: String,
-    ) -> Result<CatalogueOutcome> {
-        check_object_name("alias", &alias)?;
-        self.existing(database, &collection)?;
-        if self.find(database, &alias).is_some() {
-            return Err(Error::already_exists(format!(
-                "`{alias}` is a collection in database `{database}`; choose another alias"
-            )));
-        }
-        let max = limits::ALIASES_MAX;
-        if self.aliases.values().map(BTreeMap::len).sum::<usize>() >= max {
-            return Err(Error::exhausted(format!(
-                "the node has {max} aliases, which is the limit; drop one first"
-            )));
-        }
-        let aliases = self.aliases.entry(database.to_owned()).or_default();
-        Ok(CatalogueOutcome::AliasSet(aliases.insert(alias, collection)))
-    }
-
-    fn drop_alias(&mut self, database: &str, alias: &str) -> Result<CatalogueOutcome> {
-        let aliases = self.aliases.get_mut(database);
-        match aliases.and_then(|aliases| aliases.remove(alias)) {
-            Some(_) => Ok(CatalogueOutcome::AliasDropped),
-            None => Err(Error::not_found(format!(
-                "there is no alias `{alias}` in database `{database}`"
-            ))),
-        }
     }
 
     fn find(&self, database: &str, name: &str) -> Option<CollectionId> {

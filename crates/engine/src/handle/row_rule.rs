@@ -4,7 +4,7 @@
 //! keyed by that filter, so tenants never share them by mistake. A write gets the rule as a
 //! condition, which is evaluated when the write is applied. The log needs nothing new for that.
 
-use vicinal_filter::{ColumnRef, Columns, Expression, Filter, Node, NodeKind, Operator, RowFilter};
+use vicinal_filter::{ColumnRef, Columns, Filter, RowFilter};
 use vicinal_segment::columns::ids_to_array;
 use vicinal_shard::command::CheckedRows;
 use vicinal_shard::{Missing, Selection, Update, UpsertCondition, Write};
@@ -41,22 +41,16 @@ impl<'a> RowRule<'a> {
         let Some(filter) = filter else { return Ok(self.rule.clone()) };
         // Checked alone first, so that an error points into the caller's own text.
         Filter::new(&filter.expression, &self.spec.schema, &filter.parameters, self.now)?;
-        // The two sides get different prefixes. Otherwise a parameter could stand in for a claim.
-        let sides = [("r_", self.rule), ("f_", filter)];
-        let roots = sides.map(|(prefix, side)| prefixed(side.expression.root(), prefix));
-        let parameters = sides.into_iter().flat_map(|(prefix, side)| {
-            side.parameters
-                .iter()
-                .map(move |(name, value)| (format!("{prefix}{name}"), value.clone()))
-        });
-        let expression = Expression::new(Node::call(Operator::And, roots.into()))?;
-        Ok(RowFilter { expression, parameters: parameters.collect() })
+        Ok(self.rule.and(filter)?)
     }
 
     /// Returns the write limited to the caller's rows. Two kinds need more when they are encoded:
     /// new rows need [`check_new`](Self::check_new), and a delete by id needs the
     /// [`condition`](Self::condition).
     pub(crate) fn restrict(&self, write: Write) -> Result<Write> {
+        if !self.checked.words().is_empty() {
+            return Err(Error::denied("your row rule tests words, so it allows only reads"));
+        }
         // The conditions of writes cannot ask whether a row has a vector.
         let is_read = |id| self.checked.columns().contains(&ColumnRef::Column(id));
         if let Some((column, _)) = self.spec.schema.vectors().find(|(of, _)| is_read(of.id)) {
@@ -122,16 +116,5 @@ impl<'a> RowRule<'a> {
                 column.name
             ))),
         }
-    }
-}
-
-fn prefixed(node: &Node, prefix: &str) -> Node {
-    match node.kind() {
-        NodeKind::Parameter(name) => Node::parameter(format!("{prefix}{name}")),
-        NodeKind::Call(operator, operands) => Node::call(
-            *operator,
-            operands.iter().map(|operand| prefixed(operand, prefix)).collect(),
-        ),
-        NodeKind::Column(_) | NodeKind::Value(_) => node.clone(),
     }
 }

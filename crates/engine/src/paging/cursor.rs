@@ -16,6 +16,9 @@ pub(crate) const BY_SCORE: u8 = 3;
 /// First byte of a cursor over rows in id order.
 pub(crate) const BY_ID: u8 = 4;
 
+/// First byte of a cursor over rows in the order of their scores for a text or a sparse vector.
+pub(crate) const BY_KEYS: u8 = 5;
+
 /// Appends an id: 0 and the number (8 bytes), or 1 and the text, which runs to the end.
 pub(crate) fn encode_id(id: IdRef<'_>, cursor: &mut Vec<u8>) {
     match id {

@@ -75,7 +75,8 @@ impl CollectionHandle {
         let sources = places.iter().map(|place| source(&view, place.segment, place.row));
         let mut sources: Vec<_> = sources.collect();
         if let Some(living) = self.compile(&live, None)? {
-            let passing = living.passing_sources(&sources)?;
+            let places = Vec::from_iter(places.iter().map(|place| (place.segment, place.row)));
+            let passing = living.passing_places(&view, &places, cancel)?;
             let living = (0..).zip(sources).filter(|(at, _)| passing.contains(*at));
             sources = living.map(|(_, source)| source).collect();
         }

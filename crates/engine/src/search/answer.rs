@@ -19,7 +19,7 @@ const CANDIDATES_KEPT: usize = 4;
 /// How the rows of an answer are read and scored.
 pub(super) struct Output<'a> {
     pub(super) wanted: Wanted<'a>,
-    comparer: Comparer,
+    pub(super) comparer: Comparer,
 }
 
 impl Plan {
@@ -85,7 +85,7 @@ impl Plan {
     }
 
     /// The statistics of the search.
-    fn report(&self, distances: u64) -> SearchReport {
+    pub(super) fn report(&self, distances: u64) -> SearchReport {
         let scanned = self.parts.iter().filter(|part| part.plan == SearchPlan::Scan).count();
         SearchReport {
             segments: count_u32(self.parts.len()),
@@ -98,7 +98,7 @@ impl Plan {
     }
 
     /// Describes the missing parts of the answer, one line per segment.
-    fn missing(&self) -> Vec<String> {
+    pub(super) fn missing(&self) -> Vec<String> {
         let (missed, count) = (self.shortfall.missed(), self.query_count());
         let line = |(at, queries): (&usize, &usize)| {
             let segment = &self.view.segments[*at];

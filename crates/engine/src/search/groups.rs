@@ -47,7 +47,7 @@ const ROUNDS_MAX: usize = 6;
 const PARAMETER: &str = "groups";
 
 /// How the rows of an answer are grouped.
-pub(super) struct Grouping {
+pub(crate) struct Grouping {
     column: Column,
     scalar: ScalarType,
     /// The one value of rows that are older than the column.
@@ -58,7 +58,7 @@ pub(super) struct Grouping {
     /// Maximum rows per group.
     size: usize,
     /// The memory budget for the group keys in the answers of all queries.
-    texts: GroupTexts,
+    pub(crate) texts: GroupTexts,
 }
 
 /// Which rows can still count.
@@ -74,7 +74,7 @@ impl Grouping {
     /// # Errors
     /// `Invalid` if the column's values cannot be group keys, or if the answer would have too many
     /// rows.
-    pub(super) fn new(
+    pub(crate) fn new(
         schema: &Schema,
         search: &Search,
         texts: impl FnOnce() -> GroupTexts,
@@ -104,12 +104,12 @@ impl Grouping {
     }
 
     /// How many rows are asked for at first.
-    pub(super) fn first_rows(&self) -> usize {
+    pub(crate) fn first_rows(&self) -> usize {
         (2 * self.wanted * self.size).clamp(FIRST_MIN, limits::K_MAX)
     }
 
     /// The group of a row.
-    fn key<'a>(&'a self, (rows, row): Source<'a>) -> GroupKey<'a> {
+    pub(crate) fn key<'a>(&'a self, (rows, row): Source<'a>) -> GroupKey<'a> {
         let (array, row) = match rows.scalars(self.column.id) {
             Some(array) => (array, row as usize),
             None => (&self.default, 0),

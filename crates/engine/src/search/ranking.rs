@@ -9,7 +9,7 @@ use vicinal_types::{Error, Result, ScalarValue};
 
 /// The value that the rows of a group share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum GroupKey<'a> {
+pub(crate) enum GroupKey<'a> {
     Null,
     Bool(bool),
     /// An integer, or a timestamp.
@@ -20,25 +20,25 @@ pub(super) enum GroupKey<'a> {
 /// Rows by their group.
 ///
 /// Invariant: each group has at least one row.
-pub(super) struct Groups<'a, R> {
+pub(crate) struct Groups<'a, R> {
     numbers: HashMap<GroupKey<'a>, usize>,
     groups: Vec<(GroupKey<'a>, Vec<R>)>,
     is_closed: bool,
 }
 
 /// Keeps the `count` nearest rows, in order.
-pub(super) fn keep_nearest<R>(rows: &mut Vec<R>, count: usize, order: impl Fn(&R, &R) -> Ordering) {
+pub(crate) fn keep_nearest<R>(rows: &mut Vec<R>, count: usize, order: impl Fn(&R, &R) -> Ordering) {
     rows.sort_unstable_by(order);
     rows.truncate(count);
 }
 
 impl<'a, R: Copy> Groups<'a, R> {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self { numbers: HashMap::new(), groups: Vec::new(), is_closed: false }
     }
 
     /// Adds a row. Once the groups are closed, one of another group is dropped.
-    pub(super) fn add(&mut self, key: GroupKey<'a>, row: R) {
+    pub(crate) fn add(&mut self, key: GroupKey<'a>, row: R) {
         match self.numbers.get(&key) {
             Some(&number) => self.groups[number].1.push(row),
             None if self.is_closed => {}
@@ -50,7 +50,7 @@ impl<'a, R: Copy> Groups<'a, R> {
     }
 
     /// Drops rows that were added before. `place` is the same for the same row.
-    pub(super) fn drop_repeats<P: Ord>(&mut self, place: impl Fn(&R) -> P) {
+    pub(crate) fn drop_repeats<P: Ord>(&mut self, place: impl Fn(&R) -> P) {
         for (_, rows) in &mut self.groups {
             rows.sort_unstable_by_key(&place);
             rows.dedup_by_key(|row| place(row));
@@ -58,29 +58,29 @@ impl<'a, R: Copy> Groups<'a, R> {
     }
 
     /// Keeps the `size` nearest rows of each group, in order.
-    pub(super) fn trim(&mut self, size: usize, order: impl Fn(&R, &R) -> Ordering) {
+    pub(crate) fn trim(&mut self, size: usize, order: impl Fn(&R, &R) -> Ordering) {
         self.groups.iter_mut().for_each(|(_, rows)| keep_nearest(rows, size, &order));
     }
 
     /// Keeps the `count` nearest groups, in order, and accepts no new ones. They must be trimmed.
-    pub(super) fn close(&mut self, count: usize, order: impl Fn(&R, &R) -> Ordering) {
+    pub(crate) fn close(&mut self, count: usize, order: impl Fn(&R, &R) -> Ordering) {
         self.is_closed = true;
         keep_nearest(&mut self.groups, count, |(_, a), (_, b)| order(&a[0], &b[0]));
         let keys = self.groups.iter().enumerate().map(|(number, (key, _))| (*key, number));
         self.numbers = keys.collect();
     }
 
-    pub(super) fn is_closed(&self) -> bool {
+    pub(crate) fn is_closed(&self) -> bool {
         self.is_closed
     }
 
     /// The groups after the first `offset`, each with its rows.
-    pub(super) fn after(&self, offset: usize) -> &[(GroupKey<'a>, Vec<R>)] {
+    pub(crate) fn after(&self, offset: usize) -> &[(GroupKey<'a>, Vec<R>)] {
         &self.groups[offset.min(self.groups.len())..]
     }
 
     /// The same groups as an answer has them: all rows, group after group, and the groups.
-    pub(super) fn answer(&self, offset: usize) -> (Vec<R>, Vec<HitGroup>) {
+    pub(crate) fn answer(&self, offset: usize) -> (Vec<R>, Vec<HitGroup>) {
         let groups = self.after(offset).iter();
         let rows = groups.clone().flat_map(|(_, rows)| rows).copied().collect();
         (rows, groups.map(|(key, rows)| HitGroup { key: key.value(), rows: rows.len() }).collect())
@@ -88,7 +88,7 @@ impl<'a, R: Copy> Groups<'a, R> {
 }
 
 impl<'a> GroupKey<'a> {
-    pub(super) fn of(value: Option<&'a ScalarValue>) -> Result<Self> {
+    pub(crate) fn of(value: Option<&'a ScalarValue>) -> Result<Self> {
         match value {
             None => Ok(Self::Null),
             Some(ScalarValue::Bool(value)) => Ok(Self::Bool(*value)),
@@ -101,7 +101,7 @@ impl<'a> GroupKey<'a> {
     }
 
     /// Bytes of its text.
-    pub(super) fn text_bytes(self) -> usize {
+    pub(crate) fn text_bytes(self) -> usize {
         match self {
             GroupKey::Null | GroupKey::Bool(_) | GroupKey::Int(_) => 0,
             GroupKey::Text(text) => text.len(),
@@ -109,7 +109,7 @@ impl<'a> GroupKey<'a> {
     }
 
     /// The value; none for null.
-    pub(super) fn value(self) -> Option<ScalarValue> {
+    pub(crate) fn value(self) -> Option<ScalarValue> {
         match self {
             GroupKey::Null => None,
             GroupKey::Bool(value) => Some(ScalarValue::Bool(value)),

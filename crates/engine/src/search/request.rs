@@ -9,7 +9,7 @@ use crate::resources::Resources;
 use std::sync::Arc;
 use vicinal_index::KeyRange;
 use vicinal_planner::RowCost;
-use vicinal_segment::{Question, Shortfall, View, Wanted, vectors};
+use vicinal_segment::{CompiledFilter, Question, Shortfall, View, Wanted, vectors};
 use vicinal_types::{Cancel, Error, Metric, Nearer, Result, VectorInput, VectorType, limits};
 
 impl Request {
@@ -20,10 +20,21 @@ impl Request {
     pub(crate) fn new(
         resources: Arc<Resources>,
         live: Arc<LiveCollection>,
-        mut search: Search,
+        search: Search,
         cancel: Cancel,
     ) -> Result<Self> {
         resources.quotas.admit_cpu(&live.info)?;
+        Self::checked(resources, live, search, cancel, None)
+    }
+
+    /// Like [`new`](Self::new). A stage of a tree is `given` its view and its compiled filter.
+    pub(crate) fn checked(
+        resources: Arc<Resources>,
+        live: Arc<LiveCollection>,
+        mut search: Search,
+        cancel: Cancel,
+        given: Option<Seen>,
+    ) -> Result<Self> {
         let schema = &live.info.spec.schema;
         let (column, vector) = schema.vector_column(&search.vector_column)?;
         Wanted::new(schema, &search.columns)?;
@@ -32,8 +43,8 @@ impl Request {
             Grouping::new(schema, &search, || resources.group_texts(limits::MESSAGE_BYTES_MAX))?;
         let count = checked_query_count(&column.name, vector, &search)?;
         let queries = vectors::encode(&column.name, vector, count, &search.queries)?.bytes;
-        let view = live.shards.view(search.partial_ok)?;
-        let filter = resources.compile(&live, search.filter.as_ref())?.map(Arc::new);
+        let (view, filter) =
+            given.map_or_else(|| view_and_filter(&resources, &live, &search), Ok)?;
         let paging = Paging::new(&live, &resources, (column.id, vector), &search, &queries)?;
         let kind = grouping.map(Kind::Groups).or(paging.map(Kind::Page)).unwrap_or(Kind::Nearest);
         let mut question = Question {
@@ -79,14 +90,22 @@ impl Request {
     }
 }
 
+/// The segments that a search sees, and the filter for their rows.
+type Seen = (Arc<View>, Option<Arc<CompiledFilter>>);
+
+fn view_and_filter(resources: &Resources, live: &LiveCollection, search: &Search) -> Result<Seen> {
+    let view = live.shards.view(search.partial_ok)?;
+    Ok((view, resources.compile(live, search.filter.as_ref())?.map(Arc::new)))
+}
+
 /// About how many rows of each segment were on the pages before this one.
 fn passed_over(live: &LiveCollection, view: &View, paging: &Paging) -> usize {
     let share = usize::try_from(live.shards.share_of(paging.seen())).unwrap_or(usize::MAX);
     share / view.segments.len().max(1)
 }
 
-/// Checks the search's limits and returns the number of query vectors.
-fn checked_query_count(column: &str, kind: VectorType, search: &Search) -> Result<usize> {
+/// Checks `k` and the offset.
+pub(crate) fn check_window(search: &Search) -> Result<()> {
     let (k, k_max) = (search.k, limits::K_MAX);
     if k == 0 || k > k_max {
         return Err(Error::invalid(format!("k {k} is not between 1 and {k_max}")));
@@ -97,6 +116,12 @@ fn checked_query_count(column: &str, kind: VectorType, search: &Search) -> Resul
             "offset {offset} and k {k} are together more than the limit of {k_max}"
         )));
     }
+    Ok(())
+}
+
+/// Checks the search's limits and returns the number of query vectors.
+fn checked_query_count(column: &str, kind: VectorType, search: &Search) -> Result<usize> {
+    check_window(search)?;
     let (len, unit) = match &search.queries {
         VectorInput::Packed { element, bytes } => (bytes.len(), element.row_bytes(kind.dim())),
         VectorInput::Floats(floats) => (floats.len(), kind.dim()),
@@ -115,7 +140,7 @@ fn checked_query_count(column: &str, kind: VectorType, search: &Search) -> Resul
     if count > max {
         return Err(Error::invalid(format!("{count} queries are not the 1 to {max} of one batch")));
     }
-    let k = (k + offset) * search.group_by.as_ref().map_or(1, |groups| groups.size);
+    let k = (search.k + search.offset) * search.group_by.as_ref().map_or(1, |groups| groups.size);
     let (hits, hits_max) = (count * k, limits::HITS_MAX);
     if hits > hits_max {
         return Err(Error::invalid(format!(

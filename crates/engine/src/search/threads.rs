@@ -8,7 +8,7 @@ const SPREAD_NANOS_MIN: u64 = 1_000_000;
 
 /// The threads that a step may use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Threads {
+pub(crate) enum Threads {
     /// The calling thread.
     One,
     /// All threads of the caller's pool.
@@ -17,11 +17,11 @@ pub(super) enum Threads {
 
 impl Threads {
     /// The threads for work that is predicted to take `nanos`.
-    pub(super) fn for_work(nanos: u64) -> Self {
+    pub(crate) fn for_work(nanos: u64) -> Self {
         if nanos >= SPREAD_NANOS_MIN { Self::Pool } else { Self::One }
     }
 
-    pub(super) fn count(self) -> usize {
+    pub(crate) fn count(self) -> usize {
         match self {
             Self::One => 1,
             Self::Pool => rayon::current_num_threads(),
@@ -29,7 +29,7 @@ impl Threads {
     }
 
     /// Calls `step` for each number below `count`, and returns the results in order.
-    pub(super) fn map<T: Send, E: Send>(
+    pub(crate) fn map<T: Send, E: Send>(
         self,
         count: usize,
         step: impl Fn(usize) -> Result<T, E> + Sync,
@@ -46,7 +46,7 @@ impl Threads {
     }
 
     /// Like [`map`](Self::map), but joins the rows and adds up the distances computed.
-    pub(super) fn gather<T: Send, E: Send>(
+    pub(crate) fn gather<T: Send, E: Send>(
         self,
         count: usize,
         step: impl Fn(usize) -> Result<(Vec<T>, u64), E> + Sync,

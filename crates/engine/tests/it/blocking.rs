@@ -112,7 +112,7 @@ impl Blocking for Engine {
     }
 }
 
-fn wait_for<T: Send + 'static>(start: impl FnOnce(Done<T>)) -> Result<T> {
+pub(crate) fn wait_for<T: Send + 'static>(start: impl FnOnce(Done<T>)) -> Result<T> {
     let (sender, receiver) = mpsc::sync_channel(1);
     start(Box::new(move |answer| drop(sender.send(answer))));
     receiver.recv().unwrap_or_else(|_| Err(Error::internal("the read ended with a panic")))

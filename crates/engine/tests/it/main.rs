@@ -15,4 +15,5 @@ mod seeds;
 mod segments;
 mod shards;
 mod sim;
+mod words;
 mod writes;

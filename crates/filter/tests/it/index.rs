@@ -9,6 +9,7 @@ use vicinal_types::{Bitmap, IdType, Schema};
 pub(crate) fn answer(leaf: &Leaf, table: &Table) -> Bitmap {
     let name = match leaf.column {
         ColumnRef::Id => Schema::ID_NAME,
+        ColumnRef::Words(_) => panic!("the table has no text index"),
         ColumnRef::Column(id) => {
             let mut columns = table.schema.columns().iter();
             &columns.find(|column| column.id == id).expect("it is there").name

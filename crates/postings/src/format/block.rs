@@ -11,6 +11,9 @@
 //!
 //! A full block is packed by `BitPacker4x`, and a shorter one as `bits::pack` does.
 //!
+//! A full block of sparse values whose rows lie close is *plain*. It has the byte 255, then the
+//! lower two bytes of each row, then the four bytes of each value.
+//!
 //! | bytes | field of its positions                                      |
 //! |------:|-------------------------------------------------------------|
 //! |     1 | width of the counts, or 255 if the values are the counts    |
@@ -38,6 +41,15 @@ const _: () = assert!(SEGMENT_ROWS_MAX <= 1 << GAP_WIDTH_MAX);
 
 const COUNTS_ARE_VALUES: u8 = 255;
 
+/// It stands in place of the width of the gaps.
+const PLAIN: u8 = 255;
+
+/// The rows of a plain block are among so many after the block before.
+pub(crate) const PLAIN_SPAN: u32 = 28_672;
+
+/// The lower halves of the rows of a plain block, and its values.
+pub(crate) type Plain<'a> = (&'a [[u8; 2]; BLOCK_ROWS], &'a [[u8; 4]; BLOCK_ROWS]);
+
 /// A block whose fields fit its bytes.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Block<'a> {
@@ -55,6 +67,21 @@ pub(crate) struct Block<'a> {
 impl<'a> Block<'a> {
     #[inline]
     pub(super) fn decode(bytes: &'a [u8], row_count: usize, after: Option<u32>) -> Option<Self> {
+        if let [PLAIN, gaps @ ..] = bytes {
+            let values =
+                gaps.get(2 * BLOCK_ROWS..6 * BLOCK_ROWS).filter(|_| row_count == BLOCK_ROWS)?;
+            // At their full width, packed values lie one after another.
+            return Some(Self {
+                row_count,
+                after,
+                gaps,
+                gap_width: PLAIN,
+                values,
+                value_width: 32,
+                shift: 0,
+                base: 0,
+            });
+        }
         let (&[gap_width, value_width, shift], mut gaps) = bytes.split_first_chunk()?;
         let base = take_varint(&mut gaps)?;
         let values = gaps.get(packed_bytes(row_count, gap_width)..)?;
@@ -71,9 +98,31 @@ impl<'a> Block<'a> {
         })
     }
 
+    #[inline]
+    pub(crate) fn plain(&self) -> Option<Plain<'a>> {
+        let (rows, values) = (self.gap_width == PLAIN).then_some((self.gaps, self.values))?;
+        Some((rows.as_chunks().0.first_chunk()?, values.as_chunks().0.first_chunk()?))
+    }
+
+    /// Whether its unpacked rows ascend and lie close enough. Only those of a plain block can fail to.
+    pub(super) fn is_in_order(&self, rows: &[u32; BLOCK_ROWS]) -> bool {
+        self.gap_width != PLAIN
+            || rows.is_sorted_by(|a, b| a < b)
+                && rows[BLOCK_ROWS - 1].wrapping_sub(self.after.unwrap_or(END)) <= PLAIN_SPAN
+    }
+
     /// Unpacks the rows, and fills the rest with [`END`].
     #[inline]
     pub(crate) fn rows(&self, rows: &mut [u32; BLOCK_ROWS]) {
+        if let Some((halves, _)) = self.plain() {
+            let first = self.after.unwrap_or(END).wrapping_add(1);
+            for (row, half) in rows.iter_mut().zip(halves) {
+                *row = first.wrapping_add(
+                    u32::from(u16::from_le_bytes(*half)).wrapping_sub(first) & 0xffff,
+                );
+            }
+            return;
+        }
         if self.row_count == BLOCK_ROWS {
             BitPacker4x::new().decompress_strictly_sorted(
                 self.after,
@@ -105,6 +154,17 @@ impl<'a> Block<'a> {
             *value = value.wrapping_add(self.base).wrapping_shl(self.shift.into());
         }
     }
+}
+
+/// Appends some rows of a sparse list as a block, which is plain if it can be.
+pub(super) fn put_sparse_block(bytes: &mut Vec<u8>, list: &Unpacked, range: Range<usize>) {
+    let first = range.start.checked_sub(1).map_or(0, |before| list.rows[before] + 1);
+    if range.len() < BLOCK_ROWS || list.rows[range.end - 1] - first >= PLAIN_SPAN {
+        return put_block(bytes, list, range);
+    }
+    bytes.push(PLAIN);
+    list.rows[range.clone()].iter().for_each(|row| bytes.extend(&row.to_le_bytes()[..2]));
+    bytes.extend(list.values[range].iter().flat_map(|value| value.to_le_bytes()));
 }
 
 /// Appends some rows of a list as a block.

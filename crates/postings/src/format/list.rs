@@ -9,6 +9,8 @@
 //! |  4 a block | its offset among the list's positions                      |
 //! |            | the blocks                                                 |
 
+use vicinal_distance::prefetch;
+
 use super::block::{BLOCK_ROWS, Block, LAST};
 use crate::bound::Bound;
 
@@ -93,6 +95,16 @@ impl<'a> List<'a> {
         Block::decode(self.blocks.get(self.offset(block)..)?, left.min(BLOCK_ROWS), after)
     }
 
+    /// Asks for the bytes of a block, which is about to be read.
+    #[inline]
+    pub(crate) fn prefetch(&self, block: usize) {
+        if block + 1 < self.block_count() {
+            prefetch(
+                self.blocks.get(self.offset(block)..self.offset(block + 1)).unwrap_or_default(),
+            );
+        }
+    }
+
     pub(crate) fn positions(&self, block: usize) -> &'a [u8] {
         self.positions.get(self.offset(self.block_count() + block)..).unwrap_or_default()
     }
@@ -103,8 +115,10 @@ impl<'a> List<'a> {
             let block = self.block(at)?;
             block.rows(rows);
             let last = rows[block.row_count - 1];
-            (last < row_count && (self.last_rows.is_empty() || last == self.last_row(at)))
-                .then_some(())
+            (last < row_count
+                && block.is_in_order(rows)
+                && (self.last_rows.is_empty() || last == self.last_row(at)))
+            .then_some(())
         })
     }
 

@@ -1,6 +1,6 @@
 //! Writes the sections, one key after the other.
 
-use super::block::{BLOCK_ROWS, put_block, put_positions};
+use super::block::{BLOCK_ROWS, put_block, put_positions, put_sparse_block};
 use super::dictionary::{DictionaryWriter, Place};
 use super::list::{Skip, put_skips};
 use super::{Head, Kind, Lengths, Sections};
@@ -48,7 +48,8 @@ impl Writer {
                     positions_offset: narrow(self.positions.len() - positions_start)?,
                 });
             }
-            put_block(&mut self.blocks, list, range.clone());
+            let put = if self.kind == Kind::Sparse { put_sparse_block } else { put_block };
+            put(&mut self.blocks, list, range.clone());
             if self.kind.has_positions() {
                 put_positions(&mut self.positions, list, range);
             }

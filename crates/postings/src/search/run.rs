@@ -12,7 +12,7 @@ use crate::score::{Scorer, Summands};
 use vicinal_types::Stopped;
 
 /// The sum of a row that no list has had yet. No addition of a summand gives it.
-const UNTOUCHED: f64 = -0.0;
+pub(super) const UNTOUCHED: f64 = -0.0;
 
 pub(super) struct Run<'a> {
     pub(super) search: Search<'a>,
@@ -59,11 +59,19 @@ impl<'a> Run<'a> {
             _ if self.search.k == 0 => {}
             _ if self.search.way == super::Way::Survivors => self.by_survivors()?,
             Some(rarest) => self.led_by(rarest)?,
-            None => self.by_windows()?,
+            None if matches!(self.scorer, Scorer::Product) => {
+                let start = self.by_sweep()?;
+                self.by_windows(start)?;
+            }
+            None => self.by_windows(0)?,
         }
         let blocks_read = self.terms.iter().map(|term| term.reader.blocks_read).sum();
         let all: u64 = self.terms.iter().map(|term| term.reader.list.block_count() as u64).sum();
-        Ok(Found { hits: self.best.into_hits(), blocks_read, blocks_skipped: all - blocks_read })
+        Ok(Found {
+            hits: self.best.into_hits(),
+            blocks_read,
+            blocks_skipped: all.saturating_sub(blocks_read),
+        })
     }
 
     /// Completes the sums of the candidates, and offers those that are hits.

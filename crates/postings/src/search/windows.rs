@@ -49,14 +49,23 @@ impl Window {
 }
 
 impl Run<'_> {
-    pub(super) fn by_windows(&mut self) -> Result<(), Stopped> {
-        // Long lists that add little come first.
+    /// The terms that have rows. Long lists that add little come first.
+    pub(super) fn by_worth(&self) -> Vec<usize> {
         let worth = |at: &usize| self.terms[*at].most / self.terms[*at].row_count() as f64;
         let mut order: Vec<_> =
             (0..self.terms.len()).filter(|at| self.terms[*at].row_count() > 0).collect();
         order.sort_unstable_by(|a, b| worth(a).total_cmp(&worth(b)));
-        self.prime(&order);
-        let (mut window, mut sums) = (Window { probed_share: 0.4, ..Window::default() }, None);
+        order
+    }
+
+    /// Searches the rows from `start` on.
+    pub(super) fn by_windows(&mut self, start: u32) -> Result<(), Stopped> {
+        let order = self.by_worth();
+        if start == 0 {
+            self.prime(&order);
+        }
+        let (mut window, mut sums) =
+            (Window { probed_share: 0.4, rows: start..start, ..Window::default() }, None);
         while let Some(rows) = self.next_rows(&order, window.rows.end) {
             window.rows = rows;
             self.divide(&order, &mut window);
@@ -68,7 +77,7 @@ impl Run<'_> {
     }
 
     /// The sum below which lists are not read.
-    fn floor(&self) -> f64 {
+    pub(super) fn floor(&self) -> f64 {
         if self.search.way == Way::AllLists { f64::NEG_INFINITY } else { self.best.floor }
     }
 

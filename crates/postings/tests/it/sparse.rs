@@ -40,8 +40,9 @@ fn product(a: &SparseVector, b: &SparseVector) -> Option<f64> {
 #[test]
 fn every_way_finds_the_greatest_products_of_the_rows_that_share_an_index() {
     let (mut random, never) = (SmallRng::seed_from_u64(1), Cancel::never());
-    for draw in DRAWS {
-        let rows = Vec::from_iter((0..14_000).map(|at| vector(&mut random, at % 20, draw)));
+    // Plain blocks have only the lower 16 bits of their rows.
+    for (draw, count) in DRAWS.into_iter().zip([80_000, 14_000, 40_000, 14_000]) {
+        let rows = Vec::from_iter((0..count).map(|at| vector(&mut random, at % 20, draw)));
         let postings = build(&rows);
         for round in 0..140 {
             let query = vector(&mut random, [0, 1, 2, 3, 4, 9, 40][round % 7], DRAWS[round % 4]);

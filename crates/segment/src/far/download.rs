@@ -3,8 +3,9 @@
 use super::bring::scalars_in;
 use crate::columns;
 use crate::pack::FarColumns;
+use crate::postings::Recipe;
 use crate::rows::VectorPart;
-use crate::sealed::Downloaded;
+use crate::sealed::{Downloaded, SegmentFile};
 use bytes::Bytes;
 use std::ops::Range;
 use std::path::Path;
@@ -12,7 +13,7 @@ use std::sync::Arc;
 use vicinal_index::Vectors;
 use vicinal_storage::{Disk, SectionFile, SectionWriter};
 use vicinal_tier::{Caching, Fetcher};
-use vicinal_types::{Error, Result, Schema};
+use vicinal_types::{Cancel, ColumnId, Error, Result, Schema};
 
 /// The stored bytes that are fetched at once.
 const WINDOW_BYTES: u64 = 16 << 20;
@@ -49,7 +50,41 @@ pub fn download(
         let part = VectorPart::new(vectors, of.has_norms.then(|| norms.into()));
         downloaded.vectors.push((of.column, part, of.order.places.clone()));
     }
-    for of in far.scalars.iter().filter(|of| is_declared(of.column)) {
+    download_scalars(far, &is_declared, fetcher, &mut downloaded)?;
+    Ok(downloaded)
+}
+
+/// Makes the postings that a far segment lacks, from the texts in the store.
+///
+/// # Errors
+/// As [`Fetcher::each`], or if it is cancelled.
+pub fn analyse_far(
+    file: &SegmentFile,
+    recipe: &Recipe,
+    fetcher: &Fetcher,
+    cancel: &Cancel,
+) -> Result<()> {
+    let mut downloaded = Downloaded::default();
+    if let Some(far) = &file.rows.far {
+        download_scalars(
+            far,
+            &|id| recipe.columns().any(|of| of.id == id),
+            fetcher,
+            &mut downloaded,
+        )?;
+    }
+    let values = recipe.values(&file.rows, &downloaded.scalars)?;
+    file.postings.complete_from(recipe, (&values, file.rows.len()), cancel).map(drop)
+}
+
+fn download_scalars(
+    far: &FarColumns,
+    is_wanted: &dyn Fn(ColumnId) -> bool,
+    fetcher: &Fetcher,
+    downloaded: &mut Downloaded,
+) -> Result<()> {
+    let all = 0..far.order.len();
+    for of in far.scalars.iter().filter(|of| is_wanted(of.column)) {
         let mut arrays = Vec::new();
         in_order(far, of.pieces(all.clone()), fetcher, &mut |piece, content| {
             scalars_in(far, of, piece, content).map(|array| arrays.push(array))
@@ -57,7 +92,7 @@ pub fn download(
         let array = columns::concat(&arrays.iter().collect::<Vec<_>>());
         downloaded.scalars.push((of.column, array, far.order.places.clone()));
     }
-    Ok(downloaded)
+    Ok(())
 }
 
 /// Hands some pieces to `take` in their order.

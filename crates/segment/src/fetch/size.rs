@@ -22,6 +22,11 @@ pub struct Size {
 }
 
 impl Size {
+    /// Just so many bytes.
+    pub fn of_bytes(bytes: usize) -> Self {
+        Self { bytes, numbers: 0 }
+    }
+
     /// The minimum size in bytes.
     fn least(self) -> usize {
         self.bytes + self.numbers
@@ -54,6 +59,10 @@ impl Wanted<'_> {
                     Size { bytes: self.element(kind).row_bytes(kind.dim()), numbers: 0 }
                 }
                 ColumnType::Scalar { scalar, .. } => match rows.scalars(column.id) {
+                    Some(values) if column.sparse.is_some() => {
+                        let count = columns::sparse::pairs(values, at).len();
+                        Size { bytes: 4 * count, numbers: 1 + count }
+                    }
                     Some(values) => of_values(scalar, values, at..at + 1),
                     // The row is older than the column.
                     None => *default.get_or_init(|| {

@@ -3,6 +3,7 @@
 use super::ids;
 use crate::column_index::BuiltScalar;
 use crate::memory::{Chunk, ChunkIndexes};
+use crate::postings::Shelf;
 use crate::rows::Rows;
 use crate::sealed::SealedView;
 use vicinal_filter::{ColumnRef, Leaf, Looked, Lookup};
@@ -24,13 +25,21 @@ impl<'a> IndexedRows<'a> {
         }
     }
 
+    pub(super) fn shelf(self) -> &'a Shelf {
+        match self {
+            Self::Sealed(sealed) => &sealed.file.postings,
+            Self::Chunk(chunk, _) => &chunk.postings,
+        }
+    }
+
     /// Whether an index that is there finds the rows of a test without looking at many values.
     pub(super) fn is_answered(self, leaf: &Leaf) -> bool {
         if let (Self::Sealed(sealed), ColumnRef::Id) = (self, leaf.column) {
             return ids::is_answered(&sealed.file, &leaf.test);
         }
         let index = self.index(leaf.column).and_then(BuiltScalar::values);
-        index.is_some_and(|index| index.answers_quickly(leaf))
+        matches!(leaf.column, ColumnRef::Words(_))
+            || index.is_some_and(|index| index.answers_quickly(leaf))
     }
 
     /// The values that an index that is there leaves to be read one by one.
@@ -57,7 +66,7 @@ impl<'a> IndexedRows<'a> {
 
     fn index(self, column: ColumnRef) -> Option<&'a BuiltScalar> {
         match (self, column) {
-            (Self::Sealed(_), ColumnRef::Id) => None,
+            (Self::Sealed(_), ColumnRef::Id | ColumnRef::Words(_)) => None,
             (Self::Sealed(sealed), ColumnRef::Column(id)) => sealed.scalar_indexes.built(id),
             (Self::Chunk(chunk, _), _) => chunk.indexes.get(&chunk.rows, column),
         }
@@ -78,6 +87,7 @@ impl<'a> IndexedRows<'a> {
         let Self::Chunk(_, Some(columns)) = self else { return None };
         match column {
             ColumnRef::Id => Some(ColumnIndex::Auto),
+            ColumnRef::Words(_) => None,
             ColumnRef::Column(id) => columns.iter().find(|of| of.id == id).map(|of| of.index),
         }
     }

@@ -44,7 +44,7 @@ impl CompiledFilter {
         } else {
             return None;
         };
-        (index != column.index).then_some(index)
+        (index != column.index && column.sparse.is_none()).then_some(index)
     }
 
     /// The share of the filter's time that is left if a column has this index.

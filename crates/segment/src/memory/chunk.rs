@@ -5,6 +5,7 @@ mod indexes;
 pub(crate) use indexes::ChunkIndexes;
 
 use crate::columns::id_ref;
+use crate::postings::Shelf;
 use crate::rows::Rows;
 
 /// Rows of a growing segment, from one write or combined from several.
@@ -14,6 +15,8 @@ pub struct Chunk {
     pub rows: Rows,
     /// The hash of each row's id.
     pub hashes: Vec<u64>,
+    /// The postings that were made so far.
+    pub postings: Shelf,
     pub(crate) indexes: ChunkIndexes,
 }
 
@@ -21,7 +24,7 @@ impl Chunk {
     /// The rows with their ids hashed.
     pub fn new(rows: Rows) -> Self {
         let hashes = (0..rows.ids.len()).map(|row| id_ref(&rows.ids, row).hash()).collect();
-        Self { rows, hashes, indexes: ChunkIndexes::default() }
+        Self { rows, hashes, postings: Shelf::default(), indexes: ChunkIndexes::default() }
     }
 
     /// Two chunks of the same columns as one.
@@ -29,6 +32,7 @@ impl Chunk {
         Self {
             rows: Rows::concat(&[&a.rows, &b.rows]),
             hashes: [a.hashes.as_slice(), &b.hashes].concat(),
+            postings: Shelf::concat(&a.postings, a.len(), &b.postings),
             indexes: ChunkIndexes::default(),
         }
     }

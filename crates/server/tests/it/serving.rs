@@ -153,6 +153,8 @@ pub(crate) fn docs(name: &str) -> v1::CollectionSpec {
         segments: None,
         ttl: None,
         default_vector: String::new(),
+        texts: None,
+        sparse: None,
         shards: 0,
         replicas: 0,
         readers: 0,
@@ -233,4 +235,17 @@ pub(crate) fn refused<T: std::fmt::Debug>(
     assert_eq!(status.code(), code, "{status}");
     assert!(status.message().contains(expected), "{status} does not say {expected:?}");
     status
+}
+
+/// The collection `docs` with a text index of `word`, and the sparse column `terms`.
+pub(crate) fn worded_docs() -> v1::CollectionSpec {
+    let columns = vec![v1::TextColumn { name: "word".into(), weight: 0 }];
+    let index =
+        v1::TextIndex { name: "text".into(), columns, language: "EN".into(), ..Default::default() };
+    let terms = v1::SparseColumn { name: "terms".into(), element: 0, nullable: true };
+    v1::CollectionSpec {
+        texts: Some(v1::TextIndexes { indexes: vec![index], default_text: String::new() }),
+        sparse: Some(v1::SparseColumns { columns: vec![terms] }),
+        ..docs("docs")
+    }
 }

@@ -3,6 +3,8 @@
 use super::choices::{forecast_out, profile_out, queries_out};
 use super::indexes::{index_in, index_out, or};
 use super::scalar_columns::{scalar_column_in, scalar_column_out};
+use super::sparse::{sparse_column_in, sparse_columns_out};
+use super::texts::{texts_in, texts_out};
 use super::tiers::{tier_out, tiering_in};
 use super::vectors::{element_in, element_out, metric_in, metric_out};
 use std::collections::BTreeMap;
@@ -32,8 +34,10 @@ pub(crate) fn spec_in(
     spec: Option<v1::CollectionSpec>,
     Defaults { segments, index, tiering }: Defaults,
 ) -> Result<CollectionSpec> {
-    let spec = spec.ok_or_else(|| Error::invalid("there is no declaration; set `spec`"))?;
-    let (count, max) = (spec.vectors.len() + spec.columns.len(), limits::COLUMNS_MAX);
+    let spec = given_spec(spec)?;
+    let sparse = spec.sparse.unwrap_or_default().columns;
+    let (count, max) =
+        (spec.vectors.len() + sparse.len() + spec.columns.len(), limits::COLUMNS_MAX);
     if count > max {
         return Err(Error::invalid(format!("{count} columns are more than the limit of {max}")));
     }
@@ -52,12 +56,16 @@ pub(crate) fn spec_in(
             "default_vector {name:?} is not among the vector columns; name one of them, or leave it out"
         )));
     }
-    for (column, id) in spec.columns.into_iter().zip(ids) {
+    for (column, id) in spec.columns.into_iter().zip(&mut ids) {
         columns.push(scalar_column_in(id, column)?);
     }
+    for (column, id) in sparse.into_iter().zip(&mut ids) {
+        columns.push(sparse_column_in(id, column)?);
+    }
+    let texts = texts_in(spec.texts.unwrap_or_default(), ids)?;
     let spec = CollectionSpec {
         name: spec.name,
-        schema: Schema::new(id_type_in(spec.id_type)?, columns)?,
+        schema: Schema::with_texts(id_type_in(spec.id_type)?, columns, texts)?,
         segments: segments_in(spec.segments.unwrap_or_default(), segments),
         indexes,
         ttl: spec.ttl.map(|v1::Ttl { column }| Ttl { column }),
@@ -70,13 +78,20 @@ pub(crate) fn spec_in(
     Ok(spec)
 }
 
+pub(crate) fn given_spec(spec: Option<v1::CollectionSpec>) -> Result<v1::CollectionSpec> {
+    spec.ok_or_else(|| Error::invalid("there is no declaration; set `spec`"))
+}
+
 /// Fills in the settings that a declaration leaves out and that keep their values. Clients of
 /// earlier releases have no way to name them.
 pub(crate) fn keep_left_out(spec: &mut v1::CollectionSpec, existing: &CollectionSpec) {
     spec.shards = or(spec.shards, existing.shards);
     spec.tier = or(spec.tier, tier_out(existing.tiering).into());
     spec.far_above_bytes.get_or_insert(existing.tiering.far_above_bytes);
-    for column in &mut spec.columns {
+    spec.texts = spec.texts.take().or_else(|| texts_out(&existing.schema));
+    spec.sparse = spec.sparse.take().or_else(|| sparse_columns_out(&existing.schema));
+    // More columns are refused later.
+    for column in spec.columns.iter_mut().take(limits::COLUMNS_MAX) {
         let is_far = |of: &Column| of.name == column.name && of.is_far;
         column.far = column.far.or(Some(existing.schema.columns().iter().any(is_far)));
     }
@@ -86,8 +101,20 @@ pub(crate) fn keep_left_out(spec: &mut v1::CollectionSpec, existing: &Collection
 pub(crate) fn new_column_in(
     scalar: Option<v1::ScalarColumn>,
     vector: Option<v1::VectorColumn>,
+    sparse: Option<v1::SparseColumn>,
     index: IndexSpec,
 ) -> Result<(Column, Option<IndexSpec>)> {
+    if let Some(sparse) = sparse {
+        if scalar.is_some() || vector.is_some() {
+            return Err(Error::invalid(
+                "`sparse` is set beside another column; add them one by one",
+            ));
+        }
+        return Ok((
+            sparse_column_in(ColumnId::default(), v1::SparseColumn { nullable: true, ..sparse })?,
+            None,
+        ));
+    }
     match (scalar, vector) {
         (Some(scalar), None) => Ok((scalar_column_in(ColumnId::default(), scalar)?, None)),
         (None, Some(vector)) => {
@@ -134,6 +161,7 @@ pub(crate) fn spec_out(spec: &CollectionSpec) -> v1::CollectionSpec {
         columns: spec
             .schema
             .scalars()
+            .filter(|(column, ..)| column.sparse.is_none())
             .map(|(column, scalar, _)| scalar_column_out(column, scalar))
             .collect(),
         segments: Some(v1::SegmentLimits {
@@ -148,6 +176,8 @@ pub(crate) fn spec_out(spec: &CollectionSpec) -> v1::CollectionSpec {
         readers: spec.readers,
         tier: tier_out(spec.tiering).into(),
         far_above_bytes: Some(spec.tiering.far_above_bytes),
+        texts: texts_out(&spec.schema),
+        sparse: sparse_columns_out(&spec.schema),
     }
 }
 
@@ -197,6 +227,8 @@ pub(crate) fn description_out(description: Description) -> v1::DescribeCollectio
         queries: Some(queries_out(&description.queries)),
         shards: description.shards.into_iter().map(shard_out).collect(),
         tiering: None,
+        texts: None,
+        sparse: None,
     }
 }
 

@@ -24,11 +24,7 @@ pub(crate) fn explanation_out(explanation: Explanation) -> v1::ExplainResponse {
         far,
         analysis,
     } = explanation;
-    let (placement, threads) = match placement {
-        Placement::Inline => (v1::Placement::Inline, 1),
-        Placement::Pool => (v1::Placement::Pool, 1),
-        Placement::Spread(threads) => (v1::Placement::Spread, threads),
-    };
+    let (placement, threads) = placement_out(placement);
     v1::ExplainResponse {
         segments: segments.into_iter().map(segment_out).collect(),
         vector_column,
@@ -43,6 +39,8 @@ pub(crate) fn explanation_out(explanation: Explanation) -> v1::ExplainResponse {
         missing_rows: Vec::new(),
         recall: recall.map(recall_out),
         nodes: Vec::new(),
+        stages: Vec::new(),
+        round: Vec::new(),
         predicted_network_us: 0.0,
         far: far.map(|far| v1::FarForecast {
             trips: far.trips,
@@ -166,11 +164,11 @@ fn analysis_out(analysis: Analysis) -> v1::SearchAnalysis {
     }
 }
 
-fn micros(nanos: u64) -> f64 {
+pub(super) fn micros(nanos: u64) -> f64 {
     nanos as f64 / 1_000.0
 }
 
-fn small(number: usize) -> u32 {
+pub(super) fn small(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }
 
@@ -178,4 +176,13 @@ fn small(number: usize) -> u32 {
 pub(crate) fn searched_in(request: &v1::ExplainRequest) -> Result<&v1::SearchRequest> {
     let search = request.search.as_ref();
     search.ok_or_else(|| Error::invalid("there is nothing to explain; set `search`"))
+}
+
+/// Where a search runs, and on how many threads.
+pub(super) fn placement_out(placement: Placement) -> (v1::Placement, usize) {
+    match placement {
+        Placement::Inline => (v1::Placement::Inline, 1),
+        Placement::Pool => (v1::Placement::Pool, 1),
+        Placement::Spread(threads) => (v1::Placement::Spread, threads),
+    }
 }

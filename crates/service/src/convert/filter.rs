@@ -120,5 +120,8 @@ fn operator_in(operator: i32) -> Result<Operator> {
         FilterOperator::Length => Operator::Length,
         FilterOperator::DateTrunc => Operator::DateTrunc,
         FilterOperator::JsonGet => Operator::JsonGet,
+        FilterOperator::HasWords => Operator::HasWords,
+        FilterOperator::HasAnyWord => Operator::HasAnyWord,
+        FilterOperator::HasPhrase => Operator::HasPhrase,
     })
 }

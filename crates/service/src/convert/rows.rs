@@ -2,6 +2,7 @@
 
 use super::filter_in;
 use super::scalars::{kind_of, null_vectors_in, null_vectors_out, scalars_in, scalars_out};
+use super::sparse::{sparse_values_in, sparse_values_out};
 use super::vectors::{Target, vectors_out};
 use arrow_array::ArrayRef;
 use std::collections::BTreeSet;
@@ -120,7 +121,10 @@ fn column_in(
             given.vectors.push((column.id, target.parse_rows(vectors, rows)?));
         }
         ColumnType::Scalar { scalar, nullable: _ } => {
-            let array = scalars_in(&column.name, scalar, rows, values.values, &values.nulls)?;
+            let array = match column.sparse {
+                Some(element) => sparse_values_in(element, rows, values)?,
+                None => scalars_in(&column.name, scalar, rows, values.values, &values.nulls)?,
+            };
             given.scalars.push((column.id, array));
         }
     }
@@ -140,7 +144,10 @@ pub(crate) fn rows_out(collection: &Collection, rows: RowBatch) -> Result<v1::Ro
                 column.name
             )));
         };
-        let (values, nulls) = scalars_out(&column.name, scalar, &array)?;
+        let (values, nulls) = match column.sparse {
+            Some(_) => sparse_values_out(&array),
+            None => scalars_out(&column.name, scalar, &array)?,
+        };
         columns.push(v1::ColumnValues { name: column.name.clone(), values: Some(values), nulls });
     }
     for (id, input) in vectors {

@@ -169,7 +169,7 @@ pub(super) fn null_vectors_out(nulls: &Bitmap) -> Vec<u8> {
 }
 
 /// Parses the bitmap in which a set bit means null; Arrow's set bits mean valid.
-fn nulls_in(name: &str, rows: usize, nulls: &[u8]) -> Result<Option<NullBuffer>> {
+pub(super) fn nulls_in(name: &str, rows: usize, nulls: &[u8]) -> Result<Option<NullBuffer>> {
     if nulls.is_empty() {
         return Ok(None);
     }
@@ -185,7 +185,7 @@ fn nulls_in(name: &str, rows: usize, nulls: &[u8]) -> Result<Option<NullBuffer>>
     Ok((valid.null_count() > 0).then_some(valid))
 }
 
-fn nulls_out(array: &ArrayRef) -> Vec<u8> {
+pub(super) fn nulls_out(array: &ArrayRef) -> Vec<u8> {
     let Some(nulls) = array.nulls().filter(|nulls| nulls.null_count() > 0) else {
         return Vec::new();
     };

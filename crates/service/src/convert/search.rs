@@ -22,35 +22,28 @@ pub(crate) struct SearchIn {
 }
 
 /// Parses a search for one query.
-pub(crate) fn search_in(collection: &Collection, request: v1::SearchRequest) -> Result<SearchIn> {
+pub(crate) fn search_in(
+    collection: &Collection,
+    mut request: v1::SearchRequest,
+) -> Result<SearchIn> {
     let target = target(collection, &request.vector_column)?;
-    let vector = request.vector.ok_or_else(|| Error::invalid("there is no query; set `vector`"))?;
+    let vector =
+        request.vector.take().ok_or_else(|| Error::invalid("there is no query; set `vector`"))?;
     let queries = target.parse_rows(vector, 1)?;
-    let wanted = Wanted {
-        k: request.k,
-        columns: request.columns,
-        params: request.params.unwrap_or_default(),
-        partial_ok: request.options.is_some_and(|options| options.partial_ok),
-        filter: request.filter,
-        radius: request.radius,
-        inner_radius: request.inner_radius,
-        offset: request.offset,
-        group_by: request.group_by,
-        group_size: request.group_size,
-        only_groups: request.only_groups.into_iter().collect(),
-        cursor: request.cursor,
-    };
-    wanted.parse(target, queries, default_effort(collection, target))
+    let wanted = Wanted::from(request);
+    wanted.parse(target.column, queries, default_effort(collection, target))
 }
 
 /// Parses a search for many queries.
 pub(crate) fn batch_in(
     collection: &Collection,
-    request: v1::SearchBatchRequest,
+    mut request: v1::SearchBatchRequest,
 ) -> Result<SearchIn> {
     let target = target(collection, &request.vector_column)?;
-    let vectors =
-        request.vectors.ok_or_else(|| Error::invalid("there are no queries; set `vectors`"))?;
+    let vectors = request
+        .vectors
+        .take()
+        .ok_or_else(|| Error::invalid("there are no queries; set `vectors`"))?;
     let Parsed { input, elements } = target.parse(vectors)?;
     let dim = target.kind.dim();
     let at = target.name();
@@ -64,35 +57,22 @@ pub(crate) fn batch_in(
         let max = limits::QUERIES_MAX;
         return Err(Error::invalid(format!("0 queries are not the 1 to {max} of one batch")));
     }
-    let wanted = Wanted {
-        k: request.k,
-        columns: request.columns,
-        params: request.params.unwrap_or_default(),
-        partial_ok: request.options.is_some_and(|options| options.partial_ok),
-        filter: request.filter,
-        radius: request.radius,
-        inner_radius: request.inner_radius,
-        offset: request.offset,
-        group_by: request.group_by,
-        group_size: request.group_size,
-        only_groups: request.only_groups,
-        cursor: None,
-    };
-    wanted.parse(target, input, default_effort(collection, target))
+    let wanted = Wanted::from(request);
+    wanted.parse(target.column, input, default_effort(collection, target))
 }
 
-fn target<'a>(collection: &'a Collection, vector_column: &str) -> Result<Target<'a>> {
+pub(super) fn target<'a>(collection: &'a Collection, vector_column: &str) -> Result<Target<'a>> {
     let (column, kind) = collection.spec.schema.vector_column(vector_column)?;
     Ok(Target { collection: &collection.spec.name, column: &column.name, kind })
 }
 
 /// The effort for a request that sets none.
-fn default_effort(collection: &Collection, target: Target<'_>) -> Effort {
+pub(super) fn default_effort(collection: &Collection, target: Target<'_>) -> Effort {
     Effort::MinRecall(collection.spec.index(target.column).min_recall.get())
 }
 
 /// The fields shared by single and batch requests.
-struct Wanted {
+pub(super) struct Wanted {
     k: u32,
     columns: Vec<String>,
     params: v1::SearchParams,
@@ -107,20 +87,58 @@ struct Wanted {
     cursor: Option<Vec<u8>>,
 }
 
+impl From<v1::SearchRequest> for Wanted {
+    fn from(request: v1::SearchRequest) -> Self {
+        Self {
+            k: request.k,
+            columns: request.columns,
+            params: request.params.unwrap_or_default(),
+            partial_ok: request.options.is_some_and(|options| options.partial_ok),
+            filter: request.filter,
+            radius: request.radius,
+            inner_radius: request.inner_radius,
+            offset: request.offset,
+            group_by: request.group_by,
+            group_size: request.group_size,
+            only_groups: request.only_groups.into_iter().collect(),
+            cursor: request.cursor,
+        }
+    }
+}
+
+impl From<v1::SearchBatchRequest> for Wanted {
+    fn from(request: v1::SearchBatchRequest) -> Self {
+        Self {
+            k: request.k,
+            columns: request.columns,
+            params: request.params.unwrap_or_default(),
+            partial_ok: request.options.is_some_and(|options| options.partial_ok),
+            filter: request.filter,
+            radius: request.radius,
+            inner_radius: request.inner_radius,
+            offset: request.offset,
+            group_by: request.group_by,
+            group_size: request.group_size,
+            only_groups: request.only_groups,
+            cursor: None,
+        }
+    }
+}
+
 impl Wanted {
-    fn parse(self, target: Target<'_>, queries: VectorInput, default: Effort) -> Result<SearchIn> {
+    pub(super) fn parse(
+        self,
+        column: &str,
+        queries: VectorInput,
+        default: Effort,
+    ) -> Result<SearchIn> {
         let (k, max) = (self.k as usize, limits::K_MAX);
         if k == 0 || k > max {
             return Err(Error::invalid(format!("k {k} is not between 1 and {max}")));
         }
-        let effort = match self.params.effort_kind {
-            Some(EffortKind::Effort(candidates)) => Effort::Candidates(candidates as usize),
-            Some(EffortKind::MinRecall(recall)) => Effort::MinRecall(recall),
-            Some(EffortKind::Exact(true)) => Effort::Exact,
-            Some(EffortKind::Exact(false)) | None => default,
-        };
+
         let search = Search {
-            vector_column: target.column.to_owned(),
+            vector_column: column.to_owned(),
             queries,
             k,
             offset: self.offset as usize,
@@ -128,7 +146,7 @@ impl Wanted {
             only_groups: self.only_groups.into_iter().map(keys_in).collect::<Result<_>>()?,
             radius: self.radius,
             inner_radius: self.inner_radius,
-            effort: effort.check()?,
+            effort: effort_in(self.params, default)?,
             columns: columns_in(self.columns)?,
             partial_ok: self.partial_ok,
             filter: self.filter.map(filter_in).transpose()?,
@@ -144,6 +162,16 @@ impl Wanted {
         let allow_cached = self.params.allow_cached && is_common;
         Ok(SearchIn { search, allow_cached })
     }
+}
+
+pub(super) fn effort_in(params: v1::SearchParams, default: Effort) -> Result<Effort> {
+    let effort = match params.effort_kind {
+        Some(EffortKind::Effort(candidates)) => Effort::Candidates(candidates as usize),
+        Some(EffortKind::MinRecall(recall)) => Effort::MinRecall(recall),
+        Some(EffortKind::Exact(true)) => Effort::Exact,
+        Some(EffortKind::Exact(false)) | None => default,
+    };
+    effort.check()
 }
 
 /// Parses the grouping, if any. The engine checks that the column supports it.
@@ -168,10 +196,14 @@ pub(crate) fn single_out(
     batch: v1::SearchBatchResponse,
     next: Vec<u8>,
 ) -> Result<v1::SearchResponse> {
-    let [hits] = <[v1::Hits; 1]>::try_from(batch.results)
-        .map_err(|results| Error::internal(format!("one query got {} answers", results.len())))?;
-    let v1::SearchBatchResponse { nearer, report, missing_rows, read_at, .. } = batch;
-    Ok(v1::SearchResponse { hits: Some(hits), nearer, report, next, missing_rows, read_at })
+    // The reply to a round may have no hits.
+    let count = batch.results.len();
+    if count != 1 && batch.round.is_empty() {
+        return Err(Error::internal(format!("one query got {count} answers")));
+    }
+    let hits = batch.results.into_iter().next();
+    let v1::SearchBatchResponse { nearer, report, missing_rows, read_at, round, .. } = batch;
+    Ok(v1::SearchResponse { hits, nearer, report, next, missing_rows, read_at, round })
 }
 
 /// Turns the answers to many queries into their message.
@@ -189,6 +221,7 @@ pub(crate) fn batch_out(
         report: Some(report_out(report, engine_time)),
         missing_rows: missing,
         read_at: Vec::new(),
+        round: Vec::new(),
     })
 }
 
@@ -200,10 +233,10 @@ fn hits_out(collection: &Collection, hits: QueryHits) -> Result<v1::Hits> {
     }
     let groups = groups.into_iter().map(group_out).collect();
     if rows.vectors.is_empty() && rows.scalars.is_empty() {
-        return Ok(v1::Hits { ids: Some(ids_out(rows.ids)), scores, columns: Vec::new(), groups });
+        return Ok(v1::Hits { ids: Some(ids_out(rows.ids)), scores, groups, ..Default::default() });
     }
     let v1::RowBatch { ids, columns } = rows_out(collection, rows)?;
-    Ok(v1::Hits { ids, scores, columns, groups })
+    Ok(v1::Hits { ids, scores, columns, groups, ..Default::default() })
 }
 
 /// Parses the hits that another node has found, without their columns.

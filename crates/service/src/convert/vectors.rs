@@ -43,6 +43,10 @@ impl Target<'_> {
                     "{at} holds binary vectors, which have no floats; use `packed`"
                 )))
             }
+            Some(v1::vectors::Data::Sparse(_)) => Err(Error::invalid(format!(
+                "{} holds dense vectors, the request has sparse ones",
+                self.name()
+            ))),
             Some(v1::vectors::Data::Floats(floats)) => {
                 let elements = floats.values.len();
                 Ok(Parsed { input: VectorInput::Floats(floats.values), elements })

@@ -7,9 +7,9 @@ use crate::route::methods;
 use std::sync::Arc;
 use vicinal_access::{Object, Right};
 use vicinal_api::v1;
-use vicinal_engine::{ApplyMode, Engine, Summary};
+use vicinal_engine::{ApplyMode, Engine, Summary, TextChange};
 use vicinal_gate::Call;
-use vicinal_types::{ErrorKind, RequestId, Result};
+use vicinal_types::{Error, ErrorKind, RequestId, Result, TextIndex, check_object_name};
 
 impl Service {
     /// Runs a change of the catalogue.
@@ -52,16 +52,14 @@ impl Service {
         call: &Call,
         request: v1::ApplyCollectionRequest,
     ) -> Result<v1::ApplyCollectionResponse> {
-        let mut spec = convert::spec_in(request.spec.clone(), self.defaults)?;
-        let database = request.database;
-        call.require(Object::Collection(&database, &spec.name))?;
+        let (database, mut given) = (request.database, convert::given_spec(request.spec)?);
+        check_object_name("collection", &given.name)?;
+        call.require(Object::Collection(&database, &given.name))?;
         self.catch_up(call, request.options.as_ref()).await?;
-        if let Some(mut given) = request.spec
-            && let Ok(existing) = self.local.engine.collection(&database, &spec.name)
-        {
+        if let Ok(existing) = self.local.engine.collection(&database, &given.name) {
             convert::keep_left_out(&mut given, &existing.spec);
-            spec = convert::spec_in(Some(given), self.defaults)?;
         }
+        let spec = convert::spec_in(Some(given), self.defaults)?;
         let mode = ApplyMode { dry_run: request.dry_run, drop_columns: request.drop_columns };
         let applied = self
             .change(call, request.options.as_ref(), move |engine, request_id| {
@@ -82,8 +80,25 @@ impl Service {
         call: &Call,
         request: v1::AddColumnRequest,
     ) -> Result<v1::AddColumnResponse> {
-        let (column, index) =
-            convert::new_column_in(request.column, request.vector, self.local.index)?;
+        if let Some(index) = request.text {
+            let is_alone =
+                request.column.is_none() && request.vector.is_none() && request.sparse.is_none();
+            let change = TextChange::Add(convert::text_index_in(index)?);
+            self.change_text(
+                call,
+                (request.database, request.collection),
+                (change, is_alone),
+                request.options,
+            )
+            .await?;
+            return Ok(v1::AddColumnResponse {});
+        }
+        let (column, index) = convert::new_column_in(
+            request.column,
+            request.vector,
+            request.sparse,
+            self.local.index,
+        )?;
         let (database, name) = (request.database, request.collection);
         self.catch_up(call, request.options.as_ref()).await?;
         let name = call.own_name(&self.local.engine, &database, &name)?;
@@ -101,6 +116,16 @@ impl Service {
         request: v1::DropColumnRequest,
     ) -> Result<v1::DropColumnResponse> {
         let (database, name, column) = (request.database, request.collection, request.column);
+        if !request.text.is_empty() {
+            self.change_text(
+                call,
+                (database, name),
+                (TextChange::Drop(request.text), column.is_empty()),
+                request.options,
+            )
+            .await?;
+            return Ok(v1::DropColumnResponse {});
+        }
         self.catch_up(call, request.options.as_ref()).await?;
         let name = call.own_name(&self.local.engine, &database, &name)?;
         call.note("column", &column);
@@ -109,6 +134,27 @@ impl Service {
         })
         .await?;
         Ok(v1::DropColumnResponse {})
+    }
+
+    /// Adds or drops a text index, if the request is about that alone.
+    async fn change_text(
+        &self,
+        call: &Call,
+        (database, name): (String, String),
+        (change, is_alone): (TextChange, bool),
+        options: Option<v1::WriteOptions>,
+    ) -> Result<()> {
+        if !is_alone {
+            return Err(Error::invalid("`text` is set beside a column; change them one by one"));
+        }
+        self.catch_up(call, options.as_ref()).await?;
+        let name = call.own_name(&self.local.engine, &database, &name)?;
+        let (TextChange::Add(TextIndex { name: index, .. }) | TextChange::Drop(index)) = &change;
+        call.note("text", index);
+        self.change(call, options.as_ref(), move |engine, request_id| {
+            engine.change_text(&database, &name, change, request_id)
+        })
+        .await
     }
 
     pub(crate) async fn list_collections(

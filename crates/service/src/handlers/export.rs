@@ -21,6 +21,9 @@ impl Service {
     ) -> Result<Answers<v1::ExportResponse>> {
         let Flow { mut head, pages } = self.read(&methods::EXPORT, call, request).await?;
         head.tiering = head.spec.as_ref().map(convert::tiering_of);
+        if let Some(spec) = &head.spec {
+            (head.texts, head.sparse) = (spec.texts.clone(), spec.sparse.clone());
+        }
         call.note_rows(head.row_count);
         // The nodes' streams are read in turn, because one that is not read ends.
         let pages: StreamMap<_, _> = pages.into_iter().enumerate().collect();

@@ -28,8 +28,9 @@ impl Service {
     pub(crate) async fn search(
         &self,
         call: &Call,
-        request: v1::SearchRequest,
+        mut request: v1::SearchRequest,
     ) -> Result<v1::SearchResponse> {
+        convert::plain_pages(&mut request)?;
         let answer = self.read(&methods::SEARCH, call, request).await?;
         note_search(call, answer.hits.as_slice(), answer.report.as_ref(), answer.encoded_len());
         self.local.fits(answer)
@@ -52,6 +53,21 @@ impl Service {
     ) -> Result<v1::ExplainResponse> {
         convert::searched_in(&request)?;
         self.local.fits(self.read(&methods::EXPLAIN, call, request).await?)
+    }
+
+    pub(crate) async fn analyze(
+        &self,
+        call: &Call,
+        request: v1::AnalyzeRequest,
+    ) -> Result<v1::AnalyzeResponse> {
+        self.router.try_to_catch_up(call).await?;
+        let collection =
+            call.collection(&self.local.engine, &request.database, &request.collection)?;
+        self.local.fits(convert::analysis_out(
+            &collection.spec.schema,
+            &request.index,
+            &request.text,
+        )?)
     }
 
     pub(crate) async fn get(
@@ -105,6 +121,9 @@ impl Service {
     ) -> Result<v1::DescribeCollectionResponse> {
         let mut described = self.read(&methods::DESCRIBE, call, request).await?;
         described.tiering = described.spec.as_ref().map(convert::tiering_of);
+        if let Some(spec) = &described.spec {
+            (described.texts, described.sparse) = (spec.texts.clone(), spec.sparse.clone());
+        }
         self.local.fits(described)
     }
 

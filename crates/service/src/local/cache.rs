@@ -36,6 +36,8 @@ enum Query {
     Packed(&'static str, bytes::Bytes),
     /// Floats are stored as bits, so that keys compare exactly.
     Floats(Vec<u32>),
+    /// The encoded trees, and the round that is asked of them.
+    Trees(Vec<u8>),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -78,6 +80,11 @@ impl CacheKey {
         }
     }
 
+    /// The key of the same search with these trees in place of its vectors.
+    pub(crate) fn of_trees(self, trees: Vec<u8>) -> Self {
+        Self { query: Query::Trees(trees), ..self }
+    }
+
     /// The key of the same search by a caller with this row rule.
     pub(crate) fn under(self, rule: Option<&RowFilter>) -> Self {
         Self { row_rule: rule.map(RowFilter::key), ..self }
@@ -87,6 +94,7 @@ impl CacheKey {
         let query = match &self.query {
             Query::Packed(_, bytes) => bytes.len(),
             Query::Floats(bits) => bits.len() * 4,
+            Query::Trees(bytes) => bytes.len(),
         };
         let names = self.columns.iter().map(|name| name.len() + size_of::<String>());
         let filter: usize = self.filter.iter().chain(&self.row_rule).map(String::len).sum();

@@ -34,9 +34,12 @@ pub(super) fn search(answer: &mut v1::SearchBatchResponse) {
 
 /// Keeps the chosen ways and the measured times. Predicted costs follow from the number of all
 /// rows, so they go as well.
-pub(super) fn explanation(answer: &mut v1::ExplainResponse) {
+pub(crate) fn explanation(answer: &mut v1::ExplainResponse) {
     (answer.predicted, answer.predicted_latency_us, answer.predicted_filter_us) = (None, 0.0, 0.0);
     answer.far = None;
+    for stage in &mut answer.stages {
+        (stage.segments, stage.predicted_us) = (Vec::new(), 0.0);
+    }
     if let Some(analysis) = &mut answer.analysis {
         (analysis.distances, analysis.far) = (0, None);
     }

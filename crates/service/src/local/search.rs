@@ -2,15 +2,20 @@
 
 use super::cache::{CacheKey, ResultCache};
 use super::{Local, concealment};
-use crate::convert::{self, SearchIn};
+use crate::convert::{self, SearchIn, TreesIn};
 use std::time::{Duration, Instant};
 use vicinal_api::v1;
-use vicinal_engine::{CollectionHandle, Explanation, Pressure, Search, SearchAnswer};
+use vicinal_engine::{
+    CollectionHandle, Explanation, Pressure, Search, SearchAnswer, TreeAnswer, TreeExplain,
+};
 use vicinal_gate::{Call, CancelOnDrop};
 use vicinal_types::{Cancel, Result};
 
 /// The time reserved for an answer to get from the engine to the client.
 const ANSWER_TIME_MAX: Duration = Duration::from_millis(10);
+
+/// The cache, and the key of an answer in it.
+type Cached<'a> = (&'a ResultCache, CacheKey);
 
 impl Local {
     pub(crate) async fn search(
@@ -20,6 +25,13 @@ impl Local {
         collection: CollectionHandle,
         request: v1::SearchRequest,
     ) -> Result<v1::SearchResponse> {
+        if convert::is_tree(&request) {
+            let asked = convert::tree_in(&collection, request)?;
+            // Boxed, so that searches by one vector do not carry this state.
+            let (answer, next) =
+                Box::pin(self.find_by_trees(call, &cancel, &collection, asked)).await?;
+            return convert::single_out(answer, next);
+        }
         let asked = convert::search_in(&collection, request)?;
         let (answer, next) = self.find(call, &cancel, &collection, asked).await?;
         convert::single_out(answer, next)
@@ -32,6 +44,10 @@ impl Local {
         collection: CollectionHandle,
         request: v1::SearchBatchRequest,
     ) -> Result<v1::SearchBatchResponse> {
+        if convert::has_trees(&request) {
+            let asked = convert::trees_in(&collection, request)?;
+            return Ok(Box::pin(self.find_by_trees(call, &cancel, &collection, asked)).await?.0);
+        }
         let asked = convert::batch_in(&collection, request)?;
         Ok(self.find(call, &cancel, &collection, asked).await?.0)
     }
@@ -47,13 +63,11 @@ impl Local {
     ) -> Result<(v1::SearchBatchResponse, Vec<u8>)> {
         // Read the snapshot number before searching. If the search sees newer data, its answer is
         // stored under a number that no later search will use.
-        let cached = self.cached(collection, &asked)?;
-        if let Some(mut answer) = cached.as_ref().and_then(|(cache, key)| cache.get(key)) {
-            let report = answer.report.get_or_insert_default();
-            (report.from_cache, report.far) = (true, None);
+        let cached = self.cached(collection, asked.allow_cached.then_some(&asked.search))?;
+        if let Some(answer) = kept(cached.as_ref()) {
             return Ok((answer, Vec::new()));
         }
-        let mut missing_rows = missing_rows(collection, &asked.search)?;
+        let missing_rows = missing_rows(collection, &asked.search)?;
         let start = self.clock.now();
         let mut answer: SearchAnswer = self
             .called_back(call, cancel, |done| {
@@ -64,7 +78,70 @@ impl Local {
         call.keep(std::mem::take(&mut answer.memory));
         call.record().facts.lock().search = Some(answer.report);
         let next = answer.results.first_mut().and_then(|hits| hits.next.take());
-        let mut answer = convert::batch_out(collection, answer, self.since(start))?;
+        let answer = convert::batch_out(collection, answer, self.since(start))?;
+        Ok((self.finished(collection, answer, missing_rows, cached), next.unwrap_or_default()))
+    }
+
+    /// Like [`find`](Self::find), for trees.
+    async fn find_by_trees(
+        &self,
+        call: &Call,
+        cancel: &CancelOnDrop,
+        collection: &CollectionHandle,
+        mut asked: TreesIn,
+    ) -> Result<(v1::SearchBatchResponse, Vec<u8>)> {
+        let cached = self.cached_trees(collection, &mut asked)?;
+        if let Some(answer) = kept(cached.as_ref()) {
+            return Ok((answer, Vec::new()));
+        }
+        let missing_rows = missing_rows(collection, &asked.search.common)?;
+        let (mut answer, took) = self.run_trees(call, cancel, collection, asked).await?;
+        call.keep(std::mem::take(&mut answer.found.memory));
+        call.record().facts.lock().search = Some(answer.found.report);
+        let (answer, next) = convert::trees_out(collection, answer, took)?;
+        Ok((self.finished(collection, answer, missing_rows, cached), next))
+    }
+
+    async fn run_trees(
+        &self,
+        call: &Call,
+        cancel: &CancelOnDrop,
+        collection: &CollectionHandle,
+        TreesIn { search, round, .. }: TreesIn,
+    ) -> Result<(TreeAnswer, Duration)> {
+        let (start, until) = (self.clock.now(), until(cancel.cancel(), &search.common));
+        let answer = self
+            .called_back(call, cancel, |done| collection.search_trees(search, &round, until, done));
+        Ok((answer.await?, self.since(start)))
+    }
+
+    async fn explain_tree(
+        &self,
+        call: &Call,
+        cancel: &CancelOnDrop,
+        collection: &CollectionHandle,
+        mut asked: TreesIn,
+    ) -> Result<v1::ExplainResponse> {
+        let in_result_cache =
+            self.cached_trees(collection, &mut asked)?.is_some_and(|(cache, key)| cache.has(&key));
+        let missing_rows = missing_rows(collection, &asked.search.common)?;
+        let is_run = asked.search.explain != Some(TreeExplain::Plan);
+        let (answer, took) = self.run_trees(call, cancel, collection, asked).await?;
+        let mut answer = convert::tree_explanation_out(answer, is_run.then_some(took));
+        if collection.row_rule().is_some() {
+            concealment::explanation(&mut answer);
+        }
+        Ok(v1::ExplainResponse { in_result_cache, missing_rows, ..answer })
+    }
+
+    /// Makes an answer fit for its caller, and keeps it in the cache.
+    fn finished(
+        &self,
+        collection: &CollectionHandle,
+        mut answer: v1::SearchBatchResponse,
+        mut missing_rows: Vec<String>,
+        cached: Option<Cached<'_>>,
+    ) -> v1::SearchBatchResponse {
         if collection.row_rule().is_some() {
             concealment::search(&mut answer);
         }
@@ -77,7 +154,7 @@ impl Local {
                 cache.clear();
             }
         }
-        Ok((answer, next.unwrap_or_default()))
+        answer
     }
 
     pub(crate) async fn explain(
@@ -87,10 +164,13 @@ impl Local {
         collection: CollectionHandle,
         request: v1::ExplainRequest,
     ) -> Result<v1::ExplainResponse> {
+        if let Some(asked) = convert::explained_tree_in(&collection, &request)? {
+            return self.explain_tree(call, &cancel, &collection, asked).await;
+        }
         let (explain, search) =
             (convert::explain_in(&request)?, convert::searched_in(&request)?.clone());
         let asked = convert::search_in(&collection, search)?;
-        let cached = self.cached(&collection, &asked)?;
+        let cached = self.cached(&collection, asked.allow_cached.then_some(&asked.search))?;
         let in_result_cache = cached.is_some_and(|(cache, key)| cache.has(&key));
         let missing_rows = missing_rows(&collection, &asked.search)?;
         let explanation: Explanation = self
@@ -110,9 +190,9 @@ impl Local {
     fn cached(
         &self,
         collection: &CollectionHandle,
-        asked: &SearchIn,
-    ) -> Result<Option<(&ResultCache, CacheKey)>> {
-        let Some(cache) = self.cache.as_ref().filter(|_| asked.allow_cached) else {
+        allowed: Option<&Search>,
+    ) -> Result<Option<Cached<'_>>> {
+        let Some((cache, search)) = self.cache.as_ref().zip(allowed) else {
             return Ok(None);
         };
         let rule = collection.row_rule();
@@ -120,8 +200,18 @@ impl Local {
         if collection.spec.ttl.is_some() || rule.is_some_and(|rule| rule.expression.uses_now()) {
             return Ok(None);
         }
-        let key = CacheKey::new(collection, collection.view_number()?, &asked.search);
+        let key = CacheKey::new(collection, collection.view_number()?, search);
         Ok(Some((cache, key.under(rule))))
+    }
+
+    fn cached_trees(
+        &self,
+        collection: &CollectionHandle,
+        asked: &mut TreesIn,
+    ) -> Result<Option<Cached<'_>>> {
+        let trees = asked.cache_key.take();
+        let cached = self.cached(collection, trees.as_ref().map(|_| &asked.search.common))?;
+        Ok(cached.zip(trees).map(|((cache, key), trees)| (cache, key.of_trees(trees))))
     }
 
     fn since(&self, start: Instant) -> Duration {
@@ -138,4 +228,12 @@ fn missing_rows(collection: &CollectionHandle, search: &Search) -> Result<Vec<St
 /// time.
 fn until(cancel: &Cancel, search: &Search) -> Cancel {
     if search.partial_ok { cancel.keeping_back(ANSWER_TIME_MAX) } else { cancel.clone() }
+}
+
+/// The answer that the cache has.
+fn kept(cached: Option<&Cached<'_>>) -> Option<v1::SearchBatchResponse> {
+    let mut answer = cached.and_then(|(cache, key)| cache.get(key))?;
+    let report = answer.report.get_or_insert_default();
+    (report.from_cache, report.far) = (true, None);
+    Some(answer)
 }

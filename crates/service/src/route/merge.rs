@@ -11,9 +11,9 @@ mod search;
 
 #[cfg(test)]
 mod tests;
+mod trees;
 
-pub(crate) use explain::explain;
-pub(crate) use search::{search, search_batch};
+pub(crate) use trees::{explain, search, search_batch};
 
 use crate::convert;
 use columns::Block;

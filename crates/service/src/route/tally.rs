@@ -66,6 +66,12 @@ impl Tally {
             }
             Fields::Plan(plan) => {
                 let network_us = round_trip.as_secs_f64() * 1e6;
+                // A tree asks a node in several rounds.
+                self.plans.retain(|known| {
+                    plan.nodes
+                        .iter()
+                        .all(|new| !new.shards.iter().any(|of| known.shards.contains(of)))
+                });
                 self.plans.extend(plan.nodes.drain(..).map(|of| v1::NodePlan { network_us, ..of }));
             }
             Fields::Description(_) | Fields::Stats(_) | Fields::Total(_) | Fields::Nothing => {}

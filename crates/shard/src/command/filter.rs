@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use vicinal_filter::{Expression, Grammar, RowFilter, Value};
 use vicinal_segment::CompiledFilter;
-use vicinal_types::{Column, ColumnId, Error, Result, Schema};
+use vicinal_types::{Column, ColumnId, ElementType, Error, Result, Schema};
 
 /// The filter as JSON.
 #[derive(Serialize, Deserialize)]
@@ -48,7 +48,12 @@ pub(super) fn filter_part(
     kind: PartKind,
     filter: &RowFilter,
 ) -> Result<Part> {
-    CompiledFilter::new(schema, filter, header.time.wall_micros)?;
+    // A replay may have another analyser.
+    if CompiledFilter::new(schema, filter, header.time.wall_micros)?.tests_words() {
+        return Err(Error::invalid(
+            "the filter of a write cannot test words; scroll with this filter, and write by id",
+        ));
+    }
     let names = filter.expression.column_names();
     let is_named = |column: &&Column| names.contains(&column.name.as_str());
     // Dropped vectors are not kept, so a replay could find other rows than the first run did.
@@ -94,14 +99,12 @@ pub(super) fn decode_part(
 ) -> Result<CompiledFilter, CommandError> {
     let wrong = || CommandError::Wrong("filter");
     let body: Body = serde_json::from_slice(bytes).map_err(|_| wrong())?;
-    // A schema needs a vector column. One that was added since may have the name of a column
-    // that the filter reads, so it gets a name that none of them has.
+    // A schema needs a vector column. It gets a name and a number that no other has.
     let is_free = |name: &String| body.columns.iter().all(|column| column.name != *name);
     let name = (0..=body.columns.len()).map(|number| format!("v{number}")).find(is_free);
-    let vector = schema
-        .vectors()
-        .zip(name)
-        .map(|((column, kind), name)| Column::vector(column.id, name, kind));
+    let vector = name
+        .into_iter()
+        .map(|name| Column::sparse(ColumnId(u32::MAX), name, ElementType::F32, true));
     let schema = Schema::new(schema.id_type(), vector.chain(body.columns).collect());
     let grammar = Grammar::from_number(body.grammar).ok_or_else(wrong)?;
     let filter = RowFilter {

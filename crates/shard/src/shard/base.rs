@@ -19,7 +19,7 @@ use parking_lot::{Mutex, RwLock};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Instant;
-use vicinal_segment::View;
+use vicinal_segment::{Recipe, View};
 use vicinal_storage::Disk;
 use vicinal_types::{Cancel, Clock, CollectionId, ColumnId, GroupId, IndexSpec, SegmentId};
 
@@ -40,6 +40,8 @@ pub(crate) struct Base {
     pub(super) applied_micros: AtomicU64,
     /// Only the fences replace them.
     pub(super) settings: ArcSwap<Settings>,
+    /// The text indexes and sparse columns by this node's catalogue, which searches go by.
+    pub(super) recipes: ArcSwap<Vec<Recipe>>,
     /// Guards the sources of the settings. Rank: a leaf.
     fences: Mutex<Fences>,
     /// Set under the state's lock, and never cleared.
@@ -73,6 +75,7 @@ impl Base {
             state: RwLock::new(state),
             applied_micros: AtomicU64::new(applied_micros),
             settings: ArcSwap::from_pointee(settings.clone()),
+            recipes: ArcSwap::default(),
             is_replicated: AtomicBool::new(began_shared || fence.is_some()),
             fences: Mutex::new(Fences::new(settings.clone(), fence)),
             wanted_freeze: Mutex::default(),

@@ -21,10 +21,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use vicinal_segment::{
-    Dropped, MemorySegment, MemoryView, Retained, SealedView, SegmentFile, SegmentPart, Tombstone,
+    Dropped, KeptRows, MemorySegment, MemoryView, Retained, SealedView, SegmentFile, SegmentPart,
+    Tombstone,
 };
 use vicinal_storage::LogPosition;
-use vicinal_types::{Error, Result, SegmentId};
+use vicinal_types::{Cancel, Error, Result, SegmentId};
 
 /// Maximum number of sealed segments kept in memory until they have their index. Without a limit,
 /// builds that are slower than writes would fill the memory.
@@ -230,12 +231,20 @@ impl Shard {
         // The file is noted even if it cannot be opened, so that it is removed then.
         let ids = sealed.as_ref().ok().and_then(|sealed| IdRange::of(&sealed.rows.ids));
         let digest = self.base.peers().and(sealed.as_ref().ok()).map(|sealed| digest(&sealed.rows));
-        written.segments.push(SegmentEntry {
+        let entry = written.segments.push_mut(SegmentEntry {
             ids,
             digest,
             ..SegmentEntry::new(view.id, file, rows)
         });
-        sealed.map(Some)
+        let sealed = sealed?;
+        let kept = view.chunks.iter().zip(&parts).map(|(of, part)| KeptRows {
+            shelf: &of.chunk.postings,
+            rows: part.rows,
+            kept: &part.kept,
+        });
+        entry.postings =
+            self.files.write_all_postings(&Vec::from_iter(kept), &sealed, &Cancel::never())?;
+        Ok(Some(sealed))
     }
 
     /// Lets searches see the sealed segments in place of the oldest frozen ones.
@@ -331,7 +340,7 @@ struct Written {
 impl Written {
     /// The files' paths.
     fn paths(&self, folder: &Files) -> Vec<PathBuf> {
-        let rows = self.segments.iter().map(|entry| (FileKind::Rows, entry.file));
+        let rows = self.segments.iter().flat_map(SegmentEntry::files);
         let tombstones =
             self.tombstones.iter().map(|(_, entry)| (FileKind::Tombstones, entry.file));
         let requests = self.requests.iter().map(|file| (FileKind::Requests, *file));

@@ -7,6 +7,7 @@ mod interim_lists;
 mod offers;
 mod origin;
 mod partial;
+mod postings;
 mod scalar;
 mod shadow;
 mod turns;
@@ -52,6 +53,8 @@ pub struct Indexes {
     is_copying: AtomicBool,
     /// Whether a job that inserts rows into graphs is queued or running.
     is_growing: AtomicBool,
+    /// Whether a job that makes the postings of chunks is queued.
+    is_analysing: AtomicBool,
     /// The growing segment as of the last check. Rank: a leaf.
     seen_growing: Mutex<Seen>,
     /// The inputs of the merges that are queued or run.
@@ -75,6 +78,7 @@ impl Indexes {
             turns: Mutex::default(),
             is_copying: AtomicBool::new(false),
             is_growing: AtomicBool::new(false),
+            is_analysing: AtomicBool::new(false),
             seen_growing: Mutex::default(),
             merging: ArcSwap::default(),
             merge_builds: Mutex::default(),

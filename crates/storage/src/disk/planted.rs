@@ -86,6 +86,12 @@ pub enum Bug {
     SweepSkipsNode,
     /// An update goes on without the far values that it has to copy.
     UpdateDoesNotWait,
+    /// Rows are skipped as if the bounds of their lists were a tenth lower.
+    BoundTooLow,
+    /// Deleted rows count in the statistics of words.
+    DeletedRowsCounted,
+    /// The rows of each part of a collection are fused by themselves.
+    FusedByPart,
 }
 
 impl Bug {

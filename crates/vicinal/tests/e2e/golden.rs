@@ -10,6 +10,7 @@ mod graphs;
 mod life;
 mod member;
 mod paths;
+mod words;
 
 use crate::kinds::compare_slowly;
 use crate::process::{Server, Setup, names, vicinal, write_file};

@@ -226,3 +226,16 @@ fn sparse_vectors_are_found_among_named_vectors_and_as_pairs() {
     desk.run("import -c c b.jsonl --sparse vec=s --append");
     desk.finds("--id 1", &[3, 2, 1]);
 }
+
+#[test]
+fn a_restored_snapshot_gives_the_same_scores() {
+    let desk = Desk::loaded();
+    let created = desk.json("snapshot create -c c").remove(0);
+    let id = created["snapshot"].as_str().unwrap();
+    desk.run(&format!("snapshot verify {id}"));
+    desk.run(&format!("snapshot restore {id} -c c --into back"));
+    let [first, back] = ["c", "back"].map(|name| {
+        desk.json(&format!("search -c {name} --text dog~cat --sparse 7:1 --columns **"))
+    });
+    assert_eq!((back.len(), back), (3, first));
+}

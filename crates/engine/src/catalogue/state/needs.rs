@@ -33,6 +33,7 @@ const TIERS: NeededLevel = NeededLevel { level: 10, feature: "`tier: far` and `f
 
 const FAR_COLUMNS: NeededLevel = NeededLevel { level: 10, feature: "far columns" };
 
+const POSTINGS: NeededLevel = NeededLevel { level: 11, feature: "text indexes and sparse columns" };
 pub(super) const LEVELS: NeededLevel = NeededLevel { level: 6, feature: "held levels" };
 
 impl CatalogueCommand {
@@ -54,6 +55,7 @@ impl CatalogueCommand {
             | Self::SetAlias { database: _, alias: _, collection: _ }
             | Self::DropAlias { database: _, alias: _ } => FIRST,
             Self::Access { version: _, edits: _ } => ACCESS,
+            Self::ChangeText { database: _, collection: _, change: _ } => POSTINGS,
             Self::HoldLevel { level: _, of_rows: _ } => LEVELS,
             Self::OwnStore { previous: _, owner: _ } => STORE,
             Self::Cluster(ClusterCommand::Placed { founders: _, command }) => {
@@ -96,12 +98,16 @@ pub(super) fn of_declaration(spec: &CollectionSpec) -> NeededLevel {
     let of_copies = if replicas.is_some() || *readers > 0 { CLUSTER } else { FIRST };
     let Tiering { tier: _, far_above_bytes: _ } = tiering;
     let of_tiers = if tiering.is_plain() { FIRST } else { TIERS };
-    let own = of_shards.max(of_copies).max(of_tiers);
+    let own = of_shards.max(of_copies).max(of_tiers).max(if schema.texts().is_empty() {
+        FIRST
+    } else {
+        POSTINGS
+    });
     columns.chain(indexes.values().map(of_index)).fold(own, NeededLevel::max)
 }
 
 fn of_column(
-    Column { is_far, id: _, name: _, kind, default: _, index, vector }: &Column,
+    Column { is_far, id: _, name: _, kind, default: _, index, vector, sparse }: &Column,
 ) -> NeededLevel {
     let VectorOptions { nullable, is_default } = *vector;
     let of_options = if nullable || is_default { VECTOR_OPTIONS } else { FIRST };
@@ -115,6 +121,7 @@ fn of_column(
     };
     let of_kind = match kind {
         ColumnType::Vector(kind) => of_element(kind.element()).max(of_metric(kind.metric())),
+        ColumnType::Scalar { .. } if sparse.is_some() => POSTINGS,
         ColumnType::Scalar { scalar, nullable: _ } => of_scalar(*scalar),
     };
     of_index.max(of_kind).max(of_options).max(if *is_far { FAR_COLUMNS } else { FIRST })

@@ -74,6 +74,7 @@ impl ChunkIndexes {
 fn place(rows: &Rows, column: ColumnRef) -> Option<usize> {
     match column {
         ColumnRef::Id => Some(0),
+        ColumnRef::Words(_) => None,
         ColumnRef::Column(id) => Some(1 + rows.scalars.iter().position(|(own, _)| *own == id)?),
     }
 }

@@ -31,7 +31,8 @@ fn declared() -> v1::CollectionSpec {
 fn columns_of_every_type_come_back_with_their_defaults() {
     use crate::convert::scalar_columns::scalar_column_out;
     let new_column_in = |column| {
-        crate::convert::new_column_in(column, None, IndexSpec::default()).map(|(column, _)| column)
+        crate::convert::new_column_in(column, None, None, IndexSpec::default())
+            .map(|(column, _)| column)
     };
     for scalar in ScalarType::ALL {
         let value = match scalar {

@@ -172,7 +172,10 @@ fn misfit_of_rule(rule: &RowRule, collection: &CollectionHandle) -> Option<Strin
     if rule.claims().is_empty() {
         return misfit(rule, &Claims::new(), collection);
     }
-    let is_unknown = |name: &&str| *name != "id" && collection.spec.schema.column(name).is_none();
+    let schema = &collection.spec.schema;
+    let is_unknown = |name: &&str| {
+        *name != "id" && schema.column(name).is_none() && schema.text_index(name).is_err()
+    };
     let unknown = rule.expression().column_names().into_iter().find(is_unknown);
     unknown.map(|name| format!("there is no column `{name}`"))
 }

@@ -143,14 +143,25 @@ impl<'a> Taking<'a> {
             Data::Packed(_) => {
                 let bytes = self.even(|values| match data_of(values)? {
                     Data::Packed(bytes) => Some(&bytes[..]),
-                    Data::Floats(_) => None,
+                    Data::Floats(_) | Data::Sparse(_) => None,
                 });
                 Data::Packed(bytes?.into())
+            }
+            Data::Sparse(_) => {
+                let of =
+                    |values| if let Data::Sparse(of) = data_of(values)? { Some(of) } else { None };
+                Data::Sparse(v1::SparseVectors {
+                    lengths: self.even(|values| Some(&of(values)?.lengths[..]))?,
+                    indexes: self
+                        .uneven(|values| of(values).map(|of| (&of.lengths[..], &of.indexes[..])))?,
+                    values: self
+                        .uneven(|values| of(values).map(|of| (&of.lengths[..], &of.values[..])))?,
+                })
             }
             Data::Floats(_) => {
                 let floats = self.even(|values| match data_of(values)? {
                     Data::Floats(of) => Some(&of.values[..]),
-                    Data::Packed(_) => None,
+                    Data::Packed(_) | Data::Sparse(_) => None,
                 });
                 Data::Floats(v1::FloatValues { values: floats? })
             }
@@ -189,13 +200,24 @@ impl<'a> Taking<'a> {
 
     /// Takes the items of arrays.
     fn items<T: Clone + 'a>(&self, of: impl Fn(&'a Items) -> Option<&'a [T]>) -> Result<Vec<T>> {
-        let run = |&(values, _): &(&'a Values, usize)| {
+        self.uneven(|values| {
             let arrays = arrays_of(values)?;
+            Some((&arrays.lengths[..], arrays.items.as_ref().map_or(Some(&[][..]), &of)?))
+        })
+    }
+
+    /// Takes from a column that gives the number of values in each row.
+    fn uneven<T: Clone + 'a>(
+        &self,
+        of: impl Fn(&'a Values) -> Option<(&'a [u32], &'a [T])>,
+    ) -> Result<Vec<T>> {
+        let run = |&(values, _): &(&'a Values, usize)| {
+            let (lengths, values) = of(values)?;
             let mut starts = vec![0];
-            for (row, len) in arrays.lengths.iter().enumerate() {
+            for (row, len) in lengths.iter().enumerate() {
                 starts.push(starts[row] + *len as usize);
             }
-            Some(Run { values: arrays.items.as_ref().map_or(Some(&[][..]), &of)?, starts })
+            Some(Run { values, starts })
         };
         self.copy(&self.columns.iter().map(run).collect::<Option<Vec<_>>>().ok_or_else(redeclared)?)
     }

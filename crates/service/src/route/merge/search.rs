@@ -191,11 +191,13 @@ fn take(hits: &[&v1::Hits], picks: &[Pick]) -> Result<v1::Hits> {
     let v1::RowBatch { ids, columns } = columns::take(&blocks, picks)?;
     let scores = picks.iter().map(|&(part, row)| hits[part].scores.get(row).copied());
     let scores = scores.collect::<Option<_>>().ok_or_else(malformed)?;
-    Ok(v1::Hits { ids, scores, columns, groups: Vec::new() })
+    Ok(v1::Hits { ids, scores, columns, ..Default::default() })
 }
 
 /// The report of parts that searched at the same time.
-fn report<'a>(parts: impl Iterator<Item = &'a v1::SearchReport> + Clone) -> v1::SearchReport {
+pub(super) fn report<'a>(
+    parts: impl Iterator<Item = &'a v1::SearchReport> + Clone,
+) -> v1::SearchReport {
     let recall = recall_of(parts.clone().map(|part| (part.passing_rows, part.recall)));
     let recall = recall.map(convert::recall_out);
     let mut all = v1::SearchReport { from_cache: true, recall, ..Default::default() };
@@ -211,7 +213,9 @@ fn report<'a>(parts: impl Iterator<Item = &'a v1::SearchReport> + Clone) -> v1::
     all
 }
 
-fn both_rounds((first, second): (v1::SearchReport, v1::SearchReport)) -> v1::SearchReport {
+pub(super) fn both_rounds(
+    (first, second): (v1::SearchReport, v1::SearchReport),
+) -> v1::SearchReport {
     let weaker = |(a, b)| convert::recall_in(a).weaker(convert::recall_in(b));
     v1::SearchReport {
         distances: first.distances + second.distances,
@@ -227,8 +231,8 @@ fn group_size(group_by: &str, size: u32) -> Option<usize> {
     (!group_by.is_empty()).then_some(size.max(1) as usize)
 }
 
-fn as_batch(answer: v1::SearchResponse) -> v1::SearchBatchResponse {
-    let v1::SearchResponse { hits, nearer, report, missing_rows, read_at, next: _ } = answer;
+pub(super) fn as_batch(answer: v1::SearchResponse) -> v1::SearchBatchResponse {
+    let v1::SearchResponse { hits, nearer, report, missing_rows, read_at, round, next: _ } = answer;
     let results = hits.into_iter().collect();
-    v1::SearchBatchResponse { results, nearer, report, missing_rows, read_at }
+    v1::SearchBatchResponse { results, nearer, report, missing_rows, read_at, round }
 }

@@ -12,6 +12,7 @@ use crate::shard::write::Fence;
 use bytes::Bytes;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use vicinal_segment::Recipe;
 use vicinal_types::{DatabaseId, Schema};
 
 /// The two sources of a shard's settings.
@@ -140,6 +141,7 @@ impl Base {
 
     /// Publishes the settings that follow from the catalogue and the last fence.
     pub(super) fn put_in_force(&self, fences: &Fences) {
+        self.recipes.store(Arc::new(Recipe::all(&fences.declared.schema)));
         self.settings.store(self.behind(fences.at(u64::MAX), &fences.declared));
         self.wake();
     }

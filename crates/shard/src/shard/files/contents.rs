@@ -9,11 +9,11 @@ use crate::shard::write::Remembered;
 use std::sync::Arc;
 use vicinal_index::Index;
 use vicinal_segment::{
-    Rows, ScalarIndexes, SegmentFile, SegmentPart, Tombstone, VectorPart, Written, write_segment,
-    write_tombstones,
+    KeptRows, Recipe, Rows, ScalarIndexes, SegmentFile, SegmentPart, StoredPostings, Tombstone,
+    VectorPart, Written, write_segment, write_tombstones,
 };
 use vicinal_storage::SectionWriter;
-use vicinal_types::{Cancel, Result, Schema, SegmentId};
+use vicinal_types::{Cancel, ColumnId, Result, Schema, SegmentId};
 
 impl Files {
     /// Writes the rows of a segment into the file of this number.
@@ -80,6 +80,46 @@ impl Files {
         let path = self.path(FileKind::ScalarIndexes, file);
         let is_written = known.write(&self.disk, &path, file, rows, schema, cancel)?;
         Ok(is_written.then_some(file))
+    }
+
+    /// Writes and opens the postings of the kept rows. Also returns the file's number.
+    pub(crate) fn write_postings(
+        &self,
+        recipe: &Recipe,
+        inputs: &[KeptRows<'_>],
+        cancel: &Cancel,
+    ) -> Result<(u64, StoredPostings)> {
+        let file = self.take_file();
+        let path = self.path(FileKind::Postings, file);
+        StoredPostings::write((&self.disk, &path, file), recipe, inputs, cancel)?;
+        let rows: usize = inputs.iter().map(|input| input.kept.len()).sum();
+        let rows = u32::try_from(rows).expect("a segment's rows have 32-bit offsets");
+        let opened = StoredPostings::open(&*self.disk, &path, file, rows);
+        Ok((file, opened.inspect_err(|_| self.remove(&[path]))?))
+    }
+
+    /// Gives a new segment its postings, except those that would need the store. Returns their files.
+    pub(crate) fn write_all_postings(
+        &self,
+        inputs: &[KeptRows<'_>],
+        segment: &SegmentFile,
+        cancel: &Cancel,
+    ) -> Result<Vec<(ColumnId, u64)>> {
+        let (mut files, mut paths) = (Vec::new(), Vec::new());
+        for recipe in self.base.recipes.load_full().iter() {
+            if inputs
+                .iter()
+                .any(|of| recipe.is_far(of.rows) && !of.shelf.is_complete(recipe, of.rows))
+            {
+                continue;
+            }
+            let (file, stored) =
+                self.write_postings(recipe, inputs, cancel).inspect_err(|_| self.remove(&paths))?;
+            segment.postings.store(recipe.id, stored);
+            files.push((recipe.id, file));
+            paths.push(self.path(FileKind::Postings, file));
+        }
+        Ok(files)
     }
 
     pub(crate) fn open_scalar_indexes(

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use vicinal_index::Index;
 use vicinal_segment::{
-    BuiltIndex, ScalarIndexes, SealedView, SegmentFile, VectorPart, read_tombstones,
+    BuiltIndex, ScalarIndexes, SealedView, SegmentFile, StoredPostings, VectorPart, read_tombstones,
 };
 use vicinal_storage::{Disk, SectionFile, advise_scattered};
 use vicinal_types::{Error, ErrorKind, Result, ShardId};
@@ -83,6 +83,7 @@ pub(crate) fn open_segment(
     };
     let indexes = open_indexes(disk, dir, &sealed, entry);
     let scalar_indexes = open_scalar_indexes(disk, dir, &sealed, schema, entry);
+    open_postings(disk, dir, &sealed, entry);
     let mut view = SealedView {
         file: Arc::new(sealed),
         indexes,
@@ -150,6 +151,17 @@ fn open_scalar_indexes(
         entry.scalar_indexes = None;
         ScalarIndexes::default()
     }))
+}
+
+/// The postings of a segment. If a file is damaged, searches analyse the rows until it is rebuilt.
+fn open_postings(disk: &dyn Disk, dir: &Path, sealed: &SegmentFile, entry: &mut SegmentEntry) {
+    entry.postings.retain(|(index, file)| {
+        let path = file_path(dir, FileKind::Postings, *file);
+        StoredPostings::open(disk, &path, *file, sealed.rows.len())
+            .map(|stored| sealed.postings.store(*index, stored))
+            .inspect_err(|error| tracing::warn!("{} is rebuilt: {error}", path.display()))
+            .is_ok()
+    });
 }
 
 /// Opens an index file over the vectors it was built for.

@@ -92,6 +92,9 @@ pub(crate) struct SegmentEntry {
     /// The file of its scalar columns' indexes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) scalar_indexes: Option<u64>,
+    /// The file of each text index and sparse column.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) postings: Vec<(ColumnId, u64)>,
     /// The indexes that the vector columns should have. Empty in older manifests.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) choices: Vec<ColumnChoice>,
@@ -172,6 +175,7 @@ pub(crate) enum FileKind {
     Rows,
     Index,
     ScalarIndexes,
+    Postings,
     Tombstones,
     Requests,
 }
@@ -253,15 +257,8 @@ impl Body {
 
     /// All files in the manifest, with their numbers.
     pub(crate) fn files(&self) -> Vec<(String, u64)> {
-        let of_segment = |entry: &SegmentEntry| {
-            let rows = [(FileKind::Rows, entry.file)].into_iter();
-            let tombstones = entry.tombstones.iter().map(|t| (FileKind::Tombstones, t.file));
-            let indexes = entry.indexes.iter().map(|index| (FileKind::Index, index.file));
-            let scalars = entry.scalar_indexes.iter().map(|file| (FileKind::ScalarIndexes, *file));
-            rows.chain(tombstones).chain(indexes).chain(scalars).collect::<Vec<_>>()
-        };
         let requests = self.requests_file.map(|file| (FileKind::Requests, file));
-        let files = self.segments.iter().flat_map(of_segment).chain(requests);
+        let files = self.segments.iter().flat_map(SegmentEntry::files).chain(requests);
         files.map(|(kind, file)| (file_name(kind, file), file)).collect()
     }
 
@@ -312,9 +309,20 @@ impl SegmentEntry {
             tombstones: None,
             indexes: Vec::new(),
             scalar_indexes: None,
+            postings: Vec::new(),
             choices: Vec::new(),
             later: Later::new(),
         }
+    }
+
+    /// The kinds and numbers of its files.
+    pub(crate) fn files(&self) -> impl Iterator<Item = (FileKind, u64)> {
+        let tombstones = self.tombstones.iter().map(|of| (FileKind::Tombstones, of.file));
+        let indexes = self.indexes.iter().map(|index| (FileKind::Index, index.file));
+        let scalars = self.scalar_indexes.iter().map(|file| (FileKind::ScalarIndexes, *file));
+        let postings = self.postings.iter().map(|(_, file)| (FileKind::Postings, *file));
+        let rows = [(FileKind::Rows, self.file)].into_iter();
+        rows.chain(tombstones).chain(indexes).chain(scalars).chain(postings)
     }
 
     /// The name of its pack, if it is far.
@@ -439,6 +447,7 @@ pub(crate) fn file_name(kind: FileKind, file: u64) -> String {
         FileKind::Rows => "rows",
         FileKind::Index => "index",
         FileKind::ScalarIndexes => "scalars",
+        FileKind::Postings => "postings",
         FileKind::Tombstones => "tombstones",
         FileKind::Requests => "requests",
     };
@@ -447,7 +456,7 @@ pub(crate) fn file_name(kind: FileKind, file: u64) -> String {
 
 /// Whether a file holds only indexes, which can be built again.
 pub(crate) fn is_index(name: &str) -> bool {
-    name.ends_with(".index") || name.ends_with(".scalars")
+    name.ends_with(".index") || name.ends_with(".scalars") || name.ends_with(".postings")
 }
 
 /// The part of a file's number that lies below the manifest's `next_file`.

@@ -8,7 +8,7 @@ use crate::shard::write::RequestWindow;
 use std::path::Path;
 use vicinal_planner::advice::CollectionSigns;
 use vicinal_segment::columns::id_ref;
-use vicinal_segment::{ScalarIndexes, SegmentFile, read_tombstones};
+use vicinal_segment::{ScalarIndexes, SegmentFile, StoredPostings, read_tombstones};
 use vicinal_storage::{LogInspection, SectionFile};
 use vicinal_types::{Bitmap, CollectionId, Error, GroupId, Result, Schema};
 
@@ -238,6 +238,11 @@ impl ShardFiles<'_> {
                 opened.map(drop).map_err(|error| error.to_string())
             });
             findings.file(path, FileRole::Index, checked.err());
+        }
+        for &(_, file) in &entry.postings {
+            let path = file_path(self.dir, FileKind::Postings, file);
+            let opened = StoredPostings::open(&*findings.disk, &path, file, sealed.rows.len());
+            findings.file(path, FileRole::Index, opened.err().map(|error| error.to_string()));
         }
         if let Some(file) = entry.scalar_indexes {
             let path = file_path(self.dir, FileKind::ScalarIndexes, file);

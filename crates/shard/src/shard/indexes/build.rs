@@ -171,6 +171,7 @@ impl Indexes {
     /// Queues the builds of all missing indexes that are not queued yet.
     pub fn request_builds(self: &Arc<Self>) {
         self.request_scalar_indexes();
+        self.request_analysis();
         self.request_choices();
         let Some(background) = self.base.background.upgrade() else {
             return;

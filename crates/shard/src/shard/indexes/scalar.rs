@@ -3,6 +3,8 @@
 //! All scalar indexes of a segment are in one file, which is rewritten when a declaration changes.
 //! That takes a second or two for a million rows. Until the file exists, filters read the
 //! columns. A merge that builds its vector indexes writes this file too.
+//!
+//! The same job writes the postings that a segment lacks.
 
 use super::Indexes;
 use crate::background::WorkBytes;
@@ -19,10 +21,11 @@ use vicinal_types::{Error, Result, SegmentId};
 pub(super) type ScalarBuilds = BTreeMap<SegmentId, Option<Instant>>;
 
 impl Indexes {
-    /// Whether all scalar columns of a segment have the indexes that are declared.
+    /// Whether all scalar columns of a segment have the indexes and postings that are declared.
     pub(crate) fn has_scalar_indexes(&self, view: &SealedView) -> bool {
         let schema = &self.base.settings().schema;
         view.scalar_indexes.are_as_declared(schema, &view.file.rows)
+            && self.has_postings(&view.file)
     }
 
     /// Whether a segment's scalar indexes are queued or being built.
@@ -51,7 +54,12 @@ impl Indexes {
             }
             let bytes = view.file.largest_scalar_bytes(&self.base.settings().schema);
             // Without room it is asked for again.
-            let needed = WorkBytes { memory: bytes, disk: bytes, given_back: 0 };
+            let postings = self.lacking_postings_bytes(&view.file);
+            let needed = WorkBytes {
+                memory: bytes.max(2 * postings),
+                disk: bytes + postings,
+                given_back: 0,
+            };
             let Some(share) = background.work().take(needed) else { return };
             let (this, view) = (Arc::clone(self), view.clone());
             let job = move || {
@@ -93,6 +101,10 @@ impl Indexes {
         self.base.cancel.check()?;
         self.files.check_manifest()?;
         let schema = Arc::clone(&self.base.settings().schema);
+        self.build_postings(&view.file)?;
+        if view.scalar_indexes.are_as_declared(&schema, &view.file.rows) {
+            return Ok(());
+        }
         let known = (&*view.scalar_indexes, &view.file.rows);
         let Some(file) = self.files.write_scalar_indexes(known, &schema, &self.base.cancel)? else {
             return self.install_scalar_indexes(view, None);

@@ -30,6 +30,8 @@ impl Merges {
             rows += kept;
             cost.disk += if kept > 0 { view.merged_bytes(deleted, schema, is_far) } else { 0 };
             cost.given_back += view.file_bytes();
+            let postings = if kept > 0 { self.indexes.postings_bytes(&view.file) } else { 0 };
+            (cost.memory, cost.disk) = (cost.memory + 2 * postings, cost.disk + postings);
         }
         if is_far {
             return cost;
@@ -38,7 +40,7 @@ impl Merges {
         let (indexes, fetched) =
             (self.index_cost(rows, segments, &files), self.download_cost(&copied));
         WorkBytes {
-            memory: indexes.memory + fetched.memory,
+            memory: cost.memory.max(indexes.memory) + fetched.memory,
             disk: cost.disk + indexes.disk + fetched.disk,
             ..cost
         }

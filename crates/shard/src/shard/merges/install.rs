@@ -3,7 +3,7 @@
 use super::Merges;
 use super::output::{Input, Output};
 use crate::shard::files::{
-    Body, FileKind, Files, IdRange, IndexEntry, MergeStep, SegmentEntry, TombstonesEntry,
+    Body, FileKind, IdRange, IndexEntry, MergeStep, SegmentEntry, TombstonesEntry,
 };
 use crate::shard::write::{SealedState, State};
 use std::path::PathBuf;
@@ -80,7 +80,10 @@ impl Merges {
         self.files.commit(|body| {
             let is_input = |id: SegmentId| inputs.iter().any(|input| input.id() == id);
             let replaced = body.segments.iter().filter(|entry| is_input(entry.id));
-            let obsolete = replaced.flat_map(|entry| paths(&self.files, entry)).collect();
+            let obsolete = replaced
+                .flat_map(SegmentEntry::files)
+                .map(|(kind, file)| self.files.path(kind, file))
+                .collect();
             let old = body.segments.clone();
             body.queries = self.indexes.queries();
             replace(body, is_input, entry);
@@ -167,6 +170,7 @@ fn entry(output: &Output, tombstones: Option<TombstonesEntry>) -> SegmentEntry {
         indexes: output.indexes.iter().map(index).collect(),
         scalar_indexes: output.scalar_indexes.as_ref().map(|(file, _)| *file),
         choices: output.choices.clone(),
+        postings: output.postings.clone(),
         ..SegmentEntry::new(output.sealed.id, output.file, output.sealed.rows.len())
     }
 }
@@ -179,14 +183,4 @@ fn replace(body: &mut Body, is_input: impl Fn(SegmentId) -> bool, entry: Option<
         body.next_segment = body.next_segment.max(SegmentId(entry.id.0 + 1));
         body.segments.insert(place.unwrap_or(body.segments.len()), entry);
     }
-}
-
-/// The files of a segment.
-fn paths(folder: &Files, entry: &SegmentEntry) -> Vec<PathBuf> {
-    let rows = std::iter::once((FileKind::Rows, entry.file));
-    let tombstones = entry.tombstones.iter().map(|of| (FileKind::Tombstones, of.file));
-    let indexes = entry.indexes.iter().map(|index| (FileKind::Index, index.file));
-    let scalars = entry.scalar_indexes.iter().map(|file| (FileKind::ScalarIndexes, *file));
-    let files = rows.chain(tombstones).chain(indexes).chain(scalars);
-    files.map(|(kind, file)| folder.path(kind, file)).collect()
 }

@@ -7,8 +7,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use vicinal_segment::columns::{IdRef, id_ref};
 use vicinal_segment::{
-    BuiltIndex, ColumnChoice, Downloaded, Dropped, Rows, ScalarIndexes, SealedView, SegmentFile,
-    SegmentPart, Tombstone, Written, dropped,
+    BuiltIndex, ColumnChoice, Downloaded, Dropped, KeptRows, Rows, ScalarIndexes, SealedView,
+    SegmentFile, SegmentPart, Tombstone, Written, dropped,
 };
 use vicinal_tier::StoredPack;
 use vicinal_types::{
@@ -38,6 +38,8 @@ pub(super) struct Output {
     pub(super) indexes: Vec<(u64, Arc<BuiltIndex>)>,
     /// The indexes of its scalar columns, and the number of their file.
     pub(super) scalar_indexes: Option<(u64, Arc<ScalarIndexes>)>,
+    /// The files of its postings.
+    pub(super) postings: Vec<(ColumnId, u64)>,
     /// Whether the merge left out dropped columns.
     pub(super) leaves_columns: bool,
     /// Its pack, if it is far.
@@ -98,7 +100,7 @@ impl Output {
     /// Bytes that were written.
     pub(super) fn bytes(&self) -> u64 {
         let indexes = self.indexes.iter().map(|(_, index)| index.file_bytes);
-        self.sealed.file_bytes + indexes.sum::<u64>()
+        self.sealed.file_bytes + self.sealed.postings.file_bytes() + indexes.sum::<u64>()
     }
 }
 
@@ -200,6 +202,14 @@ impl Merges {
         }
         let sealed = self.files.open_rows(file, id, schema, pack.map(|pack| pack.name.as_str()))?;
         check_rows(inputs, &sealed.rows)?;
+        let kept = inputs.iter().map(|Input { view, kept, .. }| KeptRows {
+            shelf: &view.file.postings,
+            rows: &view.file.rows,
+            kept,
+        });
+        let postings =
+            self.files.write_all_postings(&Vec::from_iter(kept), &sealed, &self.base.cancel)?;
+        files.extend(postings.iter().map(|(_, file)| self.files.path(FileKind::Postings, *file)));
         if let (Some(far), Some(background)) = (&sealed.rows.far, self.base.background.upgrade()) {
             background.tiers().register(self.base.collection, &far.pack);
         }
@@ -212,6 +222,7 @@ impl Merges {
             choices,
             indexes,
             scalar_indexes: None,
+            postings,
             leaves_columns,
             pack,
         })

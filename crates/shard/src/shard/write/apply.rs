@@ -115,6 +115,7 @@ impl Shard {
         let done = || outcomes[before..].iter().flatten();
         let written = done().map(|of| of.inserted + of.replaced).sum();
         self.indexes.count_writes(written, done().map(|of| of.replaced + of.deleted).sum());
+        self.indexes.request_analysis();
         self.base.freeze_if_full();
         if self.has_frozen() {
             self.request_flush();

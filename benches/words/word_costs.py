@@ -1,0 +1,219 @@
+"""Holds a server with one search thread against its peers. Run by benches/words.sh."""
+
+import sys
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import psutil
+import pyarrow.parquet as pq
+import scipy.sparse
+import vicinal
+from vicinal.query import Fuse, Nearest, Text
+from word_peers import Search, Tantivy, each_vector, in_qdrant, seconds
+
+ROUNDS = 3
+SPLITS = ["short", "questions", "long"]
+WRITING_SECONDS = 20
+
+
+def read(prefix: str) -> tuple[list[Any], list[str], list[dict[str, Any]]]:
+    rows = pq.read_table(f"{prefix}.docs.parquet").to_pydict()
+    texts = [" ".join(both) for both in zip(rows["title"], rows["text"], strict=True)]
+    return rows["id"], texts, pq.read_table(f"{prefix}.queries.parquet").to_pylist()
+
+
+def engine_us(docs: Any, queries: list[Any], k: int, **options: Any) -> float:
+    """The engine's mean time for a query, in batches of 100."""
+    batches = [queries[first : first + 100] for first in range(0, len(queries), 100)]
+    times = [docs.search_batch(batch, k, **options)[0].report["engine_us"] for batch in batches]
+    return float(sum(times) / len(queries))
+
+
+def single_us(docs: Any, queries: list[Any], k: int, **options: Any) -> list[int]:
+    """The engine's time for each query alone, with the hand-off to a thread."""
+    return [docs.search(query, k, **options).report["engine_us"] for query in queries]
+
+
+def race(docs: Any, ours: list[Any], k: int, theirs: list[Search], idle: Search) -> str:
+    """Takes both in turn. The peer's time is less that of a search for nothing, through Python."""
+    rounds = [
+        [
+            (seconds(theirs) - seconds([idle] * len(theirs))) * 1e6 / len(theirs),
+            engine_us(docs, ours, k),
+            np.mean(single_us(docs, ours, k)),
+        ]
+        for _ in range(ROUNDS)
+    ]
+    peer, own, alone = np.median(rounds, axis=0)
+    return f"{k} | {peer:,.0f} | {own:,.0f} | {peer / own:.1f} | {alone:,.0f} | {peer / alone:.1f}"
+
+
+def print_head(first: str, *others: str) -> None:
+    print(f"\n| {first} | {' | '.join(others)} |\n|---" + "|--:" * len(others) + "|")
+
+
+def print_race_head(first: str, peer: str) -> None:
+    print_head(first, "k", f"{peer}, µs", "in batches", "times as fast", "alone", "times as fast")
+
+
+def server_cpu_s() -> float:
+    return float(sum(sum(child.cpu_times()[:2]) for child in psutil.Process().children(True)))
+
+
+def quality(db: Any, folder: Path, prefix: str, language: str) -> None:
+    ids, rows, queries = read(prefix)
+    tested = [at for at, query in enumerate(queries) if query["split"] == "test"]
+    texts, peer = [queries[at]["text"] for at in tested], Tantivy(folder, language, rows)
+    columns: dict[str, Any] = {"id": np.arange(len(rows)), "text": rows}
+    trees: dict[str, list[Any]] = {"words": [Text(text) for text in texts]}
+    if Path(f"{prefix}.docs.i8.npy").exists():
+        columns["vector"] = np.load(f"{prefix}.docs.i8.npy").astype(np.float32)
+        vectors = np.load(f"{prefix}.queries.i8.npy").astype(np.float32)[tested]
+        trees["vectors"] = [Nearest(vector, exact=True) for vector in vectors]
+        both = list(zip(trees["words"], trees["vectors"], strict=True))
+        for method in ["rrf", "min_max", "dbsf"]:
+            trees[method] = [Fuse(*inputs, method=method) for inputs in both]
+        trees["vectors by the index"] = list(vectors)
+        trees["rrf by the index"] = list(map(Fuse, trees["words"], map(Nearest, vectors)))
+    docs = db.create("docs", columns, texts=vicinal.TextIndex("text", language=language))
+    docs.flush(wait_indexed=True)
+    gains = 1 / np.log2(np.arange(2, 12))
+
+    def judged(lists: list[Any]) -> str:
+        figures: list[tuple[float, float]] = []
+        for at, found in zip(tested, lists, strict=True):
+            right = set(queries[at]["relevant"])
+            ranks = np.flatnonzero([ids[row] in right for row in found])
+            ndcg = gains[ranks[ranks < 10]].sum() / gains[: len(right)].sum()
+            figures.append((ndcg, len(ranks) / len(right)))
+        return "{:.4f} | {:.4f}".format(*np.mean(figures, axis=0))
+
+    print_head("search", "nDCG@10", "recall@100", "µs alone, k 100")
+    theirs = [[hit.doc for _, hit in peer.search(text, "any", 100)().hits] for text in texts]
+    print(f"| tantivy | {judged(theirs)} | |")
+    times = [[np.mean(single_us(docs, of, 100)) for of in trees.values()] for _ in range(ROUNDS)]
+    for (name, asked), took in zip(trees.items(), np.median(times, axis=0), strict=True):
+        found = [hits.ids for hits in docs.search_batch(asked, 100)]
+        print(f"| {name} | {judged(found)} | {took:,.0f} |")
+
+
+def large(db: Any, prefix: str) -> tuple[Any, list[str], dict[str, list[str]]]:
+    """Loads the rows, and then indexes them. Returns them with the texts of each split."""
+    _, rows, queries = read(prefix)
+    lots = np.random.default_rng(1).integers(0, 1_000, len(rows))
+    docs = db.create("docs", vector=vicinal.SparseVector(nullable=True), columns={"text": str, "lot": int})
+    docs.insert({"id": np.arange(len(rows)), "text": rows, "lot": lots})
+    docs.flush(wait_indexed=True)
+    start = server_cpu_s()
+    docs.add_text_index("words", vicinal.TextIndex("text", language="english"))
+    docs.flush(wait_indexed=True)
+    took, segments = server_cpu_s() - start, docs.describe()["segments"]
+    size = sum(it["bytes"] for of in segments for it in of["indexes"] if it["column"] == "words")
+    print(f"ours: {size:,} bytes in {took:.1f} s of CPU time, {len(segments)} segments")
+    # The even queries are for choosing constants.
+    asked = {name: [of["text"] for of in queries if of["split"] == name][1::2] for name in SPLITS}
+    return docs, rows, asked
+
+
+def speed(db: Any, folder: Path, prefix: str) -> None:
+    docs, rows, asked = large(db, prefix)
+    peer = Tantivy(folder, "english", rows)
+    print(f"tantivy: {peer.bytes:,} bytes in {peer.build_s:.1f} s")
+    print_race_head("queries", "tantivy")
+    for case in ["short, any", "short, all", "short, phrase", "questions, any", "long, any"]:
+        split, form = case.split(", ")
+        ours = [Text(text, min_words="all" if form == "all" else 1) for text in asked[split]]
+        if form == "phrase":
+            ours = [Text(f'"{text}"', syntax=True) for text in asked[split]]
+        for k in [10, 100]:
+            theirs = [peer.search(text, form, k) for text in asked[split]]
+            print(f"| {case} | {race(docs, ours, k, theirs, peer.search('', form, k))} |")
+
+
+def changes(db: Any, prefix: str) -> None:
+    docs, rows, asked = large(db, prefix)
+    lists = [[Text(text) for text in asked[split][:200]] for split in SPLITS]
+
+    def times(**options: Any) -> Any:
+        return np.array([np.mean(single_us(docs, of, 10, **options)) for of in lists])
+
+    def print_ratios(name: str, rounds: list[Any]) -> None:
+        print(f"| {name} |", " | ".join(f"{it:.2f}" for it in np.median(rounds, axis=0)), "|")
+
+    print_head("time of single searches, k 10", *SPLITS)
+    for lots in [900, 100, 10, 1]:
+        rounds = [times(filter=f"lot < {lots}") / times() for _ in range(ROUNDS)]
+        print_ratios(f"{lots / 10:g} % pass", rounds)
+    whole = np.median([times() for _ in range(ROUNDS)], axis=0)
+    docs.delete(filter="lot < 100")
+    print_ratios("a tenth deleted, new words", [times() / whole])
+    print_ratios("a tenth deleted, known words", [times() / whole for _ in range(ROUNDS)])
+
+    def write() -> None:
+        random, start = np.random.default_rng(2), time.monotonic()
+        for batch in range(50 * WRITING_SECONDS):
+            ids = random.choice(len(rows), 100, replace=False)
+            docs.upsert({"id": ids, "text": [rows[at] for at in ids], "lot": ids % 1_000})
+            time.sleep(max(0, start + batch / 50 - time.monotonic()))
+        print(f"\n{5_000 * WRITING_SECONDS / (time.monotonic() - start):,.0f} rows written a second")
+
+    calm = [[single_us(docs, of, 10) for of in lists] for _ in range(2 * ROUNDS)]
+    busy: list[Any] = []
+    with ThreadPoolExecutor() as threads:
+        writing = threads.submit(write)
+        while not writing.done():
+            busy.append([single_us(docs, of, 10) for of in lists])
+        writing.result()
+    print_head("p99, µs", *SPLITS)
+    for name, took in [("without writes", calm), ("with writes", busy)]:
+        print(f"| {name} |", " | ".join(f"{it:,.0f}" for it in np.percentile(took, 99, (0, 2))), "|")
+
+
+def made_up(count: int, draws: int, skew: float) -> Any:
+    """Vectors over 30,000 indexes with Zipf's frequencies. With skew, common ones weigh less."""
+    random, shares = np.random.default_rng(count), 1 / np.arange(20, 30_020)
+    indexes = random.choice(30_000, count * draws, p=shares / shares.sum())
+    values = random.gamma(2, 0.3, len(indexes)) * np.log(2 + indexes / 20) ** skew
+    places = (np.repeat(np.arange(count), draws), indexes)
+    return scipy.sparse.csr_array((values.astype(np.float32), places), (count, 30_000))
+
+
+def sparse(db: Any, folder: Path) -> None:
+    print_race_head("values", "Qdrant's engine")
+    for skew, name in enumerate(["alike for all indexes", "lower for common indexes"]):
+        rows, queries = made_up(200_000, 100, skew), made_up(200, 30, skew)
+        docs = db.create(f"rows{skew}", rows, ids=np.arange(rows.shape[0]))
+        docs.flush(wait_indexed=True)
+        peer, exact = in_qdrant(folder, rows), (queries.astype(np.float64) @ rows.T).toarray()
+        ours = [Nearest(dict(zip(*vector, strict=True))) for vector in each_vector(queries)]
+        for k in [10, 100]:
+            theirs = [peer(vector, k) for vector in each_vector(queries)]
+            found, best = docs.search_batch(ours, k), -np.sort(-exact)[:, :k]
+            ids = np.array([hits.ids for hits in found])
+            np.testing.assert_allclose([hits.scores for hits in found], best, 1e-6)
+            np.testing.assert_allclose(np.take_along_axis(exact, ids, 1), best, 1e-6)
+            np.testing.assert_allclose([[hit.score for hit in it()] for it in theirs], best, 1e-4)
+            print(f"| {name} | {race(docs, ours, k, theirs, peer(([], []), k))} |")
+
+
+def main() -> None:
+    with tempfile.TemporaryDirectory() as folder, vicinal.local(settings={"search.threads": 1}) as db:
+        match sys.argv[1:]:
+            case ["quality", prefix, language]:
+                quality(db, Path(folder), prefix, language)
+            case ["speed", prefix]:
+                speed(db, Path(folder), prefix)
+            case ["changes", prefix]:
+                changes(db, prefix)
+            case ["sparse"]:
+                sparse(db, Path(folder))
+            case _:
+                sys.exit("words: say quality PREFIX LANGUAGE, speed PREFIX, changes PREFIX or sparse")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,235 @@
+//! Searches by trees of stages: their requests, answers and plans.
+
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+use vicinal_filter::RowFilter;
+use vicinal_postings::SparseVector;
+use vicinal_segment::SegmentView;
+use vicinal_types::{Effort, RowId, SegmentId, ShardId, VectorInput};
+
+use super::explanation::Placement;
+use super::{Search, SearchAnswer};
+
+/// A search for one or many trees.
+#[derive(Clone, Debug)]
+pub struct TreeSearch {
+    /// The top stage of each.
+    pub trees: Vec<Stage>,
+    /// What holds for all of them. Its vector column, queries and effort are not used.
+    pub common: Search,
+    /// Whether hits say where the words stand.
+    pub highlight: bool,
+    /// Whether the answer has the plans in place of columns.
+    pub explain: Option<TreeExplain>,
+}
+
+/// How much of a tree is explained.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum TreeExplain {
+    /// Words are counted and ways are chosen, but nothing is searched.
+    Plan,
+    /// The search is run and measured.
+    Analyze,
+    /// The same, and each stage says how it treats this row.
+    Why(RowId),
+}
+
+/// A stage with its inputs.
+#[derive(Clone, Debug)]
+pub struct Stage {
+    /// What it does.
+    pub kind: StageKind,
+    /// With inputs, it scores only their rows.
+    pub inputs: Vec<Stage>,
+    /// Holds for it and its inputs.
+    pub filter: Option<RowFilter>,
+    /// The rows that it hands up; 0 for the default. That of the top is the default.
+    pub depth: usize,
+    /// Empty for the name of its column or index.
+    pub name: String,
+    /// Its weight in a fusion.
+    pub weight: f32,
+    /// Rows with this score or a worse one are left out.
+    pub radius: Option<f32>,
+}
+
+/// What a stage does. An empty name of a column or an index means the default.
+#[derive(Clone, Debug)]
+pub enum StageKind {
+    /// Searches a column for a dense vector.
+    Dense(String, VectorInput, Effort),
+    /// Searches a column for a sparse vector.
+    Sparse(String, SparseVector),
+    /// Ranks by BM25.
+    Text {
+        /// The text index.
+        index: String,
+        /// The query.
+        text: String,
+        /// Whether quotes, plus and minus mean something in it.
+        has_syntax: bool,
+        /// How many of its words a row needs.
+        words_min: usize,
+        /// The only rows that are counted and found.
+        scope: Option<RowFilter>,
+    },
+    /// Adds up its inputs.
+    Fuse(FuseMethod),
+}
+
+/// How the scores of an input are made comparable.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum FuseMethod {
+    /// One over the sum of this constant and the rank.
+    Rrf(f32),
+    /// The least score becomes 0, and the greatest 1.
+    MinMax,
+    /// The same for their mean ± 3 standard deviations.
+    Dbsf,
+    /// Each score is mapped to 0..1 by itself.
+    Arctan,
+}
+
+/// The result of a search by trees, or of one round of it.
+#[derive(Debug)]
+pub struct TreeAnswer {
+    /// The hits of each tree. A round has them only if it fetches columns.
+    pub found: SearchAnswer,
+    /// For each tree, the scores of its stages.
+    pub stages: Vec<Vec<StageScores>>,
+    /// For each tree, the highlights of its hits.
+    pub highlights: Vec<Vec<Highlight>>,
+    /// The stages of an explained tree, inputs first.
+    pub plans: Vec<StagePlan>,
+    /// Where it ran.
+    pub placement: Placement,
+    /// A part's reply to a round.
+    pub reply: Vec<u8>,
+}
+
+/// What one stage made of the hits.
+#[derive(Clone, Debug, PartialEq)]
+pub struct StageScores {
+    /// The stage.
+    pub name: String,
+    /// For each hit its rank from 1 and its score, if the stage handed it up.
+    pub hits: Vec<Option<(u32, f32)>>,
+}
+
+/// Where the words of a search stand in one text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Highlight {
+    /// The place of the hit.
+    pub hit: u32,
+    /// The column of the text.
+    pub column: String,
+    /// Its place in an array.
+    pub item: u32,
+    /// They ascend, and do not touch.
+    pub bytes: Vec<Range<usize>>,
+}
+
+/// How one stage is run.
+#[derive(Clone, Debug, Default)]
+pub struct StagePlan {
+    /// Its name.
+    pub name: String,
+    /// `nearest`, `sparse`, `text` or `fuse`.
+    pub kind: &'static str,
+    /// Its column, index or method.
+    pub target: String,
+    /// The names of its inputs.
+    pub inputs: Vec<String>,
+    /// The most rows that it hands up.
+    pub depth: usize,
+    /// Its weight.
+    pub weight: f32,
+    /// The rows in scope.
+    pub scope_rows: u64,
+    /// The sum of their lengths.
+    pub length_sum: u64,
+    /// The words of its text.
+    pub words: Vec<WordPlan>,
+    /// The segments in which rows pass.
+    pub segments: Vec<StageSegment>,
+    /// Its time on the slowest node.
+    pub nanos: u64,
+    /// The rows that it handed up.
+    pub found: usize,
+    /// How it treats the row that was asked about.
+    pub verdict: Option<Verdict>,
+}
+
+/// A word of a query.
+#[derive(Clone, Debug)]
+pub struct WordPlan {
+    /// Its normal form.
+    pub word: String,
+    /// The rows in scope that have it.
+    pub rows: u64,
+    /// Its inverse document frequency.
+    pub idf: f64,
+    /// Its count and its summand in the row that was asked about.
+    pub summand: (u32, f64),
+}
+
+/// How a stage goes through one segment.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct StageSegment {
+    /// Its shard.
+    pub shard: ShardId,
+    /// Its number there.
+    pub segment: SegmentId,
+    /// Rows that are not deleted.
+    pub rows: u64,
+    /// Those that pass.
+    pub passing: u64,
+    /// The ways with their predicted nanoseconds, the chosen one first.
+    pub ways: Vec<(String, f64)>,
+    /// The blocks of lists that were read, and those that were skipped.
+    pub blocks: (u64, u64),
+}
+
+/// How a stage treats one row.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Verdict {
+    /// Its score, if it can have one.
+    pub score: Option<f32>,
+    /// Its rank from 1, or why it was not handed up.
+    pub rank: Result<u32, String>,
+}
+
+impl Stage {
+    /// A stage with all defaults.
+    pub fn new(kind: StageKind, inputs: Vec<Self>) -> Self {
+        Self {
+            kind,
+            inputs,
+            filter: None,
+            depth: 0,
+            name: String::new(),
+            weight: 1.0,
+            radius: None,
+        }
+    }
+}
+
+impl StageSegment {
+    pub(crate) fn new(
+        of: &SegmentView,
+        passing: u64,
+        ways: impl Iterator<Item = (&'static str, f64)>,
+    ) -> Self {
+        let mut ways = Vec::from_iter(ways.map(|(name, nanos)| (name.to_owned(), nanos)));
+        ways.sort_by(|a, b| a.1.total_cmp(&b.1));
+        Self {
+            shard: of.shard(),
+            segment: of.id(),
+            rows: of.live_count(),
+            passing,
+            ways,
+            blocks: (0, 0),
+        }
+    }
+}

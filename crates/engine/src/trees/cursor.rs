@@ -1,0 +1,49 @@
+//! The cursor of a walk by a text or a sparse vector.
+//!
+//! | bytes | field |
+//! |------:|-------|
+//! | 1 | [`BY_KEYS`] |
+//! | 8 | a hash of the search |
+//! | 4 | the score of the page's last row |
+//! | 8 each | rows in scope, the sum of their lengths, then the rows of each word |
+//! | … | the id of that row |
+//!
+//! Numbers are little-endian. With the statistics of the first page, writes shift no score.
+
+use vicinal_postings::Statistics;
+use vicinal_types::RowId;
+
+use crate::paging::cursor::{BY_KEYS, decode_id, encode_id, id_of};
+
+/// Where a page ended.
+pub(super) struct Cursor {
+    pub(super) statistics: Statistics,
+    pub(super) score: f32,
+    pub(super) id: RowId,
+}
+
+impl Cursor {
+    pub(super) fn encode(&self, search: u64) -> Vec<u8> {
+        let Statistics { row_count, length_sum, word_rows } = &self.statistics;
+        let mut bytes = [&[BY_KEYS][..], &search.to_le_bytes(), &self.score.to_le_bytes()].concat();
+        bytes.extend(
+            [row_count, length_sum].into_iter().chain(word_rows).flat_map(|of| of.to_le_bytes()),
+        );
+        encode_id(id_of(&self.id), &mut bytes);
+        bytes
+    }
+
+    /// None unless it is of this search, which has `word_count` words.
+    pub(super) fn decode(bytes: &[u8], search: u64, word_count: usize) -> Option<Self> {
+        let rest = bytes.strip_prefix(&[BY_KEYS])?.strip_prefix(&search.to_le_bytes())?;
+        let (score, rest) = rest.split_first_chunk()?;
+        let (numbers, id) = rest.split_at_checked(8 * (2 + word_count))?;
+        let mut numbers = numbers.as_chunks().0.iter().map(|of| u64::from_le_bytes(*of));
+        let statistics = Statistics {
+            row_count: numbers.next()?,
+            length_sum: numbers.next()?,
+            word_rows: numbers.collect(),
+        };
+        Some(Self { statistics, score: f32::from_le_bytes(*score), id: decode_id(id)? })
+    }
+}

@@ -1,0 +1,403 @@
+//! Checks the trees of a search against their collection, and lays their stages out in one list.
+
+use std::cmp::Ordering;
+use std::ops::Range;
+
+use vicinal_filter::RowFilter;
+use vicinal_postings::{Bm25, SparseVector};
+use vicinal_segment::{Recipe, Wanted};
+use vicinal_storage::Bug;
+use vicinal_text::Query;
+use vicinal_types::limits::{
+    HITS_MAX, K_MAX, MESSAGE_BYTES_MAX, NAME_BYTES_MAX, QUERIES_MAX, STAGE_LEVELS_MAX, STAGES_MAX,
+};
+use vicinal_types::{
+    Effort, Error, IdType, Ids, Metric, Nearer, Result, RowId, Schema, VectorInput,
+};
+
+use super::cursor::Cursor;
+use super::format::Row;
+use crate::request::trees::{FuseMethod, Stage, StageKind, TreeExplain, TreeSearch};
+use crate::request::{Collection, Search};
+use crate::resources::Resources;
+use crate::search::{Grouping, check_window};
+
+/// The rows that a stage hands up, unless k is more.
+const DEPTH: usize = 100;
+
+/// Bytes of the filters of all stages, each joined with those above it.
+const FILTER_BYTES_MAX: usize = 16 << 20;
+
+/// The number of the filter that all rows pass.
+pub(super) const NO_FILTER: usize = 0;
+
+/// A search that passed validation.
+pub(super) struct Forest {
+    pub(super) common: Search,
+    pub(super) highlight: bool,
+    pub(super) explain: Option<TreeExplain>,
+    /// Each comes after its inputs.
+    pub(super) stages: Vec<Checked>,
+    /// The stages of each tree. The last is its top.
+    pub(super) trees: Vec<Range<usize>>,
+    pub(super) filters: Vec<Option<RowFilter>>,
+    /// The number of the request's own filter.
+    pub(super) filter: usize,
+    pub(super) grouping: Option<Grouping>,
+    /// For pages: a hash of the search, and where the last page ended.
+    pub(super) paging: Option<(u64, Option<Cursor>)>,
+    pub(super) bug: Option<Bug>,
+    id_type: IdType,
+    filter_bytes: usize,
+}
+
+/// A stage whose names and defaults are resolved.
+pub(super) struct Checked {
+    pub(super) action: Action,
+    pub(super) inputs: Vec<usize>,
+    /// The number of its filter, which includes those above it.
+    pub(super) filter: usize,
+    pub(super) depth: usize,
+    pub(super) name: String,
+    pub(super) weight: f32,
+    pub(super) radius: Option<f32>,
+    pub(super) is_top: bool,
+    /// Whether hits show its scores.
+    pub(super) is_shown: bool,
+}
+
+pub(super) enum Action {
+    Dense { column: String, metric: Metric, vector: VectorInput, effort: Effort },
+    Sparse(Recipe, SparseVector),
+    Text(Recipe, Text),
+    Fuse(FuseMethod),
+}
+
+pub(super) struct Text {
+    pub(super) query: Query,
+    pub(super) bm25: Bm25,
+    pub(super) words_min: usize,
+    /// The number of the filter for the rows that count.
+    pub(super) scope: usize,
+}
+
+/// What a stage takes over from those above it.
+#[derive(Clone, Copy)]
+struct Above<'a> {
+    schema: &'a Schema,
+    filter: usize,
+    depth: usize,
+}
+
+impl Forest {
+    pub(super) fn new(
+        collection: &Collection,
+        search: TreeSearch,
+        resources: &Resources,
+    ) -> Result<Self> {
+        let (TreeSearch { trees, mut common, highlight, explain }, schema) =
+            (search, &collection.spec.schema);
+        check_common(schema, &common, &trees)?;
+        let filters = Vec::from_iter([None].into_iter().chain(common.filter.take().map(Some)));
+        let mut forest = Self {
+            grouping: Grouping::new(schema, &common, || resources.group_texts(MESSAGE_BYTES_MAX))?,
+            filter: filters.len() - 1,
+            common,
+            highlight,
+            explain,
+            filters,
+            stages: Vec::new(),
+            trees: Vec::new(),
+            paging: None,
+            bug: resources.bug,
+            id_type: schema.id_type(),
+            filter_bytes: 0,
+        };
+        trees.into_iter().try_for_each(|top| forest.add_tree(schema, top))?;
+        let rows: usize = forest.stages.iter().map(|stage| stage.depth).sum();
+        if rows > HITS_MAX {
+            return Err(Error::invalid(format!(
+                "the stages hand up {rows} rows together, more than the {HITS_MAX} of one batch; send fewer queries at once"
+            )));
+        }
+        if forest.stages.iter().any(|stage| stage.is_top && stage.nearer() != forest.nearer()) {
+            return Err(Error::invalid(
+                "some trees of the batch give distances and others similarities; send them apart",
+            ));
+        }
+        forest.paging = forest
+            .common
+            .cursor
+            .as_ref()
+            .map(|bytes| forest.paging(collection, bytes))
+            .transpose()?;
+        Ok(forest)
+    }
+
+    /// The direction of the hits' scores.
+    pub(super) fn nearer(&self) -> Nearer {
+        self.stages[self.stages.len() - 1].nearer()
+    }
+
+    /// Where the last page ended.
+    pub(super) fn cursor(&self) -> Option<&Cursor> {
+        self.paging.as_ref()?.1.as_ref()
+    }
+
+    /// Whether the answer has more of a hit than its id and its scores.
+    pub(super) fn fetches(&self) -> bool {
+        self.explain.is_none() && (self.highlight || !self.common.columns.is_empty())
+    }
+
+    /// The ids of some rows. One of the other type is left out.
+    pub(super) fn ids<'a>(&self, rows: impl Iterator<Item = &'a Row>) -> Ids {
+        let (mut ints, mut texts) = (Vec::new(), Vec::new());
+        rows.for_each(|row| match &row.id {
+            RowId::Int(id) => ints.push(*id),
+            RowId::Str(id) => texts.push(id.clone()),
+        });
+        match self.id_type {
+            IdType::Int64 => Ids::Int(ints),
+            IdType::String => Ids::Str(texts),
+        }
+    }
+
+    fn add_tree(&mut self, schema: &Schema, top: Stage) -> Result<()> {
+        let Search { k, offset, radius, .. } = self.common;
+        let size = self.common.group_by.as_ref().map_or(1, |groups| groups.size);
+        let depth = if top.depth == 0 { DEPTH.max(k * size) } else { top.depth };
+        if radius.is_some() && top.radius.is_some() {
+            return Err(Error::invalid(
+                "both the search and its top stage have a radius; give one",
+            ));
+        }
+        let (first, top) = (self.stages.len(), Stage { radius: radius.or(top.radius), ..top });
+        let at = self.add(top, Above { schema, filter: self.filter, depth })?;
+        let of_inputs: usize = self.stages[at].inputs.iter().map(|of| self.stages[*of].depth).sum();
+        let top = &mut self.stages[at];
+        (top.is_top, top.is_shown) = (true, !top.name.is_empty());
+        // One row more than a page says whether another follows.
+        top.depth = match self.grouping {
+            Some(_) if of_inputs > 0 => of_inputs,
+            Some(_) | None => (k + offset) * size + usize::from(self.common.cursor.is_some()),
+        };
+        self.trees.push(first..at + 1);
+        give_names(&mut self.stages[first..])
+    }
+
+    fn add(&mut self, stage: Stage, above: Above<'_>) -> Result<usize> {
+        let Stage { kind, inputs, filter, depth, name, weight, radius } = stage;
+        let mut filter = self.narrowed(above.filter, filter)?;
+        let action = self.action(kind, above.schema)?;
+        if let Action::Text(_, text) = &action {
+            filter = if filter == NO_FILTER {
+                text.scope
+            } else {
+                self.narrowed(filter, self.filters[text.scope].clone())?
+            };
+        }
+        let inputs = inputs
+            .into_iter()
+            .map(|input| self.add(input, Above { filter, ..above }))
+            .collect::<Result<_>>()?;
+        let depth = if depth == 0 { above.depth } else { depth };
+        self.stages.push(Checked {
+            action,
+            inputs,
+            filter,
+            depth,
+            name,
+            weight,
+            radius,
+            is_top: false,
+            is_shown: true,
+        });
+        Ok(self.stages.len() - 1)
+    }
+
+    fn action(&mut self, kind: StageKind, schema: &Schema) -> Result<Action> {
+        Ok(match kind {
+            StageKind::Dense(column, vector, effort) => {
+                let (column, kind) = schema.vector_column(&column)?;
+                Action::Dense { column: column.name.clone(), metric: kind.metric(), vector, effort }
+            }
+            StageKind::Sparse(column, vector) => {
+                Action::Sparse(Recipe::of_sparse(schema, schema.sparse_column(&column)?), vector)
+            }
+            StageKind::Text { index, text, has_syntax, words_min, scope } => {
+                let index = schema.text_index(&index)?;
+                let (recipe, read) = (
+                    Recipe::of_text(schema, index)?,
+                    if has_syntax { Query::with_syntax } else { Query::plain },
+                );
+                let query = read(recipe.analyser, &text)
+                    .map_err(|error| Error::invalid(error.to_string()))?;
+                let bm25 = Bm25::new(index.k1, index.b).expect("the schema is checked");
+                Action::Text(
+                    recipe,
+                    Text { query, bm25, words_min, scope: self.narrowed(NO_FILTER, scope)? },
+                )
+            }
+            StageKind::Fuse(method) => Action::Fuse(method),
+        })
+    }
+
+    /// The number of a filter for the rows that pass a known one and another.
+    fn narrowed(&mut self, known: usize, more: Option<RowFilter>) -> Result<usize> {
+        let both = match (&self.filters[known], more) {
+            (_, None) => return Ok(known),
+            (None, Some(more)) => more,
+            (Some(known), Some(more)) => known.and(&more)?,
+        };
+        self.filter_bytes += both.key().len();
+        if self.filter_bytes > FILTER_BYTES_MAX {
+            return Err(Error::invalid(format!(
+                "the filters of all stages have more than {FILTER_BYTES_MAX} bytes together; send fewer queries at once"
+            )));
+        }
+        self.filters.push(Some(both));
+        Ok(self.filters.len() - 1)
+    }
+
+    fn paging(&self, collection: &Collection, cursor: &[u8]) -> Result<(u64, Option<Cursor>)> {
+        if self.common.offset > 0 || self.grouping.is_some() || self.explain.is_some() {
+            return Err(Error::invalid(
+                "`cursor` does not go with offset, group_by or explain; leave one out",
+            ));
+        }
+        let (id, keys, word_count) = match &self.stages[..] {
+            [Checked { action: Action::Sparse(recipe, vector), .. }] => {
+                (recipe.id, format!("{:?}", vector.pairs()), 0)
+            }
+            [
+                Checked {
+                    action: Action::Text(recipe, Text { query, bm25, words_min, .. }), ..
+                },
+            ] => (recipe.id, format!("{query:?} {bm25:?} {words_min}"), query.words().len()),
+            _ => {
+                return Err(Error::invalid(
+                    "`cursor` needs a single stage without inputs; page through a tree with `offset`, and raise `depth` for more rows",
+                ));
+            }
+        };
+        let filter = self.filters[self.stages[0].filter].as_ref().map(RowFilter::key);
+        let hash = xxhash_rust::xxh3::xxh3_64(
+            format!("{} {id} {keys} {filter:?}", collection.id).as_bytes(),
+        );
+        let other = || {
+            Error::invalid(
+                "the cursor is of another search; repeat the query and the filter, or begin with an empty one",
+            )
+        };
+        let decode = || Cursor::decode(cursor, hash, word_count).ok_or_else(other);
+        Ok((hash, (!cursor.is_empty()).then(decode).transpose()?))
+    }
+}
+
+impl Checked {
+    pub(super) fn nearer(&self) -> Nearer {
+        match self.action {
+            Action::Dense { metric, .. } => Nearer::of(metric),
+            Action::Sparse(..) | Action::Text(..) | Action::Fuse(_) => Nearer::Higher,
+        }
+    }
+
+    /// One of its scores as a number that is greater for better rows.
+    pub(super) fn merit(&self, score: f32) -> f32 {
+        if self.nearer() == Nearer::Higher { score } else { -score }
+    }
+
+    /// The order of its rows.
+    pub(super) fn order(&self, a: &Row, b: &Row) -> Ordering {
+        self.merit(b.score()).total_cmp(&self.merit(a.score())).then_with(|| a.id.cmp(&b.id))
+    }
+
+    /// Whether a score is within its radius.
+    pub(super) fn reaches(&self, score: f32) -> bool {
+        self.radius.is_none_or(|radius| self.merit(score) > self.merit(radius))
+    }
+
+    pub(super) fn text(&self) -> Option<(&Recipe, &Text)> {
+        if let Action::Text(recipe, text) = &self.action { Some((recipe, text)) } else { None }
+    }
+
+    /// The name of its column or index.
+    pub(super) fn target(&self) -> &str {
+        match &self.action {
+            Action::Dense { column, .. } => column,
+            Action::Sparse(recipe, _) | Action::Text(recipe, _) => &recipe.name,
+            Action::Fuse(_) => "fuse",
+        }
+    }
+}
+
+fn check_common(schema: &Schema, common: &Search, trees: &[Stage]) -> Result<()> {
+    check_window(common)?;
+    Wanted::new(schema, &common.columns)?;
+    if common.inner_radius.is_some() || !common.only_groups.is_empty() {
+        return Err(Error::invalid(
+            "inner_radius and only_groups are for searches by one dense vector; use offset or a filter",
+        ));
+    }
+    if !(1..=QUERIES_MAX).contains(&trees.len()) {
+        return Err(Error::invalid(format!(
+            "{} queries are not the 1 to {QUERIES_MAX} of one batch",
+            trees.len()
+        )));
+    }
+    check_finite("radius", common.radius)?;
+    trees.iter().try_for_each(|top| check_stage(top, 1, &mut 0))
+}
+
+/// Checks what does not depend on the collection. `count` has the stages of the tree so far.
+fn check_stage(stage: &Stage, level: usize, count: &mut usize) -> Result<()> {
+    *count += 1;
+    let refusal = match stage.kind {
+        _ if *count > STAGES_MAX => format!("a tree has at most {STAGES_MAX} stages"),
+        _ if level > STAGE_LEVELS_MAX => format!("a tree has at most {STAGE_LEVELS_MAX} levels"),
+        _ if stage.depth > K_MAX => {
+            format!("depth {} is more than the limit of {K_MAX}", stage.depth)
+        }
+        _ if stage.name.len() > NAME_BYTES_MAX => {
+            format!("the name of a stage has at most {NAME_BYTES_MAX} bytes")
+        }
+        StageKind::Fuse(_) if stage.inputs.is_empty() => {
+            "a fusion has no inputs; give it the stages to fuse".to_owned()
+        }
+        StageKind::Fuse(FuseMethod::Rrf(k)) if !(0.0..=f32::MAX).contains(&k) => {
+            format!("rrf_k {k} is no number from 0 on")
+        }
+        StageKind::Dense(..)
+        | StageKind::Sparse(..)
+        | StageKind::Text { .. }
+        | StageKind::Fuse(_) => {
+            check_finite("weight", Some(stage.weight))?;
+            check_finite("radius", stage.radius)?;
+            return stage.inputs.iter().try_for_each(|input| check_stage(input, level + 1, count));
+        }
+    };
+    Err(Error::invalid(refusal))
+}
+
+fn check_finite(name: &str, number: Option<f32>) -> Result<()> {
+    let wrong = number.filter(|number| !number.is_finite());
+    wrong.map_or(Ok(()), |number| {
+        Err(Error::invalid(format!("{name} {number} is no finite number")))
+    })
+}
+
+/// Gives each stage of a tree a name of its own.
+fn give_names(stages: &mut [Checked]) -> Result<()> {
+    for at in 0..stages.len() {
+        let (own, target) = (&stages[at].name, stages[at].target());
+        if own.is_empty() {
+            let mut names =
+                [target.to_owned()].into_iter().chain((2..).map(|nth| format!("{target}_{nth}")));
+            let free = names.find(|name| stages.iter().all(|other| other.name != *name));
+            stages[at].name = free.unwrap_or_default();
+        } else if stages[..at].iter().any(|other| other.name == *own) {
+            return Err(Error::invalid(format!("two stages are named `{own}`; rename one")));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,355 @@
+//! Does the tasks of a round on the shards of this node.
+
+mod dense;
+mod fetch;
+mod keys;
+
+use std::sync::{Arc, OnceLock};
+
+use parking_lot::Mutex;
+use vicinal_planner::Recall;
+use vicinal_segment::columns::IdRef;
+use vicinal_segment::{AnswerRoom, CompiledFilter, Passing, View, id_of, source};
+use vicinal_tier::Fetcher;
+use vicinal_types::{Bitmap, Cancel, Error, ErrorKind, Phase, Result, RowBatch, RowId};
+
+use super::forest::{Action, Checked, Forest, NO_FILTER};
+use super::format::{self, Reply, Row, Task, Work};
+use crate::catalogue::LiveCollection;
+use crate::handle::CollectionHandle;
+use crate::journal::Journal;
+use crate::request::trees::{Highlight, TreeAnswer, TreeExplain, TreeSearch};
+use crate::request::{QueryHits, SearchReport};
+use crate::resources::Resources;
+use crate::resources::far_pool::lost_lines;
+use crate::search::Threads;
+
+/// About the time for a row that is scored again, fused or fetched.
+const ROW_NANOS: u64 = 300;
+
+/// The least cost of a search with groups, which may have to look at every row.
+const GROUPS_NANOS: u64 = 1_500_000;
+
+/// A checked search with its view of this node's shards.
+pub(super) struct Part {
+    pub(super) resources: Arc<Resources>,
+    pub(super) live: Arc<LiveCollection>,
+    pub(super) forest: Arc<Forest>,
+    pub(super) cancel: Cancel,
+    view: Arc<View>,
+    /// Those of the forest, each with the caller's row rule and the expiry of rows.
+    filters: Vec<Option<Arc<CompiledFilter>>>,
+    rule: Option<Arc<vicinal_filter::RowFilter>>,
+    /// The rows of each segment that pass no filter, or that of the request. All trees share them.
+    shared: Vec<[OnceLock<Passing>; 2]>,
+    journal: Option<Arc<Journal>>,
+}
+
+/// One run of a search. It is repeated if far values are missing.
+pub(super) struct Attempt<'a> {
+    part: &'a Part,
+    fetcher: Option<&'a Arc<Fetcher>>,
+    threads: Threads,
+    /// Rank: a leaf.
+    gathered: Mutex<Gathered>,
+}
+
+/// What goes into the answer beside the replies.
+struct Gathered {
+    report: SearchReport,
+    missing: Vec<String>,
+    /// For each tree, and the room that all of them take.
+    fetched: Vec<(RowBatch, Vec<Highlight>)>,
+    room: Option<AnswerRoom>,
+}
+
+/// A task with all that it needs.
+struct Job<'a> {
+    attempt: &'a Attempt<'a>,
+    part: &'a Part,
+    view: &'a Arc<View>,
+    task: &'a Task,
+    stage: &'a Checked,
+    threads: Threads,
+}
+
+impl Part {
+    pub(super) fn new(
+        handle: &CollectionHandle,
+        search: TreeSearch,
+        cancel: Cancel,
+    ) -> Result<Self> {
+        let (live, resources) = (handle.live_part()?, Arc::clone(handle.resources()));
+        resources.quotas.admit_cpu(&live.info)?;
+        let forest = Arc::new(Forest::new(&live.info, search, &resources)?);
+        let filters = forest
+            .filters
+            .iter()
+            .map(|filter| Ok(handle.compile(&live, filter.as_ref())?.map(Arc::new)));
+        let (filters, view) =
+            (filters.collect::<Result<_>>()?, live.shards.view(forest.common.partial_ok)?);
+        let shared = vec![Default::default(); view.segments.len()];
+        let (rule, journal) = (handle.terms.rule.clone(), handle.terms.journal.clone());
+        Ok(Self { resources, live, forest, cancel, view, filters, rule, shared, journal })
+    }
+
+    /// About the time of all rounds. The first tree stands for the others.
+    pub(super) fn estimated_nanos(&self) -> Result<u64> {
+        let mut nanos = self.forest.grouping.as_ref().map_or(0, |_| GROUPS_NANOS);
+        let of_filter =
+            |at: usize| self.filters[at].as_ref().map_or(0, |of| of.estimated_nanos(&self.view));
+        for stage in &self.forest.stages[self.forest.trees[0].clone()] {
+            nanos += ROW_NANOS * stage.depth as u64;
+            nanos += if stage.filter == self.forest.filter { 0 } else { of_filter(stage.filter) };
+            nanos += self.dense_nanos(stage)? + self.keys_nanos(stage)?;
+        }
+        Ok((nanos + self.highlight_nanos())
+            .saturating_mul(self.forest.trees.len() as u64)
+            .saturating_add(of_filter(self.forest.filter)))
+    }
+
+    /// Whether it may read far values. Postings are always near.
+    pub(super) fn may_need_store(&self) -> bool {
+        let is_dense = |stage: &Checked| matches!(stage.action, Action::Dense { .. });
+        (self.view.has_far() || self.live.info.spec.tiering.is_far())
+            && (self.forest.fetches() || self.forest.stages.iter().any(is_dense))
+    }
+
+    pub(super) fn lap(&self, phase: Phase) {
+        self.journal.iter().for_each(|journal| journal.lap(phase));
+    }
+
+    /// The view that the rows of some tasks have their places in. Rows that came without one are
+    /// looked up, and dropped unless they are here and the caller may still find them.
+    fn view_for(&self, tasks: &mut [Task]) -> Result<Arc<View>> {
+        let rows = || tasks.iter().filter(|task| task.work.is_by_id()).flat_map(|task| &task.rows);
+        if rows().all(|row| row.place.is_some()) {
+            return Ok(Arc::clone(&self.view));
+        }
+        let (view, found) =
+            self.live.shards.locate(&self.forest.ids(rows()), self.forest.common.partial_ok)?;
+        let places = Vec::from_iter(found.iter().map(|of| (of.segment, of.row)));
+        let filter = &self.filters
+            [if tasks[0].work == Work::Judge { NO_FILTER } else { self.forest.filter }];
+        let passing = filter
+            .as_ref()
+            .map(|of| of.passing_places(&view, &places, &self.cancel))
+            .transpose()?;
+        let mut rows = Vec::from_iter(tasks.iter_mut().flat_map(|task| &mut task.rows));
+        rows.iter_mut().for_each(|row| row.place = None);
+        for (at, (found, place)) in (0..).zip(found.iter().zip(places)) {
+            rows[found.asked].place =
+                passing.as_ref().is_none_or(|of| of.contains(at)).then_some(place);
+        }
+        tasks.iter_mut().for_each(|task| task.rows.retain(|row| row.place.is_some()));
+        Ok(view)
+    }
+}
+
+impl<'a> Attempt<'a> {
+    pub(super) fn new(part: &'a Part, fetcher: Option<&'a Arc<Fetcher>>, threads: Threads) -> Self {
+        let segments = u32::try_from(part.view.segments.len()).unwrap_or(u32::MAX);
+        let report =
+            SearchReport { segments, recall: Some(Recall::EXACT), ..SearchReport::default() };
+        let gathered = Gathered { report, missing: Vec::new(), fetched: Vec::new(), room: None };
+        Self { part, fetcher, threads, gathered: Mutex::new(gathered) }
+    }
+
+    /// The replies to the tasks of one round.
+    pub(super) fn answer(&self, mut tasks: Vec<Task>) -> Result<Vec<Reply>> {
+        let (part, view) = (self.part, &self.part.view_for(&mut tasks)?);
+        if self.fetcher.is_none() && view.has_far() && !part.view.has_far() {
+            return Err(Error::unavailable(
+                "the collection's tier changed during the search; try again",
+            ));
+        }
+        if tasks.first().is_some_and(|task| task.work == Work::Fetch) {
+            return self.fetch(view, tasks).inspect(|_| part.lap(Phase::Columns));
+        }
+        let threads = if tasks.len() < self.threads.count() { self.threads } else { Threads::One };
+        let replies = self.threads.map(tasks.len(), |at| {
+            let task = &tasks[at];
+            let stage = part.forest.stages.get(task.stage).ok_or_else(format::unfit)?;
+            let began = part.forest.explain.as_ref().map(|_| part.resources.clock.now());
+            let reply = Job { attempt: self, part, view, task, stage, threads }.run()?;
+            let took =
+                began.map(|began| part.resources.clock.now().saturating_duration_since(began));
+            Ok(Reply {
+                nanos: took.unwrap_or_default().as_nanos().try_into().unwrap_or(u64::MAX),
+                ..reply
+            })
+        });
+        part.lap(Phase::Search);
+        replies
+    }
+
+    /// Adds the columns, highlights and figures to an answer.
+    pub(super) fn complete(self, mut answer: TreeAnswer) -> Result<TreeAnswer> {
+        let Gathered { mut report, mut missing, fetched, room } = self.gathered.into_inner();
+        missing.extend(self.fetcher.iter().flat_map(|of| lost_lines(&self.part.view, of)));
+        missing.sort_unstable();
+        missing.dedup();
+        report.recall.take_if(|_| !missing.is_empty() || !self.part.view.damaged.is_empty());
+        report.far = self.fetcher.filter(|_| self.part.view.has_far()).map(|of| of.work());
+        for (at, (rows, highlights)) in fetched.into_iter().enumerate() {
+            answer.highlights.push(highlights);
+            match answer.found.results.get_mut(at) {
+                Some(hits) => hits.rows = rows,
+                None => answer.found.results.push(QueryHits {
+                    scores: vec![0.0; rows.ids.len()],
+                    rows,
+                    groups: Vec::new(),
+                    next: None,
+                }),
+            }
+        }
+        answer.found.memory = room.map(|room| room.check()).transpose()?.unwrap_or_default();
+        (answer.found.report, answer.found.missing) = (report, missing);
+        self.part.lap(Phase::Merge);
+        Ok(answer)
+    }
+
+    /// Whether the far values of a segment cannot be read.
+    fn is_lost(&self, view: &View, at: usize) -> bool {
+        self.fetcher
+            .zip(view.segments[at].far())
+            .is_some_and(|(of, far)| of.loss(&far.pack).is_some())
+    }
+
+    /// Adds the figures of one stage.
+    fn note(&self, (report, missing): (SearchReport, Vec<String>)) {
+        let Gathered { report: all, missing: lines, .. } = &mut *self.gathered.lock();
+        all.distances += report.distances;
+        all.scanned_segments = all.scanned_segments.max(report.scanned_segments);
+        all.passing_rows = all.passing_rows.max(report.passing_rows);
+        all.recall = all.recall.zip(report.recall).map(|(all, own)| all.weaker(own));
+        lines.extend(missing);
+    }
+}
+
+impl Job<'_> {
+    fn run(&self) -> Result<Reply> {
+        match self.task.work {
+            Work::Count => self.count(),
+            Work::Find | Work::Refill => self.search(None),
+            Work::Score => self.search(Some(self.among()?)),
+            Work::Judge => {
+                let among = self.among()?;
+                let passes = self.task.rows.first().map(|_| among.iter().any(|of| of.count > 0));
+                Ok(Reply { passes, summands: self.summands()?, ..self.search(Some(among))? })
+            }
+            Work::Group => {
+                let mut rows = self.task.rows.clone();
+                self.give_keys(&mut rows)?;
+                Ok(Reply { rows, ..Reply::default() })
+            }
+            Work::Fetch => Err(format::unfit()),
+        }
+    }
+
+    /// Finds the stage's best rows, among all that pass or among those given for each segment.
+    fn search(&self, among: Option<Vec<Passing>>) -> Result<Reply> {
+        match self.stage.action {
+            Action::Dense { .. } => self.search_dense(among),
+            Action::Sparse(..) | Action::Text(..) => self.search_keys(among.as_deref()),
+            Action::Fuse(_) => Ok(Reply::default()),
+        }
+    }
+
+    /// Whether the task wants groups and not rows.
+    fn is_grouped(&self) -> bool {
+        self.stage.is_top && self.part.forest.grouping.is_some() && !self.task.work.is_by_id()
+    }
+
+    fn is_only_planned(&self) -> bool {
+        self.part.forest.explain == Some(TreeExplain::Plan)
+    }
+
+    /// The bound on scores. A row that is judged gets its score in any case.
+    fn radius(&self) -> Option<f32> {
+        self.stage.radius.filter(|_| self.task.work != Work::Judge)
+    }
+
+    /// The rows of a segment that pass the filter of this number.
+    fn passing(&self, filter: usize, at: usize) -> Result<Passing> {
+        let (part, segment) = (self.part, &self.view.segments[at]);
+        let Some(compiled) = &part.filters[filter] else { return Ok(Passing::live(segment)) };
+        let shared =
+            Arc::ptr_eq(self.view, &part.view).then(|| part.shared[at].get(filter)).flatten();
+        if let Some(known) = shared.and_then(OnceLock::get) {
+            return Ok(known.clone());
+        }
+        part.lap(Phase::Search);
+        let passing = compiled.passing(segment, &part.cancel)?;
+        part.lap(Phase::Filter);
+        Ok(match shared {
+            Some(shared) => shared.get_or_init(|| passing).clone(),
+            None => passing,
+        })
+    }
+
+    /// For each segment, the task's rows that pass the stage's filter.
+    fn among(&self) -> Result<Vec<Passing>> {
+        let places = Vec::from_iter(self.task.rows.iter().filter_map(|row| row.place));
+        // Within one view, the inputs have had the same filter.
+        let is_known = self.task.work == Work::Score && Arc::ptr_eq(self.view, &self.part.view);
+        let filter = self.part.filters[self.stage.filter].as_ref().filter(|_| !is_known);
+        let passing = filter
+            .map(|of| of.passing_places(self.view, &places, &self.part.cancel))
+            .transpose()?;
+        let mut sets = vec![None; self.view.segments.len()];
+        for (at, (segment, row)) in (0..).zip(places) {
+            if passing.as_ref().is_none_or(|of| of.contains(at)) {
+                let empty = || Bitmap::new(self.view.segments[segment].row_count() as usize);
+                sets[segment].get_or_insert_with(empty).insert(row);
+            }
+        }
+        let passing = |rows| Passing::some(Arc::new(rows), None);
+        Ok(sets.into_iter().map(|rows| rows.map(passing).unwrap_or_default()).collect())
+    }
+
+    /// Does some work on a segment. A partial answer goes without it once the deadline has come.
+    fn in_time<T>(&self, at: usize, work: impl FnOnce() -> Result<T>) -> Result<Option<T>> {
+        let (forest, segment) = (&self.part.forest, &self.view.segments[at]);
+        let takes_partial =
+            forest.common.partial_ok && forest.grouping.is_none() && forest.paging.is_none();
+        if segment.live_count() == 0 {
+            return Ok(None);
+        }
+        match self.part.cancel.check().map_err(Error::from).and_then(|()| work()) {
+            Err(error)
+                if takes_partial
+                    && matches!(error.kind(), ErrorKind::Deadline | ErrorKind::Unavailable) =>
+            {
+                let line = format!(
+                    "segment {} of shard {} is left out: {error}",
+                    segment.id(),
+                    segment.shard()
+                );
+                self.attempt.gathered.lock().missing.push(line);
+                Ok(None)
+            }
+            outcome => outcome.map(Some),
+        }
+    }
+
+    fn row(&self, (segment, row): (usize, u32), score: f32) -> Row {
+        let id = match id_of(self.view, segment, row) {
+            IdRef::Int(id) => RowId::Int(id),
+            IdRef::Str(id) => RowId::Str(id.to_owned()),
+        };
+        Row::new(id, score, Arc::ptr_eq(self.view, &self.part.view).then_some((segment, row)))
+    }
+
+    /// Notes the group of each row. The copies of their texts count against the search's budget.
+    fn give_keys(&self, rows: &mut [Row]) -> Result<()> {
+        let grouping = self.part.forest.grouping.as_ref().ok_or_else(format::unfit)?;
+        for row in rows {
+            let (segment, at) = row.place.ok_or_else(format::unfit)?;
+            let key = grouping.key(source(self.view, segment, at));
+            grouping.texts.hold(key.text_bytes())?;
+            row.key = key.value();
+        }
+        Ok(())
+    }
+}

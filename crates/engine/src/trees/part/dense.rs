@@ -1,0 +1,89 @@
+//! A stage that searches for a dense vector.
+
+use std::sync::Arc;
+
+use vicinal_segment::{Passing, View};
+use vicinal_types::limits::K_MAX;
+use vicinal_types::{Effort, Result};
+
+use super::{Job, Part};
+use crate::request::{QueryHits, Search};
+use crate::search::{DenseStage, Request};
+use crate::trees::forest::{Action, Checked};
+use crate::trees::format::{self, Reply, Row, Work};
+
+impl Part {
+    /// About the time of a stage, if it searches a whole dense column.
+    pub(super) fn dense_nanos(&self, stage: &Checked) -> Result<u64> {
+        let search = self.dense_search(stage).filter(|_| stage.inputs.is_empty());
+        search
+            .map_or(Ok(0), |search| Ok(self.request(&self.view, stage, search)?.unfiltered_nanos()))
+    }
+
+    fn dense_search(&self, stage: &Checked) -> Option<Search> {
+        let Action::Dense { column, vector, effort, .. } = &stage.action else { return None };
+        let (effort, partial_ok) = (*effort, self.forest.common.partial_ok);
+        Some(Search {
+            vector_column: column.clone(),
+            effort,
+            partial_ok,
+            ..Search::new(vector.clone(), stage.depth.min(K_MAX))
+        })
+    }
+
+    fn request(&self, view: &Arc<View>, stage: &Checked, search: Search) -> Result<Request> {
+        let given = Some((Arc::clone(view), self.filters[stage.filter].clone()));
+        Request::checked(
+            Arc::clone(&self.resources),
+            Arc::clone(&self.live),
+            search,
+            self.cancel.clone(),
+            given,
+        )
+    }
+}
+
+impl Job<'_> {
+    pub(super) fn search_dense(&self, among: Option<Vec<Passing>>) -> Result<Reply> {
+        let (mut search, common) = (
+            self.part.dense_search(self.stage).ok_or_else(format::unfit)?,
+            &self.part.forest.common,
+        );
+        search.radius = self.radius();
+        if among.is_some() {
+            search.effort = Effort::Exact;
+        } else if self.is_grouped() {
+            (search.k, search.group_by) = (common.k + common.offset, common.group_by.clone());
+            let groups =
+                self.task.rows.chunk_by(|a, b| a.key == b.key).map(|rows| rows[0].key.clone());
+            search.only_groups.extend((self.task.work == Work::Refill).then(|| groups.collect()));
+        }
+        let request = self.part.request(self.view, self.stage, search)?;
+        let fetcher = self.attempt.fetcher.filter(|_| self.view.has_far());
+        let mut stage = DenseStage::new(
+            request,
+            among.map(|rows| (rows, self.stage.depth)),
+            fetcher,
+            self.threads,
+        )?;
+        let rows = if self.is_only_planned() {
+            Vec::new()
+        } else if let Some(QueryHits { rows, scores, groups, .. }) = stage.groups(self.threads)? {
+            let keys =
+                groups.into_iter().flat_map(|group| std::iter::repeat_n(group.key, group.rows));
+            let row = |(at, key)| {
+                let mut row = Row::new(rows.ids.get(at), scores[at], None);
+                row.key = key;
+                row
+            };
+            keys.enumerate().map(row).collect()
+        } else {
+            let found = stage.nearest(self.threads)?.into_iter();
+            found.map(|(of, score)| self.row((of.segment, of.row), score)).collect()
+        };
+        self.attempt.note(stage.report());
+        let segments =
+            if self.part.forest.explain.is_some() { stage.segments() } else { Vec::new() };
+        Ok(Reply { rows, segments, ..Reply::default() })
+    }
+}

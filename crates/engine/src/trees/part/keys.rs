@@ -1,0 +1,220 @@
+//! A stage that searches postings, for a text or a sparse vector.
+
+use std::collections::HashSet;
+
+use parking_lot::Mutex;
+use vicinal_filter::RowFilter;
+use vicinal_planner::{PostingsWay, Recall};
+use vicinal_postings::{Statistics, TextQuery};
+use vicinal_segment::{
+    Candidate, Keys, KeysQuestion, Passing, Recipe, Slices, by_distance, source,
+};
+use vicinal_storage::Bug;
+use vicinal_types::{Cancel, Result};
+
+use super::{Job, Part};
+use crate::paging::cursor::id_of;
+use crate::request::SearchReport;
+use crate::request::trees::StageSegment;
+use crate::search::{GroupKey, Groups};
+use crate::trees::forest::{Action, Checked, Text};
+use crate::trees::format::{self, Reply, Work};
+
+/// The factor by which more rows are asked for while groups lack some.
+const GROWTH: usize = 16;
+
+/// The best rows of the segments so far, in order. Their keys are their negated scores.
+#[derive(Default)]
+struct Best {
+    rows: Vec<Candidate>,
+    segments: Vec<StageSegment>,
+    passing_rows: u64,
+}
+
+/// The keys of a stage, unless it searches no postings.
+fn keys_of<'a>(stage: &'a Checked, statistics: &'a Statistics) -> Option<(&'a Recipe, Keys<'a>)> {
+    match &stage.action {
+        Action::Sparse(recipe, vector) => Some((recipe, Keys::Sparse(vector))),
+        Action::Text(recipe, Text { query, bm25, words_min, .. }) => Some((
+            recipe,
+            Keys::Text(TextQuery { query, statistics, bm25: *bm25, words_min: *words_min }),
+        )),
+        Action::Dense { .. } | Action::Fuse(_) => None,
+    }
+}
+
+impl Part {
+    /// About the time of a stage, if it searches postings.
+    pub(super) fn keys_nanos(&self, stage: &Checked) -> Result<u64> {
+        let unknown = Statistics::default();
+        let Some((recipe, keys)) = keys_of(stage, &unknown) else { return Ok(0) };
+        let mut nanos = 0.0;
+        for segment in &self.view.segments {
+            let waiting: u64 =
+                segment.shelves().map(|(_, of, rows)| of.waiting_bytes(recipe, rows)).sum();
+            nanos += if waiting > 0 {
+                (Recipe::BYTE_NANOS * waiting) as f64
+            } else {
+                let slices = Slices::of(segment, recipe, &Cancel::never())?;
+                PostingsWay::cheapest(slices.costs(keys, segment.live_count(), stage.depth)).1
+            };
+        }
+        #[expect(clippy::cast_possible_truncation, reason = "it saturates")]
+        Ok(nanos as u64)
+    }
+}
+
+impl Job<'_> {
+    /// Counts the stage's words in its scope.
+    pub(super) fn count(&self) -> Result<Reply> {
+        let (part, (recipe, text)) = (self.part, self.stage.text().ok_or_else(format::unfit)?);
+        let filters = part.rule.as_deref().into_iter().chain(&part.forest.filters[text.scope]);
+        let name =
+            xxhash_rust::xxh3::xxh3_64(String::from_iter(filters.map(RowFilter::key)).as_bytes());
+        let mut statistics =
+            Statistics { word_rows: vec![0; text.query.words().len()], ..Statistics::default() };
+        for (at, segment) in self.view.segments.iter().enumerate() {
+            self.in_time(at, || {
+                let mut scope = self.passing(text.scope, at)?;
+                scope.rows.take_if(|_| {
+                    Bug::DeletedRowsCounted.is(part.forest.bug)
+                        && part.filters[text.scope].is_none()
+                });
+                if scope.count > 0 {
+                    Slices::of(segment, recipe, &part.cancel)?.count(
+                        &text.query,
+                        (name, &scope),
+                        &mut statistics,
+                    );
+                }
+                Ok(())
+            })?;
+        }
+        Ok(Reply { statistics, ..Reply::default() })
+    }
+
+    pub(super) fn search_keys(&self, among: Option<&[Passing]>) -> Result<Reply> {
+        let Best { rows, segments, passing_rows } = if self.is_grouped() {
+            self.best_groups()?
+        } else {
+            self.best(self.stage.depth, among)?
+        };
+        let report =
+            SearchReport { passing_rows, recall: Some(Recall::EXACT), ..SearchReport::default() };
+        self.attempt.note((report, Vec::new()));
+        let mut rows =
+            Vec::from_iter(rows.iter().map(|of| self.row((of.segment, of.row), -of.key)));
+        if self.is_grouped() {
+            self.give_keys(&mut rows)?;
+        }
+        Ok(Reply { rows, segments, ..Reply::default() })
+    }
+
+    /// For each word, its count in the task's row and its summand.
+    pub(super) fn summands(&self) -> Result<Vec<(u32, f64)>> {
+        let place = self.task.rows.first().and_then(|row| row.place);
+        let (Ok((recipe, Keys::Text(text))), Some((at, row))) = (self.keys(), place) else {
+            return Ok(Vec::new());
+        };
+        Ok(Slices::of(&self.view.segments[at], recipe, &self.part.cancel)?.summands(&text, row))
+    }
+
+    fn keys(&self) -> Result<(&Recipe, Keys<'_>)> {
+        let word_count = self.stage.text().map_or(0, |(_, text)| text.query.words().len());
+        let fits = self.task.statistics.word_rows.len() == word_count;
+        keys_of(self.stage, &self.task.statistics).filter(|_| fits).ok_or_else(format::unfit)
+    }
+
+    fn best(&self, k: usize, among: Option<&[Passing]>) -> Result<Best> {
+        let ((recipe, keys), best) = (self.keys()?, Mutex::default());
+        let question = KeysQuestion {
+            keys,
+            k,
+            score_min: self.radius().map_or(f32::NEG_INFINITY, f32::next_up),
+            after: self.part.forest.cursor().map(|cursor| (cursor.score, id_of(&cursor.id))),
+            cancel: &self.part.cancel,
+        };
+        self.threads.map(self.view.segments.len(), |at| {
+            self.in_time(at, || {
+                let passing = among.map_or_else(
+                    || self.passing(self.stage.filter, at),
+                    |all| Ok(all[at].clone()),
+                )?;
+                if passing.count == 0 || self.attempt.is_lost(self.view, at) {
+                    return Ok(());
+                }
+                self.search_segment((at, &passing), (recipe, question), &best)
+            })
+        })?;
+        Ok(best.into_inner())
+    }
+
+    /// Adds the best rows of a segment. It looks only for those that reach the k-th score so far.
+    fn search_segment(
+        &self,
+        (at, passing): (usize, &Passing),
+        (recipe, mut question): (&Recipe, KeysQuestion<'_>),
+        best: &Mutex<Best>,
+    ) -> Result<()> {
+        let (segment, k) = (&self.view.segments[at], question.k);
+        let slices = Slices::of(segment, recipe, question.cancel)?;
+        let costs = slices.costs(question.keys, passing.count, k);
+        if let Some(last) = best.lock().rows.get(k - 1) {
+            question.score_min =
+                -last.key / if Bug::BoundTooLow.is(self.part.forest.bug) { 0.9 } else { 1.0 };
+        }
+        let search = || slices.search(&question, passing, PostingsWay::cheapest(costs).0);
+        let found = (!self.is_only_planned()).then(search).transpose()?.unwrap_or_default();
+        let mut best = best.lock();
+        best.passing_rows += passing.count;
+        best.rows.extend(found.hits.iter().map(|hit| Candidate {
+            key: -hit.score,
+            segment: at,
+            row: hit.row,
+        }));
+        best.rows.sort_by(by_distance(self.view));
+        best.rows.truncate(k);
+        if self.part.forest.explain.is_some() {
+            let ways = PostingsWay::ALL.map(PostingsWay::name).into_iter().zip(costs);
+            let blocks = (found.blocks_read, found.blocks_skipped);
+            best.segments
+                .push(StageSegment { blocks, ..StageSegment::new(segment, passing.count, ways) });
+        }
+        Ok(())
+    }
+
+    /// The best rows of the best groups, or of the task's groups.
+    fn best_groups(&self) -> Result<Best> {
+        let (common, grouping) = (&self.part.forest.common, self.part.forest.grouping.as_ref());
+        let (grouping, asked) = grouping.zip(common.group_by.as_ref()).ok_or_else(format::unfit)?;
+        let only: HashSet<_> = self
+            .task
+            .rows
+            .iter()
+            .map(|row| GroupKey::of(row.key.as_ref()))
+            .collect::<Result<_>>()?;
+        let is_refill = self.task.work == Work::Refill;
+        let (wanted, mut k) =
+            (if is_refill { only.len() } else { common.k + common.offset }, grouping.first_rows());
+        loop {
+            let (best, mut groups) = (self.best(k, None)?, Groups::new());
+            for (at, row) in best.rows.iter().enumerate() {
+                let key = grouping.key(source(self.view, row.segment, row.row));
+                if !is_refill || only.contains(&key) {
+                    groups.add(key, at);
+                }
+                if !groups.is_closed() && groups.after(0).len() >= wanted {
+                    groups.close(wanted, Ord::cmp);
+                }
+            }
+            groups.trim(asked.size, Ord::cmp);
+            let rows = Vec::from_iter(
+                groups.after(0).iter().flat_map(|(_, rows)| rows).map(|at| best.rows[*at]),
+            );
+            if rows.len() == wanted * asked.size || best.rows.len() < k {
+                return Ok(Best { rows, ..best });
+            }
+            k *= GROWTH;
+        }
+    }
+}

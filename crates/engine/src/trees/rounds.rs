@@ -1,0 +1,257 @@
+//! Leads a search through its rounds. Statistics are added up and stages are fused here alone, so
+//! the answer does not depend on how the rows are spread.
+
+mod answer;
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use vicinal_postings::Statistics;
+use vicinal_storage::Bug;
+use vicinal_types::{Result, RowId};
+
+use super::forest::{Action, Checked, Forest};
+use super::format::{self, Reply, Row, Task, Work};
+use super::fusion::fuse;
+use crate::request::HitGroup;
+use crate::request::trees::{FuseMethod, StageSegment, TreeExplain};
+use crate::search::{GroupKey, Groups};
+
+/// How often a tree begins anew because a hit was gone when its columns were fetched. After that,
+/// such hits are left out.
+const BEGINNINGS_MAX: usize = 3;
+
+/// The state of a search between its rounds.
+pub struct Rounds {
+    forest: Arc<Forest>,
+    /// One for each stage.
+    states: Vec<State>,
+    /// The tasks of the round that is under way.
+    asked: Vec<(usize, Work)>,
+    beginnings: usize,
+    /// Whether the last round has been asked for.
+    is_ending: bool,
+}
+
+#[derive(Default)]
+struct State {
+    /// What it waits for. None once its rows are final.
+    due: Option<Work>,
+    statistics: Statistics,
+    /// Best first.
+    rows: Vec<Row>,
+    /// Hits whose columns could not be fetched.
+    gone: HashSet<RowId>,
+    segments: Vec<StageSegment>,
+    nanos: u64,
+    /// The reply about the row of an EXPLAIN.
+    judged: Reply,
+}
+
+impl Rounds {
+    pub(super) fn new(forest: Arc<Forest>) -> Self {
+        let states = forest.stages.iter().map(|stage| State::new(&forest, stage)).collect();
+        Self { forest, states, asked: Vec::new(), beginnings: 1, is_ending: false }
+    }
+
+    /// The next round, for all parts. None if the search can be [finished](Self::finish).
+    ///
+    /// # Errors
+    /// If a part has sent something that is no key of a group.
+    pub fn ask(&mut self) -> Result<Option<Vec<u8>>> {
+        Ok(self.next_tasks()?.map(|tasks| format::encode(&tasks)))
+    }
+
+    /// Takes the replies of all parts to that round.
+    ///
+    /// # Errors
+    /// `Unavailable` if one does not fit.
+    pub fn hear(&mut self, replies: &[&[u8]]) -> Result<()> {
+        self.take(replies.iter().map(|bytes| format::decode(bytes)).collect::<Result<_>>()?)
+    }
+
+    pub(super) fn next_tasks(&mut self) -> Result<Option<Vec<Task>>> {
+        self.asked.clear();
+        for (at, stage) in Arc::clone(&self.forest).stages.iter().enumerate() {
+            let has_inputs = stage.inputs.iter().all(|input| self.states[*input].due.is_none());
+            if self.states[at].due == Some(Work::Score) {
+                match stage.action {
+                    _ if !has_inputs => continue,
+                    Action::Fuse(method) => {
+                        self.keep(at, self.fused(stage, method), Work::Score, 1)
+                    }
+                    Action::Dense { .. } | Action::Sparse(..) | Action::Text(..) => {}
+                }
+            }
+            self.asked.extend(self.states[at].due.map(|work| (at, work)));
+        }
+        // A part takes the view of a round either from all its shards, or from the ids.
+        if self.asked.iter().any(|(_, work)| !work.is_by_id()) {
+            self.asked.retain(|(_, work)| !work.is_by_id());
+        }
+        if self.asked.is_empty() && !std::mem::replace(&mut self.is_ending, true) {
+            let stages = self.forest.stages.iter().enumerate();
+            if matches!(self.forest.explain, Some(TreeExplain::Why(_))) {
+                self.asked.extend(stages.map(|(at, _)| (at, Work::Judge)));
+            } else if self.forest.fetches() {
+                self.asked
+                    .extend(stages.filter(|(_, of)| of.is_top).map(|(at, _)| (at, Work::Fetch)));
+            }
+        }
+        let tasks = self.asked.iter().map(|&(stage, work)| self.task(stage, work));
+        (!self.asked.is_empty()).then(|| tasks.collect()).transpose()
+    }
+
+    /// Takes one list of replies from each part.
+    pub(super) fn take(&mut self, parts: Vec<Vec<Reply>>) -> Result<()> {
+        let mut parts = Vec::from_iter(parts.into_iter().map(Vec::into_iter));
+        let may_begin_again = self.beginnings < BEGINNINGS_MAX;
+        for (at, work) in std::mem::take(&mut self.asked) {
+            let mut all = Reply::default();
+            for (part, replies) in parts.iter_mut().enumerate() {
+                add(&mut all, part, replies.next().ok_or_else(format::unfit)?);
+            }
+            let (state, stage) = (&mut self.states[at], &self.forest.stages[at]);
+            state.nanos += if work == Work::Judge { 0 } else { all.nanos };
+            match work {
+                Work::Count => {
+                    (state.statistics, state.due) = (all.statistics, Some(first_work(stage)))
+                }
+                Work::Find | Work::Score => {
+                    state.segments = all.segments;
+                    self.keep(at, all.rows, work, parts.len());
+                }
+                Work::Refill => {
+                    // The groups before the offset were not asked for, and keep their rows.
+                    let ids: HashSet<_> = all.rows.iter().map(|row| row.id.clone()).collect();
+                    all.rows.extend(state.rows.drain(..).filter(|row| !ids.contains(&row.id)));
+                    self.keep(at, all.rows, work, 1);
+                }
+                Work::Group => self.keep(at, all.rows, work, 1),
+                Work::Fetch => self.note_fetched(at, &all.rows, may_begin_again)?,
+                Work::Judge => state.judged = all,
+            }
+        }
+        Ok(())
+    }
+
+    fn task(&self, stage: usize, work: Work) -> Result<Task> {
+        let state = &self.states[stage];
+        let rows = match (work, &self.forest.explain) {
+            (Work::Judge, Some(TreeExplain::Why(id))) => vec![Row::new(id.clone(), 0.0, None)],
+            (Work::Count | Work::Find | Work::Judge, _) => Vec::new(),
+            (Work::Score, _) => {
+                let inputs = self.forest.stages[stage].inputs.iter();
+                inputs.flat_map(|input| &self.states[*input].rows).cloned().collect()
+            }
+            (Work::Group, _) => state.rows.clone(),
+            (Work::Refill | Work::Fetch, _) => self.hits(stage)?.0.into_iter().cloned().collect(),
+        };
+        Ok(Task { stage, work, statistics: state.statistics.clone(), rows })
+    }
+
+    /// Keeps the best of the rows that some work has brought from so many parts.
+    fn keep(&mut self, at: usize, mut rows: Vec<Row>, work: Work, part_count: usize) {
+        let (state, stage) = (&mut self.states[at], &self.forest.stages[at]);
+        rows.retain(|row| stage.reaches(row.score()));
+        rows.sort_unstable_by(|a, b| stage.order(a, b));
+        let groups = self.forest.common.group_by.as_ref().filter(|_| stage.is_top);
+        state.due = match (groups, work) {
+            (Some(_), Work::Score) => Some(Work::Group),
+            // A group may have more rows in a part where it is not among the best.
+            (Some(groups), Work::Find) if part_count > 1 && groups.size > 1 => Some(Work::Refill),
+            (Some(_), _) => None,
+            (None, _) => {
+                rows.truncate(stage.depth);
+                None
+            }
+        };
+        state.rows = rows;
+    }
+
+    fn fused(&self, stage: &Checked, method: FuseMethod) -> Vec<Row> {
+        let inputs =
+            stage.inputs.iter().map(|at| (&self.forest.stages[*at], &self.states[*at].rows[..]));
+        if Bug::FusedByPart.is(self.forest.bug) {
+            let mut lists = Vec::from_iter(inputs.map(|(stage, rows)| (stage, rows.to_vec())));
+            lists.iter_mut().for_each(|(_, rows)| rows.sort_by_key(|row| row.part));
+            let by_part = lists.iter().flat_map(|(stage, rows)| {
+                rows.chunk_by(|a, b| a.part == b.part).map(|rows| (*stage, rows))
+            });
+            return fuse(method, by_part);
+        }
+        fuse(method, inputs)
+    }
+
+    /// The rows of a top stage that are its answer, and their groups.
+    fn hits(&self, top: usize) -> Result<(Vec<&Row>, Vec<HitGroup>)> {
+        let (common, State { rows, gone, .. }) = (&self.forest.common, &self.states[top]);
+        let is_there = |row: &&Row| !gone.contains(&row.id);
+        let Some(asked) = &common.group_by else {
+            return Ok((
+                rows.iter().skip(common.offset).take(common.k).filter(is_there).collect(),
+                Vec::new(),
+            ));
+        };
+        let mut all = Groups::new();
+        for (at, row) in rows.iter().enumerate() {
+            all.add(GroupKey::of(row.key.as_ref())?, at);
+        }
+        all.trim(asked.size, Ord::cmp);
+        all.close(common.k + common.offset, Ord::cmp);
+        let hits = Vec::from_iter(
+            all.answer(common.offset).0.into_iter().map(|at| &rows[at]).filter(is_there),
+        );
+        let groups = hits
+            .chunk_by(|a, b| a.key == b.key)
+            .map(|of| HitGroup { key: of[0].key.clone(), rows: of.len() })
+            .collect();
+        Ok((hits, groups))
+    }
+
+    /// Begins a tree anew if some of its hits were not fetched, or leaves these out.
+    fn note_fetched(&mut self, top: usize, fetched: &[Row], may_begin_again: bool) -> Result<()> {
+        let (hits, _) = self.hits(top)?;
+        if hits.len() == fetched.len() {
+            return Ok(());
+        }
+        if may_begin_again {
+            let tree =
+                &self.forest.trees[self.forest.trees.partition_point(|tree| tree.end <= top)];
+            tree.clone()
+                .for_each(|at| self.states[at] = State::new(&self.forest, &self.forest.stages[at]));
+            self.beginnings += usize::from(std::mem::take(&mut self.is_ending));
+        } else {
+            let there: HashSet<_> = fetched.iter().map(|row| &row.id).collect();
+            self.states[top].gone =
+                hits.iter().map(|row| &row.id).filter(|id| !there.contains(id)).cloned().collect();
+        }
+        Ok(())
+    }
+}
+
+impl State {
+    fn new(forest: &Forest, stage: &Checked) -> Self {
+        let statistics = forest.cursor().map(|cursor| cursor.statistics.clone());
+        let due = if stage.text().is_some() && statistics.is_none() {
+            Work::Count
+        } else {
+            first_work(stage)
+        };
+        Self { due: Some(due), statistics: statistics.unwrap_or_default(), ..Self::default() }
+    }
+}
+
+fn first_work(stage: &Checked) -> Work {
+    if stage.inputs.is_empty() { Work::Find } else { Work::Score }
+}
+
+/// Adds the reply of one part to those of the others.
+fn add(all: &mut Reply, part: usize, mut reply: Reply) {
+    all.statistics.add(&reply.statistics);
+    reply.rows.iter_mut().for_each(|row| row.part = part);
+    all.rows.append(&mut reply.rows);
+    all.segments.append(&mut reply.segments);
+    all.summands.append(&mut reply.summands);
+    (all.nanos, all.passes) = (all.nanos.max(reply.nanos), all.passes.or(reply.passes));
+}

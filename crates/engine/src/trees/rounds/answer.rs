@@ -1,0 +1,169 @@
+//! The answer after the last round: hits, the scores of their stages, and plans.
+
+use std::ops::Range;
+
+use vicinal_segment::AnswerMemory;
+use vicinal_types::{Result, RowBatch, RowId};
+
+use super::Rounds;
+use crate::request::explanation::Placement;
+use crate::request::trees::{
+    FuseMethod, StagePlan, StageScores, TreeAnswer, TreeExplain, Verdict, WordPlan,
+};
+use crate::request::{QueryHits, SearchAnswer, SearchReport};
+use crate::trees::cursor::Cursor;
+use crate::trees::forest::Action;
+use crate::trees::format::Row;
+
+impl Rounds {
+    /// The answer without columns, highlights and report. Those are in the answers of the parts.
+    ///
+    /// # Errors
+    /// As [`ask`](Self::ask).
+    pub fn finish(self) -> Result<TreeAnswer> {
+        let mut answer = self.empty();
+        for tree in &self.forest.trees {
+            let (hits, groups) = self.hits(tree.end - 1)?;
+            let (ids, scores) = (
+                self.forest.ids(hits.iter().copied()),
+                hits.iter().map(|row| row.score()).collect(),
+            );
+            let rows = RowBatch {
+                ids,
+                vectors: Vec::new(),
+                null_vectors: Vec::new(),
+                scalars: Vec::new(),
+            };
+            answer.found.results.push(QueryHits { rows, scores, groups, next: self.next_cursor() });
+            answer.stages.push(self.stage_scores(tree, &hits));
+        }
+        if self.forest.explain.is_some() {
+            answer.plans = (0..self.states.len()).map(|at| self.plan(at)).collect();
+        }
+        Ok(answer)
+    }
+
+    pub(in crate::trees) fn empty(&self) -> TreeAnswer {
+        let found = SearchAnswer {
+            results: Vec::new(),
+            nearer: self.forest.nearer(),
+            report: SearchReport::default(),
+            missing: Vec::new(),
+            memory: AnswerMemory::default(),
+        };
+        let (stages, highlights, plans, reply) = Default::default();
+        TreeAnswer { found, stages, highlights, plans, reply, placement: Placement::Inline }
+    }
+
+    fn next_cursor(&self) -> Option<Vec<u8>> {
+        let ((search, _), state) = (self.forest.paging.as_ref()?, &self.states[0]);
+        let [last, _] = state.rows.get(self.forest.common.k - 1..)? else { return None };
+        Some(
+            Cursor {
+                statistics: state.statistics.clone(),
+                score: last.score(),
+                id: last.id.clone(),
+            }
+            .encode(*search),
+        )
+    }
+
+    fn stage_scores(&self, tree: &Range<usize>, hits: &[&Row]) -> Vec<StageScores> {
+        let of_stage = |at: usize| {
+            let mut by_id = Vec::from_iter(0..hits.len());
+            by_id.sort_unstable_by_key(|hit| &hits[*hit].id);
+            let mut scores = vec![None; hits.len()];
+            for (rank, row) in (1..).zip(&self.states[at].rows) {
+                if let Ok(found) = by_id.binary_search_by_key(&&row.id, |hit| &hits[*hit].id) {
+                    scores[by_id[found]] = Some((rank, row.score()));
+                }
+            }
+            StageScores { name: self.forest.stages[at].name.clone(), hits: scores }
+        };
+        tree.clone().filter(|at| self.forest.stages[*at].is_shown).map(of_stage).collect()
+    }
+
+    fn plan(&self, at: usize) -> StagePlan {
+        let (stage, state) = (&self.forest.stages[at], &self.states[at]);
+        let (kind, target) = match stage.action {
+            Action::Dense { .. } => ("nearest", stage.target()),
+            Action::Sparse(..) => ("sparse", stage.target()),
+            Action::Text(..) => ("text", stage.target()),
+            Action::Fuse(FuseMethod::Rrf(_)) => ("fuse", "RRF"),
+            Action::Fuse(FuseMethod::MinMax) => ("fuse", "MIN_MAX"),
+            Action::Fuse(FuseMethod::Dbsf) => ("fuse", "DBSF"),
+            Action::Fuse(FuseMethod::Arctan) => ("fuse", "ARCTAN"),
+        };
+        let words = stage.text().into_iter().flat_map(|(_, text)| text.query.words());
+        let counts = state.statistics.word_rows.iter().zip(state.statistics.idfs());
+        let words = words.zip(counts).enumerate().map(|(nth, ((word, _), (&rows, idf)))| {
+            let summand = state.judged.summands.get(nth).copied().unwrap_or_default();
+            WordPlan { word: word.to_owned(), rows, idf, summand }
+        });
+        let mut segments = state.segments.clone();
+        segments.sort_by_key(|of| (of.shard, of.segment));
+        StagePlan {
+            name: stage.name.clone(),
+            kind,
+            target: target.to_owned(),
+            inputs: stage
+                .inputs
+                .iter()
+                .map(|input| self.forest.stages[*input].name.clone())
+                .collect(),
+            depth: stage.depth,
+            weight: stage.weight,
+            scope_rows: state.statistics.row_count,
+            length_sum: state.statistics.length_sum,
+            words: words.collect(),
+            segments,
+            nanos: state.nanos,
+            found: state.rows.len(),
+            verdict: if let Some(TreeExplain::Why(id)) = &self.forest.explain {
+                Some(self.verdict(at, id))
+            } else {
+                None
+            },
+        }
+    }
+
+    fn verdict(&self, at: usize, id: &RowId) -> Verdict {
+        let (stage, state) = (&self.forest.stages[at], &self.states[at]);
+        let find = |at: usize| (1..).zip(&self.states[at].rows).find(|(_, row)| row.id == *id);
+        if let Some((rank, row)) = find(at) {
+            return Verdict { score: Some(row.score()), rank: Ok(rank) };
+        }
+        let scored = match stage.action {
+            Action::Fuse(method) => self.fused(stage, method).into_iter().find(|row| row.id == *id),
+            Action::Dense { .. } | Action::Sparse(..) | Action::Text(..) => {
+                state.judged.rows.first().cloned()
+            }
+        };
+        let is_cut = |row: &Row| {
+            state.rows.len() >= stage.depth
+                && state.rows.last().is_some_and(|last| stage.order(last, row).is_lt())
+        };
+        let reason = match (state.judged.passes, &scored, &stage.action) {
+            (None, ..) => "there is no such row",
+            (Some(false), ..) => "it does not pass the filter",
+            _ if !stage.inputs.is_empty() && stage.inputs.iter().all(|at| find(*at).is_none()) => {
+                "no input has handed it up"
+            }
+            (_, None, Action::Text(..)) => "it does not have the words that the query needs",
+            (_, None, Action::Sparse(..)) => "it shares no index with the query",
+            (_, None, _) => "it has no vector in this column",
+            (_, Some(row), _) if !stage.reaches(row.score()) => "its score is outside the radius",
+            _ if stage.is_top && self.forest.grouping.is_some() => {
+                "it is not among the best rows of the best groups"
+            }
+            (_, Some(row), _) if is_cut(row) => &format!(
+                "it is not among the best {}; raise {}",
+                stage.depth,
+                if stage.is_top { "k" } else { "depth" }
+            ),
+            (_, _, Action::Dense { .. }) => "the index has missed it; raise min_recall",
+            _ => "it was written during the search",
+        };
+        Verdict { score: scored.as_ref().map(Row::score), rank: Err(reason.to_owned()) }
+    }
+}

@@ -1,0 +1,177 @@
+//! Scores every row, by the formulas of the manual.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::f64::consts::PI;
+
+use vicinal_engine::{CollectionHandle, FuseMethod, RowFilter, Stage, StageKind, TreeSearch};
+use vicinal_types::{VectorInput, limits};
+
+use super::corpus::{Doc, Docs};
+use super::rig::{best, found};
+
+type Scores = Vec<(i64, f32)>;
+type Test = fn(&Doc) -> bool;
+
+/// Filters, each with its meaning.
+pub(super) const FILTERS: [(&str, Test); 7] = [
+    ("tenant = 0", |doc| doc.tenant == 0),
+    ("tenant > 60", |doc| doc.tenant > 60),
+    ("tenant != 9", |doc| doc.tenant != 9),
+    ("sparse is not null", |doc| doc.sparse.is_some()),
+    ("has_words(text, 'w3 w1')", |doc| doc.has(1) && doc.has(3)),
+    ("not has_any_word(text, 'w2 w70') or tenant = 1", |doc| {
+        !(doc.has(2) || doc.has(70)) || doc.tenant == 1
+    }),
+    ("has_phrase(text, 'w0 w1')", |doc| {
+        doc.texts().any(|(text, _)| text.windows(2).any(|two| two == [0, 1]))
+    }),
+];
+
+pub(super) fn passes(filter: Option<&RowFilter>, doc: &Doc) -> bool {
+    filter.is_none_or(|filter| {
+        FILTERS.iter().any(|(text, test)| *text == filter.expression.text() && test(doc))
+    })
+}
+
+pub(super) struct Oracle<'a> {
+    pub(super) docs: &'a Docs,
+    /// Gives the last bits of text scores, once they are checked. They decide ranks.
+    pub(super) collection: &'a CollectionHandle,
+}
+
+impl Oracle<'_> {
+    pub(super) fn answer(&self, TreeSearch { trees, common, .. }: &TreeSearch) -> Scores {
+        let size = common.group_by.as_ref().map_or(1, |groups| groups.size);
+        let depth = if trees[0].depth > 0 { trees[0].depth } else { 100.max(common.k * size) };
+        let all =
+            self.ranked(&trees[0], &[self.collection.row_rule(), common.filter.as_ref()], depth);
+        let (mut groups, mut places) = (Vec::<Scores>::new(), BTreeMap::new());
+        for hit in all {
+            let key = if common.group_by.is_some() { self.docs[&hit.0].group } else { Some(hit.0) };
+            let at = *places.entry(key).or_insert(groups.len());
+            groups.resize(groups.len().max(at + 1), Vec::new());
+            groups[at].push(hit);
+        }
+        groups
+            .into_iter()
+            .skip(common.offset)
+            .take(common.k)
+            .flat_map(|rows| rows.into_iter().take(size))
+            .collect()
+    }
+
+    /// All rows of a stage, best first.
+    fn ranked(&self, stage: &Stage, above: &[Option<&RowFilter>], depth: usize) -> Scores {
+        let scope =
+            if let StageKind::Text { scope, .. } = &stage.kind { scope.as_ref() } else { None };
+        let filters = [above, &[stage.filter.as_ref(), scope]].concat();
+        let inputs = Vec::from_iter(stage.inputs.iter().map(|input| {
+            let rows = self.ranked(input, &filters, depth).into_iter();
+            (input, Vec::from_iter(rows.take(if input.depth > 0 { input.depth } else { depth })))
+        }));
+        let each = |score: &dyn Fn(&Doc) -> Option<f32>| {
+            self.docs.iter().filter_map(|(id, doc)| Some((*id, score(doc)?))).collect()
+        };
+        let mut all: Scores = match &stage.kind {
+            StageKind::Dense(_, VectorInput::Floats(query), _) => {
+                each(&|doc| Some((0..2).map(|at| (query[at] - doc.vector[at]).powi(2)).sum()))
+            }
+            StageKind::Dense(..) => panic!("floats"),
+            StageKind::Sparse(_, query) => each(&|doc| {
+                let own = doc.sparse.as_ref()?.pairs();
+                let product = |(index, value): &(u32, f32)| {
+                    Some(value * own.iter().find(|of| of.0 == *index)?.1)
+                };
+                query.pairs().iter().filter_map(product).reduce(|a, b| a + b)
+            }),
+            StageKind::Text { text, words_min, .. } => {
+                self.checked(&stage.kind, &self.bm25(text, *words_min, scope))
+            }
+            StageKind::Fuse(method) => fused(*method, &inputs),
+        };
+        let handed: BTreeSet<_> =
+            inputs.iter().flat_map(|(_, rows)| rows).map(|(id, _)| *id).collect();
+        all.retain(|(id, score)| {
+            (inputs.is_empty() || handed.contains(id))
+                && stage.radius.is_none_or(|radius| merit(stage, *score) > merit(stage, radius))
+                && filters.iter().all(|filter| passes(*filter, &self.docs[id]))
+        });
+        all.sort_by(|a, b| merit(stage, b.1).total_cmp(&merit(stage, a.1)).then(a.0.cmp(&b.0)));
+        all
+    }
+
+    fn bm25(&self, text: &str, words_min: usize, scope: Option<&RowFilter>) -> BTreeMap<i64, f64> {
+        let words: Vec<u32> =
+            text.split(", ").filter_map(|word| word.get(1..)?.parse().ok()).collect();
+        let length =
+            |doc: &Doc| doc.texts().map(|(text, weight)| text.len() * weight).sum::<usize>() as f64;
+        let is_counted = |doc: &Doc| {
+            length(doc) > 0.0 && passes(scope, doc) && passes(self.collection.row_rule(), doc)
+        };
+        let docs = Vec::from_iter(self.docs.iter().filter(|(_, doc)| is_counted(doc)));
+        let (count, mut scores) = (docs.len() as f64, BTreeMap::new());
+        let mean = docs.iter().map(|(_, doc)| length(doc)).sum::<f64>() / count;
+        for &word in &words {
+            let with = Vec::from_iter(docs.iter().filter(|(_, doc)| doc.has(word)));
+            let idf = (1.0 + (count - with.len() as f64 + 0.5) / (with.len() as f64 + 0.5)).ln();
+            for (id, doc) in with {
+                let each = doc
+                    .texts()
+                    .map(|(text, weight)| weight * text.iter().filter(|of| **of == word).count());
+                let often = each.sum::<usize>() as f64;
+                *scores.entry(**id).or_insert(0.0) +=
+                    idf * often * 2.2 / (often + 1.2 * (0.25 + 0.75 * length(doc) / mean));
+            }
+        }
+        let different = BTreeSet::from_iter(words);
+        scores.retain(|id, _| {
+            different.iter().filter(|word| self.docs[id].has(**word)).count()
+                >= words_min.min(different.len())
+        });
+        scores
+    }
+
+    fn checked(&self, kind: &StageKind, expected: &BTreeMap<i64, f64>) -> Scores {
+        let all =
+            found(self.collection, &best(Stage::new(kind.clone(), Vec::new()), limits::K_MAX));
+        assert_eq!(all.len(), expected.len(), "{kind:?}");
+        for (id, score) in &all {
+            assert!(
+                (f64::from(*score) / expected[id] - 1.0).abs() < 1e-5,
+                "the score of {id} for {kind:?}"
+            );
+        }
+        all
+    }
+}
+
+fn merit(stage: &Stage, score: f32) -> f64 {
+    f64::from(if matches!(stage.kind, StageKind::Dense(..)) { -score } else { score })
+}
+
+#[expect(clippy::cast_possible_truncation, reason = "scores are f32")]
+fn fused(method: FuseMethod, inputs: &[(&Stage, Scores)]) -> Scores {
+    let mut sums = BTreeMap::new();
+    for (stage, rows) in inputs {
+        let (all, count) =
+            (Vec::from_iter(rows.iter().map(|(_, score)| merit(stage, *score))), rows.len() as f64);
+        let mean = all.iter().sum::<f64>() / count;
+        let deviation =
+            (all.iter().map(|of| (of - mean).powi(2)).sum::<f64>() / (count - 1.0)).sqrt();
+        for (at, own) in all.iter().enumerate() {
+            let (most, least) = (all[0], all[all.len() - 1]);
+            let value = match (method, &stage.kind) {
+                (FuseMethod::Rrf(k), _) => 1.0 / (f64::from(k) + (at + 1) as f64),
+                (FuseMethod::MinMax, _) if most > least => (own - least) / (most - least),
+                (FuseMethod::MinMax, _) => 1.0,
+                (FuseMethod::Dbsf, _) if most > least => 0.5 + (own - mean) / (6.0 * deviation),
+                (FuseMethod::Dbsf, _) => 0.5,
+                (FuseMethod::Arctan, StageKind::Dense(..)) => 1.0 - 2.0 * (-own).atan() / PI,
+                (FuseMethod::Arctan, StageKind::Text { .. }) => 2.0 * own.atan() / PI,
+                (FuseMethod::Arctan, _) => 0.5 + own.atan() / PI,
+            };
+            *sums.entry(rows[at].0).or_insert(0.0) += f64::from(stage.weight) * value;
+        }
+    }
+    sums.into_iter().map(|(id, sum)| (id, sum as f32)).collect()
+}

@@ -1,0 +1,72 @@
+//! Answers a filter's tests for words from the postings.
+
+use std::sync::Arc;
+
+use arrow_array::{ArrayRef, BooleanArray};
+use arrow_buffer::{BooleanBuffer, Buffer};
+use vicinal_filter::{EvaluateError, WordTest, WordsWanted};
+use vicinal_text::Query;
+use vicinal_types::{Bitmap, Cancel, Error, Result, Schema};
+
+use super::indexed::IndexedRows;
+use crate::postings::Recipe;
+
+/// Nanoseconds for a row of a list.
+const LISTED_NANOS: u64 = 2;
+
+/// A test whose words are analysed.
+pub(super) struct Words {
+    recipe: Recipe,
+    query: Query,
+    words_min: usize,
+}
+
+impl Words {
+    pub(super) fn new(schema: &Schema, test: &WordTest) -> Result<Self> {
+        let recipe = Recipe::of_text(schema, schema.text_index(&test.index)?)?;
+        let query = match test.wanted {
+            WordsWanted::All | WordsWanted::Any => Query::plain(recipe.analyser, &test.text),
+            WordsWanted::Phrase(slop) => Query::phrase(recipe.analyser, &test.text, slop),
+        };
+        let query = query.map_err(|error| Error::invalid(format!("in the filter, {error}")))?;
+        let words_min = if test.wanted == WordsWanted::Any { 1 } else { usize::MAX };
+        Ok(Self { recipe, query, words_min })
+    }
+
+    /// About the time of [`rows`](Self::rows).
+    pub(super) fn nanos(&self, of: IndexedRows<'_>) -> u64 {
+        let made = of.shelf().get(&self.recipe).unwrap_or_default();
+        let lists = made.slices.iter().flat_map(|slice| {
+            self.query.words().map(|(word, _)| slice.postings().word_rows(word) as u64)
+        });
+        LISTED_NANOS * lists.sum::<u64>()
+            + Recipe::BYTE_NANOS * of.shelf().waiting_bytes(&self.recipe, of.rows())
+    }
+
+    /// The rows for which it holds.
+    pub(super) fn rows(
+        &self,
+        of: IndexedRows<'_>,
+        cancel: &Cancel,
+    ) -> Result<Bitmap, EvaluateError> {
+        let made = of.shelf().complete(&self.recipe, of.rows(), cancel).or_else(|error| {
+            cancel.check()?;
+            Err(EvaluateError::Unready(error.to_string()))
+        })?;
+        let mut all = Bitmap::new(of.rows().len() as usize);
+        for slice in &made.slices {
+            let found = match self.query.required().next() {
+                Some(phrase) => slice.postings().rows_with_phrase(phrase, cancel)?,
+                None => slice.postings().rows_with_words(&self.query, self.words_min, cancel)?,
+            };
+            all.insert_from(slice.first_row, &found);
+        }
+        Ok(all)
+    }
+}
+
+/// The outcome of a test, as the column that a filter reads.
+pub(super) fn as_column(rows: &Bitmap) -> ArrayRef {
+    let bits = BooleanBuffer::new(Buffer::from_slice_ref(rows.words()), 0, rows.len());
+    Arc::new(BooleanArray::new(bits, None))
+}

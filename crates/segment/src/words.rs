@@ -1,0 +1,183 @@
+//! Counting words in a segment, and finding its best rows for a text or a sparse vector.
+
+use std::sync::Arc;
+
+use vicinal_planner::PostingsWay;
+use vicinal_postings::{Postings, Scored, Search, SparseVector, Statistics, TextQuery, Way};
+use vicinal_text::Query;
+use vicinal_types::{Bitmap, Cancel, Result};
+
+use crate::columns::{IdRef, id_ref};
+use crate::filters::Passing;
+use crate::postings::{Recipe, Slice};
+use crate::view::SegmentView;
+
+/// The postings of one index in one segment.
+pub struct Slices<'a> {
+    segment: &'a SegmentView,
+    /// Their first rows count in the segment.
+    all: Vec<Slice>,
+}
+
+/// The keys that rows are scored by.
+#[derive(Clone, Copy)]
+pub enum Keys<'a> {
+    /// Words, by BM25.
+    Text(TextQuery<'a>),
+    /// Indexes, by the inner product.
+    Sparse(&'a SparseVector),
+}
+
+/// What a search by keys wants of each segment.
+#[derive(Clone, Copy)]
+pub struct KeysQuestion<'a> {
+    /// The keys.
+    pub keys: Keys<'a>,
+    /// How many rows.
+    pub k: usize,
+    /// Lower scores are not wanted.
+    pub score_min: f32,
+    /// The last row of the pages so far.
+    pub after: Option<(f32, IdRef<'a>)>,
+    /// Stops the search.
+    pub cancel: &'a Cancel,
+}
+
+/// The best rows of a segment, and the work for them.
+#[derive(Debug, Default)]
+pub struct KeysFound {
+    /// At most `k`, in no order.
+    pub hits: Vec<Scored>,
+    /// Blocks of the lists that were unpacked.
+    pub blocks_read: u64,
+    /// Their other blocks.
+    pub blocks_skipped: u64,
+}
+
+impl Keys<'_> {
+    /// The lengths of the lists that are not empty.
+    fn lengths(self, postings: &Postings) -> Vec<usize> {
+        let mut lengths: Vec<_> = match self {
+            Self::Text(text) => {
+                text.query.words().map(|(word, _)| postings.word_rows(word)).collect()
+            }
+            Self::Sparse(vector) => {
+                vector.pairs().iter().map(|(index, _)| postings.index_rows(*index)).collect()
+            }
+        };
+        lengths.retain(|length| *length > 0);
+        lengths
+    }
+}
+
+impl<'a> Slices<'a> {
+    /// Takes the postings of a segment, and makes those that are missing.
+    ///
+    /// # Errors
+    /// `Unavailable` if that needs far values, or if it is cancelled.
+    pub fn of(segment: &'a SegmentView, recipe: &Recipe, cancel: &Cancel) -> Result<Self> {
+        let mut all = Vec::new();
+        for (first_row, shelf, rows) in segment.shelves() {
+            let made = shelf.complete(recipe, rows, cancel)?;
+            all.extend(made.slices.iter().map(|slice| slice.moved(first_row)));
+        }
+        Ok(Self { segment, all })
+    }
+
+    /// Adds the counts over the rows in a scope. Scopes with one name should differ little.
+    pub fn count(&self, query: &Query, (name, scope): (u64, &Passing), sum: &mut Statistics) {
+        for slice in &self.all {
+            match part_of(scope, slice) {
+                (_, 0) => {}
+                (None, _) => sum.add(&slice.postings().statistics(query, None)),
+                (Some(rows), _) => sum.add(&slice.statistics(query, name, &rows)),
+            }
+        }
+    }
+
+    /// The nanoseconds of [each way](PostingsWay::ALL), if `passing` rows pass. The largest slice
+    /// stands for all.
+    pub fn costs(&self, keys: Keys<'_>, passing: u64, k: usize) -> [f64; 3] {
+        let Some(largest) = self.all.iter().max_by_key(|slice| slice.rows().len()) else {
+            return [0.0; _];
+        };
+        let (own, all) = (largest.rows().len() as u64, u64::from(self.segment.row_count()));
+        let costs = PostingsWay::costs(&keys.lengths(largest.postings()), passing * own / all, k);
+        costs.map(|nanos| nanos * all as f64 / own as f64)
+    }
+
+    /// Finds the best rows among those that pass. Ties go to the lower id.
+    ///
+    /// # Errors
+    /// If it is cancelled.
+    pub fn search(
+        &self,
+        question: &KeysQuestion<'_>,
+        passing: &Passing,
+        way: PostingsWay,
+    ) -> Result<KeysFound> {
+        let KeysQuestion { keys, k, mut score_min, after, cancel } = *question;
+        let way = match way {
+            PostingsWay::MaxScore => Way::MaxScore,
+            PostingsWay::AllLists => Way::AllLists,
+            PostingsWay::Survivors => Way::Survivors,
+        };
+        let mut all = KeysFound::default();
+        let ids_ascend =
+            matches!(self.segment, SegmentView::Sealed(of) if of.file.ascending_ids().is_some());
+        let order = |a: u32, b| if ids_ascend { a.cmp(&b) } else { self.segment.id_order(a, b) };
+        for slice in &self.all {
+            let (first, (passing, 1..)) = (slice.first_row, part_of(passing, slice)) else {
+                continue;
+            };
+            let tie = &|a, b| order(first + a, first + b);
+            let is_later: &dyn Fn(Scored) -> bool = &|hit| {
+                after.is_none_or(|(score, id)| {
+                    hit.score < score || hit.score == score && self.id(first + hit.row) > id
+                })
+            };
+            let (passing, is_later) = (passing.as_deref(), after.map(|_| is_later));
+            let search = Search { k, passing, score_min, tie, is_later, way, cancel };
+            let found = match keys {
+                Keys::Text(text) => slice.postings().search_text(&text, &search)?,
+                Keys::Sparse(vector) => slice.postings().search_sparse(vector, &search)?,
+            };
+            all.blocks_read += found.blocks_read;
+            all.blocks_skipped += found.blocks_skipped;
+            all.hits.extend(found.hits.iter().map(|hit| Scored { row: first + hit.row, ..*hit }));
+            if all.hits.len() >= k && self.all.len() > 1 && !found.hits.is_empty() {
+                let best_first = |a: &Scored, b: &Scored| {
+                    b.score.total_cmp(&a.score).then_with(|| order(a.row, b.row))
+                };
+                score_min = all.hits.select_nth_unstable_by(k - 1, best_first).1.score;
+                all.hits.truncate(k);
+            }
+        }
+        Ok(all)
+    }
+
+    /// For each word of a query, its count in one row and its summand.
+    pub fn summands(&self, text: &TextQuery<'_>, row: u32) -> Vec<(u32, f64)> {
+        let slice = &self.all[self.all.partition_point(|slice| slice.first_row <= row) - 1];
+        slice.postings().summands(text, row - slice.first_row)
+    }
+
+    fn id(&self, row: u32) -> IdRef<'a> {
+        let (rows, row) = self.segment.locate(row);
+        id_ref(&rows.ids, row as usize)
+    }
+}
+
+/// The rows of a slice that pass, unless all do, and their number.
+fn part_of(passing: &Passing, slice: &Slice) -> (Option<Arc<Bitmap>>, u64) {
+    let row_count = slice.postings().row_count();
+    match &passing.rows {
+        None => (None, row_count.into()),
+        Some(rows) if rows.len() == row_count as usize => (Some(Arc::clone(rows)), passing.count),
+        Some(rows) => {
+            let own = rows.cut(slice.first_row, row_count);
+            let count = own.count();
+            ((count < own.len()).then(|| Arc::new(own)), count as u64)
+        }
+    }
+}
