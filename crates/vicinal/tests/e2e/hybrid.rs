@@ -37,7 +37,11 @@ struct Desk {
 impl Desk {
     fn new() -> Self {
         let folder = tempfile::tempdir().expect("a directory");
-        Self { server: Setup::new(folder.path()).start(), folder }
+        let store = folder.path().join("snapshots");
+        Self {
+            server: Setup::new(folder.path()).with("SNAPSHOTS__STORE", store.display()).start(),
+            folder,
+        }
     }
 
     fn loaded() -> Self {
