@@ -29,7 +29,10 @@ def read(prefix: str) -> tuple[list[Any], list[str], list[dict[str, Any]]]:
 def engine_us(docs: Any, queries: list[Any], k: int, **options: Any) -> float:
     """The engine's mean time for a query, in batches of 100."""
     batches = [queries[first : first + 100] for first in range(0, len(queries), 100)]
-    times = [docs.search_batch(batch, k, **options)[0].report["engine_us"] for batch in batches]
+    times = [
+        docs.search_batch(batch, k, **options)[0].report["engine_us"]
+        for batch in batches
+    ]
     return float(sum(times) / len(queries))
 
 
@@ -57,17 +60,30 @@ def print_head(first: str, *others: str) -> None:
 
 
 def print_race_head(first: str, peer: str) -> None:
-    print_head(first, "k", f"{peer}, µs", "in batches", "times as fast", "alone", "times as fast")
+    print_head(
+        first,
+        "k",
+        f"{peer}, µs",
+        "in batches",
+        "times as fast",
+        "alone",
+        "times as fast",
+    )
 
 
 def server_cpu_s() -> float:
-    return float(sum(sum(child.cpu_times()[:2]) for child in psutil.Process().children(True)))
+    return float(
+        sum(sum(child.cpu_times()[:2]) for child in psutil.Process().children(True))
+    )
 
 
 def quality(db: Any, folder: Path, prefix: str, language: str) -> None:
     ids, rows, queries = read(prefix)
     tested = [at for at, query in enumerate(queries) if query["split"] == "test"]
-    texts, peer = [queries[at]["text"] for at in tested], Tantivy(folder, language, rows)
+    texts, peer = (
+        [queries[at]["text"] for at in tested],
+        Tantivy(folder, language, rows),
+    )
     columns: dict[str, Any] = {"id": np.arange(len(rows)), "text": rows}
     trees: dict[str, list[Any]] = {"words": [Text(text) for text in texts]}
     if Path(f"{prefix}.docs.i8.npy").exists():
@@ -78,8 +94,14 @@ def quality(db: Any, folder: Path, prefix: str, language: str) -> None:
         for method in ["rrf", "min_max", "dbsf"]:
             trees[method] = [Fuse(*inputs, method=method) for inputs in both]
         trees["vectors by the index"] = list(vectors)
-        trees["rrf by the index"] = list(map(Fuse, trees["words"], map(Nearest, vectors)))
-    docs = db.create("docs", columns, texts=vicinal.TextIndex("text", language=language))
+        trees["rrf by the index"] = list(
+            map(Fuse, trees["words"], map(Nearest, vectors))
+        )
+    index, metric = (
+        vicinal.TextIndex("text", language=language),
+        "cosine" if len(trees) > 1 else None,
+    )
+    docs = db.create("docs", columns, texts=index, metric=metric)
     docs.flush(wait_indexed=True)
     gains = 1 / np.log2(np.arange(2, 12))
 
@@ -93,10 +115,17 @@ def quality(db: Any, folder: Path, prefix: str, language: str) -> None:
         return "{:.4f} | {:.4f}".format(*np.mean(figures, axis=0))
 
     print_head("search", "nDCG@10", "recall@100", "µs alone, k 100")
-    theirs = [[hit.doc for _, hit in peer.search(text, "any", 100)().hits] for text in texts]
+    theirs = [
+        [hit.doc for _, hit in peer.search(text, "any", 100)().hits] for text in texts
+    ]
     print(f"| tantivy | {judged(theirs)} | |")
-    times = [[np.mean(single_us(docs, of, 100)) for of in trees.values()] for _ in range(ROUNDS)]
-    for (name, asked), took in zip(trees.items(), np.median(times, axis=0), strict=True):
+    times = [
+        [np.mean(single_us(docs, of, 100)) for of in trees.values()]
+        for _ in range(ROUNDS)
+    ]
+    for (name, asked), took in zip(
+        trees.items(), np.median(times, axis=0), strict=True
+    ):
         found = [hits.ids for hits in docs.search_batch(asked, 100)]
         print(f"| {name} | {judged(found)} | {took:,.0f} |")
 
@@ -105,17 +134,29 @@ def large(db: Any, prefix: str) -> tuple[Any, list[str], dict[str, list[str]]]:
     """Loads the rows, and then indexes them. Returns them with the texts of each split."""
     _, rows, queries = read(prefix)
     lots = np.random.default_rng(1).integers(0, 1_000, len(rows))
-    docs = db.create("docs", vector=vicinal.SparseVector(nullable=True), columns={"text": str, "lot": int})
+    docs = db.create(
+        "docs",
+        vector=vicinal.SparseVector(nullable=True),
+        columns={"text": str, "lot": int},
+    )
     docs.insert({"id": np.arange(len(rows)), "text": rows, "lot": lots})
     docs.flush(wait_indexed=True)
     start = server_cpu_s()
     docs.add_text_index("words", vicinal.TextIndex("text", language="english"))
     docs.flush(wait_indexed=True)
     took, segments = server_cpu_s() - start, docs.describe()["segments"]
-    size = sum(it["bytes"] for of in segments for it in of["indexes"] if it["column"] == "words")
+    size = sum(
+        it["bytes"]
+        for of in segments
+        for it in of["indexes"]
+        if it["column"] == "words"
+    )
     print(f"ours: {size:,} bytes in {took:.1f} s of CPU time, {len(segments)} segments")
     # The even queries are for choosing constants.
-    asked = {name: [of["text"] for of in queries if of["split"] == name][1::2] for name in SPLITS}
+    asked = {
+        name: [of["text"] for of in queries if of["split"] == name][1::2]
+        for name in SPLITS
+    }
     return docs, rows, asked
 
 
@@ -124,14 +165,24 @@ def speed(db: Any, folder: Path, prefix: str) -> None:
     peer = Tantivy(folder, "english", rows)
     print(f"tantivy: {peer.bytes:,} bytes in {peer.build_s:.1f} s")
     print_race_head("queries", "tantivy")
-    for case in ["short, any", "short, all", "short, phrase", "questions, any", "long, any"]:
+    for case in [
+        "short, any",
+        "short, all",
+        "short, phrase",
+        "questions, any",
+        "long, any",
+    ]:
         split, form = case.split(", ")
-        ours = [Text(text, min_words="all" if form == "all" else 1) for text in asked[split]]
+        ours = [
+            Text(text, min_words="all" if form == "all" else 1) for text in asked[split]
+        ]
         if form == "phrase":
             ours = [Text(f'"{text}"', syntax=True) for text in asked[split]]
         for k in [10, 100]:
             theirs = [peer.search(text, form, k) for text in asked[split]]
-            print(f"| {case} | {race(docs, ours, k, theirs, peer.search('', form, k))} |")
+            print(
+                f"| {case} | {race(docs, ours, k, theirs, peer.search('', form, k))} |"
+            )
 
 
 def changes(db: Any, prefix: str) -> None:
@@ -142,7 +193,11 @@ def changes(db: Any, prefix: str) -> None:
         return np.array([np.mean(single_us(docs, of, 10, **options)) for of in lists])
 
     def print_ratios(name: str, rounds: list[Any]) -> None:
-        print(f"| {name} |", " | ".join(f"{it:.2f}" for it in np.median(rounds, axis=0)), "|")
+        print(
+            f"| {name} |",
+            " | ".join(f"{it:.2f}" for it in np.median(rounds, axis=0)),
+            "|",
+        )
 
     print_head("time of single searches, k 10", *SPLITS)
     for lots in [900, 100, 10, 1]:
@@ -151,15 +206,21 @@ def changes(db: Any, prefix: str) -> None:
     whole = np.median([times() for _ in range(ROUNDS)], axis=0)
     docs.delete(filter="lot < 100")
     print_ratios("a tenth deleted, new words", [times() / whole])
-    print_ratios("a tenth deleted, known words", [times() / whole for _ in range(ROUNDS)])
+    print_ratios(
+        "a tenth deleted, known words", [times() / whole for _ in range(ROUNDS)]
+    )
 
     def write() -> None:
         random, start = np.random.default_rng(2), time.monotonic()
         for batch in range(50 * WRITING_SECONDS):
             ids = random.choice(len(rows), 100, replace=False)
-            docs.upsert({"id": ids, "text": [rows[at] for at in ids], "lot": ids % 1_000})
+            docs.upsert(
+                {"id": ids, "text": [rows[at] for at in ids], "lot": ids % 1_000}
+            )
             time.sleep(max(0, start + batch / 50 - time.monotonic()))
-        print(f"\n{5_000 * WRITING_SECONDS / (time.monotonic() - start):,.0f} rows written a second")
+        print(
+            f"\n{5_000 * WRITING_SECONDS / (time.monotonic() - start):,.0f} rows written a second"
+        )
 
     calm = [[single_us(docs, of, 10) for of in lists] for _ in range(2 * ROUNDS)]
     busy: list[Any] = []
@@ -170,7 +231,11 @@ def changes(db: Any, prefix: str) -> None:
         writing.result()
     print_head("p99, µs", *SPLITS)
     for name, took in [("without writes", calm), ("with writes", busy)]:
-        print(f"| {name} |", " | ".join(f"{it:,.0f}" for it in np.percentile(took, 99, (0, 2))), "|")
+        print(
+            f"| {name} |",
+            " | ".join(f"{it:,.0f}" for it in np.percentile(took, 99, (0, 2))),
+            "|",
+        )
 
 
 def made_up(count: int, draws: int, skew: float) -> Any:
@@ -188,20 +253,30 @@ def sparse(db: Any, folder: Path) -> None:
         rows, queries = made_up(200_000, 100, skew), made_up(200, 30, skew)
         docs = db.create(f"rows{skew}", rows, ids=np.arange(rows.shape[0]))
         docs.flush(wait_indexed=True)
-        peer, exact = in_qdrant(folder, rows), (queries.astype(np.float64) @ rows.T).toarray()
-        ours = [Nearest(dict(zip(*vector, strict=True))) for vector in each_vector(queries)]
+        peer, exact = (
+            in_qdrant(folder, rows),
+            (queries.astype(np.float64) @ rows.T).toarray(),
+        )
+        ours = [
+            Nearest(dict(zip(*vector, strict=True))) for vector in each_vector(queries)
+        ]
         for k in [10, 100]:
             theirs = [peer(vector, k) for vector in each_vector(queries)]
             found, best = docs.search_batch(ours, k), -np.sort(-exact)[:, :k]
             ids = np.array([hits.ids for hits in found])
             np.testing.assert_allclose([hits.scores for hits in found], best, 1e-6)
             np.testing.assert_allclose(np.take_along_axis(exact, ids, 1), best, 1e-6)
-            np.testing.assert_allclose([[hit.score for hit in it()] for it in theirs], best, 1e-4)
+            np.testing.assert_allclose(
+                [[hit.score for hit in it()] for it in theirs], best, 1e-4
+            )
             print(f"| {name} | {race(docs, ours, k, theirs, peer(([], []), k))} |")
 
 
 def main() -> None:
-    with tempfile.TemporaryDirectory() as folder, vicinal.local(settings={"search.threads": 1}) as db:
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        vicinal.local(settings={"search.threads": 1}) as db,
+    ):
         match sys.argv[1:]:
             case ["quality", prefix, language]:
                 quality(db, Path(folder), prefix, language)
@@ -212,7 +287,9 @@ def main() -> None:
             case ["sparse"]:
                 sparse(db, Path(folder))
             case _:
-                sys.exit("words: say quality PREFIX LANGUAGE, speed PREFIX, changes PREFIX or sparse")
+                sys.exit(
+                    "words: say quality PREFIX LANGUAGE, speed PREFIX, changes PREFIX or sparse"
+                )
 
 
 if __name__ == "__main__":

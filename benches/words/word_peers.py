@@ -19,14 +19,23 @@ class Tantivy:
     def __init__(self, folder: Path, language: str, rows: list[str]) -> None:
         steps = tantivy.TextAnalyzerBuilder(tantivy.Tokenizer.simple())
         stems = [] if language == "none" else [tantivy.Filter.stemmer(language)]
-        for step in [tantivy.Filter.remove_long(40), tantivy.Filter.lowercase(), *stems]:
+        for step in [
+            tantivy.Filter.remove_long(40),
+            tantivy.Filter.lowercase(),
+            *stems,
+        ]:
             steps = steps.filter(step)
         self.analyser, home = steps.build(), Path(tempfile.mkdtemp(dir=folder))
-        self.schema = tantivy.SchemaBuilder().add_text_field("text", tokenizer_name="it").build()
+        self.schema = (
+            tantivy.SchemaBuilder().add_text_field("text", tokenizer_name="it").build()
+        )
         index = tantivy.Index(self.schema, str(home))
         index.register_tokenizer("it", self.analyser)
         # Python's own thread only makes the documents, so its time does not count.
-        start, writer = time.process_time() - time.thread_time(), index.writer(2 << 30, 1)
+        start, writer = (
+            time.process_time() - time.thread_time(),
+            index.writer(2 << 30, 1),
+        )
         for row in rows:
             writer.add_document(tantivy.Document(text=row))
         writer.commit()
@@ -41,7 +50,10 @@ class Tantivy:
         words, kinds = self.analyser.analyze(text), tantivy.Query
         need = tantivy.Occur.Should if form == "any" else tantivy.Occur.Must
         query = kinds.boolean_query(
-            [(need, kinds.term_query(self.schema, "text", word, "freq")) for word in words]
+            [
+                (need, kinds.term_query(self.schema, "text", word, "freq"))
+                for word in words
+            ]
         )
         if form == "phrase" and len(words) > 1:
             query = kinds.phrase_query(self.schema, "text", words)
@@ -57,13 +69,18 @@ def each_vector(matrix: Any) -> Iterable[tuple[list[int], list[float]]]:
 def in_qdrant(folder: Path, rows: Any) -> Callable[[Any, int], Search]:
     config = qdrant.EdgeConfig(
         sparse_vectors={"v": qdrant.EdgeSparseVectorParams(on_disk=False)},
-        optimizers=qdrant.EdgeOptimizersConfig(default_segment_number=1, indexing_threshold=1),
+        optimizers=qdrant.EdgeOptimizersConfig(
+            default_segment_number=1, indexing_threshold=1
+        ),
         max_search_threads=1,
     )
     shard = qdrant.EdgeShard.create(tempfile.mkdtemp(dir=folder), config)
     for first in range(0, rows.shape[0], 5_000):
         some = enumerate(each_vector(rows[first : first + 5_000]), first)
-        points = [qdrant.Point(row, {"v": qdrant.SparseVector(*vector)}) for row, vector in some]
+        points = [
+            qdrant.Point(row, {"v": qdrant.SparseVector(*vector)})
+            for row, vector in some
+        ]
         shard.update(qdrant.UpdateOperation.upsert_points(points))
     while shard.optimize():
         pass

@@ -24,7 +24,9 @@ fn needed(service: &str, method: &str) -> Right {
         ("Access" | "Cluster", _)
         | (_, "ClaimStore" | "Windows" | "Slow" | "Findings" | "Profile") => Right::Admin,
         (_, "Search" | "SearchBatch" | "Explain" | "Get" | "Count" | "Scroll" | "Aggregate")
-        | (_, "Export" | "DescribeCollection" | "ListCollections" | "ListAliases") => Right::Read,
+        | (_, "Analyze" | "Export" | "DescribeCollection" | "ListCollections" | "ListAliases") => {
+            Right::Read
+        }
         (_, "Insert" | "Upsert" | "Update" | "Delete" | "Flush") => Right::Write,
         ("Collections" | "Snapshots" | "Store" | "Trials", _) | (_, "Stats") => Right::Manage,
         _ => panic!("say which right {service}.{method} needs"),

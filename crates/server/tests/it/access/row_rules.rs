@@ -284,6 +284,25 @@ async fn a_tenant_sees_no_figures_of_others_and_cannot_give_rows_away() {
 }
 
 #[tokio::test]
+async fn a_tenant_learns_nothing_of_the_words_of_others() {
+    let (it, keys) = tenants().await;
+    let (all, docs) = (it.admin.collection("docs"), it.with_key(&keys[0]).await.collection("docs"));
+    all.add_text_index(vicinal_client::TextSpec::new("text").column("word")).await.unwrap();
+    let row = |word: &str| Row { word: Some(word.into()), year: 1, place: 1.0 };
+    all.insert(rows(&Table::from([(20, row("acme")), (21, row("bolt acme"))]))).await.unwrap();
+    let plan = docs
+        .search_text("acme bolt")
+        .why(vicinal_client::RowId::Int(21))
+        .await
+        .unwrap()
+        .stages
+        .remove(0);
+    assert_eq!(Vec::from_iter(plan.words.iter().map(|of| (of.rows, of.count))), [(1, 0), (0, 0)]);
+    assert_eq!((plan.scope_rows, plan.found, plan.segments.len()), (1, 1, 0));
+    assert_eq!(plan.why.unwrap().reason, "there is no such row");
+}
+
+#[tokio::test]
 async fn tenants_do_not_share_request_ids() {
     let (it, keys) = tenants().await;
     it.grant("tenant", ruled("id >= 0")).await;
