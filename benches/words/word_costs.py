@@ -144,7 +144,12 @@ def large(db: Any, prefix: str) -> tuple[Any, list[str], dict[str, list[str]]]:
     start = server_cpu_s()
     docs.add_text_index("words", vicinal.TextIndex("text", language="english"))
     docs.flush(wait_indexed=True)
-    took, segments = server_cpu_s() - start, docs.describe()["segments"]
+    took, last = server_cpu_s() - start, start
+    # Merges may follow.
+    while server_cpu_s() - last > 0.2:
+        last = server_cpu_s()
+        time.sleep(3)
+    segments = docs.describe()["segments"]
     size = sum(
         it["bytes"]
         for of in segments
