@@ -2,9 +2,10 @@
 # Installs what building Vicinal needs beside Rust, on Debian 12, Ubuntu 22.04 and
 # later. Does nothing, quickly, when everything is there. Run by `make deps`.
 #
-#   deploy/install-deps.sh [--faiss]
+#   deploy/install-deps.sh [--faiss | --browser]
 #
 # --faiss: also what the feature `faiss` needs, on Debian 12, Ubuntu 24.04 and later.
+# --browser: only Chromium and curl, which the tests of the HTTP port use.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -17,7 +18,14 @@ faiss_packages=(cmake libopenblas-dev)
 case ${1:-} in
     '') ;;
     --faiss) packages+=("${faiss_packages[@]}") ;;
-    *) printf 'deps: unknown option %s; there is --faiss\n' "$1" >&2; exit 1 ;;
+    --browser)
+        packages=()
+        for program in chromium curl; do
+            command -v "$program" >/dev/null || packages+=("$program")
+        done
+        ((${#packages[@]} > 0)) || exit 0
+        ;;
+    *) printf 'deps: unknown option %s; there are --faiss and --browser\n' "$1" >&2; exit 1 ;;
 esac
 
 say() { printf 'deps: %s\n' "$*"; }
@@ -43,12 +51,16 @@ install_packages() {
         fi
         as_root=(sudo)
     fi
+    # apt-get fails while another one runs, so a second run of this script waits here.
+    exec 8<deploy/install-deps.sh
+    flock 8
     say "missing: ${missing[*]}; installing with ${as_root[*]:+sudo }apt-get"
     "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get update -qq </dev/null \
         || say "apt-get update failed; trying with the package lists that are here"
     "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
         apt-get install -y -qq --no-install-recommends "${missing[@]}" </dev/null \
         || fail "apt-get could not install ${missing[*]}: see its message above"
+    flock --unlock 8
     say "installed: ${missing[*]}"
 }
 
@@ -70,9 +82,11 @@ install_toolchain() {
 if command -v dpkg-query >/dev/null; then
     read -r -a missing <<<"$(missing_packages | tr '\n' ' ')"
     ((${#missing[@]} == 0)) || install_packages "${missing[@]}"
+elif [[ ${1:-} == --browser ]]; then
+    fail "not a Debian or Ubuntu system: install ${packages[*]} by hand"
 elif ! pkg-config --exists hwloc 2>/dev/null; then
     fail "not a Debian or Ubuntu system: install gcc, g++, make, pkg-config and the headers of hwloc 2 by hand"
 elif [[ ${1:-} == --faiss ]]; then
     say "not a Debian or Ubuntu system: faiss also needs cmake 3.24 and OpenBLAS"
 fi
-install_toolchain
+[[ ${1:-} == --browser ]] || install_toolchain
