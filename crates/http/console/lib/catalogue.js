@@ -1,0 +1,44 @@
+// The collections that the caller can see, and what their declarations allow.
+
+import { call } from "./api.js";
+import { may } from "./session.js";
+
+/** Lists the collections of all databases that the caller's grants or the server's stats name.
+ * @param {Wire.WhoAmIResponse} caller @param {string} named one more database @param {AbortSignal} signal
+ * @returns {Promise<Place[]>} */
+export async function listCollections(caller, named, signal) {
+  const scopes = caller.roles.flatMap((role) => role.grants.map((grant) => grant.scope));
+  const databases = new Set(scopes.map((scope) => (scope === "*" ? "default" : scope.split("/")[0])));
+  if (may(caller, "read")) databases.add("default").add(named);
+  if (may(caller, "manage")) {
+    const stats = await call("Admin.Stats", {}, { signal });
+    for (const { database } of stats.collections) databases.add(database);
+  }
+  const lists = [...databases].map(async (database) => {
+    const { collections } = await call("Collections.ListCollections", { database }, { signal });
+    return collections.map(({ name }) => ({ database, name }));
+  });
+  return (await Promise.all(lists)).flat();
+}
+
+/** @param {string} type */
+export const isVector = (type) => type.startsWith("vector") || type === "sparse";
+
+/** @param {Description} described */
+export const textIndexes = (described) => described.texts?.indexes ?? [];
+
+/** The names of the dense vector columns, the default one first. @param {Description} described */
+export function vectorNames({ spec }) {
+  const names = spec.vectors.map(({ name }) => name);
+  return [...new Set(spec.default_vector ? [spec.default_vector, ...names] : names)];
+}
+
+/** The column that a search must name, if the server would not choose one. @param {Description} described */
+export function neededVector(described) {
+  const { vectors, default_vector } = described.spec;
+  if (vectors.length === 0) return described.sparse?.columns[0]?.name;
+  return vectors.length > 1 && !default_vector ? vectors[0].name : undefined;
+}
+
+/** @param {Description} described */
+export const hasVectors = (described) => Object.values(described.types).some(isVector);

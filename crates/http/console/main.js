@@ -1,0 +1,85 @@
+// Starts the console: finds out who calls, and shows the page that the address names.
+
+import { useLoad } from "./lib/load.js";
+import { useRoute } from "./lib/route.js";
+import { may, whoAmI } from "./lib/session.js";
+import { html, render, useEffect, useErrorBoundary, useRef } from "./lib/view.js";
+import { Access } from "./pages/access.js";
+import { Browser } from "./pages/browser.js";
+import { WithCollection } from "./pages/collection.js";
+import { Health } from "./pages/health.js";
+import { Indexes } from "./pages/indexes.js";
+import { MapPage } from "./pages/map.js";
+import { Overview } from "./pages/overview.js";
+import { Playground } from "./pages/playground.js";
+import { SignIn } from "./pages/sign-in.js";
+import { Topology } from "./pages/topology.js";
+import { Empty, Head, Problem, shown } from "./parts/basics.js";
+import { Navigation } from "./parts/navigation.js";
+
+/** @type {import("./parts/navigation.js").Entry[]} */
+const PAGES = [
+  { title: "Overview", key: "o", view: Overview, icon: "M3 3h6v8H3zM13 3h4v4h-4zM13 11h4v6h-4zM3 15h6v2H3z" },
+  { title: "Browser", key: "b", view: Browser, group: "Collection", icon: "M3 4h14v12H3zM3 8h14M3 12h14M8 8v8" },
+  { title: "Playground", key: "p", view: Playground, group: "Collection", icon: "M9 3a6 6 0 100 12A6 6 0 009 3zM13.5 13.5L17 17" },
+  { title: "Map", key: "m", view: MapPage, group: "Collection", icon: "M3 5l5-2 4 2 5-2v12l-5 2-4-2-5 2zM8 3v12M12 5v12" },
+  { title: "Indexes", key: "i", view: Indexes, group: "Collection", icon: "M10 3l7 4-7 4-7-4zM3 10.5l7 4 7-4M3 14l7 4 7-4" },
+  { title: "Topology", key: "t", view: Topology, group: "Server", isForAdmins: true, icon: "M8 3h4v4H8zM2 13h4v4H2zM14 13h4v4h-4zM10 7v3M4 13v-3h12v3" },
+  { title: "Health", key: "h", view: Health, group: "Server", isForAdmins: true, icon: "M2 10h4l2-6 4 12 2-6h4" },
+  { title: "Access", key: "a", view: Access, group: "Server", icon: "M4 9h12v8H4zM7 9V6a3 3 0 016 0v3" },
+];
+
+/** How often the caller's rights are read again. */
+const CALLER_EVERY_MS = 30_000;
+
+function Console() {
+  const session = useLoad(whoAmI, [], CALLER_EVERY_MS);
+  const wasSignedIn = useRef(false);
+  useEffect(() => {
+    addEventListener("caller", session.reload);
+    return () => removeEventListener("caller", session.reload);
+  }, []);
+  const caller = session.data;
+  wasSignedIn.current ||= Boolean(caller);
+  if (caller) return html`<${Frame} key=${caller.caller} caller=${caller} />`;
+  return html`<main class="alone">${shown(session, () => html`<${SignIn} hasEnded=${wasSignedIn.current} />`)}</main>`;
+}
+
+/** @param {{ caller: Wire.WhoAmIResponse }} props */
+function Frame({ caller }) {
+  const { page, query } = useRoute();
+  const entry = PAGES.find(({ title }) => title.toLowerCase() === page);
+  const allowed = PAGES.filter(({ isForAdmins }) => !isForAdmins || may(caller, "admin"));
+  const main = useRef(/** @type {HTMLElement | null} */ (null));
+  const lastPage = useRef(page);
+  useEffect(() => {
+    document.title = [entry?.title, query.c, "Vicinal"].filter(Boolean).join(" · ");
+    if (lastPage.current !== page) {
+      main.current?.focus({ preventScroll: true });
+      scrollTo(0, 0);
+    }
+    lastPage.current = page;
+  }, [page, query.c]);
+  let content = html`<${Head} title="No such page" /><p><a href="#/overview">Go to the overview</a></p>`;
+  if (entry && !allowed.includes(entry)) {
+    content = html`<${Head} title=${entry.title} /><${Empty} title="This page is for admins">
+      <p>It needs the right admin on everything. <a href="#/access">See your rights</a>.</p>
+    <//>`;
+  } else if (entry) {
+    const view = entry.group === "Collection" ? WithCollection : entry.view;
+    content = html`<${view} caller=${caller} query=${query} entry=${entry} />`;
+  }
+  return html`<div class="frame">
+    <${Navigation} caller=${caller} entries=${allowed} current=${entry} collection=${query.c} skip=${() => main.current?.focus()} />
+    <main ref=${main} tabindex="-1"><${Guard} key=${page}>${content}<//></main>
+    <div id="announcements" role="status"></div>
+  </div>`;
+}
+
+/** Shows a page's own failure, in place of nothing. @param {{ children: View }} props */
+function Guard({ children }) {
+  const [error, retry] = useErrorBoundary((thrown) => console.error(thrown));
+  return error ? html`<${Problem} error=${error} retry=${retry} />` : children;
+}
+
+render(html`<${Console} />`, /** @type {HTMLElement} */ (document.getElementById("console")));

@@ -1,0 +1,88 @@
+// The hits of a search, and how many of the true ones they are.
+
+import { send } from "../lib/api.js";
+import { count, counted, micros, most } from "../lib/format.js";
+import { useLoad } from "../lib/load.js";
+import { link, linkWith } from "../lib/route.js";
+import { html, useState } from "../lib/view.js";
+import { badge, bar, Card, Empty, facts, Problem, useFirst } from "../parts/basics.js";
+import { brief, marked } from "../parts/values.js";
+import { hasVectors } from "../lib/catalogue.js";
+
+/** Up to this many rows, the exact search costs milliseconds and runs unasked. */
+const UNASKED_ROWS_MAX = 100_000;
+
+/** @param {CollectionPage & { search: Search, answer: Verbs["search"] }} props */
+export function Hits(props) {
+  const { place, described, search, answer } = props;
+  const { hits, report } = answer;
+  const mayMiss = Boolean(search.id ?? search.vector) && !search.exact;
+  const [isCompared, compare] = useState(described.rows <= UNASKED_ROWS_MAX);
+  const exactly = { ...search, exact: true, min_recall: undefined, effort: undefined, highlight: undefined };
+  const exact = useLoad((signal) => (mayMiss && isCompared ? send(place, "search", exactly, { signal }) : undefined), [isCompared]);
+  const missed = exact.data && missedOf(hits, exact.data.hits);
+  const wanted = exact.data?.hits.length ?? 0;
+  /** @type {View} */
+  let truth = mayMiss ? "…" : "1, it is exact";
+  if (missed) truth = wanted ? `${((wanted - missed.length) / wanted).toFixed(2)}, ${count(wanted - missed.length)} of ${count(wanted)}` : "1";
+  else if (exact.error) truth = "unknown";
+  else if (mayMiss && !isCompared) truth = html`<button type="button" class="small" onClick=${() => compare(true)}>Run an exact search</button>`;
+  const [first, more] = useFirst(hits, 100);
+  const top = most(hits, (hit) => Math.abs(hit.score));
+  return html`<${Card} title=${counted(hits.length, "hit")}>
+    ${facts([
+      ["Time in the engine", micros(report.engine_us)],
+      ["Expected recall", mayMiss && report.recall?.mean.toFixed(3)],
+      ["True recall", truth],
+      ["Rows that pass", search.filter && count(report.passing_rows)],
+    ])}
+    <${Problem} error=${exact.error} retry=${exact.reload} />
+    ${hits.length === 0
+      ? html`<${Empty} title="Nothing is found"><p>Try other words, or a wider filter.</p><//>`
+      : html`<ol class="hits">${first.map((hit) => hitOf(hit, top, props))}</ol>${more}`}
+    ${missed?.length ? html`<${Missed} ...${props} missed=${missed} top=${top} />` : null}
+  <//>`;
+}
+
+/** The exact hits that a search lacks. A row that ties with the last one is as good as that.
+ * @param {Hit[]} hits @param {Hit[]} exact */
+function missedOf(hits, exact) {
+  const [found, wanted] = [hits, exact].map((list) => new Set(list.map(({ id }) => id)));
+  const ties = hits.filter(({ id, score }) => !wanted.has(id) && score === exact.at(-1)?.score).length;
+  const missed = exact.filter(({ id }) => !found.has(id));
+  return missed.slice(0, Math.max(0, missed.length - ties));
+}
+
+/** @param {CollectionPage & { search: Search, missed: Hit[], top: number }} props */
+function Missed(props) {
+  const [first, more] = useFirst(props.missed, 10);
+  return html`<h3>Only the exact search finds</h3><ol class="hits missed">${first.map((hit) => hitOf(hit, props.top, props))}</ol>${more}`;
+}
+
+/** @param {Hit} hit @param {number} top @param {CollectionPage & { search: Search }} props */
+function hitOf({ id, score, row = {}, stages = {}, highlights = [] }, top, { search, query, described }) {
+  /** @param {string} column */
+  const value = (column) => {
+    const stored = row[column];
+    const found = highlights.filter((highlight) => highlight.column === column);
+    if (found.length === 0) return brief(stored);
+    return found.map(({ item, ranges }, at) => [at ? ", " : "", marked(String(Array.isArray(stored) ? stored[item] : stored), ranges)]);
+  };
+  const names = [...new Set([...search.columns, ...highlights.map(({ column }) => column)])].filter((name) => (row[name] ?? null) !== null);
+  const texts = names.filter((name) => described.types[name] === "string").slice(0, 2);
+  return html`<li key=${id}>
+    <div class="grow">
+      <a class="title" href=${link("browser", { c: query.c, row: id })}>${texts.length && row[texts[0]] ? value(texts[0]) : `Row ${id}`}</a>
+      ${texts[1] && html`<p>${value(texts[1])}</p>`}
+      <p class="about">
+        <span>id <b>${id}</b></span>
+        ${names.filter((name) => !texts.includes(name)).map((name) => html`<span>${name} <b>${value(name)}</b></span>`)}
+        ${search.text && (search.id ?? search.vector) && Object.entries(stages).map(([name, { rank }]) => badge(`#${rank} by ${name}`))}
+      </p>
+    </div>
+    <div class="score">
+      <span>${score.toPrecision(3)}</span>${bar(Math.abs(score) / top)}
+      ${hasVectors(described) && html`<a href=${linkWith({ id, text: "" })} aria-label="Similar to row ${id}">Similar</a>`}
+    </div>
+  </li>`;
+}

@@ -1,0 +1,132 @@
+// Searching by words, by a row or by both. The address holds the whole search.
+
+import { send } from "../lib/api.js";
+import { hasVectors, isVector, neededVector, textIndexes } from "../lib/catalogue.js";
+import { useLoad } from "../lib/load.js";
+import { change, linkWith } from "../lib/route.js";
+import { html, useEffect, useState } from "../lib/view.js";
+import { Check, Choice, Empty, Field, Fold, shown } from "../parts/basics.js";
+import { FilterField } from "../parts/filter.js";
+import { brief, tellingColumns } from "../parts/values.js";
+import { Plan } from "./explain.js";
+import { Hits } from "./hits.js";
+import { RequestCode } from "./request-code.js";
+
+/** The columns that a hit shows. */
+const COLUMNS_MAX = 4;
+const OPTIONS = ["aim", "amount", "fuse", "column", "index", "all", "syntax"];
+const KEYS = ["text", "id", "filter", "k", ...OPTIONS];
+
+/** @param {CollectionPage} props */
+export function Playground(props) {
+  const { place, described, query } = props;
+  const asked = Object.fromEntries(KEYS.map((key) => [key, query[key] ?? ""]));
+  const isAsked = Boolean(asked.text || asked.id);
+  const found = useLoad(
+    (signal) => {
+      if (!isAsked) return undefined;
+      const search = searchOf(asked, described);
+      return send(place, "search", search, { signal }).then((answer) => ({ search, answer, at: performance.now() }));
+    },
+    [asked],
+  );
+  /** @param {{ search: Search, answer: Verbs["search"], at: number }} result */
+  const show = ({ search, answer, at }) => html`<div class="columns results" key=${at} aria-busy=${found.isLoading}>
+    <${Hits} ...${props} search=${search} answer=${answer} />
+    <div class="stack"><${Plan} place=${place} search=${search} /><${RequestCode} ...${props} search=${search} /></div>
+  </div>`;
+  return html`<${Question} ...${props} asked=${asked} onAsk=${(/** @type {Query} */ next) => change(next) || found.reload()} />
+    ${isAsked ? shown(found, show) : html`<${Invitation} ...${props} />`}`;
+}
+
+/** @param {Record<string, string>} asked @param {Description} described @returns {Search} */
+function searchOf({ text, id, filter, k, aim, amount, fuse, column, index, all, syntax }, described) {
+  const byWords = text && { text, text_index: index || undefined, all_words: all ? true : undefined, syntax: syntax ? true : undefined, highlight: true };
+  const byVector = id && {
+    ...(vectorOf(id) ?? { id }),
+    vector_column: column || neededVector(described),
+    ...(aim === "exact" && { exact: true }),
+    ...(aim === "recall" && { min_recall: numberOf("The recall", amount) }),
+    ...(aim === "effort" && { effort: numberOf("The effort", amount) }),
+  };
+  return {
+    ...byWords,
+    ...byVector,
+    fuse: (text && id && fuse) || undefined,
+    k: numberOf("The number of hits", k || "10"),
+    filter: filter || undefined,
+    columns: tellingColumns(described).slice(0, COLUMNS_MAX),
+  };
+}
+
+/** A list of numbers, or `{"7": 0.5}`, is a vector. Anything else is an id. @param {string} text */
+function vectorOf(text) {
+  if (!/^\s*(\[[-+\d\s.,eE]+\]|\{[-+\d\s.,eE":]+\})\s*$/.test(text)) return undefined;
+  try {
+    return { vector: JSON.parse(text) };
+  } catch (error) {
+    throw new Error(`The vector is no JSON: ${/** @type {Error} */ (error).message}`, { cause: error });
+  }
+}
+
+/** @param {string} name @param {string} text */
+function numberOf(name, text) {
+  if (!text || !Number.isFinite(Number(text))) throw new Error(`${name} is no number.`);
+  return Number(text);
+}
+
+/** @param {CollectionPage & { asked: Record<string, string>, onAsk: (query: Query) => void }} props */
+function Question({ place, described, asked, onAsk }) {
+  const [draft, setDraft] = useState(asked);
+  useEffect(() => setDraft(asked), [JSON.stringify(asked)]);
+  const set = (/** @type {Record<string, string>} */ changes) => setDraft((last) => ({ ...last, ...changes }));
+  /** @param {string} key */
+  const bind = (key) => ({ value: draft[key], onValue: (/** @type {string} */ value) => set({ [key]: value }) });
+  /** @param {string} key */
+  const tick = (key) => ({ checked: Boolean(draft[key]), onValue: (/** @type {boolean} */ is) => set({ [key]: is ? "1" : "" }) });
+  const indexes = textIndexes(described).map(({ name }) => name);
+  const columns = Object.keys(described.types).filter((name) => isVector(described.types[name]));
+  const [byWords, byVector] = [indexes.length > 0, columns.length > 0];
+  const aims = [["", "The declared recall"], ["recall", "A recall"], ["effort", "An effort"], ["exact", "The exact answer"]];
+  const options = () => html`<div class="line fields">
+    ${byVector && html`<${Choice} label="Aim for" options=${aims} value=${draft.aim}
+      onValue=${(/** @type {string} */ aim) => set({ aim, amount: { recall: "0.99", effort: "16" }[aim] ?? "" })} />`}
+    ${draft.aim === "recall" && html`<${Field} label="Recall" type="number" min="0" max="1" step="any" required ...${bind("amount")} />`}
+    ${draft.aim === "effort" && html`<${Field} label="Effort" type="number" min="1" required ...${bind("amount")} />`}
+    ${columns.length > 1 && html`<${Choice} label="Vector column" options=${[["", "Default"], ...columns]} ...${bind("column")} />`}
+    ${indexes.length > 1 && html`<${Choice} label="Text index" options=${[["", "Default"], ...indexes]} ...${bind("index")} />`}
+    ${byWords && byVector && html`<${Choice} label="Fuse by" options=${[["", "rrf"], "min_max", "dbsf", "arctan"]} ...${bind("fuse")} />`}
+    ${byWords && html`<${Check} label="Need all words" ...${tick("all")} /><${Check} label=${'Read "phrases", +must and -not'} ...${tick("syntax")} />`}
+  </div>`;
+  /** @param {Event} event */
+  const submit = (event) => {
+    event.preventDefault();
+    onAsk(draft);
+  };
+  return html`<form class="card" onSubmit=${submit}>
+    <div class="line fields">
+      ${byWords && html`<${Field} label="Words" wide data-main placeholder="What are you looking for?" ...${bind("text")} />`}
+      ${byVector && html`<${Field} label="Like the row" wide=${!byWords} data-main placeholder="An id, or [0.1, …]" ...${bind("id")} />`}
+      <${FilterField} place=${place} described=${described} ...${bind("filter")} />
+      <${Field} label="Hits" type="number" min="1" placeholder="10" ...${bind("k")} />
+      <button class="primary">Search</button>
+    </div>
+    <${Fold} summary="Options" open=${OPTIONS.some((key) => asked[key])} show=${options} />
+  </form>`;
+}
+
+/** Offers some rows to begin with, since nobody knows an id by heart. @param {CollectionPage} props */
+function Invitation({ place, described }) {
+  const columns = tellingColumns(described).slice(0, 1);
+  const some = useLoad((signal) => send(place, "scroll", { limit: 6, columns }, { signal }), []);
+  const ways = [textIndexes(described).length && "by words", hasVectors(described) && "by a row"].filter(Boolean);
+  return shown(some, ({ rows }) => {
+    if (rows.length === 0) return html`<${Empty} title="This collection has no rows to search" />`;
+    return html`<${Empty} title="Search ${ways.join(", ")}${ways.length > 1 ? " or by both" : ""}">
+      <p>You get the hits, their true recall, the server's plan, and the request as code.</p>
+      ${hasVectors(described) && html`<p class="line">Rows like
+        ${rows.map((row) => html`<a class="button small" href=${linkWith({ id: row.id })}><span>${brief(row[columns[0]] || row.id)}</span></a>`)}
+      </p>`}
+    <//>`;
+  });
+}

@@ -1,0 +1,71 @@
+// A search as a curl command, in Python and in TypeScript.
+
+import { pathOf } from "../lib/api.js";
+import { isOpen } from "../lib/session.js";
+import { html, useState } from "../lib/view.js";
+import { Card, Code, Switch } from "../parts/basics.js";
+
+/** @typedef {CollectionPage & { search: Search }} Props */
+
+/** JSON's texts are also those of Python and TypeScript. @param {unknown} value */
+const literal = (value) => JSON.stringify(value);
+
+/** @param {string} text */
+const shellWord = (text) => `'${text.replaceAll("'", "'\\''")}'`;
+
+/** @param {object} options */
+const present = (options) => Object.entries(options).filter(([, value]) => value !== undefined);
+
+/** @param {Props} props */
+function curl({ caller, place, search }) {
+  const members = present(search).map(([key, value]) => `  "${key}": ${literal(value)}`);
+  const key = isOpen(caller) ? "" : ' \\\n  -H "authorization: Bearer $VICINAL_KEY"';
+  return `curl ${shellWord(location.origin + pathOf(place, "search"))}${key} --json ${shellWord(`{\n${members.join(",\n")}\n}`)}`;
+}
+
+/** @param {Props} props */
+function python({ place, described, search: { id, vector, ...options } }) {
+  const lines = [
+    "import vicinal\n",
+    "# The address and the key come from VICINAL_ADDRESS and VICINAL_KEY.",
+    `db = vicinal.connect(${place.database === "default" ? "" : `database=${literal(place.database)}`})`,
+    `collection = db[${literal(place.name)}]`,
+  ];
+  const column = literal(options.vector_column ?? (described.spec.default_vector || described.spec.vectors[0]?.name));
+  // The server has taken the id as an integer, so BigInt does too.
+  const key = id && (described.types.id === "string" ? literal(id) : BigInt(id));
+  if (id) lines.push(`vector = collection.get([${key}], columns=[${column}])[${column}][0]`);
+  if (vector) lines.push(`vector = ${literal(vector).replaceAll('"', "")}`);
+  const named = present(options).map(([name, value]) => `${name}=${value === true ? "True" : literal(value)}`);
+  const given = [...(id || vector ? ["vector"] : []), ...named];
+  return [...lines, `hits = collection.search(\n${given.map((part) => `    ${part},\n`).join("")})`, "print(hits)"].join("\n");
+}
+
+/** @param {Props} props */
+function typescript({ caller, place, described, search }) {
+  const settings = [!isOpen(caller) && "key: process.env.VICINAL_KEY", place.database !== "default" && `database: ${literal(place.database)}`].filter(Boolean);
+  const members = present(search).map(([key, value]) => {
+    const name = key.replace(/_(\w)/g, (_, letter) => letter.toUpperCase());
+    return `  ${name}: ${key === "id" && described.types.id !== "string" ? `${BigInt(value)}n` : literal(value)},\n`;
+  });
+  return [
+    'import { connect } from "vicinal";\n',
+    `const db = connect(${literal(location.origin)}${settings.length ? `, { ${settings.join(", ")} }` : ""});`,
+    `const hits = await db.collection(${literal(place.name)}).search({\n${members.join("")}});`,
+    "console.log(hits);",
+  ].join("\n");
+}
+
+/** @type {Record<string, (props: Props) => string>} */
+const LANGUAGES = { curl, Python: python, TypeScript: typescript };
+
+/** The choice outlives a search. */
+let lastLanguage = "curl";
+
+/** @param {Props} props */
+export function RequestCode(props) {
+  const [language, setLanguage] = useState(lastLanguage);
+  const choose = (/** @type {string} */ chosen) => setLanguage((lastLanguage = chosen));
+  const aside = html`<${Switch} label="Language" options=${Object.keys(LANGUAGES)} value=${language} onValue=${choose} />`;
+  return html`<${Card} title="As code" aside=${aside}><${Code} label="The request" text=${LANGUAGES[language](props)} /><//>`;
+}

@@ -1,0 +1,85 @@
+// One row in full, with its similar rows and, on request, its vectors.
+
+import { send } from "../lib/api.js";
+import { hasVectors, isVector, neededVector } from "../lib/catalogue.js";
+import { useLoad } from "../lib/load.js";
+import { change, link, linkWith } from "../lib/route.js";
+import { may } from "../lib/session.js";
+import { html, useEffect, useState } from "../lib/view.js";
+import { Fold, shown } from "../parts/basics.js";
+import { announce, ask } from "../parts/dialog.js";
+import { brief, tellingColumns, Value } from "../parts/values.js";
+import { editRow } from "./row-editor.js";
+
+const SIMILAR_ROWS = 8;
+
+/** @param {CollectionPage & { id: string, onChange: () => void }} props */
+export function RowPanel(props) {
+  const { caller, place, described, query, id, onChange } = props;
+  const [withVectors, setWithVectors] = useState(false);
+  const loaded = useLoad((signal) => send(place, "get", { ids: [id], columns: [withVectors ? "**" : "*"] }, { signal }), [withVectors]);
+  const close = () => {
+    /** @type {HTMLElement | null} */ (document.querySelector("tr.chosen a"))?.focus();
+    change({ row: "" });
+  };
+  useEffect(() => {
+    /** @param {KeyboardEvent} event */
+    const onKey = (event) => event.key === "Escape" && !event.defaultPrevented && !document.querySelector("dialog") && close();
+    addEventListener("keydown", onKey);
+    return () => removeEventListener("keydown", onKey);
+  }, []);
+  const changed = () => [loaded.reload, onChange].forEach((reload) => reload());
+  /** @param {Verbs["get"]} answer */
+  const content = ({ rows: [row] }) => {
+    if (!row) return html`<p class="muted">There is no row with this id.</p>`;
+    const columns = Object.entries(described.types).filter(([name]) => name !== "id" && Object.hasOwn(row, name));
+    return html`<div class="line">
+        ${may(caller, "write", place) && html`
+          <button type="button" onClick=${() => editRow(props, row, changed)}>Edit</button>
+          <button type="button" onClick=${() => deleteRow(place, id, onChange)}>Delete</button>`}
+        ${hasVectors(described) && html`
+          <button type="button" aria-pressed=${withVectors} onClick=${() => setWithVectors(!withVectors)}>Vectors</button>
+          <a class="button" href=${link("playground", { c: query.c, id })}>Search by it</a>`}
+      </div>
+      <dl class="values">
+        ${columns.map(([name, type]) => html`<dt>${name} <small>${type}</small></dt>
+          <dd class=${isVector(type) ? "vector" : ""} tabindex=${isVector(type) ? 0 : undefined}><${Value} value=${row[name]} /></dd>`)}
+      </dl>
+      ${hasVectors(described) && html`<${Fold} summary=${html`<b>Similar rows</b>`} open show=${() => html`<${Similar} ...${props} />`} />`}`;
+  };
+  return html`<aside class="card panel" aria-label="Row">
+    <header><h2>Row ${id}</h2><button type="button" class="small" onClick=${close}>Close</button></header>
+    ${shown(loaded, content)}
+  </aside>`;
+}
+
+/** @param {CollectionPage & { id: string }} props */
+function Similar({ place, described, id }) {
+  const columns = tellingColumns(described).slice(0, 2);
+  const body = { id, k: SIMILAR_ROWS + 1, columns, vector_column: neededVector(described) };
+  const found = useLoad((signal) => send(place, "search", body, { signal }), [body]);
+  return shown(found, ({ hits }) => {
+    const others = hits.filter((hit) => hit.id !== id).slice(0, SIMILAR_ROWS);
+    if (others.length === 0) return html`<p class="muted">There is no other row.</p>`;
+    return html`<ol class="similar">${others.map((hit) => html`<li><a href=${linkWith({ row: hit.id })}>
+      <span><b>${columns.length ? brief(hit.row?.[columns[0]]) : hit.id}</b> ${columns[1] && brief(hit.row?.[columns[1]])}</span>
+      <small>${hit.score.toPrecision(3)}</small>
+    </a></li>`)}</ol>`;
+  });
+}
+
+/** @param {Place} place @param {string} id @param {() => void} onChange */
+function deleteRow(place, id, onChange) {
+  ask({
+    title: "Delete this row?",
+    body: html`<p>Row <b>${id}</b> of ${place.name} is deleted for good.</p>`,
+    verb: "Delete row",
+    isDangerous: true,
+    run: async () => {
+      const { deleted } = await send(place, "delete", { ids: [id] });
+      announce(deleted ? "The row is deleted." : "Nothing is deleted: the row is gone, or not yours to change.");
+      change({ row: "" });
+      onChange();
+    },
+  });
+}

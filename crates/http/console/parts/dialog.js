@@ -1,0 +1,71 @@
+// Questions and messages above the page. They outlive it, so a new key stays in view when the session ends.
+
+import { useAction } from "../lib/load.js";
+import { html, render, useLayoutEffect, useRef } from "../lib/view.js";
+import { Problem } from "./basics.js";
+
+/**
+ * @typedef {object} Question
+ * @property {string} title
+ * @property {View} body may have named inputs
+ * @property {string} [verb] the button that runs it; without one the dialog only informs
+ * @property {boolean} [isDangerous]
+ * @property {(form: Form) => unknown} [run] the dialog stays, with the error, if this fails
+ */
+
+/** @typedef {{ text: (name: string) => string, all: (name: string) => string[] }} Form */
+
+/** @param {Question} question */
+export function ask(question) {
+  // A double click must not open two.
+  if ([...document.querySelectorAll("dialog h2")].some((title) => title.textContent === question.title)) return;
+  const host = document.body.appendChild(document.createElement("div"));
+  const remove = () => {
+    render(null, host);
+    host.remove();
+  };
+  render(html`<${Dialog} question=${question} remove=${remove} />`, host);
+}
+
+/** Says for some seconds that something is done. @param {string} text */
+export function announce(text) {
+  const line = document.createElement("p");
+  line.textContent = text;
+  document.getElementById("announcements")?.replaceChildren(line);
+  setTimeout(() => line.remove(), 5000);
+}
+
+/** @param {HTMLFormElement} element @returns {Form} */
+export function formOf(element) {
+  const data = new FormData(element);
+  return { text: (name) => String(data.get(name) ?? ""), all: (name) => data.getAll(name).map(String) };
+}
+
+/** @param {{ question: Question, remove: () => void }} props */
+function Dialog({ question: { title, body, verb, isDangerous, run }, remove }) {
+  const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
+  const action = useAction();
+  useLayoutEffect(() => dialog.current?.showModal(), []);
+  /** @param {SubmitEvent & { currentTarget: HTMLFormElement }} event */
+  const submit = (event) => {
+    event.preventDefault();
+    const form = formOf(event.currentTarget);
+    action.run(async () => {
+      await run?.(form);
+      dialog.current?.close();
+    });
+  };
+  // While the request runs, closing would hide its error.
+  const cancel = (/** @type {Event} */ event) => action.isBusy && event.preventDefault();
+  return html`<dialog ref=${dialog} aria-label=${title} onClose=${remove} onCancel=${cancel}>
+    <form class="stack" onSubmit=${submit}>
+      <h2>${title}</h2>
+      ${body}
+      <${Problem} error=${action.error} />
+      <footer class="line">
+        <button type="button" disabled=${action.isBusy} onClick=${() => dialog.current?.close()}>${verb ? "Cancel" : "Close"}</button>
+        ${verb && html`<button class=${isDangerous ? "danger" : "primary"} aria-disabled=${action.isBusy}>${verb}</button>`}
+      </footer>
+    </form>
+  </dialog>`;
+}

@@ -1,0 +1,83 @@
+// The console's own types, and those of the short paths. tests/console/messages.js makes `Wire`,
+// `Plain` and `Calls` from the protos.
+
+type Loose<T> = T extends object ? { [K in keyof T]?: Loose<T[K]> } : T;
+type View = import("preact").ComponentChildren;
+type Typed = { currentTarget: HTMLInputElement };
+type Right = "read" | "write" | "manage" | "admin";
+type Query = Record<string, string | undefined>;
+type Types = Record<string, string>;
+type Row = { id: string } & Record<string, unknown>;
+
+/** Where a collection is. */
+interface Place {
+  database: string;
+  name: string;
+}
+
+interface Description extends Plain.DescribeCollectionResponse {
+  spec: Plain.CollectionSpec;
+  types: Types;
+}
+
+/** What every page gets. */
+interface Page {
+  caller: Wire.WhoAmIResponse;
+  query: Query;
+}
+
+/** What a page about one collection gets. */
+interface CollectionPage extends Page {
+  place: Place;
+  described: Description;
+  describeAgain: () => void;
+}
+
+interface Loaded<T> {
+  data?: T;
+  error?: Error;
+  isLoading: boolean;
+  reload: () => void;
+}
+
+interface Hit {
+  id: string;
+  score: number;
+  row?: Record<string, unknown>;
+  stages?: Record<string, { score: number; rank: number }>;
+  highlights?: { column: string; item: number; ranges: [number, number][] }[];
+}
+
+/** The answers of the short paths. */
+interface Verbs {
+  insert: { inserted: number; already_exists: number[] };
+  upsert: { inserted: number; replaced: number; left_out: number[] };
+  update: { updated: number; missing: number[] };
+  delete: { deleted: number };
+  get: { rows: Row[]; types: Types };
+  scroll: { rows: Row[]; types: Types; next: string | null };
+  count: { count: number };
+  aggregate: { groups: Record<string, unknown>[]; group_count: number };
+  search: { hits: Hit[]; nearer: string; types: Types; report: Plain.SearchReport };
+  explain: Plain.ExplainResponse;
+  flush: { sealed_segments: number };
+}
+
+/** The body of a search. */
+interface Search {
+  text?: string;
+  id?: string;
+  vector?: number[] | Record<string, number>;
+  k: number;
+  columns: string[];
+  filter?: string;
+  min_recall?: number;
+  effort?: number;
+  exact?: boolean;
+  vector_column?: string;
+  text_index?: string;
+  all_words?: boolean;
+  syntax?: boolean;
+  fuse?: string;
+  highlight?: boolean;
+}
