@@ -2,6 +2,9 @@
 
 import { parse, stringify } from "./json.js";
 
+/** The server's address. A proxy may have put it below a path. */
+export const SERVER = new URL("..", location.href).href.slice(0, -1);
+
 /** How long a request may take, so that a server that hangs becomes an error on the page. */
 const TIMEOUT_S = 60;
 
@@ -21,14 +24,20 @@ export const hasCode = (error, code) => error instanceof ApiError && error.code 
 
 /** Makes a call. @template {keyof Calls} N @param {N} name @param {Loose<Calls[N][0]>} message
  * @param {Options} [options] @returns {Promise<Calls[N][1]>} */
-export const call = (name, message, options) => request("POST", `/vicinal.v1.${name}`, message, options);
+export const call = (name, message, options) => request("POST", `/vicinal.v1.${name.replace(".", "/")}`, message, options);
 
 /** Asks a short path of a collection. @template {keyof Verbs} V @param {Place} place @param {V} verb
  * @param {object} body @param {Options} [options] @returns {Promise<Verbs[V]>} */
 export const send = (place, verb, body, options) => request("POST", pathOf(place, verb), body, options);
 
-/** @param {Place} place @param {Options} [options] @returns {Promise<Description>} */
-export const describe = (place, options) => request("GET", pathOf(place), undefined, options);
+/** Describes a collection, with its `types` in the declared order. @param {Place} place @param {Options} [options]
+ * @returns {Promise<Description>} */
+export async function describe(place, options) {
+  /** @type {Description} */
+  const described = await request("GET", pathOf(place), undefined, options);
+  const names = ["id", ...described.spec.columns.map(({ name }) => name), ...Object.keys(described.types)];
+  return { ...described, types: Object.fromEntries(names.map((name) => [name, described.types[name]])) };
+}
 
 /** @param {Place} place @param {string} [verb] */
 export function pathOf({ database, name }, verb) {
@@ -47,7 +56,7 @@ export async function request(method, path, body, { signal, timeoutS = TIMEOUT_S
   const timeout = AbortSignal.timeout(timeoutS * 1000);
   let response, text;
   try {
-    response = await fetch(path, {
+    response = await fetch(SERVER + path, {
       method,
       headers: { ...(method !== "GET" && { "content-type": "application/json" }), ...headers },
       body: body && stringify(body),

@@ -40,5 +40,8 @@ export function neededVector(described) {
   return vectors.length > 1 && !default_vector ? vectors[0].name : undefined;
 }
 
+/** Whether a row rule hides the collection's shards, segments and sizes. @param {Description} described */
+export const isVeiled = ({ shards }) => shards.length === 0;
+
 /** @param {Description} described */
 export const hasVectors = (described) => Object.values(described.types).some(isVector);

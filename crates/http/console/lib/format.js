@@ -32,6 +32,12 @@ export function micros(value) {
   return `${figure(Number(value) / size)} ${unit}`;
 }
 
+/** A time in whole units. @param {Figure} seconds */
+export function age(seconds) {
+  const [size, unit] = TIME_UNITS.slice(0, 3).find(([size]) => Number(seconds) * 1e6 >= 2 * size) ?? [1e6, "s"];
+  return `${count(Math.floor((Number(seconds) * 1e6) / size))} ${unit}`;
+}
+
 /** A moment in the browser's time zone. @param {Figure} unixUs */
 export const moment = (unixUs) => new Date(Number(unixUs) / 1000).toLocaleString("sv");
 

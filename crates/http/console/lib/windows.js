@@ -16,6 +16,9 @@ const callsOf = (window, kind) => window.rpcs.filter(({ rpc }) => kind.test(rpc)
 export const rate = (kind, field) => (window) =>
   window.coveredS ? sum(callsOf(window, kind), (rpc) => rpc[field]) / window.coveredS : undefined;
 
+/** @type {Measure} */
+export const failures = (window) => sum(callsOf(window, ALL), (rpc) => rpc.errors);
+
 /** Adds the calls' histograms, since percentiles cannot be added. @param {RegExp} kind @param {number} share
  * @returns {Measure} */
 export const latency = (kind, share) => (window) => {

@@ -8,11 +8,14 @@ import { may } from "../lib/session.js";
 import { html, useEffect, useState } from "../lib/view.js";
 import { Empty, Problem, shown } from "../parts/basics.js";
 import { FilterField } from "../parts/filter.js";
-import { brief, isNumber } from "../parts/values.js";
+import { brief, briefId, isNumber } from "../parts/values.js";
 import { editRow } from "./row-editor.js";
 import { RowPanel } from "./row-panel.js";
 
 const PAGE_ROWS = 50;
+
+/** Up to this many rows, sorting costs milliseconds, so they come by id unasked. */
+const SORTED_ROWS_MAX = 100_000;
 
 /** A page ends early at this size, so that rows with long texts come quickly too. */
 const PAGE_BYTES = 4 << 20;
@@ -20,7 +23,9 @@ const PAGE_BYTES = 4 << 20;
 /** @param {CollectionPage} props */
 export function Browser(props) {
   const { caller, query, place, described } = props;
-  const { filter, order, descending } = query;
+  const { filter, descending } = query;
+  const [isSmall] = useState(described.rows <= SORTED_ROWS_MAX);
+  const order = query.order ?? (isSmall ? "id" : undefined);
   const [draft, setDraft] = useState(filter ?? "");
   useEffect(() => setDraft(filter ?? ""), [filter]);
   // The pages that lead to the present one. They belong to one filter and order.
@@ -96,7 +101,7 @@ function Rows({ rows, described: { spec, types }, query }) {
     <tbody onKeyDown=${onKeyDown}>
       ${rows.map((row) => html`<tr key=${row.id} class=${row.id === query.row ? "chosen" : ""}
         onClick=${() => getSelection()?.isCollapsed && change({ row: row.id })}>
-        <th scope="row"><a href=${linkWith({ row: row.id })} tabindex=${row === stop ? 0 : -1}>${row.id}</a></th>
+        <th scope="row"><a href=${linkWith({ row: row.id })} tabindex=${row === stop ? 0 : -1}>${briefId(row.id)}</a></th>
         ${names.map((name) => html`<td class=${align(name)}>${brief(row[name])}</td>`)}
       </tr>`)}
     </tbody>

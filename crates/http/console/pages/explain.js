@@ -80,7 +80,7 @@ function nodes({ nodes, segments }) {
 function stages({ stages }) {
   if (stages.length === 0) return null;
   const items = stages.map(({ name, kind, target, inputs, us, found, why }) => {
-    const work = inputs.length ? `${kind} of ${inputs.join(" and ")} by ${target}` : `${kind} in ${target}`;
+    const work = inputs.length ? `${inputs.join(" and ")} by ${target}` : `${kind === "text" ? "words in the index" : `${kind} in the column`} ${target}`;
     const score = why?.score === undefined || why.score === null ? "" : `, score ${why.score.toPrecision(3)}`;
     const verdict = why && badge(why.rank ? `rank ${count(why.rank)}${score}` : `${why.reason}${score}`, why.rank ? "good" : "warn");
     return { name, us, note: html`${work}, hands up ${counted(found, "row")} ${verdict}` };
@@ -112,8 +112,8 @@ export const wayName = (way, isTaken) => html`${capital(way)} ${isTaken && badge
 
 /** @param {{ segments: Plain.SegmentPlan[] }} props */
 function Segments({ segments }) {
-  const [first, more] = useFirst([...segments].sort((a, b) => (b.analysis?.us ?? 0) - (a.analysis?.us ?? 0)), 10);
-  if (segments.length === 0) return null;
+  const [first, more] = useFirst(segments.filter(({ rows }) => rows > 0).sort((a, b) => (b.analysis?.us ?? 0) - (a.analysis?.us ?? 0)), 10);
+  if (first.length === 0) return null;
   const folds = first.map((plan, at) => {
     const summary = html`<span class="grow">Segment ${plan.segment} of shard ${plan.shard} <small>${passing(plan.rows, plan.passing_rows)}</small></span>
       ${plan.analysis && html`<b>${micros(plan.analysis.us)}</b>`}`;

@@ -1,10 +1,10 @@
 // Profiles of a node, as flame graphs that grow downwards.
 
-import { bytesOf, call } from "../lib/api.js";
+import { bytesOf, call, hasCode } from "../lib/api.js";
 import { bytes, micros, moment, percent } from "../lib/format.js";
 import { useAction, useLoad } from "../lib/load.js";
 import { html, useEffect, useMemo, useRef, useState } from "../lib/view.js";
-import { Card, Choice, Empty, Problem, table } from "../parts/basics.js";
+import { Card, Check, Choice, Empty, Problem, table } from "../parts/basics.js";
 import { formOf } from "../parts/dialog.js";
 
 /** @typedef {{ name: string, value: number, parent?: Frame, calls: Map<string, Frame> }} Frame */
@@ -17,6 +17,7 @@ const OWN_ROWS = 10;
 export function FlameGraph({ nodeId }) {
   const kept = useLoad((signal) => call("Admin.Profile", { nodeId, kind: "PROFILE_KIND_LIST" }, { signal }), []);
   const [profile, setProfile] = useState(/** @type {Wire.SampledProfile | undefined} */ (undefined));
+  const [isWhole, setWhole] = useState(false);
   const action = useAction();
   /** @param {SubmitEvent & { currentTarget: HTMLFormElement }} event */
   const submit = (event) => {
@@ -33,13 +34,23 @@ export function FlameGraph({ nodeId }) {
       <${Choice} label="Profile of" name="what" options=${["CPU", "Heap", ...earlier]} />
       <${Choice} label="Seconds" name="seconds" options=${["5", "1", "30", "120"].map((seconds) => [seconds, `${seconds} s`])} />
       <button class="primary" aria-disabled=${action.isBusy}>${action.isBusy ? "Sampling…" : "Take a profile"}</button>
+      ${profile && html`<${Check} label="With the runtime's frames" checked=${isWhole} onValue=${setWhole} />`}
     </form>
-    <${Problem} error=${action.error ?? kept.error} />
-    ${profile ? html`<${Graph} key=${profile.summary?.endedUs} profile=${profile} />` : idle}`;
+    <${Problem} error=${action.error ?? (hasCode(kept.error, "not_found") ? undefined : kept.error)} />
+    ${profile ? html`<${Graph} key="${profile.summary?.endedUs} ${isWhole}" profile=${profile} isWhole=${isWhole} />` : idle}`;
 }
 
-/** @param {Wire.SampledProfile} profile */
-function treeOf({ stacks, functions }) {
+/** @param {string} name */
+const isOurs = (name) => /^<?vicinal/.test(name);
+
+/** Leaves out the runtime's frames above Vicinal's own, which would fill the screen. @param {string[]} names */
+function shortened(names) {
+  const last = names.findLastIndex(isOurs);
+  return names.filter((name, at) => at > last || isOurs(name));
+}
+
+/** @param {Wire.SampledProfile} profile @param {{ isWhole: boolean }} how */
+function treeOf({ stacks, functions }, { isWhole }) {
   /** @type {Frame} */
   const root = { name: "all", value: 0, calls: new Map() };
   /** @type {Map<string, number>} */
@@ -47,7 +58,8 @@ function treeOf({ stacks, functions }) {
   for (const stack of stacks) {
     let frame = root;
     root.value += Number(stack.value);
-    for (const name of [stack.thread, ...stack.functions.map((at) => functions[at])].filter(Boolean)) {
+    const names = stack.functions.map((at) => functions[at]);
+    for (const name of [stack.thread, ...(isWhole ? names : shortened(names))].filter(Boolean)) {
       const next = frame.calls.get(name) ?? { name, value: 0, parent: frame, calls: new Map() };
       frame.calls.set(name, next);
       next.value += Number(stack.value);
@@ -58,9 +70,9 @@ function treeOf({ stacks, functions }) {
   return { root, own: [...own].sort(([, a], [, b]) => b - a) };
 }
 
-/** @param {{ profile: Wire.SampledProfile }} props */
-function Graph({ profile }) {
-  const { root, own } = useMemo(() => treeOf(profile), [profile]);
+/** @param {{ profile: Wire.SampledProfile, isWhole: boolean }} props */
+function Graph({ profile, isWhole }) {
+  const { root, own } = useMemo(() => treeOf(profile, { isWhole }), [profile]);
   const [top, setTop] = useState(root);
   const [pointed, point] = useState(root);
   const graph = useRef(/** @type {HTMLElement | null} */ (null));
@@ -69,7 +81,7 @@ function Graph({ profile }) {
   const format = profile.summary?.kind === "PROFILE_KIND_HEAP" ? bytes : micros;
   /** @param {Frame} frame @returns {View} */
   const draw = (frame) => html`<div key=${frame.name} style=${{ width: frame === top ? "100%" : `${(100 * frame.value) / (frame.parent?.value ?? 1)}%` }}>
-    <button type="button" class=${/^<?vicinal/.test(frame.name) ? "ours" : ""} tabindex=${frame === top ? 0 : -1} title=${frame.name}
+    <button type="button" class=${isOurs(frame.name) ? "ours" : ""} tabindex=${frame === top ? 0 : -1} title=${frame.name}
       onClick=${() => setTop(frame === top ? (frame.parent ?? root) : frame)} onFocus=${() => point(frame)} onPointerEnter=${() => point(frame)}>
       ${frame.name.split("::").slice(-2).join("::")}
     </button>

@@ -1,13 +1,13 @@
 // The hits of a search, and how many of the true ones they are.
 
 import { send } from "../lib/api.js";
-import { count, counted, micros, most } from "../lib/format.js";
+import { hasVectors } from "../lib/catalogue.js";
+import { capital, count, counted, micros, most } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { link, linkWith } from "../lib/route.js";
 import { html, useState } from "../lib/view.js";
 import { badge, bar, Card, Empty, facts, Problem, useFirst } from "../parts/basics.js";
-import { brief, marked } from "../parts/values.js";
-import { hasVectors } from "../lib/catalogue.js";
+import { brief, briefId, marked } from "../parts/values.js";
 
 /** Up to this many rows, the exact search costs milliseconds and runs unasked. */
 const UNASKED_ROWS_MAX = 100_000;
@@ -29,9 +29,9 @@ export function Hits(props) {
   else if (mayMiss && !isCompared) truth = html`<button type="button" class="small" onClick=${() => compare(true)}>Run an exact search</button>`;
   const [first, more] = useFirst(hits, 100);
   const top = most(hits, (hit) => Math.abs(hit.score));
-  return html`<${Card} title=${counted(hits.length, "hit")}>
+  return html`<${Card} title=${counted(hits.length, "hit")} aside=${hits.length > 0 && html`<small>${capital(answer.nearer)} scores are nearer</small>`}>
     ${facts([
-      ["Time in the engine", micros(report.engine_us)],
+      ["Time in the engine", report.engine_us > 0 && micros(report.engine_us)],
       ["Expected recall", mayMiss && report.recall?.mean.toFixed(3)],
       ["True recall", truth],
       ["Rows that pass", search.filter && count(report.passing_rows)],
@@ -70,14 +70,18 @@ function hitOf({ id, score, row = {}, stages = {}, highlights = [] }, top, { sea
   };
   const names = [...new Set([...search.columns, ...highlights.map(({ column }) => column)])].filter((name) => (row[name] ?? null) !== null);
   const texts = names.filter((name) => described.types[name] === "string").slice(0, 2);
+  const hasTitle = Boolean(row[texts[0]]);
+  const ranks = search.text && (search.id ?? search.vector) ? Object.entries(stages) : [];
   return html`<li key=${id}>
     <div class="grow">
-      <a class="title" href=${link("browser", { c: query.c, row: id })}>${texts.length && row[texts[0]] ? value(texts[0]) : `Row ${id}`}</a>
+      <div class="heading">
+        <a class="title" href=${link("browser", { c: query.c, row: id })}>${hasTitle ? value(texts[0]) : `Row ${briefId(id)}`}</a>
+        <span>${ranks.map(([name, { rank }]) => badge(`#${rank} by ${name}`))}</span>
+      </div>
       ${texts[1] && html`<p>${value(texts[1])}</p>`}
       <p class="about">
-        <span>id <b>${id}</b></span>
+        ${hasTitle && html`<span>id <b>${briefId(id)}</b></span>`}
         ${names.filter((name) => !texts.includes(name)).map((name) => html`<span>${name} <b>${value(name)}</b></span>`)}
-        ${search.text && (search.id ?? search.vector) && Object.entries(stages).map(([name, { rank }]) => badge(`#${rank} by ${name}`))}
       </p>
     </div>
     <div class="score">

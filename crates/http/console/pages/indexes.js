@@ -1,7 +1,7 @@
 // Each segment's indexes: what was chosen and why, what else was predicted, and the recall that effort buys.
 
 import { send } from "../lib/api.js";
-import { isVector, textIndexes } from "../lib/catalogue.js";
+import { isVector, isVeiled, textIndexes } from "../lib/catalogue.js";
 import { bytes, capital, count, counted, figure, micros, percent, spoken, sum } from "../lib/format.js";
 import { may } from "../lib/session.js";
 import { html } from "../lib/view.js";
@@ -23,6 +23,8 @@ export function Indexes(props) {
   const isGrowing = segments.some(({ state, rows }) => state === "SEGMENT_STATE_GROWING" && rows > 0);
   const folds = first.map((segment, at) => html`<${Fold} key="${segment.shard} ${segment.segment}" open=${at === 0}
     summary=${segmentLine(segment, described)} show=${() => segmentDetails(segment, described)} />`);
+  const declaration = table("Declared indexes", ["Name", "Holds", "Index"], declared(described));
+  if (isVeiled(described)) return html`<${Card} title="Declaration">${declaration}<p class="muted">Your row rule hides the segments.</p><//>`;
   return html`${warnings(shards.filter(({ problem }) => problem).map(({ shard, problem }) => `Shard ${shard}: ${problem}`))}
     <${Card} title="Declaration" aside=${described.fully_indexed ? badge("fully indexed", "good") : badge("not fully indexed", "accent")}>
       ${facts([
@@ -30,9 +32,10 @@ export function Indexes(props) {
         ["Size", bytes(sum(segments, (segment) => segment.bytes))],
         ["In the store", segments.some((segment) => segment.far_bytes) && bytes(sum(segments, (segment) => segment.far_bytes))],
         ["Shards", shards.length],
-        ["Searches", queries?.searches ? `${count(queries.searches)}, ${percent(queries.filtered)} with a filter` : ""],
+        ["Searches", queries?.searches ? count(queries.searches) : ""],
+        ["With a filter", queries?.searches ? percent(queries.filtered) : ""],
       ])}
-      ${table("Declared indexes", ["Name", "Holds", "Index"], declared(described))}
+      ${declaration}
     <//>
     <${Card} title="Segments" aside=${isGrowing && may(caller, "write", place) && html`<${Act} class="small" action=${seal}>Seal and index now<//>`}>
       ${segments.length ? html`<div>${folds}</div>${more}` : html`<${Empty} title="No segments"><p>They come with the first rows.</p><//>`}

@@ -17,7 +17,6 @@ import { useSize } from "../parts/plot.js";
 
 /** @typedef {(x: number, y: number) => [number, number]} Project */
 
-const HOME = { x: 0, y: 0, zoom: 1 };
 const ZOOM_MAX = 200;
 
 /** Pixels within which the pointer hits a point. */
@@ -32,10 +31,13 @@ export function MapCanvas(props) {
   const { ref, width, height } = useSize();
   const canvas = useRef(/** @type {HTMLCanvasElement | null} */ (null));
   const drag = useRef({ x: 0, y: 0, way: 0 });
-  const [view, setView] = useState(HOME);
-  useEffect(() => setView(HOME), [points]);
+  const box = useMemo(() => boxOf(points), [points]);
+  const home = { x: box.x, y: box.y, zoom: 1 };
+  const [view, setView] = useState(home);
+  useEffect(() => setView(home), [points]);
   // The axes mean nothing, so the picture may be stretched a little to fill its frame.
-  const [scaleX, scaleY] = [Math.min(width, 1.6 * height), Math.min(height, 1.6 * width)].map((side) => side * 0.47 * view.zoom);
+  const [fitX, fitY] = [width / box.width, height / box.height];
+  const [scaleX, scaleY] = [Math.min(fitX, 1.5 * fitY), Math.min(fitY, 1.5 * fitX)].map((fit) => fit * 0.92 * view.zoom);
   /** @type {Project} */
   const project = (x, y) => [width / 2 + (x - view.x) * scaleX, height / 2 + (y - view.y) * scaleY];
   const spotOf = (/** @type {number} */ at) => project(points[2 * at], points[2 * at + 1]);
@@ -113,9 +115,19 @@ export function MapCanvas(props) {
     <div class="switch">
       <button type="button" aria-label="Zoom in" onClick=${() => zoom(1.5)}>+</button>
       <button type="button" aria-label="Zoom out" onClick=${() => zoom(1 / 1.5)}>−</button>
-      <button type="button" onClick=${() => setView(HOME)}>Fit</button>
+      <button type="button" onClick=${() => setView(home)}>Fit</button>
     </div>
   </div>`;
+}
+
+/** The middle and the size of the rectangle around all points. @param {Float32Array} points */
+function boxOf(points) {
+  const [[x, width], [y, height]] = [0, 1].map((axis) => {
+    const values = points.filter((_, at) => at % 2 === axis).sort();
+    const [low, high] = [values[0], values[values.length - 1]];
+    return [(low + high) / 2, Math.max(0.1, high - low)];
+  });
+  return { x, y, width, height };
 }
 
 /** @param {HTMLCanvasElement} canvas @param {Props} props @param {Project} project @param {number} zoom */

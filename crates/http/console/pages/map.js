@@ -9,7 +9,7 @@ import { may } from "../lib/session.js";
 import { html, useEffect, useMemo, useState } from "../lib/view.js";
 import { Check, Choice, Empty, Problem, shown, warnings } from "../parts/basics.js";
 import { FilterField } from "../parts/filter.js";
-import { brief, tellingColumns } from "../parts/values.js";
+import { brief, briefId, tellingColumns } from "../parts/values.js";
 import { MapCanvas } from "./map-canvas.js";
 import { colouring } from "./map-colours.js";
 
@@ -125,7 +125,7 @@ function Point({ place, described, query, id }) {
   }, [id]);
   return shown(loaded, ({ rows: [row] }) => {
     if (!row) return html`<p class="muted">This row is gone.</p>`;
-    return html`<header><h2>Row ${row.id}</h2><div class="line">
+    return html`<header><h2>Row ${briefId(row.id)}</h2><div class="line">
         <a href=${link("browser", { c: query.c, row: row.id })}>Open</a><a href=${link("playground", { c: query.c, id: row.id })}>Similar</a>
       </div></header>
       <dl class="values">${columns.map((name) => html`<dt>${name}</dt><dd>${brief(row[name])}</dd>`)}</dl>`;

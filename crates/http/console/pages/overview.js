@@ -1,13 +1,13 @@
 // The first page: how the server does, and its collections.
 
-import { call, describe, pathOf, request } from "../lib/api.js";
-import { listCollections, textIndexes } from "../lib/catalogue.js";
-import { bytes, count, counted, figure, micros, percent, spoken, sum } from "../lib/format.js";
+import { call, describe, hasCode, pathOf, request } from "../lib/api.js";
+import { isVeiled, listCollections, textIndexes } from "../lib/catalogue.js";
+import { age, bytes, count, counted, figure, micros, percent, spoken, sum } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { change, link, nameOf } from "../lib/route.js";
 import { may } from "../lib/session.js";
 import { html, useState } from "../lib/view.js";
-import { ALL, cpu, latency, memory, rate, SEARCHES, WRITES } from "../lib/windows.js";
+import { cpu, failures, latency, memory, rate, SEARCHES, WRITES } from "../lib/windows.js";
 import { badge, Card, Field, Head, shown, silentNodes, useFirst, warnings } from "../parts/basics.js";
 import { announce, ask } from "../parts/dialog.js";
 import { findings } from "../parts/findings.js";
@@ -19,16 +19,18 @@ export function Overview({ caller, query }) {
   const isAdmin = may(caller, "admin");
   const stats = useLoad((signal) => (may(caller, "manage") ? call("Admin.Stats", {}, { signal }) : undefined), [], 5000);
   const places = useLoad((signal) => listCollections(caller, query.database ?? "default", signal), [query.database], 5000);
-  const about = stats.data && `Version ${stats.data.version}, up for ${micros(Number(stats.data.uptimeS) * 1e6)}`;
+  const about = stats.data && `Version ${stats.data.version}, up for ${age(stats.data.uptimeS)}`;
+  // One notice is enough for a server that is away.
+  const isDown = hasCode(places.error, "unavailable") && places.error?.message === stats.error?.message;
   const list = (/** @type {Place[]} */ all) =>
     all.length ? html`<${Collections} caller=${caller} places=${all} reload=${places.reload} />` : html`<${NoCollections} caller=${caller} />`;
   return html`<${Head} title="Overview" about=${about}>
       ${may(caller, "read") && !may(caller, "manage") && html`<button type="button" onClick=${askDatabase}>Open another database</button>`}
     <//>
     ${stats.data?.log?.failure && warnings([`The log has failed, and writes are refused: ${stats.data.log.failure}`])}
-    ${isAdmin && html`<${Tiles} />`}
+    ${isAdmin && !isDown && html`<${Tiles} />`}
     ${shown(places, list)}
-    <div class="columns">
+    <div class="columns" hidden=${isDown}>
       ${isAdmin && html`<${Findings} />`}
       ${may(caller, "manage") && html`<${Card} title="Memory of this node">${shown(stats, memoryOf)}<//>`}
     </div>`;
@@ -56,19 +58,19 @@ function Tiles() {
     };
     /** @type {[string, import("../lib/windows.js").Measure, (value: number) => string, string][]} */
     const tiles = [
-      ["Searches a second", rate(SEARCHES, "items"), figure, `${read(rate(ALL, "errors"), figure)} errors a second`],
+      ["Searches a second", rate(SEARCHES, "items"), figure, `${read(failures, (errors) => counted(errors, "request"))} failed`],
       ["Search time, p99", latency(SEARCHES, 0.99), micros, `median ${read(latency(SEARCHES, 0.5), micros)}`],
       ["Rows written a second", rate(WRITES, "items"), figure, `p99 ${read(latency(WRITES, 0.99), micros)}`],
       ["CPU", cpu, percent, `of ${figure(now?.resources?.cores ?? 0)} cores`],
-      ["Memory", memory, bytes, `of ${bytes(now?.resources?.memoryLimitBytes ?? 0)}`],
+      ["Memory, at most", memory, bytes, `of ${bytes(now?.resources?.memoryLimitBytes ?? 0)}`],
     ];
     return html`${silentNodes(minute.silent)}
       <section class="tiles" aria-label="The last minute">
         ${tiles.map(([name, measure, format, note]) => html`<div class="tile">
           <small>${name}</small><strong>${read(measure, format)}</strong><small>${note}</small>${sparkline(steps.total.map(measure))}
         </div>`)}
-        <small class="note">Figures of the last minute, and lines of the last five. <a href=${link("health", { tab: "History" })}>See the day</a></small>
-      </section>`;
+      </section>
+      <small class="note">Figures of the last minute, and lines of the last five. <a href=${link("health", { tab: "History" })}>See the day</a></small>`;
   });
 }
 
@@ -117,8 +119,8 @@ function Collection({ caller, place, reload }) {
   const mayManage = may(caller, "manage", place);
   return html`<tr>
     ${name}<td>${stateOf(data)}</td><td class="figure">${count(data.rows)}</td>
-    <td class="figure">${bytes(sum(data.segments, (segment) => segment.bytes + segment.far_bytes))}</td>
-    <td>${ways.map((way) => badge(way))}</td><td class="figure">${data.shards.length}</td>
+    <td class="figure">${isVeiled(data) ? "–" : bytes(sum(data.segments, (segment) => segment.bytes + segment.far_bytes))}</td>
+    <td>${ways.map((way) => badge(way))}</td><td class="figure">${data.shards.length || "–"}</td>
     <td class="figure"><div class="actions">
       ${mayManage && lacksWords(place, data) && html`<button type="button" class="small" onClick=${loadWords}>Load the rest</button>`}
       <a class="button small" href=${link("playground", { c })} aria-label="Search ${c}">Search</a>
@@ -128,7 +130,9 @@ function Collection({ caller, place, reload }) {
 }
 
 /** @param {Description} described */
-function stateOf({ shards, segments, fully_indexed, rows }) {
+function stateOf(described) {
+  const { shards, segments, fully_indexed, rows } = described;
+  if (isVeiled(described)) return badge("your rows");
   const problem = shards.find((shard) => shard.problem)?.problem;
   if (problem) return html`${badge("damaged", "bad")} ${problem}`;
   if (rows === 0) return badge("empty");

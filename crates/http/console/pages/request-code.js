@@ -1,6 +1,6 @@
 // A search as a curl command, in Python and in TypeScript.
 
-import { pathOf } from "../lib/api.js";
+import { pathOf, SERVER } from "../lib/api.js";
 import { isOpen } from "../lib/session.js";
 import { html, useState } from "../lib/view.js";
 import { Card, Code, Switch } from "../parts/basics.js";
@@ -18,9 +18,9 @@ const present = (options) => Object.entries(options).filter(([, value]) => value
 
 /** @param {Props} props */
 function curl({ caller, place, search }) {
-  const members = present(search).map(([key, value]) => `  "${key}": ${literal(value)}`);
+  const members = present(search).map(([key, value]) => `    "${key}": ${literal(value)}`);
   const key = isOpen(caller) ? "" : ' \\\n  -H "authorization: Bearer $VICINAL_KEY"';
-  return `curl ${shellWord(location.origin + pathOf(place, "search"))}${key} --json ${shellWord(`{\n${members.join(",\n")}\n}`)}`;
+  return `curl ${shellWord(SERVER + pathOf(place, "search"))}${key} \\\n  --json ${shellWord(`{\n${members.join(",\n")}\n  }`)}`;
 }
 
 /** @param {Props} props */
@@ -50,7 +50,7 @@ function typescript({ caller, place, described, search }) {
   });
   return [
     'import { connect } from "vicinal";\n',
-    `const db = connect(${literal(location.origin)}${settings.length ? `, { ${settings.join(", ")} }` : ""});`,
+    `const db = connect(${literal(SERVER)}${settings.length ? `, { ${settings.join(", ")} }` : ""});`,
     `const hits = await db.collection(${literal(place.name)}).search({\n${members.join("")}});`,
     "console.log(hits);",
   ].join("\n");

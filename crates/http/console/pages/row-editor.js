@@ -6,7 +6,7 @@ import { compact, JsonText } from "../lib/json.js";
 import { html, useId, useState } from "../lib/view.js";
 import { Check } from "../parts/basics.js";
 import { announce, ask } from "../parts/dialog.js";
-import { longTextOf } from "../parts/values.js";
+import { briefId, longTextOf } from "../parts/values.js";
 
 /** The new text of each touched column, or null. @typedef {Map<string, string | null>} Edits */
 
@@ -32,7 +32,7 @@ export function editRow({ place, described }, row, onSaved) {
     onSaved();
   };
   const note = row ? "Only the columns that you change are written." : "A column that you leave alone gets its default, or null.";
-  ask({ title: row ? `Edit row ${row.id}` : "New row", body: html`<p class="muted">${note}</p>${fields}`, verb: "Save", run: save });
+  ask({ title: row ? `Edit row ${briefId(row.id)}` : "New row", body: html`<p class="muted">${note}</p>${fields}`, verb: "Save", run: save });
 }
 
 /** @param {{ name: string, type: string, stored: unknown, isNullable: boolean, edits: Edits }} props */

@@ -8,7 +8,7 @@ import { may } from "../lib/session.js";
 import { html, useEffect, useState } from "../lib/view.js";
 import { Fold, shown } from "../parts/basics.js";
 import { announce, ask } from "../parts/dialog.js";
-import { brief, tellingColumns, Value } from "../parts/values.js";
+import { brief, briefId, tellingColumns, Value } from "../parts/values.js";
 import { editRow } from "./row-editor.js";
 
 const SIMILAR_ROWS = 8;
@@ -32,14 +32,14 @@ export function RowPanel(props) {
   /** @param {Verbs["get"]} answer */
   const content = ({ rows: [row] }) => {
     if (!row) return html`<p class="muted">There is no row with this id.</p>`;
-    const columns = Object.entries(described.types).filter(([name]) => name !== "id" && Object.hasOwn(row, name));
+    const columns = Object.entries(described.types).filter(([name]) => (name !== "id" || briefId(id) !== id) && Object.hasOwn(row, name));
     return html`<div class="line">
         ${may(caller, "write", place) && html`
-          <button type="button" onClick=${() => editRow(props, row, changed)}>Edit</button>
-          <button type="button" onClick=${() => deleteRow(place, id, onChange)}>Delete</button>`}
+          <button type="button" class="small" onClick=${() => editRow(props, row, changed)}>Edit</button>
+          <button type="button" class="small" onClick=${() => deleteRow(place, id, onChange)}>Delete</button>`}
         ${hasVectors(described) && html`
-          <button type="button" aria-pressed=${withVectors} onClick=${() => setWithVectors(!withVectors)}>Vectors</button>
-          <a class="button" href=${link("playground", { c: query.c, id })}>Search by it</a>`}
+          <button type="button" class="small" aria-pressed=${withVectors} onClick=${() => setWithVectors(!withVectors)}>Vectors</button>
+          <a class="button small" href=${link("playground", { c: query.c, id })}>Search by it</a>`}
       </div>
       <dl class="values">
         ${columns.map(([name, type]) => html`<dt>${name} <small>${type}</small></dt>
@@ -48,7 +48,7 @@ export function RowPanel(props) {
       ${hasVectors(described) && html`<${Fold} summary=${html`<b>Similar rows</b>`} open show=${() => html`<${Similar} ...${props} />`} />`}`;
   };
   return html`<aside class="card panel" aria-label="Row">
-    <header><h2>Row ${id}</h2><button type="button" class="small" onClick=${close}>Close</button></header>
+    <header><h2>Row ${briefId(id)}</h2><button type="button" class="small" onClick=${close}>Close</button></header>
     ${shown(loaded, content)}
   </aside>`;
 }
@@ -62,7 +62,7 @@ function Similar({ place, described, id }) {
     const others = hits.filter((hit) => hit.id !== id).slice(0, SIMILAR_ROWS);
     if (others.length === 0) return html`<p class="muted">There is no other row.</p>`;
     return html`<ol class="similar">${others.map((hit) => html`<li><a href=${linkWith({ row: hit.id })}>
-      <span><b>${columns.length ? brief(hit.row?.[columns[0]]) : hit.id}</b> ${columns[1] && brief(hit.row?.[columns[1]])}</span>
+      <span><b>${brief(hit.row?.[columns[0]] || briefId(hit.id))}</b> ${brief(hit.row?.[columns[1]] ?? "")}</span>
       <small>${hit.score.toPrecision(3)}</small>
     </a></li>`)}</ol>`;
   });

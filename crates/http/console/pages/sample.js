@@ -1,10 +1,10 @@
 // What an empty server offers: the demo's words.
 
-import { pathOf, request, send } from "../lib/api.js";
+import { pathOf, request, send, SERVER } from "../lib/api.js";
 import { count } from "../lib/format.js";
 import { useAction } from "../lib/load.js";
 import { link } from "../lib/route.js";
-import { may } from "../lib/session.js";
+import { isOpen, may } from "../lib/session.js";
 import { html, useEffect, useRef, useState } from "../lib/view.js";
 import { Code, Empty, Problem } from "../parts/basics.js";
 import { announce, ask } from "../parts/dialog.js";
@@ -18,12 +18,13 @@ export function NoCollections({ caller }) {
     return html`<${Empty} title="No collections"><p>There is none that you may read. <a href="#/access">See your rights</a>.</p><//>`;
   }
   const declaration = '{"vectors": [{"name": "vector", "dimension": 384, "metric": "cosine"}]}';
+  const key = isOpen(caller) ? "" : ' -H "authorization: Bearer $VICINAL_KEY"';
   return html`<section class="card welcome">
     <h2>This server has no collections yet</h2>
     <p class="muted">Try it with 10,000 English words. Each has a definition and a vector, so you can search by words, by meaning or by both.</p>
     <button type="button" class="primary" onClick=${loadWords}>Load the demo's words</button>
     <p class="muted">Or declare a collection of your own:</p>
-    <${Code} label="Command" text=${`curl ${location.origin}/v1/collections/docs -X PUT --json \\\n  '${declaration}'`} />
+    <${Code} label="Command" text=${`curl ${SERVER}/v1/collections/docs -X PUT${key} --json \\\n  '${declaration}'`} />
   </section>`;
 }
 

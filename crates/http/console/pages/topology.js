@@ -1,14 +1,14 @@
 // Nodes by zone, shards by nodes, and moves.
 
 import { call } from "../lib/api.js";
-import { bytes, count, counted, micros, spoken } from "../lib/format.js";
+import { age, bytes, count, counted, spoken } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { nameOf } from "../lib/route.js";
 import { html, useState } from "../lib/view.js";
 import { badge, Card, Check, Choice, Code, facts, Head, shown, table, useFirst, warnings } from "../parts/basics.js";
 import { announce, ask } from "../parts/dialog.js";
 
-/** A node counts as away after three seconds. Asking twice a second shows it within four. */
+/** A silent node counts as away after three seconds. Asking twice a second shows it within four. */
 const EVERY_MS = 500;
 
 /** @typedef {{ status: Wire.StatusResponse, reload: () => void }} Props */
@@ -65,7 +65,7 @@ function nodeCard(node, { status, reload }) {
   return html`<article key=${node.nodeId} class="card node ${state}" aria-label="Node ${node.nodeId}">
     <header>
       <h3>Node ${node.nodeId} ${node.nodeId === status.nodeId && html`<small>this one</small>`}</h3>
-      ${badge(state === "away" ? `away for ${micros(Math.round(Number(node.silentMs) / 1000) * 1e6)}` : state, { up: "good", away: "bad" }[state] ?? "warn")}
+      ${badge(state === "away" ? `away for ${age(Number(node.silentMs) / 1000)}` : state, { up: "good", away: "bad" }[state] ?? "warn")}
     </header>
     ${facts([["Replicas", node.replicas], ["Leads", node.leads], ["Disk", bytes(node.diskBytes)]])}
     <footer class="line">
@@ -93,7 +93,7 @@ function Shards({ status, reload }) {
     const name = shard.leader === nodeId ? "leader" : spoken(role, "REPLICA_ROLE");
     const tone = problem || away.includes(nodeId) ? "bad" : { leader: "accent", joining: "warn", leaving: "warn" }[name];
     return html`${badge(away.includes(nodeId) ? `${name}, away` : name, tone)}${lag !== "0" && html` <small>lag ${count(lag)}</small>`}
-      ${problem && html`<p class="failed">${problem}</p>`}`;
+      ${problem && !away.includes(nodeId) && html`<p class="failed">${problem}</p>`}`;
   });
   const rows = first.map((shard) => [
     shard.shard,

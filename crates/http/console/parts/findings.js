@@ -13,7 +13,7 @@ export function findings({ findings, silent, nodeIds }, { open }) {
   const folds = findings.map((finding) => {
     const [label, tone] = PRIORITIES[finding.priority - 1] ?? PRIORITIES[2];
     const about = [Number(finding.nodeId) && nodeIds.length > 1 ? `node ${finding.nodeId}` : "", finding.subject];
-    const summary = html`${badge(label, tone)}<span class="grow">${capital(finding.sign)}</span>
+    const summary = html`${badge(label, tone)}<span class="grow">${prose(finding.sign)}</span>
       <span class="muted">${about.filter(Boolean).join(", ")}</span>`;
     const key = `${finding.rule} ${finding.nodeId} ${finding.subject}`;
     return html`<${Fold} key=${key} summary=${summary} open=${open} show=${() => advice(finding)} />`;
@@ -21,11 +21,14 @@ export function findings({ findings, silent, nodeIds }, { open }) {
   return html`${silentNodes(silent)}${findings.length ? html`<div>${folds}</div>` : calm}`;
 }
 
+/** The doctor writes names and commands in backticks. @param {string} text */
+const prose = (text) => capital(text).split("`").map((part, at) => (at % 2 ? html`<code>${part}</code>` : part));
+
 /** @param {Wire.Finding} finding */
 function advice({ cause, advice, command, gain }) {
   const format = gain?.unit === "bytes" ? bytes : micros;
-  return html`<p class="muted">${capital(cause)}</p>
-    <p>${capital(advice)}</p>
+  return html`<p class="muted">${prose(cause)}</p>
+    <p>${prose(advice)}</p>
     ${gain && html`<p>Predicted ${gain.of}: from <b>${format(gain.before)}</b> to <b>${format(gain.after)}</b>.</p>`}
     ${command && html`<${Code} label="Command" text=${command} />`}`;
 }

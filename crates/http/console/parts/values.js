@@ -7,6 +7,9 @@ import { html, useState } from "../lib/view.js";
 /** Letters that a table's cell gets. The row's panel has the rest. */
 const CELL_LETTERS = 200;
 
+/** Letters of an id in a heading. A UUID fits. */
+const ID_LETTERS = 40;
+
 /** Letters of a value that are laid out before the user asks for all. */
 const FIRST_LETTERS = 2000;
 
@@ -25,6 +28,9 @@ export function brief(value) {
   const text = textOf(value);
   return text.length > CELL_LETTERS ? `${text.slice(0, CELL_LETTERS)}…` : text;
 }
+
+/** An id that fits a line. @param {string} id */
+export const briefId = (id) => (id.length > ID_LETTERS ? `${id.slice(0, ID_LETTERS - 12)}…${id.slice(-11)}` : id);
 
 /** @param {{ value: unknown }} props */
 export function Value({ value }) {
