@@ -1,0 +1,329 @@
+// The methods of a collection.
+
+import type { AnswerOf, Channel, Message, ReadOptions } from "./channel.js";
+import {
+  addedColumn,
+  type ScalarColumn,
+  type TextIndex,
+  textMessage,
+  type VectorColumn,
+} from "./declarations.js";
+import { invalid, tolerating } from "./errors.js";
+import { indexer } from "./highlights.js";
+import { load, type Plan, type Source, type Written } from "./loading.js";
+import { drawMap, type MapOptions, type Picture } from "./maps.js";
+import { deleteIds, exportPages, idList, type Rows, readRows } from "./reading.js";
+import { Remote } from "./remote.js";
+import {
+  type Hits,
+  readHits,
+  type SearchOptions,
+  type Sought,
+  type SoughtBatch,
+  searchBatch,
+  sought,
+} from "./searching.js";
+import type { CallOptions, Optional } from "./settings.js";
+import {
+  type Column,
+  checkId,
+  type Filtered,
+  type IdInput,
+  type Parameters,
+  packedRow,
+  type Row,
+  type RowInput,
+  rowReader,
+  type Selected,
+  type Value,
+  type Values,
+} from "./values.js";
+import type { Calls, Routes } from "./wire.js";
+
+export type Description = Message<Routes["GET /v1/collections/{collection}"]["answer"]>;
+
+export type LoadOptions = CallOptions &
+  Optional<{
+    /** Is told after each batch how many rows are done. */
+    progress: (rows: number) => void;
+  }>;
+
+type Conditional = Optional<{
+  /** What a row that exists must pass, like "version < {version}". */
+  condition: string;
+  parameters: Parameters;
+}>;
+
+export type GetOptions<Names> = ReadOptions &
+  Optional<{
+    /** By default "*", which is all scalar columns. "**" adds the vectors. */
+    columns: readonly Names[];
+    /** Accept an answer that lacks shards or segments. */
+    partialOk: boolean;
+  }>;
+
+export type ScrollOptions<Names> = GetOptions<Names> &
+  Filtered &
+  Optional<{
+    orderBy: string;
+    descending: boolean;
+    /** The most rows in a page, by default 1,000. */
+    pageRows: number;
+  }>;
+
+export type AggregateOptions = ReadOptions &
+  Filtered &
+  Optional<{
+    /** Each is count, min, max, sum or avg of a column, like "avg(price)". */
+    figures: readonly string[];
+    /** Columns, or a timestamp by a unit, like "month(created)". */
+    groupBy: readonly string[];
+    order: "count" | "key";
+    limit: number;
+  }>;
+
+export interface Groups {
+  /** Each has its keys, `count(*)` and the figures. */
+  groups: Record<string, Value>[];
+  /** All groups, also those beyond `limit`. */
+  groupCount: number;
+  /** The rows that pass. */
+  count: number;
+}
+
+export type ExplainOptions<R> = Optional<{
+  /** Also run the search, and measure it. */
+  analyze: boolean;
+  /** A row. Each stage says how it scores that row, or loses it. */
+  why: IdInput<R>;
+  /** How often to run each way that was not taken. */
+  compareRounds: number;
+}>;
+
+/** A word as a text index keeps it. It was made of `text.slice(start, end)`. */
+export interface Word {
+  word: string;
+  position: number;
+  start: number;
+  end: number;
+}
+
+/** A collection. `R` describes its rows to the compiler; the server checks them by the declaration. */
+export class Collection<R extends object = Row> {
+  /** The collection's name or alias. */
+  readonly name: string;
+  readonly #channel: Channel;
+  readonly #remote: Remote;
+
+  /** @internal Use `Database.collection`. */
+  constructor(channel: Channel, name: string) {
+    this.name = name;
+    this.#channel = channel;
+    this.#remote = new Remote(channel, name);
+  }
+
+  /** Returns the declaration, the number of rows, the shards, and the segments and indexes. */
+  async describe(options: CallOptions = {}): Promise<Description> {
+    const request = { method: "GET", path: this.#channel.path(this.name), effect: "read" } as const;
+    const answer = await this.#channel.send<"GET /v1/collections/{collection}">(request, options);
+    return answer as Description;
+  }
+
+  /** Adds a scalar or a vector column. The rows that exist get its default, or null. */
+  async addColumn(
+    name: string,
+    column: ScalarColumn | VectorColumn,
+    options: CallOptions = {},
+  ): Promise<void> {
+    const request = { collection: this.name, ...addedColumn(name, column) };
+    await this.#channel.call("Collections/AddColumn", request, options);
+  }
+
+  /** Drops a column and its values. */
+  async dropColumn(column: string, options: CallOptions = {}): Promise<void> {
+    await this.#channel.call("Collections/DropColumn", { collection: this.name, column }, options);
+  }
+
+  /** Adds a text index. Existing rows are found by it at once. */
+  async addTextIndex(name: string, index: TextIndex, options: CallOptions = {}): Promise<void> {
+    const request = { collection: this.name, text: textMessage(name, index) };
+    await this.#channel.call("Collections/AddColumn", request, options);
+  }
+
+  /** Drops a text index. Its columns stay. */
+  async dropTextIndex(
+    name: string,
+    { missingOk, ...options }: CallOptions & Optional<{ missingOk: boolean }> = {},
+  ): Promise<void> {
+    const request = { collection: this.name, text: name };
+    const dropping = this.#channel.call("Collections/DropColumn", request, options);
+    // The collection itself must exist.
+    if (await tolerating(missingOk && "not_found", dropping)) await this.describe(options);
+  }
+
+  /** Seals the growing segments. Writes are durable and searchable without it. */
+  async flush(options: CallOptions & Optional<{ waitIndexed: boolean }> = {}): Promise<void> {
+    await this.#remote.send("flush", "read", {}, options);
+  }
+
+  /** Loads a far collection into the caches. Returns the bytes of each node, or its `failure`. */
+  async warm(
+    options: CallOptions = {},
+  ): Promise<Message<Calls["Store/WarmCollection"]["answer"]>["nodes"]> {
+    const request = { collection: this.name };
+    return (await this.#channel.call("Store/WarmCollection", request, options)).nodes;
+  }
+
+  /** Adds rows, and skips those whose ids exist. */
+  insert(data: Source<RowInput<R>>, { progress, ...options }: LoadOptions = {}): Promise<Written> {
+    const send: Plan["send"] = async (rows) => {
+      const answer = await this.#remote.send("insert", "write", { rows }, options);
+      return { inserted: answer.inserted, updated: 0, skipped: answer.already_exists };
+    };
+    return load(data, { send, isUniform: false, signal: options.signal, progress });
+  }
+
+  /** Adds rows, and replaces those whose ids exist if they pass `condition`. */
+  upsert(
+    data: Source<RowInput<R>>,
+    { progress, ...options }: LoadOptions & Conditional & Optional<{ existingOnly: boolean }> = {},
+  ): Promise<Written> {
+    const send: Plan["send"] = async (rows) => {
+      const answer = await this.#remote.send("upsert", "write", { rows }, options);
+      return { inserted: answer.inserted, updated: answer.replaced, skipped: answer.left_out };
+    };
+    return load(data, { send, isUniform: false, signal: options.signal, progress });
+  }
+
+  /** Sets the given columns of existing rows, if they pass `condition`. Other columns stay. */
+  update(
+    data: Source<RowInput<R>>,
+    { progress, condition: filter, ...options }: LoadOptions & Conditional = {},
+  ): Promise<Written> {
+    const send: Plan["send"] = async (rows) => {
+      const answer = await this.#remote.send("update", "write", { rows, filter }, options);
+      return { inserted: 0, updated: answer.updated, skipped: answer.missing };
+    };
+    return load(data, { send, isUniform: true, signal: options.signal, progress });
+  }
+
+  /** Gives all rows that pass the same values, at once in each shard. Returns their number. */
+  async updateWhere(
+    filter: string,
+    values: Values<R>,
+    options: CallOptions & Optional<{ parameters: Parameters }> = {},
+  ): Promise<number> {
+    const fields = { filter, values: packedRow(values) };
+    return (await this.#remote.send("update", "write", fields, options)).updated;
+  }
+
+  /** Deletes rows by one id, by many, or by a filter. Returns how many there were. */
+  async delete(
+    chosen: IdInput<R> | Iterable<IdInput<R>> | ({ filter: string } & Filtered),
+    options: CallOptions = {},
+  ): Promise<number> {
+    if (typeof chosen !== "object" || chosen === null || Symbol.iterator in chosen) {
+      return deleteIds(this.#remote, idList(chosen), options);
+    }
+    const all = { ...options, ...(chosen as Filtered) };
+    if (typeof all.filter !== "string") throw invalid("give ids, or an object with `filter`");
+    return (await this.#remote.send("delete", "write", {}, all)).deleted;
+  }
+
+  /** Reads up to 16,384 rows by id, in the given order. Unknown ids are left out. */
+  async get<const Names extends Column<R> = "*">(
+    ids: IdInput<R> | Iterable<IdInput<R>>,
+    options: GetOptions<Names> = {},
+  ): Promise<Rows<Selected<R, Names | "id">>> {
+    const fields = { ids: idList(ids), encoding: "base64" };
+    if (fields.ids.length === 0) return { rows: [], missingRows: [] };
+    return readRows(await this.#remote.read("get", fields, options as GetOptions<string>));
+  }
+
+  /** Counts all rows, or those that pass a filter. */
+  async count(options: ReadOptions & Filtered = {}): Promise<number> {
+    return (await this.#remote.read("count", {}, options)).count;
+  }
+
+  /** Yields pages of rows. Every row that exists from the first page to the last comes once. */
+  async *scroll<const Names extends Column<R> = "*">(
+    options: ScrollOptions<Names> = {},
+  ): AsyncGenerator<Rows<Selected<R, Names | "id">>, void> {
+    const { pageRows: limit = 1000, ...rest } = options as ScrollOptions<string>;
+    let cursor: string | null | undefined;
+    do {
+      const answer = await this.#remote.read("scroll", { limit, cursor, encoding: "base64" }, rest);
+      const page = readRows<Selected<R, Names | "id">>(answer);
+      if (page.rows.length > 0 || page.missingRows.length > 0) yield page;
+      cursor = answer.next;
+    } while (cursor);
+  }
+
+  /** Yields pages with all columns, as the collection was when the first page was asked for. */
+  export(options: ReadOptions & Filtered = {}): AsyncGenerator<Rows<R>, void> {
+    return exportPages(this.#remote, options);
+  }
+
+  /** Counts rows by groups, and computes figures of each group. */
+  async aggregate(options: AggregateOptions = {}): Promise<Groups> {
+    const answer = await this.#remote.read("aggregate", {}, options);
+    const groups = answer.groups.map(rowReader<Record<string, Value>>(answer.types));
+    return { groups, groupCount: answer.group_count, count: answer.count };
+  }
+
+  /** Draws a sample of the vectors as points in a plane. This takes up to some seconds. */
+  map(options: MapOptions = {}): Promise<Picture<R>> {
+    return drawMap(this.#remote, options);
+  }
+
+  /** Finds the `k` rows nearest to a vector, or the best ones for a text. */
+  async search<const Names extends Column<R> = never>(
+    request: Sought & SearchOptions<Names>,
+  ): Promise<Hits<R, Names>> {
+    const [fields, options] = sought<Sought & SearchOptions>(request);
+    const answer = await this.#remote.read("search", { ...fields, encoding: "base64" }, options);
+    return readHits(answer, options);
+  }
+
+  /** Searches for each of any number of vectors, texts or trees. */
+  searchBatch<const Names extends Column<R> = never>(
+    request: SoughtBatch & SearchOptions<Names>,
+  ): Promise<Hits<R, Names>[]> {
+    return searchBatch(this.#remote, request);
+  }
+
+  /** Yields pages of `k` hits, by default 100, until there are no more. */
+  async *searchPages<const Names extends Column<R> = never>(
+    request: Sought & SearchOptions<Names>,
+  ): AsyncGenerator<Hits<R, Names>, void> {
+    const [what, options] = sought<Sought & SearchOptions>(request);
+    let cursor: string | null | undefined = "";
+    do {
+      const fields: typeof what & { cursor: string } = { ...what, cursor };
+      const all = { ...fields, k: options.k ?? 100, encoding: "base64" };
+      const answer: AnswerOf<"search"> = await this.#remote.read("search", all, options);
+      const page = readHits<R, Names>(answer, options);
+      if (page.hits.length > 0 || page.missingRows.length > 0) yield page;
+      cursor = answer.next;
+    } while (cursor);
+  }
+
+  /** Returns a search's plan. */
+  async explain(
+    request: Sought & SearchOptions<Column<R>> & ExplainOptions<R>,
+  ): Promise<Message<AnswerOf<"explain">>> {
+    const [fields, options] = sought(request as Sought & SearchOptions & ExplainOptions<Row>);
+    if (options.why !== undefined) checkId(options.why, "why");
+    return (await this.#remote.read("explain", fields, options)) as Message<AnswerOf<"explain">>;
+  }
+
+  /** Returns the words that a text index makes of a text. */
+  async analyze(
+    text: string,
+    options: CallOptions & Optional<{ index: string }> = {},
+  ): Promise<Word[]> {
+    const { words } = await this.#remote.send("analyze", "read", { text }, options);
+    const index = indexer(text);
+    return (words as Word[]).map((it) => ({ ...it, start: index(it.start), end: index(it.end) }));
+  }
+}

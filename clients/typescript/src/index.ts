@@ -1,0 +1,37 @@
+// The client of Vicinal, a vector database server.
+
+export type { Given, ReadOptions } from "./channel.js";
+export type {
+  AggregateOptions,
+  Description,
+  ExplainOptions,
+  GetOptions,
+  Groups,
+  LoadOptions,
+  ScrollOptions,
+  Word,
+} from "./collection.js";
+export { Collection } from "./collection.js";
+export type { Answer, Applied, Snapshot, SnapshotOptions, Streamed } from "./database.js";
+export { connect, Database } from "./database.js";
+export type { Declaration, ScalarColumn, TextIndex, VectorColumn } from "./declarations.js";
+export { type Code, VicinalError } from "./errors.js";
+export { type Highlight, marked } from "./highlights.js";
+export { LoadError, type Source, type Written } from "./loading.js";
+export type { MapOptions, Picture } from "./maps.js";
+export type { Rows } from "./reading.js";
+export type { Fusion, Hit, Hits, SearchOptions, Sought, SoughtBatch, Stage } from "./searching.js";
+export type { Balance, CallOptions, ConnectOptions, Consistency, Position } from "./settings.js";
+export type {
+  Filtered,
+  Id,
+  Json,
+  Parameters,
+  Row,
+  RowInput,
+  SparseVector,
+  Value,
+  Vector,
+  VectorInput,
+} from "./values.js";
+export type * as wire from "./wire.js";

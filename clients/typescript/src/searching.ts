@@ -1,0 +1,225 @@
+// The requests and the hits of searches.
+
+import type { AnswerOf, Message, ReadOptions } from "./channel.js";
+import { invalid, VicinalError } from "./errors.js";
+import { type Highlight, indexer } from "./highlights.js";
+import { stringify, Verbatim } from "./json.js";
+import { BATCH_CHARACTERS, renumbered } from "./loading.js";
+import { snake } from "./names.js";
+import type { Remote } from "./remote.js";
+import type { Optional } from "./settings.js";
+import {
+  checkId,
+  type Filtered,
+  type Id,
+  type IdOf,
+  packed,
+  type Row,
+  readValue,
+  rowReader,
+  type Selected,
+  type Value,
+  type VectorInput,
+  wireParameters,
+} from "./values.js";
+
+/** The most queries in one request. It keeps answers far below the limit of a message. */
+const BATCH_QUERIES = 1024;
+const BATCH_HITS = 65_536;
+
+export type Fusion = "rrf" | "min_max" | "dbsf" | "arctan";
+
+/** How hard to try. Give at most one. */
+type Effort = Optional<{ minRecall: number; effort: number; exact: boolean }>;
+
+type Wording = Optional<{
+  /** Whether a row needs all words. */
+  allWords: boolean;
+  /** How many of the different words a row needs, by default 1. */
+  minWords: number;
+  /** Read `"a phrase"`, `+must` and `-not`. */
+  syntax: boolean;
+}>;
+
+/** A stage of a tree. It ranks by words or by a vector, or fuses its inputs. */
+export type Stage = (
+  | ({ text: string } & Wording & Optional<{ index: string; scope: string }>)
+  | (({ vector: VectorInput } | { id: Id }) & Effort & Optional<{ column: string }>)
+  | ({ fuse: Fusion; inputs: readonly Stage[] } & Optional<{ rrfK: number }>)
+) &
+  Filtered &
+  Optional<{
+    /** The stages whose rows it scores. */
+    inputs: readonly Stage[];
+    /** Its name in the `stages` of a hit. */
+    name: string;
+    /** Its weight as an input of a fusion, by default 1. */
+    weight: number;
+    /** The rows that it hands up, by default 100. */
+    depth: number;
+    /** The score at which its rows end. */
+    radius: number;
+  }>;
+
+/** What is searched for. */
+export type Sought = Optional<{
+  /** A dense or a sparse vector. */
+  vector: VectorInput;
+  /** A row, whose vector is searched for. */
+  id: Id;
+  /** Words to rank by. With `vector` or `id`, both rankings are fused. */
+  text: string;
+  /** A tree of stages. */
+  query: Stage;
+}>;
+
+/** What a batch searches for. With `vectors` and `texts`, each vector is fused with its text. */
+export type SoughtBatch = Optional<{
+  vectors: Iterable<VectorInput>;
+  texts: Iterable<string>;
+  queries: Iterable<Stage>;
+}>;
+
+export type SearchOptions<Names = string> = ReadOptions &
+  Filtered &
+  Effort &
+  Wording &
+  Optional<{
+    /** How many hits, by default 10. */
+    k: number;
+    /** What `row` holds, by default nothing. "*" is all scalar columns, and "**" adds vectors. */
+    columns: readonly Names[];
+    /** Also return the searched texts, and where the words stand in them. */
+    highlight: boolean;
+    /** The column to search, if not the default one. */
+    vectorColumn: string;
+    /** The text index to search, if not the default one. */
+    textIndex: string;
+    /** How the rankings by words and by a vector are fused, by default "rrf". */
+    fuse: Fusion;
+    /** The weight of the words in a fusion. */
+    textWeight: number;
+    /** The rows of each ranking in a fusion. */
+    depth: number;
+    /** The score at which hits end. */
+    radius: number;
+    /** The score at which hits begin. */
+    innerRadius: number;
+    /** How many of the nearest rows to skip. */
+    offset: number;
+    /** Find `k` groups by this column. */
+    groupBy: string;
+    /** The rows of each group. */
+    groupSize: number;
+    /** Accept an answer from the result cache. */
+    allowCached: boolean;
+    /** Accept an answer that lacks shards or segments. */
+    partialOk: boolean;
+  }>;
+
+export interface Hit<R = Row, Names = never> {
+  id: IdOf<R>;
+  score: number;
+  row: Omit<Selected<R, Names>, "id">;
+  /** With `groupBy`, the value of that column. */
+  group?: Value;
+  /** The score and the rank, from 1, of each stage that handed the row up. */
+  stages?: Record<string, { score: number; rank: number }>;
+  /** With `highlight`, the texts that have words of the search. */
+  highlights?: Highlight[];
+}
+
+export interface Hits<R = Row, Names = never> {
+  /** Nearest first. */
+  hits: Hit<R, Names>[];
+  /** Which way the scores point. */
+  nearer: "higher" | "lower";
+  /** The work that the search did, and its expected recall. */
+  report: Message<NonNullable<AnswerOf<"search">["report"]>>;
+  /** With `partialOk`, a line for each part that the answer lacks. */
+  missingRows: string[];
+}
+
+/** Parts what is searched for from the options, and puts it in the form of the wire. */
+export function sought<T extends Sought>(request: T) {
+  if (typeof request !== "object" || request === null || Symbol.iterator in request) {
+    throw invalid("give an object, like {vector, k: 10} or {text}");
+  }
+  const { vector, id, text, query, ...options } = request;
+  if (id !== undefined) checkId(id, "id");
+  return [{ vector: packed(vector), id, text, query: query && wireStage(query) }, options] as const;
+}
+
+function wireStage(stage: Stage): object {
+  const { inputs, parameters, ...rest } = stage;
+  if ("id" in rest) checkId(rest.id, "query.id");
+  return {
+    ...snake(rest),
+    vector: "vector" in rest ? packed(rest.vector) : undefined,
+    parameters: wireParameters(parameters),
+    inputs: inputs?.map(wireStage),
+  };
+}
+
+type WireHits = Omit<AnswerOf<"search">, "next">;
+
+export function readHits<R, Names>(answer: WireHits, options: SearchOptions): Hits<R, Names> {
+  const { types } = answer;
+  const readRow = rowReader<Record<string, unknown>>(types);
+  const hits = answer.hits.map((wire) => {
+    const row = readRow(wire.row);
+    const hit = { ...wire, id: readValue(wire.id, types.id), row } as unknown as Hit;
+    if (options.groupBy) hit.group = readValue(wire.group ?? null, types[options.groupBy]);
+    if (options.highlight) hit.highlights = (wire.highlights ?? []).map((it) => placed(it, row));
+    return hit as unknown as Hit<R, Names>;
+  });
+  const report = answer.report as Hits["report"];
+  return { hits, nearer: answer.nearer, report, missingRows: answer.missing_rows ?? [] };
+}
+
+function placed(
+  { column, item, ranges }: { column: string; item?: number | undefined; ranges: number[][] },
+  row: Record<string, unknown>,
+): Highlight {
+  const text = [row[column]].flat()[item ?? 0] as string;
+  const index = indexer(text);
+  const spans = ranges.map((range) => range.map(index) as [number, number]);
+  return { column, item: item ?? 0, text, spans, words: spans.map((it) => text.slice(...it)) };
+}
+
+/** Sends any number of queries, in requests of a bounded size. */
+export async function searchBatch<R, Names>(
+  remote: Remote,
+  { vectors, texts, queries, ...options }: SoughtBatch & SearchOptions,
+): Promise<Hits<R, Names>[]> {
+  if (typeof texts === "string") throw invalid("`texts` is one string; give a list");
+  const written = <T>(name: string, all: Iterable<T> | undefined, wire: (it: T) => unknown) =>
+    all && Array.from(all, (it, at) => new Verbatim(stringify(wire(it), `${name}[${at}]`)));
+  const lists = [
+    written("vectors", vectors, packed),
+    written("texts", texts, (text) => text),
+    written("queries", queries, wireStage),
+  ];
+  const [count, ...others] = lists.flatMap((list) => (list ? [list.length] : []));
+  if (count === undefined) throw invalid("give `vectors`, `texts` or `queries`");
+  if (others.some((other) => other !== count)) {
+    throw invalid(`the lists have ${[count, ...others].join(" and ")} items; give as many of each`);
+  }
+  const hitCount = (options.k ?? 10) * (options.groupSize ?? 1);
+  const countMax = Math.max(Math.min(BATCH_QUERIES, Math.floor(BATCH_HITS / hitCount)) || 1, 1);
+  const found: Hits<R, Names>[] = [];
+  for (let [start, end] = [0, 0]; start < count; start = end) {
+    for (let size = 0; end < Math.min(count, start + countMax) && size < BATCH_CHARACTERS; end++) {
+      for (const list of lists) size += list?.[end]?.text.length ?? 0;
+    }
+    const [vectors, texts, queries] = lists.map((list) => list?.slice(start, end));
+    const fields = { vectors, texts, queries, encoding: "base64" };
+    const answer = await remote.read("search_batch", fields, options).catch((error: unknown) => {
+      throw error instanceof VicinalError
+        ? renumbered(error, "vectors|texts|queries", start)
+        : error;
+    });
+    for (const result of answer.results) found.push(readHits({ ...answer, ...result }, options));
+  }
+  return found;
+}

@@ -1,0 +1,194 @@
+// Requests with retries, over several addresses.
+
+import { Attempt, wasNeverSent } from "./attempt.js";
+import { canceled, invalid, reasonOf, VicinalError } from "./errors.js";
+import { stringify } from "./json.js";
+import {
+  authorization,
+  type CallOptions,
+  type ConnectOptions,
+  checked,
+  checkKeys,
+  checkTimeout,
+} from "./settings.js";
+
+/** Five retries then take about three seconds, which is as long as a restart or an election. */
+const FIRST_WAIT_MS = 100;
+const WAIT_MS_MAX = 2000;
+
+/** A longer `Retry-After` is reported, also if the call has no time limit. */
+const RETRY_AFTER_MS_MAX = 3_600_000;
+
+/**
+ * What a second arrival of a request does. A `write` has an `Idempotency-Key`, so it does nothing.
+ * An `action` would happen again.
+ */
+export type Effect = "read" | "write" | "action";
+
+export interface Request {
+  method: string;
+  path: string;
+  body?: unknown;
+  effect: Effect;
+  /** Whether it may take as long as it needs, unless its own options say otherwise. */
+  isLong?: boolean;
+}
+
+/** An answer, or a line of one. */
+export interface Answer {
+  value: object;
+  text: string;
+}
+
+/** The lines of an answer that has begun. */
+export interface Lines extends AsyncIterable<Answer> {
+  /** The error for an end that came too early. */
+  brokenOff(where: string): VicinalError;
+}
+
+export class Transport {
+  readonly addresses: readonly string[];
+  readonly #options: ConnectOptions;
+  /** The address that is used until it fails. */
+  #current = 0;
+
+  constructor(address: string | readonly string[], options: ConnectOptions) {
+    this.addresses = checked(address, options);
+    this.#options = { ...options };
+  }
+
+  get address(): string {
+    return this.addresses[this.#current] as string;
+  }
+
+  unary(request: Request, options: CallOptions): Promise<Answer> {
+    return this.#repeat(request, options, async (attempt, response) => {
+      const text = await attempt.text(response);
+      attempt.end();
+      return { value: attempt.parse(text), text };
+    });
+  }
+
+  /** Repeats a request until its first line has come. The caller must iterate over the lines. */
+  stream(request: Request, options: CallOptions): Promise<Lines> {
+    return this.#repeat(request, options, async (attempt, response) => {
+      const lines = attempt.lines(response);
+      const { value: text } = await lines.next();
+      if (text === undefined) throw attempt.brokenOff("before its first line");
+      const first = { value: attempt.parse(text), text };
+      return {
+        brokenOff: (where) => attempt.brokenOff(where),
+        async *[Symbol.asyncIterator]() {
+          try {
+            yield first;
+            for await (const text of lines) yield { value: attempt.parse(text), text };
+          } finally {
+            attempt.end();
+          }
+        },
+      };
+    });
+  }
+
+  /** A round tries each address once. `read` must end the attempt if it succeeds. */
+  async #repeat<T>(
+    request: Request,
+    options: CallOptions,
+    read: (attempt: Attempt, response: Response) => Promise<T>,
+  ): Promise<T> {
+    checkKeys(options, ["signal", "timeoutMs", "traceparent"]);
+    const { retries = 5, timeoutMs: usualMs = 30_000, fetch: send = fetch } = this.#options;
+    const { signal, timeoutMs = request.isLong ? Infinity : usualMs } = options;
+    checkTimeout(timeoutMs);
+    const body = request.body === undefined ? null : stringify(request.body);
+    const fixed = headersOf(request, timeoutMs, options.traceparent);
+    const count = this.addresses.length;
+    let [place, lateCount] = [this.#current, 0];
+    for (let [round, tried] = [0, 0]; ; ) {
+      if (signal?.aborted) throw canceled(signal);
+      const address = this.addresses[place] as string;
+      const headers = { ...fixed, ...(await this.#credentials()) };
+      const init = { method: request.method, headers, body, redirect: "manual" } as const;
+      const attempt = new Attempt(address, timeoutMs, signal);
+      try {
+        const run = (signal: AbortSignal) => send(address + request.path, { ...init, signal });
+        const result = await read(attempt, await attempt.send(run));
+        this.#current = place;
+        return result;
+      } catch (error) {
+        attempt.end();
+        if (!(error instanceof VicinalError)) throw error;
+        const isSilent = error.code === "deadline_exceeded" && error.cause !== undefined;
+        const isAway = error.code === "unavailable" || isSilent;
+        if (isAway) {
+          if (this.#current === place) this.#current = (place + 1) % count;
+          place = (place + 1) % count;
+        }
+        if (!(isAway ? isSafeToRepeat(request, error) : isBusy(error))) throw error;
+        if (isSilent && ++lateCount >= count) throw error;
+        if (isAway && ++tried < count) continue;
+        const askedMs = error.retryAfterMs ?? 0;
+        if (round >= retries || askedMs > Math.min(timeoutMs, RETRY_AFTER_MS_MAX)) throw error;
+        await sleep(waitMs(round, askedMs), signal);
+        [round, tried] = [round + 1, 0];
+      }
+    }
+  }
+
+  async #credentials(): Promise<{ authorization?: string }> {
+    try {
+      const header = await authorization(this.#options);
+      return header === undefined ? {} : { authorization: header };
+    } catch (cause) {
+      if (cause instanceof VicinalError) throw cause;
+      const message = `the function \`key\` failed: ${reasonOf(cause)}`;
+      throw new VicinalError("unauthenticated", message, { cause });
+    }
+  }
+}
+
+function headersOf(request: Request, timeoutMs: number, traceparent: string | undefined) {
+  const headers: Record<string, string> = { "content-type": "application/json" };
+  if (timeoutMs < Infinity) headers["connect-timeout-ms"] = String(Math.ceil(timeoutMs));
+  if (request.effect === "write") {
+    // `randomUUID` is missing on pages that came without TLS.
+    const words = crypto.getRandomValues(new Uint32Array(4));
+    headers["idempotency-key"] = Array.from(words, (word) => word.toString(16)).join("-");
+  }
+  if (traceparent !== undefined) {
+    if (!/^[\da-f]{2}-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}[!-~]*$/.test(traceparent)) {
+      throw invalid(`"${traceparent}" is no \`traceparent\`; give 00-TRACE-SPAN-FLAGS in hex`);
+    }
+    headers.traceparent = traceparent;
+  }
+  return headers;
+}
+
+function isSafeToRepeat(request: Request, error: VicinalError): boolean {
+  return request.effect !== "action" || wasNeverSent(error);
+}
+
+/** Whether the server did nothing, and said when to come back. */
+function isBusy(error: VicinalError): boolean {
+  return error.code === "resource_exhausted" && error.retryAfterMs !== undefined;
+}
+
+/** The jitter keeps clients that failed together from coming back together. */
+function waitMs(round: number, askedMs: number): number {
+  const jitter = Math.random();
+  const ownMs = Math.min(FIRST_WAIT_MS * 2 ** round, WAIT_MS_MAX) * (0.5 + jitter / 2);
+  return Math.max(ownMs, askedMs * (1 + jitter / 4));
+}
+
+/** Ends early if the signal is given. */
+function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
+  return new Promise((resolve) => {
+    const wake = () => {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", wake);
+      resolve();
+    };
+    const timer = setTimeout(wake, signal?.aborted ? 0 : ms);
+    signal?.addEventListener("abort", wake);
+  });
+}

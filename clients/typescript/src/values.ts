@@ -1,0 +1,162 @@
+// Ids, vectors and other values: as programs hold them, and as they travel.
+
+import { fromBase64, toBase64 } from "./base64.js";
+import { invalid } from "./errors.js";
+import { timeOf } from "./times.js";
+
+/** Answers have a bigint or a string. Requests also take a whole number up to 2^53 − 1. */
+export type Id = bigint | string | number;
+
+/** A document of a `json` column. Integers beyond 2^53 − 1 are bigints. */
+export type Json = null | boolean | number | bigint | string | Json[] | { [key: string]: Json };
+
+/** A vector of an answer. A binary one has eight dimensions in each byte, lowest bit first. */
+export type Vector = Float32Array | Int8Array | Uint8Array;
+
+export interface SparseVector {
+  indices: number[];
+  values: number[];
+}
+
+/** A dense or a sparse vector of a request. */
+export type VectorInput =
+  | readonly number[]
+  | Vector
+  | Float64Array
+  | { readonly indices: Iterable<number>; readonly values: Iterable<number> }
+  | ReadonlyMap<number, number>
+  | { readonly [index: number]: number };
+
+/** What a column can hold. */
+export type Value = Json | Date | Date[] | Vector | SparseVector;
+
+/** A row of a collection whose columns the program does not declare. */
+export interface Row {
+  id: bigint | string;
+  [column: string]: Value;
+}
+
+type Written<T> = T extends bigint
+  ? bigint | number
+  : T extends Vector | SparseVector
+    ? VectorInput
+    : T extends Date
+      ? Date | string
+      : T extends readonly (infer Item)[]
+        ? readonly Written<Item>[]
+        : T;
+
+/** Some columns of a row, as a write takes them. */
+export type Values<R> = string extends keyof R
+  ? object
+  : { readonly [Column in Exclude<keyof R, "id">]?: Written<R[Column]> | undefined };
+
+/** A row as a write takes it. A column that is left out gets its default. */
+export type RowInput<R> = string extends keyof R
+  ? { readonly id: Id } | { readonly id: Id; readonly [column: string]: unknown }
+  : { readonly id: IdInput<R> } & Values<R>;
+
+export type IdOf<R> = R extends { id: infer Own } ? Own : bigint | string;
+export type IdInput<R> = Written<IdOf<R>>;
+
+/** The names of columns. "*" is all scalar columns, and "**" adds the vectors. */
+export type Column<R> = (keyof R & string) | "*" | "**";
+
+type Scalars<R> = {
+  [Name in keyof R as NonNullable<R[Name]> extends Vector | SparseVector ? never : Name]: R[Name];
+};
+
+/** The part of a row that `columns` asks for. */
+export type Selected<R, Names> = string extends keyof R
+  ? R
+  : "**" extends Names
+    ? R
+    : ("*" extends Names ? Scalars<R> : unknown) & Pick<R, Names & keyof R>;
+
+type Parameter = boolean | number | bigint | string | Date;
+
+/** The values of `{name}` in a filter. */
+export type Parameters = Readonly<Record<string, Parameter | readonly Parameter[]>>;
+
+export interface Filtered {
+  /** A condition, like "price < {most}". */
+  filter?: string | undefined;
+  parameters?: Parameters | undefined;
+}
+
+/** The type of `id` and of each column, as an answer names them. */
+export type Types = Readonly<Record<string, string>>;
+
+/** Refuses an id that JavaScript may have rounded. */
+export function checkId(id: unknown, place: string): asserts id is Id {
+  if (typeof id === "bigint" || typeof id === "string" || Number.isSafeInteger(id)) return;
+  throw invalid(
+    Number.isInteger(id)
+      ? `${place}: the number ${id} may be rounded; give a bigint`
+      : `${place}: it is ${id === undefined ? "missing" : String(id)}; give an integer or a string`,
+  );
+}
+
+/** Packs a Float32Array. Typed arrays are little-endian wherever JavaScript runs. */
+export function packed<T>(value: T): T | string {
+  return value instanceof Float32Array ? toBase64(value) : value;
+}
+
+export function packedRow(row: object): Record<string, unknown> {
+  return Object.fromEntries(Object.entries(row).map(([name, value]) => [name, packed(value)]));
+}
+
+/** Marks dates, since a filter would take their texts for strings. */
+export function wireParameters(parameters: Parameters | undefined): object | undefined {
+  const wire = (value: unknown): unknown => {
+    if (value instanceof Date) return { timestamp: value };
+    return Array.isArray(value) ? value.map(wire) : value;
+  };
+  const entries = parameters && Object.entries(parameters);
+  return entries && Object.fromEntries(entries.map(([name, value]) => [name, wire(value)]));
+}
+
+type Reader = (wire: never) => unknown;
+
+const READERS = new Map<string, Reader>([
+  ["int64", BigInt],
+  // An answer with exact integers has them in these columns too.
+  ["float32", Number],
+  ["float64", Number],
+  ["timestamp", timeOf],
+  ["vector<i8>", (text: string) => new Int8Array(fromBase64(text))],
+  ["vector<u8>", (text: string) => new Uint8Array(fromBase64(text))],
+  ["vector<binary>", (text: string) => new Uint8Array(fromBase64(text))],
+  ["sparse", (it: SparseVector) => ({ indices: it.indices, values: it.values.map(Number) })],
+]);
+
+function readerOf(type: string): Reader | undefined {
+  const item = /^array<(.*)>$/.exec(type)?.[1];
+  if (item !== undefined) {
+    const read = readerOf(item);
+    return read && ((items: never[]) => items.map((it) => read(it)));
+  }
+  const floats = (text: string) => new Float32Array(fromBase64(text));
+  return READERS.get(type) ?? (type.startsWith("vector<") ? floats : undefined);
+}
+
+/** Reads one value of an answer. */
+export function readValue(wire: unknown, type: string | undefined): Value {
+  const read = wire === null || type === undefined ? undefined : readerOf(type);
+  return (read ? read(wire as never) : wire) as Value;
+}
+
+/** Returns a function that converts the rows of an answer in place. */
+export function rowReader<R>(types: Types): (row: object) => R {
+  const readers = Object.entries(types).flatMap(([name, type]) => {
+    const read = readerOf(type);
+    return read ? [{ name, read }] : [];
+  });
+  return (wire) => {
+    const row = wire as Record<string, unknown>;
+    for (const { name, read } of readers) {
+      if (Object.hasOwn(row, name) && row[name] !== null) row[name] = read(row[name] as never);
+    }
+    return row as R;
+  };
+}
