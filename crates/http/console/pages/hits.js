@@ -12,6 +12,9 @@ import { brief, briefId, marked } from "../parts/values.js";
 /** Up to this many rows, the exact search costs milliseconds and runs unasked. */
 const UNASKED_ROWS_MAX = 100_000;
 
+/** A longer text is no title. */
+const TITLE_LETTERS = 120;
+
 /** @param {CollectionPage & { search: Search, answer: Verbs["search"] }} props */
 export function Hits(props) {
   const { place, described, search, answer } = props;
@@ -69,8 +72,8 @@ function hitOf({ id, score, row = {}, stages = {}, highlights = [] }, top, { sea
     return found.map(({ item, ranges }, at) => [at ? ", " : "", marked(String(Array.isArray(stored) ? stored[item] : stored), ranges)]);
   };
   const names = [...new Set([...search.columns, ...highlights.map(({ column }) => column)])].filter((name) => (row[name] ?? null) !== null);
-  const texts = names.filter((name) => described.types[name] === "string").slice(0, 2);
-  const hasTitle = Boolean(row[texts[0]]);
+  const texts = search.columns.filter((name) => described.types[name] === "string").slice(0, 2);
+  const hasTitle = Boolean(row[texts[0]]) && String(row[texts[0]]).length <= TITLE_LETTERS;
   const ranks = search.text && (search.id ?? search.vector) ? Object.entries(stages) : [];
   return html`<li key=${id}>
     <div class="grow">
@@ -78,7 +81,7 @@ function hitOf({ id, score, row = {}, stages = {}, highlights = [] }, top, { sea
         <a class="title" href=${link("browser", { c: query.c, row: id })}>${hasTitle ? value(texts[0]) : `Row ${briefId(id)}`}</a>
         <span>${ranks.map(([name, { rank }]) => badge(`#${rank} by ${name}`))}</span>
       </div>
-      ${texts[1] && html`<p>${value(texts[1])}</p>`}
+      ${texts.slice(Number(hasTitle)).map((name) => row[name] && html`<p>${value(name)}</p>`)}
       <p class="about">
         ${hasTitle && html`<span>id <b>${briefId(id)}</b></span>`}
         ${names.filter((name) => !texts.includes(name)).map((name) => html`<span>${name} <b>${value(name)}</b></span>`)}

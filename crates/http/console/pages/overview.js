@@ -82,7 +82,9 @@ function Findings() {
 /** @param {Wire.StatsResponse} stats */
 function memoryOf({ memory }) {
   const components = [...(memory?.components ?? [])].sort((a, b) => Number(b.bytes) - Number(a.bytes));
-  return stackedBar(components.map((component) => [component.name, Number(component.bytes)]), bytes);
+  /** @type {[string, number][]} */
+  const largest = components.slice(0, 7).map((component) => [component.name, Number(component.bytes)]);
+  return stackedBar([...largest, ["smaller ones", sum(components.slice(7), (component) => component.bytes)]], bytes);
 }
 
 /** @param {{ caller: Wire.WhoAmIResponse, places: Place[], reload: () => void }} props */

@@ -59,11 +59,14 @@ function searchOf({ text, id, filter, k, aim, amount, fuse, column, index, all, 
   };
 }
 
-/** A list of numbers, or `{"7": 0.5}`, is a vector. Anything else is an id. @param {string} text */
+/** A list of numbers, `{"7": 0.5}` or what the browser shows of that, is a vector. Anything else is an id. @param {string} text */
 function vectorOf(text) {
-  if (!/^\s*(\[[-+\d\s.,eE]+\]|\{[-+\d\s.,eE":]+\})\s*$/.test(text)) return undefined;
+  if (!/^\s*(\[[-+\d\s.,eE]+\]|\{[-+\d\s.,eE":]+\})\s*$/.test(text.replace(/"(indices|values)"\s*:\s*\[([^\]]*)\]/g, "$2"))) return undefined;
   try {
-    return { vector: JSON.parse(text) };
+    const vector = JSON.parse(text);
+    /** @type {{ indices?: number[], values: number[] }} */
+    const { indices, values } = vector;
+    return { vector: indices ? Object.fromEntries(indices.map((index, at) => [index, values[at]])) : vector };
   } catch (error) {
     throw new Error(`The vector is no JSON: ${/** @type {Error} */ (error).message}`, { cause: error });
   }

@@ -56,8 +56,15 @@ function Editor({ name, type, stored, isNullable, edits }) {
       ${isNullable && html`<${Check} label="null" aria-label="${name} is null" checked=${isNull} onValue=${(/** @type {boolean} */ is) => set(text, is)} />`}
     </div>
     <${isLong ? "textarea" : "input"} id=${id} class=${type === "string" ? "" : "mono"} rows=${isLong ? lines : undefined} spellcheck=${false}
-      value=${isNull ? "" : text} placeholder=${isNull ? "null" : ""} onInput=${(/** @type {Typed} */ event) => set(event.currentTarget.value, false)} />
+      value=${isNull ? "" : text} placeholder=${isNull ? "null" : exampleOf(type)} onInput=${(/** @type {Typed} */ event) => set(event.currentTarget.value, false)} />
   </div>`;
+}
+
+/** @param {string} type */
+function exampleOf(type) {
+  const examples = { bool: "true", timestamp: "2027-01-05T10:30:00Z", vector: "[0.1, 0.9]", sparse: '{"7": 0.5}', array: type.includes("string") ? '["a", "b"]' : "[]" };
+  const example = new Map(Object.entries(examples)).get(type.split("<")[0]);
+  return example ? `such as ${example}` : "";
 }
 
 /** Numbers and documents travel as they were typed, and the server checks them.

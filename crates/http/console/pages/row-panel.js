@@ -58,6 +58,7 @@ function Similar({ place, described, id }) {
   const columns = tellingColumns(described).slice(0, 2);
   const body = { id, k: SIMILAR_ROWS + 1, columns, vector_column: neededVector(described) };
   const found = useLoad((signal) => send(place, "search", body, { signal }), [body]);
+  if (found.error?.message.includes("has no vector")) return html`<p class="muted">This row has no vector to search by.</p>`;
   return shown(found, ({ hits }) => {
     const others = hits.filter((hit) => hit.id !== id).slice(0, SIMILAR_ROWS);
     if (others.length === 0) return html`<p class="muted">There is no other row.</p>`;

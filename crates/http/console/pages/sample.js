@@ -9,6 +9,8 @@ import { html, useEffect, useRef, useState } from "../lib/view.js";
 import { Code, Empty, Problem } from "../parts/basics.js";
 import { announce, ask } from "../parts/dialog.js";
 
+/** @typedef {{ declaration: object, rows: Row[] }} Sample */
+
 export const WORDS = { database: "default", name: "words" };
 const BATCH_ROWS = 500;
 
@@ -42,12 +44,12 @@ function Loading() {
   const action = useAction();
   const [ending] = useState(() => new AbortController());
   const element = useRef(/** @type {HTMLElement | null} */ (null));
+  const sample = useRef(/** @type {Sample | undefined} */ (undefined));
   const load = async () => {
     const options = { signal: ending.signal, timeoutS: 600 };
-    /** @type {{ declaration: object, rows: Row[] }} */
-    const { declaration, rows } = await request("GET", "/v1/sample", undefined, options);
+    const { declaration, rows } = (sample.current ??= /** @type {Sample} */ (await request("GET", "/v1/sample", undefined, options)));
     await request("PUT", pathOf(WORDS), declaration, options);
-    for (let from = 0; from < rows.length; from += BATCH_ROWS) {
+    for (let from = done; from < rows.length; from += BATCH_ROWS) {
       setProgress({ done: from, total: rows.length });
       await send(WORDS, "upsert", { rows: rows.slice(from, from + BATCH_ROWS) }, options);
     }

@@ -61,8 +61,8 @@ function Dialog({ question: { title, body, verb, isDangerous, run }, remove }) {
     <form class="stack" onSubmit=${submit}>
       <h2>${title}</h2>
       ${body}
-      <${Problem} error=${action.error} />
       <footer class="line">
+        <${Problem} error=${action.error} />
         <button type="button" disabled=${action.isBusy} onClick=${() => dialog.current?.close()}>${verb ? "Cancel" : "Close"}</button>
         ${verb && html`<button class=${isDangerous ? "danger" : "primary"} aria-disabled=${action.isBusy}>${verb}</button>`}
       </footer>

@@ -1,0 +1,209 @@
+// A newcomer's way: an empty server, the demo's words, and every page with them.
+
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { Server, until } from "../servers.js";
+
+const c = "words";
+const MONSOON = "6476";
+
+/** Runs a curl command that a page shows. @param {string} command */
+const run = async (command) => JSON.parse((await promisify(execFile)("bash", ["-c", command], { env: { PATH: process.env.PATH } })).stdout);
+
+// With this threshold, a batch of the demo's words is a slow request on any machine.
+export const start = async () => [await new Server().start({ SLOW__THRESHOLD_MS: "1" })];
+
+/** @type {import("../run.js").Flows} */
+export const flows = {
+  async "an empty server explains itself on every page"(visit, server) {
+    await visit.page.goto(`${visit.origin}/console`);
+    await visit.sees("This server has no collections yet");
+    await visit.audit("overview-empty");
+    for (const page of ["Browser", "Playground", "Map", "Indexes"]) {
+      await visit.click(page);
+      await visit.sees(page, "h1");
+      await visit.sees("Load the demo's words");
+      await visit.pictures(`${page.toLowerCase()}-empty`);
+    }
+    await visit.click("Topology");
+    await visit.sees("The cluster is whole");
+    await visit.audit("topology-alone");
+    await visit.open("health", { tab: "Slow requests" });
+    await visit.sees("Newest first");
+    await visit.pictures("health-empty");
+    await visit.click("Overview");
+    await run(await visit.page.locator(".welcome pre").innerText());
+    const texts = { Browser: "has no rows", Playground: "no rows to search", Map: "no vectors to draw", Indexes: "No segments" };
+    for (const [page, text] of Object.entries(texts)) {
+      await visit.open(page.toLowerCase(), { c: "docs" });
+      await visit.sees(text);
+      await visit.pictures(`${page.toLowerCase()}-no-rows`);
+    }
+    await server.ask("docs", {}, "DELETE");
+  },
+
+  async "the demo's words load, also after a failed batch"(visit, server) {
+    visit.expected.push(/ERR_FAILED.*upsert/);
+    await visit.page.route("**/upsert", (route) => route.abort(), { times: 1 });
+    await visit.open("overview");
+    await visit.click("Load the demo's words");
+    await visit.sees("the server cannot be reached", "dialog");
+    await visit.picture("loading");
+    const since = Date.now();
+    await visit.click("Try again");
+    await until("the playground", () => visit.page.url().includes("playground"));
+    const took = Date.now() - since;
+    await visit.sees("monsoon", ".hits");
+    assert.equal((await server.ask("words/count")).count, 10_000);
+    return `loaded in ${took} ms`;
+  },
+
+  async "the browser completes a filter, sorts, turns pages and shows similar rows"(visit) {
+    const { page } = visit;
+    await visit.open("browser");
+    await visit.sees("1 to 50 of 10,000 rows");
+    await visit.click("Next");
+    await visit.sees("51 to 100 of");
+    await page.getByLabel("Filter").pressSequentially("cat");
+    await page.getByRole("option", { name: "category" }).click();
+    await page.keyboard.type("= 'noun.f");
+    await page.getByRole("option", { name: "'noun.food'" }).waitFor();
+    await visit.picture("browser-completing");
+    await page.getByRole("option", { name: "'noun.food'" }).click();
+    await page.keyboard.press("Enter");
+    await visit.sees(/1 to 50 of \d\d\d rows/);
+    await visit.click("word string");
+    await page.locator('th[aria-sort="ascending"]').waitFor();
+    await visit.settled();
+    const words = await page.locator("tbody td:nth-child(2)").allInnerTexts();
+    assert.deepEqual(words, [...words].sort());
+    await page.locator("tbody tr").nth(2).click();
+    await page.locator(".similar a").first().waitFor();
+    assert.equal(await page.locator(".vector").count(), 0);
+    await visit.audit("browser");
+    await visit.click("Vectors");
+    await visit.sees(/^\[-?0\.\d+,/, ".vector");
+    visit.expected.push(/400/);
+    await visit.fill({ Filter: "wrod = 1" });
+    await visit.click("Show rows");
+    await visit.sees("did you mean `word`?", "[role=alert]");
+  },
+
+  async "the playground searches by words, by a row and by both"(visit, server) {
+    await until("the index", async () => (await server.ask(c, {}, "GET")).fully_indexed);
+    await visit.open("playground", { c });
+    await visit.sees("Rows like");
+    await visit.picture("playground-unasked");
+    await visit.fill({ Words: "heavy rain" });
+    await visit.click("Search");
+    await visit.sees("rain", ".hits mark");
+    await visit.sees("By stage");
+    await visit.fill({ "Like the row": MONSOON });
+    await visit.click("Search");
+    await visit.sees("#1 by vector");
+    await visit.sees(/\d+ of 10$/);
+    await visit.audit("playground-both");
+    await visit.fill({ "Why is a row found, or not?": MONSOON });
+    await visit.click("Explain the row");
+    await visit.sees(/^rank 1, score/);
+    await visit.click(`Similar to row ${MONSOON}`);
+    await visit.sees("By phase");
+    await visit.sees("By segment, with the ways not taken");
+    await visit.click("Time every way");
+    await visit.sees("measured, with recall");
+    await visit.audit("playground-row");
+    await visit.page.goBack();
+    await visit.sees("#1 by vector");
+    assert.equal(await visit.page.getByLabel("Words", { exact: true }).inputValue(), "heavy rain");
+  },
+
+  async "the true recall is that of an exact search, and the curl command runs"(visit, server) {
+    const filter = "word != 'it\\'s $HOME'";
+    const search = { id: MONSOON, k: 100, filter };
+    const idsOf = (/** @type {Verbs["search"]} */ { hits }) => hits.map(({ id }) => id);
+    const found = idsOf(await server.ask("words/search", { ...search, effort: 1 }));
+    const exact = idsOf(await server.ask("words/search", { ...search, exact: true }));
+    await visit.open("playground", { c, id: MONSOON, k: "100", filter, aim: "effort", amount: "1" });
+    await visit.sees(/\d+ of 100$/);
+    const titles = await visit.page.locator(".hits:not(.missed) .title").evaluateAll((links) => links.map((link) => link.getAttribute("href")));
+    const shown = titles.map((href) => href?.split("row=")[1] ?? "");
+    const right = shown.filter((id) => exact.includes(id)).length;
+    await visit.sees(`${right} of 100`);
+    const command = await visit.page.getByLabel("The request").innerText();
+    assert.equal(idsOf(await run(command))[0], found[0]);
+    await visit.click("Python");
+    await visit.sees(`collection.get([${MONSOON}]`);
+    await visit.click("TypeScript");
+    await visit.sees(`${MONSOON}n`);
+    return `${right} of 100`;
+  },
+
+  async "the map is drawn, coloured and read"(visit) {
+    await visit.open("map", { c, rows: "1000", queries: "1" });
+    await visit.sees("A sample of 1,000 of 10,000 rows");
+    await visit.fill({ "Colour by": "category" });
+    await visit.sees("noun.", ".groups");
+    await visit.page.locator("canvas").press("ArrowRight");
+    await visit.sees("gloss", ".point");
+    const inked = await visit.page.locator("canvas").evaluate((/** @type {HTMLCanvasElement} */ canvas) => {
+      const pixels = canvas.getContext("2d")?.getImageData(0, 0, canvas.width, canvas.height).data ?? [];
+      return new Set(new Uint32Array(Uint8Array.from(pixels).buffer)).size;
+    });
+    assert(inked > 12, "the canvas has the colours of the legend");
+    await visit.audit("map");
+    await visit.fill({ "Colour by": "relations" });
+    await visit.sees(/^from \d/, ".groups");
+    await visit.click("Open");
+    await visit.sees("Similar rows");
+  },
+
+  async "the indexes give their reasons, and a trial starts and stops"(visit, server) {
+    await visit.open("indexes", { c });
+    await visit.sees("Recall against effort");
+    await visit.sees("chosen", "td");
+    await visit.audit("indexes");
+    await visit.click("Try another index");
+    await visit.fill({ Kind: "IVF_FLAT" });
+    await visit.confirm("Start the trial");
+    await visit.sees("Column vector.");
+    // It may have ended by itself.
+    await server.call("Trials.CancelTrial", { collection: c }).catch((error) => assert.match(error.message, / 40\d /));
+    await visit.sees(/^(ended|won|lost)$/);
+  },
+
+  async "overview and health show the load"(visit, server) {
+    await visit.open("overview");
+    await visit.sees("10,000", "td");
+    // The tile has the searches of the last minute.
+    await server.ask("words/search", { id: MONSOON });
+    await visit.sees(/median \d/);
+    await visit.audit("overview");
+    await visit.click("Health");
+    await visit.sees("What the doctor finds");
+    await visit.audit("health-findings");
+    await visit.click("History");
+    await visit.sees("Search.Search", "td");
+    await visit.audit("health-history");
+    await visit.click("1 day");
+    await visit.sees(/^\d\d-\d\d \d\d:\d\d$/, ".plot");
+    await visit.click("Slow requests");
+    await visit.sees("Caller");
+    await visit.audit("health-slow");
+    await visit.click("Jobs");
+    await visit.sees("Threads");
+    await visit.audit("health-jobs");
+    await visit.click("Flame graph");
+    await visit.fill({ Seconds: "1 s" });
+    await until("a profile with samples", async () => {
+      // The form ignores this while it samples.
+      await visit.page.evaluate(() => void (document.querySelector(".flames") ?? document.forms[0].requestSubmit()));
+      await server.ask("words/search", { id: MONSOON, exact: true, filter: `gloss matches 'a.*${Math.random()}'` });
+      return visit.page.locator(".flames").count();
+    });
+    await visit.audit("health-flames");
+    await visit.page.locator(".flames button").first().press("ArrowDown");
+    await visit.page.keyboard.press("Enter");
+    await visit.click("Show all");
+  },
+};
