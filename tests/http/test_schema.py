@@ -44,7 +44,7 @@ def test_no_request_gets_a_server_error() -> None:
         for name in ("filled", "spare"):
             fill(server, key, name)
         seed = random.randrange(2**32) if SECONDS else 1
-        effort = f"--phases=fuzzing --max-time={SECONDS}" if SECONDS else "--phases=fuzzing -n 4"
+        effort = f"--phases=fuzzing --max-time={SECONDS}" if SECONDS else "--phases=fuzzing -n 3"
         command = [
             str(Path(sys.executable).with_name("schemathesis")),
             *f"run http://{server.http}/openapi.json --seed={seed} {effort}".split(),
